@@ -80,6 +80,8 @@ export interface QueryOptions {
   readonly takesSets?: boolean;
   /** Makes replicas send raw rows and the coordinator do all other work. Slower, with the same results. */
   readonly computesHere?: boolean;
+  /** Set when a query runs again because its columns exceeded the memory. See `coordinator/fleet-aggregates.ts`. */
+  readonly streamsFleet?: boolean;
   /** Paths without wildcards that select all series below them. See `selectsBelow`. */
   readonly parentPaths?: ReadonlySet<string>;
 }

@@ -39,6 +39,7 @@ import { checkFound, type Found, findSeries } from "../series.ts";
 import { operationFor } from "../wire/fragment.ts";
 import { explain, WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
+import { fleetInputOf } from "./fleet-aggregates.ts";
 import { foundBy, mergeDevices, mergeRuns } from "./merge-devices.ts";
 import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
@@ -186,14 +187,16 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
   const { budget, pacer, notes } = query;
   // Planning a long statement is slow, and so is encoding its fragments, so yield in between.
   if (pacer.isDue) await pacer.pace();
+  const fleet = query.options.streamsFleet === true ? fleetInputOf(plan, query.cluster) : undefined;
+  const steps = fleet === undefined ? plan.steps : plan.steps.slice(plan.steps.indexOf(fleet.lastStep) + 1);
   const { found, ...merged } = await (merge.by === "subquery"
     ? runSubqueries(query, plan, merge, watched)
-    : readGroups(query, plan));
+    : (fleet?.read(query, (inner) => runPlan(query, inner, watched)) ?? readGroups(query, plan)));
   const inOrder: StepContext["inOrder"] = source.answers.order ?? ((series) => series);
   const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes };
-  let rows: Rows = watched?.watch(merged, merge) ?? merged;
+  let rows: Rows = watched?.watch(merged, fleet?.lastStep ?? merge) ?? merged;
   let aligned: Rows["aligned"] = [];
-  for (const step of plan.steps) {
+  for (const step of steps) {
     if (rows.foundNothing === true && step.kind !== "notes") continue;
     const output: Rows | Promise<Rows> = (OPERATORS[step.kind] as Operator)(rows, step, run);
     rows = output instanceof Promise ? await output : output;

@@ -25,7 +25,7 @@ export function needsSeries(predicate: Predicate): boolean {
     case "timeIn":
       return false;
     case "expression":
-      return hasNone(predicate.expression);
+      return propagatesNull(predicate.expression);
     case "and":
       return predicate.operands.some(needsSeries);
     case "or":
@@ -34,7 +34,7 @@ export function needsSeries(predicate: Predicate): boolean {
 }
 
 /** True if the expression is certain to be null wherever all its series are null. */
-function hasNone(expression: Expression): boolean {
+export function propagatesNull(expression: Expression): boolean {
   if (expression.kind !== "call") return expression.kind === "series";
-  return !TAKES_NULL.includes(expression.function) && expression.inputs.some(hasNone);
+  return !TAKES_NULL.includes(expression.function) && expression.inputs.some(propagatesNull);
 }

@@ -45,7 +45,7 @@ import { wholeRange, windowGrid } from "./window-grid.ts";
 /* The coordinator's aggregate operator, for whatever the replicas cannot aggregate. */
 
 /** A result column, and the call that computes it. */
-interface Output {
+export interface Output {
   readonly column: RowColumn;
   readonly call: AggregateCall;
 }
@@ -145,11 +145,11 @@ function isDataDriven(windows: WindowSpec | RowWindows | undefined): windows is 
 }
 
 /**
- * Returns the first FROM path through which an operand matches one of a device's series, or −1. The name is not enough:
- * it may be an alias that another item selected, and `*` does not match aliases.
+ * True if an operand is one of a device's series. The name is not enough: it may be an alias that another item selected,
+ * and `*` does not match aliases.
  */
-function prefixOf({ item, key }: OperandColumn, series: ReadonlyMap<string, PartSeries>, { items }: Source): number {
-  return items[item]?.patterns.findIndex((pattern) => series.get(key)?.patterns.includes(pattern)) ?? -1;
+function isAmong({ item, key }: OperandColumn, series: ReadonlyMap<string, PartSeries>, { items }: Source): boolean {
+  return items[item]?.patterns.some((pattern) => series.get(key)?.patterns.includes(pattern)) === true;
 }
 
 /** Sets a column to null, even a count, for devices that have none of its series. A device without any has no rows. */
@@ -163,7 +163,7 @@ function withoutMissingSeries(
     const byName = new Map(series.map((one) => [one.measurement, one]));
     ofKinds.set(
       series,
-      columns.map(({ operands = [] }) => operands.some((one) => prefixOf(one, byName, source) >= 0)),
+      columns.map(({ operands = [] }) => operands.some((one) => isAmong(one, byName, source))),
     );
   }
   const maskOf = (test: (hasSeries: readonly boolean[]) => boolean): Uint8Array => {
@@ -233,7 +233,7 @@ function written(parameters: ReadonlyMap<string, string>): readonly string[] {
 }
 
 /** Presents a computed column as a series that matches one pattern. */
-function asSeries({ key, type }: RowColumn, pattern: number): ResolvedSeries {
+export function asSeries({ key, type }: RowColumn, pattern: number): ResolvedSeries {
   return { path: key, device: "", measurement: key, type, patterns: [pattern] };
 }
 
@@ -280,7 +280,12 @@ function seriesOutputs(
 }
 
 /** Aggregates each computed column, and merges the results that have the same level name. */
-function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: StepContext): Rows {
+export function aggregateLevels(
+  rows: Rows,
+  step: AggregateLevelsStep,
+  run: StepContext,
+  partialsOf = (outputs: readonly Output[]): Rows => computeOutputs(rows, outputs, step, run),
+): Rows {
   const { items, levels } = step;
   const ofAll = items.find(({ name }) => name === "count_time");
   if (ofAll !== undefined)
@@ -316,7 +321,7 @@ function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: StepContext
     }
   }
   const functions = items.map(({ name }, item) => ({ name, pattern: item, item }));
-  const partials = computeOutputs(rows, seriesOutputs(functions, all, true, run.source), step, run);
+  const partials = partialsOf(seriesOutputs(functions, all, true, run.source));
   const { columns, batches } = foldAggregates(
     partials,
     items.map(({ name }) => name),

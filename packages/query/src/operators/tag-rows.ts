@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { type ColumnBatch, columnAt, columnFromValues, DataType, takeRows, typeName, valueAt } from "@ringtide/tsfile";
-import type { TagValues } from "../api.ts";
+import type { AnswerStyle, TagValues } from "../api.ts";
 import { textColumn } from "../columns.ts";
 import { type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
 import { comparePaths } from "../series.ts";
@@ -10,7 +10,7 @@ import { commonType, widened } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
 
-type TagsStep = Extract<Step, { kind: "tags" }>;
+export type TagsStep = Extract<Step, { kind: "tags" }>;
 
 const JOINT_FILTER =
   "the condition on values must hold for all its devices at the same time: to filter each device by its own rows, put the devices in FROM and name only measurements";
@@ -22,22 +22,50 @@ interface TagGroup {
   readonly places: (number | undefined)[];
 }
 
-/** A result column, and its position. */
-interface TagColumn {
-  readonly column: RowColumn;
-  readonly at: number;
+/** The result columns: one for each key, then one for each item and measurement. */
+export class TagColumns {
+  readonly aggregates: RowColumn[] = [];
+  readonly #step: TagsStep;
+  readonly #positions = new Map<string, number>();
+
+  constructor(step: TagsStep) {
+    this.#step = step;
+  }
+
+  /** Takes a column whose key is its measurement, and returns its position in `aggregates`. */
+  add(column: RowColumn): number {
+    const id = `${column.item} ${column.key}`;
+    const at = this.#positions.get(id) ?? this.aggregates.length;
+    const known = this.aggregates[at] ?? { ...column, name: this.#step.aliases[column.item] ?? column.name };
+    const type = commonType(known.type, column.type);
+    if (type === undefined) {
+      const types = `${typeName(known.type)} and ${typeName(column.type)}`;
+      throw new RingtideError("SQL_SEMANTIC", `${column.name} would mix ${types} series`);
+    }
+    this.#positions.set(id, at);
+    this.aggregates[at] = { ...known, type };
+    return at;
+  }
+
+  finish(): RowColumn[] {
+    const { keys, aliases } = this.#step;
+    for (const [item, alias] of aliases.entries())
+      checkAlias(alias, this.aggregates.filter((column) => column.item === item).length);
+    const ofKeys = keys.map((key) => ({ name: key, key, type: DataType.TEXT, aggregate: undefined, item: WHOLE }));
+    return [...ofKeys, ...this.aggregates];
+  }
 }
 
 /**
  * Implements GROUP BY TAGS. The input has a column per aggregate, measurement and tag group. Each input row becomes one
  * row per tag group, with the tag values in the first columns.
  */
-export async function rowsOfTags(rows: Rows, { keys, aliases }: TagsStep, run: StepContext): Promise<Rows> {
+export async function rowsOfTags(rows: Rows, step: TagsStep, run: StepContext): Promise<Rows> {
   const { source, found, pacer } = run;
   if (source.pathTags !== undefined && source.compared.length > 0 && source.answers.hasNotes)
     run.notes.push(JOINT_FILTER);
   const seriesOf = new Map(found.flat().map((series) => [seriesKey(series, source.levels), series]));
-  const columns = new Map<string, TagColumn>();
+  const columns = new TagColumns(step);
   const groups = new Map<string, TagGroup>();
   for (const [place, read] of rows.columns.entries()) {
     if (pacer.isDue) await pacer.pace();
@@ -45,31 +73,24 @@ export async function rowsOfTags(rows: Rows, { keys, aliases }: TagsStep, run: S
     const computedFrom = read.operands?.[0]?.series;
     const { measurement = "", tags = "[]" } = computedFrom ?? seriesOf.get(read.key) ?? {};
     const name = computedFrom === undefined ? `${source.items[read.item]?.called}(${measurement})` : read.name;
-    const id = `${read.item} ${measurement}`;
-    const column = { ...read, name: aliases[read.item] ?? name, key: measurement };
-    const known = columns.get(id) ?? { column, at: columns.size };
-    const type = commonType(known.column.type, read.type);
-    if (type === undefined) {
-      const types = `${typeName(known.column.type)} and ${typeName(read.type)}`;
-      throw new RingtideError("SQL_SEMANTIC", `${name} would mix ${types} series`);
-    }
-    columns.set(id, { ...known, column: { ...known.column, type } });
     const group = groups.get(tags) ?? { values: JSON.parse(tags) as TagValues, places: [] };
-    group.places[known.at] = place;
+    group.places[columns.add({ ...read, name, key: measurement })] = place;
     groups.set(tags, group);
   }
-  const results = [...columns.values()];
-  for (const [item, alias] of aliases.entries())
-    checkAlias(alias, results.filter(({ column }) => column.item === item).length);
-  const sorted = [...groups.values()].sort((a, b) => compareValues(a.values, b.values));
-  const ordered = source.answers.tagOrder?.(sorted) ?? sorted;
-  const ofKeys = keys.map((key): RowColumn => {
-    return { name: key, key, type: DataType.TEXT, aggregate: undefined, item: WHOLE };
-  });
-  return {
-    columns: [...ofKeys, ...results.map(({ column }) => column)],
-    batches: turned(rows.batches, { keys, groups: ordered, results }, run),
+  const shape = {
+    keys: step.keys,
+    groups: inTagOrder([...groups.values()], source.answers),
+    results: columns.aggregates,
   };
+  return { columns: columns.finish(), batches: pivoted(rows.batches, shape, run) };
+}
+
+export function inTagOrder<Group extends Pick<TagGroup, "values">>(
+  groups: readonly Group[],
+  { tagOrder }: AnswerStyle,
+): readonly Group[] {
+  const sorted = groups.toSorted((a, b) => compareValues(a.values, b.values));
+  return tagOrder?.(sorted) ?? sorted;
 }
 
 /** Series without the tag sort last. */
@@ -82,20 +103,20 @@ function compareValues(a: TagValues, b: TagValues): number {
 interface Shape {
   readonly keys: readonly string[];
   readonly groups: readonly TagGroup[];
-  readonly results: readonly TagColumn[];
+  readonly results: readonly RowColumn[];
 }
 
-async function* turned(
+async function* pivoted(
   batches: AsyncIterable<ColumnBatch>,
   shape: Shape,
   { pacer }: StepContext,
 ): AsyncGenerator<ColumnBatch> {
-  const most = rowsPerBatch(shape.keys.length + shape.results.length);
+  const maxRows = rowsPerBatch(shape.keys.length + shape.results.length);
   for await (const batch of batches) {
     const all = batch.rows * shape.groups.length;
-    for (let from = 0; from < all; from += most) {
+    for (let from = 0; from < all; from += maxRows) {
       if (pacer.isDue) await pacer.pace();
-      yield partOf(batch, shape, from, Math.min(most, all - from));
+      yield partOf(batch, shape, from, Math.min(maxRows, all - from));
     }
   }
 }
@@ -105,7 +126,7 @@ function partOf(batch: ColumnBatch, { keys, groups, results }: Shape, from: numb
   const windows = Uint32Array.from({ length: rows }, (_, row) => Math.floor((from + row) / groups.length));
   const ofRows = Array.from(windows, (_, row) => groups[(from + row) % groups.length] as TagGroup);
   const tags = keys.map((_, key) => textColumn(ofRows.map(({ values }) => values[key] ?? undefined)));
-  const aggregates = results.map(({ column: { type }, at }) => {
+  const aggregates = results.map(({ type }, at) => {
     const values = ofRows.map(({ places }, row) => {
       const place = places[at];
       return place === undefined ? null : widened(valueAt(columnAt(batch, place), windows[row] as number), type);

@@ -1,0 +1,533 @@
+/*
+ * GROUP BY TAGS has a column for each tag group, and an aggregate of an expression by level has one for each series.
+ * These columns do not fit in memory for a large fleet. Such a query is run again with the inputs in this file, which
+ * read tag sets or devices as partitions instead. They support fewer statements, so they are not the first choice.
+ */
+
+import { knows, RingtideError } from "@ringtide/common";
+import type { SelectItem } from "@ringtide/sql";
+import {
+  type Column,
+  type ColumnBatch,
+  castColumn,
+  concatBatches,
+  emptyColumn,
+  isBytesType,
+  isPresent,
+  presenceBytes,
+  rowNumbers,
+  setBit,
+  storedType,
+  takeColumn,
+  typeName,
+  valueAt,
+} from "@ringtide/tsfile";
+import type { QueryCluster, TagValues } from "../api.ts";
+import { batchBytes, rowsToRepeat, textColumn } from "../columns.ts";
+import { propagatesNull } from "../expressions/nulls.ts";
+import { looksAround } from "../expressions/operands.ts";
+import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
+import { needsCoordinator } from "../functions/aggregate-functions.ts";
+import { partsOf } from "../functions/aggregates.ts";
+import type {
+  AggregateLevelsStep,
+  ComputeStep,
+  PartSeries,
+  ResolvedSeries,
+  RowColumn,
+  Rows,
+  RowsPlan,
+  SetsOperation,
+  Source,
+  Step,
+} from "../model.ts";
+import { WHOLE } from "../model.ts";
+import { aggregateLevels, asSeries, type Output } from "../operators/aggregate.ts";
+import { aggregateTypeOf, columnKey, levelOfDevice } from "../operators/aggregate-columns.ts";
+import { Aggregation } from "../operators/aggregation.ts";
+import { arrangeColumns, noBatches, noRows } from "../operators/columns.ts";
+import { computeColumns } from "../operators/compute.ts";
+import { rowsPerBatch } from "../operators/merge.ts";
+import { inTagOrder, TagColumns, type TagsStep } from "../operators/tag-rows.ts";
+import { runsOf } from "../operators/time-windows.ts";
+import { type WindowGrid, wholeRange, windowGrid } from "../operators/window-grid.ts";
+import { partitioned, startOf } from "../partitions.ts";
+import { aggregateItems, findAgain } from "../plan/select.ts";
+import { intersectRanges } from "../ranges.ts";
+import { COLUMN_BYTES, checkFound, type Found, findSeries, skipKey } from "../series.ts";
+import { type TagSet, valuesOfSet } from "../set-batch.ts";
+import type { WindowSpec } from "../window-spec.ts";
+import { readSets } from "./merge-sets.ts";
+import { noteGroupedKeys, noteSelected } from "./notes.ts";
+import { plainFragment, QueryRun } from "./reply.ts";
+
+interface FoundRows extends Rows {
+  readonly found: Found;
+}
+
+type RunPlan = (plan: RowsPlan) => Promise<Rows>;
+
+/** Replaces the merge of a plan, and its steps up to and including `lastStep`. */
+export interface FleetInput {
+  readonly lastStep: Step;
+  read(query: QueryRun, runPlan: RunPlan): Promise<FoundRows>;
+}
+
+/** Returns undefined if the plan's result depends on having all its columns at once. */
+export function fleetInputOf(plan: RowsPlan, cluster: QueryCluster): FleetInput | undefined {
+  const { source, steps } = plan;
+  if (source.compared.length > 0 || source.keepsMissing === true) return undefined;
+  const [first, second] = steps.filter(({ kind }) => kind !== "notes" && kind !== "columns");
+  if (first?.kind === "level" && second?.kind === "tags" && knows(cluster, "skippedSeries"))
+    return { lastStep: second, read: (query) => readTagGroups(query, plan, second) };
+  if (first?.kind !== "compute" || second?.kind !== "aggregate" || !("levels" in second)) return undefined;
+  // Several operands combine the series of different devices, and a function of nulls sees the times of other devices.
+  const isPerSeries = first.items.every(
+    ({ operands, expression }) => operands.length === 1 && propagatesNull(expression) && !looksAround(expression),
+  );
+  const mixesSeries = second.items.every(({ name }) => name === "percentile" || !needsCoordinator(name));
+  if (!isPerSeries || !mixesSeries || source.tagKeys !== undefined || !knows(cluster, "streamedDevices"))
+    return undefined;
+  return { lastStep: second, read: (query, runPlan) => readLevels(query, plan, first, second, runPlan) };
+}
+
+function gridOf({ windows, range }: Source): WindowGrid {
+  return windows === undefined ? wholeRange(range) : windowGrid(windows);
+}
+
+/** Divides the windows into chunks in the order of the result. The labels of a chunk are in one era. */
+function* windowChunks(grid: WindowGrid, maxWindows: number, descending: boolean): Generator<Uint32Array> {
+  for (let next = descending ? grid.count - 1 : 0; next >= 0 && next < grid.count; ) {
+    const era = grid.labelsAround(next);
+    const windows = descending
+      ? rowNumbers(Math.max(era.from, next + 1 - maxWindows), next + 1).reverse()
+      : rowNumbers(next, Math.min(era.to, next + maxWindows));
+    yield windows;
+    next += descending ? -windows.length : windows.length;
+  }
+}
+
+function labelsOf(grid: WindowGrid, windows: Uint32Array): ColumnBatch["times"] {
+  const labels = grid.labelsAround(windows[0] as number);
+  return { base: labels.base, offsets: new Float64Array(windows).map((window) => labels.offsetOf(window)) };
+}
+
+/**
+ * Computes the expressions device by device, and aggregates them with a partition for each level. The plan's own steps
+ * then derive the columns from one device of each level and kind, so that names, order and notes stay the same.
+ */
+async function readLevels(
+  query: QueryRun,
+  plan: RowsPlan,
+  compute: ComputeStep,
+  step: AggregateLevelsStep,
+  runPlan: RunPlan,
+): Promise<FoundRows> {
+  const { source } = plan;
+  const devices = await runPlan({
+    ...plan,
+    source: { ...source, byDevice: true, answers: { ...source.answers, mixesTypes: true } },
+    merge: { by: "device" },
+    steps: [{ kind: "measurements", items: [], listsSeries: true, ordersByFrom: false }, compute],
+  });
+  const levels = new LevelAggregation(query, gridOf(source), step, devices.columns);
+  await levels.update(devices.batches);
+  const series = levels.namedSeries();
+  const found = findSeries(source, [series]);
+  checkFound(source, found);
+  if (plan.steps.some(({ kind }) => kind === "notes")) await noteSelected(query, source, found);
+  const { budget, pacer, notes } = query;
+  const run = { source, found, budget, pacer, notes, inOrder: source.answers.order ?? (<T>(all: T): T => all) };
+  const columns = series.map(
+    ({ path, type }): RowColumn => ({ name: path, key: path, type, aggregate: undefined, item: WHOLE }),
+  );
+  const arranged = arrangeColumns({ columns, batches: noBatches() }, { kind: "columns", levels: undefined }, run);
+  const computed = await computeColumns(arranged, compute, run);
+  if (computed.foundNothing === true) return { ...computed, found };
+  return { ...aggregateLevels(computed, step, run, (outputs) => levels.partials(outputs, computed.columns)), found };
+}
+
+/** Partial aggregates of the computed columns of devices, by level and window. */
+class LevelAggregation {
+  readonly #query: QueryRun;
+  readonly #grid: WindowGrid;
+  readonly #step: AggregateLevelsStep;
+  readonly #calls: AggregateCall[] = [];
+  /** The position in `#calls` of each item, partial aggregate and measurement. */
+  readonly #places = new Map<string, number>();
+  readonly #aggregation: Aggregation;
+  /** By level name: its partition, and the first device of each kind. */
+  readonly #levels = new Map<string, { readonly partition: number; readonly firstDevices: Map<string, string> }>();
+  /** A kind is the JSON of a device's series. */
+  readonly #kinds = new WeakMap<readonly PartSeries[], string>();
+
+  constructor(query: QueryRun, grid: WindowGrid, step: AggregateLevelsStep, columns: readonly RowColumn[]) {
+    this.#query = query;
+    this.#grid = grid;
+    this.#step = step;
+    for (const [item, { name, inputs, parameters }] of step.items.entries())
+      for (const [at, column] of columns.entries()) {
+        if (column.item !== inputs[0] || column.isMissing === true) continue;
+        const series = asSeries(column, item);
+        // A type error should name the function of the statement, not one of its parts.
+        aggregateTypeOf(name, series, query.answers.ranksAnyType);
+        for (const part of partsOf(name)) {
+          const type = aggregateTypeOf(part, series, query.answers.ranksAnyType);
+          this.#places.set(columnKey(item, part, column.operands?.[0]?.key ?? ""), this.#calls.length);
+          this.#calls.push({ name: part, inputs: [at], parameters, type });
+        }
+      }
+    const types = columns.map(({ type }) => type);
+    const accumulators = new Accumulators(this.#calls, types, (bytes, advice) => query.budget.reserve(bytes, advice));
+    this.#aggregation = new Aggregation(accumulators, grid);
+  }
+
+  async update(batches: AsyncIterable<ColumnBatch>): Promise<void> {
+    const { budget, pacer } = this.#query;
+    let reservedBytes = 0;
+    for await (const rows of batches) {
+      const batch = partitioned(rows);
+      const runs = runsOf(batch, (at) => this.#addDevice(batch.partitions[at] as string, batch.series?.[at] ?? []));
+      for (const _ of this.#aggregation.update(batch.columns, batch.times, runs)) {
+        budget.reserve(this.#aggregation.sizeBytes - reservedBytes);
+        reservedBytes = this.#aggregation.sizeBytes;
+        if (pacer.isDue) await pacer.pace();
+      }
+    }
+  }
+
+  /** Returns the partition of the device's level. */
+  #addDevice(device: string, series: readonly PartSeries[]): number {
+    const name = levelOfDevice(device, this.#step.levels);
+    const level = this.#levels.get(name) ?? { partition: this.#levels.size, firstDevices: new Map<string, string>() };
+    const kind = this.#kinds.get(series) ?? JSON.stringify(series, ["measurement", "type", "patterns"]);
+    this.#kinds.set(series, kind);
+    const first = level.firstDevices.get(kind);
+    if (first === undefined) {
+      this.#query.budget.reserve(series.length * COLUMN_BYTES);
+      this.#levels.set(name, level);
+    }
+    // Columns follow the order of series paths, in which `d-1.s` precedes `d.s`.
+    if (first === undefined || (device.startsWith(first) && `${device}.` < `${first}.`))
+      level.firstDevices.set(kind, device);
+    return level.partition;
+  }
+
+  /** The series that determine the columns. */
+  namedSeries(): ResolvedSeries[] {
+    return [...this.#levels.values()].flatMap(({ firstDevices }) =>
+      [...firstDevices].flatMap(([kind, device]) =>
+        (JSON.parse(kind) as PartSeries[]).map((one) => ({ ...one, device, path: `${device}.${one.measurement}` })),
+      ),
+    );
+  }
+
+  /** Returns the outputs for `inputs`, which are computed from the named series. Each stands for its whole level. */
+  partials(outputs: readonly Output[], inputs: readonly RowColumn[]): Rows {
+    const named = new Map(this.namedSeries().map((series) => [series.path, series]));
+    const distinct = new Map<string, LevelOutput>();
+    for (const { column, call } of outputs) {
+      const { device, measurement } = named.get(
+        inputs[call.inputs[0] as number]?.operands?.[0]?.key ?? "",
+      ) as ResolvedSeries;
+      const partition = this.#levels.get(levelOfDevice(device, this.#step.levels))?.partition as number;
+      const place = this.#places.get(columnKey(column.item, call.name, measurement));
+      // A measurement that was created after the query began has no call.
+      if (place === undefined) continue;
+      const { type } = this.#calls[place] as AggregateCall;
+      distinct.set(`${partition} ${place}`, { column: { ...column, type }, partition, place });
+    }
+    const all = [...distinct.values()];
+    return { columns: all.map(({ column }) => column), batches: this.#batches(all) };
+  }
+
+  async *#batches(outputs: readonly LevelOutput[]): AsyncGenerator<ColumnBatch> {
+    const { pacer } = this.#query;
+    const aggregation = this.#aggregation;
+    for (const windows of windowChunks(this.#grid, rowsPerBatch(outputs.length), this.#step.descending)) {
+      const columns = new Array<Column>(outputs.length);
+      for (const [partition, own] of Map.groupBy(outputs.entries(), ([, output]) => output.partition)) {
+        if (pacer.isDue) await pacer.pace();
+        const results = aggregation.accumulators.finish(windows.map((window) => aggregation.cellOf(partition, window)));
+        for (const [at, { place }] of own) columns[at] = results[place] as Column;
+      }
+      yield { rows: windows.length, times: labelsOf(this.#grid, windows), columns };
+    }
+  }
+}
+
+interface LevelOutput {
+  readonly column: RowColumn;
+  readonly partition: number;
+  /** The position of its call. */
+  readonly place: number;
+}
+
+interface TagGroup {
+  readonly set: TagSet;
+  readonly values: TagValues;
+}
+
+/** The memory of a tag group, without its characters. */
+const GROUP_BYTES = 160;
+/** The estimated memory of a value in a pass. */
+const NUMBER_BYTES = 9;
+const TEXT_BYTES = 128;
+/** A fragment lists the windows of its pass. */
+const MAX_PASS_WINDOWS = 1024;
+
+const ONLY_SETS: Partial<SetsOperation> = { items: [], keepsEmptySets: true, mostRows: 0 };
+
+/** Lists the tag groups and derives the columns. The aggregates are read when the rows are. */
+async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): Promise<FoundRows> {
+  const { source } = plan;
+  const { found, batches } = await openSets(query, plan, ONLY_SETS);
+  checkFound(source, found);
+  if (plan.steps.some(({ kind }) => kind === "notes")) await noteSelected(query, source, found);
+  const columns = new TagColumns(step);
+  for (const { name: aggregate, item, pattern } of aggregateItems(source))
+    for (const series of found[pattern] ?? []) {
+      const { measurement: key } = series;
+      const type = aggregateTypeOf(aggregate, series, false);
+      columns.add({ name: `${source.items[item]?.called}(${key})`, aggregate, item, key, type });
+    }
+  const groups: TagGroup[] = [];
+  for await (const batch of batches)
+    for (const set of partitioned(batch).partitions) {
+      if (set === groups.at(-1)?.set) continue;
+      query.budget.reserve(GROUP_BYTES + 2 * set.length, "use ALIGN BY TAGS, or select fewer devices");
+      groups.push({ set, values: valuesOfSet(set).map((value) => (value === "" ? null : value)) });
+    }
+  const [series] = found.flat();
+  if (series === undefined) return { ...noRows(), found };
+  for (const [at, key] of step.keys.entries())
+    if (groups.some(({ values }) => values[at] === null)) await refuseEmptyValue(query, source, key);
+  const examples = step.keys.map((_, at) => groups.find(({ values }) => values[at] !== null)?.values[at]);
+  await noteGroupedKeys(query, source, [[{ ...series, tags: JSON.stringify(examples) }]]);
+  const passes = new TagPasses(query, plan, found, inTagOrder(groups, source.answers), columns.aggregates);
+  return { columns: columns.finish(), batches: passes.batches(), found };
+}
+
+/** Reads the plan's series by the tag sets of its keys. */
+async function openSets(query: QueryRun, plan: RowsPlan, read: Partial<SetsOperation>): Promise<FoundRows> {
+  const source = findAgain(plan.source, query.cluster);
+  const operation: SetsOperation = {
+    kind: "sets",
+    keys: source.tagKeys ?? [],
+    items: aggregateItems(source),
+    tags: [],
+    windows: undefined,
+    mostRows: undefined,
+    reversesSets: false,
+    keepsEmptySets: false,
+    ...read,
+  };
+  const pathTags = source.pathTags && { ...source.pathTags, filtersDevices: true };
+  const fragment = { ...plainFragment(query, source, operation), predicate: source.predicate, pathTags };
+  const replies = await query.openSelect(new Map(source.groups.map((group) => [group, fragment])));
+  const items = source.items.map(
+    ({ text, alias }): SelectItem => ({
+      expression: { kind: "series", path: { text, place: { offset: 0, length: 0 } } },
+      alias,
+    }),
+  );
+  const rows = readSets(query, { ...plan, descending: false }, { by: "tag set", items, operation }, replies);
+  return {
+    ...rows,
+    found: findSeries(
+      source,
+      replies.map(({ series }) => series),
+    ),
+  };
+}
+
+/** A tag set does not distinguish an empty value from a missing tag, but GROUP BY TAGS does. */
+async function refuseEmptyValue(query: QueryRun, source: Source, key: string): Promise<void> {
+  const fragment = { ...plainFragment(query, source, { kind: "listTags", key, limit: 1 }), pathTags: source.pathTags };
+  for (const reply of query.openAll(source.groups, fragment))
+    for await (const { columns } of reply.batches())
+      if (valueAt(columns[0] as Column, 0) === "")
+        throw new RingtideError(
+          "QUERY_TOO_LARGE",
+          `GROUP BY TAGS cannot return this many groups if the tag ${key} has an empty value: use ALIGN BY TAGS, or add the condition TAGS(${key}) != ''`,
+        );
+}
+
+/** The aggregates of all groups in some windows. */
+interface Pass {
+  /** Row 0 is null. */
+  readonly columns: readonly Column[];
+  /** The row for each window and group, in the order of the result. */
+  readonly rows: Uint32Array;
+}
+
+/** Tag sets arrive one after another, but the result is ordered by time. Each pass buffers as many windows as fit. */
+class TagPasses {
+  readonly #query: QueryRun;
+  readonly #plan: RowsPlan;
+  readonly #grid: WindowGrid;
+  readonly #found: Found;
+  readonly #groups: readonly TagGroup[];
+  readonly #positions = new Map<TagSet, number>();
+  readonly #columns: readonly RowColumn[];
+  /** For a column of counts, 1 for each group that has the measurement. The count of such a group is never null. */
+  readonly #hasMeasurement = new Map<number, Uint8Array>();
+
+  constructor(
+    query: QueryRun,
+    plan: RowsPlan,
+    found: Found,
+    groups: readonly TagGroup[],
+    columns: readonly RowColumn[],
+  ) {
+    this.#query = query;
+    this.#plan = plan;
+    this.#grid = gridOf(plan.source);
+    this.#found = found;
+    this.#groups = groups;
+    this.#columns = columns;
+    for (const [at, { set }] of groups.entries()) this.#positions.set(set, at);
+  }
+
+  async *batches(): AsyncGenerator<ColumnBatch> {
+    const { budget, pacer } = this.#query;
+    const { source, descending } = this.#plan;
+    const keys = source.tagKeys ?? [];
+    const groups = this.#groups;
+    const rowBytes = this.#columns.reduce(
+      (bytes, { type }) => bytes + (isBytesType(storedType(type)) ? TEXT_BYTES : NUMBER_BYTES),
+      Uint32Array.BYTES_PER_ELEMENT,
+    );
+    // Joining the batches of a pass copies them, so a pass gets half of the memory.
+    const fitting = Math.floor((budget.maxBytes - budget.usedBytes) / 2 / rowBytes / groups.length);
+    const longest = groups.reduce((length, { set }) => Math.max(length, set.length), 0);
+    const maxRows = Math.min(rowsPerBatch(keys.length + this.#columns.length), rowsToRepeat(longest));
+    for (const windows of windowChunks(this.#grid, Math.max(1, Math.min(fitting, MAX_PASS_WINDOWS)), descending)) {
+      const beforeBytes = budget.usedBytes;
+      const pass = await this.#inOwnRun((run) => this.#read(run, windows));
+      const passBytes = budget.usedBytes - beforeBytes;
+      for (let from = 0; from < pass.rows.length; from += maxRows) {
+        if (pacer.isDue) await pacer.pace();
+        const rows = pass.rows.subarray(from, from + maxRows);
+        const positions = rows.map((_, row) => (from + row) % groups.length);
+        const columns = keys.map((_, key) =>
+          textColumn(Array.from(positions, (at) => groups[at]?.values[key] ?? undefined)),
+        );
+        for (const [at, all] of pass.columns.entries()) {
+          const column = takeColumn(all, rows);
+          const lacksCounts =
+            this.#columns[at]?.aggregate === "count" && positions.some((_, row) => !isPresent(column, row));
+          columns.push(lacksCounts ? await this.#withZeros(column, at, positions) : column);
+        }
+        const times = labelsOf(
+          this.#grid,
+          rows.map((_, row) => windows[Math.floor((from + row) / groups.length)] as number),
+        );
+        yield { rows: rows.length, times, columns };
+      }
+      budget.release(passBytes);
+    }
+  }
+
+  /** A run keeps its replies until it is closed, and there may be many passes. */
+  async #inOwnRun<T>(read: (run: QueryRun) => Promise<T>): Promise<T> {
+    const { cluster, options, signal } = this.#query;
+    const { progress: _, ...ownOptions } = options;
+    const run = new QueryRun(cluster, { ...ownOptions, signal });
+    try {
+      return await read(run);
+    } finally {
+      await run.close();
+    }
+  }
+
+  async #read(run: QueryRun, windows: Uint32Array): Promise<Pass> {
+    const { budget } = this.#query;
+    const { source, descending } = this.#plan;
+    const ascending = Array.from(windows.toSorted());
+    const firsts = ascending.map((window) => this.#grid.first(window));
+    const lasts = ascending.map((window) => this.#grid.last(window));
+    // With these labels, the time of a row is the position of its window.
+    const listed: WindowSpec = { kind: "listed", firsts, lasts, labels: ascending.map((_, at) => BigInt(at)) };
+    const range = intersectRanges(source.range, { from: firsts[0] as bigint, to: lasts.at(-1) as bigint });
+    const read = await openSets(
+      run,
+      { ...this.#plan, source: { ...source, range } },
+      { windows: source.windows && listed },
+    );
+    const places = new Map(
+      read.columns.map(({ item, key, isMissing }, at) => [`${item} ${key}`, isMissing === true ? -1 : at]),
+    );
+    const project = (count: number, sent: readonly Column[]): ColumnBatch => {
+      const columns = this.#columns.map((column) =>
+        withType(sent[places.get(`${column.item} ${column.key}`) ?? -1], column, count),
+      );
+      return { rows: count, times: undefined, columns };
+    };
+    const rows = new Uint32Array(windows.length * this.#groups.length);
+    budget.reserve(rows.byteLength);
+    const buffered = [project(1, [])];
+    let bufferedRows = 1;
+    for await (const next of read.batches) {
+      const batch = partitioned(next);
+      for (const [at, set] of batch.partitions.entries()) {
+        const group = this.#positions.get(set);
+        // A group that was created after the query began is not in the result.
+        if (group === undefined) continue;
+        for (let row = startOf(batch, at); row < (batch.ends[at] as number); row++) {
+          const window = batch.times.offsets[row] as number;
+          rows[(descending ? windows.length - 1 - window : window) * this.#groups.length + group] = bufferedRows + row;
+        }
+      }
+      const projected = project(batch.rows, batch.columns);
+      budget.reserve(batchBytes(projected), "use ALIGN BY TAGS, or select fewer measurements");
+      buffered.push(projected);
+      bufferedRows += batch.rows;
+    }
+    return { columns: concatBatches(buffered).columns, rows };
+  }
+
+  /** Sets the null counts of the groups that have the measurement to 0. `groups` has the group of each row. */
+  async #withZeros(counts: Column, at: number, groups: Uint32Array): Promise<Column> {
+    const hasMeasurement = this.#hasMeasurement.get(at) ?? (await this.#groupsWith(this.#columns[at] as RowColumn));
+    this.#hasMeasurement.set(at, hasMeasurement);
+    const present = new Uint8Array(presenceBytes(groups.length));
+    for (let row = 0; row < groups.length; row++)
+      if (hasMeasurement[groups[row] as number] === 1 || isPresent(counts, row)) setBit(present, row);
+    return { ...counts, present };
+  }
+
+  /** Lists the tag sets again, without the series of all other columns. */
+  async #groupsWith({ item, key }: RowColumn): Promise<Uint8Array> {
+    const { source } = this.#plan;
+    const others = source.patterns.flatMap((pattern, at) =>
+      (this.#found[at] ?? [])
+        .filter(({ measurement }) => measurement !== key || source.items[item]?.patterns.includes(at) !== true)
+        .map((series) => skipKey(pattern, series)),
+    );
+    const mask = new Uint8Array(this.#groups.length);
+    this.#query.budget.reserve(mask.byteLength);
+    if (others.length === 0) return mask.fill(1);
+    const pathTags = source.pathTags && {
+      ...source.pathTags,
+      skipped: new Set([...(source.pathTags.skipped ?? []), ...others]),
+    };
+    await this.#inOwnRun(async (run) => {
+      const { batches } = await openSets(run, { ...this.#plan, source: { ...source, pathTags } }, ONLY_SETS);
+      for await (const batch of batches)
+        for (const set of partitioned(batch).partitions) {
+          const group = this.#positions.get(set);
+          if (group !== undefined) mask[group] = 1;
+        }
+    });
+    return mask;
+  }
+}
+
+/** Series may be dropped or created between two passes, which can change the type that they have in common. */
+function withType(sent: Column | undefined, { name, type }: RowColumn, rows: number): Column {
+  if (sent === undefined) return emptyColumn(type, rows);
+  const column = sent.type === storedType(type) ? sent : castColumn(sent, typeName(type));
+  if (column !== undefined) return column;
+  throw new RingtideError("TYPE_MISMATCH", `the type of ${name} changed during the query: run it again`);
+}

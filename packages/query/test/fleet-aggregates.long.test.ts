@@ -1,0 +1,103 @@
+/** GROUP BY TAGS, and expressions by level, return the same results when a column per host does not fit in memory. */
+import type { DialectName } from "@ringtide/session";
+import { amount } from "@ringtide/testkit/testing";
+import { DataType } from "@ringtide/tsfile";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { alter, clusterOf, write } from "./fleet-support.ts";
+import { Engines } from "./support/engines.ts";
+import { collect } from "./support/test-cluster.ts";
+
+const { DOUBLE, INT32, INT64, TEXT } = DataType;
+const HOSTS = 240;
+/** About 1 KiB per host, which is half of what a column takes. */
+const LITTLE_BYTES = 256 * 1024;
+
+let engines: Engines;
+beforeAll(async () => {
+  engines = await Engines.open();
+  for (let host = 0; host < HOSTS; host++) {
+    const device = `root.g.cpu.dc:${host % 3}.host:h${host}`;
+    write(
+      engines,
+      device,
+      BigInt(host % 7),
+      ["f0", DOUBLE, [host, undefined, 0.5, -3]],
+      ["t", TEXT, ["a", "b", "c", `${host}`]],
+    );
+    if (host % 5 === 4) write(engines, device, 60n, ["a", host % 2 === 0 ? INT32 : INT64, [host, 2]]);
+    if (host % 50 === 0)
+      alter(engines, device, "f0", {
+        tags: new Map([
+          ["host", "stored"],
+          ["rack", ""],
+        ]),
+      });
+  }
+  write(engines, "root.g.cpu.untagged", 1n, ["f0", DOUBLE, [7]]);
+  write(engines, "root.g.cpu", 1n, ["f0", DOUBLE, [9]]);
+});
+afterAll(() => engines.close());
+
+async function resultOf(sql: string, maxMemoryBytes: number, dialect?: DialectName): Promise<unknown> {
+  const cluster = clusterOf(engines, { maxMemoryBytes });
+  const result = await cluster.query(sql, undefined, "UTC", dialect);
+  const rows = await collect(result);
+  expect(cluster.memory.usedBytes).toBe(0);
+  const { columns, notes, hasTime, descending, timesOrdered, operation } = result;
+  return {
+    columns,
+    notes,
+    hasTime,
+    descending,
+    timesOrdered,
+    operation,
+    rows: rows.map(({ time, values }) => `${time} ${values.map(String)}`),
+  };
+}
+
+const FROM = "FROM root.g.cpu.**";
+const BY_HOST = `SELECT avg(f0) ${FROM} GROUP BY TAGS(host)`;
+const BY_LEVEL = `SELECT avg(f0 * 2) ${FROM} GROUP BY LEVEL = 3`;
+
+it.each([
+  BY_HOST,
+  `SELECT count(*), max_value(a) AS top, last_value(t) ${FROM} WHERE time > 5 GROUP BY TAGS(dc, host)`,
+  `SELECT count(f0), sum(nothing) ${FROM} WHERE f0 > 100 GROUP BY TAGS(host, hots)`,
+  `SELECT __endTime, count(a), spread(f0) ${FROM} GROUP BY ([0, 64), 3ms, 1ms), TAGS(host)`,
+  `SELECT first_value(*) ${FROM} GROUP BY ((-4, 8], 2ms), TAGS(host) ORDER BY TIME DESC LIMIT 1100 OFFSET 99`,
+  `SELECT min_time(f0) ${FROM} WHERE time < 9 AND TAGS(host) != 'h1' GROUP BY time(4ms), TAGS(host)`,
+  `SELECT count(f0) ${FROM} WHERE time < 0 AND time > 0 GROUP BY TAGS(host)`,
+  BY_LEVEL,
+  `SELECT count(a + 1), sum(f0), last_value(upper(t)), max_value(abs(a)), avg(-nothing) ${FROM} GROUP BY LEVEL = 2`,
+  `SELECT count(*), median(-f0), percentile(f0, 90) ${FROM} WHERE time != 3 GROUP BY LEVEL = 1`,
+  `SELECT sum(difference(f0)) + 1 FROM root.g.cpu.dc:2.*, root.g.cpu.** GROUP BY ([-4, 12), 3ms, 2ms), LEVEL = 3 ORDER BY TIME DESC`,
+  `SELECT max_value(f0 * 2) ${FROM} WHERE time < 20 GROUP BY time(2ms), LEVEL = 3 FILL(previous) SLIMIT 2`,
+  `SELECT sum(f0 * 2) ${FROM} WHERE time < 9 AND TAGS(host) != 'h1' GROUP BY time(2ms), LEVEL = 1 HAVING count(f0) > 99`,
+])("%s", async (sql) => {
+  expect(await resultOf(sql, LITTLE_BYTES)).toEqual(await resultOf(sql, 64 << 20));
+});
+
+it.each([BY_HOST, BY_LEVEL])("%s keeps the order and names of IoTDB", async (sql) => {
+  expect(await resultOf(sql, LITTLE_BYTES, "iotdb-1")).toEqual(await resultOf(sql, 64 << 20, "iotdb-1"));
+});
+
+it.each([BY_HOST, BY_LEVEL])("%s works where its columns just fit", async (sql) => {
+  const expected = await resultOf(sql, 64 << 20);
+  for (let bytes = 2 * LITTLE_BYTES; bytes < 5 * LITTLE_BYTES; bytes += amount(96, 8) * 1024)
+    expect(await resultOf(sql, bytes)).toEqual(expected);
+  await resultOf(`EXPLAIN ANALYZE ${sql}`, LITTLE_BYTES);
+});
+
+it.each([
+  [`SELECT avg(t) ${FROM} GROUP BY TAGS(host)`, "SQL_SEMANTIC"],
+  [`SELECT count(*) AS n ${FROM} GROUP BY TAGS(host)`, "SQL_SEMANTIC"],
+  [`SELECT avg(upper(t)) ${FROM} GROUP BY LEVEL = 1`, "SQL_SEMANTIC"],
+  // Reading these by tag set or by device would change their results.
+  [`SELECT avg(f0) ${FROM} GROUP BY TAGS(host, rack)`, "QUERY_TOO_LARGE"],
+  [`SELECT avg(f0 * a) ${FROM} GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
+  [`SELECT count(f0 IS NULL) ${FROM} GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
+  [`SELECT avg(f0 * 2) ${FROM} WHERE f0 > 0 GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
+  [`SELECT integral(f0) ${FROM} GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
+])("%s fails with %s", async (sql, code) => {
+  await expect(resultOf(sql, LITTLE_BYTES)).rejects.toMatchObject({ code });
+});
