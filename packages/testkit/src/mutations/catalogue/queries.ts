@@ -54,4 +54,11 @@ export const QUERY_MUTATIONS: readonly Mutation[] = [
     replacement: 'quantifier: "every" } as const',
     what: "NOT requires its condition to be false for every matching series instead of for one",
   },
+  {
+    name: "low-word-read-as-signed",
+    file: `${QUERY}/functions/numbers.ts`,
+    pattern: "* 2 ** 32 + ((halves[row * 2] as number) >>> 0);",
+    replacement: "* 2 ** 32 + (halves[row * 2] as number);",
+    what: "aggregates read the low 32 bits of an INT64 value as a signed number",
+  },
 ];
