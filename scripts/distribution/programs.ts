@@ -16,7 +16,7 @@ const ENTRIES = {
   "compute-worker": "packages/common/src/node/compute-worker.ts",
   "compact-task": "packages/engine/src/writing/compact-task.ts",
   "flush-task": "packages/engine/src/writing/flush-task.ts",
-  "aggregate-task": "packages/query/src/replica/threads/aggregate-task.ts",
+  "aggregate-task": "packages/query/src/replica/pipeline/aggregate-task.ts",
   "parse-task": "packages/ingest/src/lines/parse-task.ts",
   "digest-tasks": "packages/tsfile/src/file/digest-tasks.ts",
   salvage: "packages/tsfile/src/file/salvage.ts",
@@ -32,7 +32,7 @@ const PLACES: Readonly<Record<string, readonly [string, string]>> = {
     'new URL("./compact-task.js", import.meta.url).href',
   ],
   "packages/engine/src/writing/flush-task.ts": ["import.meta.url", 'new URL("./flush-task.js", import.meta.url).href'],
-  "packages/query/src/replica/threads/aggregate-task.ts": [
+  "packages/query/src/replica/pipeline/aggregate-task.ts": [
     "import.meta.url",
     'new URL("./aggregate-task.js", import.meta.url).href',
   ],

@@ -27,7 +27,7 @@ it("when results fill a replica's memory, those that were idle for a minute are 
   const count = await fragmentOf("select count(s) from root.g.d");
   let nowMs = 0;
   const clock: Clock = { ...systemClock, monotonicMs: () => nowMs, shouldYield: () => false };
-  const memory = new FragmentMemory(16_000_000);
+  const memory = new FragmentMemory(700_000);
   const reader = new NaiveReader(16, series, 1000);
   const begin = async (fragment: Uint8Array) => {
     const messages = runFragment(fragment, reader, new AbortController().signal, { clock, memory });

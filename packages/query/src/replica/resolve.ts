@@ -1,5 +1,5 @@
 import { type ByteCache, type Compute, hasWildcard, PathPattern, splitSeries } from "@ringtide/common";
-import type { BlockCounts, EngineReader, ScanPlanner, SchemaView, Series } from "@ringtide/engine";
+import type { BlockCounts, EngineReader, Series } from "@ringtide/engine";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import type { DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
@@ -13,10 +13,7 @@ import { tagGroupOf } from "./series-tags.ts";
 /** What reads of points need. A task in a worker thread has this too. */
 export interface ScanContext {
   readonly fragment: Fragment;
-  readonly reader: Pick<EngineReader, "scanDevice" | "pieces" | "statistics" | "scanDevices"> & {
-    /** A task has no schema. The event loop has looked up its series, and those that are gone have no points. */
-    readonly schema?: SchemaView;
-  };
+  readonly reader: Pick<EngineReader, "scan">;
   readonly budget: MemoryBudget;
   readonly signal: AbortSignal;
   readonly pacer: QueryPacer;
@@ -34,10 +31,8 @@ export interface ScanThreads {
 export interface FragmentThreads extends ScanThreads {
   /** The work of one task, in decoded values. Reads with less stay on the event loop. */
   readonly taskValues: number;
-  readonly planner: ScanPlanner;
   /** The encoded fragment, which is cheaper to pass to a thread than its objects. */
   readonly encoded: Uint8Array;
-  readonly floorOf: ((device: string) => bigint | undefined) | undefined;
   readonly blocks: BlockCounts | undefined;
 }
 
@@ -134,8 +129,7 @@ function matching(text: string, reader: EngineReader): Iterable<Series> {
  * True if the series still exists with the type that the query resolved. If it was dropped, or recreated with another
  * type, it has no values for this query. Do not await between this check and starting the read.
  */
-export function isThere({ schema }: ScanContext["reader"], { device, measurement, type }: ResolvedSeries): boolean {
-  if (schema === undefined) return true;
+export function isThere({ schema }: EngineReader, { device, measurement, type }: ResolvedSeries): boolean {
   const series = schema.find(device, measurement);
   return series !== undefined && seriesTypeOf(series) === type;
 }

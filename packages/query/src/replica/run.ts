@@ -1,47 +1,20 @@
 import { asRingtideError, type Clock, msText, RingtideError, yieldTurn } from "@ringtide/common";
 import type { BlockCounts, EngineReader } from "@ringtide/engine";
 import { type FragmentMemory, MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
-import type { ResolvedSeries } from "../model.ts";
-import { levelOfDevice } from "../operators/aggregate-columns.ts";
-import { columnBytes, filtersEachDevice, runsOfDevices } from "../series.ts";
 import { decodeFragment } from "../wire/fragment.ts";
 import { encodeCounts } from "../wire/message.ts";
-import { runAggregate } from "./aggregate.ts";
 import { AliasReader } from "./alias-reader.ts";
 import { countSeries, listChildren, listDevices, listSeries } from "./browse.ts";
-import { runByDevice } from "./by-device.ts";
 import { CountingReader } from "./counting-reader.ts";
 import { ExpiringReader } from "./expiring-reader.ts";
 import { runFill } from "./fill.ts";
 import { runLast } from "./last.ts";
-import { runLevels } from "./levels.ts";
-import { runRaw } from "./raw.ts";
+import { runSelect } from "./pipeline/run-select.ts";
 import { type ReplicaContext, type ScanThreads, seriesMessages } from "./resolve.ts";
-import { findDevices, namedSeriesOf, seriesToRead } from "./selection.ts";
-import { checkFilterTypes, countTypes } from "./series-types.ts";
-import { runSets } from "./sets/run-sets.ts";
+import { seriesToRead } from "./selection.ts";
+import { countTypes } from "./series-types.ts";
 import { listTags, summarize } from "./summary.ts";
 import { VisibleReader } from "./visible-reader.ts";
-
-/** GROUP BY LEVEL names only the series that determine its columns: the first of each level name, type and patterns. */
-async function firstOfEachLevel(
-  { fragment, budget, pacer }: ReplicaContext,
-  series: readonly ResolvedSeries[],
-  levels: readonly number[],
-): Promise<readonly ResolvedSeries[]> {
-  const firsts = new Map<string, ResolvedSeries>();
-  for (const { device, series: ofDevice } of runsOfDevices(series)) {
-    const place = levelOfDevice(device, levels);
-    for (const one of ofDevice) {
-      if (pacer.isDue) await pacer.pace();
-      const key = `${one.tags ?? place}.${one.measurement} ${one.type} ${one.patterns.join()}`;
-      if (firsts.has(key)) continue;
-      budget.reserve(columnBytes(fragment));
-      firsts.set(key, one);
-    }
-  }
-  return Array.from(firsts.values());
-}
 
 /** The resources that all fragments on a node share. */
 export interface FragmentHost {
@@ -83,10 +56,8 @@ export async function* runFragment(
   const blocks = decoded.countsBlocks ? { inRange: 0, decoded: 0, rows: 0, files: new Set<object>() } : undefined;
   const read = blocks === undefined ? seen : new CountingReader(seen, blocks);
   const { lastSeries, derived } = memory;
-  const { planner } = reader;
-  const floorOf = expiring?.floorOf.bind(expiring);
   const taskValues = pool?.testTaskValues ?? TASK_VALUES;
-  const threads = pool && planner && { ...pool, taskValues, planner, encoded: fragment, floorOf, blocks };
+  const threads = pool && { ...pool, taskValues, encoded: fragment, blocks };
   const context = { fragment: decoded, reader: read, budget, signal, pacer, lastSeries, derived, threads };
   const release = reader.hold();
   const messages = blocks === undefined ? messagesOf(context) : withCounts(messagesOf(context), blocks);
@@ -133,41 +104,31 @@ async function* withCounts(messages: AsyncGenerator<Uint8Array>, blocks: BlockCo
   yield encodeCounts(blocks);
 }
 
-async function* messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> {
+function messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> {
   const { operation } = context.fragment;
   switch (operation.kind) {
     case "listSeries":
-      yield* listSeries(context, operation.limit);
-      return;
+      return listSeries(context, operation.limit);
     case "listDevices":
-      yield* listDevices(context, operation.limit);
-      return;
+      return listDevices(context, operation.limit);
     case "listChildren":
-      yield* listChildren(context);
-      return;
+      return listChildren(context);
     case "listTags":
-      yield* listTags(context, operation);
-      return;
+      return listTags(context, operation);
     case "summary":
-      yield* summarize(context, operation);
-      return;
+      return summarize(context, operation);
     case "count":
-      yield* countSeries(context, operation.level);
-      return;
+      return countSeries(context, operation.level);
     case "countTypes":
-      yield* countTypes(withAliases(context));
-      return;
+      return countTypes(withAliases(context));
     case "last":
-      yield* runLast(withAliases(context));
-      return;
+      return runLast(withAliases(context));
     case "sets":
-      yield* runSets(withAliases(context), operation);
-      return;
     case "raw":
     case "aggregate":
+      return runSelect(withAliases(context), operation);
     case "fill":
-      yield* selectMessages(withAliases(context), operation);
-      return;
+      return fillMessages(withAliases(context), operation);
   }
 }
 
@@ -177,40 +138,11 @@ function withAliases(context: ReplicaContext): ReplicaContext {
   return count ? { ...context, reader: new AliasReader(reader) } : context;
 }
 
-type SelectOperation = Extract<ReplicaContext["fragment"]["operation"], { kind: "raw" | "aggregate" | "fill" }>;
-
-async function* selectMessages(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {
-  const { fragment } = context;
-  if (fragment.streamsDevices === true && operation.kind !== "fill") {
-    const found = await findDevices(context);
-    await checkFilterTypes(context, found);
-    yield* seriesMessages(context, namedSeriesOf(found), found.seriesCount);
-    yield* runByDevice(context, operation, found);
-    return;
-  }
-  if (operation.kind === "aggregate" && operation.levels !== undefined) {
-    const aligns = fragment.predicate !== undefined && !filtersEachDevice(fragment);
-    const read = aligns ? await seriesToRead(context) : await findDevices(context);
-    await checkFilterTypes(context, read);
-    const named =
-      fragment.resumed?.series ??
-      (await firstOfEachLevel(context, "kinds" in read ? namedSeriesOf(read) : read, operation.levels));
-    yield* seriesMessages(context, named);
-    yield* runLevels(context, { ...operation, levels: operation.levels }, read, named);
-    return;
-  }
+async function* fillMessages(
+  context: ReplicaContext,
+  operation: Parameters<typeof runFill>[1],
+): AsyncGenerator<Uint8Array> {
   const series = await seriesToRead(context);
-  await checkFilterTypes(context, series);
   yield* seriesMessages(context, series);
-  switch (operation.kind) {
-    case "raw":
-      yield* runRaw(context, operation, series);
-      return;
-    case "aggregate":
-      yield* runAggregate(context, operation, series);
-      return;
-    case "fill":
-      yield* runFill(context, operation, series);
-      return;
-  }
+  yield* runFill(context, operation, series);
 }

@@ -10,11 +10,11 @@ import { comparePaths, filtersEachDevice, runsOfDevices, seriesBytes } from "../
 import { type TagSet, tagSetOf } from "../set-batch.ts";
 import { choiceKey } from "../wire/fragment.ts";
 import type { Work } from "../work.ts";
+import { paced, sortOrder } from "../work.ts";
 import { type DeviceKind, DeviceKinds, kindBytes, seriesOfDevice, storedSeries } from "./device-kinds.ts";
 import { DevicePaths, deviceOrderOf } from "./device-paths.ts";
 import { type Matched, type ReplicaContext, resolvedAs, resolvedBytes, resolveSeries } from "./resolve.ts";
 import { TagPositions, tagOf } from "./series-tags.ts";
-import { paced, sortOrder } from "./sets/sort-order.ts";
 import { type ChosenDevices, chosenAmong, chosenAtOnce, chosenDevices } from "./tag-index.ts";
 
 /** Consecutive devices that a query reads, with the kind of each. */

@@ -6,9 +6,9 @@ import { leafSeries } from "../plan/range.ts";
 import { measurementKey } from "../resumed.ts";
 import { byDevice, comparePaths, filtersEachDevice } from "../series.ts";
 import type { DeviceKind } from "./device-kinds.ts";
+import { findColumns } from "./pipeline/shapes.ts";
 import { type ReplicaContext, seriesMessages, withFilterSeries } from "./resolve.ts";
 import { deviceLists, type FoundDevices, findDevices } from "./selection.ts";
-import { findColumns } from "./source.ts";
 
 export async function* countTypes(context: ReplicaContext): AsyncGenerator<Uint8Array> {
   const devices = new Map<DeviceKind, number>();

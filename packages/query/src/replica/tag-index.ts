@@ -7,10 +7,10 @@ import { textColumn } from "../columns.ts";
 import type { Predicate } from "../model.ts";
 import { type Judge, judgeOf } from "../operators/judge.ts";
 import { leafSeries } from "../plan/range.ts";
+import { paced, sortOrder } from "../work.ts";
 import { type DevicePaths, deviceOrderOf } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { differentlyTagged, type Tagged, taggedIn, tagOf } from "./series-tags.ts";
-import { paced, sortOrder } from "./sets/sort-order.ts";
 
 /** This many devices are tested or sorted without a pause. */
 const FEW_DEVICES = 256;

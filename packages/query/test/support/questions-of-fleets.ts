@@ -1,5 +1,5 @@
 import { hasCode } from "@ringtide/common";
-import type { DevicesRequest, DeviceVisitor, ScanPlanner, SkippingLastVisitor } from "@ringtide/engine";
+import type { DevicesRequest, ScanOutput, ScanPlanner, ScanRequest, SkippingLastVisitor } from "@ringtide/engine";
 import type { ScanThreads } from "@ringtide/query";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { randomFleetFixed, randomFleetQuestion } from "@ringtide/testkit/sql-model/fleet-questions";
@@ -31,7 +31,7 @@ export class FleetOutcomes {
   undecided = 0;
   /** Runs with little memory that ended in QUERY_TOO_LARGE. */
   refused = 0;
-  /** Of the compared runs: those that called `scanDevices`, did so repeatedly in a group, or called `lastOfDevices`. */
+  /** Of the compared runs: those that scanned several devices, did so repeatedly in a group, or called `lastOfDevices`. */
   scanned = 0;
   scannedInParts = 0;
   streamedLast = 0;
@@ -43,9 +43,9 @@ class WatchedReader extends PassingReader {
   lasts = 0;
   readonly planner = this.reader.planner as ScanPlanner;
 
-  override scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void> {
-    this.scans++;
-    return super.scanDevices(request, visitor);
+  override scan(request: ScanRequest): AsyncGenerator<ScanOutput> {
+    if (request.devices.length > 1) this.scans++;
+    return super.scan(request);
   }
 
   override lastOfDevices(request: DevicesRequest, visitor: SkippingLastVisitor): Promise<void> {

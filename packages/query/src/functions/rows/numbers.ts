@@ -163,4 +163,5 @@ function atPlace(value: number, places: number): number {
 }
 
 /** The optional second input is the number of decimal places; -2 rounds to hundreds. */
-export const round: Preparation = (inputs, parameters) => (inputs.length === 1 ? toWhole : toPlaces)(inputs, parameters);
+export const round: Preparation = (inputs, parameters) =>
+  (inputs.length === 1 ? toWhole : toPlaces)(inputs, parameters);

@@ -1,7 +1,7 @@
 import type { Mutation } from "../mutation.ts";
 
 const TASKS = "packages/engine/src/reading/tasks";
-const QUEUE = "packages/query/src/replica/threads/task-queue.ts";
+const QUEUE = "packages/query/src/replica/pipeline/threads.ts";
 
 export const SCAN_MUTATIONS: readonly Mutation[] = [
   {
@@ -26,7 +26,7 @@ export const SCAN_MUTATIONS: readonly Mutation[] = [
     pattern: "const result = await output;",
     replacement:
       "const result = await output.catch(() => undefined);\n" +
-      "if (result === undefined) { running.shift(); budget.chargeTask(-bytes); return true; }",
+      "if (result === undefined) { running.shift(); budget.chargeTask(-bytes); return; }",
     what: "an aggregate leaves out the rows of a task that has failed",
     scenario: "scans",
   },

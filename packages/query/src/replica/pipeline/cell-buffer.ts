@@ -1,0 +1,100 @@
+/* Aggregates the batches of a scan. The event loop and the tasks of worker threads both use it. */
+import type { ScanBatch, ScanRequest, StatisticsBatch } from "@ringtide/engine";
+import { Accumulators } from "../../functions/accumulators.ts";
+import type { Fragment } from "../../model.ts";
+import { Aggregation, type CellBounds } from "../../operators/aggregation.ts";
+import { isUndivided, type WindowGrid, wholeRange, windowGrid } from "../../operators/window-grid.ts";
+import type { Work } from "../../work.ts";
+import type { PlannedShape } from "./model.ts";
+
+export type AggregatedShape = Omit<PlannedShape, "layout" | "sources">;
+
+/** For each device of a scan, its shape and the partition whose cells get its rows. */
+export interface CellOwners {
+  readonly shapes: readonly AggregatedShape[];
+  readonly partitionOf: Uint32Array;
+}
+
+const STATISTICS_PER_STEP = 256;
+
+export function gridOf({ operation, range }: Fragment): WindowGrid {
+  return "windows" in operation && operation.windows !== undefined ? windowGrid(operation.windows) : wholeRange(range);
+}
+
+/** Has one aggregation for each shape, so that an accumulator sees one type. The results combine the shapes. */
+export class CellBuffer {
+  readonly grid: WindowGrid;
+  readonly aggregations = new Map<AggregatedShape, Aggregation>();
+  bounds: CellBounds;
+  sizeBytes = 0;
+  /** The part of `sizeBytes` that depends on the values, such as texts. */
+  valueBytes = 0;
+  /** What to tell the user if the cells exceed the query's memory. */
+  advice: string | undefined;
+
+  constructor(grid: WindowGrid, bounds: CellBounds) {
+    this.grid = grid;
+    this.bounds = bounds;
+  }
+
+  aggregationOf(shape: AggregatedShape): Aggregation {
+    let aggregation = this.aggregations.get(shape);
+    if (aggregation === undefined) {
+      const calls = shape.aggregates.map(({ name, series, type }) => ({ name, inputs: [series], type }));
+      const types = shape.series.slice(0, shape.selected).map(({ type }) => type);
+      const accumulators = new Accumulators(calls, types, (bytes, advice) => {
+        this.sizeBytes += bytes;
+        this.valueBytes += bytes;
+        this.advice ??= advice;
+      });
+      aggregation = new Aggregation(accumulators, this.grid, this.bounds);
+      this.aggregations.set(shape, aggregation);
+    }
+    return aggregation;
+  }
+
+  /** Tells a scan where statistics can replace points. */
+  statisticsHint(shapes: readonly AggregatedShape[]): ScanRequest["statistics"] {
+    const isOneWindow = this.grid.count === 1;
+    return {
+      isOneWindow,
+      takesSeries: (device, series) =>
+        this.aggregationOf(shapes[device] as AggregatedShape).accumulators.takesStatistics(series),
+      takesSpan: (base, first, last) => isOneWindow || isUndivided(this.grid, base, first, last),
+    };
+  }
+
+  /** Pauses after each bounded step and at the end, so that the caller can check `sizeBytes`. */
+  *add(batch: ScanBatch | StatisticsBatch, { shapes, partitionOf }: CellOwners): Work<void> {
+    if (batch.kind === "statistics") {
+      let steps = 0;
+      for (const { device, series, base, statistics } of batch.entries) {
+        this.change(shapes[device] as AggregatedShape, (aggregation) =>
+          aggregation.updateFromStatistics(partitionOf[device] as number, series, base, statistics),
+        );
+        if (++steps % STATISTICS_PER_STEP === 0) yield;
+      }
+      return yield;
+    }
+    const { count, ids: devices, from, to } = batch.runs;
+    const shape = shapes[devices[0] as number] as AggregatedShape;
+    const ids = new Uint32Array(count);
+    for (let run = 0; run < count; run++) ids[run] = partitionOf[devices[run] as number] as number;
+    const steps = this.aggregationOf(shape).update(batch.columns, batch.times, { count, ids, from, to }, batch.series);
+    while (this.change(shape, () => steps.next()).done !== true) yield;
+  }
+
+  narrow(bounds: CellBounds): void {
+    this.bounds = bounds;
+    for (const shape of this.aggregations.keys()) this.change(shape, (aggregation) => aggregation.narrow(bounds));
+  }
+
+  /** Runs a function that may allocate or free cells, and counts their memory. */
+  change<T>(shape: AggregatedShape, apply: (aggregation: Aggregation) => T): T {
+    const aggregation = this.aggregationOf(shape);
+    const beforeBytes = aggregation.sizeBytes;
+    const result = apply(aggregation);
+    this.sizeBytes += aggregation.sizeBytes - beforeBytes;
+    return result;
+  }
+}

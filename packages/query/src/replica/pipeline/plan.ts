@@ -1,0 +1,355 @@
+/* Translates the released `raw`, `aggregate` and `sets` fragments into the one plan that replicas run. */
+import { RingtideError } from "@ringtide/common";
+import { DataType, rowNumbers } from "@ringtide/tsfile";
+import { gathersTogether } from "../../functions/aggregates.ts";
+import type { AggregateColumn, AggregateItem, Fragment, ResolvedSeries, SetsOperation } from "../../model.ts";
+import { aggregateColumns, columnKey, keyedColumns, levelOfDevice } from "../../operators/aggregate-columns.ts";
+import { commonType } from "../../operators/common-type.ts";
+import { foldPlan } from "../../operators/level.ts";
+import { SetLayout } from "../../operators/set-layout.ts";
+import { measurementKey } from "../../resumed.ts";
+import { byDevice, columnBytes, filtersEachDevice, isSelected, runsOfDevices } from "../../series.ts";
+import type { DeviceKind } from "../device-kinds.ts";
+import { type ReplicaContext, withFilterSeries } from "../resolve.ts";
+import {
+  type DeviceList,
+  deviceLists,
+  type FoundDevices,
+  findDevices,
+  findMembers,
+  namedSeries,
+  namedSeriesOf,
+  seriesToRead,
+  tagOfMember,
+} from "../selection.ts";
+import { checkFilterTypes } from "../series-types.ts";
+import { gridOf } from "./cell-buffer.ts";
+import { DevicesEncoder, RowsEncoder, SetsEncoder } from "./encoders.ts";
+import type { Encoder, PartitionedList, Pivot, PlannedShape, ReplicaPlan } from "./model.ts";
+import { maxMessageBytes } from "./pass.ts";
+import { compileShape, isOneDevice, kindOf, type Shape } from "./shapes.ts";
+
+type RawOperation = Extract<Fragment["operation"], { kind: "raw" }>;
+type AggregateOperation = Extract<Fragment["operation"], { kind: "aggregate" }>;
+export type SelectOperation = RawOperation | AggregateOperation | SetsOperation;
+
+export interface Selection {
+  /** The series from which the coordinator derives the columns, and the number of all series if there are more. */
+  readonly named: readonly ResolvedSeries[];
+  readonly seriesCount?: number;
+  /** Call it after the series are sent. The coordinator finds type errors in them first, and may run another query. */
+  readonly plan: () => ReplicaPlan;
+}
+
+const UNLIMITED = Number.POSITIVE_INFINITY;
+
+export async function select(context: ReplicaContext, operation: SelectOperation): Promise<Selection> {
+  const { fragment, pacer } = context;
+  if (operation.kind === "sets") return await selectSets(context, operation);
+
+  const levels = operation.kind === "aggregate" ? operation.levels : undefined;
+  const alignsDevices = fragment.predicate !== undefined && !filtersEachDevice(fragment);
+  const listsSeries = fragment.streamsDevices !== true && (levels === undefined || alignsDevices);
+  const read = listsSeries ? await seriesToRead(context) : await findDevices(context);
+  if (fragment.predicate !== undefined) await checkFilterTypes(context, read);
+  const series = "kinds" in read ? namedSeriesOf(read) : read;
+
+  if (operation.kind === "aggregate" && levels !== undefined) {
+    const named = fragment.resumed?.series ?? (await firstOfEachLevel(context, series, levels));
+    return { named, plan: () => levelsPlan(context, { ...operation, levels }, read, named) };
+  }
+  if ("kinds" in read)
+    return { named: series, seriesCount: read.seriesCount, plan: () => streamedDevicesPlan(context, operation, read) };
+  if (operation.kind === "raw" && !fragment.byDevice)
+    return { named: series, plan: () => alignedRowsPlan(context, operation, series) };
+
+  const paths: string[] = [];
+  const kinds: DeviceKind[] = [];
+  for (const part of alignsDevices ? [] : await byDevice(pacer, series)) {
+    if (pacer.isDue) await pacer.pace();
+    paths.push(part.device);
+    kinds.push(kindOfDevice(context, part.series));
+  }
+  const list = alignsDevices ? alignedList(fragment, series) : { paths, kinds };
+  if (operation.kind === "aggregate" && !fragment.byDevice)
+    return { named: series, plan: () => seriesPlan(context, operation, series, list) };
+  return { named: series, plan: () => listedDevicesPlan(context, operation, list) };
+}
+
+/** GROUP BY LEVEL names only the series that determine its columns: the first of each level name, type and patterns. */
+async function firstOfEachLevel(
+  { fragment, budget, pacer }: ReplicaContext,
+  series: readonly ResolvedSeries[],
+  levels: readonly number[],
+): Promise<readonly ResolvedSeries[]> {
+  const firsts = new Map<string, ResolvedSeries>();
+  for (const { device, series: ofDevice } of runsOfDevices(series)) {
+    const place = levelOfDevice(device, levels);
+    for (const one of ofDevice) {
+      if (pacer.isDue) await pacer.pace();
+      const key = `${one.tags ?? place}.${one.measurement} ${one.type} ${one.patterns.join()}`;
+      if (firsts.has(key)) continue;
+      budget.reserve(columnBytes(fragment));
+      firsts.set(key, one);
+    }
+  }
+  return Array.from(firsts.values());
+}
+
+/** Adds the series that the filter of each device reads. */
+function kindOfDevice({ fragment, reader }: ReplicaContext, series: readonly ResolvedSeries[]): DeviceKind {
+  if (fragment.predicate === undefined) return kindOf(series);
+  const { device } = series[0] as ResolvedSeries;
+  return kindOf(withFilterSeries({ device, series }, fragment, reader), series.length);
+}
+
+/** Presents all series as one device. */
+function alignedList(fragment: Fragment, series: readonly ResolvedSeries[], selectsAll = false): DeviceList {
+  const selected = selectsAll ? series : series.filter((one) => isSelected(one, fragment));
+  const isFiltered = !selectsAll && fragment.predicate !== undefined;
+  const all = isFiltered ? [...selected, ...series.filter((one) => !isSelected(one, fragment))] : selected;
+  if (all[0] === undefined) return { paths: [], kinds: [] };
+  return { paths: [all[0].device], kinds: [kindOf(all, selected.length)] };
+}
+
+function partitionByDevice({ paths, kinds }: DeviceList, encoder: Encoder): PartitionedList {
+  return { paths, kinds, partitionOf: rowNumbers(0, paths.length), starts: rowNumbers(0, paths.length + 1), encoder };
+}
+
+/** Returns a function that calls `plan` once for all kinds with the same series. */
+function shapeCache(plan: (kind: DeviceKind) => PlannedShape): ReplicaPlan["shapeOf"] {
+  const byKind = new WeakMap<DeviceKind, PlannedShape>();
+  const bySeries = new Map<string, PlannedShape>();
+  let recentKind: DeviceKind | undefined;
+  let recent: PlannedShape | undefined;
+  const find = (kind: DeviceKind): PlannedShape => {
+    if (recent !== undefined && haveSameSeries(kind, recent)) return recent;
+    // Most queries have one shape, and need no key.
+    if (recent === undefined) return plan(kind);
+    if (bySeries.size === 0) bySeries.set(seriesKeyOf(recent), recent);
+    const key = seriesKeyOf(kind);
+    const shape = bySeries.get(key) ?? plan(kind);
+    bySeries.set(key, shape);
+    return shape;
+  };
+  return (kind) => {
+    if (kind !== recentKind) {
+      const known = byKind.get(kind);
+      recent = known ?? find(kind);
+      recentKind = kind;
+      if (known === undefined) byKind.set(kind, recent);
+    }
+    return recent as PlannedShape;
+  };
+}
+
+function seriesKeyOf({ series, selected, stored }: DeviceKind): string {
+  return JSON.stringify([selected, series.map(measurementKey), stored.map(({ measurement }) => measurement)]);
+}
+
+function haveSameSeries(a: DeviceKind, b: DeviceKind): boolean {
+  if (a.selected !== b.selected || a.series.length !== b.series.length) return false;
+  return a.series.every(({ measurement, type, patterns }, at) => {
+    const other = b.series[at] as ResolvedSeries;
+    const hasSameNames = measurement === other.measurement && a.stored[at]?.measurement === b.stored[at]?.measurement;
+    const hasSamePatterns =
+      patterns.length === other.patterns.length && patterns.every((pattern, i) => pattern === other.patterns[i]);
+    return hasSameNames && type === other.type && hasSamePatterns;
+  });
+}
+
+/** Returns a function for the aggregates of a kind. FROM may list thousands of devices, with items for each. */
+function aggregatesOf(items: readonly AggregateItem[], isPartial: boolean): (kind: DeviceKind) => AggregateColumn[] {
+  const ofPatterns = Map.groupBy(items.keys(), (at) => items[at]?.pattern);
+  return ({ series }) => {
+    const patterns = new Set(series.flatMap((one) => one.patterns));
+    const positions = Array.from(patterns).flatMap((pattern) => ofPatterns.get(pattern) ?? []);
+    const own = positions.sort((a, b) => a - b).map((at) => items[at] as AggregateItem);
+    return aggregateColumns(own, series, isPartial);
+  };
+}
+
+/** Gives a shape a column for each of its aggregates, or without them for each selected series. */
+function withOwnColumns(shape: Shape, aggregates?: readonly AggregateColumn[]): PlannedShape {
+  const layout = (aggregates ?? shape.series.slice(0, shape.selected)).map(({ type }) => type);
+  return { ...shape, aggregates: aggregates ?? [], layout, sources: layout.map((_, at) => at) };
+}
+
+/** What the plans of `raw` and `aggregate` have in common. */
+function basePlan(context: ReplicaContext, operation: RawOperation | AggregateOperation): Omit<ReplicaPlan, "lists"> {
+  const { fragment } = context;
+  const isRaw = operation.kind === "raw";
+  const aggregates = isRaw ? undefined : aggregatesOf(operation.items, operation.levels !== undefined);
+  return {
+    shapeOf: shapeCache((kind) => withOwnColumns(compileShape(context, kind, fragment.predicate), aggregates?.(kind))),
+    aggregation: isRaw ? undefined : { grid: gridOf(fragment), keepsEmptyWindows: true, pivot: undefined },
+    maxPartitionRows: isRaw ? operation.offset + (operation.limit ?? UNLIMITED) : UNLIMITED,
+    maxRows: UNLIMITED,
+    needsOnlyLast: false,
+  };
+}
+
+/** Raw rows with a column for each series. */
+function alignedRowsPlan(
+  context: ReplicaContext,
+  operation: RawOperation,
+  series: readonly ResolvedSeries[],
+): ReplicaPlan {
+  const { fragment } = context;
+  const predicate = operation.filter === "later" ? undefined : fragment.predicate;
+  const filtersDevices = predicate !== undefined && filtersEachDevice(fragment);
+  const list = alignedList(fragment, series, operation.filter === "later" || filtersDevices);
+  const filteredDevice = (own: readonly ResolvedSeries[]): Shape =>
+    compileShape(context, kindOfDevice(context, own), predicate);
+  const shapeOf = shapeCache((kind) => {
+    if (!filtersDevices) return withOwnColumns(compileShape(context, kind, predicate));
+    if (isOneDevice(series)) return withOwnColumns(filteredDevice(series));
+    return withOwnColumns(compileShape(context, kind, undefined, filteredDevice));
+  });
+  const encoder = new RowsEncoder(fragment, () => shapeOf(list.kinds[0] as DeviceKind));
+  return { ...basePlan(context, operation), shapeOf, lists: [partitionByDevice(list, encoder)] };
+}
+
+/** ALIGN BY DEVICE for a coordinator that has the list of all series. */
+function listedDevicesPlan(
+  context: ReplicaContext,
+  operation: RawOperation | AggregateOperation,
+  list: DeviceList,
+): ReplicaPlan {
+  const plan = basePlan(context, operation);
+  const encoder = new RowsEncoder(context.fragment, (device) => plan.shapeOf(list.kinds[device] as DeviceKind));
+  return { ...plan, lists: [partitionByDevice(list, encoder)] };
+}
+
+/** ALIGN BY DEVICE over any number of devices. */
+function streamedDevicesPlan(
+  context: ReplicaContext,
+  operation: RawOperation | AggregateOperation,
+  found: FoundDevices,
+): ReplicaPlan {
+  const plan = basePlan(context, operation);
+  const partitioned = (list: DeviceList): PartitionedList => {
+    const shapeOf = (device: number): PlannedShape => plan.shapeOf(list.kinds[device] as DeviceKind);
+    return partitionByDevice(list, new DevicesEncoder(context.fragment, list.paths, shapeOf));
+  };
+  async function* allLists(): AsyncGenerator<PartitionedList> {
+    for await (const list of deviceLists(context, found)) yield partitioned(list);
+  }
+  return { ...plan, lists: found.hasMore ? allLists() : [partitioned(found.first)], maxRows: plan.maxPartitionRows };
+}
+
+/** A row for each window, with these columns. */
+function pivotedPlan(
+  { fragment }: ReplicaContext,
+  plan: Omit<ReplicaPlan, "lists">,
+  { paths, kinds }: DeviceList,
+  aggregates: readonly AggregateColumn[],
+  pivot: Omit<Pivot, "layout">,
+): ReplicaPlan {
+  const layout = aggregates.map(({ type }) => type);
+  const encoder = new RowsEncoder(fragment, () => ({ layout, aggregates }));
+  const list = { paths, kinds, partitionOf: new Uint32Array(paths.length), starts: [0, paths.length], encoder };
+  const aggregation = plan.aggregation && { ...plan.aggregation, pivot: { ...pivot, layout } };
+  return { ...plan, aggregation, lists: layout.length === 0 ? [] : [list] };
+}
+
+/** A column for each aggregate of each series. */
+function seriesPlan(
+  context: ReplicaContext,
+  operation: AggregateOperation,
+  series: readonly ResolvedSeries[],
+  list: DeviceList,
+): ReplicaPlan {
+  const plan = basePlan(context, operation);
+  const columns = aggregateColumns(operation.items, series, false);
+  const ofSeries = Map.groupBy(columns.keys(), (at) => series[(columns[at] as AggregateColumn).series]);
+  const columnsOf = (kind: DeviceKind): number[] =>
+    plan.shapeOf(kind).aggregates.map(({ name, series: at }) => {
+      return ofSeries.get(kind.series[at])?.find((column) => columns[column]?.name === name) ?? -1;
+    });
+  return pivotedPlan(context, plan, list, columns, { columnsOf, allLists: undefined });
+}
+
+/** GROUP BY LEVEL or TAGS: a column for each partial aggregate of each level name. */
+function levelsPlan(
+  context: ReplicaContext,
+  operation: AggregateOperation & { readonly levels: readonly number[] },
+  read: FoundDevices | readonly ResolvedSeries[],
+  named: readonly ResolvedSeries[],
+): ReplicaPlan {
+  const { items, levels } = operation;
+  const together = items.find(({ name }) => gathersTogether(name));
+  if (together !== undefined)
+    throw new RingtideError("UNSUPPORTED", `GROUP BY LEVEL does not support ${together.name} across several series`);
+  const plan = basePlan(context, operation);
+  const parts = aggregateColumns(items, named, true);
+  const merged = foldPlan(keyedColumns(parts, named, levels));
+  const places = new Map(merged.map(({ item, aggregate, key }, at) => [columnKey(item, aggregate, key), at]));
+  const columnsOf = (kind: DeviceKind): number[] =>
+    keyedColumns(plan.shapeOf(kind).aggregates, kind.series, levels).map(({ item, aggregate, key, type }) => {
+      // A series that was created after the query began may have no column, or a type that does not fit in it.
+      const column = places.get(columnKey(item, aggregate, key)) ?? -1;
+      const columnType = merged[column]?.type;
+      return columnType !== undefined && commonType(columnType, type) === columnType ? column : -1;
+    });
+  // The first series of a column represents all of them.
+  const columns = merged.map(({ sources, type }) => ({ ...(parts[sources[0] as number] as AggregateColumn), type }));
+  const list = "kinds" in read ? read.first : alignedList(context.fragment, read);
+  const allLists = "kinds" in read && read.hasMore ? () => deviceLists(context, read) : undefined;
+  return pivotedPlan(context, plan, list, columns, { columnsOf, allLists });
+}
+
+/** ALIGN BY TAGS: all devices have the same columns, and only windows with points have a row. */
+async function selectSets(context: ReplicaContext, operation: SetsOperation): Promise<Selection> {
+  const { fragment, budget, pacer } = context;
+  const { items, windows, mostRows = UNLIMITED } = operation;
+  const together = items.find(({ name }) => name !== undefined && gathersTogether(name));
+  if (together !== undefined)
+    throw new RingtideError("UNSUPPORTED", `replicas cannot merge ${together.name} by tag set`);
+  const members = await findMembers(context, operation);
+  const named = fragment.resumed?.series ?? namedSeries(members);
+  const columns = new SetLayout(items, named);
+  const layout = columns.columns.map(({ type }) => type);
+  const partialsOf = items[0]?.name && aggregatesOf(items as readonly AggregateItem[], true);
+  const shapeOf = shapeCache((kind) => {
+    // A count travels as DOUBLE, which needs no bigint for each window.
+    const aggregates = partialsOf?.(kind).map((one) =>
+      one.name === "count" ? { ...one, type: DataType.DOUBLE } : one,
+    );
+    const sources = layout.map(() => -1);
+    if (aggregates === undefined)
+      for (const { column, series } of columns.inputsOf(kind.series)) sources[column] = series;
+    for (const [at, { item, name, series }] of aggregates?.entries() ?? []) {
+      const { measurement } = kind.series[series] as ResolvedSeries;
+      sources[columns.placeOf({ item, aggregate: name, measurement })] = at;
+    }
+    return { ...compileShape(context, kind, fragment.predicate), aggregates: aggregates ?? [], layout, sources };
+  });
+  // The coordinator can skip series of unsuitable types only before the first message.
+  for (const kind of members.distinctKinds) {
+    if (pacer.isDue) await pacer.pace();
+    shapeOf(kind);
+  }
+
+  const list: PartitionedList = {
+    paths: members.paths,
+    kinds: members.kinds,
+    partitionOf: members.setOf,
+    starts: members.starts,
+    tagOf: (device, key) => tagOfMember(members, device, key),
+    encoder: new SetsEncoder(operation, members, layout, maxMessageBytes(budget)),
+  };
+  const isLast =
+    partialsOf === undefined
+      ? fragment.descending && mostRows === 1
+      : windows === undefined && items.every(({ name }) => name === "last_value" || name === "max_time");
+  const plan: ReplicaPlan = {
+    lists: [list],
+    shapeOf,
+    aggregation: partialsOf && { grid: gridOf(fragment), keepsEmptyWindows: false, pivot: undefined },
+    maxPartitionRows: mostRows,
+    maxRows: UNLIMITED,
+    needsOnlyLast: isLast && fragment.predicate === undefined,
+  };
+  return { named, seriesCount: members.seriesCount, plan: () => plan };
+}

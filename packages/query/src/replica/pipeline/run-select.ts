@@ -1,0 +1,271 @@
+/*
+ * The replica's pipeline for every SELECT of rows or aggregates:
+ *
+ *   fragment → select → scan → filter → aggregate or reorder → encode
+ */
+import type { StatisticsBatch, TimeRange } from "@ringtide/engine";
+import { sliceBatch } from "@ringtide/tsfile";
+import type { CellBounds } from "../../operators/aggregation.ts";
+import { intersectRanges, isEmptyRange } from "../../ranges.ts";
+import { encodeSeries } from "../../wire/message.ts";
+import { paced, type Work } from "../../work.ts";
+import type { DeviceKind } from "../device-kinds.ts";
+import type { ReplicaContext } from "../resolve.ts";
+import { type DeviceList, partOfList } from "../selection.ts";
+import { CellBuffer } from "./cell-buffer.ts";
+import { partitionedResults, pivotedResults, windowsPerBatch } from "./cell-results.ts";
+import type { PartitionedList, PlannedAggregation, PlannedShape, ReplicaPlan, ResultBatch } from "./model.ts";
+import { maxMessageBytes, Pass } from "./pass.ts";
+import { type SelectOperation, select } from "./plan.ts";
+import { RowBuffer, withLayout } from "./row-buffer.ts";
+import { type DeviceScan, scanDevices, scanLastPoints, scanRows } from "./scan.ts";
+import { type FilteredBatch, rowsInRuns } from "./shapes.ts";
+import { type AggregatedScan, aggregateOnThreads } from "./threads.ts";
+
+/** From this many rows on, a scan of its own adds little to the cost of a device. */
+const LARGE_DEVICE_ROWS = 4096;
+/** A list of at most this many devices may have large ones, so its first device is read as a sample. */
+const FEW_DEVICES = 1000;
+
+export async function* runSelect(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {
+  const { pacer } = context;
+  const selection = await select(context, operation);
+  for (const message of encodeSeries(selection.named, selection.seriesCount)) {
+    yield message;
+    if (pacer.isDue) await pacer.pace();
+  }
+
+  const plan = selection.plan();
+  const reader = new PassReader(context, plan);
+  for await (const list of plan.lists) {
+    for (const pass of reader.passesOver(list)) {
+      // A scan yields only after it has worked for a while itself, so many short scans never would.
+      if (pacer.isDue) await pacer.pace();
+      for await (const batch of await reader.read(pass)) {
+        reader.countSent(batch);
+        for (const message of list.encoder.encode(batch)) {
+          yield message;
+          if (pacer.isDue) await pacer.pace();
+        }
+      }
+    }
+    if (reader.isDone) return;
+    for (const message of list.encoder.finish()) {
+      yield message;
+      if (pacer.isDue) await pacer.pace();
+    }
+  }
+}
+
+interface PlannedScan extends DeviceScan {
+  readonly shapes: readonly PlannedShape[];
+}
+
+/** Chooses the passes of a plan, and reads them. */
+class PassReader {
+  readonly #context: ReplicaContext;
+  readonly #plan: ReplicaPlan;
+  /** The rows that the limits still allow. */
+  #remainingRows: number;
+  #remainingPartitionRows = 0;
+  /** The rows that were read for the current partitions. */
+  #readRows = 0;
+
+  constructor(context: ReplicaContext, plan: ReplicaPlan) {
+    this.#context = context;
+    this.#plan = plan;
+    this.#remainingRows = plan.maxRows;
+  }
+
+  get isDone(): boolean {
+    return this.#remainingRows === 0;
+  }
+
+  countSent({ parts }: ResultBatch): void {
+    for (const { rows } of parts.values()) {
+      this.#remainingRows -= rows;
+      this.#remainingPartitionRows -= rows;
+    }
+  }
+
+  /** Each pass is sized by the one before it, which must have been read and sent. */
+  *passesOver(list: PartitionedList): Generator<Pass> {
+    const { fragment, budget } = this.#context;
+    const { aggregation, maxPartitionRows, maxRows } = this.#plan;
+    const positions = this.#positions();
+    if (isEmptyRange(positions) || maxPartitionRows === 0) return;
+    const pass = new Pass(list, positions, fragment.descending, budget);
+    // The coordinator may need only the first devices, and large ones are better streamed than buffered.
+    let isSample = fragment.byDevice && list.paths.length <= FEW_DEVICES;
+    const isLimited = Number.isFinite(maxRows);
+    pass.nextPartitions(isSample || isLimited ? 1 : list.paths.length);
+    if (aggregation !== undefined && pass.endPartition === 1) {
+      // Unless some of them are empty, the first windows are all that a limit needs.
+      const windows = aggregation.keepsEmptyWindows
+        ? windowsPerBatch(aggregation.pivot?.layout.length ?? 1)
+        : Math.min(maxPartitionRows, aggregation.grid.count);
+      pass.limitPositions(windows);
+    }
+    while (!pass.isDone && !this.isDone) {
+      const { first } = pass;
+      this.#readRows = 0;
+      this.#remainingPartitionRows = Math.min(maxPartitionRows, this.#remainingRows);
+      let passes = 0;
+      do {
+        passes++;
+        yield pass;
+      } while (this.#remainingPartitionRows > 0 && pass.nextInPartition());
+
+      const devices = pass.end - first;
+      const areLarge = this.#readRows >= devices * LARGE_DEVICE_ROWS;
+      if (passes > 1 || (areLarge && aggregation === undefined)) pass.nextPartitions(1);
+      else pass.nextPartitions(isSample && !areLarge && !isLimited ? list.paths.length : devices * pass.growth);
+      isSample = false;
+    }
+  }
+
+  read(pass: Pass): AsyncIterable<ResultBatch> | Promise<Iterable<ResultBatch>> {
+    const { aggregation, needsOnlyLast } = this.#plan;
+    if (aggregation !== undefined) return this.#aggregate(pass, aggregation);
+    return pass.end - pass.first === 1 && !needsOnlyLast ? this.#stream(pass) : this.#reorder(pass);
+  }
+
+  #positions(): TimeRange {
+    const { range } = this.#context.fragment;
+    if (this.#plan.aggregation === undefined) return range;
+    const { grid, keepsEmptyWindows } = this.#plan.aggregation;
+    if (keepsEmptyWindows) return { from: 0n, to: BigInt(grid.count - 1) };
+    return { from: BigInt(grid.firstEndingFrom(range.from)), to: BigInt(grid.lastBeginningBy(range.to)) };
+  }
+
+  #scanOf(
+    { list, first, end }: Pass,
+    range: TimeRange,
+    devices: DeviceList = partOfList(list, first, end),
+  ): PlannedScan {
+    const { tagOf } = list;
+    const shapes = devices.kinds.map(this.#plan.shapeOf);
+    return { paths: devices.paths, shapes, range, tagOf: tagOf && ((device, key) => tagOf(first + device, key)) };
+  }
+
+  #rowScanOf(pass: Pass): PlannedScan {
+    const maxRows = Number.isFinite(this.#remainingPartitionRows) ? this.#remainingPartitionRows : undefined;
+    return { ...this.#scanOf(pass, pass.positions), descending: pass.descending, maxRows };
+  }
+
+  /** The rows of one device are in order already, and need no buffer. */
+  async *#stream(pass: Pass): AsyncGenerator<ResultBatch> {
+    const scan = this.#rowScanOf(pass);
+    const shape = scan.shapes[0] as PlannedShape;
+    for await (const all of scanRows(this.#context, scan)) {
+      const batch = withLayout(sliceBatch(all, 0, Math.min(all.rows, this.#remainingPartitionRows)), shape);
+      this.#readRows += batch.rows;
+      yield { devices: [pass.first], rows: [batch.rows], parts: new Map([[shape.layout, batch]]) };
+      if (this.#remainingPartitionRows === 0) return;
+    }
+  }
+
+  async #reorder(pass: Pass): Promise<Iterable<ResultBatch>> {
+    const { pacer, budget } = this.#context;
+    const scan = this.#rowScanOf(pass);
+    const buffer = new RowBuffer(pass, scan.shapes, this.#remainingPartitionRows);
+    const beforeRows = this.#readRows;
+    await this.#scan({ ...scan, needsDevice: (device) => buffer.needsDevice(device) }, (batch) =>
+      buffer.add(batch as FilteredBatch),
+    );
+    const order = await paced(buffer.sort(), pacer);
+    // The scan has also returned rows of the devices that were left to the next pass.
+    this.#readRows = beforeRows + order.length;
+    return buffer.results(order.subarray(0, this.#remainingRows), maxMessageBytes(budget));
+  }
+
+  async #aggregate(pass: Pass, { grid, pivot, keepsEmptyWindows }: PlannedAggregation): Promise<Iterable<ResultBatch>> {
+    const { fragment, budget } = this.#context;
+    const buffer = new CellBuffer(grid, this.#boundsOf(pass));
+    const { from, to } = buffer.bounds;
+    const range = intersectRanges(fragment.range, { from: grid.first(from), to: grid.last(to - 1) });
+    if (pivot === undefined) {
+      const scan = this.#scanOf(pass, range);
+      const partitionOf = pass.list.partitionOf.subarray(pass.first, pass.end);
+      await this.#aggregateScan(pass, buffer, { ...scan, partitionOf, partitions: pass.endPartition - pass.partition });
+      return partitionedResults(buffer, pass, scan.shapes, {
+        keepsEmptyWindows,
+        maxPartitionRows: this.#remainingPartitionRows,
+        // The names of the partitions take the rest of a message.
+        maxBatchBytes: maxMessageBytes(budget) / 2,
+      });
+    }
+    const kinds = new Map<DeviceKind, number>();
+    for await (const devices of pivot.allLists?.() ?? [pass.list]) {
+      const partitionOf = numberKinds(devices.kinds, kinds);
+      const scan = this.#scanOf(pass, range, devices);
+      await this.#aggregateScan(pass, buffer, { ...scan, partitionOf, partitions: kinds.size });
+    }
+    return pivotedResults(buffer, pivot, kinds, this.#plan.shapeOf, pass.descending);
+  }
+
+  async #aggregateScan(pass: Pass, buffer: CellBuffer, all: AggregatedScan): Promise<void> {
+    const fit = (): void => this.#fitCells(pass, buffer);
+    const scanHere = (scan: AggregatedScan): Promise<void> => {
+      const statistics = buffer.statisticsHint(scan.shapes);
+      const needsDevice = (device: number): boolean =>
+        (scan.partitionOf[device] as number) < buffer.bounds.endPartition;
+      return this.#scan({ ...scan, statistics, needsDevice }, function* (batch) {
+        for (const _ of buffer.add(batch, scan)) yield fit();
+      });
+    };
+    if (isEmptyRange(all.range) || all.paths.length === 0) return;
+    if (!this.#plan.needsOnlyLast && (await aggregateOnThreads(this.#context, all, { buffer, fit, scanHere })))
+      this.#readRows = Number.POSITIVE_INFINITY;
+    else await scanHere(all);
+  }
+
+  /** Halves the pass until its cells fit. A single cell may take all memory of the query. */
+  #fitCells(pass: Pass, buffer: CellBuffer): void {
+    while (buffer.sizeBytes > pass.maxBytes) {
+      const partitions = pass.endPartition - pass.partition;
+      const windows = buffer.bounds.to - buffer.bounds.from;
+      if (partitions > 1) pass.endBeforePartition(pass.partition + Math.ceil(partitions / 2));
+      else if (windows > 1) pass.limitPositions(Math.ceil(windows / 2));
+      else break;
+      buffer.narrow(this.#boundsOf(pass));
+    }
+    pass.charge(buffer.sizeBytes, buffer.advice);
+  }
+
+  #boundsOf({ positions, endPartition }: Pass): CellBounds {
+    const isPivoted = this.#plan.aggregation?.pivot !== undefined;
+    return {
+      from: Number(positions.from),
+      to: Number(positions.to) + 1,
+      endPartition: isPivoted ? Number.POSITIVE_INFINITY : endPartition,
+    };
+  }
+
+  async #scan(all: DeviceScan, add: (batch: FilteredBatch | StatisticsBatch) => Work<void>): Promise<void> {
+    const { pacer } = this.#context;
+    // The engine cannot wait while it passes last points, so their small batches are added without pauses.
+    const batches = this.#plan.needsOnlyLast
+      ? scanLastPoints(this.#context, all, (batch) => void Array.from(add(batch)))
+      : scanDevices(this.#context, all);
+    for await (const batch of batches) {
+      if (batch.kind === "rows") this.#readRows += rowsInRuns(batch.runs);
+      for (const _ of add(batch)) if (pacer.isDue) await pacer.pace();
+      if (pacer.isDue) await pacer.pace();
+    }
+  }
+}
+
+/** Returns the number of each device's kind, and adds new kinds to `numbers`. */
+function numberKinds(kinds: readonly DeviceKind[], numbers: Map<DeviceKind, number>): Uint32Array {
+  const ofDevices = new Uint32Array(kinds.length);
+  for (let device = 0, number = 0; device < kinds.length; device++) {
+    const kind = kinds[device] as DeviceKind;
+    if (device === 0 || kind !== kinds[device - 1]) {
+      number = numbers.get(kind) ?? numbers.size;
+      if (number === numbers.size) numbers.set(kind, number);
+    }
+    ofDevices[device] = number;
+  }
+  return ofDevices;
+}

@@ -1,0 +1,206 @@
+/* What the pipeline reads from a device, and which of its rows pass the filter. Worker threads use this too. */
+import type { Runs, ScanBatch } from "@ringtide/engine";
+import { type ColumnBatch, DataType, sliceBatch, type TimeVector, takeRows } from "@ringtide/tsfile";
+import type { QueryPacer } from "../../budget.ts";
+import { constantText, projectColumns, rowsToRepeat } from "../../columns.ts";
+import type { Fragment, Predicate, ResolvedSeries } from "../../model.ts";
+import { type BlockTest, compileBlockTest } from "../../operators/block-filter.ts";
+import { type FilterColumn, rowsWithValues } from "../../operators/filter.ts";
+import { isSimple, type Judge, judgeOf } from "../../operators/judge.ts";
+import { mergeMask } from "../../operators/row-mask.ts";
+import { filtersEachDevice, isSkipped } from "../../series.ts";
+import { tagOperand } from "../../set-batch.ts";
+import { type DeviceKind, storedSeries } from "../device-kinds.ts";
+import type { ScanContext } from "../resolve.ts";
+import { filteredTags } from "../selection.ts";
+
+/** Devices with the same series share a shape, whatever their partitions, so that a scan returns them in one batch. */
+export interface Shape extends DeviceKind {
+  readonly filter: RowFilter | undefined;
+  /** Set if the series belong to several devices. Their rows are aligned by time, and count as those of one device. */
+  readonly aligned: AlignedDevices | undefined;
+}
+
+export interface AlignedDevices {
+  readonly paths: readonly string[];
+  readonly shapes: readonly Shape[];
+  /** For each series, its position among the selected series of all these devices. */
+  readonly columns: readonly number[];
+}
+
+export type TagLookup = (device: number, key: string) => string | undefined;
+
+export interface FilteredBatch extends ScanBatch {
+  /** Set if the batch has only the rows of its runs, in memory that no scan reuses. */
+  readonly isCopy?: true;
+}
+
+export function kindOf(series: readonly ResolvedSeries[], selected = series.length): DeviceKind {
+  return { series, selected, stored: series.map(storedSeries) };
+}
+
+/** Throws TYPE_MISMATCH if the predicate does not suit the series. `shapeOfDevice` serves devices that are aligned. */
+export function compileShape(
+  context: ScanContext,
+  kind: DeviceKind,
+  predicate: Predicate | undefined,
+  shapeOfDevice = (series: readonly ResolvedSeries[]): Shape => compileShape(context, kindOf(series), undefined),
+): Shape {
+  const { series, selected, stored } = kind;
+  const filter = predicate && new RowFilter(context, kind, predicate);
+  if (isOneDevice(series)) return { series, selected, stored, filter, aligned: undefined };
+
+  const devices = Map.groupBy(series.keys(), (at) => (series[at] as ResolvedSeries).device);
+  const shapes: Shape[] = [];
+  const columns = new Array<number>(series.length).fill(0);
+  let column = 0;
+  for (const positions of devices.values()) {
+    shapes.push(shapeOfDevice(positions.map((at) => series[at] as ResolvedSeries)));
+    for (const at of positions) columns[at] = column++;
+  }
+  return { series, selected, stored, filter, aligned: { paths: Array.from(devices.keys()), shapes, columns } };
+}
+
+export function isOneDevice(series: readonly ResolvedSeries[]): boolean {
+  return series.every(({ device }) => device === series[0]?.device);
+}
+
+/** Returns a function that finds the columns for a series of the predicate. */
+export function findColumns(
+  fragment: Fragment,
+  series: readonly ResolvedSeries[],
+): (text: string) => readonly FilterColumn[] {
+  const columns = series.map((one, index) => ({ index, type: one.type, name: one.path }));
+  if (filtersEachDevice(fragment)) {
+    return (text) =>
+      columns.filter(
+        ({ index, type }) =>
+          series[index]?.measurement === text && !isSkipped(fragment, text, { measurement: text, type }),
+      );
+  }
+  const patterns = [...fragment.patterns, ...fragment.filterPatterns];
+  return (text) => {
+    const wanted = new Set(patterns.flatMap((pattern, at) => (pattern === text ? [at] : [])));
+    return columns.filter((column) => series[column.index]?.patterns.some((at) => wanted.has(at)));
+  };
+}
+
+/** What a row of a text column takes besides its characters. */
+const OFFSET_BYTES = 4;
+/** If the runs cover less than this share of a batch, copying them costs less than evaluating all rows. */
+const MIN_COVERED_SHARE = 1 / 8;
+
+/** The WHERE clause for the devices of one shape. Tags become constant columns after those of the series. */
+class RowFilter {
+  readonly needsBlock: BlockTest;
+  readonly tagKeys: readonly string[];
+  readonly #evaluate: Judge;
+  readonly #pacer: QueryPacer;
+  readonly #selected: readonly number[];
+  readonly #hasOwnSeries: boolean;
+  readonly #needsValue: boolean;
+  readonly #minCoveredShare: number;
+
+  constructor({ fragment, pacer }: ScanContext, { series, selected }: DeviceKind, predicate: Predicate) {
+    const { operation } = fragment;
+    this.tagKeys = filteredTags(predicate);
+    const tagColumns = this.tagKeys.map((key, at) => {
+      return { index: series.length + at, type: DataType.TEXT, name: tagOperand(key) };
+    });
+    const tags = Map.groupBy(tagColumns, ({ name }) => name);
+    const findSeries = findColumns(fragment, series);
+    const find = (text: string): readonly FilterColumn[] => tags.get(text) ?? findSeries(text);
+    this.#evaluate = judgeOf(predicate, find, pacer);
+    const blockTest = compileBlockTest(predicate, find);
+    this.needsBlock = (statisticsOf) => blockTest((at) => (at < series.length ? statisticsOf(at) : undefined));
+    this.#pacer = pacer;
+    this.#selected = Array.from({ length: selected }, (_, at) => at);
+    this.#hasOwnSeries = selected < series.length;
+    // A scan returns no row without a value, so only the filter's own series can add such rows.
+    this.#needsValue = this.#hasOwnSeries && !(operation.kind === "raw" && operation.filter === "mark");
+    // An expression may fail, so it must not see rows that the query does not read.
+    this.#minCoveredShare = isSimple(predicate) ? MIN_COVERED_SHARE : 1;
+  }
+
+  /** Returns the passing rows with the selected columns, or undefined if there are none. */
+  apply(all: ScanBatch, tagOf: TagLookup | undefined): FilteredBatch | undefined | Promise<FilteredBatch | undefined> {
+    const isSparse = rowsInRuns(all.runs) < this.#minCoveredShare * all.rows;
+    const batch = isSparse ? copyRows(all, findRows(all.runs, undefined)) : all;
+    const mask = this.tagKeys.length === 0 ? this.#evaluate(batch) : this.#evaluateWithTags(batch, tagOf);
+    return mask instanceof Uint8Array ? this.#keep(batch, mask) : mask.then((done) => this.#keep(batch, done));
+  }
+
+  async #evaluateWithTags(batch: ScanBatch, tagOf: TagLookup | undefined): Promise<Uint8Array> {
+    const { runs } = batch;
+    const mask = new Uint8Array(batch.rows);
+    for (let run = 0; run < runs.count; run++) {
+      const values = this.tagKeys.map((key) => tagOf?.(runs.ids[run] as number, key) ?? "");
+      const maxRows = rowsToRepeat(values.reduce((sum, { length }) => sum + OFFSET_BYTES + length, 0));
+      const end = runs.to[run] as number;
+      for (let from = runs.from[run] as number; from < end; from += maxRows) {
+        if (this.#pacer.isDue) await this.#pacer.pace();
+        const { rows, times, columns } = sliceBatch(batch, from, Math.min(end, from + maxRows));
+        const tags = values.map((value) => constantText(value, rows));
+        const part = this.#evaluate({ rows, times, columns: [...columns, ...tags] });
+        mask.set(part instanceof Uint8Array ? part : await part, from);
+      }
+    }
+    return mask;
+  }
+
+  #keep(batch: ScanBatch, mask: Uint8Array): FilteredBatch | undefined {
+    // Checking for values would decode the selected columns of a block.
+    if (!mask.includes(1)) return undefined;
+    if (this.#needsValue) mergeMask("and", mask, rowsWithValues(batch, this.#selected));
+    if (!this.#hasOwnSeries && !mask.includes(0)) return batch;
+    const passing = findRows(batch.runs, mask);
+    return passing.rows.length === 0 ? undefined : copyRows(projectColumns(batch, this.#selected), passing);
+  }
+}
+
+export function rowsInRuns({ count, from, to }: Runs): number {
+  let rows = 0;
+  for (let run = 0; run < count; run++) rows += (to[run] as number) - (from[run] as number);
+  return rows;
+}
+
+/** Row numbers, and the runs that these rows form when they are copied. */
+interface FoundRows {
+  readonly rows: Uint32Array;
+  readonly runs: Runs;
+}
+
+function findRows(all: Runs, mask: Uint8Array | undefined): FoundRows {
+  const rows = new Uint32Array(rowsInRuns(all));
+  const ids = new Uint32Array(all.count);
+  const from = new Uint32Array(all.count);
+  const to = new Uint32Array(all.count);
+  let count = 0;
+  let kept = 0;
+  for (let run = 0; run < all.count; run++) {
+    const first = kept;
+    for (let row = all.from[run] as number, end = all.to[run] as number; row < end; row++) {
+      // This has no branch on the mask, which the processor could not predict.
+      rows[kept] = row;
+      kept += mask === undefined ? 1 : (mask[row] as number);
+    }
+    if (kept === first) continue;
+    ids[count] = all.ids[run] as number;
+    from[count] = first;
+    to[count++] = kept;
+  }
+  return { rows: rows.subarray(0, kept), runs: { count, ids, from, to } };
+}
+
+function copyRows(batch: ColumnBatch, { rows, runs }: FoundRows): FilteredBatch {
+  const { times, columns } = takeRows(batch, rows);
+  return {
+    kind: "rows",
+    rows: rows.length,
+    times: times as TimeVector,
+    columns,
+    runs,
+    series: undefined,
+    isCopy: true,
+  };
+}

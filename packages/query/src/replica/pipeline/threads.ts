@@ -1,0 +1,178 @@
+/* Runs the parts of a large aggregate on worker threads, and merges their cells. */
+import { RingtideError } from "@ringtide/common";
+import type { ScanPart, ScanTask } from "@ringtide/engine";
+import { throwIfAborted } from "../../budget.ts";
+import type { FragmentThreads, ReplicaContext } from "../resolve.ts";
+import { AGGREGATE_TASK, type AggregateInput, type AggregateOutput } from "./aggregate-task.ts";
+import type { AggregatedShape, CellBuffer, CellOwners } from "./cell-buffer.ts";
+import { type DeviceScan, requestOf } from "./scan.ts";
+
+/** The cost of returning one window of one series from a thread, in decoded values. */
+const CELL_VALUES = 16;
+/** The second task is queued, so that a thread does not wait for the event loop or for an earlier task. */
+const TASKS_PER_THREAD = 2;
+/** The read buffers of a task. */
+const READ_BYTES = 1024 * 1024;
+/** Every task has all aligned series, so a filter that aligns more of them runs on the event loop. */
+const MAX_ALIGNED_SERIES = 1024;
+
+export interface AggregatedScan extends Omit<DeviceScan, "shapes">, CellOwners {
+  /** The number of partitions that the devices have. */
+  readonly partitions: number;
+}
+
+export interface CellTarget {
+  readonly buffer: CellBuffer;
+  /** Called after cells were added. It may narrow the buffer's bounds. */
+  readonly fit: () => void;
+  /** Aggregates devices on the event loop. */
+  readonly scanHere: (scan: AggregatedScan) => Promise<void>;
+}
+
+/** Returns false, without reading anything, if the scan is too small or its functions cannot run on threads. */
+export async function aggregateOnThreads(
+  context: ReplicaContext,
+  scan: AggregatedScan,
+  target: CellTarget,
+): Promise<boolean> {
+  const { threads, reader } = context;
+  const { buffer } = target;
+  const { aligned, filter, series, selected } = scan.shapes[0] as AggregatedShape;
+  if (threads === undefined || (aligned !== undefined && series.length > MAX_ALIGNED_SERIES)) return false;
+  // A thread has neither the paths nor the schema, so it knows no tags.
+  if (filter !== undefined && filter.tagKeys.length > 0) return false;
+  const isMergeable = (shape: AggregatedShape, at: number): boolean =>
+    (at > 0 && shape === scan.shapes[at - 1]) || buffer.aggregationOf(shape).accumulators.isMergeable;
+  if (!scan.shapes.every(isMergeable)) return false;
+
+  const { taskValues } = threads;
+  const partitionValues = CELL_VALUES * (buffer.bounds.to - buffer.bounds.from) * selected;
+  // The devices of a task share their cells only if there are few partitions.
+  const sharesCells = scan.partitions < scan.paths.length && scan.partitions * partitionValues < taskValues;
+  const request = requestOf(context, { ...scan, statistics: buffer.statisticsHint(scan.shapes) });
+  const parts = await reader.split?.(request, {
+    taskValues,
+    resultValues: sharesCells ? (scan.partitions * partitionValues) / scan.paths.length : partitionValues,
+    alignsDevices: aligned !== undefined,
+    isForced: threads.testTaskValues !== undefined,
+  });
+  if (parts === undefined) return false;
+  await runParts(context, threads, scan, target, parts);
+  return true;
+}
+
+interface RunningTask {
+  readonly task: ScanTask;
+  readonly shapes: readonly AggregatedShape[];
+  readonly bytes: number;
+  readonly output: Promise<AggregateOutput>;
+}
+
+/**
+ * Runs as many tasks at a time as the memory allows. Results are merged in the order of the parts, so sums depend
+ * neither on timing nor on the number of threads. However it ends, no task is left running or charged.
+ */
+async function runParts(
+  { budget, signal, pacer }: ReplicaContext,
+  threads: FragmentThreads,
+  all: AggregatedScan,
+  { buffer, fit, scanHere }: CellTarget,
+  parts: AsyncIterable<ScanPart>,
+): Promise<void> {
+  const stop = new Int32Array(new SharedArrayBuffer(4));
+  const queued = new AbortController();
+  const cancel = (): void => {
+    Atomics.store(stop, 0, 1);
+    queued.abort(new RingtideError("QUERY_CANCELLED", "the query no longer needs this task"));
+  };
+  // A view would be cloned with its whole buffer.
+  const fragment = new Uint8Array(threads.encoded);
+  const running: RunningTask[] = [];
+  const mergeFirst = async (): Promise<void> => {
+    const { task, shapes, bytes, output } = running[0] as RunningTask;
+    const result = await output;
+    throwIfAborted(signal);
+    if (result.counts !== undefined && threads.blocks !== undefined) task.addCounts(result.counts, threads.blocks);
+    for (const [at, state] of result.states.entries()) {
+      buffer.change(shapes[at] as AggregatedShape, (aggregation) => aggregation.merge(state));
+      fit();
+      if (pacer.isDue) await pacer.pace();
+    }
+    running.shift();
+    budget.chargeTask(-bytes);
+  };
+  signal.addEventListener("abort", cancel);
+  try {
+    for await (const part of parts) {
+      const { task } = part;
+      const scan = scanOfPart(all, part);
+      if (task === undefined) {
+        while (running.length > 0) await mergeFirst();
+        await scanHere(scan);
+        continue;
+      }
+      const { input, shapes, resultBytes } = describeTask(scan, buffer);
+      if (resultBytes === 0) continue;
+      const bytes = READ_BYTES + task.sizeBytes + resultBytes;
+      const mayStart = (): boolean => running.length < TASKS_PER_THREAD * threads.count && budget.hasRoomForTask(bytes);
+      while (running.length > 0 && !mayStart()) await mergeFirst();
+      throwIfAborted(signal);
+      budget.chargeTask(bytes);
+      const output = task.run((data, files) => {
+        // A signal of its own for each task: Node.js warns about more than ten listeners on one.
+        const options = { transfer: [data.bytes.buffer], files, signal: AbortSignal.any([queued.signal]) };
+        return threads.compute.run(AGGREGATE_TASK, { ...input, fragment, data, stop }, options);
+      });
+      // A failure is thrown when it is the task's turn.
+      output.catch(() => undefined);
+      running.push({ task, shapes, bytes, output });
+    }
+    while (running.length > 0) await mergeFirst();
+  } finally {
+    signal.removeEventListener("abort", cancel);
+    if (running.length > 0) cancel();
+    await Promise.allSettled(running.map(({ output }) => output));
+    for (const { bytes } of running) budget.chargeTask(-bytes);
+  }
+}
+
+function scanOfPart(all: AggregatedScan, { devices, range }: ScanPart): AggregatedScan {
+  if (all.shapes[0]?.aligned !== undefined) return { ...all, range };
+  return {
+    paths: devices.map((device) => all.paths[device] as string),
+    shapes: devices.map((device) => all.shapes[device] as AggregatedShape),
+    partitionOf: new Uint32Array(devices.map((device) => all.partitionOf[device] as number)),
+    partitions: Math.min(all.partitions, devices.length),
+    range,
+  };
+}
+
+interface TaskDescription {
+  readonly input: Omit<AggregateInput, "fragment" | "data" | "stop">;
+  readonly shapes: readonly AggregatedShape[];
+  /** An upper bound. It is 0 if the pass needs none of the task's cells. */
+  readonly resultBytes: number;
+}
+
+function describeTask(scan: AggregatedScan, buffer: CellBuffer): TaskDescription {
+  const { range, partitionOf } = scan;
+  const { grid, bounds } = buffer;
+  const from = Math.max(bounds.from, grid.firstEndingFrom(range.from));
+  const to = Math.max(from, Math.min(bounds.to, grid.lastBeginningBy(range.to) + 1));
+  const shapeOf = new Uint32Array(partitionOf.length);
+  const shapes: AggregatedShape[] = [];
+  let resultBytes = 0;
+  for (const [shape, devices] of Map.groupBy(shapeOf.keys(), (device) => scan.shapes[device] as AggregatedShape)) {
+    let needed = 0;
+    for (const device of devices) {
+      shapeOf[device] = shapes.length;
+      if ((partitionOf[device] as number) < bounds.endPartition) needed++;
+    }
+    shapes.push(shape);
+    const cellBytes = 1 + buffer.aggregationOf(shape).accumulators.cellBytes;
+    resultBytes += Math.min(needed, scan.partitions) * (to - from) * cellBytes;
+  }
+  const sent = shapes.map(({ series, selected, stored, aggregates }) => ({ series, selected, stored, aggregates }));
+  const input = { range, bounds: { ...bounds, from, to }, shapes: sent, shapeOf, partitionOf: partitionOf.slice() };
+  return { input, shapes, resultBytes };
+}
