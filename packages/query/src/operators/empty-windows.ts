@@ -91,17 +91,20 @@ class AllWindows {
     const { count } = this.#grid;
     let window = this.#window;
     let left = this.#left;
-    const needsRow = () => left > 0 && window >= 0 && window < count;
+    let labels: Labels | undefined;
     for (let at = 0, row = 0; at < partitions.length; at++) {
       if (at > 0 || partitions[at] !== this.#partition) {
-        if (needsRow()) return false;
+        if (left > 0 && window >= 0 && window < count) return false;
         window = descending ? count - 1 : 0;
         left = maxRows;
       }
       for (const end = ends[at] as number; row < end; row++, left--, window += this.#step) {
-        if (!needsRow()) return false;
-        const { from, base, offsets } = this.#labelsAround(window);
-        if (times.offsets[row] !== offsets[window - from] || times.base !== base) return false;
+        if (left === 0 || window < 0 || window >= count) return false;
+        if (labels === undefined || window < labels.from || window >= labels.to) {
+          labels = this.#labelsAround(window);
+          if (labels.base !== times.base) return false;
+        }
+        if (times.offsets[row] !== labels.offsets[window - labels.from]) return false;
       }
     }
     this.#partition = partitions.at(-1);

@@ -112,15 +112,12 @@ export function rowsPerBatch(columns: number, maxCells = MAX_CELLS): number {
  * Aligns streams by time: one row per distinct timestamp, with the columns of all streams concatenated. It buffers one
  * batch per stream.
  */
-export async function* mergeByTime(
-  streams: readonly TypedStream[],
-  options: MergeOptions,
-): AsyncGenerator<ColumnBatch> {
+export function mergeByTime(streams: readonly TypedStream[], options: MergeOptions): AsyncGenerator<ColumnBatch> {
   const [only] = streams;
-  if (only !== undefined && streams.length === 1) {
-    yield* passOn(only, options);
-    return;
-  }
+  return only !== undefined && streams.length === 1 ? passOn(only, options) : alignStreams(streams, options);
+}
+
+async function* alignStreams(streams: readonly TypedStream[], options: MergeOptions): AsyncGenerator<ColumnBatch> {
   const cursors = streams.map((stream) => new Cursor(stream, options));
   const allColumns = cursors.reduce((count, { types }) => count + types.length, 0);
   const mostRows = rowsPerBatch(allColumns, MAX_CELLS_WITH_BLANKS);
@@ -166,7 +163,7 @@ async function* passOn({ batches }: TypedStream, { budget, pacer }: MergeOptions
 
 async function refillAll(cursors: readonly Cursor[], pacer: QueryPacer): Promise<void> {
   for (let at = 0; at < cursors.length; at += REFILLS_AT_ONCE) {
-    await pacer.pace();
+    if (pacer.isDue) await pacer.pace();
     await Promise.all(cursors.slice(at, at + REFILLS_AT_ONCE).map((cursor) => cursor.refill()));
   }
 }
