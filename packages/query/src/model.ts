@@ -480,7 +480,7 @@ export type Step =
       readonly quantifier: "any" | "all";
       readonly items: readonly PlannedColumn[] | undefined;
     }
-  | { readonly kind: "sort"; readonly keys: readonly PlannedKey[]; readonly mostRows: number | undefined }
+  | { readonly kind: "sort"; readonly keys: readonly PlannedKey[]; readonly maxRows: number | undefined }
   /** Removes the hidden columns. */
   | { readonly kind: "hide" };
 

@@ -105,15 +105,15 @@ export function isSelected(series: ResolvedSeries, { patterns }: { readonly patt
 }
 
 /** The matching series of each pattern: first the selected patterns, then the filter patterns. */
-export type Found = readonly (readonly ResolvedSeries[])[];
+export type MatchedSeries = readonly (readonly ResolvedSeries[])[];
 
 /** True if there is at least one pattern and every pattern has a match. */
-function hasAll(found: Found): boolean {
+function hasAll(found: MatchedSeries): boolean {
   return found.length > 0 && found.every(({ length }) => length > 0);
 }
 
 /** Collects the series of each pattern from all groups, in path order or in the order that the client expects. */
-export function findSeries(source: Source, groups: readonly (readonly ResolvedSeries[])[]): Found {
+export function findSeries(source: Source, groups: readonly (readonly ResolvedSeries[])[]): MatchedSeries {
   const found: ResolvedSeries[][] = [...source.patterns, ...source.filterPatterns].map(() => []);
   for (const series of groups) for (const one of series) for (const pattern of one.patterns) found[pattern]?.push(one);
   for (const matches of found) matches.sort((a, b) => comparePaths(a.path, b.path));
@@ -126,7 +126,7 @@ export function findSeries(source: Source, groups: readonly (readonly ResolvedSe
  * wildcard is not an error, and neither is an unmatched item if the answer style lacks `requiresSeries`. A condition on
  * tags may leave out any series.
  */
-export function checkFound(source: Source, found: Found): void {
+export function checkFound(source: Source, found: MatchedSeries): void {
   if (hasAll(found) || source.keepsMissing === true || source.pathTags?.condition !== undefined) return;
   const texts = [...source.patterns, ...source.filterPatterns];
   const places = placesOf(texts);
@@ -145,7 +145,7 @@ function placesOf(texts: readonly string[]): ReadonlyMap<string, number> {
   return new Map(texts.map((text, at) => [text, at]));
 }
 
-function requireOne(names: readonly string[], places: ReadonlyMap<string, number>, found: Found): void {
+function requireOne(names: readonly string[], places: ReadonlyMap<string, number>, found: MatchedSeries): void {
   if (!names.every(isExact) || names.some((name) => (found[places.get(name) ?? -1]?.length ?? 0) > 0)) return;
   const message = `no series ${names.slice(0, 3).join(", ")}`;
   const computed = computationIn(names[0] ?? "");
@@ -162,7 +162,7 @@ export function computationIn(path: string): string | undefined {
 }
 
 /** Returns the unmatched patterns among the FROM paths, the items and the filter operands. */
-export function missingNames(source: Source, found: Found): string[] {
+export function missingNames(source: Source, found: MatchedSeries): string[] {
   if (hasAll(found)) return [];
   const { patterns: selected, filterPatterns, items, compared, pathTags } = source;
   const texts = [...selected, ...filterPatterns];

@@ -4,7 +4,7 @@ import { type ColumnBatch, columnAt, columnFromValues, DataType, timesFromBigint
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { MemoryBudget, QueryPacer } from "../src/budget.ts";
-import { fillRows } from "../src/operators/fill-rows.ts";
+import { fillRows } from "../src/operators/fill.ts";
 import { limitEachPartition } from "../src/operators/limit.ts";
 import { reverseRows } from "../src/operators/reverse.ts";
 import { PartitionList, partitioned, splitBatch } from "../src/partitions.ts";

@@ -29,12 +29,12 @@ async function* batchesOf(types: readonly DataType[], rows: readonly (readonly (
 async function sorted(
   batches: AsyncIterable<ColumnBatch>,
   keys: readonly SortKey[],
-  mostRows: number | undefined,
+  maxRows: number | undefined,
   budget = new MemoryBudget(1 << 30),
 ): Promise<unknown[]> {
   const pacer = new QueryPacer(systemClock, new AbortController().signal);
   const numbers: unknown[] = [];
-  for await (const { rows, columns } of sortRows(batches, { keys, mostRows, budget, pacer })) {
+  for await (const { rows, columns } of sortRows(batches, { keys, maxRows, budget, pacer })) {
     const last = columns.at(-1);
     for (let row = 0; row < rows; row++) numbers.push(last && valueAt(last, row));
   }
@@ -62,7 +62,7 @@ it.each(seeds(20))("the first rows are those of a plain sort (SEED=%i)", async (
   const rows = Array.from({ length: dice.pick([1, 50, 40_000]) }, () =>
     types.map((type) => (dice.chance(0.05) ? null : (VALUES[type]?.(dice) ?? null))),
   );
-  const mostRows = dice.pick([1, 10, 3000, undefined]);
+  const maxRows = dice.pick([1, 10, 3000, undefined]);
   const expected = rows
     .map((row, number) => ({ row, number }))
     .sort((a, b) => {
@@ -76,8 +76,8 @@ it.each(seeds(20))("the first rows are those of a plain sort (SEED=%i)", async (
       return 0;
     })
     .map(({ number }) => number)
-    .slice(0, mostRows);
-  expect(await sorted(batchesOf(types, rows, dice.pick([7, 1000, 16_384])), keys, mostRows)).toEqual(expected);
+    .slice(0, maxRows);
+  expect(await sorted(batchesOf(types, rows, dice.pick([7, 1000, 16_384])), keys, maxRows)).toEqual(expected);
 });
 
 it.each([

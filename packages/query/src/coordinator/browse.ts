@@ -5,7 +5,7 @@ import { predicateOf, splitByTime } from "../plan/range.ts";
 import { devicesBelow } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { noteNothing } from "./notes.ts";
-import { type Asked, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
+import { type FragmentRequest, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 import { tagKeysBelow } from "./tag-lists.ts";
 
 /** The path and filter of a SHOW or COUNT statement. */
@@ -27,7 +27,7 @@ export async function browse(run: QueryRun, { path, where }: Browsed, operation:
   return replies;
 }
 
-function conditionOf({ cluster, options }: QueryRun, where: Search | undefined): Partial<Asked> {
+function conditionOf({ cluster, options }: QueryRun, where: Search | undefined): Partial<FragmentRequest> {
   if (where === undefined) return {};
   if (!knows(cluster, "seriesProperties"))
     throw new RingtideError("UNSUPPORTED", "SHOW and COUNT do not support WHERE until all nodes have this version");
@@ -42,7 +42,7 @@ function conditionOf({ cluster, options }: QueryRun, where: Search | undefined):
 async function checkKey(run: QueryRun, path: string, key: string, replies: readonly GroupReply[]): Promise<void> {
   const { hasNotes, requiresTagKey } = run.answers;
   if ((!hasNotes && !requiresTagKey) || (await hasRows(replies))) return;
-  const anyValue: Asked = {
+  const anyValue: FragmentRequest = {
     ...plainFragment(run, { patterns: ["root"], range: ALL_TIMES }, { kind: "listSeries", limit: 1 }),
     search: { kind: "tag", key, value: "", isPart: true },
   };

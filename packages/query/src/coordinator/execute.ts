@@ -19,8 +19,8 @@ import {
 import { computeColumns } from "../operators/compute.ts";
 import type { StepContext } from "../operators/context.ts";
 import { addEmptyWindows } from "../operators/empty-windows.ts";
-import { zeroCounts } from "../operators/fill-rows.ts";
-import { filterRows } from "../operators/filter-rows.ts";
+import { zeroCounts } from "../operators/fill.ts";
+import { filterRows } from "../operators/filter.ts";
 import { lastRows } from "../operators/last-rows.ts";
 import { foldLevels } from "../operators/level.ts";
 import { limitCountedPartitions, limitEachPartition, limitPartitions, limitRows } from "../operators/limit.ts";
@@ -35,7 +35,7 @@ import { addWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { mapBatches } from "../partitions.ts";
 import { intersectRanges } from "../ranges.ts";
-import { checkFound, type Found, findSeries } from "../series.ts";
+import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
 import { operationFor } from "../wire/fragment.ts";
 import { explain, WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
@@ -47,7 +47,7 @@ import { readSets } from "./merge-sets.ts";
 import { mergeTimes } from "./merge-times.ts";
 import { notedBatches, noteGroupedKeys, noteSelected } from "./notes.ts";
 import { prepareSelect } from "./prepare.ts";
-import { type Asked, closingBatches, plainFragment, QueryRun } from "./reply.ts";
+import { closingBatches, type FragmentRequest, plainFragment, QueryRun } from "./reply.ts";
 import { show } from "./show.ts";
 import { sourcesOf } from "./sources.ts";
 
@@ -127,7 +127,7 @@ interface PlanRun extends StepContext {
 }
 
 interface PlanRows extends Rows {
-  readonly found: Found;
+  readonly found: MatchedSeries;
 }
 
 type Operator<S extends Step = Step> = (rows: Rows, step: S, run: PlanRun) => Rows | Promise<Rows>;
@@ -159,9 +159,9 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
     ...rows,
     batches: rowsWithoutNull(rows.batches, nullablePlaces(rows.columns, items), quantifier),
   }),
-  sort: (rows, { keys, mostRows }, { budget, pacer }) => ({
+  sort: (rows, { keys, maxRows }, { budget, pacer }) => ({
     ...rows,
-    batches: sortRows(rows.batches, { keys: sortKeys(rows.columns, keys), mostRows, budget, pacer }),
+    batches: sortRows(rows.batches, { keys: sortKeys(rows.columns, keys), maxRows, budget, pacer }),
   }),
   hide: hideColumns,
   limit: (rows, { offset, limit }) => ({ ...rows, batches: limitRows(rows.batches, offset, limit) }),
@@ -228,7 +228,12 @@ function streamsDevices({ cluster, options }: QueryRun, { source, merge, replica
   return isPossible && options.listsDevices !== true && knows(cluster, "streamedDevices");
 }
 
-function fragmentFor(query: QueryRun, plan: RowsPlan, group: GroupNumber, last: LastMerge | undefined): Asked {
+function fragmentFor(
+  query: QueryRun,
+  plan: RowsPlan,
+  group: GroupNumber,
+  last: LastMerge | undefined,
+): FragmentRequest {
   const { source, merge, descending } = plan;
   if (merge.by === "tag set") {
     const { predicate, pathTags } = source;

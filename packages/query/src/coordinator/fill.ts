@@ -15,15 +15,15 @@ import {
   WHOLE,
 } from "../model.ts";
 import type { StepContext } from "../operators/context.ts";
-import type { ColumnFill } from "../operators/fill-column.ts";
 import {
+  type ColumnFill,
   type FillOptions,
   fillRows,
   ruleFor,
   type Side,
   type ValuesOutside,
   withConstantsDefined,
-} from "../operators/fill-rows.ts";
+} from "../operators/fill.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { WINDOW_BYTES } from "../operators/windows.ts";
 import { fillRules } from "../plan/clauses.ts";
@@ -57,7 +57,7 @@ export function fillResult(
 }
 
 /** The maximum windows per request. Several may be needed, because the nearest point may fall between windows. */
-const MOST_AT_ONCE = 4096;
+const MAX_WINDOWS_PER_REQUEST = 4096;
 /**
  * With a filter, finding the nearest point requires reading rows. The span to read grows by this factor until every
  * column has a timestamp.
@@ -157,7 +157,11 @@ class OutsideSearch {
     // A window that starts before the WHERE range may still have points within it.
     const reachable = this.#windows.around(this.#source.range);
     let range = intersectRanges(this.#windows.rangeOf(side, this.#farthest(side, open)), reachable);
-    for (let atOnce = 1; open.size > 0 && !isEmptyRange(range); atOnce = Math.min(16 * atOnce, MOST_AT_ONCE)) {
+    for (
+      let atOnce = 1;
+      open.size > 0 && !isEmptyRange(range);
+      atOnce = Math.min(16 * atOnce, MAX_WINDOWS_PER_REQUEST)
+    ) {
       const times = await this.#timesToTry(range, side, open);
       open = new Set([...open].filter((at) => times[at] !== undefined));
       const near = new Map<bigint, OuterWindow>();
@@ -256,12 +260,12 @@ class OutsideSearch {
   ): Promise<void> {
     const sorted = windows.toSorted((a, b) => (a.first < b.first ? -1 : 1));
     const affordable = this.#run.budget.maxBytes / 8 / WINDOW_BYTES / this.#filled.columns.length;
-    const most = Math.max(1, Math.min(MOST_AT_ONCE, Math.floor(affordable)));
-    for (let taken = 0; taken < sorted.length; taken += most) {
+    const maxWindows = Math.max(1, Math.min(MAX_WINDOWS_PER_REQUEST, Math.floor(affordable)));
+    for (let taken = 0; taken < sorted.length; taken += maxWindows) {
       const part =
         side === "before"
-          ? sorted.slice(Math.max(0, sorted.length - taken - most), sorted.length - taken)
-          : sorted.slice(taken, taken + most);
+          ? sorted.slice(Math.max(0, sorted.length - taken - maxWindows), sorted.length - taken)
+          : sorted.slice(taken, taken + maxWindows);
       const spec = {
         kind: "listed",
         firsts: part.map(({ first }) => first),

@@ -1,9 +1,3 @@
-/*
- * GROUP BY TAGS has a column for each tag group, and an aggregate of an expression by level has one for each series.
- * These columns do not fit in memory for a large fleet. Such a query is run again with the inputs in this file, which
- * read tag sets or devices as partitions instead. They support fewer statements, so they are not the first choice.
- */
-
 import { knows, RingtideError } from "@ringtide/common";
 import type { SelectItem } from "@ringtide/sql";
 import {
@@ -29,19 +23,19 @@ import { looksAround } from "../expressions/operands.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
 import { needsCoordinator } from "../functions/aggregate-functions.ts";
 import { partsOf } from "../functions/aggregates.ts";
-import type {
-  AggregateLevelsStep,
-  ComputeStep,
-  PartSeries,
-  ResolvedSeries,
-  RowColumn,
-  Rows,
-  RowsPlan,
-  SetsOperation,
-  Source,
-  Step,
+import {
+  type AggregateLevelsStep,
+  type ComputeStep,
+  type PartSeries,
+  type ResolvedSeries,
+  type RowColumn,
+  type Rows,
+  type RowsPlan,
+  type SetsOperation,
+  type Source,
+  type Step,
+  WHOLE,
 } from "../model.ts";
-import { WHOLE } from "../model.ts";
 import { aggregateLevels, asSeries, type Output } from "../operators/aggregate.ts";
 import { aggregateTypeOf, columnKey, levelOfDevice } from "../operators/aggregate-columns.ts";
 import { Aggregation } from "../operators/aggregation.ts";
@@ -54,15 +48,21 @@ import { type WindowGrid, wholeRange, windowGrid } from "../operators/window-gri
 import { partitioned, startOf } from "../partitions.ts";
 import { aggregateItems, findAgain } from "../plan/select.ts";
 import { intersectRanges } from "../ranges.ts";
-import { COLUMN_BYTES, checkFound, type Found, findSeries, skipKey } from "../series.ts";
+import { COLUMN_BYTES, checkFound, findSeries, type MatchedSeries, skipKey } from "../series.ts";
 import { type TagSet, valuesOfSet } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { readSets } from "./merge-sets.ts";
 import { noteGroupedKeys, noteSelected } from "./notes.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
+/*
+ * GROUP BY TAGS has a column for each tag group, and an aggregate of an expression by level has one for each series.
+ * These columns do not fit in memory for a large fleet. Such a query is run again with the inputs in this file, which
+ * read tag sets or devices as partitions instead. They support fewer statements, so they are not the first choice.
+ */
+
 interface FoundRows extends Rows {
-  readonly found: Found;
+  readonly found: MatchedSeries;
 }
 
 type RunPlan = (plan: RowsPlan) => Promise<Rows>;
@@ -366,7 +366,7 @@ class TagPasses {
   readonly #query: QueryRun;
   readonly #plan: RowsPlan;
   readonly #grid: WindowGrid;
-  readonly #found: Found;
+  readonly #found: MatchedSeries;
   readonly #groups: readonly TagGroup[];
   readonly #positions = new Map<TagSet, number>();
   readonly #columns: readonly RowColumn[];
@@ -376,7 +376,7 @@ class TagPasses {
   constructor(
     query: QueryRun,
     plan: RowsPlan,
-    found: Found,
+    found: MatchedSeries,
     groups: readonly TagGroup[],
     columns: readonly RowColumn[],
   ) {

@@ -12,7 +12,7 @@ import type {
   Source,
 } from "../model.ts";
 import { type KeyedSource, mergeSorted, nextOf, refilled } from "../operators/merge.ts";
-import { byDevice, type Found } from "../series.ts";
+import { byDevice, type MatchedSeries } from "../series.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 
 /** Returns the selected devices of all groups, in path order. */
@@ -34,7 +34,7 @@ export async function foundBy(
   { pacer }: QueryRun,
   { patterns }: Source,
   devices: readonly DeviceSeries[],
-): Promise<Found> {
+): Promise<MatchedSeries> {
   const found = patterns.map((): ResolvedSeries[] => []);
   for (const { series } of devices) {
     if (pacer.isDue) await pacer.pace();
@@ -69,7 +69,7 @@ class DeviceOfGroup implements DeviceRows {
 class RowsByDevice {
   readonly #reply: GroupReply;
   readonly #budget: MemoryBudget;
-  readonly #held = new Map<number, RowsMessage[]>();
+  readonly #buffered = new Map<number, RowsMessage[]>();
 
   constructor(reply: GroupReply, budget: MemoryBudget) {
     this.#reply = reply;
@@ -82,10 +82,10 @@ class RowsByDevice {
 
   /** Returns the next rows of the device with this index in the reply. */
   async next(device: number): Promise<RowsMessage | undefined> {
-    const held = this.#held.get(device)?.shift();
-    if (held !== undefined) {
-      this.#budget.release(batchBytes(held.batch));
-      return held;
+    const buffered = this.#buffered.get(device)?.shift();
+    if (buffered !== undefined) {
+      this.#budget.release(batchBytes(buffered.batch));
+      return buffered;
     }
     for (;;) {
       const rows = await this.#reply.peekRows();
@@ -94,8 +94,8 @@ class RowsByDevice {
       await this.#reply.nextRows();
       if (rows.device === device) return rows;
       this.#budget.reserve(batchBytes(rows.batch));
-      const others = this.#held.get(rows.device);
-      if (others === undefined) this.#held.set(rows.device, [rows]);
+      const others = this.#buffered.get(rows.device);
+      if (others === undefined) this.#buffered.set(rows.device, [rows]);
       else others.push(rows);
     }
   }

@@ -6,7 +6,7 @@ import type { Predicate, Rows, Source } from "../model.ts";
 import { partitioned } from "../partitions.ts";
 import { leafSeries } from "../plan/range.ts";
 import { ALL_TIMES } from "../ranges.ts";
-import { computationIn, type Found, missingNames } from "../series.ts";
+import { computationIn, type MatchedSeries, missingNames } from "../series.ts";
 import { valuesOfSet } from "../set-batch.ts";
 import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 import { MAX_NOTED_KEYS, tagKeysBelow } from "./tag-lists.ts";
@@ -30,7 +30,7 @@ export function withShortPaths(note: string): string {
 }
 
 /** Adds the notes of a SELECT about the series that it has not found, or has left out. */
-export async function noteSelected(run: QueryRun, source: Source, found: Found): Promise<void> {
+export async function noteSelected(run: QueryRun, source: Source, found: MatchedSeries): Promise<void> {
   if (!source.answers.hasNotes) return;
   const missing = missingNames(source, found);
   const condition = source.pathTags?.condition;
@@ -42,7 +42,7 @@ export async function noteSelected(run: QueryRun, source: Source, found: Found):
 }
 
 /** Adds a note if a key of GROUP BY TAGS is null in all groups because no series has it. */
-export async function noteGroupedKeys(run: QueryRun, source: Source, found: Found): Promise<void> {
+export async function noteGroupedKeys(run: QueryRun, source: Source, found: MatchedSeries): Promise<void> {
   const { answers, pathTags, tagKeys = [], patterns } = source;
   if (!answers.hasNotes || pathTags === undefined) return;
   const unseen = new Set(tagKeys);

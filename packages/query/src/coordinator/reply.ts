@@ -59,7 +59,7 @@ const CLOSED = new RingtideError("QUERY_CANCELLED", "the result was closed");
 const CLOSE_LIMIT_MS = 1000;
 
 /** A fragment without the fields that depend on the group and on the cluster. */
-export type Asked = Omit<
+export type FragmentRequest = Omit<
   Fragment,
   "compact" | "namesColumns" | "numbersSeries" | "countsBlocks" | "expired" | "visible" | "hasProperties"
 >;
@@ -69,7 +69,7 @@ export function plainFragment(
   { options }: QueryRun,
   { patterns, range }: Pick<Fragment, "patterns" | "range">,
   operation: Operation,
-): Asked {
+): FragmentRequest {
   return {
     patterns,
     filterPatterns: [],
@@ -112,14 +112,14 @@ export class QueryRun {
   }
 
   /** Starts the fragments in their groups, and resolves when every group has listed its series. */
-  async openSelect(fragments: ReadonlyMap<GroupNumber, Asked>): Promise<GroupReply[]> {
+  async openSelect(fragments: ReadonlyMap<GroupNumber, FragmentRequest>): Promise<GroupReply[]> {
     const replies = this.open(fragments);
     const listings = replies.map((reply) => reply.readSeries());
     await (listings.length === 1 ? listings[0] : Promise.all(listings));
     return replies;
   }
 
-  open(fragments: ReadonlyMap<GroupNumber, Asked>): GroupReply[] {
+  open(fragments: ReadonlyMap<GroupNumber, FragmentRequest>): GroupReply[] {
     if (!knows(this.cluster, "partialWildcards")) for (const fragment of fragments.values()) refuseNewerPaths(fragment);
     const replies = [...fragments].map(([group, fragment]) => {
       const { now } = this.options;
@@ -147,7 +147,7 @@ export class QueryRun {
   }
 
   /** Starts the same fragment in all these groups. */
-  openAll(groups: readonly GroupNumber[], fragment: Asked): GroupReply[] {
+  openAll(groups: readonly GroupNumber[], fragment: FragmentRequest): GroupReply[] {
     return this.open(new Map(groups.map((group) => [group, fragment])));
   }
 
@@ -193,7 +193,7 @@ function unlessClosed(error: unknown): void {
   if (error !== CLOSED) throw error;
 }
 
-function refuseNewerPaths({ patterns, filterPatterns }: Asked): void {
+function refuseNewerPaths({ patterns, filterPatterns }: FragmentRequest): void {
   const newer = [...patterns, ...filterPatterns].map((text) => new PathPattern(text)).find(({ isNewer }) => isNewer);
   if (newer === undefined) return;
   throw new RingtideError("UNSUPPORTED", `${newer.path} cannot be read until all nodes have this version`);

@@ -104,7 +104,7 @@ function oneNumber(run: QueryRun, number: Promise<number>): ResultSet {
   return { ...showResult([{ name: "count", type: INT32 }]), batches: closingBatches(run, batches) };
 }
 
-function mostRows(offset: number, limit: number | undefined): number | undefined {
+function maxRows(offset: number, limit: number | undefined): number | undefined {
   return limit === undefined ? undefined : offset + limit;
 }
 
@@ -137,7 +137,7 @@ async function showDevices(
   statement: Extract<ShowStatement, { kind: "showDevices" }>,
 ): Promise<ResultSet> {
   const { offset, limit, groupColumn, isDetailed = run.answers.showsDetails } = statement;
-  const replies = await browse(run, statement, { kind: "listDevices", limit: mostRows(offset, limit) });
+  const replies = await browse(run, statement, { kind: "listDevices", limit: maxRows(offset, limit) });
   const devices = limitKeys(mergeByKey(replies, below), { offset, limit });
   const groupOf = storageGroupsOf(run);
   const names = ["devices", ...(groupColumn === undefined ? [] : [groupColumn]), ...(isDetailed ? DEVICE_DETAILS : [])];
@@ -159,7 +159,7 @@ async function showTimeseries(
   const { path, offset, limit, isLatestFirst, where, isDetailed = run.answers.showsDetails } = statement;
   // All clients expect the results of a tag search in path order.
   const order = where?.kind === "tag" ? undefined : run.answers.order;
-  const most = order !== undefined || isLatestFirst === true ? undefined : mostRows(offset, limit);
+  const most = order !== undefined || isLatestFirst === true ? undefined : maxRows(offset, limit);
   const listed = mergePaths(await browse(run, statement, { kind: "listSeries", limit: most }), run.pacer);
   const inPlace = order === undefined ? listed : inOrder(listed, order);
   const found = isLatestFirst === true ? inLatestOrder(run, path?.text ?? "root", listed) : inPlace;
@@ -229,7 +229,7 @@ async function showChildren(
 async function showTags(run: QueryRun, statement: Extract<ShowStatement, { kind: "showTags" }>): Promise<ResultSet> {
   const { key, tagCondition, offset, limit } = statement;
   const path = statement.path?.text ?? "root";
-  const replies = openTagLists(run, path, { key, tagCondition, limit: mostRows(offset, limit) });
+  const replies = openTagLists(run, path, { key, tagCondition, limit: maxRows(offset, limit) });
   if (!(await hasRows(replies)) && run.answers.hasNotes)
     await noteUnknownKey(run, path, [
       ...(key === undefined ? [] : [key]),
@@ -435,7 +435,7 @@ async function* latestFirst<Row extends readonly [path: string, ...rest: unknown
   const times = await lastTimes(run, path, held.length > MAX_NAMED ? undefined : held.map(([name]) => name));
   const { budget, pacer } = run;
   const keys = [{ column: 0, descending: true, nullsFirst: false }];
-  for await (const sorted of sortRows(timesOf(held, times), { keys, mostRows: undefined, budget, pacer }))
+  for await (const sorted of sortRows(timesOf(held, times), { keys, maxRows: undefined, budget, pacer }))
     yield valuesIn(columnAt(sorted, 1)).map((place) => held[Number(place)] as Row);
 }
 

@@ -2,13 +2,13 @@ import type { SelectStatement } from "@ringtide/sql";
 import { typedAs } from "@ringtide/tsfile";
 import type { ResultSources } from "../api.ts";
 import type { RowColumn, Rows } from "../model.ts";
-import { type Found, sourceOfColumn } from "../series.ts";
+import { type MatchedSeries, sourceOfColumn } from "../series.ts";
 
 /** Determines the series that each result column comes from. */
 export function sourcesOf(
   { alignByDevice, alignByTags }: SelectStatement,
   { columns, aligned = [] }: Rows,
-  found: Found,
+  found: MatchedSeries,
 ): ResultSources {
   const seriesOf = (column: RowColumn): string => {
     const source = sourceOfColumn(column);

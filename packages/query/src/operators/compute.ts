@@ -15,11 +15,9 @@ import { COLUMN_BYTES } from "../series.ts";
 import { addChoices } from "./choices.ts";
 import { checkAlias, noRows } from "./columns.ts";
 import type { StepContext } from "./context.ts";
-import { checkCondition, conditionsMask } from "./expression-filter.ts";
-import { rowsWithValues } from "./filter.ts";
+import { checkCondition, conditionsMask, mergeMask, rowsWithValues } from "./filter.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { Parts } from "./parts.ts";
-import { mergeMask } from "./row-mask.ts";
 
 /**
  * Computes the columns of the items. Functions of several rows restart in each partition.

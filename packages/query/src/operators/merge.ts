@@ -120,7 +120,7 @@ export function mergeByTime(streams: readonly TypedStream[], options: MergeOptio
 async function* alignStreams(streams: readonly TypedStream[], options: MergeOptions): AsyncGenerator<ColumnBatch> {
   const cursors = streams.map((stream) => new Cursor(stream, options));
   const allColumns = cursors.reduce((count, { types }) => count + types.length, 0);
-  const mostRows = rowsPerBatch(allColumns, MAX_CELLS_WITH_BLANKS);
+  const maxRows = rowsPerBatch(allColumns, MAX_CELLS_WITH_BLANKS);
   let share = rowsPerBatch(allColumns);
   try {
     for (;;) {
@@ -132,7 +132,7 @@ async function* alignStreams(streams: readonly TypedStream[], options: MergeOpti
       if (open.length === 0) return;
       const base = open.map((cursor) => cursor.base).reduce(options.descending ? later : earlier);
       const inEra = open.filter((cursor) => cursor.base === base);
-      const taken = takeNext(inEra, { share, mostRows, descending: options.descending });
+      const taken = takeNext(inEra, { share, maxRows, descending: options.descending });
       share = taken.share;
       yield joinTaken(cursors, { base, offsets: taken.offsets });
     }
@@ -256,18 +256,18 @@ class Cursor {
  */
 function takeNext(
   cursors: readonly Cursor[],
-  { share, mostRows: mostOfAll, descending }: { share: number; mostRows: number; descending: boolean },
+  { share, maxRows: maxOfAll, descending }: { share: number; maxRows: number; descending: boolean },
 ) {
   const ahead = timesAhead(cursors, share);
   const ascending = unionOfTimes(ahead.parts.map(({ times }) => times));
   const found = descending ? ascending.toReversed() : ascending;
   const columns = ahead.parts.reduce((sum, { cursor }) => sum + cursor.types.length, 0);
-  const mostRows = Math.min(mostOfAll, rowsPerBatch(columns));
-  const offsets = found.length > mostRows ? found.slice(0, mostRows) : found;
+  const maxRows = Math.min(maxOfAll, rowsPerBatch(columns));
+  const offsets = found.length > maxRows ? found.slice(0, maxRows) : found;
   const last = offsets[offsets.length - 1] as number;
   for (const { cursor } of ahead.parts) cursor.take(descending ? -last : last);
-  if (found.length > mostRows) return { offsets, share: Math.floor((ahead.share * mostRows) / found.length) };
-  return { offsets, share: found.length * 2 <= mostRows ? ahead.share * 2 : ahead.share };
+  if (found.length > maxRows) return { offsets, share: Math.floor((ahead.share * maxRows) / found.length) };
+  return { offsets, share: found.length * 2 <= maxRows ? ahead.share * 2 : ahead.share };
 }
 
 /**

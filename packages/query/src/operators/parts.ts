@@ -4,7 +4,6 @@ import { textBytes } from "../columns.ts";
 import { checkTextBytes } from "../functions/text-writer.ts";
 import type { Work } from "../work.ts";
 import { rowsPerBatch } from "./merge.ts";
-import type { ComputedMask } from "./row-mask.ts";
 
 /** The first part is small, because a long expression may take milliseconds per row. */
 const FIRST_ROWS = 8;
@@ -40,11 +39,11 @@ export class Parts {
     return concatBatches(made).columns;
   }
 
-  /** Applies `judge` to each part, and returns one byte per row. */
-  async mask(batch: ColumnBatch, judge: ComputedMask): Promise<Uint8Array> {
+  /** Applies `evaluate` to each part, and returns one byte per row. */
+  async mask(batch: ColumnBatch, evaluate: (part: ColumnBatch) => Work<Uint8Array>): Promise<Uint8Array> {
     const mask = new Uint8Array(batch.rows);
     await this.#each(batch, function* (part, from) {
-      mask.set(yield* judge(part), from);
+      mask.set(yield* evaluate(part), from);
     });
     return mask;
   }
@@ -67,16 +66,16 @@ export class Parts {
   }
 }
 
-/** Returns at most `most` rows, starting at `from`. */
-function partOf(batch: ColumnBatch, from: number, most: number): ColumnBatch {
-  const part = sliceBatch(batch, from, Math.min(from + most, batch.rows));
+/** Returns at most `maxRows` rows, starting at `from`. */
+function partOf(batch: ColumnBatch, from: number, maxRows: number): ColumnBatch {
+  const part = sliceBatch(batch, from, Math.min(from + maxRows, batch.rows));
   return part.rows > 1 && longestText(part.columns) > MAX_PART_BYTES ? partOf(batch, from, part.rows >>> 1) : part;
 }
 
 /** Returns the size in bytes of the largest text column. */
 function longestText(columns: readonly Column[]): number {
   return columns.reduce(
-    (most, column) => (hasBytes(column) ? Math.max(most, textBytes(column.values.offsets)) : most),
+    (maxRows, column) => (hasBytes(column) ? Math.max(maxRows, textBytes(column.values.offsets)) : maxRows),
     0,
   );
 }

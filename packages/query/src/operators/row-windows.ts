@@ -8,8 +8,8 @@ import { comparesTo } from "../functions/object-accumulators.ts";
 import type { RowColumn } from "../model.ts";
 import { type PartitionedBatch, startOf } from "../partitions.ts";
 import type { CellStore } from "./aggregation.ts";
-import { checkCondition, trueRows } from "./expression-filter.ts";
-import { isInterpolated } from "./lines.ts";
+import { isInterpolated } from "./fill.ts";
+import { checkCondition, trueRows } from "./filter.ts";
 import { CellList, type CellSteps, type Partition, type Windowing } from "./time-windows.ts";
 
 /**

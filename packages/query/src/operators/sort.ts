@@ -18,7 +18,7 @@ interface SortOptions {
   /** At least one key. Later keys break ties. */
   readonly keys: readonly SortKey[];
   /** The number of rows needed, or undefined for all. */
-  readonly mostRows: number | undefined;
+  readonly maxRows: number | undefined;
   readonly budget: MemoryBudget;
   readonly pacer: QueryPacer;
 }
@@ -35,11 +35,11 @@ const KEY_BYTES = 16;
 /** Sorts rows stably. It buffers all rows that the result may need, within the memory budget. */
 export async function* sortRows(
   batches: AsyncIterable<ColumnBatch>,
-  { keys, mostRows = Number.POSITIVE_INFINITY, budget, pacer }: SortOptions,
+  { keys, maxRows = Number.POSITIVE_INFINITY, budget, pacer }: SortOptions,
 ): AsyncGenerator<ColumnBatch> {
   const bytesOf = (batch: ColumnBatch) => batchBytes(batch) + (KEY_BYTES * keys.length + PLACE_BYTES) * batch.rows;
-  const near = mostRows === Number.POSITIVE_INFINITY ? undefined : new NearRows(keys, mostRows);
-  let held: ColumnBatch[] = [];
+  const near = maxRows === Number.POSITIVE_INFINITY ? undefined : new NearRows(keys, maxRows);
+  let buffered: ColumnBatch[] = [];
   let rows = 0;
   let [bytes, neededBytes] = [0, 0];
   for await (const batch of batches) {
@@ -48,23 +48,23 @@ export async function* sortRows(
     if (needed.rows === 0) continue;
     const size = bytesOf(needed);
     budget.reserve(size);
-    held.push(needed);
+    buffered.push(needed);
     rows += needed.rows;
     bytes += size;
-    const isMuch = rows >= 2 * mostRows + SPARE_ROWS || (rows > mostRows && bytes >= 1.25 * neededBytes + SPARE_BYTES);
+    const isMuch = rows >= 2 * maxRows + SPARE_ROWS || (rows > maxRows && bytes >= 1.25 * neededBytes + SPARE_BYTES);
     if (near === undefined || !isMuch) continue;
     const first: ColumnBatch[] = [];
-    for await (const sorted of firstRows(held, keys, mostRows, pacer)) first.push(sorted);
+    for await (const sorted of firstRows(buffered, keys, maxRows, pacer)) first.push(sorted);
     neededBytes = first.reduce((sum, one) => sum + bytesOf(one), 0);
     budget.release(bytes);
     budget.reserve(neededBytes);
     bytes = neededBytes;
-    held = first;
-    rows = mostRows;
+    buffered = first;
+    rows = maxRows;
     const end = first.at(-1);
     if (end !== undefined) near.endAt(end);
   }
-  yield* firstRows(held, keys, Math.min(rows, mostRows), pacer);
+  yield* firstRows(buffered, keys, Math.min(rows, maxRows), pacer);
   budget.release(bytes);
 }
 
@@ -75,9 +75,9 @@ class NearRows {
   /** The keys of the last row within the limit so far. Only rows that sort before it are needed. */
   #last: readonly KeyValues[] | undefined;
 
-  constructor(keys: readonly SortKey[], mostRows: number) {
+  constructor(keys: readonly SortKey[], maxRows: number) {
     this.#keys = keys;
-    this.#leastOfFirstKey = new LeastNumbers(mostRows);
+    this.#leastOfFirstKey = new LeastNumbers(maxRows);
   }
 
   /** Records the last row of this batch as the last row within the limit so far. */
@@ -121,25 +121,25 @@ function orderOf(number: number, sign: 1 | -1): number {
   return Number.isNaN(number) ? sign * Number.POSITIVE_INFINITY : number;
 }
 
-/** Sorts the rows and yields the first `mostRows`. */
+/** Sorts the rows and yields the first `maxRows`. */
 async function* firstRows(
   batches: readonly ColumnBatch[],
   keys: readonly SortKey[],
-  mostRows: number,
+  maxRows: number,
   pacer: QueryPacer,
 ): AsyncGenerator<ColumnBatch> {
   const rows = new BufferedRows(batches, keys);
-  const order = (await rows.inOrder(pacer)).subarray(0, mostRows);
-  const most = rowsPerBatch(batches[0]?.columns.length ?? 1);
+  const order = (await rows.inOrder(pacer)).subarray(0, maxRows);
+  const batchRows = rowsPerBatch(batches[0]?.columns.length ?? 1);
   for (let from = 0; from < order.length; ) {
     if (pacer.isDue) await pacer.pace();
-    const next = rows.take(order.subarray(from, from + most));
+    const next = rows.take(order.subarray(from, from + batchRows));
     from += next.rows;
     yield next;
   }
 }
 
-const ROWS_A_TURN = 4096;
+const ROWS_PER_YIELD = 4096;
 
 /**
  * Row indexes being sorted, with the first number of their first key, so that most comparisons read adjacent memory.
@@ -228,7 +228,7 @@ class BufferedRows {
   #mergeSome(from: Sorted, to: Sorted, merge: Merge): void {
     let { one, other, at } = merge;
     const { middle, end } = merge;
-    const turn = Math.min(end, at + ROWS_A_TURN);
+    const turn = Math.min(end, at + ROWS_PER_YIELD);
     const { places, firsts } = from;
     for (; at < turn; at++) {
       let isOne = other === end;
@@ -300,25 +300,25 @@ function reverse(places: Uint32Array, firsts: Float64Array, start: number, end: 
   }
 }
 
-/** Tracks the smallest `most` numbers seen so far, so that larger ones can be discarded early. */
+/** Tracks the smallest `capacity` numbers seen so far, so that larger ones can be discarded early. */
 class LeastNumbers {
-  readonly #most: number;
+  readonly #capacity: number;
   /** A binary max-heap. */
   #heap = new Float64Array(16);
   #count = 0;
 
-  constructor(most: number) {
-    this.#most = most;
+  constructor(capacity: number) {
+    this.#capacity = capacity;
   }
 
   /** Numbers above this limit are not among the smallest. */
   get limit(): number {
-    return this.#count < this.#most ? Number.POSITIVE_INFINITY : (this.#heap[0] as number);
+    return this.#count < this.#capacity ? Number.POSITIVE_INFINITY : (this.#heap[0] as number);
   }
 
   /** The number must not be `NaN`. */
   add(number: number): void {
-    if (this.#count < this.#most) this.#append(number);
+    if (this.#count < this.#capacity) this.#append(number);
     else if (number < (this.#heap[0] as number)) this.#replaceLargest(number);
   }
 
@@ -331,11 +331,11 @@ class LeastNumbers {
     const heap = this.#heap;
     let at = this.#count++;
     while (at > 0) {
-      const above = (at - 1) >>> 1;
-      const larger = heap[above] as number;
+      const parent = (at - 1) >>> 1;
+      const larger = heap[parent] as number;
       if (larger >= number) break;
       heap[at] = larger;
-      at = above;
+      at = parent;
     }
     heap[at] = number;
   }
@@ -344,12 +344,12 @@ class LeastNumbers {
     const heap = this.#heap;
     const count = this.#count;
     let at = 0;
-    for (let below = 1; below < count; below = 2 * at + 1) {
-      if (below + 1 < count && (heap[below + 1] as number) > (heap[below] as number)) below++;
-      const larger = heap[below] as number;
+    for (let child = 1; child < count; child = 2 * at + 1) {
+      if (child + 1 < count && (heap[child + 1] as number) > (heap[child] as number)) child++;
+      const larger = heap[child] as number;
       if (larger <= number) break;
       heap[at] = larger;
-      at = below;
+      at = child;
     }
     heap[at] = number;
   }

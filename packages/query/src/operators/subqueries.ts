@@ -91,7 +91,7 @@ function sourceOf(
   const sorts = (regroups && !keepsOrder) || rows.descending !== descending;
   if (!sorts) return { places, batches: projected() };
   const { budget, pacer } = run;
-  const byTime = { keys: [{ column: undefined, descending, nullsFirst: false }], mostRows: undefined, budget, pacer };
+  const byTime = { keys: [{ column: undefined, descending, nullsFirst: false }], maxRows: undefined, budget, pacer };
   return { places, batches: mapPartitions(projected(), (own) => sortRows(own, byTime)) };
 }
 
@@ -164,9 +164,9 @@ function compare(a: Cursor, b: Cursor, { descending, reversesSets }: MergeOption
 function nextBatch(cursors: readonly Cursor[], options: MergeOptions): PartitionedBatch {
   const list = new PartitionList();
   const offsets: number[] = [];
-  const most = rowsPerBatch(Math.max(options.types.length, cursors.length));
+  const batchRows = rowsPerBatch(Math.max(options.types.length, cursors.length));
   let base: bigint | undefined;
-  for (let isOver = false; !isOver && offsets.length < most; ) {
+  for (let isOver = false; !isOver && offsets.length < batchRows; ) {
     let first = cursors[0] as Cursor;
     for (const cursor of cursors) if (compare(cursor, first, options) < 0) first = cursor;
     const { batch, row, at } = first;

@@ -12,7 +12,7 @@ import {
 import { SeriesType } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions } from "../api.ts";
 import { type LimitStep, type PlannedColumn, type PlannedKey, type Source, type Step, WHOLE } from "../model.ts";
-import type { ColumnFill } from "../operators/fill-column.ts";
+import type { ColumnFill } from "../operators/fill.ts";
 import type { PlannedItems } from "./items.ts";
 
 /** The columns that WITHOUT NULL and ORDER BY refer to. */
@@ -85,7 +85,7 @@ export function clauseSteps(
     steps.push({ kind: "withoutNull", quantifier: withoutNull.quantifier, items: nullColumns });
   if (sorted.length > 0 && rows.source.byDevice) steps.push({ kind: "keyColumns", key: "device" });
   if (sorted.length > 0)
-    steps.push({ kind: "sort", keys: sorted, mostRows: limit === undefined ? undefined : offset + limit });
+    steps.push({ kind: "sort", keys: sorted, maxRows: limit === undefined ? undefined : offset + limit });
   return [...steps, ...limited(offset, limit)];
 }
 

@@ -1,5 +1,5 @@
 import type { TimeRange } from "@ringtide/engine";
-import type { Side } from "../operators/fill-rows.ts";
+import type { Side } from "../operators/fill.ts";
 import type { WindowGrid } from "../operators/window-grid.ts";
 import { earlier, isEmptyRange, later } from "../ranges.ts";
 import type { WindowSteps } from "../window-spec.ts";

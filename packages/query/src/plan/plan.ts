@@ -18,7 +18,7 @@ import type {
   Source,
   Step,
 } from "../model.ts";
-import type { ColumnFill } from "../operators/fill-column.ts";
+import type { ColumnFill } from "../operators/fill.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { filtersEachDevice } from "../series.ts";
 import { clauseSteps, fillRulesAt, limited, needsAllRows, rowClauses } from "./clauses.ts";
@@ -219,12 +219,12 @@ function seriesRows(source: Source, statement: SelectStatement): RowsPlan {
   const { descending, offset, limit, fill } = statement;
   // The fill value may come from a row beyond the limit.
   const looksAhead = fill.some(({ method }) => method !== "value" && (descending || method !== "previous"));
-  const mostRows = limit === undefined || looksAhead ? undefined : offset + limit;
+  const maxRows = limit === undefined || looksAhead ? undefined : offset + limit;
   // Push the limit down, unless devices are ordered by FROM path: replicas know only path order.
   const sendsAll = looksAhead || source.ordersByFrom;
-  const pushedLimit = sendsAll ? ALL_ROWS : source.byDevice ? { offset, limit } : { offset: 0, limit: mostRows };
+  const pushedLimit = sendsAll ? ALL_ROWS : source.byDevice ? { offset, limit } : { offset: 0, limit: maxRows };
   const rows = rawRows(source, descending, pushedLimit);
-  const first = fill.length > 0 && mostRows !== undefined ? limited(0, mostRows) : [];
+  const first = fill.length > 0 && maxRows !== undefined ? limited(0, maxRows) : [];
   return { ...rows, steps: [...rows.steps, { kind: "notes" }, arranged(source, []), ...first] };
 }
 
@@ -328,7 +328,7 @@ function lastPlan(source: Source, statement: SelectStatement, cluster: QueryClus
     return { ...order, by: expression.kind === "time" ? "time" : { name } };
   });
   const sorts = keys.length > 0;
-  const mostRows = limit === undefined ? undefined : offset + limit;
+  const maxRows = limit === undefined ? undefined : offset + limit;
   return {
     source: checksEndOnCoordinator ? { ...source, range: { ...range, to: MAX_TIME } } : source,
     replicaSteps: [...replicaFilter(source), { kind: "lastPoints" }],
@@ -344,7 +344,7 @@ function lastPlan(source: Source, statement: SelectStatement, cluster: QueryClus
         ordersNames: answers.order !== undefined && knows(cluster, "numberedSeries"),
         numbersValues: sorts,
       },
-      ...(sorts ? [{ kind: "sort", keys, mostRows } as const] : []),
+      ...(sorts ? [{ kind: "sort", keys, maxRows } as const] : []),
       ...limited(offset, limit),
       ...(sorts ? [{ kind: "hide" } as const] : []),
     ],

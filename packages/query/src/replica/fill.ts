@@ -1,7 +1,6 @@
 import { type Column, columnFromValues, MAX_TIME, MIN_TIME, timesFromBigints, type Value } from "@ringtide/tsfile";
 import type { Fragment, ResolvedSeries } from "../model.ts";
-import { ruleFor } from "../operators/fill-rows.ts";
-import { interpolate } from "../operators/lines.ts";
+import { interpolate, ruleFor } from "../operators/fill.ts";
 import { encodeRows } from "../wire/rows.ts";
 import { nearestPoint } from "./nearest-point.ts";
 import { type ReplicaContext, readTogether } from "./resolve.ts";

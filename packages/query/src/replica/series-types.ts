@@ -1,7 +1,7 @@
 /* The replica's part in skipping series of unsuitable types. See `coordinator/mixed-types.ts`. */
 
 import type { ResolvedSeries } from "../model.ts";
-import { judgeOf } from "../operators/judge.ts";
+import { compilePacedPredicate } from "../operators/filter.ts";
 import { leafSeries } from "../plan/range.ts";
 import { measurementKey } from "../resumed.ts";
 import { byDevice, comparePaths, filtersEachDevice } from "../series.ts";
@@ -35,7 +35,7 @@ export async function checkFilterTypes(
   const { predicate, pathTags } = fragment;
   if (predicate === undefined || pathTags?.skipped === undefined) return;
   const compile = (series: readonly ResolvedSeries[]): void =>
-    void judgeOf(predicate, findColumns(fragment, series), pacer);
+    void compilePacedPredicate(predicate, findColumns(fragment, series), pacer);
   if (!("kinds" in read) && !filtersEachDevice(fragment)) return compile(read);
   const names = new Set(leafSeries(predicate).flat());
   const checked = new Set<string>();

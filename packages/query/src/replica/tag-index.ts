@@ -5,7 +5,7 @@ import type { SchemaView, Series } from "@ringtide/engine";
 import { DataType } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import type { Predicate } from "../model.ts";
-import { type Judge, judgeOf } from "../operators/judge.ts";
+import { compilePacedPredicate, type PacedMask } from "../operators/filter.ts";
 import { leafSeries } from "../plan/range.ts";
 import { paced, sortOrder } from "../work.ts";
 import { type DevicePaths, deviceOrderOf } from "./device-paths.ts";
@@ -443,7 +443,7 @@ class Lookup {
   /** Tests each distinct value once, and returns the codes of those that pass. */
   async #scan(test: Predicate, key: string, { values }: TagIndex): Promise<Set<number>> {
     const { pacer } = this.#context;
-    const judge = judgeOf(test, () => [{ index: 0, type: DataType.TEXT, name: key }], pacer);
+    const judge = compilePacedPredicate(test, () => [{ index: 0, type: DataType.TEXT, name: key }], pacer);
     // Searching for a text is much faster than running a pattern.
     const words = wordsOf(test)?.texts ?? [leadingTextOf(test)];
     const passing = new Set<number>();
@@ -503,7 +503,7 @@ function ascending(numbers: Int32Array, limit: number): Int32Array {
 class TagChoice {
   readonly #context: ReplicaContext;
   readonly #keys: readonly string[];
-  readonly #judge: Judge;
+  readonly #judge: PacedMask;
   /** By the values of the keys. Many devices have the same values, and a pattern is slow to test. */
   readonly #outcomes = new Map<string, boolean>();
 
@@ -511,7 +511,7 @@ class TagChoice {
     this.#context = context;
     this.#keys = Array.from(new Set(leafSeries(condition).flat()));
     const columns = new Map(this.#keys.map((key, index) => [key, [{ index, type: DataType.TEXT, name: key }]]));
-    this.#judge = judgeOf(condition, (key) => columns.get(key) ?? [], context.pacer);
+    this.#judge = compilePacedPredicate(condition, (key) => columns.get(key) ?? [], context.pacer);
   }
 
   async choose(candidates: readonly string[]): Promise<ChosenDevices> {

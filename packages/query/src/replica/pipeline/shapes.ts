@@ -1,13 +1,19 @@
 /* What the pipeline reads from a device, and which of its rows pass the filter. Worker threads use this too. */
+
 import type { Runs, ScanBatch } from "@ringtide/engine";
 import { type ColumnBatch, DataType, sliceBatch, type TimeVector, takeRows } from "@ringtide/tsfile";
 import type { QueryPacer } from "../../budget.ts";
 import { constantText, projectColumns, rowsToRepeat } from "../../columns.ts";
 import type { Fragment, Predicate, ResolvedSeries } from "../../model.ts";
 import { type BlockTest, compileBlockTest } from "../../operators/block-filter.ts";
-import { type FilterColumn, rowsWithValues } from "../../operators/filter.ts";
-import { isSimple, type Judge, judgeOf } from "../../operators/judge.ts";
-import { mergeMask } from "../../operators/row-mask.ts";
+import {
+  compilePacedPredicate,
+  type FilterColumn,
+  isSimple,
+  mergeMask,
+  type PacedMask,
+  rowsWithValues,
+} from "../../operators/filter.ts";
 import { filtersEachDevice, isSkipped } from "../../series.ts";
 import { tagOperand } from "../../set-batch.ts";
 import { type DeviceKind, storedSeries } from "../device-kinds.ts";
@@ -94,7 +100,7 @@ const MIN_COVERED_SHARE = 1 / 8;
 class RowFilter {
   readonly needsBlock: BlockTest;
   readonly tagKeys: readonly string[];
-  readonly #evaluate: Judge;
+  readonly #evaluate: PacedMask;
   readonly #pacer: QueryPacer;
   readonly #selected: readonly number[];
   readonly #hasOwnSeries: boolean;
@@ -110,7 +116,7 @@ class RowFilter {
     const tags = Map.groupBy(tagColumns, ({ name }) => name);
     const findSeries = findColumns(fragment, series);
     const find = (text: string): readonly FilterColumn[] => tags.get(text) ?? findSeries(text);
-    this.#evaluate = judgeOf(predicate, find, pacer);
+    this.#evaluate = compilePacedPredicate(predicate, find, pacer);
     const blockTest = compileBlockTest(predicate, find);
     this.needsBlock = (statisticsOf) => blockTest((at) => (at < series.length ? statisticsOf(at) : undefined));
     this.#pacer = pacer;
