@@ -55,6 +55,7 @@ const QUERIES = [
   "SELECT sum(a), count(a) FROM root.g.** GROUP BY LEVEL = 1",
   "SELECT count(a), max_value(a) FROM root.g.** GROUP BY LEVEL = 2",
   "SELECT sum(a) FROM root.g.fleet.*",
+  `SELECT ${ALL} FROM root.g.** GROUP BY ([0, 30), 7ms) ALIGN BY TAGS()`,
   `SELECT ${ALL} FROM root.g.** WHERE a > 0 ALIGN BY DEVICE`,
   "SELECT avg(a) FROM root.g.long.* GROUP BY ([0, 36000), 900ms) ALIGN BY DEVICE",
 ];
