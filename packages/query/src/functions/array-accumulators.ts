@@ -74,6 +74,13 @@ function sumValues(values: Float64Array, present: Uint8Array | undefined, from: 
   return sum;
 }
 
+/** Saves the separate pass that converts INT64 values. */
+function sumIntegers(halves: Int32Array, from: number, to: number): number {
+  let sum = 0;
+  for (let row = from; row < to; row++) sum += roundedAt(halves, row);
+  return sum;
+}
+
 /** The number of points. */
 export class Count extends ArrayAccumulator {
   constructor() {
@@ -123,11 +130,17 @@ export class Sum extends ArrayAccumulator {
     super(2);
   }
 
-  update({ doubles, column: { present }, runs: { count, ids, from, to } }: InputRows): void {
+  update(rows: InputRows): void {
+    const { type, values, present } = rows.column;
+    const { count, ids, from, to } = rows.runs;
+    const halves = type === DataType.INT64 && present === undefined ? halvesOf(values) : undefined;
+    const doubles = halves === undefined ? rows.doubles : NO_NUMBERS;
     for (let run = 0; run < count; run++) {
-      const end = to[run] as number;
-      for (let row = from[run] as number; row < end; row += SUMMED_ROWS)
-        this.#add(ids[run] as number, sumValues(doubles, present, row, Math.min(end, row + SUMMED_ROWS)), 0);
+      for (let row = from[run] as number; row < (to[run] as number); row += SUMMED_ROWS) {
+        const end = Math.min(to[run] as number, row + SUMMED_ROWS);
+        const sum = halves === undefined ? sumValues(doubles, present, row, end) : sumIntegers(halves, row, end);
+        this.#add(ids[run] as number, sum, 0);
+      }
     }
   }
 
