@@ -16,8 +16,7 @@ import {
 } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { Accumulators, type AggregateCall } from "../src/functions/accumulators.ts";
-import { finishPartials, mergePartials, usedPartsOf } from "../src/functions/aggregate-functions.ts";
-import { gathersTogether, partsOf } from "../src/functions/aggregates.ts";
+import { finishPartials, mergePartials, needsAllPoints, partsOf, usedPartsOf } from "../src/functions/aggregates.ts";
 
 /** The INT64 values set the top bit of the low word, or differ by less than a double can tell. */
 const VALUES: Partial<Record<SeriesTypeName, readonly Value[]>> = {
@@ -115,7 +114,7 @@ function resultsOf(
     reusedCell: mixed.finish(CELL)[0],
   };
   const groups = [[], ...Map.groupBy(shuffled, () => random.below(3)).values()];
-  if (!gathersTogether(name)) {
+  if (!needsAllPoints(name)) {
     const merged = filled([name], []);
     for (const group of groups) merged.merge(structuredClone(filled([name], group).state(CELL)), CELL);
     results.states = merged.finish(CELL)[0];

@@ -51,7 +51,8 @@ describe("the memory of a query", () => {
     await expect(cluster.rows("select last s from root.g.*")).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
     cluster.maxMemoryBytes = 1 << 20;
     expect((await cluster.rows("select s from root.g.*")).rows).toHaveLength(100);
-    const windows = "group by ([0, 1000000), 1ms)";
+    // Empty windows take no memory, so these overlap and all have points.
+    const windows = "group by ([-999000, 1000), 1000000ms, 1ms)";
     await expect(cluster.rows(`select sum(s) from root.g.* where s > 5 ${windows}`)).rejects.toMatchObject({
       code: "QUERY_TOO_LARGE",
     });
@@ -61,7 +62,8 @@ describe("the memory of a query", () => {
   it("includes the windows of computed columns, which are released after each device", async () => {
     const cluster = manyDevices(9, 2000);
     const windows = "group by ([0, 2000), 1ms)";
-    const result = await cluster.query(`select sum(s * 2) from root.g.* ${windows} align by device`);
+    const items = "sum(s * 2), first_value(s * 2), last_value(s * 2)";
+    const result = await cluster.query(`select ${items} from root.g.* ${windows} align by device`);
     const heldBytes: number[] = [];
     for await (const batch of result.batches) if (batch.rows > 0) heldBytes.push(result.heldBytes());
     expect(heldBytes).toHaveLength(9);

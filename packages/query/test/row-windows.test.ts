@@ -16,7 +16,7 @@ import {
 import { expect, it } from "vitest";
 import { OWN_ANSWERS } from "../src/api.ts";
 import { MemoryBudget, QueryPacer } from "../src/budget.ts";
-import { isCollected } from "../src/functions/collectors.ts";
+import { needsCoordinator } from "../src/functions/aggregates.ts";
 import { aggregateRows } from "../src/operators/aggregate.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -136,7 +136,7 @@ it("forms the same windows as a row-by-row evaluation, in both time orders", asy
 });
 
 // One function per query, because a function that needs more than statistics changes how all of them are computed.
-it.each(AGGREGATES.filter((name) => !isCollected(name)))(
+it.each(AGGREGATES.filter((name) => !needsCoordinator(name)))(
   "%s of a session is the same in both time orders",
   async (name) => {
     const points = [3, -7, 3, 5, -7, 5, 2, 2, 9].map((value, at) => ({ time: BigInt(at < 6 ? at : 100 + at), value }));

@@ -18,8 +18,7 @@ import { expect, it } from "vitest";
 import { MemoryBudget } from "../src/budget.ts";
 import { CHOICE_FUNCTIONS } from "../src/functions/choice-functions.ts";
 import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../src/functions/neighbour-functions.ts";
-import { type Points, pointsIn, timesIn, valuesOf } from "../src/functions/points.ts";
-import { timeColumn } from "../src/functions/times.ts";
+import { type Points, pointsIn, timeColumn, timesIn, valuesOf } from "../src/functions/points.ts";
 
 const SEEDS = seeds(amount(2000, 50_000));
 

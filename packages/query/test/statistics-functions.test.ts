@@ -1,7 +1,7 @@
 import { newerFunctionOf, parse, type SelectStatement } from "@ringtide/sql";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
-import { RankedValues } from "../src/functions/ranked-values.ts";
+import { RankedValues } from "../src/functions/object-accumulators.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -128,9 +128,9 @@ describe("statistics, rates and running sums", () => {
     const values = Float64Array.from({ length: 3000 }, (_unused, at) => valueAt(at + 1));
     const sorted = values.toSorted();
     for (const percent of [1, 37, 50, 99, 100]) {
-      const ranked = new RankedValues(() => undefined);
-      ranked.add({ type: DataType.DOUBLE, values, present: undefined }, 0, values.length);
-      expect(ranked.percentile(percent)).toBe(sorted[30 * percent - 1]);
+      const ranked = new RankedValues(() => undefined, percent);
+      ranked.add({ column: { type: DataType.DOUBLE, values, present: undefined } }, 0, values.length);
+      expect(ranked.value()).toBe(sorted[30 * percent - 1]);
     }
   });
 });

@@ -22,7 +22,7 @@ import { addEmptyWindows } from "../operators/empty-windows.ts";
 import { zeroCounts } from "../operators/fill.ts";
 import { filterRows } from "../operators/filter.ts";
 import { lastRows } from "../operators/last-rows.ts";
-import { foldLevels } from "../operators/level.ts";
+import { mergeLevels } from "../operators/level.ts";
 import { limitCountedPartitions, limitEachPartition, limitPartitions, limitRows } from "../operators/limit.ts";
 import { alignMeasurements } from "../operators/measurements.ts";
 import { addKeyColumns, withRowTimes } from "../operators/partition-columns.ts";
@@ -135,7 +135,7 @@ type Operator<S extends Step = Step> = (rows: Rows, step: S, run: PlanRun) => Ro
 const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kind: Kind }>> } = {
   filter: (rows, _, run) => filterRows(rows, run),
   windows: windowsOfRows,
-  level: (rows, _, run) => foldLevels(rows, run),
+  level: (rows, _, run) => mergeLevels(rows, run),
   notes: async (rows, _, { query, source, found }) => {
     await noteSelected(query, source, found);
     return rows;

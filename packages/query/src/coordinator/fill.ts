@@ -25,13 +25,15 @@ import {
   withConstantsDefined,
 } from "../operators/fill.ts";
 import { windowGrid } from "../operators/window-grid.ts";
-import { WINDOW_BYTES } from "../operators/windows.ts";
 import { fillRules } from "../plan/clauses.ts";
 import { type OuterWindow, OuterWindows } from "../plan/outer-windows.ts";
 import { windowRows } from "../plan/plan.ts";
 import { findAgain } from "../plan/select.ts";
 import { ALL_TIMES, earlier, intersectRanges, isEmptyRange, later } from "../ranges.ts";
 import { QueryRun } from "./reply.ts";
+
+/** An upper estimate of the memory for one window of one series. */
+const WINDOW_BYTES = 288;
 
 /** Applies FILL to the result rows. With GROUP BY, values may also come from windows outside the range. */
 export function fillResult(

@@ -21,8 +21,7 @@ import { batchBytes, rowsToRepeat, textColumn } from "../columns.ts";
 import { propagatesNull } from "../expressions/nulls.ts";
 import { looksAround } from "../expressions/operands.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
-import { needsCoordinator } from "../functions/aggregate-functions.ts";
-import { partsOf } from "../functions/aggregates.ts";
+import { needsCoordinator, partsOf } from "../functions/aggregates.ts";
 import {
   type AggregateLevelsStep,
   type ComputeStep,
@@ -68,7 +67,7 @@ interface FoundRows extends Rows {
 type RunPlan = (plan: RowsPlan) => Promise<Rows>;
 
 /** Replaces the merge of a plan, and its steps up to and including `lastStep`. */
-export interface FleetInput {
+interface FleetInput {
   readonly lastStep: Step;
   read(query: QueryRun, runPlan: RunPlan): Promise<FoundRows>;
 }

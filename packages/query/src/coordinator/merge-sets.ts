@@ -10,8 +10,7 @@ import {
   storedType,
   typeName,
 } from "@ringtide/tsfile";
-import { finishPartials, mergePartials } from "../functions/aggregate-functions.ts";
-import { partsOf } from "../functions/aggregates.ts";
+import { finishPartials, mergePartials, partsOf } from "../functions/aggregates.ts";
 import type { PlannedItem, RowColumn, Rows, RowsPlan, SetsMerge, SetsMessage, SetsOperation } from "../model.ts";
 import { checkAlias, typeOfMissing } from "../operators/columns.ts";
 import { joinRuns, rowsPerBatch } from "../operators/merge.ts";

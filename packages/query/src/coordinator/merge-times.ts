@@ -2,7 +2,7 @@ import { type ColumnBatch, DataType } from "@ringtide/tsfile";
 import { projectColumns } from "../columns.ts";
 import { type KeyedColumn, type RowColumn, type Rows, type RowsPlan, WHOLE, type WindowsStep } from "../model.ts";
 import { aggregateColumns, keyedColumns, SentColumns, seriesKey } from "../operators/aggregate-columns.ts";
-import { foldPlan } from "../operators/level.ts";
+import { levelColumns } from "../operators/level.ts";
 import { mergeByTime } from "../operators/merge.ts";
 import { isSelected } from "../series.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
@@ -40,7 +40,7 @@ function seriesOf(reply: GroupReply, { source, replicaSteps, steps }: RowsPlan):
 function functionsOf(reply: GroupReply, { items, levels }: WindowsStep): Rows {
   const columns = aggregateColumns(items, reply.series, levels !== undefined);
   const ofSeries = keyedColumns(columns, reply.series, levels);
-  const keyed: readonly KeyedColumn[] = levels === undefined ? ofSeries : foldPlan(ofSeries);
+  const keyed: readonly KeyedColumn[] = levels === undefined ? ofSeries : levelColumns(ofSeries);
   return {
     columns: keyed.map(({ aggregate, item, key, type }) => ({ name: key, type, aggregate, item, key })),
     batches: inOrderOf(keyed, reply, levels),

@@ -9,7 +9,7 @@ import {
 } from "@ringtide/sql";
 import { MIN_TIME, valueAt } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
-import { isCollected } from "../functions/collectors.ts";
+import { needsCoordinator } from "../functions/aggregates.ts";
 import type { Plan, ResolvedSeries, Rows } from "../model.ts";
 import { checkColumnOffset } from "../operators/columns.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
@@ -89,7 +89,7 @@ function withoutAliases(statement: SelectStatement): SelectStatement {
 function isOfSeries({ expression }: SelectItem): boolean {
   if (expression.kind !== "call") return expression.kind === "series";
   const { function: name, inputs } = expression;
-  return isAggregate(name) && !isCollected(name) && inputs[0]?.kind === "series";
+  return isAggregate(name) && !needsCoordinator(name) && inputs[0]?.kind === "series";
 }
 
 interface Column {

@@ -13,9 +13,9 @@ import {
 } from "@ringtide/tsfile";
 import { type Computation, type Input, ofColumns } from "../functions/kernel.ts";
 import { toDoubles } from "../functions/numbers.ts";
+import { timeColumn } from "../functions/points.ts";
 import { type Composer, EXPANSIONS, ROW_FUNCTIONS } from "../functions/row-functions.ts";
 import { constantColumn } from "../functions/rows/constants.ts";
-import { timeColumn } from "../functions/times.ts";
 import { literalOf } from "../functions/value-text.ts";
 import { isWork } from "../work.ts";
 import type { BoundExpression, Program } from "./bound.ts";

@@ -9,9 +9,7 @@ import {
   InputRows,
   type WindowSpan,
 } from "./accumulator.ts";
-import { accumulate, type Finish } from "./aggregate-functions.ts";
-
-export { mergePartials, usedPartsOf } from "./aggregate-functions.ts";
+import { accumulate, type Finish } from "./aggregates.ts";
 
 export interface AggregateCall {
   readonly name: AggregateName;

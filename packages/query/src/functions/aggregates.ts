@@ -1,263 +1,367 @@
+/* The definitions of all aggregates. Their names, numbers and types are in the catalog of the `sql` package. */
+
 import type { AggregateName } from "@ringtide/sql";
-import { type ColumnStatistics, greater, lesser, type Value } from "@ringtide/tsfile";
-import { type CollectedName, isCollected } from "./collectors.ts";
-import type { DistinctValues } from "./distinct-values.ts";
-import type { ExtremePoint } from "./extreme-points.ts";
-import { type Fold, outermost, pairwise, spreadFold, summed, timeOfExtreme } from "./folds.ts";
-import type { RankedValues } from "./ranked-values.ts";
-import type { Spread } from "./spread.ts";
-import { extremeOf, greaterText, lesserText, type TextExtremes } from "./text-extremes.ts";
-import type { ValueCounts } from "./value-counts.ts";
+import {
+  type Column,
+  columnFromValues,
+  DataType,
+  hasBit,
+  rowNumbers,
+  rowsOf,
+  SeriesType,
+  storedType,
+  type Value,
+  valuesIn,
+} from "@ringtide/tsfile";
+import { type Hold, InputAccumulators, InputRows } from "./accumulator.ts";
+import { Count, EndPoint, Extreme, ExtremePoint, type Sign, Sum, Variance } from "./array-accumulators.ts";
+import { doublesOf, NumberWriter } from "./numbers.ts";
+import {
+  Area,
+  type CellObject,
+  DistinctValues,
+  FilledRows,
+  ObjectAccumulator,
+  RankedValues,
+  TrueRuns,
+  ValueAtExtreme,
+  ValueCounts,
+} from "./object-accumulators.ts";
 
-/** The summary of a series' points in one window. The first and last times are offsets from their own era bases. */
-export interface Gathered {
-  readonly firstBase: bigint;
-  readonly lastBase: bigint;
-  readonly statistics: ColumnStatistics;
-  /** The remaining fields are set only for functions that need them. */
-  readonly spread?: Spread;
-  readonly counts?: ValueCounts;
-  readonly texts?: TextExtremes;
-  readonly ranked?: RankedValues;
-  readonly distinct?: DistinctValues;
-  readonly least?: ExtremePoint | undefined;
-  readonly greatest?: ExtremePoint | undefined;
+/** Returns the results of some cells as a column. */
+export type Finish = (cells: Uint32Array, type: SeriesType) => Column;
+
+/** Requests the accumulators that a function needs, and returns how its result is read from them. */
+type Accumulate = (input: InputAccumulators) => Finish;
+
+/** A column of partial results. Row i belongs to row `targets[i]` of the merged column, or else to row i. */
+interface PartialColumn {
+  readonly values: Column;
+  /** The columns of `usedPartsOf`. */
+  readonly using: readonly Column[];
+  readonly targets?: Uint32Array | undefined;
 }
 
-/** A summary that must be computed point by point, because statistics do not provide it. */
-export type PointsPart = "spread" | "counts" | "texts" | "ranked" | "distinct" | "least" | "greatest";
+/** Merges partial results. `rows` has the numbers of the merged rows, from 0. */
+type Merge = (sources: readonly PartialColumn[], rows: Uint32Array, type: SeriesType) => Column;
 
-/** The definition of an aggregate, used on both replicas and the coordinator. */
-export interface Aggregate {
-  /** Returns the value for a non-empty window. All functions of a series share one pass over its rows. */
-  readonly value: (window: Gathered) => Value | undefined;
-  /** The additional summary that the aggregate needs. If omitted, block statistics are enough. */
-  readonly madeFrom?: PointsPart;
-  /** Like `madeFrom`, but only for text and BOOLEAN series. */
-  readonly ofStrings?: PointsPart;
-  /** The value for an empty window. Defaults to null. */
-  readonly withoutPoints?: Value;
-  /** Set if the aggregate returns stored values, which may be long texts. */
-  readonly returnsPoints?: true;
-  /** Set if neither the aggregate nor its partial aggregates use the least or the greatest value. */
-  readonly ignoresExtremes?: true;
-  readonly byLevel: Folded | Composed;
-}
+type Compose = (parts: readonly Column[], type: SeriesType) => Column;
 
-/** An aggregate whose per-series values GROUP BY LEVEL folds directly. */
-export interface Folded {
-  readonly fold: (rows: number) => Fold;
-  /** Other aggregates whose values the fold also needs. */
+/** An aggregate whose results for several series or groups can be merged. */
+interface MergedAggregate {
+  readonly accumulate: Accumulate;
+  readonly merge: Merge;
+  /** Other aggregates whose results `merge` also needs. */
   readonly using?: readonly AggregateName[];
-  /** Set if per-series values cannot be folded, so the points of all series must be aggregated together. */
-  readonly gathersTogether?: true;
 }
 
-/** An aggregate that GROUP BY LEVEL computes from other, folded aggregates. */
-export interface Composed {
+/** An aggregate that is computed from other, merged aggregates if its points are in several series or groups. */
+interface ComposedAggregate {
+  readonly accumulate: Accumulate;
   readonly parts: readonly AggregateName[];
-  readonly compose: (parts: readonly Value[]) => Value | undefined;
+  readonly compose: Compose;
 }
 
-/** Folds with `join`, which receives two values of one type: bigints for INT64, and numbers otherwise. */
-function ofNumbers(join: <T extends number | bigint>(a: T, b: T) => T | undefined, joinTexts?: typeof lesserText) {
-  return pairwise((a, b) => {
-    if (typeof a === "string" && typeof b === "string") return joinTexts?.(a, b);
-    if (typeof a === "boolean") return join(Number(a), Number(b)) === 1;
-    return typeof a === "bigint" && typeof b === "bigint" ? join(a, b) : join(Number(a), Number(b));
-  });
+/** An aggregate with an object per cell. It has no partial results, so one node must read all its points. */
+interface ObjectAggregate {
+  readonly create: (call: {
+    readonly type: DataType;
+    readonly parameters: ReadonlyMap<string, string>;
+    readonly hold: Hold;
+  }) => CellObject;
+  /** Set if it has parameters or several inputs, which a fragment cannot express. */
+  readonly needsCoordinator?: true;
+  /** Set if the result of a window depends on the points of other windows. */
+  readonly spansWindows?: true;
 }
 
-function plus(a: Value, b: Value): Value {
-  return typeof a === "bigint" && typeof b === "bigint" ? a + b : Number(a) + Number(b);
+/** `using` and `parts` determine the columns of messages between nodes, so those of a release must not change. */
+type Aggregate = MergedAggregate | ComposedAggregate | ObjectAggregate;
+
+const MIN: Sign = -1;
+const MAX: Sign = 1;
+
+const AGGREGATES: Readonly<Record<AggregateName, Aggregate>> = {
+  count: { accumulate: count, merge: mergeCounts },
+  sum: selfMerging(sum("sum")),
+  avg: { accumulate: sum("mean"), parts: ["sum", "count"], compose: divide },
+  min_value: selfMerging(extremeValue(MIN)),
+  max_value: selfMerging(extremeValue(MAX)),
+  extreme: selfMerging(fromBothEnds(extremeValue, rowByRow(fartherFromZero))),
+  spread: {
+    accumulate: fromBothEnds(extremeValue, rowByRow(distance)),
+    parts: ["min_value", "max_value"],
+    compose: rowByRow(distance),
+  },
+  min_time: { accumulate: endTime(MIN), merge: aggregatePartials(extremeValue(MIN)) },
+  max_time: { accumulate: endTime(MAX), merge: aggregatePartials(extremeValue(MAX)) },
+  time_duration: {
+    accumulate: fromBothEnds(endTime, rowByRow(duration)),
+    parts: ["min_time", "max_time"],
+    compose: rowByRow(duration),
+  },
+  first_value: endValue(MIN, "min_time"),
+  last_value: endValue(MAX, "max_time"),
+  time_of_min: timeOfExtreme(MIN, "min_value"),
+  time_of_max: timeOfExtreme(MAX, "max_value"),
+  var_pop: { accumulate: variance("population").accumulate, merge: mergeVariances, using: ["sum", "count"] },
+  var_samp: variance("sample"),
+  variance: variance("sample"),
+  stddev_pop: variance("population", Math.sqrt),
+  stddev_samp: variance("sample", Math.sqrt),
+  stddev: variance("sample", Math.sqrt),
+  mode: { create: ({ type, hold }) => new ValueCounts(type, hold) },
+  median: { create: ({ hold }) => new RankedValues(hold, "median") },
+  count_distinct: { create: ({ hold }) => new DistinctValues(hold) },
+  percentile: {
+    create: ({ type, parameters, hold }) =>
+      new RankedValues(hold, Number(parameters.get("percent")), type === DataType.INT64),
+    needsCoordinator: true,
+  },
+  integral: { create: ({ parameters }) => new Area(parameters), needsCoordinator: true, spansWindows: true },
+  count_if: { create: ({ parameters }) => new TrueRuns(parameters), needsCoordinator: true },
+  count_time: { create: () => new FilledRows(), needsCoordinator: true },
+  max_by: { create: () => new ValueAtExtreme(true), needsCoordinator: true },
+  min_by: { create: () => new ValueAtExtreme(false), needsCoordinator: true },
+};
+
+/** Adds the accumulators of a call to those of its input. For `others`, see `AggregateCall.otherSeries`. */
+export function accumulate(
+  name: AggregateName,
+  parameters: ReadonlyMap<string, string> | undefined,
+  input: InputAccumulators,
+  others: readonly InputAccumulators[] = [],
+): Finish {
+  const aggregate = AGGREGATES[name];
+  if ("accumulate" in aggregate) return aggregate.accumulate(input);
+  const call = { type: storedType(input.type), parameters: parameters ?? new Map<string, string>() };
+  const key = JSON.stringify([name, call.type, ...call.parameters]);
+  const create = (): ObjectAccumulator =>
+    new ObjectAccumulator((hold) => aggregate.create({ ...call, hold }), input.hold);
+  const own = input.shared(key, create);
+  const ofOthers = others.map((other) => other.shared(key, create));
+  return (cells, type) => own.finish(cells, type, ofOthers);
 }
 
-function sumOf({ sum, lost = 0 }: ColumnStatistics): number {
-  return sum + lost;
+export function needsCoordinator(name: AggregateName): boolean {
+  return "needsCoordinator" in AGGREGATES[name];
 }
 
-/** Returns the value that is farther from 0, preferring the positive one in a tie. */
-function farther<T extends number | bigint>(a: T | undefined, b: T | undefined): T | undefined {
-  if (a === undefined || b === undefined) return a ?? b;
-  const [low, high]: readonly [T, T] = a < b ? [a, b] : [b, a];
-  return -low > high ? low : high;
+export function spansWindows(name: AggregateName): boolean {
+  return "spansWindows" in AGGREGATES[name];
 }
 
-/** Subtracts INT64 values before converting them, so that close values lose no precision. */
-function distance(min: Value | undefined, max: Value | undefined): number | undefined {
-  if (min === undefined || max === undefined) return undefined;
-  return typeof min === "bigint" && typeof max === "bigint" ? Number(max - min) : Number(max) - Number(min);
+/** True if the function has no partial results, so that one node must read the points of all its series. */
+export function needsAllPoints(name: AggregateName): boolean {
+  return "create" in AGGREGATES[name];
 }
 
-/** Defines a variance-based aggregate that needs at least `least` points. */
-function ofSpread(least: 1 | 2, finish: (variance: number) => number): Aggregate {
-  const divided = (squares: number, count: number) =>
-    count < least ? undefined : finish(squares / (count + 1 - least));
+/** Returns the partial aggregates that replicas send for a level or a tag set. */
+export function partsOf(name: AggregateName): readonly AggregateName[] {
+  const aggregate = AGGREGATES[name];
+  return "parts" in aggregate ? aggregate.parts : [name, ...usedPartsOf(name)];
+}
+
+/** Returns the other partial aggregates that are needed to merge this one. */
+export function usedPartsOf(name: AggregateName): readonly AggregateName[] {
+  const aggregate = AGGREGATES[name];
+  return "merge" in aggregate ? (aggregate.using ?? []) : [];
+}
+
+/** Merges columns of one partial aggregate into `rows` values of `type`. The sources may have narrower types. */
+export function mergePartials(
+  name: AggregateName,
+  type: SeriesType,
+  rows: number,
+  sources: readonly PartialColumn[],
+): Column {
+  const aggregate = AGGREGATES[name];
+  const only = sources.length === 1 && sources[0]?.targets === undefined ? sources[0]?.values : undefined;
+  if (only?.type === storedType(type) && rowsOf(only) === rows) return only;
+  if (!("merge" in aggregate)) throw new TypeError(`${name} is not a partial aggregate`);
+  return aggregate.merge(sources, rowNumbers(0, rows), type);
+}
+
+/** Computes an aggregate from the merged columns of `partsOf`. */
+export function finishPartials(name: AggregateName, type: SeriesType, parts: readonly Column[]): Column {
+  const aggregate = AGGREGATES[name];
+  if ("compose" in aggregate) return aggregate.compose(parts, type);
+  const own = parts[0] as Column;
+  if (own.type === storedType(type)) return own;
+  // A count arrives as DOUBLE in a `SetsMessage`.
+  const values = doublesOf(own);
+  const out = new NumberWriter(type, values.length);
+  for (let row = 0; row < values.length; row++) if (hasBit(own.present, row)) out.set(row, values[row] as number);
+  return out.column();
+}
+
+/** True for types whose minimum and maximum are not in the block statistics. */
+export function isRankedByRows(type: SeriesType): boolean {
+  return type === SeriesType.STRING || type === DataType.TEXT || type === DataType.BOOLEAN;
+}
+
+function count(input: InputAccumulators): Finish {
+  const counts = input.shared("count", () => new Count());
+  return (cells, type) => counts.finish(cells, type);
+}
+
+function mergeCounts(sources: readonly PartialColumn[], rows: Uint32Array, type: SeriesType): Column {
+  const counts = new Count();
+  counts.resize(rows.length);
+  for (const { values, targets = rows } of sources) counts.addPartials(values, targets);
+  return counts.finish(rows, type);
+}
+
+function sum(result: "sum" | "mean"): Accumulate {
+  return (input) => {
+    const counts = input.shared("count", () => new Count());
+    const sums = input.shared("sum", () => new Sum());
+    return (cells) => sums.finish(cells, counts, result);
+  };
+}
+
+function divide(parts: readonly Column[], type: SeriesType): Column {
+  const { present } = parts[0] as Column;
+  const sums = doublesOf(parts[0] as Column);
+  const counts = doublesOf(parts[1] as Column);
+  const out = new NumberWriter(type, sums.length);
+  for (let row = 0; row < sums.length; row++)
+    if (hasBit(present, row)) out.set(row, (sums[row] as number) / (counts[row] as number));
+  return out.column();
+}
+
+function extremeValue(sign: Sign): Accumulate {
+  return (input) => {
+    const extremes = input.shared(sign === MIN ? "min" : "max", () =>
+      isRankedByRows(input.type) ? new ExtremePoint(sign, input.hold) : new Extreme(sign),
+    );
+    return (cells, type) => extremes.finish(cells, type);
+  };
+}
+
+function timeOfExtreme(sign: Sign, value: AggregateName): MergedAggregate {
   return {
-    value: ({ spread }) => (spread === undefined ? undefined : divided(spread.squares, spread.count)),
-    madeFrom: "spread",
-    byLevel: {
-      parts: ["var_pop", "sum", "count"],
-      compose: ([variance, , count]) => divided(Number(variance) * Number(count), Number(count)),
+    accumulate: (input) => {
+      const points = input.shared(`point of ${value}`, () => new ExtremePoint(sign, input.hold));
+      return (cells) => points.times(cells);
+    },
+    using: [value],
+    merge: (sources, rows) => {
+      const points = new ExtremePoint(sign, chargeNothing);
+      points.resize(rows.length);
+      for (const { values: times, using, targets = rows } of sources)
+        points.addPoints(using[0] as Column, times, targets);
+      return points.times(rows);
     },
   };
 }
 
-const VARIANCE = ofSpread(2, (variance) => variance);
-const DEVIATION = ofSpread(2, Math.sqrt);
-
-/** For aggregates whose per-series values cannot be folded, so their underlying state is merged instead. */
-const JOINED: Folded = { fold: pairwise((value) => value), gathersTogether: true };
-
-/** All aggregates of single series. Their names, numbers and types are in the catalog of the `sql` package. */
-const AGGREGATES: Readonly<Record<Exclude<AggregateName, CollectedName>, Aggregate>> = {
-  count: {
-    value: ({ statistics }) => statistics.count,
-    withoutPoints: 0,
-    ignoresExtremes: true,
-    byLevel: { fold: pairwise(plus) },
-  },
-  sum: {
-    value: ({ statistics }) => sumOf(statistics),
-    ignoresExtremes: true,
-    byLevel: { fold: summed },
-  },
-  avg: {
-    value: ({ statistics }) => sumOf(statistics) / statistics.count,
-    ignoresExtremes: true,
-    byLevel: { parts: ["sum", "count"], compose: ([sum, count]) => Number(sum) / Number(count) },
-  },
-  min_value: {
-    value: ({ statistics, texts }) => extremeOf(texts, "least") ?? statistics.min,
-    ofStrings: "texts",
-    byLevel: { fold: ofNumbers(lesser, lesserText) },
-  },
-  max_value: {
-    value: ({ statistics, texts }) => extremeOf(texts, "greatest") ?? statistics.max,
-    ofStrings: "texts",
-    byLevel: { fold: ofNumbers(greater, greaterText) },
-  },
-  min_time: {
-    value: ({ firstBase, statistics }) => firstBase + BigInt(statistics.firstTime),
-    byLevel: { fold: ofNumbers(lesser) },
-  },
-  max_time: {
-    value: ({ lastBase, statistics }) => lastBase + BigInt(statistics.lastTime),
-    byLevel: { fold: ofNumbers(greater) },
-  },
-  first_value: {
-    value: ({ statistics }) => statistics.first,
-    returnsPoints: true,
-    ignoresExtremes: true,
-    byLevel: { fold: outermost("earliest"), using: ["min_time"] },
-  },
-  last_value: {
-    value: ({ statistics }) => statistics.last,
-    returnsPoints: true,
-    ignoresExtremes: true,
-    byLevel: { fold: outermost("latest"), using: ["max_time"] },
-  },
-  extreme: {
-    value: ({ statistics }) => farther(statistics.min, statistics.max),
-    byLevel: { fold: ofNumbers(farther) },
-  },
-  stddev: DEVIATION,
-  stddev_pop: ofSpread(1, Math.sqrt),
-  stddev_samp: DEVIATION,
-  variance: VARIANCE,
-  var_pop: {
-    ...ofSpread(1, (variance) => variance),
-    byLevel: { fold: spreadFold, using: ["sum", "count"] },
-  },
-  var_samp: VARIANCE,
-  time_duration: {
-    value: ({ firstBase, lastBase, statistics }) =>
-      lastBase - firstBase + BigInt(statistics.lastTime) - BigInt(statistics.firstTime),
-    byLevel: { parts: ["min_time", "max_time"], compose: ([first, last]) => BigInt(last ?? 0) - BigInt(first ?? 0) },
-  },
-  mode: {
-    value: ({ counts }) => counts?.mostFrequent(),
-    madeFrom: "counts",
-    byLevel: JOINED,
-  },
-  median: {
-    value: ({ ranked }) => ranked?.median(),
-    madeFrom: "ranked",
-    byLevel: JOINED,
-  },
-  count_distinct: {
-    value: ({ distinct }) => distinct?.count,
-    madeFrom: "distinct",
-    withoutPoints: 0,
-    byLevel: JOINED,
-  },
-  spread: {
-    value: ({ statistics }) => distance(statistics.min, statistics.max),
-    byLevel: { parts: ["min_value", "max_value"], compose: ([min, max]) => distance(min, max) },
-  },
-  time_of_min: {
-    value: ({ least }) => least?.time,
-    madeFrom: "least",
-    byLevel: { fold: timeOfExtreme("least"), using: ["min_value"] },
-  },
-  time_of_max: {
-    value: ({ greatest }) => greatest?.time,
-    madeFrom: "greatest",
-    byLevel: { fold: timeOfExtreme("greatest"), using: ["max_value"] },
-  },
-};
-
-/** Returns the definition of a single-series aggregate. Collectors compute the other aggregates. */
-export function aggregateOf(name: AggregateName): Aggregate {
-  if (isCollected(name)) throw new TypeError(`${name} is computed by a collector`);
-  return AGGREGATES[name];
+function endPoints(input: InputAccumulators, sign: Sign): EndPoint {
+  return input.shared(sign === MIN ? "first" : "last", () => new EndPoint(sign, input.hold));
 }
 
-/** Returns how GROUP BY LEVEL combines the values of several series. */
-export function byLevelOf(name: AggregateName): Folded | Composed {
-  return isCollected(name) ? JOINED : AGGREGATES[name].byLevel;
+function endTime(sign: Sign): Accumulate {
+  return (input) => {
+    const points = endPoints(input, sign);
+    return (cells) => points.times(cells);
+  };
 }
 
-/** Returns the partial aggregates that replicas send for an aggregate under GROUP BY LEVEL. */
-export function partsOf(name: AggregateName): readonly AggregateName[] {
-  const byLevel = byLevelOf(name);
-  if ("parts" in byLevel) return byLevel.parts;
-  return "fold" in byLevel ? [name, ...(byLevel.using ?? [])] : [name];
+function endValue(sign: Sign, time: AggregateName): MergedAggregate {
+  return {
+    accumulate: (input) => {
+      const points = endPoints(input, sign);
+      points.keepsValues = true;
+      return (cells, type) => points.finish(cells, type);
+    },
+    using: [time],
+    merge: (sources, rows, type) => {
+      const points = new EndPoint(sign, chargeNothing);
+      points.keepsValues = true;
+      points.resize(rows.length);
+      for (const { values, using, targets = rows } of sources) points.addPoints(values, using[0] as Column, targets);
+      return points.finish(rows, type);
+    },
+  };
 }
 
-/** Returns how the values of a partial aggregate are folded. */
-export function foldingOf(part: AggregateName): Folded {
-  const byLevel = byLevelOf(part);
-  if ("fold" in byLevel) return byLevel;
-  throw new TypeError(`${part} cannot be folded directly: fold its partial aggregates`);
+function variance(of: "population" | "sample", transform = (value: number): number => value): ComposedAggregate {
+  const resultOf = (squares: number, points: number): number | undefined => {
+    const degreesOfFreedom = of === "sample" ? points - 1 : points;
+    return degreesOfFreedom > 0 ? transform(squares / degreesOfFreedom) : undefined;
+  };
+  return {
+    accumulate: (input) => {
+      const variances = input.shared("variance", () => new Variance());
+      return (cells) => variances.finish(cells, resultOf);
+    },
+    parts: ["var_pop", "sum", "count"],
+    compose: rowByRow((ofPopulation, _sum, points) => resultOf(Number(ofPopulation) * Number(points), Number(points))),
+  };
 }
 
-/** True if GROUP BY LEVEL needs the points of all series on one node. */
-export function gathersTogether(name: AggregateName): boolean {
-  const byLevel = byLevelOf(name);
-  return "gathersTogether" in byLevel;
+function mergeVariances(sources: readonly PartialColumn[], rows: Uint32Array): Column {
+  const variances = new Variance();
+  variances.resize(rows.length);
+  for (const { values, using, targets = rows } of sources) variances.addPartials(values, targets, using);
+  return variances.finish(rows, (squares, points) => (points > 0 ? squares / points : undefined));
 }
 
-/** Returns the summaries that the functions need in addition to statistics. */
-export function madeFrom(
-  functions: readonly { readonly name: AggregateName }[],
-  isString: boolean,
-): ReadonlySet<PointsPart> {
-  return new Set(functions.flatMap(({ name }) => pointsPartOf(name, isString) ?? []));
+/** The maximum wins a tie. */
+function fartherFromZero(min: Value, max: Value): Value {
+  return min === max || -(min as number | bigint) > (max as number | bigint) ? min : max;
 }
 
-/** Like `madeFrom`, for one function. */
-export function pointsPartOf(name: AggregateName, isString: boolean): PointsPart | undefined {
-  if (isCollected(name)) return undefined;
-  return AGGREGATES[name].madeFrom ?? (isString ? AGGREGATES[name].ofStrings : undefined);
+/** Subtracts INT64 values before converting them, so that close values lose no precision. */
+function distance(min: Value, max: Value): number {
+  return typeof min === "bigint" && typeof max === "bigint" ? Number(max - min) : Number(max) - Number(min);
 }
 
-/** True if any of the functions returns stored values. */
-export function returnPoints(functions: readonly { readonly name: AggregateName }[]): boolean {
-  return functions.some(({ name }) => !isCollected(name) && AGGREGATES[name].returnsPoints === true);
+function duration(first: Value, last: Value): bigint {
+  return BigInt(last) - BigInt(first);
 }
 
-/** False if none of the functions uses the least or the greatest value. Finding those costs more than a sum. */
-export function needExtremes(functions: readonly { readonly name: AggregateName }[]): boolean {
-  return functions.some(({ name }) => isCollected(name) || AGGREGATES[name].ignoresExtremes !== true);
+/** Defines a function of the least and the greatest value, or of the first and the last time. */
+function fromBothEnds(end: (sign: Sign) => Accumulate, compose: Compose): Accumulate {
+  return (input) => {
+    const low = end(MIN)(input);
+    const high = end(MAX)(input);
+    return (cells, type) => compose([low(cells, input.type), high(cells, input.type)], type);
+  };
 }
+
+/** Applies a function to each row in which no part is null. */
+function rowByRow(resultOf: (...parts: Value[]) => Value | undefined): Compose {
+  return (parts, type) => {
+    const columns = parts.map(valuesIn);
+    const results = Array.from(columns[0] ?? [], (_, row) => {
+      const values = columns.map((column) => column[row] ?? null);
+      return values.every((value) => value !== null) ? resultOf(...values) : undefined;
+    });
+    return columnFromValues(type, results);
+  };
+}
+
+/** Defines an aggregate that merges its own results, as a sum of sums does. */
+function selfMerging(own: Accumulate): MergedAggregate {
+  return { accumulate: own, merge: aggregatePartials(own) };
+}
+
+/** Merges partial results by aggregating them like points. The function must not depend on their times. */
+function aggregatePartials(outer: Accumulate): Merge {
+  return (sources, rows, type) => {
+    const input = new InputAccumulators(type, chargeNothing);
+    const finish = outer(input);
+    for (const accumulator of input.all) accumulator.resize(rows.length);
+    const maxRows = sources.reduce((max, { values }) => Math.max(max, rowsOf(values)), 0);
+    const times = { base: 0n, offsets: new Float64Array(maxRows) };
+    const from = rowNumbers(0, maxRows);
+    const to = rowNumbers(1, maxRows + 1);
+    for (const { values, targets = rows } of sources)
+      input.update(new InputRows([values], times, { count: rowsOf(values), ids: targets, from, to }));
+    return finish(rows, type);
+  };
+}
+
+/** A merge retains no more text than its sources have, and only until it returns. */
+function chargeNothing(): void {}

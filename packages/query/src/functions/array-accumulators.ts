@@ -349,7 +349,7 @@ function stringBytes(text: string): number {
 }
 
 /** Selects one point of any type for each cell. */
-export abstract class Selector extends ArrayAccumulator {
+abstract class Selector extends ArrayAccumulator {
   /** False if only the time is needed, so that no text is decoded or retained. */
   keepsValues = true;
   protected readonly sign: Sign;

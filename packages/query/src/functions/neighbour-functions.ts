@@ -2,8 +2,14 @@ import { type Column, DataType, isPresent, rowsOf } from "@ringtide/tsfile";
 import { atOnce } from "../work.ts";
 import { inBoth } from "./kernel.ts";
 import { changesOf, differencesOf, doubleChangesOf } from "./neighbours/differences.ts";
-import { type Alongside, type NeighbourMaker, ofValues, ofValuesAndTimes } from "./neighbours/neighbours.ts";
-import { cumulativeSum, movingAverage } from "./neighbours/running-sums.ts";
+import {
+  type Alongside,
+  cumulativeSum,
+  movingAverage,
+  type NeighbourMaker,
+  ofValues,
+  ofValuesAndTimes,
+} from "./neighbours/neighbours.ts";
 import { doublesOf } from "./numbers.ts";
 import { abs } from "./rows/numbers.ts";
 

@@ -12,8 +12,7 @@ import {
   valueAt,
 } from "@ringtide/tsfile";
 import type { Accumulator, Hold, InputRows, WindowSpan } from "./accumulator.ts";
-import { type Key, keysOf } from "./keys.ts";
-import { comesBefore } from "./order.ts";
+import { comesBefore, type Key, keysOf } from "./order.ts";
 
 /** The state of one aggregate in one cell. */
 export interface CellObject {

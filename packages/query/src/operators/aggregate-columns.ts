@@ -1,8 +1,7 @@
 import { asRingtideError, RingtideError, splitPath } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
 import { SeriesType, typeName } from "@ringtide/tsfile";
-import { isRankedByRows } from "../functions/aggregate-functions.ts";
-import { partsOf } from "../functions/aggregates.ts";
+import { isRankedByRows, partsOf } from "../functions/aggregates.ts";
 import { type AggregateColumn, type AggregateItem, type KeyedColumn, type ResolvedSeries, WHOLE } from "../model.ts";
 
 /** Returns a device's level name: `root` and the nodes at these levels are kept, and all others become `*`. */
@@ -43,7 +42,7 @@ export function keyedColumns(
 
 /**
  * Returns the distinct aggregate columns for these series, ordered by item and then series. With `parts`, functions are
- * split into the partial aggregates that GROUP BY LEVEL folds. For `ranksAnyType`, see `AnswerStyle`.
+ * split into the partial aggregates that GROUP BY LEVEL merges. For `ranksAnyType`, see `AnswerStyle`.
  */
 export function aggregateColumns(
   items: readonly AggregateItem[],

@@ -12,8 +12,7 @@ import {
 import { spreadColumn } from "../columns.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
-import { needsCoordinator, spansWindows } from "../functions/aggregate-functions.ts";
-import { gathersTogether } from "../functions/aggregates.ts";
+import { needsAllPoints, needsCoordinator, spansWindows } from "../functions/aggregates.ts";
 import {
   type AggregateColumn,
   type AggregateItem,
@@ -36,7 +35,7 @@ import type { WindowSpec } from "../window-spec.ts";
 import { aggregateColumns, aggregateTypeOf, columnKey, levelKey, seriesKey } from "./aggregate-columns.ts";
 import { inOrderOfPrefixes } from "./compute.ts";
 import type { StepContext } from "./context.ts";
-import { foldAggregates, nameAtLevel } from "./level.ts";
+import { mergeAggregates, nameAtLevel } from "./level.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { DataDrivenWindows, placeOfDecider } from "./row-windows.ts";
 import { type CompleteCells, TimeWindows, type Windowing, windowedBatches } from "./time-windows.ts";
@@ -261,7 +260,7 @@ function seriesOutputs(
     answers.ranksAnyType,
   );
   const groups = Map.groupBy(columns, (column, at) =>
-    isByLevel && gathersTogether(column.name) ? columnKey(column.item, column.name, argumentOf(column).key) : at,
+    isByLevel && needsAllPoints(column.name) ? columnKey(column.item, column.name, argumentOf(column).key) : at,
   );
   return Array.from(groups.values(), ([first, ...others]): Output => {
     const { name, item, type } = first as AggregateColumn;
@@ -322,7 +321,7 @@ export function aggregateLevels(
   }
   const functions = items.map(({ name }, item) => ({ name, pattern: item, item }));
   const partials = partialsOf(seriesOutputs(functions, all, true, run.source));
-  const { columns, batches } = foldAggregates(
+  const { columns, batches } = mergeAggregates(
     partials,
     items.map(({ name }) => name),
     answers,

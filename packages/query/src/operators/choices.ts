@@ -20,11 +20,9 @@ import { runAll } from "../expressions/run.ts";
 import { CHOICE_FUNCTIONS } from "../functions/choice-functions.ts";
 import type { Chooser } from "../functions/choices/chooser.ts";
 import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../functions/neighbour-functions.ts";
-import { DescendingNeighbours } from "../functions/neighbours/descending.ts";
 import type { Alongside } from "../functions/neighbours/neighbours.ts";
-import { AVERAGE_FEWER, heldBytesOf } from "../functions/neighbours/running-sums.ts";
-import { type Points, pointsIn, rowsOfPoints } from "../functions/points.ts";
-import { timeColumn } from "../functions/times.ts";
+import { AVERAGE_FEWER, DescendingNeighbours, heldBytesOf } from "../functions/neighbours/neighbours.ts";
+import { type Points, pointsIn, rowsOfPoints, timeColumn } from "../functions/points.ts";
 import {
   filterPartitions,
   mapBatches,

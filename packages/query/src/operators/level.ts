@@ -2,31 +2,30 @@ import { assert, RingtideError } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, DataType, SeriesType, typeName } from "@ringtide/tsfile";
 import type { AnswerStyle } from "../api.ts";
-import { finishPartials, mergePartials, usedPartsOf } from "../functions/aggregate-functions.ts";
-import { partsOf } from "../functions/aggregates.ts";
+import { finishPartials, mergePartials, partsOf, usedPartsOf } from "../functions/aggregates.ts";
 import type { KeyedColumn, PlannedItem, RowColumn, Rows, Source } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { columnKey } from "./aggregate-columns.ts";
 import { commonType } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 
-/** A column that is folded from partial results of several series, or of several groups. */
-export interface LevelColumn extends KeyedColumn {
+/** A column that is merged from partial results of several series, or of several groups. */
+interface LevelColumn extends KeyedColumn {
   readonly aggregate: AggregateName;
-  /** The columns of the batch that are folded into this one. */
+  /** The columns of the batch that are merged into this one. */
   readonly sources: readonly number[];
-  /** For each aggregate that the fold uses, the columns that correspond to `sources`. */
+  /** For each aggregate that the merge uses, the columns that correspond to `sources`. */
   readonly used: readonly (readonly number[])[];
 }
 
-/** Groups the columns to fold together, in order of first appearance. Throws SQL_SEMANTIC without a common type. */
-export function foldPlan(columns: readonly KeyedColumn[]): LevelColumn[] {
-  const folded = new Map<string, { column: KeyedColumn; sources: number[] }>();
+/** Groups the columns to merge, in order of first appearance. Throws SQL_SEMANTIC without a common type. */
+export function levelColumns(columns: readonly KeyedColumn[]): LevelColumn[] {
+  const merged = new Map<string, { column: KeyedColumn; sources: number[] }>();
   columns.forEach((column, at) => {
     const key = columnKey(column.item, column.aggregate, column.key);
-    const known = folded.get(key);
+    const known = merged.get(key);
     if (known === undefined) {
-      folded.set(key, { column, sources: [at] });
+      merged.set(key, { column, sources: [at] });
       return;
     }
     const type = commonType(known.column.type, column.type);
@@ -39,11 +38,11 @@ export function foldPlan(columns: readonly KeyedColumn[]): LevelColumn[] {
     if (type !== known.column.type) known.column = { ...known.column, type };
     known.sources.push(at);
   });
-  return [...folded.values()].map(({ column, sources }) => {
+  return [...merged.values()].map(({ column, sources }) => {
     const { aggregate } = column;
-    assert(aggregate !== undefined, "only aggregates are folded");
+    assert(aggregate !== undefined, "only aggregates are merged");
     const used = usedPartsOf(aggregate).map(
-      (name) => folded.get(columnKey(column.item, name, column.key))?.sources ?? [],
+      (name) => merged.get(columnKey(column.item, name, column.key))?.sources ?? [],
     );
     return { ...column, aggregate, sources, used };
   });
@@ -59,7 +58,7 @@ function mergedColumn(batch: ColumnBatch, { aggregate, type, sources, used }: Le
 
 const LAST_NODE = /(?<=^|[."])(?:"(?:[^"]|"")*"|[^."]+)$/;
 
-export interface NamedItems extends Pick<Source, "answers"> {
+interface NamedItems extends Pick<Source, "answers"> {
   readonly items: readonly Pick<PlannedItem, "aggregate" | "text">[];
 }
 
@@ -75,49 +74,49 @@ export function orderedLevels(names: ReadonlySet<string>, { ordersLevelsByName }
   return ordersLevelsByName ? [...names].sort(comparePaths) : [...names];
 }
 
-/** An aggregate by level, with the indexes of its partial aggregates among the folded columns. */
+/** An aggregate by level, with the indexes of its partial aggregates among the merged columns. */
 interface LevelFunction extends RowColumn {
   readonly aggregate: AggregateName;
   readonly parts: readonly number[];
 }
 
-/** Folds the partial aggregates of all groups, and computes the final aggregates from them. */
-export function foldLevels(rows: Rows, { source }: StepContext): Rows {
+/** Merges the partial aggregates of all groups, and computes the final aggregates from them. */
+export function mergeLevels(rows: Rows, { source }: StepContext): Rows {
   const columns = rows.columns.map((column) => ({ ...column, key: nameAtLevel(source, column.item, column.key) }));
-  return foldAggregates(
+  return mergeAggregates(
     { ...rows, columns },
     source.items.map(({ aggregate }) => aggregate),
     source.answers,
   );
 }
 
-/** Folds columns that have the same key, and computes the items' aggregates from them. */
-export function foldAggregates(rows: Rows, items: readonly (AggregateName | undefined)[], answers: AnswerStyle): Rows {
-  const folded = foldPlan(rows.columns);
-  const places = new Map(folded.map(({ item, aggregate, key }, at) => [columnKey(item, aggregate, key), at]));
-  const ofItems = Map.groupBy(folded, ({ item }) => item);
+/** Merges columns that have the same key, and computes the items' aggregates from them. */
+export function mergeAggregates(rows: Rows, items: readonly (AggregateName | undefined)[], answers: AnswerStyle): Rows {
+  const merged = levelColumns(rows.columns);
+  const places = new Map(merged.map(({ item, aggregate, key }, at) => [columnKey(item, aggregate, key), at]));
+  const ofItems = Map.groupBy(merged, ({ item }) => item);
   const functions = items.flatMap((aggregate, item): LevelFunction[] => {
     if (aggregate === undefined) return [];
     const isOwnPart = partsOf(aggregate)[0] === aggregate;
     const keys = new Set(ofItems.get(item)?.map(({ key }) => key));
     return orderedLevels(keys, answers).map((key) => {
       const parts = partsOf(aggregate).map((part) => places.get(columnKey(item, part, key)) ?? -1);
-      const { type: ofPart = DataType.DOUBLE } = folded[parts[0] ?? -1] ?? {};
+      const { type: ofPart = DataType.DOUBLE } = merged[parts[0] ?? -1] ?? {};
       const type = isOwnPart ? ofPart : SeriesType[aggregateResultType(aggregate, typeName(ofPart))];
       return { name: key, aggregate, item, key, type, parts };
     });
   });
-  return { columns: functions, batches: foldedBatches(rows.batches, folded, functions) };
+  return { columns: functions, batches: mergedBatches(rows.batches, merged, functions) };
 }
 
-async function* foldedBatches(
+async function* mergedBatches(
   batches: AsyncIterable<ColumnBatch>,
-  folded: readonly LevelColumn[],
+  merged: readonly LevelColumn[],
   functions: readonly LevelFunction[],
 ): AsyncGenerator<ColumnBatch> {
   for await (const batch of batches) {
     const { rows, times } = batch;
-    const all = folded.map((column) => mergedColumn(batch, column));
+    const all = merged.map((column) => mergedColumn(batch, column));
     const columns = functions.map(({ aggregate, parts, type }) => {
       const own = parts.map((at) => all[at] as Column);
       return finishPartials(aggregate, type, own);

@@ -18,9 +18,8 @@ import {
 import type { MemoryBudget } from "../budget.ts";
 import { batchBytes } from "../columns.ts";
 import type { Hold } from "../functions/accumulator.ts";
-import { type Key, keysOf } from "../functions/keys.ts";
 import { RankedValues } from "../functions/object-accumulators.ts";
-import { comesBefore } from "../functions/order.ts";
+import { comesBefore, type Key, keysOf } from "../functions/order.ts";
 import type { Rows, Step } from "../model.ts";
 import { type PartitionedBatch, PartitionList, startOf } from "../partitions.ts";
 import { ALL_TIMES } from "../ranges.ts";

@@ -3,8 +3,8 @@
 import { RingtideError } from "@ringtide/common";
 import type { RowWindows } from "@ringtide/sql";
 import { columnAt, DataType, isPresent, typeName } from "@ringtide/tsfile";
-import { type Key, keysOf } from "../functions/keys.ts";
 import { comparesTo } from "../functions/object-accumulators.ts";
+import { type Key, keysOf } from "../functions/order.ts";
 import type { RowColumn } from "../model.ts";
 import { type PartitionedBatch, startOf } from "../partitions.ts";
 import type { CellStore } from "./aggregation.ts";

@@ -1,7 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
-import { DataType, SeriesType, typeName, type Value } from "@ringtide/tsfile";
-import { foldingOf, partsOf } from "../functions/aggregates.ts";
+import { DataType, SeriesType, typeName } from "@ringtide/tsfile";
+import { partsOf, usedPartsOf } from "../functions/aggregates.ts";
 import type { ResolvedSeries, SetItem } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { aggregateColumns, columnKey } from "./aggregate-columns.ts";
@@ -16,13 +16,13 @@ export interface SetMeasurement {
 }
 
 /** A column that replicas send: the points of a measurement, or one of its partial aggregates. */
-export interface SentColumn extends SetMeasurement {
-  /** The columns of the other partial aggregates that the fold of this one needs. */
+interface SentColumn extends SetMeasurement {
+  /** The columns of the other partial aggregates that the merge of this one needs. */
   readonly using: readonly number[];
 }
 
 /** A column that one series of a device contributes to. */
-export interface ColumnInput {
+interface ColumnInput {
   readonly series: number;
   readonly column: number;
   readonly aggregate: AggregateName | undefined;
@@ -60,7 +60,7 @@ export class SetLayout {
     for (const [at, { item, aggregate, measurement }] of columns.entries())
       this.#places.set(columnKey(item, aggregate, measurement), at);
     this.columns = columns.map((column) => {
-      const { using = [] } = column.aggregate === undefined ? {} : foldingOf(column.aggregate);
+      const using = column.aggregate === undefined ? [] : usedPartsOf(column.aggregate);
       return { ...column, using: using.map((aggregate) => this.placeOf({ ...column, aggregate })) };
     });
   }
@@ -105,29 +105,4 @@ function requireCommonType(type: SeriesType, first: ResolvedSeries, next: Resolv
     "SQL_SEMANTIC",
     `ALIGN BY TAGS: ${first.path} is ${typeName(first.type)}, but ${next.path} is ${typeName(next.type)}: select the devices of one type`,
   );
-}
-
-/** Consecutive rows of partial aggregates that belong to the same set and window. Run i ends before `ends[i]`. */
-export interface RowRuns {
-  readonly rows: ArrayLike<number>;
-  readonly ends: readonly number[];
-  readonly valueAt: (row: number, column: number) => Value | null;
-}
-
-/** Folds a column of partial aggregates into one value per run. */
-export function foldRuns(
-  columns: readonly SentColumn[],
-  column: number,
-  { rows, ends, valueAt }: RowRuns,
-): readonly (Value | undefined)[] {
-  const { aggregate, using } = columns[column] as SentColumn;
-  const [other, another] = using;
-  const fold = foldingOf(aggregate as AggregateName).fold(ends.length);
-  for (let run = 0, at = 0; run < ends.length; run++)
-    for (const end = ends[run] as number; at < end; at++) {
-      const row = rows[at] as number;
-      const used = other === undefined ? null : valueAt(row, other);
-      fold.add(run, valueAt(row, column), used, another === undefined ? null : valueAt(row, another));
-    }
-  return fold.values;
 }

@@ -64,7 +64,7 @@ export class CellList {
   }
 }
 
-export interface TimeWindowsOptions {
+interface TimeWindowsOptions {
   readonly grid: WindowGrid;
   /** Which windows of a partition get a row, and in which order. `sparse` is those with rows, ascending. */
   readonly output: "ascending" | "descending" | "sparse";

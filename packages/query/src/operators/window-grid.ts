@@ -14,11 +14,6 @@ export interface WindowGrid {
   firstEndingFrom(time: bigint): number;
   /** Returns the last window that starts at or before the time, or −1 if there is none. */
   lastBeginningBy(time: bigint): number;
-  /**
-   * Returns the first and last times of windows [from, to), as offsets from the start of an era that all of them
-   * overlap. A time outside the era may be rounded, but remains outside.
-   */
-  edges(from: number, to: number, base: bigint): WindowEdges;
   /** Returns the labels of windows [from, to), as offsets from the start of their era. */
   labels(from: number, to: number, base: bigint): Float64Array;
   /** Returns the windows that overlap the era at `base`. */
@@ -56,11 +51,6 @@ export function isUndivided(grid: WindowGrid, base: bigint, first: number, last:
   const earliest = windows.firstEndingFrom(first);
   const latest = windows.firstStartingAfter(last) - 1;
   return earliest > latest || (windows.first(latest) <= first && windows.last(earliest) >= last);
-}
-
-export interface WindowEdges {
-  readonly firsts: Float64Array;
-  readonly lasts: Float64Array;
 }
 
 export function windowGrid(spec: WindowSpec): WindowGrid {
@@ -117,16 +107,6 @@ class RegularGrid implements WindowGrid {
     return window < BigInt(this.count) ? Number(window) : this.count - 1;
   }
 
-  edges(from: number, to: number, base: bigint): WindowEdges {
-    const { last, interval, step } = this.#spec;
-    if (interval >= ERA_SPAN || step >= ERA_SPAN) return edgesOneByOne(this, from, to, base);
-    // Windows that overlap the era start less than an era away from it, so all these numbers are exact.
-    const firsts = steps(Number(this.first(from) - base), Number(step), to - from);
-    const length = Number(interval);
-    const end = Number(last - base);
-    return { firsts, lasts: firsts.map((first) => Math.min(first + length - 1, end)) };
-  }
-
   labels(from: number, to: number, base: bigint): Float64Array {
     const offsets = steps(Number(this.label(from) - base), Number(this.#spec.step), to - from);
     // The end of the range may clip the last window.
@@ -156,16 +136,6 @@ function steps(first: number, step: number, count: number): Float64Array {
   const numbers = new Float64Array(count);
   for (let i = 0; i < count; i++) numbers[i] = first + i * step;
   return numbers;
-}
-
-function edgesOneByOne(grid: WindowGrid, from: number, to: number, base: bigint): WindowEdges {
-  const firsts = new Float64Array(to - from);
-  const lasts = new Float64Array(to - from);
-  for (let i = 0; i < firsts.length; i++) {
-    firsts[i] = Number(grid.first(from + i) - base);
-    lasts[i] = Number(grid.last(from + i) - base);
-  }
-  return { firsts, lasts };
 }
 
 class ListedGrid implements WindowGrid {
@@ -200,10 +170,6 @@ class ListedGrid implements WindowGrid {
 
   lastBeginningBy(time: bigint): number {
     return firstWhere(0, this.count, (window) => this.first(window) > time) - 1;
-  }
-
-  edges(from: number, to: number, base: bigint): WindowEdges {
-    return edgesOneByOne(this, from, to, base);
   }
 
   labels(from: number, to: number, base: bigint): Float64Array {

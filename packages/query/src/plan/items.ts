@@ -1,7 +1,7 @@
 import { assert } from "@ringtide/common";
 import { type AggregateName, type Expression, isAggregate, type SelectItem } from "@ringtide/sql";
 import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
-import { isCollected } from "../functions/collectors.ts";
+import { needsCoordinator } from "../functions/aggregates.ts";
 import type { AggregateOfComputed, ComputedItem, ComputeStep } from "../model.ts";
 
 /** The stages that turn the columns that are read into the result columns of a SELECT. */
@@ -90,7 +90,9 @@ export class PlannedItems {
 function isReadAsItIs(expression: Expression, isReadable: (name: AggregateName) => boolean): boolean {
   if (expression.kind !== "call") return expression.kind === "series";
   const { function: name, inputs } = expression;
-  return isAggregate(name) && !isCollected(name) && isReadable(name) && inputs.every(({ kind }) => kind === "series");
+  return (
+    isAggregate(name) && !needsCoordinator(name) && isReadable(name) && inputs.every(({ kind }) => kind === "series")
+  );
 }
 
 function hidden(expression: Expression): Item {

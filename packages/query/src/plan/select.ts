@@ -24,8 +24,7 @@ import {
 import { MIN_TIME, seriesTypeNamed } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import { operandsIn } from "../expressions/operands.ts";
-import { gathersTogether } from "../functions/aggregates.ts";
-import { isCollected } from "../functions/collectors.ts";
+import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
 import type { AggregateItem, PathTags, Source } from "../model.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { filtersEachDevice } from "../series.ts";
@@ -333,7 +332,7 @@ export function runsOnCoordinator(
   if (knowsAll && groupByLevels === undefined) return false;
   const columns = [...items, ...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
   const aggregates = [...columns, ...(having === undefined ? [] : [having])].flatMap(operandsIn).flatMap(aggregateIn);
-  if (groupByLevels !== undefined && aggregates.some((name) => !isCollected(name) && gathersTogether(name)))
+  if (groupByLevels !== undefined && aggregates.some((name) => !needsCoordinator(name) && needsAllPoints(name)))
     return true;
   if (groupByLevels !== undefined && groupByLevels.length > 1 && !knowsAll) return true;
   return !knowsAll && !aggregates.every(isKnownToAll);

@@ -12,7 +12,7 @@ import {
 } from "@ringtide/sql";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
 import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
-import { gathersTogether } from "../functions/aggregates.ts";
+import { needsAllPoints } from "../functions/aggregates.ts";
 import type { ComputeStep, Plan, ReplicaStep, RowsPlan, SetsOperation, Step } from "../model.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
@@ -247,7 +247,7 @@ class SetPlanner {
 
 /** True for an aggregate of a measurement that each replica can compute in part. */
 function canBePushedDown(operand: Expression): boolean {
-  if (operand.kind !== "call" || !isAggregate(operand.function) || gathersTogether(operand.function)) return false;
+  if (operand.kind !== "call" || !isAggregate(operand.function) || needsAllPoints(operand.function)) return false;
   return operand.inputs.every((input) => input.kind === "series" && !isTag(input));
 }
 
@@ -283,7 +283,7 @@ export interface SetRead
  *
  * - Measurements and tags. The rows of a set's devices are interleaved by time, and by device path within a time.
  *   `descending` reverses both. A row needs a value that is not a tag.
- * - Aggregates of measurements for which `gathersTogether` is false. A set has a row for each window in which one of
+ * - Aggregates of measurements for which `needsAllPoints` is false. A set has a row for each window in which one of
  *   them has a point, or without windows one row at time 0. An aggregate without points is null, even a count.
  *
  * An item has a column for each measurement that it matches, in the order of their names. They are named as with ALIGN BY

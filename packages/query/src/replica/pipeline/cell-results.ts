@@ -9,7 +9,7 @@ import {
   storedType,
   unionOfTimes,
 } from "@ringtide/tsfile";
-import { mergePartials, usedPartsOf } from "../../functions/accumulators.ts";
+import { mergePartials, usedPartsOf } from "../../functions/aggregates.ts";
 import type { AggregateColumn } from "../../model.ts";
 import type { Aggregation } from "../../operators/aggregation.ts";
 import { MAX_ROWS, rowsPerBatch } from "../../operators/merge.ts";

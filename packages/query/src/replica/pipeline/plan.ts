@@ -1,11 +1,11 @@
 /* Translates the released `raw`, `aggregate` and `sets` fragments into the one plan that replicas run. */
 import { RingtideError } from "@ringtide/common";
 import { DataType, rowNumbers } from "@ringtide/tsfile";
-import { gathersTogether } from "../../functions/aggregates.ts";
+import { needsAllPoints } from "../../functions/aggregates.ts";
 import type { AggregateColumn, AggregateItem, Fragment, ResolvedSeries, SetsOperation } from "../../model.ts";
 import { aggregateColumns, columnKey, keyedColumns, levelOfDevice } from "../../operators/aggregate-columns.ts";
 import { commonType } from "../../operators/common-type.ts";
-import { foldPlan } from "../../operators/level.ts";
+import { levelColumns } from "../../operators/level.ts";
 import { SetLayout } from "../../operators/set-layout.ts";
 import { measurementKey } from "../../resumed.ts";
 import { byDevice, columnBytes, filtersEachDevice, isSelected, runsOfDevices } from "../../series.ts";
@@ -278,12 +278,12 @@ function levelsPlan(
   named: readonly ResolvedSeries[],
 ): ReplicaPlan {
   const { items, levels } = operation;
-  const together = items.find(({ name }) => gathersTogether(name));
+  const together = items.find(({ name }) => needsAllPoints(name));
   if (together !== undefined)
     throw new RingtideError("UNSUPPORTED", `GROUP BY LEVEL does not support ${together.name} across several series`);
   const plan = basePlan(context, operation);
   const parts = aggregateColumns(items, named, true);
-  const merged = foldPlan(keyedColumns(parts, named, levels));
+  const merged = levelColumns(keyedColumns(parts, named, levels));
   const places = new Map(merged.map(({ item, aggregate, key }, at) => [columnKey(item, aggregate, key), at]));
   const columnsOf = (kind: DeviceKind): number[] =>
     keyedColumns(plan.shapeOf(kind).aggregates, kind.series, levels).map(({ item, aggregate, key, type }) => {
@@ -303,7 +303,7 @@ function levelsPlan(
 async function selectSets(context: ReplicaContext, operation: SetsOperation): Promise<Selection> {
   const { fragment, budget, pacer } = context;
   const { items, windows, mostRows = UNLIMITED } = operation;
-  const together = items.find(({ name }) => name !== undefined && gathersTogether(name));
+  const together = items.find(({ name }) => name !== undefined && needsAllPoints(name));
   if (together !== undefined)
     throw new RingtideError("UNSUPPORTED", `replicas cannot merge ${together.name} by tag set`);
   const members = await findMembers(context, operation);
