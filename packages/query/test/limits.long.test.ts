@@ -23,6 +23,8 @@ function manyDevices(devices: number, points: number): TestCluster {
 describe("the memory of a query", () => {
   it("is released when the caller stops reading", async () => {
     const cluster = manyDevices(9, 2000);
+    // The windows of all nine devices would need twice as much.
+    cluster.maxMemoryBytes = 1 << 20;
     const result = await cluster.query("select s from root.g.*");
     let batches = 0;
     for await (const batch of result.batches) {
@@ -34,6 +36,8 @@ describe("the memory of a query", () => {
 
   it("is released when nothing was ever read, and when LIMIT has enough rows", async () => {
     const cluster = manyDevices(9, 2000);
+    // The windows of all nine devices would need twice as much.
+    cluster.maxMemoryBytes = 1 << 20;
     const result = await cluster.query("select s from root.g.*");
     await result.batches[Symbol.asyncIterator]().return?.();
     expect(cluster.openStreams).toBe(0);
@@ -61,6 +65,8 @@ describe("the memory of a query", () => {
 
   it("includes the windows of computed columns, which are released after each device", async () => {
     const cluster = manyDevices(9, 2000);
+    // The windows of all nine devices would need twice as much.
+    cluster.maxMemoryBytes = 1 << 20;
     const windows = "group by ([0, 2000), 1ms)";
     const items = "sum(s * 2), first_value(s * 2), last_value(s * 2)";
     const result = await cluster.query(`select ${items} from root.g.* ${windows} align by device`);
@@ -117,13 +123,20 @@ describe("the memory of a query", () => {
     others.maxMemoryBytes = 1 << 20;
     const { rows } = await others.rows("select last_value(s) from root.g.* group by level = 1");
     expect(rows).toEqual([{ time: undefined, values: ["2".repeat(1000)] }]);
-    // Each device has the last value of some window, so all texts have to be kept.
+    // Each device has the last value of some window, and these texts do not fit at once.
     const apart = texts.map((one, i) => ({ ...one, points: [{ time: BigInt(i), value: "x".repeat(20_000) }] }));
     const many = TestCluster.naive(apart, ["root.g"], 50);
     many.maxMemoryBytes = 1 << 20;
-    await expect(
-      many.rows("select last_value(s) from root.g.* group by ([0, 1000), 1ms), level = 1"),
-    ).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
+    const sql = "select last_value(s) from root.g.* group by ([0, 1000), 1ms), level = 1";
+    let windowCount = 0;
+    let peakBytes = 0;
+    for await (const batch of (await many.query(sql)).batches) {
+      windowCount += batch.rows;
+      peakBytes = Math.max(peakBytes, many.memory.usedBytes);
+    }
+    expect(windowCount).toBe(1000);
+    expect(peakBytes).toBeGreaterThan(10 * 20_000);
+    expect(peakBytes).toBeLessThan(many.readers.size * many.maxMemoryBytes);
   });
 
   it("limits how many windows are gathered at once when there are many series", async () => {
@@ -149,6 +162,8 @@ describe("the memory of a query", () => {
 describe("cancellation", () => {
   it("ends a query with the reason it was aborted with", async () => {
     const cluster = manyDevices(9, 2000);
+    // The windows of all nine devices would need twice as much.
+    cluster.maxMemoryBytes = 1 << 20;
     const controller = new AbortController();
     const result = await cluster.query("select s from root.g.*", controller.signal);
     const iterator = result.batches[Symbol.asyncIterator]();

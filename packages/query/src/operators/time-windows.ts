@@ -124,17 +124,16 @@ export class TimeWindows implements Windowing {
       openKey += Math.min(grid.count - 1, grid.firstEndingFrom(timeAt(times, batch.rows - 1)));
     const newestBefore = this.#newestKey;
     for (const _ of this.#aggregation.update(batch.columns, times, runs)) {
+      this.#reserve();
       // Once this batch has created a cell, all earlier cells have their rows of it.
       if (this.#newestKey > newestBefore) yield* this.#completeBelow(Math.min(this.#newestKey, openKey));
-      this.#reserve();
       yield;
     }
     yield* this.#completeBelow(openKey);
   }
 
-  *end(): CellSteps {
-    yield* this.#completeBelow((this.#lastPartition + 1) * this.#options.grid.count);
-    this.#reserve();
+  end(): CellSteps {
+    return this.#completeBelow((this.#lastPartition + 1) * this.#options.grid.count);
   }
 
   get #lastPartition(): number {
@@ -173,6 +172,7 @@ export class TimeWindows implements Windowing {
     this.#partitions.splice(0, endPartition - this.#firstPartition);
     this.#firstPartition = endPartition;
     this.#returnedKey = endKey;
+    this.#reserve();
   }
 }
 
