@@ -17,7 +17,7 @@ export {
 export { FragmentMemory, lastNamesCache } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
 export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts";
-export { findNamedSeries } from "./coordinator/named-series.ts";
+export { findMeasurements, findNamedSeries, type NamedSeries } from "./coordinator/named-series.ts";
 export { NO_SERIES, withShortPaths } from "./coordinator/notes.ts";
 export { compileRegexp } from "./functions/rows/regexp.ts";
 export { LastBatch } from "./last-points.ts";

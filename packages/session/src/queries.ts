@@ -196,19 +196,21 @@ interface AskedQuery {
   readonly request: StatementRequest;
   readonly now: bigint;
   readonly watch: QueryWatch;
-  /** The forms of the result that the caller needs or accepts. */
-  readonly forms?: Pick<QueryOptions, "takesPoints" | "listsDevices" | "mixesDevices" | "takesSets">;
 }
 
+/** The forms of a result that the caller needs or accepts. */
+type ResultForms = Pick<QueryOptions, "takesPoints" | "listsDevices" | "mixesDevices" | "takesSets" | "answers">;
+
 interface BegunQuery {
-  readonly rows: QueryResult;
+  /** Starts the statement, or another that reads the same paths. Resolves when the columns are known. */
+  readonly open: (statement: QueryStatement, forms: ResultForms) => Promise<QueryResult>;
   readonly options: QueryOptions;
   readonly places: ReadPlaces;
   readonly turns: Turns;
 }
 
 /** A query whose rows are consumed on this node. */
-export interface WorkingQuery extends Pick<BegunQuery, "rows" | "options"> {
+export interface WorkingQuery extends Pick<BegunQuery, "open" | "options"> {
   /** Throws if the query was ended, or its user has lost access. */
   readonly check: () => void;
   /** Runs another read within the query's deadline. It sees all series, regardless of the user's privileges. */
@@ -258,7 +260,8 @@ export class Queries {
   ): Promise<StatementResult> {
     const { takesPoints = false, mixesDevices = false, takesSets = false } = request;
     const forms = { takesPoints, mixesDevices, takesSets };
-    return this.#begin({ session, statement, request, now, watch, forms }, ({ rows, places, turns }) => {
+    return this.#begin({ session, statement, request, now, watch }, async ({ open, places, turns }) => {
+      const rows = await open(statement, forms);
       const { served, fallback } = places;
       const notes = [...(rows.notes ?? []), ...notesOn(watch.view, session.principal)];
       const tells = statement.kind === "select" && statement.traces === true;
@@ -287,33 +290,33 @@ export class Queries {
    * permanently.
    */
   use<T>(asked: AskedQuery, act: (query: WorkingQuery) => Promise<T>): Promise<T> {
-    return this.#begin(
-      {
-        ...asked,
-        request: { ...asked.request, consistency: "strong" },
-        forms: { listsDevices: true, takesSets: true },
-      },
-      async ({ rows, options, turns }) => {
-        const { deadline, signal } = options;
-        const how = { consistency: "strong", deadline, signal, onServed: () => {}, visible: undefined } as const;
-        const check = () => {
-          signal.throwIfAborted();
-          turns.check();
-        };
-        try {
-          return await act({ rows, options, check, askLeaders: (ask) => this.#options.cluster.data.read(how, ask) });
-        } catch (error) {
-          turns.finish(error);
-          throw error;
-        } finally {
-          turns.finish();
-          await rows.batches[Symbol.asyncIterator]().return?.();
-        }
-      },
-    );
+    return this.#begin({ ...asked, request: { ...asked.request, consistency: "strong" } }, async (begun) => {
+      const { options, turns } = begun;
+      const results: QueryResult[] = [];
+      const open: WorkingQuery["open"] = async (statement, forms) => {
+        const rows = await begun.open(statement, forms);
+        results.push(rows);
+        return rows;
+      };
+      const { deadline, signal } = options;
+      const how = { consistency: "strong", deadline, signal, onServed: () => {}, visible: undefined } as const;
+      const check = () => {
+        signal.throwIfAborted();
+        turns.check();
+      };
+      try {
+        return await act({ open, options, check, askLeaders: (ask) => this.#options.cluster.data.read(how, ask) });
+      } catch (error) {
+        turns.finish(error);
+        throw error;
+      } finally {
+        turns.finish();
+        for (const rows of results) await rows.batches[Symbol.asyncIterator]().return?.();
+      }
+    });
   }
 
-  /** Calls `goOn` when the columns are known. */
+  /** Calls `goOn` when the query is admitted. */
   async #begin<T>(asked: AskedQuery, goOn: (query: BegunQuery) => T | Promise<T>): Promise<T> {
     const { session, statement, request, now, watch } = asked;
     const { clock, precision, queryMemoryBytes: maxMemoryBytes } = this.#options;
@@ -360,14 +363,19 @@ export class Queries {
       const { signal } = abort;
       const { zone, dialect } = session;
       const traces = isTraced || (statement.kind === "select" && statement.traces === true);
-      const style = { precision, zone, answers: dialect.answers, ...asked.forms };
+      const style = { precision, zone, answers: dialect.answers };
       const options = { now, maxMemoryBytes, deadline, signal, traces, progress, lastNames: this.#lastNames, ...style };
       const { check, view } = watch;
       const how = { consistency, deadline, signal, onServed, visible: view, query };
-      rows = await this.#options.cluster.data.read(how, (cluster) => executeQuery(statement, cluster, options));
+      const open: BegunQuery["open"] = async (one, forms) => {
+        rows = await this.#options.cluster.data.read(how, (cluster) =>
+          executeQuery(one, cluster, { ...options, ...forms }),
+        );
+        return rows;
+      };
       const failure = (error: unknown) => endOf(error, abort.signal, deadline);
       const turns = { clock, gate: this.#gate, place, time, signal, finish, check, failure };
-      return await goOn({ rows, options, places, turns });
+      return await goOn({ open, options, places, turns });
     } catch (error) {
       finish(error);
       throw places.explain(endOf(error, abort.signal, deadline));

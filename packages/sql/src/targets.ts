@@ -14,6 +14,7 @@ export function nodesOfTarget(path: string): readonly string[] {
 
 /** Returns the n of each `${n}` in a node. */
 export function levelsIn(node: string): readonly number[] {
+  if (!node.includes("$")) return [];
   return Array.from(node.matchAll(LEVEL), ([, level]) => Number(level));
 }
 

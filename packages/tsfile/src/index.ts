@@ -83,6 +83,7 @@ export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";
 export * from "./last-points.ts";
 export { mergeBatches } from "./merging.ts";
 export * from "./plain-rows.ts";
+export { isPlain } from "./plain-rows.ts";
 export { RowBatch } from "./row-batch/batch.ts";
 export { RowBuilder } from "./row-batch/builder.ts";
 export { type ColumnFormat, RowFormat } from "./row-batch/format.ts";

@@ -8,7 +8,7 @@ export const NOT_IN_CI: readonly string[] = [
   // This needs a cluster of its own, with several groups per node.
   "test/upgrade/batched-reads.test.ts",
   // These cover single features during an upgrade.
-  "test/upgrade/{compression,disks,encodings,into-wildcards,large-last,replica-marks}.test.ts",
+  "test/upgrade/{compression,disks,encodings,into-fleets,into-wildcards,large-last,replica-marks}.test.ts",
   "test/upgrade/{resumed-reads,series,size-splits,sync-changes}.test.ts",
 
   // These start many programs, several clusters or a browser, or write much data.

@@ -2,11 +2,12 @@ import { batchesByPath, PathPattern, splitSeries } from "@ringtide/common";
 import { type Typed, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions } from "../api.ts";
 import type { ResolvedSeries } from "../model.ts";
+import { groupsOf } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
 /** A series under its real name, even if it was requested by alias. */
-type NamedSeries = Typed & { readonly path: string; readonly measurement: string };
+export type NamedSeries = Typed & { readonly path: string; readonly measurement: string };
 
 /** The maximum number of paths per request. */
 const PATHS_AT_ONCE = 2000;
@@ -37,6 +38,34 @@ export async function findNamedSeries(
     }
   }
   return found;
+}
+
+/**
+ * Returns, for each measurement or alias that the patterns match, one series of each type and stored name. Replicas
+ * name only one device of each kind, so the response does not grow with a fleet. Needs `streamedDevices`.
+ */
+export async function findMeasurements(
+  patterns: readonly string[],
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<ReadonlyMap<string, readonly NamedSeries[]>> {
+  const run = new QueryRun(cluster, options, false);
+  try {
+    const operation = { kind: "raw", filter: "here", offset: 0, limit: 0 } as const;
+    const names = plainFragment(run, { patterns, range: { from: ALL_TIMES.from, to: ALL_TIMES.from } }, operation);
+    const fragment = { ...names, byDevice: true, streamsDevices: true };
+    const replies = await run.openSelect(new Map(groupsOf(cluster, patterns).map((group) => [group, fragment])));
+    const found = new Map<string, Map<string, NamedSeries>>();
+    for (const one of replies.flatMap(({ series }) => series)) {
+      const series = stored(one);
+      const variants = found.get(one.measurement) ?? new Map<string, NamedSeries>();
+      found.set(one.measurement, variants.set(`${one.type} ${series.measurement}`, series));
+      if (run.pacer.isDue) await run.pacer.pace();
+    }
+    return new Map(Array.from(found, ([name, variants]) => [name, Array.from(variants.values())]));
+  } finally {
+    await run.close();
+  }
 }
 
 function stored({ path: named, storedPath: path = named, type }: ResolvedSeries): NamedSeries {

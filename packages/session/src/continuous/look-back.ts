@@ -1,17 +1,22 @@
-import { Pacer } from "@ringtide/common";
+import { hasCode, Pacer } from "@ringtide/common";
 import { earlier, later, type QueryResult, type ResultSources, type SourcedColumn } from "@ringtide/query";
 import { callOf, roughTicks, type SelectStatement, seriesIn } from "@ringtide/sql";
-import { type ColumnBatch, columnAt, isPresent, MIN_TIME, timeAt, valueAt } from "@ringtide/tsfile";
-import { rowsWithin } from "../into/blocks.ts";
+import { type ColumnBatch, columnAt, isPresent, MIN_TIME, sliceBatch, timeAt, valueAt } from "@ringtide/tsfile";
+import { deviceRuns, rowsWithin } from "../into/blocks.ts";
+import { runsByDevice } from "../into/fleet-query.ts";
 import { rowsBySet } from "../into/set-blocks.ts";
 import type { SessionServiceOptions } from "../options.ts";
+import type { WorkingQuery } from "../queries.ts";
 import type { Definition } from "./definition.ts";
 import { callsIn, type Dependence, selecting } from "./dependences.ts";
 import { type RunRows, timeIs } from "./row-grid.ts";
 import { expiredBefore, SourceExpiry, shortestTtl } from "./source-ttl.ts";
 
-/** Runs a query with the run's session and settings, and passes its result to `read`. */
-export type Ask = (select: SelectStatement, read: (result: QueryResult) => Promise<void>) => Promise<void>;
+/** Admits a query in the run's session. `read` gets it with the run's settings, and starts it. */
+export type Ask = (
+  select: SelectStatement,
+  read: (query: WorkingQuery, select: SelectStatement) => Promise<void>,
+) => Promise<void>;
 
 interface LookBackParts {
   readonly options: SessionServiceOptions;
@@ -33,6 +38,7 @@ export interface Beginning {
 
 /** What a scan has found for one column (and one device or tag set, with ALIGN BY). */
 interface Seen {
+  /** The path, or with ALIGN BY the measurement. */
   readonly series: string;
   readonly scope: string;
   readonly edge: bigint | undefined;
@@ -44,6 +50,13 @@ interface Seen {
   isNeeded: boolean;
   /** True if it has a value in a partly expired window. */
   isPartial: boolean;
+}
+
+/** The columns that need an earlier value which a scan has not found. */
+interface Lacking {
+  /** The `Seen.series` that may have such a value, by device or tag set. */
+  readonly findable: Map<string | undefined, readonly string[]>;
+  readonly rightFrom: Map<string, bigint>;
 }
 
 const GROWTH = 8n;
@@ -67,10 +80,13 @@ export class LookBack {
   readonly #parts: LookBackParts;
   readonly #expiry: SourceExpiry;
   #queries = 0;
+  /** Also becomes true when the series turn out to be too many to align them by time. */
+  #isByDevice: boolean;
 
   constructor(parts: LookBackParts) {
     this.#parts = parts;
     this.#expiry = new SourceExpiry(parts.definition, parts.options);
+    this.#isByDevice = parts.definition.statement.body.select.alignByDevice;
     this.earliest = parts.rows.start;
   }
 
@@ -99,24 +115,21 @@ export class LookBack {
       const from = grid.floor(earlier(later(wanted, floor), start));
       this.earliest = earlier(this.earliest, from);
       const beginning = await this.#beginning(inner, from);
-      const seen = await this.#scan(dependence, beginning, from, start);
-      const lacking = seen.filter(({ isNeeded, first = start }) => isNeeded && first >= start);
+      const { findable, rightFrom } = await this.#scan(dependence, beginning, from, start);
       const isInReach = reach === undefined || from > start - reach;
-      const findable = lacking.filter(({ isPartial }) => isInReach && !isPartial);
-      const before = findable.length === 0 ? undefined : await this.#lastTimeBefore(dependence.select, findable, from);
+      const before =
+        isInReach && findable.size > 0 ? await this.#lastTimeBefore(dependence.select, findable, from) : undefined;
       const isAtLimit = from <= floor || this.#queries >= MAX_QUERIES;
       this.hasGivenUp ||= before !== undefined && isAtLimit && (reach === undefined || before >= start - reach);
-      if (before === undefined || isAtLimit)
-        return { from: beginning.from, rightFrom: this.#rightFrom(dependence, beginning, lacking) };
+      if (before === undefined || isAtLimit) return { from: beginning.from, rightFrom };
       // Grow the range geometrically: a condition may reject the point that was found, and many before it.
       wanted = earlier(before, start - GROWTH * (start - from));
     }
   }
 
   /** Adds the scopes whose earlier value may have expired. Their first rows must not overwrite correct results. */
-  #rightFrom({ fill }: Dependence, { rightFrom }: Beginning, lacking: readonly Seen[]): ReadonlyMap<string, bigint> {
+  #addExpired(result: Map<string, bigint>, fill: Dependence["fill"], lacking: readonly Seen[]): void {
     const { newFrom, rows } = this.#parts;
-    const result = new Map(rightFrom);
     for (const { scope, edge, first, isPartial } of lacking) {
       // FILL writes nothing where it finds no value.
       if (edge === undefined || (fill !== undefined && !isPartial)) continue;
@@ -125,7 +138,6 @@ export class LookBack {
       const from = isPartial && fill === undefined ? after : earlier(after, newFrom);
       result.set(scope, later(from, result.get(scope) ?? from));
     }
-    return result;
   }
 
   /** Reads the columns of a dependence. Their values are correct from `from` on, and needed from `start` on. */
@@ -134,19 +146,29 @@ export class LookBack {
     beginning: Beginning,
     from: bigint,
     start: bigint,
-  ): Promise<readonly Seen[]> {
+  ): Promise<Lacking> {
     const { definition, rows } = this.#parts;
     const isWindowed = select.groupBy !== undefined;
     // Windows that start after the run's rows are incomplete, and are ignored.
     const end = isWindowed ? rows.end : rows.readEnd;
-    const seen = new Map<string | undefined, readonly Seen[]>();
+    const result: Lacking = { findable: new Map(), rightFrom: new Map(beginning.rightFrom) };
+    // The rows of a device or tag set are adjacent, so only the current one needs an entry for each column.
+    let current: { readonly device: string | undefined; readonly columns: readonly Seen[] } | undefined;
+    const finishCurrent = (): void => {
+      const lacking = current?.columns.filter(({ isNeeded, first = start }) => isNeeded && first >= start) ?? [];
+      this.#addExpired(result.rightFrom, fill, lacking);
+      const findable = lacking.filter(({ isPartial }) => !isPartial).map(({ series }) => series);
+      if (findable.length > 0) result.findable.set(current?.device, findable);
+    };
     const query = definition.grid.selectOver(select, { start: beginning.from, end: rows.readEnd }, true);
     await this.#read(query, (batch, device, sources) => {
-      const columns = seen.get(device) ?? sources.columns.map((column) => this.#unseen(device, column, sources));
-      seen.set(device, columns);
+      if (current === undefined || current.device !== device) {
+        finishCurrent();
+        current = { device, columns: sources.columns.map((column) => this.#unseen(device, column, sources)) };
+      }
       const needing = rowsWithin(batch, { start, end });
       const parts = new Map<string, readonly [ColumnBatch, ColumnBatch]>();
-      for (const [at, column] of columns.entries()) {
+      for (const [place, column] of current.columns.entries()) {
         const { scope, edge = from } = column;
         const right = later(later(from, edge), beginning.rightFrom.get(scope) ?? from);
         const [whole, partial] = parts.get(scope) ?? [
@@ -154,20 +176,20 @@ export class LookBack {
           rowsWithin(batch, { start: from, end: isWindowed ? edge : from }),
         ];
         parts.set(scope, [whole, partial]);
-        const place = at + Number(select.alignByDevice);
         countValues(column, whole, place, values);
         column.isPartial ||= firstValueTime(partial, place) !== undefined;
         column.isNeeded ||= fill === undefined ? firstValueTime(needing, place) !== undefined : needing.rows > 0;
       }
     });
-    return [...seen.values()].flat();
+    finishCurrent();
+    return result;
   }
 
   #unseen(device: string | undefined, column: SourcedColumn, sources: ResultSources): Seen {
     const scope = this.#expiry.scopeOf(device, column);
     const edge = this.#expiry.edgeOf(scope, sources, EXPIRY_MARGIN_MS);
     return {
-      series: pathOf(device, column),
+      series: column.series,
       scope,
       edge,
       count: 0,
@@ -178,60 +200,75 @@ export class LookBack {
   }
 
   /** Returns how far back to read to include each column's last point before `time`. Uses only statistics. */
-  async #lastTimeBefore(select: SelectStatement, columns: readonly Seen[], time: bigint): Promise<bigint | undefined> {
+  async #lastTimeBefore(
+    select: SelectStatement,
+    findable: Lacking["findable"],
+    time: bigint,
+  ): Promise<bigint | undefined> {
     const expressions = select.items.map(({ expression }) => expression);
     const measured = expressions.flatMap(seriesIn).filter(({ isTag }) => isTag !== true);
-    const paths = new Map(measured.map((path) => [path.text, path]));
+    const distinct = new Map(measured.map((path) => [path.text, path]));
     const { having: _, ...rest } = select;
     const lastTimes = selecting(
       { ...rest, where: timeIs("<", time), groupBy: undefined, groupByLevels: undefined },
-      Array.from(paths.values(), (path) => callOf("max_time", [{ kind: "series", path }])),
+      Array.from(distinct.values(), (path) => callOf("max_time", [{ kind: "series", path }])),
     );
-    const lasts = new Map<string, bigint>();
-    await this.#read(lastTimes, (batch, device, sources) => {
-      for (const [at, column] of sources.columns.entries()) {
-        const last = valueAt(columnAt(batch, at + Number(select.alignByDevice)), 0);
-        if (typeof last === "bigint") lasts.set(pathOf(device, column), last);
-      }
-    });
-    if (lasts.size === 0) return undefined;
     const needsFirstSeries =
       select.groupByLevels === undefined &&
       !expressions.flatMap(callsIn).some((call) => TAKING_NULL.has(call.function));
-    if (!needsFirstSeries) return lasts.values().reduce(later);
-    const times = columns.flatMap(({ series }) => lasts.get(series) ?? []);
-    return times.length === 0 ? undefined : times.reduce(earlier);
+    // The scan may have been aligned by time although this query is too large for that.
+    const paths = new Set(findable.get(undefined));
+    let found: bigint | undefined;
+    await this.#read(lastTimes, (batch, device, sources) => {
+      const names = new Set(findable.get(device));
+      for (const [at, { series }] of sources.columns.entries()) {
+        const last = valueAt(columnAt(batch, at), 0);
+        if (typeof last !== "bigint") continue;
+        if (!needsFirstSeries) found = later(found ?? last, last);
+        else if (names.has(series) || (paths.size > 0 && paths.has(`${device}.${series}`)))
+          found = earlier(found ?? last, last);
+      }
+    });
+    return found;
   }
 
+  /** Passes the rows of each device or tag set to `see`, without the Device column. */
   async #read(
-    select: SelectStatement,
+    given: SelectStatement,
     see: (batch: ColumnBatch, device: string | undefined, sources: ResultSources) => void,
   ): Promise<void> {
     this.#queries++;
-    await this.#parts.ask(select, async (result) => {
+    await this.#parts.ask(given, async (query, select) => {
+      const result = await this.#open(query, select);
       const sources = result.sources?.();
       const pacer = new Pacer(this.#parts.options.clock);
       for await (const batch of result.batches) {
         if (batch.rows === 0 || sources === undefined) continue;
-        for (const [device, rows] of rowsBySource(batch, select)) {
+        const parts = select.alignByTags === undefined ? rowsByDevice(batch, this.#isByDevice) : rowsBySet(batch);
+        for (const [device, rows] of parts) {
           see(rows, device, sources);
           if (pacer.isDue) await pacer.pace();
         }
       }
     });
   }
+
+  async #open(query: WorkingQuery, select: SelectStatement): Promise<QueryResult> {
+    const { statement, dialect } = this.#parts.definition;
+    try {
+      if (!this.#isByDevice) return await query.open(select, { takesSets: true });
+    } catch (error) {
+      if (!hasCode(error, "QUERY_TOO_LARGE") || !runsByDevice(statement.body.select, dialect.answers)) throw error;
+      this.#isByDevice = true;
+    }
+    return await query.open({ ...select, alignByDevice: true }, { mixesDevices: true });
+  }
 }
 
-function rowsBySource(
-  batch: ColumnBatch,
-  select: SelectStatement,
-): Iterable<readonly [string | undefined, ColumnBatch]> {
-  if (select.alignByTags !== undefined) return rowsBySet(batch);
-  return [[select.alignByDevice ? String(valueAt(columnAt(batch, 0), 0)) : undefined, batch]];
-}
-
-function pathOf(device: string | undefined, { series }: SourcedColumn): string {
-  return device === undefined ? series : `${device}.${series}`;
+function rowsByDevice(batch: ColumnBatch, isByDevice: boolean): Iterable<readonly [string | undefined, ColumnBatch]> {
+  if (!isByDevice) return [[undefined, batch]];
+  const values = { rows: batch.rows, times: batch.times, columns: batch.columns.slice(1) };
+  return deviceRuns(batch).map(([device, from, to]) => [device, sliceBatch(values, from, to)]);
 }
 
 function countValues(seen: Seen, batch: ColumnBatch, place: number, needed: number): void {

@@ -57,7 +57,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   const ask: Ask = (given, read) => {
     const select = { ...given, keepsMissing: true as const, ...(wildcardTypes && { wildcardTypes }) };
     const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };
-    return queries.use(asked, (query) => read(query.rows));
+    return queries.use(asked, (query) => read(query, select));
   };
   const { last, lookBackLimit: limit } = assignment;
   const newFrom = last === undefined ? rows.start : later(rows.start, grid.rowsOf(schedule.rangeOf(last)).end);
@@ -74,10 +74,9 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     const body = wildcardTypes === undefined ? plain : reportingExcluded(plain);
     const writing = { numbers: assignment.numbers, onTargets: limited, isContinuous: true };
     const outcome = await despiteMissingSources(body, (one) => into.run(session, one, request, border, writing));
-    const { targets, expired } = outcome;
+    const { points, targetCount, expired } = outcome;
     if (!lookBack.hasGivenUp) assignment.lookBackLimit = undefined;
-    const points = targets.reduce((sum, { written }) => sum + written, 0);
-    const output = { points, targets: targets.filter(({ column }) => !column.isMissing).length };
+    const output = { points, targets: targetCount };
     const since = formatTimestamp(rows.start, options.precision, zone);
     const omission = omissionOf(outcome, border, options, wildcardTypes !== undefined);
     const warnings = [
@@ -162,7 +161,7 @@ function limitTargets(options: SessionServiceOptions, definition: Definition, pl
   const { select } = definition.statement.body;
   if (hasNoTime(select)) return undefined;
   const { rows, newFrom, beginning, beganMs, onSkip } = plan;
-  return (_, sources) => {
+  return ({ sources }) => {
     // The read has already started, so it sees everything that has not expired by now.
     const expiry = new SourceExpiry(definition, options);
     const wasSlow = definition.dependences.length > 0 && options.clock.monotonicMs() - beganMs > EXPIRY_MARGIN_MS;
@@ -182,6 +181,8 @@ function limitTargets(options: SessionServiceOptions, definition: Definition, pl
     const ranges = new Map<string, RunRange>();
     return ({ sourceDevice, column }) => {
       const scope = expiry.scopeOf(sourceDevice, column);
+      // The targets of a device are adjacent, so a fleet needs no entry for each device.
+      if (sourceDevice !== undefined && !ranges.has(scope)) ranges.clear();
       const range = ranges.get(scope) ?? rangeOf(scope, expiry.edgeOf(scope, sources));
       ranges.set(scope, range);
       return range;

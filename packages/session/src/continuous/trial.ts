@@ -1,11 +1,10 @@
-import { asRingtideError, hasWildcard, listed } from "@ringtide/common";
+import { asRingtideError, hasWildcard } from "@ringtide/common";
 import { formatTimestamp, hasPlaceholder, type SelectIntoStatement } from "@ringtide/sql";
 import type { OnTargets } from "../into/select-into.ts";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { MAX_LISTED } from "../ttl/scope.ts";
 import { isLasting } from "./assignment.ts";
 import type { Definition } from "./definition.ts";
 import { despiteMissingSources, notesOnSeries, type RunParts, statementOver } from "./run.ts";
@@ -36,14 +35,14 @@ export async function tryQuery(
   const { start } = grid.rowsOf(schedule.rangeOf(schedule.first));
   const statement = statementOver(definition, { start, end: start + 1n });
   const asked = { ...request, numbering: undefined, timeoutMs: TIMEOUT_MS };
-  const onTargets: OnTargets = (targets, sources, missing, skipped) => {
-    const paths = targets.flatMap(({ path, column }) => (column.isMissing ? [] : path));
+  const onTargets: OnTargets = ({ targets: { count, firstPaths }, sourceCount, notesOfQuery, notesOfStatement }) => {
+    const paths = firstPaths.join(", ") + (count > firstPaths.length ? ` and ${count - firstPaths.length} more` : "");
     const matched =
       statement.select.alignByTags === undefined
-        ? `the query now reads ${new Set(sources.series).size} series and writes ${paths.length}: ${listed(paths, MAX_LISTED)}`
-        : `the query writes these series for each tag set: ${listed(paths, MAX_LISTED)}`;
-    notes.push(paths.length > 0 ? matched : "the query matches no series now, and writes nothing until it does");
-    notes.push(...skipped, ...missing);
+        ? `the query now reads ${sourceCount} series and writes ${count}: ${paths}`
+        : `the query writes these series for each tag set: ${paths}`;
+    notes.push(count > 0 ? matched : "the query matches no series now, and writes nothing until it does");
+    notes.push(...notesOfStatement, ...notesOfQuery);
     return () => ({ start, end: start });
   };
   const how = { numbers: new WriteNumbers(0), onTargets, isContinuous: true };

@@ -1,8 +1,10 @@
-import { RingtideError } from "@ringtide/common";
+import { equalBytes, RingtideError } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import type { ResultSet } from "@ringtide/query";
 import {
+  anyLayoutOf,
   blockBatch,
+  bytesAt,
   type Column,
   type ColumnBatch,
   canWiden,
@@ -13,13 +15,23 @@ import {
   type EncoderVersion,
   encodeBlock,
   filterRows,
+  isPlain,
+  layoutOf,
   lowerBound,
   presenceBytes,
+  type RowBatch,
+  RowBuilder,
+  type RowLayout,
   reverseBatch,
+  type SeriesType,
+  seriesTypeOf,
   sliceBatch,
   sortBatchByTime,
+  type TextVector,
   takeRows,
+  timeAt,
   typeName,
+  type Value,
   valueAt,
 } from "@ringtide/tsfile";
 import { exactNumbers } from "./exact-numbers.ts";
@@ -31,17 +43,40 @@ const BLOCK_COLUMNS = 1024;
 /** The limit on a block's decoded size. Only a block of one row may exceed it. */
 const BLOCK_BYTES = 1024 * 1024;
 
-/** A block, and how many points it has for each of its targets. */
-export interface TargetBlock {
-  readonly block: DeviceBlock;
+/** Up to this many rows of a device are sent in a row batch. Replicas would decode so small a block into rows anyway. */
+const MAX_PLAIN_ROWS = 16;
+const MAX_PLAIN_BYTES = 16 * 1024;
+
+/** Rows of one target device, and how many points they have for each of its targets. */
+export type TargetBlock = EncodedBlock | PlainBlock;
+
+interface BlockOfTargets {
   readonly targets: readonly Target[];
   readonly points: readonly number[];
+  /** An estimate of the size in a write. */
+  readonly sizeBytes: number;
+}
+
+interface EncodedBlock extends BlockOfTargets {
+  readonly block: DeviceBlock;
   readonly encoderVersion: EncoderVersion;
+}
+
+interface PlainBlock extends BlockOfTargets {
+  /** Each row has a value for at least one target. */
+  readonly rows: readonly PlainValues[];
+  readonly layout: RowLayout;
+}
+
+interface PlainValues {
+  readonly time: bigint;
+  readonly values: readonly (Value | null)[];
 }
 
 export interface BlockStyle extends Pick<ResultSet, "timesOrdered" | "descending"> {
   readonly skipped: SkippedTargets;
   readonly encoderVersion: EncoderVersion;
+  readonly usesRowBatches: boolean;
 }
 
 /** Converts result batches to blocks for their targets. A target without values appears in no block. */
@@ -72,14 +107,125 @@ export class TargetBlocks {
   }
 }
 
-/** Returns the blocks for targets of one device and one range. */
-export function* blocksOfDevice(
-  rows: ColumnBatch,
+/** Yields the consecutive rows of each device in a batch of ALIGN BY DEVICE. */
+export function* deviceRuns(batch: ColumnBatch): Generator<readonly [device: string, from: number, to: number]> {
+  for (let from = 0, to = 0; from < batch.rows; from = to) {
+    const column = columnAt(batch, 0);
+    const names = column.values as TextVector;
+    const name = bytesAt(names, from);
+    // The rows of a device are adjacent, so few names need to be compared.
+    to = from + 1;
+    for (let step = 1; step > 0; ) {
+      const isSame = to + step <= batch.rows && equalBytes(bytesAt(names, to + step - 1), name);
+      if (isSame) to += step;
+      step = isSame ? 2 * step : step >> 1;
+    }
+    yield [String(valueAt(column, from)), from, to];
+  }
+}
+
+/** Returns the blocks with the rows [from, to) for targets of one device and one range. */
+export function blocksOfDevice(
+  batch: ColumnBatch,
   all: readonly Target[],
+  style: BlockStyle,
+  from = 0,
+  to = batch.rows,
+): Iterable<TargetBlock> {
+  const targets = all.filter((target) => !style.skipped.has(target));
+  if (targets.length === 0) return [];
+  const isSmall = style.usesRowBatches && to - from <= MAX_PLAIN_ROWS;
+  const rows = isSmall ? plainValues(batch, targets, from, to) : undefined;
+  if (rows?.length === 0) return [];
+  const plain = rows && plainBlock(style.descending ? rows.toReversed() : rows, targets);
+  if (plain !== undefined && plain.sizeBytes <= MAX_PLAIN_BYTES) return [plain];
+  return encodedBlocks(to - from === batch.rows ? batch : sliceBatch(batch, from, to), targets, style);
+}
+
+/** Returns the rows that have values and are in range, or undefined if a value needs a conversion or a block. */
+function plainValues(
+  batch: ColumnBatch,
+  targets: readonly Target[],
+  from: number,
+  to: number,
+): readonly PlainValues[] | undefined {
+  const range = targets[0]?.range;
+  const rows: PlainValues[] = [];
+  for (let row = from; row < to; row++) {
+    const time = batch.times === undefined ? 0n : timeAt(batch.times, row);
+    if (range !== undefined && (time < range.start || time >= range.end)) continue;
+    const values: (Value | null)[] = [];
+    for (const target of targets) {
+      const column = columnAt(batch, target.place);
+      const value = valueAt(column, row);
+      if (value !== null && (column.type !== target.type || !isPlain(value, seriesTypeOf(target.column))))
+        return undefined;
+      // Decoding a text removes a byte order mark.
+      if (typeof value === "string" && bytesAt(column.values as TextVector, row)[0] === 0xef) return undefined;
+      values.push(value);
+    }
+    if (values.some((value) => value !== null)) rows.push({ time, values });
+  }
+  return rows;
+}
+
+/** Leaves out the targets without values. Returns undefined if a row batch cannot have the others. */
+function plainBlock(rows: readonly PlainValues[], targets: readonly Target[]): PlainBlock | undefined {
+  const points = targets.map((_, at) => rows.reduce((sum, { values }) => sum + Number(values[at] !== null), 0));
+  if (points.includes(0)) return plainBlockWith(rows, targets, (_, at) => points[at] !== 0);
+  const types: readonly SeriesType[] = targets.map(({ column }) => seriesTypeOf(column));
+  const layout = layoutOf(
+    targets.map(({ measurement }) => measurement),
+    types,
+  );
+  if (layout === undefined) return undefined;
+  const formatBytes = layout.bytes.length + 32;
+  let sizeBytes = 3 * (targets[0] as Target).device.length + formatBytes;
+  for (const { values } of rows) {
+    sizeBytes += 16 + (values.includes(null) ? formatBytes : 0);
+    for (const value of values) sizeBytes += typeof value === "string" ? 4 + 3 * value.length : 8;
+  }
+  return { targets, points, sizeBytes, rows, layout };
+}
+
+function plainBlockWith(
+  rows: readonly PlainValues[],
+  targets: readonly Target[],
+  isKept: (_: unknown, at: number) => boolean,
+): PlainBlock | undefined {
+  const narrowed = rows.map(({ time, values }) => ({ time, values: values.filter(isKept) }));
+  const withValues = narrowed.filter(({ values }) => values.some((value) => value !== null));
+  return plainBlock(withValues, targets.filter(isKept));
+}
+
+/** Returns the content of one write. Either all blocks are encoded or none is. */
+export function contentOf(
+  blocks: readonly TargetBlock[],
+): { kind: "blocks"; blocks: readonly DeviceBlock[] } | { kind: "batch"; batch: RowBatch; hasWaited: true } {
+  if (blocks.every((one) => "block" in one)) return { kind: "blocks", blocks: blocks.map(({ block }) => block) };
+  const builder = RowBuilder.shared();
+  for (const { targets, rows, layout } of blocks as readonly PlainBlock[])
+    for (const { time, values } of rows) {
+      const hasValue = (_: unknown, at: number) => values[at] !== null;
+      const own = values.includes(null)
+        ? anyLayoutOf(layout.measurements.filter(hasValue), layout.types.filter(hasValue))
+        : layout;
+      builder.addRow(
+        (targets[0] as Target).device,
+        own,
+        time,
+        values.filter((value) => value !== null),
+      );
+    }
+  // With few writes in flight, waiting for `commit_delay_ms` would make a large statement time out.
+  return { kind: "batch", batch: builder.finish(), hasWaited: true };
+}
+
+function* encodedBlocks(
+  rows: ColumnBatch,
+  targets: readonly Target[],
   { descending, encoderVersion, skipped }: BlockStyle,
 ): Generator<TargetBlock> {
-  const targets = all.filter((target) => !skipped.has(target));
-  if (targets.length === 0) return;
   const columns = targets.map(({ place }) => columnAt(rows, place));
   // Aggregates without windows have no timestamp, and are written at time 0.
   const times = rows.times ?? { base: 0n, offsets: new Float64Array(rows.rows) };
@@ -108,12 +254,14 @@ function withTargetTypes(batch: ColumnBatch, targets: readonly Target[], skipped
 
 /** Returns the blocks with only these targets. */
 export function blocksWith(blocks: readonly TargetBlock[], kept: ReadonlySet<Target>): readonly TargetBlock[] {
-  return blocks.flatMap((whole) => {
+  return blocks.flatMap<TargetBlock>((whole) => {
     const targets = whole.targets.filter((target) => kept.has(target));
     if (targets.length === whole.targets.length) return whole;
     if (targets.length === 0) return [];
+    const isKept = (_: unknown, at: number) => kept.has(whole.targets[at] as Target);
+    if ("rows" in whole) return plainBlockWith(whole.rows, whole.targets, isKept) as PlainBlock;
     const { rows, times, columns: all } = blockBatch(whole.block.block);
-    const columns = all.filter((_, at) => kept.has(whole.targets[at] as Target));
+    const columns = all.filter(isKept);
     return encode(rowsWithValues({ rows, times, columns }), targets, whole.encoderVersion);
   });
 }
@@ -138,7 +286,8 @@ function encode(
   const measurements = targets.map(({ measurement }) => measurement);
   const block = encodeBlock({ rows, times, columns }, encoderVersion);
   const meanings = targets.map(({ column }) => column.meaning);
-  return { block: { device, measurements, block, meanings }, targets, points, encoderVersion };
+  const sizeBytes = block.length + device.length + 64 * (measurements.length + 1);
+  return { block: { device, measurements, block, meanings }, targets, points, sizeBytes, encoderVersion };
 }
 
 function blockKeyOf({ device, range }: Target): string {

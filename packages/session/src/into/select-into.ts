@@ -1,54 +1,75 @@
-import { type ClusterFront, type ExpiredRows, requireWritable } from "@ringtide/cluster";
+import { type ExpiredRows, requireWritable } from "@ringtide/cluster";
 import {
   assert,
-  type BrokenRule,
   hasCode,
-  maxPathLengthOf,
+  isWildcard,
+  knows,
   Pacer,
   PathPattern,
-  pathTooLongError,
   RingtideError,
   randomId,
   splitPath,
   splitSeries,
 } from "@ringtide/common";
-import type { DeviceBlock } from "@ringtide/engine";
-import { findNamedSeries, type ResultSources, readPaths } from "@ringtide/query";
-import { formatTimestamp, type SelectIntoStatement, seriesIn, setIntoOf } from "@ringtide/sql";
-import { canWiden, seriesTypeOf, type Typed, typedAs, typeName } from "@ringtide/tsfile";
+import { findMeasurements, type QueryResult, type ResultSources, readPaths } from "@ringtide/query";
+import {
+  formatTimestamp,
+  hasPlaceholder,
+  type IntoDevice,
+  type SelectIntoStatement,
+  seriesIn,
+  setIntoOf,
+} from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { expiredNote } from "../expired-rows.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Queries, WorkingQuery } from "../queries.ts";
 import type { StatementRequest, StatementResult } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { type BlockStyle, type TargetBlock, TargetBlocks } from "./blocks.ts";
-import { isNumeric } from "./exact-numbers.ts";
+import { type BlockStyle, contentOf, type TargetBlock, TargetBlocks } from "./blocks.ts";
+import { deviceListQuery, fleetItemOf, openByDevice } from "./fleet-query.ts";
+import { FleetTargets } from "./fleet-targets.ts";
 import { pathsOf } from "./paths.ts";
 import { PatternIndex } from "./pattern-index.ts";
 import { showWritten } from "./report.ts";
 import { SetBlocks } from "./set-blocks.ts";
 import { SetTargets } from "./set-targets.ts";
 import { SkippedTargets } from "./skipped-targets.ts";
-import { bytesOf, TargetWriter } from "./target-writer.ts";
-import { bytesOfTargets, type RangeOf, TARGET_BYTES, type Target, targetsOf } from "./targets.ts";
+import { namesOf, TargetChecks } from "./target-checks.ts";
+import { TargetWriter } from "./target-writer.ts";
+import {
+  bytesOfTargets,
+  type RangeOf,
+  requireCount,
+  TARGET_BYTES,
+  type Target,
+  TargetSummary,
+  targetsOf,
+} from "./targets.ts";
 import { skippingOtherTypes } from "./wildcard-types.ts";
 import { WriteNumbers } from "./write-numbers.ts";
 
-type Templates = ClusterFront["metaState"]["templates"];
+const TOO_MANY_TARGETS = "INTO has too many targets";
+const MUST_BUFFER = "INTO writes to series that it reads, so it must buffer its whole result";
 
-/** Called when the targets are known, before the first write. With ALIGN BY TAGS, it gets one entry per column. */
-export type OnTargets = (
-  targets: readonly Target[],
-  sources: ResultSources,
-  notesOfQuery: readonly string[],
-  notesOfStatement: readonly string[],
-) => RangeOf;
+/** What a statement has matched. With ALIGN BY TAGS, each column counts as one target. */
+interface Matched {
+  readonly targets: TargetSummary;
+  /** If the query is read device by device, only the columns are complete. */
+  readonly sources: ResultSources;
+  readonly sourceCount: number;
+  readonly notesOfQuery: readonly string[];
+  readonly notesOfStatement: readonly string[];
+}
+
+/** Called when the targets are known, before the first write. It is called again if the statement starts over. */
+export type OnTargets = (matched: Matched) => RangeOf;
 
 /** What a statement is about to write. */
 interface Output {
-  readonly targets: readonly Target[];
-  readonly blocks: AsyncIterable<TargetBlock>;
+  readonly targets: Iterable<Target>;
+  readonly summary: TargetSummary;
+  readonly blocks: AsyncIterable<Iterable<TargetBlock>>;
   /** True if the query may read what it writes. */
   readonly isRead: boolean;
 }
@@ -61,7 +82,12 @@ interface RunOptions {
 }
 
 export interface IntoOutcome {
-  readonly targets: readonly Target[];
+  readonly targets: Iterable<Target>;
+  /** The number of targets whose columns exist. */
+  readonly targetCount: number;
+  readonly points: number;
+  /** The most points of any entry of `targets`. */
+  readonly maxWritten: number;
   readonly expired: ExpiredRows | undefined;
   /** Notes on the series that were not read, and on those that were not written. */
   readonly skippedSources: readonly string[];
@@ -78,6 +104,8 @@ interface Run extends RunOptions {
   readonly request: StatementRequest;
   readonly writer: TargetWriter;
   readonly query: WorkingQuery;
+  readonly rows: QueryResult;
+  readonly sources: ResultSources;
   readonly pacer: Pacer;
   /** Notes about the statement itself. */
   readonly notes: readonly string[];
@@ -106,27 +134,33 @@ export class SelectInto {
   ): Promise<StatementResult> {
     const numbers = this.#unusedNumbers.pop() ?? new WriteNumbers(randomId(this.#options.random));
     try {
-      const notes: string[] = [];
-      const onTargets: OnTargets = (_, __, ofQuery, ofStatement) => {
-        notes.push(...ofStatement);
+      let notes: string[] = [];
+      const onTargets: OnTargets = ({ notesOfQuery, notesOfStatement }) => {
+        notes = [...notesOfStatement];
         // A misspelled key would otherwise merge all sets unnoticed, because the result does not list them.
-        if (statement.select.alignByTags !== undefined) notes.push(...ofQuery);
+        if (statement.select.alignByTags !== undefined) notes.push(...notesOfQuery);
         return () => undefined;
       };
       const how = { numbers, onTargets, isContinuous: false };
-      const { targets, expired, skippedSources } = await this.run(session, statement, request, now, how);
+      const { targets, points, maxWritten, expired, skippedSources } = await this.run(
+        session,
+        statement,
+        request,
+        now,
+        how,
+      );
       if (statement.select.alignByTags === undefined) notes.push(...skippedSources);
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
       const { writes, lists } = session.dialect;
       if (writes.separatesQueries)
         return {
           kind: "done",
-          affected: targets.reduce((sum, { written }) => sum + written, 0),
+          affected: points,
           redirect: undefined,
           expired,
           notes,
         };
-      const rows = { ...showWritten(targets, statement.select, lists), notes };
+      const rows = { ...showWritten(targets, maxWritten, statement.select, lists), notes };
       return { kind: "rows", rows, served: () => "", expired };
     } finally {
       this.#unusedNumbers.push(numbers);
@@ -144,185 +178,204 @@ export class SelectInto {
     const { cluster, clock } = this.#options;
     requireWritable(cluster.metaState);
     const { statement, notes } = skippingOtherTypes(written, session.dialect.answers, cluster.metaState);
-    // Tag sets have no check before the first write, so the other sets are completed before an error is reported.
-    const skipped = new SkippedTargets(how.isContinuous || statement.select.alignByTags !== undefined);
-    const writer = new TargetWriter(async (blocks, isAligned) => {
-      await this.#requireRights(session, blocks, request.sql);
-      return how.numbers.write((id) => cluster.data.write({ kind: "blocks", blocks, isAligned }, id));
-    }, skipped);
-    const watch = this.#guard.watch(session.principal, statement.select);
+    const { select } = statement;
+    const { answers } = session.dialect;
+    let writer: TargetWriter | undefined;
+    const runOf = (query: WorkingQuery, rows: QueryResult): Run => {
+      const sources = rows.sources?.();
+      assert(sources !== undefined, "a SELECT knows its sources");
+      // Tag sets have no check before the first write, so the other sets are completed before an error is reported.
+      const skipped = new SkippedTargets(how.isContinuous || select.alignByTags !== undefined);
+      writer = this.#writerFor(session, request, how.numbers, skipped);
+      return {
+        ...how,
+        session,
+        statement,
+        request,
+        writer,
+        skipped,
+        query,
+        rows,
+        sources,
+        pacer: new Pacer(clock),
+        notes,
+      };
+    };
+    const execute = async (query: WorkingQuery): Promise<IntoOutcome> => {
+      const item = knows(cluster.metaState, "streamedDevices") ? fleetItemOf(statement, answers) : undefined;
+      try {
+        return await this.#writeListed(runOf(query, await query.open(select, { listsDevices: true, takesSets: true })));
+      } catch (error) {
+        if (item === undefined || !hasCode(error, "QUERY_TOO_LARGE") || writer?.hasBegun === true) throw error;
+      }
+      // One device with another type must not stop a continuous query, which converts numbers to their targets' types.
+      const keepsTypes = !select.alignByDevice && !how.isContinuous;
+      const run = runOf(query, await openByDevice(query, select, answers, keepsTypes));
+      return await this.#write(run, await this.#outputOfFleet(run, item));
+    };
+    const watch = this.#guard.watch(session.principal, select);
     try {
-      return await this.#queries.use({ session, statement: statement.select, request, now, watch }, (query) =>
-        this.#write({ ...how, session, statement, request, writer, skipped, query, pacer: new Pacer(clock), notes }),
-      );
+      return await this.#queries.use({ session, statement: select, request, now, watch }, execute);
     } catch (error) {
-      throw await writer.explain(error);
+      throw writer === undefined ? error : await writer.explain(error);
     }
   }
 
-  #requireRights(
+  #writerFor(
     { principal }: Session,
-    written: readonly Pick<DeviceBlock, "device" | "measurements">[],
-    sql: string,
-  ): Promise<void> {
+    { sql }: StatementRequest,
+    numbers: WriteNumbers,
+    skipped: SkippedTargets,
+  ): TargetWriter {
     const { rights } = this.#guard;
-    return rights.require(principal, () => rights.missingForSeries(principal.name, written), sql);
+    return new TargetWriter(async (blocks, isAligned) => {
+      const names = blocks.flatMap(({ targets }) => namesOf(targets));
+      await rights.require(principal, () => rights.missingForSeries(principal.name, names), sql);
+      return numbers.write((id) => this.#options.cluster.data.write({ ...contentOf(blocks), isAligned }, id));
+    }, skipped);
   }
 
-  async #write(run: Run): Promise<IntoOutcome> {
-    const { statement, request, writer, query, skipped, isContinuous } = run;
-    const sources = query.rows.sources?.();
-    assert(sources !== undefined, "a SELECT knows its sources");
-    const targetBytes = bytesOfTargets(sources);
-    requireMemory(query, targetBytes, "INTO has too many targets");
-    const { targets, blocks, isRead } =
-      statement.select.alignByTags === undefined
-        ? await this.#outputOf(run, sources)
-        : this.#outputOfSets(run, sources);
-    if (isRead) requireFirstAttempt(request);
-    const ready = isRead ? await complete(blocks, query, targetBytes) : blocks;
-    if (!isContinuous) skipped.throwIfAny();
-    for await (const block of ready) {
-      query.check();
-      await writer.add(block);
+  async #writeListed(run: Run): Promise<IntoOutcome> {
+    try {
+      requireMemory(run, bytesOfTargets(run.sources), TOO_MANY_TARGETS);
+      const hasSets = run.statement.select.alignByTags !== undefined;
+      return await this.#write(run, hasSets ? this.#outputOfSets(run) : await this.#outputOf(run));
+    } finally {
+      await run.rows.batches[Symbol.asyncIterator]().return?.();
     }
+  }
+
+  async #write(run: Run, { targets, summary, blocks, isRead }: Output): Promise<IntoOutcome> {
+    const { statement, request, writer, query, rows, sources, skipped, pacer, isContinuous } = run;
+    const droppedByChecks = skipped.droppedCount;
+    if (isRead) requireFirstAttempt(request);
+    const ready = isRead ? [await complete(blocks, run)] : blocks;
+    if (!isContinuous) skipped.throwIfAny();
+    for await (const some of ready)
+      for (const block of some) {
+        query.check();
+        const sending = writer.add(block);
+        if (sending !== undefined) await sending;
+        if (pacer.isDue) await pacer.pace();
+      }
     query.check();
     await writer.finish();
+    // The summary of tag sets counts columns, which are never dropped.
+    const droppedByWrites = statement.select.alignByTags === undefined ? skipped.droppedCount - droppedByChecks : 0;
     // If no target can be written, waiting costs the others nothing, and a corrected query catches up.
-    const hasTarget = targets.some((target) => !target.column.isMissing && !skipped.has(target));
-    if (!isContinuous || !hasTarget) skipped.throwIfAny();
+    if (!isContinuous || summary.writable <= droppedByWrites) skipped.throwIfAny();
     return {
       targets,
+      targetCount: summary.count,
+      points: writer.writtenPoints,
+      maxWritten: writer.maxWritten,
       expired: writer.expired,
-      skippedSources: query.rows.skipNotes ?? [],
+      skippedSources: rows.skipNotes ?? [],
       skippedTargets: skipped.notes,
       emptyColumns: sources.columns.flatMap(({ name, isMissing }) => (isMissing ? name : [])),
     };
   }
 
-  async #outputOf(run: Run, sources: ResultSources): Promise<Output> {
-    const { statement, query, pacer, skipped } = run;
+  async #outputOf(run: Run): Promise<Output> {
+    const { statement, rows, sources, pacer, skipped } = run;
     const targets = await targetsOf(statement, sources, pacer, skipped);
-    await this.#checkPrivileges(targets, run);
-    const existing = await this.#fit(targets, run);
-    const rangeOf = run.onTargets?.(targets, sources, query.rows.notes ?? [], run.notes);
+    const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
+    await checks.checkPrivileges(targets);
+    const paths = new Set(await checks.fit(targets));
+    const summary = new TargetSummary().add(targets, skipped);
+    const rangeOf = announce(run, summary, new Set(sources.series).size);
     for (const target of targets) target.range = rangeOf?.(target);
-    return { targets, blocks: this.#blocksOf(targets, run), isRead: await readsAny(existing, sources, run) };
+    const isRead = await readsAny(paths, sources, run);
+    const converter = new TargetBlocks(targets, this.#styleOf(run, isRead));
+    async function* blocks(): AsyncGenerator<Iterable<TargetBlock>> {
+      if (targets.length > 0) for await (const batch of rows.batches) yield converter.of(batch);
+    }
+    return { targets, summary, blocks: blocks(), isRead };
   }
 
-  async #checkPrivileges(targets: readonly Target[], { session, request, skipped }: Run): Promise<void> {
-    const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
-    try {
-      await this.#requireRights(session, named, request.sql);
-    } catch (error) {
-      if (!skipped.isEnabled || !hasCode(error, "NO_PERMISSION")) throw error;
-      for (const [at, one] of named.entries())
-        if (this.#guard.rights.missingForSeries(session.principal.name, [one]) !== undefined)
-          skipped.add(targets[at], error);
-    }
+  /** The devices are listed after the query has started, so the list has all that existed at its start. */
+  async #outputOfFleet(run: Run, item: IntoDevice): Promise<Output> {
+    const { session, statement, query, rows, sources, pacer, skipped, isContinuous } = run;
+    const { select, into } = statement;
+    const targets = new FleetTargets({
+      item,
+      select,
+      columns: sources.columns,
+      skipped,
+      pacer,
+      requireMemory: (bytes) => requireMemory(run, bytes, TOO_MANY_TARGETS),
+    });
+    const skipsSeries = !select.alignByDevice && (rows.skipNotes ?? []).length > 0;
+    const answers = { ...session.dialect.answers, hasNotes: false };
+    await targets.list(await query.open(deviceListQuery(select, skipsSeries), { mixesDevices: true, answers }));
+    const isPositional = !select.alignByDevice && into.form === "devices" && !item.measurements.some(hasPlaceholder);
+    if (isPositional && !isContinuous) requireCount(1, targets.sourceCount);
+    const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
+    const isRead = await readTestOf(run);
+    const summary = new TargetSummary();
+    await targets.check(async (some) => {
+      query.check();
+      await checks.checkPrivileges(some);
+      await checks.fit(some);
+      if (some.some((target) => !skipped.has(target) && isRead(target))) throw tooLarge(run, MUST_BUFFER);
+      summary.add(some, skipped);
+    });
+    const rangeOf = announce(run, summary, targets.sourceCount);
+    if (rangeOf !== undefined) await targets.limit(rangeOf);
+    return { targets, summary, blocks: targets.blocksOf(rows, this.#styleOf(run, false)), isRead: false };
   }
 
   /** The statement has required the privilege on the parent of all targets, so their names need no check here. */
-  #outputOfSets(run: Run, sources: ResultSources): Output {
-    const { session, statement, query, pacer } = run;
-    const targets = new SetTargets(setIntoOf(statement), sources.columns, run.skipped);
+  #outputOfSets(run: Run): Output {
+    const { session, statement, rows, sources, pacer, skipped } = run;
+    const targets = new SetTargets(setIntoOf(statement), sources.columns, skipped);
+    const summary = new TargetSummary().add(targets.totals, skipped);
+    const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
+    const isRead = mayReadTargetDevices(run);
     const blocks = new SetBlocks({
       targets,
       pacer,
-      style: this.#styleOf(run),
-      rangeOf: run.onTargets?.(targets.totals, sources, query.rows.notes ?? [], run.notes),
-      fit: (some) => this.#fit(some, run),
+      style: this.#styleOf(run, isRead),
+      rangeOf: announce(run, summary, 0),
+      fit: (some) => checks.fit(some),
       timeText: (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone),
     });
-    return { targets: targets.totals, blocks: blocks.of(query.rows), isRead: mayReadTargetDevices(run) };
+    return { targets: targets.totals, summary, blocks: blocks.of(rows), isRead };
   }
 
-  #fit(targets: readonly Target[], run: Run): Promise<ReadonlySet<string>> {
-    // During an upgrade, one longer path would fail the lookup of all targets.
-    const maxLength = maxPathLengthOf(this.#options.cluster.metaState);
-    for (const target of targets)
-      if (target.path.length > maxLength) run.skipped.add(target, pathTooLongError(target.path, maxLength));
-    const valid = targets.filter((target) => !run.skipped.has(target));
-    return fitToSeries(valid, run, this.#guard, this.#options.cluster.metaState.templates);
-  }
-
-  #styleOf({ query, skipped }: Run): BlockStyle {
-    const { timesOrdered, descending } = query.rows;
-    return { timesOrdered, descending, skipped, encoderVersion: this.#options.cluster.metaState.encoderVersion };
-  }
-
-  async *#blocksOf(targets: readonly Target[], run: Run): AsyncGenerator<TargetBlock> {
-    const { query, pacer } = run;
-    if (targets.length === 0) return;
-    const blocks = new TargetBlocks(targets, this.#styleOf(run));
-    for await (const batch of query.rows.batches)
-      for (const block of blocks.of(batch)) {
-        yield block;
-        if (pacer.isDue) await pacer.pace();
-      }
+  #styleOf({ rows: { timesOrdered, descending }, skipped }: Run, isBuffered: boolean): BlockStyle {
+    const { metaState } = this.#options.cluster;
+    // A buffered result takes less memory as encoded blocks.
+    const usesRowBatches = !isBuffered && knows(metaState, "rowBatches");
+    return { timesOrdered, descending, skipped, encoderVersion: metaState.encoderVersion, usesRowBatches };
   }
 }
 
-/**
- * Gives existing targets the names and types of their series, and returns the paths of the series to be written. A series
- * that cannot store its column is skipped with TYPE_MISMATCH.
- */
-async function fitToSeries(
-  targets: readonly Target[],
-  { session, statement, query, skipped, isContinuous }: Run,
-  { rights }: Guard,
-  templates: Templates,
-): Promise<ReadonlySet<string>> {
-  const paths = targets.map(({ path }) => path);
-  const existing = await query.askLeaders((cluster) => findNamedSeries(paths, cluster, query.options));
-  const written = new Set<string>();
-  // The type of a column that devices share depends on which of them exist, so it may change between two runs.
-  const { alignByTags, alignByDevice, groupByLevels } = statement.select;
-  const convertsNumbers = alignByTags !== undefined || (isContinuous && (alignByDevice || groupByLevels !== undefined));
-  for (const target of targets) {
-    const { path, column } = target;
-    const series = existing.get(path) ?? { ...target, ...newTypeOf(target, templates) };
-    const ofDevice = { privilege: "INSERT_TIMESERIES", path: target.device } as const;
-    // Aliases need the privilege on the whole device. Keep this text: `iotdb/src/apply-errors.ts` matches it.
-    if (series.path !== path && rights.missing(session.principal.name, [ofDevice]) !== undefined)
-      skipped.add(target, new RingtideError("SERIES_EXISTS", `${path} exists as an alias`, { details: { path } }));
-    target.measurement = series.measurement;
-    if (written.has(series.path))
-      skipped.add(
-        target,
-        new RingtideError("SQL_SEMANTIC", `INTO names ${series.path} twice: once by its alias`, {
-          details: { rule: "intoDuplicateTarget" } satisfies BrokenRule,
-        }),
-      );
-    written.add(series.path);
-    if (column.isMissing || skipped.has(target)) continue;
-    const [have, want] = [typeName(seriesTypeOf(column)), typeName(seriesTypeOf(series))];
-    const isConverted = convertsNumbers && isNumeric(series) && isNumeric(column);
-    if (!isConverted && !takes(series, column, session.dialect.writes.castsNumbers))
-      skipped.add(
-        target,
-        new RingtideError(
-          "TYPE_MISMATCH",
-          `INTO: ${path} is ${want}, but its column ${column.name} is ${have}: use CAST, or another target`,
-          { details: { path, have, want, column: column.name } },
-        ),
-      );
-    target.type = series.type;
+function announce(run: Run, targets: TargetSummary, sourceCount: number): RangeOf | undefined {
+  const { onTargets, sources, rows, notes } = run;
+  return onTargets?.({ targets, sources, sourceCount, notesOfQuery: rows.notes ?? [], notesOfStatement: notes });
+}
+
+/** Returns a test for whether the query may read a target. Unlike `readsAny`, it needs no list of the sources. */
+async function readTestOf(run: Run): Promise<(target: Target) => boolean> {
+  const { statement, session, query } = run;
+  if (!mayReadTargetDevices(run)) return () => false;
+  const { reads } = pathsOf(statement, session.dialect);
+  const patterns = reads.map((nodes) => nodes.join("."));
+  const found = await query.askLeaders((cluster) => findMeasurements(patterns, cluster, query.options));
+  const index = new PatternIndex<true>();
+  const names = new Set<string>();
+  for (const nodes of reads) {
+    const name = nodes.at(-1) as string;
+    // The name may be an alias in some devices.
+    for (const { measurement } of [{ measurement: name }, ...(found.get(name) ?? [])]) {
+      index.add(nodes.with(-1, measurement), true);
+      names.add(measurement);
+    }
   }
-  return written;
-}
-
-/** Returns the type that a missing target will get: from a template, or else from its column. */
-function newTypeOf({ device, measurement, column }: Target, templates: Templates): Typed {
-  const series = templates.setOn(device)?.template.series.find((one) => one.measurement === measurement);
-  return typedAs(series?.type ?? seriesTypeOf(column));
-}
-
-/** Types with the same storage type accept each other's values, except that not every number is a valid DATE. */
-function takes(series: Typed, column: Typed, castsNumbers: boolean): boolean {
-  if (series.type === column.type) return series.meaning !== "DATE" || column.meaning === "DATE";
-  const areNumbers = series.meaning === undefined && column.meaning === undefined;
-  return castsNumbers && areNumbers && canWiden(typeName(column.type), typeName(series.type));
+  const readsAnyName = names.values().some(isWildcard);
+  return ({ device, measurement }) =>
+    (readsAnyName || names.has(measurement)) && index.overlapping([[...splitPath(device), measurement]]).size > 0;
 }
 
 /** True when the query reads one of the series, or would if it existed. */
@@ -369,26 +422,27 @@ function requireFirstAttempt({ numbering }: StatementRequest): void {
 }
 
 /** Buffers all blocks, within the query's memory limit. */
-async function complete(
-  blocks: AsyncIterable<TargetBlock>,
-  query: WorkingQuery,
-  heldBytes: number,
-): Promise<readonly TargetBlock[]> {
+async function complete(blocks: Output["blocks"], run: Run): Promise<readonly TargetBlock[]> {
   const all: TargetBlock[] = [];
-  let bytes = heldBytes;
-  for await (const block of blocks) {
-    all.push(block);
-    // Targets of tag sets were not counted in advance.
-    bytes += bytesOf(block) + (block.targets[0]?.total === undefined ? 0 : block.targets.length * TARGET_BYTES);
-    requireMemory(query, bytes, "INTO writes to series that it reads, so it must buffer its whole result");
-  }
+  let bytes = bytesOfTargets(run.sources);
+  for await (const some of blocks)
+    for (const block of some) {
+      all.push(block);
+      // Targets of tag sets were not counted in advance.
+      bytes += block.sizeBytes + (block.targets[0]?.total === undefined ? 0 : block.targets.length * TARGET_BYTES);
+      requireMemory(run, bytes, MUST_BUFFER);
+      if (run.pacer.isDue) await run.pacer.pace();
+    }
   return all;
 }
 
-function requireMemory({ rows, options: { maxMemoryBytes } }: WorkingQuery, bytes: number, why: string): void {
-  if (rows.heldBytes() + bytes <= maxMemoryBytes) return;
-  throw new RingtideError(
+function requireMemory(run: Run, bytes: number, why: string): void {
+  if (run.rows.heldBytes() + bytes > run.query.options.maxMemoryBytes) throw tooLarge(run, why);
+}
+
+function tooLarge({ query }: Run, why: string): RingtideError {
+  return new RingtideError(
     "QUERY_TOO_LARGE",
-    `the query needs more than ${maxMemoryBytes} bytes of memory: ${why}. Narrow its paths or time range`,
+    `the query needs more than ${query.options.maxMemoryBytes} bytes of memory: ${why}. Narrow its paths or time range`,
   );
 }

@@ -3,10 +3,10 @@ import { batchBytes, type PartitionedBatch, type ResultSet, type TagSet } from "
 import { type ColumnBatch, columnAt, countBits, isPresent, sliceBatch, timeAt } from "@ringtide/tsfile";
 import { type BlockStyle, blocksOfDevice, inBlockWidths, type TargetBlock } from "./blocks.ts";
 import type { SetTargets } from "./set-targets.ts";
+import { CHECKED_TARGETS } from "./target-checks.ts";
 import type { RangeOf, Target } from "./targets.ts";
 
-/** Rows wait until they have this many new targets, or this size, so that many tag sets share one series lookup. */
-const GATHERED_TARGETS = 2000;
+/** Rows wait until they have CHECKED_TARGETS new targets, or this size, so that many tag sets share one series lookup. */
 const GATHERED_BYTES = 1024 * 1024;
 
 interface SetBlockParts {
@@ -39,28 +39,28 @@ export class SetBlocks {
   #targets: (Target | undefined)[] = [];
   /** For each column, the time of its last value in the current set. */
   #lastTimes: (bigint | undefined)[] = [];
-  #unfitted: Target[] = [];
-  #gathered: Piece[] = [];
+  readonly #unfitted: Target[] = [];
+  readonly #gathered: Piece[] = [];
 
   constructor(parts: SetBlockParts) {
     this.#parts = parts;
   }
 
-  async *of({ batches }: ResultSet): AsyncGenerator<TargetBlock> {
+  async *of({ batches }: ResultSet): AsyncGenerator<Iterable<TargetBlock>> {
     const { pacer } = this.#parts;
     let bytes = 0;
     for await (const batch of batches) {
       for (const [set, rows] of rowsBySet(batch)) {
         this.#gather(set, rows);
-        if (this.#unfitted.length >= GATHERED_TARGETS) yield* this.#flush();
+        if (this.#unfitted.length >= CHECKED_TARGETS) yield await this.#flush();
         if (pacer.isDue) await pacer.pace();
       }
       bytes += batchBytes(batch);
       if (bytes < GATHERED_BYTES) continue;
       bytes = 0;
-      yield* this.#flush();
+      yield await this.#flush();
     }
-    yield* this.#flush();
+    yield await this.#flush();
   }
 
   #gather(set: TagSet, rows: ColumnBatch): void {
@@ -115,15 +115,11 @@ export class SetBlocks {
     this.#lastTimes[place] = timeAt(times, last);
   }
 
-  async *#flush(): AsyncGenerator<TargetBlock> {
-    const { fit, style, pacer } = this.#parts;
-    const [unfitted, gathered] = [this.#unfitted, this.#gathered];
-    [this.#unfitted, this.#gathered] = [[], []];
-    if (unfitted.length > 0) await fit(unfitted);
-    for (const [rows, targets] of gathered) {
-      yield* blocksOfDevice(rows, targets, style);
-      if (pacer.isDue) await pacer.pace();
-    }
+  async #flush(): Promise<Iterable<TargetBlock>> {
+    const { fit, style } = this.#parts;
+    if (this.#unfitted.length > 0) await fit(this.#unfitted.splice(0));
+    const pieces = this.#gathered.splice(0);
+    return pieces.values().flatMap(([rows, targets]) => blocksOfDevice(rows, targets, style));
   }
 }
 

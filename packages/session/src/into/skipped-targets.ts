@@ -29,6 +29,8 @@ export class SkippedTargets {
   readonly #counted = new WeakSet<object>();
   readonly #dropped = new WeakSet<object>();
   #count = 0;
+  /** The number of targets for which `has` is true. */
+  droppedCount = 0;
 
   constructor(isEnabled: boolean) {
     this.isEnabled = isEnabled;
@@ -37,7 +39,9 @@ export class SkippedTargets {
   /** Records that a target gets no further values. `target` is undefined if its source has no valid target path. */
   add(target: object | undefined, error: RingtideError): void {
     this.addValues(target, error);
-    if (target !== undefined) this.#dropped.add(target);
+    if (target === undefined || this.#dropped.has(target)) return;
+    this.#dropped.add(target);
+    this.droppedCount++;
   }
 
   /** Records that a target lacks some of its values. */
@@ -49,7 +53,7 @@ export class SkippedTargets {
   }
 
   has(target: object): boolean {
-    return this.#dropped.has(target);
+    return this.droppedCount > 0 && this.#dropped.has(target);
   }
 
   throwIfAny(): void {

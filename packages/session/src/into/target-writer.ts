@@ -1,6 +1,5 @@
 import type { ExpiredRows, Written } from "@ringtide/cluster";
 import { asRingtideError, RingtideError } from "@ringtide/common";
-import type { DeviceBlock } from "@ringtide/engine";
 import { addExpired } from "../expired-rows.ts";
 import { refusedSeries } from "../partial-writes.ts";
 import { blocksWith, type TargetBlock } from "./blocks.ts";
@@ -14,7 +13,13 @@ const SHARED_BYTES = 64 * 1024;
 /** The maximum number of targets that an error lists. */
 const NAMED_TARGETS = 10;
 
-type Write = (blocks: readonly DeviceBlock[], isAligned: boolean) => Promise<Written>;
+type Write = (blocks: readonly TargetBlock[], isAligned: boolean) => Promise<Written>;
+
+/** Blocks that will share a write. */
+interface PendingWrite {
+  readonly blocks: TargetBlock[];
+  sizeBytes: number;
+}
 
 /** Writes the blocks of SELECT INTO, and counts the points written to each target. */
 export class TargetWriter {
@@ -24,9 +29,13 @@ export class TargetWriter {
   /** The first targets that were written. */
   readonly #named: Target[] = [];
   #writtenSeries = 0;
-  #writtenPoints = 0;
-  #gathered: TargetBlock[] = [];
-  #gatheredBytes = 0;
+  /** Acknowledged points, and the most of any target. */
+  writtenPoints = 0;
+  maxWritten = 0;
+  /** True once a block was added. */
+  hasBegun = false;
+  /** A write is a row batch or has encoded blocks, and is aligned or not. Each combination has an entry. */
+  readonly #pending = new Map<number, PendingWrite>();
   #failure: RingtideError | undefined;
   /** Points of failed writes that may have taken effect. */
   #doubtfulPoints = 0;
@@ -38,46 +47,45 @@ export class TargetWriter {
     this.#write = write;
   }
 
-  /** Resolves when the next block can be added. Throws once a write has failed. */
-  async add(block: TargetBlock): Promise<void> {
-    const bytes = bytesOf(block);
-    const isOther = isAligned([block]) !== isAligned(this.#gathered);
-    if (isOther || this.#gatheredBytes + bytes > SHARED_BYTES) await this.#send();
-    this.#gathered.push(block);
-    this.#gatheredBytes += bytes;
-    if (bytes >= SHARED_BYTES) await this.#send();
+  /** If this starts a write, it returns a promise to await before the next block, which rejects once a write has failed. */
+  add(block: TargetBlock): Promise<void> | undefined {
+    this.hasBegun = true;
+    if (block.sizeBytes >= SHARED_BYTES) return this.#send([block]);
+    const key = 2 * Number("rows" in block) + Number(isAligned([block]));
+    const pending = this.#pending.get(key);
+    if (pending === undefined || pending.sizeBytes + block.sizeBytes > SHARED_BYTES) {
+      this.#pending.set(key, { blocks: [block], sizeBytes: block.sizeBytes });
+      return pending && this.#send(pending.blocks);
+    }
+    pending.blocks.push(block);
+    pending.sizeBytes += block.sizeBytes;
+    return undefined;
   }
 
   async finish(): Promise<void> {
-    await this.#send();
+    for (const { blocks } of this.#pending.values()) await this.#send(blocks);
+    this.#pending.clear();
     await Promise.all(this.#underWay);
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  async #send(): Promise<void> {
+  async #send(blocks: readonly TargetBlock[]): Promise<void> {
     while (this.#underWay.size >= MAX_UNDER_WAY) await Promise.race(this.#underWay);
     if (this.#failure !== undefined) throw this.#failure;
-    const blocks = this.#gathered;
-    if (blocks.length === 0) return;
-    this.#gathered = [];
-    this.#gatheredBytes = 0;
     const write = this.#writeAndCount(blocks).finally(() => this.#underWay.delete(write));
     this.#underWay.add(write);
   }
 
   async #writeAndCount(blocks: readonly TargetBlock[]): Promise<void> {
     try {
-      const { expired } = await this.#write(
-        blocks.map(({ block }) => block),
-        isAligned(blocks),
-      );
+      const { expired } = await this.#write(blocks, isAligned(blocks));
       this.expired = addExpired(this.expired, expired);
     } catch (error) {
       if (this.#skipped.isEnabled && isErrorOfTarget(error)) return await this.#writeOthers(blocks, error);
       const failure = asRingtideError(error);
       this.#failure ??= failure;
       // Each group accepts or rejects its own devices' blocks, so a rejected write may have partly succeeded.
-      const isShared = blocks.some(({ block }) => block.device !== blocks[0]?.block.device);
+      const isShared = blocks.some(({ targets }) => targets[0]?.device !== blocks[0]?.targets[0]?.device);
       if (!failure.spec.outcomeKnown || (isShared && failure.spec.judges === "data"))
         for (const { points } of blocks) this.#doubtfulPoints += sumOf(points);
       return;
@@ -103,18 +111,22 @@ export class TargetWriter {
   #count(target: Target, points: number): void {
     const isNew = target.written === 0;
     target.written += points;
-    this.#writtenPoints += points;
+    if (target.counts !== undefined) target.counts[target.slot as number] = target.written;
+    this.writtenPoints += points;
+    this.maxWritten = Math.max(this.maxWritten, target.written);
     if (isNew && this.#writtenSeries++ < NAMED_TARGETS) this.#named.push(target);
     const { total } = target;
     if (total === undefined) return;
     total.written += points;
+    this.maxWritten = Math.max(this.maxWritten, total.written);
     total.series = (total.series ?? 0) + Number(isNew);
   }
 
   /** Waits for the writes in flight, and extends an error with what was written. */
   async explain(cause: unknown): Promise<unknown> {
     await Promise.all(this.#underWay);
-    const [writtenPoints, doubtfulPoints] = [this.#writtenPoints, this.#doubtfulPoints];
+    const { writtenPoints } = this;
+    const doubtfulPoints = this.#doubtfulPoints;
     if (writtenPoints === 0 && doubtfulPoints === 0) return cause;
     const { code, message, details, spec } = asRingtideError(cause);
     const named = this.#named.map(({ path, written }) => `${written} to ${path}`);
@@ -129,11 +141,6 @@ export class TargetWriter {
       { details: { ...details, writtenPoints, doubtfulPoints }, cause },
     );
   }
-}
-
-/** Estimates the memory of a buffered block. */
-export function bytesOf({ block: { block, device, measurements } }: TargetBlock): number {
-  return block.length + device.length + 64 * (measurements.length + 1);
 }
 
 /** The blocks of one write are either all aligned or all unaligned. */

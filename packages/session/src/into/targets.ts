@@ -35,9 +35,31 @@ export interface Target {
   readonly total?: Target;
   /** In such an entry, the number of series that were written. */
   series?: number;
+  /** For a target that is not kept in memory, `counts[slot]` keeps `written`. */
+  readonly counts?: Uint32Array;
+  readonly slot?: number;
 }
 
-export type RangeOf = (target: Target) => Target["range"];
+/** Describes the targets whose columns exist, without listing them. */
+export class TargetSummary {
+  count = 0;
+  /** How many of them passed their checks. */
+  writable = 0;
+  readonly firstPaths: string[] = [];
+
+  add(targets: readonly Target[], skipped: SkippedTargets): this {
+    for (const target of targets) {
+      if (target.column.isMissing) continue;
+      if (this.count++ < NAMED_PATHS) this.firstPaths.push(target.path);
+      if (!skipped.has(target)) this.writable++;
+    }
+    return this;
+  }
+}
+
+const NAMED_PATHS = 5;
+
+export type RangeOf = (target: Pick<Target, "sourceDevice" | "column">) => Target["range"];
 
 /** The memory charged per target, for its names and its row in the result. */
 export const TARGET_BYTES = 512;
