@@ -39,6 +39,7 @@ export { isDataFileName, positionOf, replacedBySalvaged, salvagedName } from "./
 export { IndexCache } from "./files/index-cache.ts";
 export { MAX_OUTCOMES, RequestTable } from "./memory/state.ts";
 export type { EngineOptions } from "./options.ts";
+export { CACHED_LAST_DEVICES } from "./reading/reader.ts";
 export { TaskReader } from "./reading/tasks/task-reader.ts";
 export { shownFormat } from "./schema/creations.ts";
 export { matchAliases } from "./schema/match-aliases.ts";

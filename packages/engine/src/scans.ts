@@ -52,6 +52,10 @@ export interface ScanRequest extends DevicesRequest {
   readonly needsBlock?: ((device: number, statisticsOf: StatisticsOf) => boolean) | undefined;
   /** Set for aggregates without a filter. Series may then arrive separately, and a block counts once per series. */
   readonly statistics?: StatisticsUse | undefined;
+  /** For several scans of one device: all that pass the same object see the points that the first one saw. */
+  readonly sharedState?: object | undefined;
+  /** For a scan of one device: skips files that are known to be damaged instead of failing. */
+  readonly skipsDamaged?: boolean | undefined;
 }
 
 /** Rows of devices that have the same `seriesOf` array. It may be an encoded block, so do not spread it. */

@@ -3,6 +3,7 @@
 import { assert, Pacer } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import {
+  CACHED_LAST_DEVICES,
   type Engine,
   type EngineReader,
   type ScanBatch,
@@ -267,11 +268,17 @@ async function checkReader(reader: EngineReader, fleet: Fleet, request: ScanRequ
   const result = new Result(request);
   await result.read(reader, upTo(request.devices.length), request.devices);
   result.check(fleet.expected(request), reader.constructor.name);
-  const lasts = request.devices.map((_, at) => request.seriesOf(at).map((): Point[] => []));
-  await reader.last(request, {
-    point: (device, series, time, value) => lasts[device]?.[series]?.push({ time, value }),
-  });
-  expect(lasts).toEqual(fleet.expected(request, MAX_TIME).map((all) => all.map((points) => points.slice(-1))));
+  const expected = fleet.expected(request, MAX_TIME).map((all) => all.map((points) => points.slice(-1)));
+  // The engine has another search for many devices.
+  for (const missing of [0, CACHED_LAST_DEVICES]) {
+    const devices = [...request.devices, ...upTo(missing).map(() => "root.f.none")];
+    const lasts = expected.map((all) => all.map((): Point[] => []));
+    await reader.last(
+      { ...request, devices },
+      { point: (device, series, time, value) => lasts[device]?.[series]?.push({ time, value }) },
+    );
+    expect(lasts).toEqual(expected);
+  }
 }
 
 /** Returns the number of tasks. */

@@ -22,13 +22,14 @@ import {
   markPathsNest,
   type NumberRules,
   newType,
+  type ScanOutput,
   type SeriesDefinition,
   type SharedInserts,
   type WriteRules,
   type WrittenRow,
 } from "@ringtide/engine";
 import { EntryKind, type RaftStatus } from "@ringtide/raft";
-import { type ColumnBatch, DataType, MAX_TIME, timeAt } from "@ringtide/tsfile";
+import { DataType, MAX_TIME, seriesTypeOf, timeAt } from "@ringtide/tsfile";
 import type { Applied, GroupRequest } from "../base/request.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
@@ -406,14 +407,16 @@ export class LeaderWrites {
   async *#rowTimes(device: string, from: bigint, deadline: Deadline): AsyncGenerator<bigint> {
     await this.#drain(this.#term, deadline);
     const storage = this.#parts.storage();
-    const measurements = storage.schema.ofDevice(device).map(({ measurement }) => measurement);
-    if (measurements.length === 0) return;
+    const series = storage.schema
+      .ofDevice(device)
+      .map((one) => ({ measurement: one.measurement, type: seriesTypeOf(one) }));
+    if (series.length === 0) return;
     const release = storage.hold();
     try {
-      const request = { device, measurements, range: { from, to: MAX_TIME }, descending: false, skipsDamaged: true };
+      const request = { devices: [device], seriesOf: () => series, range: { from, to: MAX_TIME }, skipsDamaged: true };
       for (let damaged = -1; ; ) {
         try {
-          yield* timesOf(storage.scanDevice({ ...request, signal: new AbortController().signal }));
+          yield* timesOf(storage.scan({ ...request, signal: new AbortController().signal }));
           return;
         } catch (error) {
           // A damaged file must not block a row without a timestamp, so the next scan skips the file.
@@ -439,7 +442,7 @@ function countWithoutTime(rows: readonly WrittenRow[]): Map<string, number> {
   return counts;
 }
 
-async function* timesOf(batches: AsyncIterable<ColumnBatch>): AsyncGenerator<bigint> {
-  for await (const { rows, times } of batches)
-    for (let row = 0; times !== undefined && row < rows; row++) yield timeAt(times, row);
+async function* timesOf(batches: AsyncIterable<ScanOutput>): AsyncGenerator<bigint> {
+  for await (const batch of batches)
+    if (batch.kind === "rows") for (let row = 0; row < batch.rows; row++) yield timeAt(batch.times, row);
 }

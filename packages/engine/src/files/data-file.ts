@@ -15,6 +15,7 @@ import {
   type Range,
 } from "@ringtide/tsfile";
 import type { FileIdentity, TimeRange } from "../api.ts";
+import { bytesOfLasts, lastsIn, type PackLasts } from "../sources/pack-lasts.ts";
 import { memberIn, type PackHolder, PackMember } from "../sources/pack-member.ts";
 import type { Remainder, Source, SourcePlace, SourceRequest } from "../sources/source.ts";
 import type { FileRecord } from "../store/records.ts";
@@ -42,6 +43,7 @@ export interface FilePlace {
 }
 
 const NO_SOURCES: readonly Source[] = [];
+const NO_BLOCKS: FileBlocks = { sources: () => [], summaries: () => [] };
 const ALWAYS: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 
 /** Approximate memory of a cached column, on top of its encoded and decoded bytes. */
@@ -65,9 +67,10 @@ export class DataFile implements SourcePlace {
   /** Each opened file gets a new cache partition, so it never sees entries of the copy that it replaced. */
   readonly #cache: CachePart<OwnBlocks>;
   readonly #holder: BlockHolder & PackHolder;
-  /** Tables and decoded rows of packs, by `Pack.start`. */
+  /** Tables, decoded rows and last points of packs, by `Pack.start`. */
   readonly #packs: CachePart<Pack>;
   readonly #packRows: CachePart<PackRows>;
+  readonly #packLasts: CachePart<PackLasts>;
   /** Cached single-column batches. Whatever a read has decoded stays decoded. */
   readonly #columns: CachePart<ColumnBatch>;
   /** Raw bytes that small scans have read, and the bodies of packs, by their offset. */
@@ -94,10 +97,14 @@ export class DataFile implements SourcePlace {
     this.#remainders = place.indexCache.part();
     this.#packs = place.indexCache.part();
     this.#packRows = place.indexCache.packPart();
+    this.#packLasts = place.indexCache.part();
     this.#holder = {
-      ...{ index: record.index, path: this.path, place: this },
+      index: record.index,
+      path: this.path,
+      place: this,
       onGrowth: (blocks) => this.#keep(blocks),
       withRows: (pack, use) => this.withRows(pack, use),
+      withCachedRows: (pack, use) => this.withCachedRows(pack, use),
     };
   }
 
@@ -156,11 +163,22 @@ export class DataFile implements SourcePlace {
     if (!this.#readable.has(deviceId)) return undefined;
     const own = this.#cache.get(deviceId);
     if (own !== undefined) return own;
-    const range = (await this.locate([deviceId])).indexOf(deviceId) as Range;
+    const range =
+      this.#directory?.cachedRange(deviceId) ?? ((await this.locate([deviceId])).indexOf(deviceId) as Range);
     const known = this.cachedPack(range.start);
     const found = known ?? (await this.#readEntry(deviceId, range, (one) => this.#readable.readIndex(one)));
     if (known === undefined) this.#keep(found);
     return this.#blocksIn(found, deviceId);
+  }
+
+  /** Like `blocksOf`, but undefined if the index has to be read, and empty if the file does not contain the device. */
+  cachedBlocksOf(deviceId: number): FileBlocks | undefined {
+    if (!this.#readable.has(deviceId)) return NO_BLOCKS;
+    const own = this.#cache.get(deviceId);
+    if (own !== undefined) return own;
+    const range = this.#directory?.cachedRange(deviceId);
+    const pack = range && this.cachedPack(range.start);
+    return pack && this.#blocksIn(pack, deviceId);
   }
 
   #keep(found: OwnBlocks | Pack): void {
@@ -231,8 +249,34 @@ export class DataFile implements SourcePlace {
   async withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T> {
     const { path } = this.#readable;
     const known = this.#isDamaged ? undefined : this.#packRows.get(pack.start);
-    const rows = known ?? new PackRows(pack, await this.#bodyOf(pack), path);
-    const before = known?.sizeBytes;
+    return this.#useRows(known ?? new PackRows(pack, await this.#bodyOf(pack), path), known?.sizeBytes, use);
+  }
+
+  /** Like `withRows`, but returns undefined if the pack has to be read. */
+  withCachedRows<T>(pack: Pack, use: (rows: PackRows) => T): T | undefined {
+    const known = this.#isDamaged ? undefined : this.#packRows.get(pack.start);
+    return known && this.#useRows(known, known.sizeBytes, use);
+  }
+
+  /** The last points of a pack's members that are in the cache, by column. They ignore deletions and TTLs. */
+  cachedLasts(pack: Pack): PackLasts {
+    return (this.#isDamaged ? undefined : this.#packLasts.get(pack.start)) ?? [];
+  }
+
+  /** Like `cachedLasts`, but has at least these columns. */
+  async loadLasts(pack: Pack, columns: readonly number[]): Promise<PackLasts> {
+    const lasts = this.cachedLasts(pack).slice();
+    if (columns.every((column) => lasts[column] !== undefined)) return lasts;
+    await this.withRows(pack, (rows) => {
+      for (const column of columns) lasts[column] ??= lastsIn(rows, column);
+    });
+    if (!this.#isClosing) this.#packLasts.put(pack.start, lasts, bytesOfLasts(pack, lasts));
+    return lasts;
+  }
+
+  /** `before` is the size with which the rows are cached, if they are. */
+  #useRows<T>(rows: PackRows, before: number | undefined, use: (rows: PackRows) => T): T {
+    const { pack } = rows;
     try {
       return use(rows);
     } catch (error) {
@@ -424,6 +468,7 @@ export class DataFile implements SourcePlace {
     this.#remainders.clear();
     this.#packs.clear();
     this.#packRows.clear();
+    this.#packLasts.clear();
   }
 
   /** Closes the file after another copy has replaced it. Reads that still use it fail and can be retried. */

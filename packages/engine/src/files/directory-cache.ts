@@ -1,4 +1,4 @@
-import { DeviceLocator, type FileReader } from "@ringtide/tsfile";
+import { DeviceLocator, type FileReader, type Range } from "@ringtide/tsfile";
 import type { CachePart } from "./index-cache.ts";
 
 /** A directory with no more pages stays in memory. That is 20 KiB, for about a thousand devices. */
@@ -20,6 +20,16 @@ export class DirectoryCache {
     const pages = reader.takeDirectoryPages();
     this.#resident = pages.length <= RESIDENT_PAGES ? new DeviceLocator(reader.directory, pages) : undefined;
     if (this.#resident === undefined) for (const [number, page] of pages.entries()) this.#keep(number, page);
+  }
+
+  /** The range of the index of a device that the file contains. Undefined if its page has to be read. */
+  cachedRange(deviceId: number): Range | undefined {
+    if (this.#resident !== undefined) return this.#resident.indexOf(deviceId);
+    const { directory } = this.#reader;
+    const number = directory.pageOf(deviceId);
+    const pages: (DataView | undefined)[] = [];
+    pages[number] = this.#cache.get(number);
+    return pages[number] && new DeviceLocator(directory, pages).indexOf(deviceId);
   }
 
   /** Without `deviceIds`, the result can find all devices. */

@@ -157,6 +157,21 @@ export class BufferedRows implements Source {
     return decoded;
   }
 
+  /** True if `decodeColumns` can take both buffers. */
+  decodesWith(other: BufferedRows): boolean {
+    const { typesKey, pages, formats } = other.#state;
+    const own = this.#state;
+    return typesKey !== undefined && typesKey === own.typesKey && pages === own.pages && formats === own.formats;
+  }
+
+  /** Like `decodeTogether`, for some columns of buffers that pass `decodesWith`. */
+  static decodeColumns(all: readonly BufferedRows[], columns: readonly number[]): readonly (BatchRows | undefined)[] {
+    return decodeAll(
+      all.map((one) => one.#state),
+      columns,
+    );
+  }
+
   #batchOf(wanted: readonly number[], isPooled: boolean): ColumnBatch {
     const state = this.#state;
     const rows = readAddresses([state]);
@@ -198,7 +213,7 @@ export class BufferedRows implements Source {
 }
 
 /** The buffers have the same pages, and are one run each with the same types. */
-function decodeAll(states: readonly BufferState[]): (BatchRows | undefined)[] {
+function decodeAll(states: readonly BufferState[], wanted?: readonly number[]): (BatchRows | undefined)[] {
   const first = states[0] as BufferState;
   const rows = readAddresses(states);
   readTimes(first, rows);
@@ -207,7 +222,8 @@ function decodeAll(states: readonly BufferState[]): (BatchRows | undefined)[] {
     to += own;
     return sortAddresses(to - own, to) ? { base, from: to - own, to } : undefined;
   });
-  const { offsets, columns } = gather(first, [{ to, columns: Array.from(first.types.keys()) }], first.types, true);
+  const types = wanted?.map((column) => first.types[column] as DataType) ?? first.types;
+  const { offsets, columns } = gather(first, [{ to, columns: wanted ?? Array.from(types.keys()) }], types, true);
   let batch: ColumnBatch | undefined;
   return ranges.map((range) => {
     if (range === undefined) return undefined;

@@ -1,15 +1,40 @@
 /* Reads one device, however long, through the caches of indexes, summaries and columns. */
 
 import type { Pacer } from "@ringtide/common";
-import { type ColumnBatch, EMPTY_STATISTICS, eraOf, extendBatch, reverseBatch, sliceBatch } from "@ringtide/tsfile";
-import type { DeviceScanRequest, SeriesStatistics, StatisticsRequest, TimeRange } from "../api.ts";
+import {
+  type ColumnBatch,
+  columnAt,
+  EMPTY_STATISTICS,
+  eraOf,
+  extendBatch,
+  lowerBound,
+  mergeBatches,
+  reverseBatch,
+  sliceBatch,
+  type TimeVector,
+} from "@ringtide/tsfile";
+import type { DeviceScanRequest, SeriesStatistics, TimeRange } from "../api.ts";
+import type { FileBlocks } from "../files/file-blocks.ts";
 import type { CapturedDevice } from "../scanning/device-queue.ts";
 import { oneRun } from "../scanning/run-collector.ts";
 import type { ScanBatch, ScanOutput, ScanRequest, StatisticsEntry, StatisticsUse } from "../scans.ts";
 import { clustersOf, mergeSources, rowsOfWidth } from "../sources/merge.ts";
-import { columnOfSeries, isDeletedFrom, type Source, type Wanted, withoutEmptyRows } from "../sources/source.ts";
+import { PackMember } from "../sources/pack-member.ts";
+import {
+  columnOfSeries,
+  columnsOfWanted,
+  decodeInMemory,
+  deletionsOf,
+  isDeletedFrom,
+  type Source,
+  spreadToWanted,
+  type Wanted,
+  withoutDeleted,
+  withoutEmptyRows,
+} from "../sources/source.ts";
 import {
   blocksIn,
+  cachedIndexesOf,
   countInRange,
   type DeviceSnapshot,
   type EraSources,
@@ -19,9 +44,23 @@ import {
   type ReadLimits,
   sourcesOf,
 } from "./eras.ts";
-import { seriesPieces } from "./pieces.ts";
+import { piecesByEra } from "./pieces.ts";
 
 const BATCH_STATISTICS = 2048;
+/** See `isShort`. */
+const SHORT_BYTES = 1024 * 1024;
+const SHORT_SOURCES = 16;
+
+interface DeviceRead {
+  readonly device: CapturedDevice;
+  /** Its index in each file, oldest first. */
+  readonly indexes: readonly FileBlocks[];
+  readonly request: ScanRequest;
+  /** The request's range, without the times that have expired. */
+  readonly range: TimeRange;
+  readonly limits: ReadLimits;
+  readonly pacer: Pacer;
+}
 
 /** `files` were taken in the same step as the device. Each batch is one run, and stays valid. */
 export async function* scanOneDevice(
@@ -31,64 +70,185 @@ export async function* scanOneDevice(
   limits: ReadLimits,
   pacer: Pacer,
 ): AsyncGenerator<ScanOutput> {
-  const { at, wanted, inMemory, deletions } = device;
+  const { wanted, inMemory, deletions } = device;
   const { signal, blocks, statistics, needsDevice, descending = false } = request;
   const range = { from: device.from, to: request.range.to };
   if (pacer.isDue) await pacer.pace();
   signal.throwIfAborted();
-  if (range.from > range.to || needsDevice?.(at) === false) return;
+  if (range.from > range.to || needsDevice?.(device.at) === false) return;
   const snapshot = { deviceId: device.id, files, inMemory, deletions };
+  const indexes = cachedIndexesOf(snapshot, range) ?? (await indexesOf(snapshot, range));
+  const read: DeviceRead = { device, indexes, request, range, limits, pacer };
+  let left = Array.from(wanted.keys());
   if (statistics !== undefined) {
-    yield* scanEachSeries(device, snapshot, { ...request, range, statistics }, limits, pacer);
-    return;
+    const found = statisticsOfSeries(read, statistics);
+    for (let at = 0; at < found.entries.length; at += BATCH_STATISTICS)
+      yield { kind: "statistics", entries: found.entries.slice(at, at + BATCH_STATISTICS) };
+    ({ left } = found);
   }
-  let left = request.maxRows ?? Number.POSITIVE_INFINITY;
+  if (left.length === 0) return;
+  const sources = blocksIn(indexes, range).concat(inMemory);
+  const eras = erasOf(sources, wanted, range, descending);
+  if (blocks !== undefined)
+    for (const counted of statistics === undefined ? [wanted] : left.map((series) => wanted.slice(series, series + 1)))
+      countInRange(blocks, sources, counted, range);
+  if (left.length === wanted.length && isShort(read, eras)) {
+    for (const era of eras) {
+      const loading = era.sources.map((source) => loadShort(read, source));
+      const loaded = loading.some((one) => one instanceof Promise)
+        ? await Promise.all(loading.map((one) => Promise.resolve(one)))
+        : (loading as ColumnBatch[]);
+      for (const batch of resultBatches(read, mergeShort(device, era, loaded))) yield batch;
+    }
+  } else yield* statistics === undefined ? scanRows(read, eras) : scanEachSeries(read, sources, left, statistics);
+}
+
+async function* scanRows(read: DeviceRead, eras: readonly EraSources[]): AsyncGenerator<ScanBatch> {
+  const { device, request, limits, pacer } = read;
+  const { at, wanted, deletions } = device;
+  const { signal, blocks, needsDevice, descending = false } = request;
   const needsBlock = request.needsBlock?.bind(request, at);
-  for await (const batch of scanDevice(
-    snapshot,
-    { wanted, range, descending, signal, needsBlock, blocks },
-    limits,
-    pacer,
-  )) {
-    yield asRun(batch, at, undefined);
-    left -= batch.rows;
-    if (left <= 0 || needsDevice?.(at) === false) return;
+  const targetRows = rowsOfWidth(limits.targetRows, wanted.length);
+  let left = request.maxRows ?? Number.POSITIVE_INFINITY;
+  for (const era of eras) {
+    const sources = needsBlock === undefined ? era.sources : neededOf(era.sources, wanted, needsBlock);
+    for await (const rows of mergeSources({
+      ...era,
+      sources,
+      wanted,
+      deletions,
+      descending,
+      targetRows,
+      pacer,
+      blocks,
+    })) {
+      signal.throwIfAborted();
+      if (pacer.isDue) await pacer.pace();
+      for (const batch of resultBatches(read, rows)) {
+        yield batch;
+        left -= batch.rows;
+        if (left <= 0 || needsDevice?.(at) === false) return;
+      }
+    }
   }
+}
+
+function resultBatches({ device, request, limits }: DeviceRead, merged: ColumnBatch): ScanBatch[] {
+  const rows = request.descending === true ? reverseBatch(withoutEmptyRows(merged)) : withoutEmptyRows(merged);
+  return Array.from(cut(rows, limits.maxBatchRows), (batch) => asRun(batch, device.at, undefined));
+}
+
+/**
+ * True if all sources have to be decoded in any case, and fit into one batch. They are then merged in one step, which
+ * needs no promise if they are cached. A host of a fleet is usually read like that.
+ */
+function isShort({ device, request: { statistics }, limits }: DeviceRead, eras: readonly EraSources[]): boolean {
+  const maxRows = rowsOfWidth(limits.targetRows, device.wanted.length);
+  let rows = 0;
+  let bytes = 0;
+  for (const { base, sources, from, to } of eras)
+    for (const source of sources) {
+      rows += source.rows;
+      for (const column of columnsOfWanted(source, device.wanted)) bytes += source.decodedBytes(column);
+      if (rows > maxRows || bytes > SHORT_BYTES || sources.length > SHORT_SOURCES) return false;
+      if (source.statistics(0) === undefined) continue;
+      // A block may be skipped, forwarded without decoding, or replaced by its statistics.
+      if (statistics === undefined) return false;
+      const { first, last } = source;
+      if (first >= from && last <= to && (statistics.isOneWindow || statistics.takesSpan(base, first, last)))
+        return false;
+    }
+  return true;
+}
+
+/** Decodes the requested series that a source has. */
+function loadShort({ device, request }: DeviceRead, source: Source): ColumnBatch | Promise<ColumnBatch> {
+  const columns = columnsOfWanted(source, device.wanted);
+  const { place } = source;
+  if (place === undefined) return decodeInMemory(source, columns);
+  if (request.blocks !== undefined) request.blocks.decoded += request.statistics === undefined ? 1 : columns.length;
+  if (source instanceof PackMember) return source.loadCached(columns) ?? source.load(columns);
+  // Only single columns are cached.
+  return place.loadMany(columns.map((column) => ({ source, columns: [column] }))).then((found) => {
+    // Fewer results mean that a read has failed. Reading again reports why.
+    if (found.length < columns.length) return source.load(columns);
+    const batches = found.map((take) => take());
+    return { rows: source.rows, times: batches[0]?.times, columns: batches.map((batch) => columnAt(batch, 0)) };
+  });
+}
+
+function mergeShort(
+  { wanted, deletions }: CapturedDevice,
+  era: EraSources,
+  loaded: readonly ColumnBatch[],
+): ColumnBatch {
+  const versions = era.sources.map((source, at) => {
+    const columns = wanted.map(({ id }, i) => columnOfSeries(source, id, i));
+    const all = spreadToWanted(loaded[at] as ColumnBatch, wanted, columns);
+    const { offsets } = all.times as TimeVector;
+    const inRange = sliceBatch(all, lowerBound(offsets, era.from), lowerBound(offsets, era.to + 1));
+    return withoutDeleted(inRange, wanted, deletionsOf(source, deletions));
+  });
+  return mergeBatches(versions);
 }
 
 function asRun(batch: ColumnBatch, device: number, series: number | undefined): ScanBatch {
   return extendBatch(batch, { kind: "rows", runs: oneRun(device, 0, batch.rows), series }) as ScanBatch;
 }
 
-async function* scanEachSeries(
-  { at: device, wanted }: CapturedDevice,
-  snapshot: DeviceSnapshot,
-  request: ScanRequest & { readonly statistics: StatisticsUse },
-  limits: ReadLimits,
-  pacer: Pacer,
-): AsyncGenerator<ScanOutput> {
-  const { range, signal, blocks, statistics: use, needsDevice } = request;
-  const { isOneWindow } = use;
-  const useStatistics = (first: bigint, last: bigint) => {
+/** Returns the statistics of the series that need nothing else, and the positions of the other series. */
+function statisticsOfSeries(
+  { device, indexes, request, range }: DeviceRead,
+  use: StatisticsUse,
+): { entries: StatisticsEntry[]; left: number[] } {
+  const summable = device.wanted.filter((_, series) => use.takesSeries(device.at, series));
+  const useStatistics = use.isOneWindow ? undefined : spanTest(use);
+  const known =
+    summable.length === 0
+      ? []
+      : statisticsIn(device, indexes, summable, { range, blocks: request.blocks, useStatistics });
+  const entries: StatisticsEntry[] = [];
+  const left: number[] = [];
+  let next = 0;
+  for (const [series, one] of device.wanted.entries()) {
+    const parts = one === summable[next] ? known[next++] : undefined;
+    if (parts === undefined) left.push(series);
+    else for (const { base, statistics } of parts) entries.push({ device: device.at, series, base, statistics });
+  }
+  return { entries, left };
+}
+
+function spanTest(use: StatisticsUse): (first: bigint, last: bigint) => boolean {
+  return (first, last) => {
     const base = eraOf(first);
     return use.takesSpan(base, Number(first - base), Number(last - base));
   };
-  const summable = wanted.filter((_, series) => use.takesSeries(device, series));
-  const known = await statisticsOf(snapshot, summable, { range, blocks, ...(!isOneWindow && { useStatistics }) });
+}
+
+/** Reads one series after another, because deletions and late rows affect the statistics of each differently. */
+async function* scanEachSeries(
+  { device, request, range, limits, pacer }: DeviceRead,
+  sources: readonly Source[],
+  positions: readonly number[],
+  use: StatisticsUse,
+): AsyncGenerator<ScanOutput> {
+  const { at, wanted, deletions } = device;
+  const { signal, blocks, needsDevice } = request;
+  const accepted = { useStatistics: spanTest(use), isOneWindow: use.isOneWindow };
   const entries: StatisticsEntry[] = [];
-  let next = 0;
-  for (const [series, one] of wanted.entries()) {
-    if (entries.length >= BATCH_STATISTICS) yield { kind: "statistics", entries: entries.splice(0) };
-    const isSummable = one === summable[next];
-    const parts = isSummable ? known[next++] : undefined;
-    for (const { base, statistics } of parts ?? []) entries.push({ device, series, base, statistics });
-    if (parts !== undefined) continue;
-    const read = { range, signal, blocks, ...(isSummable && { useStatistics, isOneWindow }) };
-    for await (const piece of seriesPieces(snapshot, one, read, limits, pacer)) {
-      if (piece.kind === "statistics") entries.push({ device, series, base: piece.base, statistics: piece.statistics });
-      else for (const batch of cut(piece.batch, limits.maxBatchRows)) yield asRun(batch, device, series);
-      if (needsDevice?.(device) === false) return;
-    }
+  for (const series of positions) {
+    const read = { range, signal, blocks, ...(use.takesSeries(at, series) && accepted) };
+    for (const era of piecesByEra({ sources, deletions }, wanted[series] as Wanted, read, limits, pacer))
+      for await (const pieces of era.groups())
+        for (const piece of pieces) {
+          if (piece.kind === "statistics")
+            entries.push({ device: at, series, base: piece.base, statistics: piece.statistics });
+          else for (const batch of cut(piece.batch, limits.maxBatchRows)) yield asRun(batch, at, series);
+          if (entries.length >= BATCH_STATISTICS) yield { kind: "statistics", entries: entries.splice(0) };
+          if (pacer.isDue) await pacer.pace();
+          signal.throwIfAborted();
+          if (needsDevice?.(at) === false) return;
+        }
   }
   if (entries.length > 0) yield { kind: "statistics", entries };
 }
@@ -149,18 +309,21 @@ function* cut(batch: ColumnBatch, maxRows: number): Generator<ColumnBatch> {
     yield sliceBatch(batch, from, Math.min(batch.rows, from + maxRows));
 }
 
-type AskedColumns = Pick<StatisticsRequest, "range" | "useStatistics" | "blocks">;
+interface AskedColumns extends Pick<ScanRequest, "range" | "blocks"> {
+  /** Undefined if the whole range is one window. */
+  readonly useStatistics?: ((first: bigint, last: bigint) => boolean) | undefined;
+}
 
 /**
  * For each series, returns the statistics of its blocks (or whole files) in the range, in time order. Returns undefined
  * if any of them overlaps another, a range boundary or a deletion: the points must then be read.
  */
-export async function statisticsOf(
-  snapshot: DeviceSnapshot,
+function statisticsIn(
+  snapshot: Pick<DeviceSnapshot, "inMemory" | "deletions">,
+  inFiles: readonly FileBlocks[],
   wanted: readonly Wanted[],
   asked: AskedColumns,
-): Promise<readonly (readonly SeriesStatistics[] | undefined)[]> {
-  const inFiles = await indexesOf(snapshot, asked.range);
+): readonly (readonly SeriesStatistics[] | undefined)[] {
   const { inMemory } = snapshot;
   const find = (sources: readonly Source[]) => {
     const eras = erasOf(sources, wanted, asked.range, false).map((era) => ({
@@ -193,7 +356,7 @@ function addEra(
   { base, sources, from, to }: EraSources,
   series: Wanted,
   guess: number,
-  { deletions }: DeviceSnapshot,
+  { deletions }: Pick<DeviceSnapshot, "deletions">,
   { useStatistics }: AskedColumns,
 ): boolean {
   let end = -1;
@@ -211,4 +374,12 @@ function addEra(
     end = lastTime;
   }
   return true;
+}
+
+export async function statisticsOf(
+  snapshot: DeviceSnapshot,
+  wanted: readonly Wanted[],
+  asked: AskedColumns,
+): Promise<ReturnType<typeof statisticsIn>> {
+  return statisticsIn(snapshot, await indexesOf(snapshot, asked.range), wanted, asked);
 }

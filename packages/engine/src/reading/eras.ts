@@ -4,7 +4,7 @@ import type { DataFile } from "../files/data-file.ts";
 import type { FileBlocks } from "../files/file-blocks.ts";
 import type { Deletion, Source, Wanted } from "../sources/source.ts";
 
-export type IndexedFile = Pick<DataFile, "mayHaveTimes" | "blocksOf">;
+export type IndexedFile = Pick<DataFile, "mayHaveTimes" | "blocksOf"> & Partial<Pick<DataFile, "cachedBlocksOf">>;
 
 /** The state of one device at the start of a read. Later writes do not change it. */
 export interface DeviceSnapshot<File extends IndexedFile = IndexedFile> {
@@ -17,7 +17,7 @@ export interface DeviceSnapshot<File extends IndexedFile = IndexedFile> {
 
 /** The device's sources that may have rows in the range, oldest version first. May read indexes from the disk. */
 export async function sourcesOf(snapshot: DeviceSnapshot, range: TimeRange): Promise<readonly Source[]> {
-  const inFiles = blocksIn(await indexesOf(snapshot, range), range);
+  const inFiles = blocksIn(cachedIndexesOf(snapshot, range) ?? (await indexesOf(snapshot, range)), range);
   return [...inFiles, ...snapshot.inMemory];
 }
 
@@ -25,6 +25,15 @@ export async function sourcesOf(snapshot: DeviceSnapshot, range: TimeRange): Pro
 export async function indexesOf({ deviceId, files }: DeviceSnapshot, range: TimeRange): Promise<readonly FileBlocks[]> {
   const inRange = files.filter((file) => file.mayHaveTimes(range));
   return (await Promise.all(inRange.map((file) => file.blocksOf(deviceId)))).filter((one) => one !== undefined);
+}
+
+/** Like `indexesOf`, but undefined if an index has to be read. */
+export function cachedIndexesOf(
+  { deviceId, files }: DeviceSnapshot,
+  range: TimeRange,
+): readonly FileBlocks[] | undefined {
+  const indexes = files.filter((file) => file.mayHaveTimes(range)).map((file) => file.cachedBlocksOf?.(deviceId));
+  return indexes.every((one) => one !== undefined) ? indexes : undefined;
 }
 
 export function blocksIn(indexes: readonly FileBlocks[], range: TimeRange): readonly Source[] {

@@ -1,11 +1,15 @@
-import { type Column, type ColumnStatistics, computeStatistics, type Point } from "@ringtide/tsfile";
+import { type Column, type ColumnStatistics, computeStatistics, type Point, valueAt } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
 import { textBytes } from "../files/file-blocks.ts";
 import type { CachePart, IndexCache } from "../files/index-cache.ts";
+import type { PackLasts } from "../sources/pack-lasts.ts";
+import { PackMember } from "../sources/pack-member.ts";
 import {
   columnOfSeries,
+  columnsOfWanted,
   type Deletion,
+  deletionsOf,
   isDeletedFrom,
   loadWanted,
   type Source,
@@ -60,6 +64,21 @@ export class LastValues {
       const known = lastKnown(inMemory, series, deletions);
       const newer = known === undefined ? await lastRead(inMemory, series, deletions) : known.point;
       points.push(later(inFiles.get(series.id)?.point, newer));
+    }
+    return points;
+  }
+
+  /** Like `of`, but undefined if anything has to be read or decoded. */
+  cached(snapshot: DeviceSnapshot<DataFile>, wanted: readonly Wanted[]): (Point | undefined)[] | undefined {
+    const { files, inMemory, deletions } = snapshot;
+    const order = files.at(-1)?.record.order ?? UNKNOWN.order;
+    const kept = this.#kept(snapshot);
+    const points: (Point | undefined)[] = [];
+    for (const series of wanted) {
+      const inFiles = kept.get(series.id) ?? UNKNOWN;
+      const newer = inFiles.order === order ? lastKnown(inMemory, series, deletions) : undefined;
+      if (newer === undefined) return undefined;
+      points.push(later(inFiles.point, newer.point));
     }
     return points;
   }
@@ -122,14 +141,34 @@ async function searchFiles(
     const open = searches.filter((search) => improves(search, maxTime, file));
     if (open.length === 0) continue;
     const sources = await file.sources(deviceId);
+    const [member] = sources;
+    const isIntact = member instanceof PackMember && deletionsOf(member, deletions).length === 0;
+    const lasts = isIntact
+      ? await file.loadLasts(
+          member.pack,
+          columnsOfWanted(
+            member,
+            open.map(({ series }) => series),
+          ),
+        )
+      : [];
     for (const search of open) {
-      const known = lastKnown(sources, search.series, deletions);
+      const known = isIntact
+        ? { point: lastOfMember(member, lasts, search.series) }
+        : lastKnown(sources, search.series, deletions);
       const point = known === undefined ? await lastRead(sources, search.series, deletions) : known.point;
       if (point === undefined || !improves(search, point.time, file)) continue;
       search.point = point;
       search.version = file.record.order;
     }
   }
+}
+
+function lastOfMember(source: PackMember, lasts: PackLasts, series: Wanted): Point | undefined {
+  const { base, last, member } = source;
+  const column = lasts[columnOfSeries(source, series.id, 0)];
+  const value = column === undefined ? null : valueAt(column.values, member);
+  return value === null ? undefined : { time: base + BigInt(column?.times?.[member] ?? last), value };
 }
 
 /** The later of two points. If the times are equal, the newer version wins. */

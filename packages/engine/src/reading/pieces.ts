@@ -1,6 +1,6 @@
 import type { Pacer } from "@ringtide/common";
 import type { PieceRequest, SeriesPiece } from "../api.ts";
-import type { Wanted } from "../sources/source.ts";
+import type { Deletion, Source, Wanted } from "../sources/source.ts";
 import { EraPieces } from "./era-pieces.ts";
 import { countInRange, type DeviceSnapshot, erasOf, type ReadLimits, sourcesOf } from "./eras.ts";
 import { planSpans } from "./spans.ts";
@@ -13,16 +13,12 @@ export async function* seriesPieces(
   limits: ReadLimits,
   pacer: Pacer,
 ): AsyncGenerator<SeriesPiece> {
-  const { range, isOneWindow = false, signal, blocks } = request;
-  const accepted = isOneWindow ? { useStatistics: () => true } : request;
+  const { range, signal, blocks } = request;
   signal.throwIfAborted();
   const sources = await sourcesOf(snapshot, range);
   countInRange(blocks, sources, [series], range);
-  const deletions = snapshot.deletions.filter(({ seriesIds }) => seriesIds.has(series.id));
-  const read = { series, deletions, isOneWindow, limits, pacer, signal, blocks };
-  for (const era of erasOf(sources, [series], range, false)) {
-    const plan = planSpans(era, series, deletions, accepted);
-    for await (const pieces of new EraPieces(read, era, plan).groups()) {
+  for (const era of piecesByEra({ sources, deletions: snapshot.deletions }, series, request, limits, pacer)) {
+    for await (const pieces of era.groups()) {
       for (const piece of pieces) {
         signal.throwIfAborted();
         if (pacer.isDue) await pacer.pace();
@@ -30,4 +26,19 @@ export async function* seriesPieces(
       }
     }
   }
+}
+
+export function* piecesByEra(
+  device: { readonly sources: readonly Source[]; readonly deletions: readonly Deletion[] },
+  series: Wanted,
+  request: Omit<PieceRequest, "device" | "measurement">,
+  limits: ReadLimits,
+  pacer: Pacer,
+): Generator<EraPieces> {
+  const { range, isOneWindow = false, signal, blocks } = request;
+  const accepted = isOneWindow ? { useStatistics: () => true } : request;
+  const deletions = device.deletions.filter(({ seriesIds }) => seriesIds.has(series.id));
+  const read = { series, deletions, isOneWindow, limits, pacer, signal, blocks };
+  for (const era of erasOf(device.sources, [series], range, false))
+    yield new EraPieces(read, era, planSpans(era, series, deletions, accepted));
 }

@@ -3,7 +3,7 @@ import { type ColumnBatch, DataType, type Point } from "@ringtide/tsfile";
 import type { DeviceScanRequest, PieceRequest, SeriesPiece, SeriesStatistics, StatisticsRequest } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { ReadableReplica } from "../scanning/device-queue.ts";
-import { captureDevice } from "../scanning/device-queue.ts";
+import { type CapturedDevice, captureDevice, NO_ID } from "../scanning/device-queue.ts";
 import { lastOfDevices } from "../scanning/last-of-devices.ts";
 import { scanDevices } from "../scanning/scan-devices.ts";
 import type {
@@ -26,6 +26,9 @@ import { seriesPieces } from "./pieces.ts";
 import { scan } from "./scan.ts";
 import { scanPlanner } from "./tasks/planner.ts";
 import { ScanSplitter } from "./tasks/split.ts";
+
+/** The last points of up to this many devices are cached by device. Those of more would evict the indexes. */
+export const CACHED_LAST_DEVICES = 256;
 
 export interface ReaderOptions extends ReadableReplica {
   readonly lastValues: LastValues;
@@ -52,16 +55,32 @@ export class Reader {
   }
 
   async last(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
-    const skipped: number[] = [];
-    await this.lastOfDevices(request, { point: visitor.point.bind(visitor), skipped: (at) => void skipped.push(at) });
-    for (const at of skipped) {
-      const { id, wanted, inMemory, deletions, from } = captureDevice(this.#options, request, at);
-      const points = await this.#options.lastValues.of(
-        { deviceId: id, files: this.#options.files(), inMemory, deletions },
-        wanted,
-      );
-      for (const [series, point] of points.entries())
-        if (point !== undefined && point.time >= from) visitor.point(at, series, point.time, point.value);
+    const options = this.#options;
+    const { lastValues } = options;
+    const { devices, signal } = request;
+    const pacer = new Pacer(options.clock);
+    const left =
+      devices.length <= CACHED_LAST_DEVICES ? devices.keys() : await lastOfDevices(options, request, visitor, pacer);
+    for (const listings of Map.groupBy(left, (at) => devices[at]).values()) {
+      if (pacer.isDue) await pacer.pace();
+      signal.throwIfAborted();
+      const captured = listings.map((at) => captureDevice(options, request, at));
+      const first = captured[0] as CapturedDevice;
+      const snapshot = {
+        deviceId: first.id,
+        files: options.files(),
+        inMemory: first.inMemory,
+        deletions: first.deletions,
+      };
+      const wanted = captured.length === 1 ? first.wanted : captured.flatMap((device) => device.wanted);
+      const points =
+        first.id === NO_ID ? [] : (lastValues.cached(snapshot, wanted) ?? (await lastValues.of(snapshot, wanted)));
+      let next = 0;
+      for (const { at, series, from } of captured)
+        for (let i = 0; i < series.length; i++) {
+          const point = points[next++];
+          if (point !== undefined && point.time >= from) visitor.point(at, i, point.time, point.value);
+        }
     }
   }
 
@@ -101,7 +120,7 @@ export class Reader {
   }
 
   lastOfDevices(request: DevicesRequest, visitor: SkippingLastVisitor): Promise<void> {
-    return lastOfDevices(this.#options, request, visitor, new Pacer(this.#options.clock));
+    return this.last(request, visitor);
   }
 
   #device(path: string): Device | undefined {

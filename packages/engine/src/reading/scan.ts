@@ -1,12 +1,13 @@
 /* Chooses between the two access methods of a scan: file after file, or device after device. */
 
 import type { Pacer } from "@ringtide/common";
+import type { DataFile } from "../files/data-file.ts";
 import { captureDevice, DeviceQueue, type ReadableReplica } from "../scanning/device-queue.ts";
 import { FleetScan, STEP_LOOKUPS } from "../scanning/fleet-scan.ts";
 import { IndexLocations } from "../scanning/index-locations.ts";
 import type { DevicesRequest, ScanOutput, ScanRequest } from "../scans.ts";
 import { scanOneDevice } from "./device-scan.ts";
-import type { ReadLimits } from "./eras.ts";
+import type { DeviceSnapshot, ReadLimits } from "./eras.ts";
 
 /** A few devices with many points each are read one at a time, because that caches their summaries and decoded columns. */
 const FEW_DEVICES = 1000;
@@ -19,6 +20,9 @@ export function hasFewLongDevices(replica: ReadableReplica, { devices, range }: 
   return points > MANY_POINTS;
 }
 
+/** See `ScanRequest.sharedState`. An entry lives as long as the caller keeps its key. */
+const SHARED_STATES = new WeakMap<object, Omit<DeviceSnapshot<DataFile>, "deviceId">>();
+
 /** See `EngineReader.scan`. */
 export function scan(
   replica: ReadableReplica,
@@ -27,8 +31,15 @@ export function scan(
   pacer: Pacer,
 ): AsyncGenerator<ScanOutput> {
   if (request.devices.length !== 1) return scanMany(replica, request, limits, pacer);
-  const device = captureDevice(replica, request, 0, request.statistics === undefined);
-  return scanOneDevice(device, replica.files(), request, limits, pacer);
+  const { sharedState, statistics, skipsDamaged = false } = request;
+  const known = sharedState && SHARED_STATES.get(sharedState);
+  const device = captureDevice(replica, request, 0, statistics === undefined && sharedState === undefined);
+  const state = known ?? { files: replica.files(), inMemory: device.inMemory, deletions: device.deletions };
+  if (sharedState !== undefined) SHARED_STATES.set(sharedState, state);
+  device.inMemory = state.inMemory;
+  device.deletions = state.deletions;
+  const files = skipsDamaged ? state.files.filter((file) => !file.isDamaged) : state.files;
+  return scanOneDevice(device, files, request, limits, pacer);
 }
 
 async function* scanMany(

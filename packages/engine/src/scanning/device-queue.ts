@@ -198,13 +198,6 @@ export function isRepeated(deviceIds: Uint32Array, position: number): boolean {
   );
 }
 
-/** The id of a series, or 0 if the device lacks it or has it with another type. */
-export function idOf(device: Device | undefined, series: ScannedSeries): number {
-  const ids = new Uint32Array(2);
-  writeIds(device, [series], ids, 0);
-  return ids[1] as number;
-}
-
 async function lookUpIds(schema: Schema, { devices, seriesOf }: DevicesRequest, pacer: Pacer): Promise<RequestIds> {
   const { version } = schema;
   const starts = new Uint32Array(devices.length);

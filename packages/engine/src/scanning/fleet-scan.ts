@@ -14,9 +14,10 @@ import {
   type TimeVector,
 } from "@ringtide/tsfile";
 import type { ScanBatch, ScanOutput, ScanRequest, StatisticsEntry } from "../scans.ts";
-import { deletionsOver, emptyColumns, wantedIn, withoutDeleted, withoutEmptyRows } from "../sources/source.ts";
+import { deletionsOver, emptyColumns, withoutDeleted, withoutEmptyRows } from "../sources/source.ts";
 import { DeviceIndexes, type IndexEntry } from "./device-indexes.ts";
 import type { CapturedDevice } from "./device-queue.ts";
+import { MemoryRows } from "./memory-rows.ts";
 import { CONCURRENT_READS, RangeReads } from "./range-reads.ts";
 import { mergeRuns, oneRun, RunCollector, RunList, reverseRuns, scanBatch } from "./run-collector.ts";
 import {
@@ -192,8 +193,10 @@ export class FleetScan {
         some.push(pack);
         bytes += pack.header.bodyBytes;
       }
-      const loaded = new Map<Pack, PackRows>();
-      yield inLanes(some, CONCURRENT_READS, (pack) => file.withRows(pack, (rows) => void loaded.set(pack, rows)));
+      const loaded = new Map(some.map((pack) => [pack, file.withCachedRows(pack, (rows) => rows)]));
+      const unread = some.filter((pack) => loaded.get(pack) === undefined);
+      if (unread.length > 0)
+        yield inLanes(unread, CONCURRENT_READS, (pack) => file.withRows(pack, (rows) => void loaded.set(pack, rows)));
       for (const pack of some)
         for (const view of packs.get(pack) as PackView[])
           yield* this.#readView(file, loaded.get(pack) as PackRows, view, isNeeded);
@@ -326,13 +329,23 @@ export class FleetScan {
   }
 
   *#readMemory(devices: readonly DevicePlan[], isNeeded: DeviceTest): Steps {
-    for (const plan of devices) {
-      if (plan.inMemory.length === 0 || !isNeeded(plan)) continue;
-      for (const source of plan.inMemory) {
-        const batch = wantedIn(source, plan.device.wanted);
-        this.#addRows(plan, source.index, batch, 0, batch.rows, hasFullColumn(batch), undefined);
+    for (let next = 0; next < devices.length; ) {
+      const memory = new MemoryRows();
+      const some: DevicePlan[] = [];
+      for (; next < devices.length && !memory.isFull; next++) {
+        const plan = devices[next] as DevicePlan;
+        if (plan.inMemory.length === 0 || !isNeeded(plan)) continue;
+        some.push(plan);
+        for (const source of plan.inMemory) memory.add(plan.device, source);
       }
-      if (this.#direct.sizeBytes >= BATCH_BYTES) yield* this.#direct.take();
+      for (const plan of some) {
+        for (const source of plan.inMemory) {
+          const { batch, from, to } = memory.rowsOf(plan.device, source);
+          this.#addRows(plan, source.index, batch, from, to, hasFullColumn(batch), undefined);
+        }
+        if (this.#direct.sizeBytes >= BATCH_BYTES) yield* this.#direct.take();
+      }
+      yield;
     }
     yield* this.#direct.take();
   }

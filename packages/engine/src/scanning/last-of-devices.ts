@@ -11,17 +11,17 @@ import {
   valueAt,
 } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
-import type { DevicesRequest, SkippingLastVisitor } from "../scans.ts";
-import { columnOfSeries, decodeInMemory, deletionsOver, type Source, type Wanted } from "../sources/source.ts";
+import type { DevicesRequest, LastVisitor } from "../scans.ts";
+import type { PackLasts } from "../sources/pack-lasts.ts";
+import { columnOfSeries, decodeInMemory, deletionsOver, type Source } from "../sources/source.ts";
 import { DeviceIndexes } from "./device-indexes.ts";
-import { type CapturedDevice, DeviceQueue, type ReadableReplica } from "./device-queue.ts";
+import { type CapturedDevice, DeviceQueue, NO_ID, type ReadableReplica } from "./device-queue.ts";
 import { IndexLocations } from "./index-locations.ts";
-import { type LastOfMembers, PackLasts } from "./pack-lasts.ts";
 
 /** The series whose last points are searched together. */
 const RUN_SERIES = 4096;
 const RUN_INDEX_BYTES = 1024 * 1024;
-/** A device with a larger index in one file is skipped, because `last` caches its result. */
+/** A device with a larger index in one file is skipped, because `LastValues` caches its result. */
 const MAX_INDEX_BYTES = 32 * 1024;
 
 /** The latest points found so far for the series of a run. Arrays for each device would cost more than the search. */
@@ -60,7 +60,7 @@ class Search {
     this.device = device;
     this.#points = points;
     this.#start = start;
-    if (device.from !== points.times[start]) points.times.fill(device.from, start, start + device.wanted.length);
+    if (device.from !== points.times[start]) points.times.fill(device.from, start, start + device.series.length);
   }
 
   /** True if a point with this time and version would replace the one found so far. */
@@ -80,8 +80,8 @@ class Search {
   }
 
   needs(maxTime: bigint, version: number): boolean {
-    if (this.isSkipped) return false;
-    for (let i = 0; i < this.device.wanted.length; i++) if (this.isLater(i, maxTime, version)) return true;
+    if (this.isSkipped || this.device.id === NO_ID) return false;
+    for (let i = 0; i < this.device.series.length; i++) if (this.isLater(i, maxTime, version)) return true;
     return false;
   }
 
@@ -96,14 +96,14 @@ class Search {
     });
   }
 
-  report(visitor: SkippingLastVisitor): void {
-    const { at, wanted, deletions } = this.device;
-    if (this.isSkipped || (deletions.length > 0 && this.#hasDeletedPoint)) {
-      visitor.skipped(at);
-      return;
-    }
+  get isComplete(): boolean {
+    return !this.isSkipped && (this.device.deletions.length === 0 || !this.#hasDeletedPoint);
+  }
+
+  report(visitor: LastVisitor): void {
+    const { at, series } = this.device;
     const { times, values } = this.#points;
-    for (let i = 0; i < wanted.length; i++) {
+    for (let i = 0; i < series.length; i++) {
       const value = values[this.#start + i];
       if (value !== undefined) visitor.point(at, i, times[this.#start + i] as bigint, value);
     }
@@ -112,17 +112,17 @@ class Search {
 
 /**
  * Finds the last points of many devices: first in memory, then in the files from the latest back, until no file can
- * have a later point. It reads only indexes and packs. See `EngineReader.lastOfDevices`.
+ * have a later point. It reads only indexes and packs. Returns the devices for which those are not enough.
  */
 export async function lastOfDevices(
   replica: ReadableReplica,
   request: DevicesRequest,
-  visitor: SkippingLastVisitor,
+  visitor: LastVisitor,
   pacer: Pacer,
-): Promise<void> {
+): Promise<readonly number[]> {
+  const left: number[] = [];
   const queue = await DeviceQueue.of(replica, request, pacer);
   const indexes = new DeviceIndexes(request);
-  const lasts = new PackLasts();
   const locations = new IndexLocations(queue.deviceIds);
   while (!queue.isEmpty) {
     if (pacer.isDue) await pacer.pace();
@@ -131,17 +131,16 @@ export async function lastOfDevices(
     locations.moveTo(queue.position, files.length);
     const devices: CapturedDevice[] = [];
     let series = 0;
-    while (series + devices.length < RUN_SERIES && !queue.isEmpty && queue.position < locations.end) {
+    while ((series + devices.length < RUN_SERIES && queue.position < locations.end) || queue.repeatsDevice) {
       const device = queue.take();
       devices.push(device);
-      series += device.wanted.length;
+      series += device.series.length;
     }
     const points = new Points(series, request.range.from);
     let start = 0;
     const run = devices.map((device) => {
       const search = new Search(device, points, start);
-      start += device.wanted.length;
-      search.isSkipped = !locations.knows(device);
+      start += device.series.length;
       searchMemory(search, files.length);
       return search;
     });
@@ -154,23 +153,30 @@ export async function lastOfDevices(
       const open = run.filter((search) => search.needs(maxTime, version));
       if (open.length === 0) continue;
       if (!locations.has(file)) await locations.load([file], pacer);
-      await searchFile(open, file, locations.in(file), version, { indexes, lasts, pacer });
+      await searchFile(open, file, locations.in(file), version, indexes, pacer);
       ({ earliest } = points);
     }
-    for (const search of run) search.report(visitor);
+    // All listings of a device are searched again together, so that they are in one state.
+    const incomplete = new Set(run.filter((search) => !search.isComplete).map(({ device }) => device.id));
+    for (const search of run) {
+      if (incomplete.has(search.device.id)) left.push(search.device.at);
+      else search.report(visitor);
+    }
   }
+  return left;
 }
 
 /** Begins with the newest source, so that older ones are seldom looked at. */
 function searchMemory(search: Search, firstVersion: number): void {
-  const { inMemory, wanted } = search.device;
+  const { device } = search;
+  const { inMemory } = device;
   for (let at = inMemory.length - 1; at >= 0; at--) {
     const source = inMemory[at] as Source;
     const version = firstVersion + at;
     const end = source.base + BigInt(source.last);
-    for (let i = 0, column = -1; i < wanted.length; i++) {
+    for (let i = 0, column = -1; i < device.series.length; i++) {
       if (!search.isLater(i, end, version)) continue;
-      column = columnOfSeries(source, (wanted[i] as Wanted).id, column + 1);
+      column = columnOfSeries(source, device.seriesId(i), column + 1);
       if (column < 0) continue;
       const value = source.valueAtLast?.(column);
       if (value !== undefined) search.set(i, end, value, version, source.index);
@@ -196,7 +202,8 @@ async function searchFile(
   file: DataFile,
   rangeOf: (position: number) => Range | undefined,
   version: number,
-  { indexes, lasts, pacer }: { readonly indexes: DeviceIndexes; readonly lasts: PackLasts; readonly pacer: Pacer },
+  indexes: DeviceIndexes,
+  pacer: Pacer,
 ): Promise<void> {
   for (let next = 0; next < searches.length; ) {
     const found: Search[] = [];
@@ -230,48 +237,56 @@ async function searchFile(
     }
     for (const [pack, ofPack] of packs) {
       if (pacer.isDue) await pacer.pace();
-      await file.withRows(pack, (rows) => {
-        const guesses: number[] = [];
-        const lastsOf = lasts.of(rows);
-        for (const index of ofPack) {
-          const search = found[index] as Search;
-          searchMember(search, pack, lastsOf, indexes.memberOf(index, search.device.id), guesses, version, file);
-        }
-      });
+      const guesses: number[] = [];
+      let lasts = file.cachedLasts(pack);
+      for (const index of ofPack) {
+        const search = found[index] as Search;
+        const member = indexes.memberOf(index, search.device.id);
+        if (searchMember(search, pack, lasts, member, guesses, version, file)) continue;
+        const columns = search.device.wanted.map(({ id }, i) => pack.columnOf(member, id, i));
+        lasts = await file.loadLasts(
+          pack,
+          columns.filter((column) => column >= 0),
+        );
+        searchMember(search, pack, lasts, member, guesses, version, file);
+      }
     }
   }
 }
 
-/** `guesses` has the column of each series in the previous member, and is updated. */
+/** `guesses` has the column of each series in the previous member, and is updated. False if `lasts` lacks a column. */
 function searchMember(
   search: Search,
   pack: Pack,
-  lastsOf: (column: number) => LastOfMembers,
+  lasts: PackLasts,
   member: number,
   guesses: number[],
   version: number,
   { record }: DataFile,
-): void {
-  const { wanted } = search.device;
+): boolean {
+  const { device } = search;
   const end = pack.base + BigInt(pack.lastTimes[member] as number);
-  for (let i = 0; i < wanted.length; i++) {
-    const at = pack.columnOf(member, (wanted[i] as Wanted).id, guesses[i] ?? i);
+  for (let i = 0; i < device.series.length; i++) {
+    const at = pack.columnOf(member, device.seriesId(i), guesses[i] ?? i);
     guesses[i] = Math.max(0, at);
     if (at < 0 || !search.isLater(i, end, version)) continue;
-    const { values, times } = lastsOf(at);
+    const known = lasts[at];
+    if (known === undefined) return false;
+    const { values, times } = known;
     const value = valueAt(values, member);
     if (value === null) continue;
     const time = times === undefined ? end : pack.base + BigInt(times[member] as number);
     if (times === undefined || search.isLater(i, time, version)) search.set(i, time, value, version, record.index);
   }
+  return true;
 }
 
 function searchBlocks(search: Search, cursor: BlockCursor, version: number, { record }: DataFile): void {
-  const { wanted } = search.device;
+  const { device } = search;
   while (cursor.next()) {
     const end = cursor.base + BigInt(cursor.lastTime);
-    for (let i = 0, column = -1; i < wanted.length; i++) {
-      column = cursor.columnOf((wanted[i] as Wanted).id, column + 1);
+    for (let i = 0, column = -1; i < device.series.length; i++) {
+      column = cursor.columnOf(device.seriesId(i), column + 1);
       if (column < 0 || cursor.count(column) === 0) continue;
       const lastTime = cursor.lastTimeOf(column);
       const time = lastTime === cursor.lastTime ? end : cursor.base + BigInt(lastTime);

@@ -6,6 +6,7 @@ import {
   GrowingColumn,
   isPresent,
   reverseBatch,
+  sliceBatch,
   storedType,
   type TimeVector,
   takeColumn,
@@ -51,18 +52,41 @@ class BatchBuilder {
   rows = 0;
   readonly #times = new GrowingColumn(DataType.DOUBLE);
   readonly #columns: readonly GrowingColumn[];
+  #pending: PendingRows | undefined;
 
   constructor(series: readonly ScannedSeries[], base: bigint) {
     this.base = base;
     this.#columns = series.map(({ type }) => new GrowingColumn(storedType(type)));
   }
 
-  copy({ times, columns }: ColumnBatch, from: number, to: number): void {
+  /** Returns the approximate memory of the rows. */
+  add(batch: ColumnBatch, from: number, to: number): number {
+    let pending = this.#pending;
+    if (pending?.batch === batch && pending.to === from) pending.to = to;
+    else {
+      const rowBytes = pending?.batch === batch ? pending.rowBytes : decodedBytesOf(batch) / batch.rows;
+      this.copyPending();
+      pending = { batch, rowBytes, from, to };
+      this.#pending = pending;
+    }
+    this.rows += to - from;
+    return (to - from) * pending.rowBytes;
+  }
+
+  copyPending(): void {
+    if (this.#pending === undefined) return;
+    const { batch, from, to } = this.#pending;
+    const { times, columns } = batch;
     this.#times.append({ type: DataType.DOUBLE, values: (times as TimeVector).offsets, present: undefined }, from, to);
     for (let i = 0; i < columns.length; i++) this.#columns[i]?.append(columns[i] as Column, from, to);
+    this.#pending = undefined;
   }
 
   finish(): ScanBatch {
+    const pending = this.#pending;
+    if (pending !== undefined && pending.to - pending.from === this.rows)
+      return scanBatch(sliceBatch(pending.batch, pending.from, pending.to), this.runs.finish());
+    this.copyPending();
     const times = { base: this.base, offsets: this.#times.finish().values as Float64Array };
     const columns = this.#columns.map((column) => column.finish());
     return scanBatch({ rows: this.rows, times, columns }, this.runs.finish());
@@ -71,7 +95,6 @@ class BatchBuilder {
 
 /** Rows [from, to) of a batch that were added, but not copied yet. The next run often continues them. */
 interface PendingRows {
-  readonly builder: BatchBuilder;
   readonly batch: ColumnBatch;
   readonly rowBytes: number;
   readonly from: number;
@@ -83,29 +106,22 @@ export class RunCollector {
   sizeBytes = 0;
   readonly #builders = new Map<readonly ScannedSeries[], BatchBuilder[]>();
   readonly #isInOrder: boolean;
-  #pending: PendingRows | undefined;
+  /** The builders that have pending rows. */
+  readonly #unsaved = new Set<BatchBuilder>();
 
   /** If each device's rows are added in time order, its consecutive runs become one. */
   constructor({ isInOrder }: { readonly isInOrder: boolean }) {
     this.#isInOrder = isInOrder;
   }
 
-  /** The rows must stay unchanged until `copyPending` or `take` is called. */
+  /** The rows must stay unchanged until `copyPending` is called, or the result of `take` has been used. */
   add(id: number, series: readonly ScannedSeries[], batch: ColumnBatch, from: number, to: number): void {
     const builder = this.#builderOf(series, (batch.times as TimeVector).base);
-    let pending = this.#pending;
-    if (pending?.batch === batch && pending.builder === builder && pending.to === from) pending.to = to;
-    else {
-      const rowBytes = pending?.batch === batch ? pending.rowBytes : decodedBytesOf(batch) / batch.rows;
-      this.copyPending();
-      pending = { builder, batch, rowBytes, from, to };
-      this.#pending = pending;
-    }
     const { runs, rows } = builder;
     if (this.#isInOrder && runs.ids.at(-1) === id) runs.to[runs.to.length - 1] = rows + to - from;
     else runs.add(id, rows, rows + to - from);
-    builder.rows += to - from;
-    this.sizeBytes += (to - from) * pending.rowBytes;
+    this.sizeBytes += builder.add(batch, from, to);
+    this.#unsaved.add(builder);
   }
 
   #builderOf(series: readonly ScannedSeries[], base: bigint): BatchBuilder {
@@ -117,15 +133,14 @@ export class RunCollector {
   }
 
   copyPending(): void {
-    const pending = this.#pending;
-    pending?.builder.copy(pending.batch, pending.from, pending.to);
-    this.#pending = undefined;
+    for (const builder of this.#unsaved) builder.copyPending();
+    if (this.#unsaved.size > 0) this.#unsaved.clear();
   }
 
   /** Removes and returns all rows, earliest era first. */
   take(): ScanBatch[] {
     if (this.#builders.size === 0) return [];
-    this.copyPending();
+    this.#unsaved.clear();
     const builders = Array.from(this.#builders.values()).flat();
     this.#builders.clear();
     this.sizeBytes = 0;

@@ -14,6 +14,7 @@ export interface ScannedFile
     | "packOf"
     | "memberIn"
     | "withRows"
+    | "withCachedRows"
   > {
   readonly record: { readonly index: number };
 }

@@ -18,6 +18,7 @@ export interface PackHolder {
   readonly place?: SourcePlace;
   /** Calls `use` with the rows of a pack, which it reads if necessary. */
   withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T>;
+  withCachedRows?<T>(pack: Pack, use: (rows: PackRows) => T): T | undefined;
 }
 
 /** Returns the member that a device is. Throws DISK_CORRUPT if the file's directory has named the wrong pack. */
@@ -71,12 +72,21 @@ export class PackMember implements StoredBlock {
 
   /** The batch is a copy. A view would keep the rows of all members in memory, unseen by the budget of a query. */
   load(columns: readonly number[]): Promise<ColumnBatch> {
+    return this.#holder.withRows(this.pack, (all) => this.#copyFrom(all, columns));
+  }
+
+  /** Like `load`, but returns undefined if the pack has to be read. */
+  loadCached(columns: readonly number[]): ColumnBatch | undefined {
+    return this.#holder.withCachedRows?.(this.pack, (all) => this.#copyFrom(all, columns));
+  }
+
+  #copyFrom(all: PackRows, columns: readonly number[]): ColumnBatch {
     const { base, rows, pack, member } = this;
     const own = rowNumbers(pack.starts[member] as number, pack.starts[member + 1] as number);
-    return this.#holder.withRows(pack, (all) => ({
+    return {
       rows,
       times: { base, offsets: all.timesOf(member) },
       columns: columns.map((column) => takeColumn(all.column(column), own)),
-    }));
+    };
   }
 }

@@ -282,7 +282,7 @@ export function wantedIn(source: Source, wanted: readonly Wanted[]): ColumnBatch
 }
 
 /** Inserts an empty column for each wanted series whose entry in `columns` is -1. */
-function spreadToWanted(batch: ColumnBatch, wanted: readonly Wanted[], columns: readonly number[]): ColumnBatch {
+export function spreadToWanted(batch: ColumnBatch, wanted: readonly Wanted[], columns: readonly number[]): ColumnBatch {
   let next = 0;
   for (let i = 0; i < wanted.length; i++)
     if (columns[i] !== -1) assert(typeAt(batch, next++) === wanted[i]?.type, "a column has the type of its series");

@@ -1,8 +1,8 @@
 import { type Clock, Pacer } from "@ringtide/common";
-import { MAX_TIME, MIN_TIME, storedType } from "@ringtide/tsfile";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { TimeRange } from "../../api.ts";
 import type { DataFile } from "../../files/data-file.ts";
-import { DeviceQueue, idOf, type ReadableReplica } from "../../scanning/device-queue.ts";
+import { captureDevice, DeviceQueue, type ReadableReplica } from "../../scanning/device-queue.ts";
 import { IndexLocations } from "../../scanning/index-locations.ts";
 import { hasManyRowsInMemory, isForCache } from "../../scanning/scan-devices.ts";
 import type { DevicesRequest, FleetCosts, FleetTask, ScanPlanner, SlicedRead, SlicedRequest } from "../../scans.ts";
@@ -44,20 +44,19 @@ export function scanPlanner(options: PlannerOptions): ScanPlanner {
 }
 
 async function capture(options: PlannerOptions, request: SlicedRequest): Promise<SlicedRead> {
-  const { range, seriesOf, floorOf } = request;
+  const { range } = request;
   const pacer = new Pacer(options.clock, STRETCH_MS);
   const devices: IndexedDevice[] = [];
-  for (const [at, path] of request.devices.entries()) {
-    const device = options.state.schema.device(path);
-    const wanted = seriesOf(at).map((one) => ({ id: idOf(device, one), type: storedType(one.type) }));
-    // One step takes files, memory and deletions: a flush moves rows from memory to a file, and drops deletions.
-    const { deviceId: id, files, inMemory, deletions } = options.snapshotOf(device);
+  for (const at of request.devices.keys()) {
+    const device = captureDevice(options, request as DevicesRequest, at);
+    const { id } = device;
+    const files = options.files();
     const inRange = files.filter((file) => file.mayHaveTimes(range));
     const indexes = await Promise.all(inRange.map((file) => file.blocksOf(id)));
     const inFiles = indexes.flatMap((blocks, i) =>
       blocks === undefined ? [] : [{ file: inRange[i] as DataFile, blocks }],
     );
-    devices.push({ id, wanted, inFiles, inMemory, deletions, from: floorOf?.(path) ?? range.from });
+    devices.push({ device, inFiles });
     if (pacer.isDue) await pacer.pace();
   }
   return new SlicedDevices(request, devices, pacer);
@@ -117,7 +116,7 @@ async function* fleetTasks(
           const index = rangeOf(device.position);
           if (index !== undefined) task.addIndexRange(number, index);
         }
-        for (const source of device.inMemory) if (isNeeded(source, device, range)) task.addInMemory(source);
+        for (const source of device.inMemory) if (isNeeded(source, device, range)) task.addInMemory(device, source);
         task.endDevice();
       }
       if (queue.position % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();

@@ -9,7 +9,8 @@ import { columnOfSeries, loadWanted, type Source, type Wanted } from "../../sour
 import type { TaskWriter } from "./task-writer.ts";
 
 /** A device at one moment, with its index in each file that has one, oldest first. */
-export interface IndexedDevice extends Pick<CapturedDevice, "id" | "wanted" | "inMemory" | "deletions" | "from"> {
+export interface IndexedDevice {
+  readonly device: CapturedDevice;
   readonly inFiles: readonly { readonly file: DataFile; readonly blocks: FileBlocks }[];
 }
 
@@ -73,17 +74,21 @@ export class SlicedDevices implements SlicedRead {
 
   async addTo(task: ScanTask, range: TimeRange): Promise<void> {
     const writer = task as TaskWriter;
-    for (const device of this.#devices) {
+    for (const { device, inFiles } of this.#devices) {
       const isWanted = (source: Source) => isNeeded(source, device, range);
       writer.beginDevice(device, range);
-      for (const { file, blocks } of device.inFiles) {
+      for (const { file, blocks } of inFiles) {
         const sources = blocks.sources(range).filter(isWanted);
         if (sources[0] instanceof FileSource) writer.addBlocks(file, sources as FileSource[]);
-        else for (const member of sources) writer.addRows(member, await loadWanted(member, device.wanted, []));
+        else
+          for (const member of sources) {
+            const batch = await loadWanted(member, device.wanted, []);
+            writer.addRows(device, member, { batch, from: 0, to: batch.rows });
+          }
         if (this.#pacer.isDue) await this.#pacer.pace();
       }
       for (const source of device.inMemory.filter(isWanted)) {
-        writer.addInMemory(source);
+        writer.addInMemory(device, source);
         if (this.#pacer.isDue) await this.#pacer.pace();
       }
       writer.endDevice();
@@ -94,8 +99,8 @@ export class SlicedDevices implements SlicedRead {
   async #visit(take: (source: Source, decoded: number, device: number) => boolean): Promise<void> {
     const { range } = this.#request;
     let steps = 0;
-    for (const [at, device] of this.#devices.entries())
-      for (const blocks of [...device.inFiles.map((one) => one.blocks), { sources: () => device.inMemory }])
+    for (const [at, { device, inFiles }] of this.#devices.entries())
+      for (const blocks of [...inFiles.map((one) => one.blocks), { sources: () => device.inMemory }])
         for (const source of blocks.sources(range)) {
           if (++steps % BLOCKS_PER_STEP === 0 && this.#pacer.isDue) await this.#pacer.pace();
           if (isNeeded(source, device, range) && !take(source, this.#decodedValues(source, device.wanted), at)) return;
@@ -118,9 +123,9 @@ export class SlicedDevices implements SlicedRead {
 }
 
 /** True if a source may have points of a wanted series in the range that have not expired. */
-export function isNeeded(source: Source, device: Pick<CapturedDevice, "wanted" | "from">, range: TimeRange): boolean {
+export function isNeeded(source: Source, device: CapturedDevice, range: TimeRange): boolean {
   const { base, first, last } = source;
   const from = Math.max(clampedOffset(base, device.from), clampedOffset(base, range.from));
   if (last < from || first > clampedOffset(base, range.to)) return false;
-  return device.wanted.some(({ id }, i) => columnOfSeries(source, id, i) >= 0);
+  return device.series.some((_, i) => columnOfSeries(source, device.seriesId(i), i) >= 0);
 }

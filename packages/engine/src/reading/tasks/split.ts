@@ -7,7 +7,9 @@ import type { DataFile } from "../../files/data-file.ts";
 import { type CapturedDevice, captureDevice, DeviceQueue, type ReadableReplica } from "../../scanning/device-queue.ts";
 import { hasManyRowsInMemory, MAX_INDEX_BYTES } from "../../scanning/fleet-scan.ts";
 import { IndexLocations } from "../../scanning/index-locations.ts";
+import { MemoryRows } from "../../scanning/memory-rows.ts";
 import type { ScanCosts, ScanPart, ScanRequest } from "../../scans.ts";
+import { columnsOfWanted } from "../../sources/source.ts";
 import type { ReadLimits } from "../eras.ts";
 import { hasFewLongDevices } from "../scan.ts";
 import { type IndexedDevice, isNeeded, SlicedDevices } from "./sliced-read.ts";
@@ -36,6 +38,9 @@ const SMALL_PARTS = 256;
 const MAX_ALIGNED_SERIES = 1024;
 /** If the average device is short, this many devices are examined to see whether the requested ones are long. */
 const SAMPLED_DEVICES = 4;
+/** The queries of a dashboard usually have no more devices. */
+const FEW_DEVICES = 16;
+const VALUE_BYTES = 8;
 
 /** Positions in the request that are read from one state: the listings of one device, or all aligned devices. */
 type Unit = readonly number[];
@@ -59,6 +64,7 @@ export class ScanSplitter {
     const { taskValues, resultValues, alignsDevices } = this.#costs;
     if (devices.length === 0 || range.from > range.to) return undefined;
     if (alignsDevices || devices.length === 1) {
+      if (this.#isKnownToBeSmall()) return undefined;
       const unit = Array.from(devices.keys());
       return (await this.#valuesForThreads(unit)) < taskValues ? undefined : this.#slicedParts([unit], []);
     }
@@ -68,10 +74,31 @@ export class ScanSplitter {
         const tasks = Math.ceil(((values + resultValues) * devices.length) / taskValues);
         return this.#fleetParts(Math.ceil(devices.length / tasks));
       }
-      if ((await this.#sampledValues()) * devices.length < taskValues) return undefined;
+      if (this.#isKnownToBeSmall() || (await this.#sampledValues()) * devices.length < taskValues) return undefined;
     }
     const { long, short } = await this.#classify(devices.keys());
     return long.length === 0 ? undefined : this.#slicedParts(long, short);
+  }
+
+  /** Spares small queries the promises of an estimate. True only if cached indexes show that it would find no task. */
+  #isKnownToBeSmall(): boolean {
+    const { devices, range, statistics } = this.#request;
+    if (this.#costs.isForced || devices.length > FEW_DEVICES) return false;
+    const files = this.#replica.files().filter((file) => file.mayHaveTimes(range));
+    let values = 0;
+    for (const at of devices.keys()) {
+      if (statistics?.isOneWindow === true && this.#takesStatistics(at)) continue;
+      const { id, wanted, inMemory } = captureDevice(this.#replica, this.#request, at);
+      for (const blocks of [...files.map((file) => file.cachedBlocksOf(id)), { sources: () => inMemory }]) {
+        if (blocks === undefined) return false;
+        for (const source of blocks.sources(range)) {
+          for (const column of columnsOfWanted(source, wanted))
+            values += Math.max(source.rows, source.decodedBytes(column) / VALUE_BYTES);
+          if (values >= this.#costs.taskValues) return false;
+        }
+      }
+    }
+    return true;
   }
 
   #takesStatistics(device: number): boolean {
@@ -142,12 +169,11 @@ export class ScanSplitter {
     const captured = unit.map((at) => captureDevice(this.#replica, request, at));
     const devices: IndexedDevice[] = [];
     for (const device of captured) {
-      const { id, wanted, inMemory, deletions, from } = device;
-      const indexes = await Promise.all(files.map((file) => file.blocksOf(id)));
+      const indexes = await Promise.all(files.map((file) => file.blocksOf(device.id)));
       const inFiles = indexes.flatMap((blocks, i) =>
         blocks === undefined ? [] : [{ file: files[i] as DataFile, blocks }],
       );
-      devices.push({ id, wanted, inFiles, inMemory, deletions, from });
+      devices.push({ device, inFiles });
       if (this.#pacer.isDue) await this.#pacer.pace();
     }
     const takesStatistics = unit.every((at) => this.#takesStatistics(at))
@@ -207,16 +233,17 @@ export class ScanSplitter {
       const end = Math.min(queue.position + taskDevices, locations.end);
       // The rows in memory fit these files only until a flush or a compaction ends.
       while (queue.position < end && task.sizeBytes < MAX_TASK_BYTES && replica.files() === all) {
-        do {
-          const device = queue.take();
+        const memory = new MemoryRows();
+        const step = takeStep(queue, Math.min(end, queue.position + DEVICES_PER_STEP), memory, range);
+        for (const device of step) {
           const ranges = rangesOf(device);
           if (isLarge(device, ranges)) large.push(device.at);
           else if (needsDevice?.(device.at) !== false) {
             devices.push(device.at);
-            addDevice(task, device, ranges, range);
+            addDevice(task, device, ranges, memory, range);
           }
-        } while (queue.repeatsDevice);
-        if (queue.position % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+        }
+        if (pacer.isDue) await pacer.pace();
       }
       task.reserveDecoded(FLEET_DECODED_BYTES);
       if (devices.length > 0) yield { devices, range, task };
@@ -224,6 +251,19 @@ export class ScanSplitter {
     const { long, short } = await this.#classify(large);
     yield* this.#slicedParts(long, short);
   }
+}
+
+/** Captures devices up to the position `end`, or until `memory` is full. They keep only the sources that are needed. */
+function takeStep(queue: DeviceQueue, end: number, memory: MemoryRows, range: TimeRange): CapturedDevice[] {
+  const devices: CapturedDevice[] = [];
+  while ((queue.position < end && !memory.isFull) || queue.repeatsDevice) {
+    const device = queue.take();
+    devices.push(device);
+    if (device.inMemory.length === 0 || hasManyRowsInMemory(device)) continue;
+    device.inMemory = device.inMemory.filter((source) => isNeeded(source, device, range));
+    for (const source of device.inMemory) memory.add(device, source);
+  }
+  return devices;
 }
 
 /** The entries of packs in many files may add up to a large index too, so this looks at single files. */
@@ -235,6 +275,7 @@ function addDevice(
   task: TaskWriter,
   device: CapturedDevice,
   ranges: readonly (Range | undefined)[],
+  memory: MemoryRows,
   range: TimeRange,
 ): void {
   task.beginDevice(device, range);
@@ -242,7 +283,7 @@ function addDevice(
     const index = ranges[file];
     if (index !== undefined) task.addIndexRange(file, index);
   }
-  for (const source of device.inMemory) if (isNeeded(source, device, range)) task.addInMemory(source);
+  for (const source of device.inMemory) task.addInMemory(device, source, memory);
   task.endDevice();
 }
 

@@ -67,6 +67,10 @@ export class TaskFile implements ScannedFile, SourcePlace {
     return memberIn(pack, deviceId, this.path, guess);
   }
 
+  withCachedRows(): undefined {
+    return undefined;
+  }
+
   async withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T> {
     const body = await readAt(this.#file, this.path, pack.bodyOffset, pack.header.bodyBytes);
     try {

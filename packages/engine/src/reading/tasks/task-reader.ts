@@ -1,9 +1,10 @@
 import { assert, ByteReader, type Pacer, type SharedFile } from "@ringtide/common";
-import { type ColumnBatch, openBlock, type Range, sliceBatch, type TimeVector } from "@ringtide/tsfile";
+import { type ColumnBatch, openBlock, type Range } from "@ringtide/tsfile";
 import type { BlockCounts, EngineReader, TimeRange } from "../../api.ts";
 import { type FileBlocks, memberBlocks } from "../../files/file-blocks.ts";
 import { CapturedDevice } from "../../scanning/device-queue.ts";
 import { FleetScan } from "../../scanning/fleet-scan.ts";
+import { DecodedSource } from "../../scanning/memory-rows.ts";
 import { DeviceRun } from "../../scanning/scan-devices.ts";
 import type {
   DevicesRequest,
@@ -200,7 +201,10 @@ export class TaskReader {
     const index = reader.f64();
     const all = this.#data.batches[reader.u32()] as ColumnBatch;
     const from = reader.u32();
-    return decodedSource(index, ids, sliceBatch(all, from, from + reader.u32()));
+    const seriesIds: number[] = [];
+    // All missing series have the id 0, whatever their type.
+    for (let i = 1; i < ids.length; i++) seriesIds.push((ids[i] as number) || -1);
+    return new DecodedSource(index, seriesIds, { batch: all, from, to: from + reader.u32() });
   }
 }
 
@@ -228,25 +232,5 @@ function snapshotOf(device: SentDevice, asked: TimeRange): { snapshot: DeviceSna
   return {
     snapshot: { deviceId, files, inMemory, deletions },
     range: floor > asked.from ? { ...asked, from: floor } : asked,
-  };
-}
-
-/** `batch` has a column for each wanted series. */
-function decodedSource(index: number, ids: Uint32Array, batch: ColumnBatch): Source {
-  const { rows, times, columns } = batch;
-  const { base, offsets } = times as TimeVector;
-  const decode = (some: readonly number[]) => ({ rows, times, columns: some.map((at) => columns[at]) }) as ColumnBatch;
-  return {
-    index,
-    // All missing series have the id 0, whatever their type.
-    seriesIds: Array.from(ids.slice(1), (id) => id || -1),
-    rows,
-    base,
-    first: offsets[0] as number,
-    last: offsets[rows - 1] as number,
-    statistics: () => undefined,
-    decodedBytes: () => offsets.byteLength,
-    load: async (some) => decode(some),
-    decode,
   };
 }

@@ -1,18 +1,20 @@
 import { ByteWriter, hasCode, type SharedFile } from "@ringtide/common";
-import { type ColumnBatch, concatBatches, type Range, selectColumns } from "@ringtide/tsfile";
+import {
+  type BatchRows,
+  bytesOfRows,
+  type ColumnBatch,
+  concatBatches,
+  type Range,
+  selectColumns,
+  sliceBatch,
+} from "@ringtide/tsfile";
 import type { BlockCounts, TimeRange } from "../../api.ts";
 import type { DataFile } from "../../files/data-file.ts";
 import type { FileSource } from "../../files/file-blocks.ts";
 import type { CapturedDevice } from "../../scanning/device-queue.ts";
-import type { ScanTask, TaskCounts, TaskData } from "../../scans.ts";
-import {
-  type BlockSource,
-  columnOfSeries,
-  columnsOfWanted,
-  type Source,
-  type Wanted,
-  wantedIn,
-} from "../../sources/source.ts";
+import { MemoryRows } from "../../scanning/memory-rows.ts";
+import type { ScannedSeries, ScanTask, TaskCounts, TaskData } from "../../scans.ts";
+import { type BlockSource, columnsOfWanted, type Source } from "../../sources/source.ts";
 import { encodeDeletion } from "../../store/records.ts";
 import type { ReadLimits } from "../eras.ts";
 
@@ -35,16 +37,17 @@ export const Tag = {
 /** Decoded rows with the same types and era, which become one batch. */
 interface RowGroup {
   readonly number: number;
-  readonly wanted: readonly Wanted[];
+  readonly series: readonly ScannedSeries[];
   readonly base: bigint;
   /** Few and large: `recent` is joined from time to time, so that no single step is long. */
   readonly joined: ColumnBatch[];
-  recent: ColumnBatch[];
+  recent: { readonly batch: ColumnBatch; readonly from: number; to: number }[];
   rows: number;
 }
 
 const RECENT_BATCHES = 128;
-const TIME_BYTES = 8;
+
+const sliceOf = ({ batch, from, to }: BatchRows): ColumnBatch => sliceBatch(batch, from, to);
 
 /** Collects the data of a task. It copies everything, because caches and memtables keep using their buffers. */
 export class TaskWriter implements ScanTask {
@@ -58,7 +61,6 @@ export class TaskWriter implements ScanTask {
   #rowBytes = 0;
   #decodedBytes = 0;
   #deviceCount = 0;
-  #wanted: readonly Wanted[] = [];
 
   constructor(limits: ReadLimits, range: TimeRange, order: TaskData["order"]) {
     this.#range = range;
@@ -82,11 +84,10 @@ export class TaskWriter implements ScanTask {
     return number;
   }
 
-  beginDevice(device: Pick<CapturedDevice, "id" | "wanted" | "deletions" | "from">, range: TimeRange): void {
-    const writer = this.#writer.u32(device.wanted.length).u32(device.id);
+  beginDevice(device: CapturedDevice, range: TimeRange): void {
+    const writer = this.#writer.u32(device.series.length).u32(device.id);
     this.#deviceCount++;
-    this.#wanted = device.wanted;
-    for (const { id } of device.wanted) writer.u32(id);
+    for (let i = 0; i < device.series.length; i++) writer.u32(device.seriesId(i));
     if (device.from > range.from) writer.u8(Tag.FLOOR).i64(device.from);
     for (const one of device.deletions)
       if (one.from <= range.to && one.to >= range.from)
@@ -104,13 +105,13 @@ export class TaskWriter implements ScanTask {
     writer.memory.setUint32(start - 4, writer.length - start, true);
   }
 
-  addInMemory(source: Source): void {
+  addInMemory(device: CapturedDevice, source: Source, memory = new MemoryRows()): void {
     if (!("bytes" in source)) {
-      this.addRows(source, wantedIn(source, this.#wanted));
+      this.addRows(device, source, memory.rowsOf(device, source));
       return;
     }
     const { bytes, seriesIds, index } = source as BlockSource;
-    const own = Array.from(new Set(columnsOfWanted(source, this.#wanted)));
+    const own = Array.from(new Set(columnsOfWanted(source, device.wanted)));
     const isWhole = own.length === seriesIds.length;
     const writer = this.#writer.u8(Tag.BLOCK).f64(index).u32(own.length);
     for (const id of isWhole ? seriesIds : own.map((column) => seriesIds[column] as number)) writer.u32(id);
@@ -118,28 +119,26 @@ export class TaskWriter implements ScanTask {
   }
 
   /** `batch` has the source's rows, with a column for each wanted series. */
-  addRows(source: Source, batch: ColumnBatch): void {
-    const wanted = this.#wanted;
-    const group = this.#groupOf(source.base);
-    this.#writer.u8(Tag.ROWS).f64(source.index).u32(group.number).u32(group.rows).u32(batch.rows);
-    group.rows += batch.rows;
-    if (group.recent.push(batch) === RECENT_BATCHES) {
-      group.joined.push(concatBatches(group.recent));
+  addRows(device: CapturedDevice, source: Source, { batch, from, to }: BatchRows): void {
+    const rows = to - from;
+    const group = this.#groupOf(device.series, source.base);
+    this.#writer.u8(Tag.ROWS).f64(source.index).u32(group.number).u32(group.rows).u32(rows);
+    group.rows += rows;
+    const last = group.recent.at(-1);
+    if (last?.batch === batch && last.to === from) last.to = to;
+    else if (group.recent.push({ batch, from, to }) === RECENT_BATCHES) {
+      group.joined.push(concatBatches(group.recent.map(sliceOf)));
       group.recent = [];
     }
-    this.#rowBytes += batch.rows * TIME_BYTES;
-    for (let i = 0; i < wanted.length; i++) {
-      const column = columnOfSeries(source, (wanted[i] as Wanted).id, i);
-      this.#rowBytes += column < 0 ? batch.rows * TIME_BYTES : source.decodedBytes(column);
-    }
+    this.#rowBytes += bytesOfRows({ batch, from, to });
   }
 
-  #groupOf(base: bigint): RowGroup {
-    const [wanted, last] = [this.#wanted, this.#lastGroup];
-    const isSame = last?.base === base && last.wanted.length === wanted.length;
-    if (isSame && wanted.every(({ type }, i) => type === last.wanted[i]?.type)) return last;
-    const key = `${base} ${wanted.map(({ type }) => type)}`;
-    const group = this.#groups.get(key) ?? { number: this.#groups.size, wanted, base, joined: [], recent: [], rows: 0 };
+  #groupOf(series: readonly ScannedSeries[], base: bigint): RowGroup {
+    const last = this.#lastGroup;
+    const isSame = last?.base === base && last.series.length === series.length;
+    if (isSame && series.every(({ type }, i) => type === last.series[i]?.type)) return last;
+    const key = `${base} ${series.map(({ type }) => type)}`;
+    const group = this.#groups.get(key) ?? { number: this.#groups.size, series, base, joined: [], recent: [], rows: 0 };
     this.#groups.set(key, group);
     this.#lastGroup = group;
     return group;
@@ -154,7 +153,9 @@ export class TaskWriter implements ScanTask {
     const data = {
       files: files.map(({ record, name, path }) => ({ index: record.index, name, path })),
       bytes: this.#writer.finish() as Uint8Array<ArrayBuffer>,
-      batches: Array.from(this.#groups.values(), ({ joined, recent }) => concatBatches([...joined, ...recent])),
+      batches: Array.from(this.#groups.values(), ({ joined, recent }) =>
+        concatBatches([...joined, ...recent.map(sliceOf)]),
+      ),
       deviceCount: this.#deviceCount,
       range: this.#range,
       order: this.#order,

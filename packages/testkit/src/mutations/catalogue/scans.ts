@@ -6,9 +6,9 @@ const QUEUE = "packages/query/src/replica/pipeline/threads.ts";
 export const SCAN_MUTATIONS: readonly Mutation[] = [
   {
     name: "files-and-memory-taken-apart",
-    file: `${TASKS}/planner.ts`,
-    pattern: "inFiles, inMemory, deletions,",
-    replacement: "inFiles, inMemory: options.snapshotOf(device).inMemory, deletions,",
+    file: `${TASKS}/split.ts`,
+    pattern: "devices.push({ device, inFiles });",
+    replacement: "devices.push({ device: captureDevice(this.#replica, request, device.at), inFiles });",
     what: "a scan takes the rows in memory later than the files, and misses those that were flushed in between",
     scenario: "scans",
   },

@@ -1,0 +1,115 @@
+/* Decodes the rows that many devices have in memory into shared batches. */
+
+import { type BatchRows, type Column, type ColumnBatch, sliceBatch, type TimeVector } from "@ringtide/tsfile";
+import { BufferedRows, MAX_DECODED_ROWS } from "../memory/buffered-rows.ts";
+import { columnOfSeries, type Source, wantedIn } from "../sources/source.ts";
+import type { CapturedDevice } from "./device-queue.ts";
+
+/** About a millisecond of work. */
+const STEP_VALUES = 32_768;
+/** The cost of a source apart from its values. */
+const SOURCE_VALUES = 64;
+const MAX_GROUPS = 16;
+const VALUE_BYTES = 8;
+
+/** Rows that a task has received. They have a column for each requested series. */
+export class DecodedSource implements Source {
+  readonly index: number;
+  readonly seriesIds: readonly number[];
+  readonly rows: number;
+  readonly base: bigint;
+  readonly first: number;
+  readonly last: number;
+  readonly decoded: BatchRows;
+
+  constructor(index: number, seriesIds: readonly number[], decoded: BatchRows) {
+    const { base, offsets } = decoded.batch.times as TimeVector;
+    this.index = index;
+    this.seriesIds = seriesIds;
+    this.rows = decoded.to - decoded.from;
+    this.base = base;
+    this.first = offsets[decoded.from] as number;
+    this.last = offsets[decoded.to - 1] as number;
+    this.decoded = decoded;
+  }
+
+  statistics(): undefined {
+    return undefined;
+  }
+
+  decodedBytes(): number {
+    return this.rows * VALUE_BYTES;
+  }
+
+  load(columns: readonly number[]): Promise<ColumnBatch> {
+    return Promise.resolve(this.decode(columns));
+  }
+
+  decode(columns: readonly number[]): ColumnBatch {
+    const { batch, from, to } = this.decoded;
+    return sliceBatch({ ...batch, columns: columns.map((at) => batch.columns[at] as Column) }, from, to);
+  }
+}
+
+/** Buffers that have the requested series in the same columns. */
+interface BufferGroup {
+  readonly columns: readonly number[];
+  readonly buffers: BufferedRows[];
+  rows: number;
+}
+
+/** The sources of one step of a scan. Announce them all with `add`, and then fetch each with `rowsOf`. */
+export class MemoryRows {
+  #groups: BufferGroup[] = [];
+  readonly #decoded = new Map<Source, BatchRows | undefined>();
+  #values = 0;
+
+  get isFull(): boolean {
+    return this.#values >= STEP_VALUES;
+  }
+
+  add(device: CapturedDevice, source: Source): void {
+    const isBuffer = source instanceof BufferedRows;
+    // The size of a buffer's average column includes its texts.
+    const columnValues = isBuffer ? source.decodedBytes() / VALUE_BYTES : source.rows;
+    this.#values += SOURCE_VALUES + columnValues * (device.series.length + 1);
+    const group = isBuffer ? this.#groupOf(device, source) : undefined;
+    if (group === undefined) return;
+    group.buffers.push(source as BufferedRows);
+    group.rows += source.rows;
+  }
+
+  #groupOf(device: CapturedDevice, buffer: BufferedRows): BufferGroup | undefined {
+    for (const group of this.#groups) if (fitsGroup(group, device, buffer)) return group;
+    if (this.#groups.length === MAX_GROUPS || !buffer.decodesWith(buffer)) return undefined;
+    const columns = device.series.map((_, i) => columnOfSeries(buffer, device.seriesId(i), i));
+    if (columns.includes(-1)) return undefined;
+    this.#groups.push({ columns, buffers: [], rows: 0 });
+    return this.#groups.at(-1);
+  }
+
+  /** The source's rows in time order, with a column for each requested series. Ignores deletions. */
+  rowsOf(device: CapturedDevice, source: Source): BatchRows {
+    if (source instanceof DecodedSource) return source.decoded;
+    if (this.#groups.length > 0) this.#decodeGroups();
+    const shared = this.#decoded.get(source);
+    if (shared !== undefined) return shared;
+    const batch = wantedIn(source, device.wanted);
+    return { batch, from: 0, to: batch.rows };
+  }
+
+  #decodeGroups(): void {
+    for (const { buffers, columns } of this.#groups) {
+      const decoded = BufferedRows.decodeColumns(buffers, columns);
+      for (let i = 0; i < buffers.length; i++) this.#decoded.set(buffers[i] as BufferedRows, decoded[i]);
+    }
+    this.#groups = [];
+  }
+}
+
+function fitsGroup({ columns, buffers, rows }: BufferGroup, device: CapturedDevice, buffer: BufferedRows): boolean {
+  if (columns.length !== device.series.length || rows + buffer.rows > MAX_DECODED_ROWS) return false;
+  for (let i = 0; i < columns.length; i++)
+    if (buffer.seriesIds[columns[i] as number] !== device.seriesId(i)) return false;
+  return buffer.decodesWith(buffers[0] as BufferedRows);
+}
