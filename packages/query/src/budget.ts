@@ -9,10 +9,18 @@ const STRETCH_MS = 2;
 /** Yields to the event loop during long query work. `pace` throws if the query was aborted in the meantime. */
 export class QueryPacer extends Pacer {
   readonly #signal: AbortSignal;
+  readonly #clock: Clock;
+  readonly #startMs: number;
 
   constructor(clock: Clock, signal: AbortSignal) {
     super(clock, STRETCH_MS);
     this.#signal = signal;
+    this.#clock = clock;
+    this.#startMs = clock.monotonicMs();
+  }
+
+  get elapsedMs(): number {
+    return this.#clock.monotonicMs() - this.#startMs;
   }
 
   override async pace(): Promise<void> {

@@ -1,8 +1,8 @@
-import type { DevicesRequest, Series } from "@ringtide/engine";
-import { type ColumnBatch, columnAt, columnCountOf, isPresent, seriesTypeOf } from "@ringtide/tsfile";
+import type { DevicesRequest, ScannedSeries, Series, StatisticsUse } from "@ringtide/engine";
+import { type Column, isPresent, seriesTypeOf } from "@ringtide/tsfile";
 import type { RowMask } from "../operators/filter.ts";
 import { isEmptyRange } from "../ranges.ts";
-import { passes, timeJudge } from "./nearest-point.ts";
+import { compileTimeFilter, passes } from "./nearest-point.ts";
 import type { ReplicaContext } from "./resolve.ts";
 
 /** The memory per series of a check: list entries, its state, and what scans keep per device. */
@@ -11,20 +11,23 @@ export const ACTIVITY_BYTES = 64;
 /** The states of a series. One without a matching point has 0, or stays UNKNOWN. */
 const ACTIVE = 1;
 const UNKNOWN = 2;
+/** Reading this many rows of a device costs about as much as starting another scan. */
+const RESTART_ROWS = 1024;
+const ANY_STATISTICS: StatisticsUse = { takesSeries: () => true, takesSpan: () => true, isOneWindow: true };
 
 /** Series of one device. There is at least one. */
 type DeviceSeries = readonly Series[];
 
 /**
  * Finds the series that have a point that satisfies the time condition of SHOW or COUNT. The last points decide most of
- * them. One scan reads the others, except for devices with much data, which are read one by one up to the first match.
+ * them. A scan reads the others, each up to its first match.
  */
 export class Activity {
   readonly #context: ReplicaContext;
   readonly #devices: readonly DeviceSeries[];
   /** Whether one active series is enough, so that the others of its device need not be checked. */
   readonly #needsOne: boolean;
-  readonly #judge: RowMask | undefined;
+  readonly #filter: RowMask | undefined;
   /** The position of each device's first series in `#states`. */
   readonly #starts: Uint32Array;
   readonly #states: Uint8Array;
@@ -52,7 +55,7 @@ export class Activity {
     this.#context = context;
     this.#devices = devices;
     this.#needsOne = needsOne;
-    this.#judge = timeJudge(context.fragment);
+    this.#filter = compileTimeFilter(context.fragment);
     this.#starts = new Uint32Array(devices.length + 1);
     for (const [at, { length }] of devices.entries()) this.#starts[at + 1] = (this.#starts[at] as number) + length;
     this.#states = new Uint8Array(this.#starts[devices.length] as number);
@@ -64,8 +67,8 @@ export class Activity {
     budget.reserve(this.#states.length * ACTIVITY_BYTES);
     const all = Array.from(this.#devices.keys());
     await this.#checkLastPoints(all);
-    const open = all.filter((device) => this.#isOpen(device));
-    for (const device of await this.#scan(open)) await this.#scanAlone(device);
+    let open = all.filter((device) => this.#isOpen(device));
+    while (open.length > 0) open = await this.#scan(open);
     budget.release(this.#states.length * ACTIVITY_BYTES);
   }
 
@@ -79,15 +82,22 @@ export class Activity {
     return this.#has(device, UNKNOWN) && !(this.#needsOne && this.#has(device, ACTIVE));
   }
 
-  #request(devices: readonly number[]): DevicesRequest {
-    const { fragment, signal } = this.#context;
-    const seriesAt = (at: number) => this.#devices[devices[at] as number] as DeviceSeries;
-    return {
-      devices: devices.map((_, at) => deviceOf(seriesAt(at))),
-      seriesOf: (at) => seriesAt(at).map((one) => ({ measurement: one.measurement, type: seriesTypeOf(one) })),
-      range: fragment.range,
-      signal,
-    };
+  /** A request for the series that now have this state. Devices with equal series share a list, and so share batches. */
+  async #request(devices: readonly number[], state: number): Promise<DevicesRequest> {
+    const { fragment, signal, pacer } = this.#context;
+    const kinds = new Map<string, readonly ScannedSeries[]>();
+    const lists: (readonly ScannedSeries[])[] = [];
+    for (const device of devices) {
+      if (pacer.isDue) await pacer.pace();
+      const series = (this.#devices[device] as DeviceSeries)
+        .filter((_, i) => this.#states[(this.#starts[device] as number) + i] === state)
+        .map((one) => ({ measurement: one.measurement, type: seriesTypeOf(one) }));
+      const key = series.map(({ measurement, type }) => `${type} ${measurement}`).join(".");
+      if (!kinds.has(key)) kinds.set(key, series);
+      lists.push(kinds.get(key) ?? series);
+    }
+    const paths = devices.map((device) => deviceOf(this.#devices[device] as DeviceSeries));
+    return { devices: paths, seriesOf: (at) => lists[at] ?? [], range: fragment.range, signal };
   }
 
   /** A series keeps the state 0 if it has no point from the start of the range on. */
@@ -95,80 +105,57 @@ export class Activity {
     const { reader, fragment } = this.#context;
     let lastTime: bigint | undefined;
     let state = UNKNOWN;
-    await reader.lastOfDevices(this.#request(all), {
+    await reader.last(await this.#request(all, 0), {
       point: (device, series, time) => {
-        if (time !== lastTime) state = passes(time, fragment.range, this.#judge) ? ACTIVE : UNKNOWN;
+        if (time !== lastTime) state = passes(time, fragment.range, this.#filter) ? ACTIVE : UNKNOWN;
         lastTime = time;
         this.#states[(this.#starts[device] as number) + series] = state;
       },
-      skipped: (device) => this.#states.fill(UNKNOWN, this.#starts[device], this.#starts[device + 1]),
     });
   }
 
-  /** Returns the devices that the scan has skipped. */
-  async #scan(devices: readonly number[]): Promise<readonly number[]> {
-    const skipped: number[] = [];
-    let device = 0;
-    await this.#context.reader.scanDevices(this.#request(devices), {
-      takesStatistics: () => this.#judge === undefined,
-      begin: (at) => {
-        device = devices[at] as number;
-      },
-      statistics: (series, _, { count }) => {
-        if (count > 0) this.#states[(this.#starts[device] as number) + series] = ACTIVE;
-      },
-      rows: (batch) => {
-        const start = this.#starts[device] as number;
-        if (this.#isOpen(device)) this.#mark(batch, (column) => start + column);
-        return undefined;
-      },
-      end: () => true,
-      skipped: (at) => skipped.push(devices[at] as number),
-    });
-    return skipped;
-  }
-
-  /** Begins again after each match, so that the search for a sparse series does not read the dense ones. */
-  async #scanAlone(at: number): Promise<void> {
-    const { reader, fragment, signal, pacer } = this.#context;
-    const series = this.#devices[at] as DeviceSeries;
-    const [device, start] = [deviceOf(series), this.#starts[at] as number];
-    for (let hasMatch = true; hasMatch && this.#isOpen(at); ) {
-      await pacer.pace();
-      const open = Array.from(series.entries()).filter(
-        ([i, one]) => this.#states[start + i] === UNKNOWN && reader.schema.find(device, one.measurement) !== undefined,
-      );
-      if (open.length === 0) return;
-      const measurements = open.map(([, { measurement }]) => measurement);
-      hasMatch = false;
-      for await (const batch of reader.scanDevice({
-        device,
-        measurements,
-        range: fragment.range,
-        descending: false,
-        signal,
-      })) {
-        hasMatch = this.#mark(batch, (column) => start + (open[column]?.[0] as number));
-        if (hasMatch) break;
+  /**
+   * Scans the unknown series. It leaves a device after a match, and the caller begins again with the remaining series, so
+   * that the search for a sparse series does not read the dense ones. Returns the devices for which that is necessary.
+   */
+  async #scan(devices: readonly number[]): Promise<number[]> {
+    const unknown = devices.map((device) => this.#positionsOf(device).filter((at) => this.#states[at] === UNKNOWN));
+    const hasMatch = new Uint8Array(devices.length);
+    const rowsRead = new Float64Array(devices.length);
+    const needsDevice = (at: number) =>
+      hasMatch[at] === 0 || ((rowsRead[at] as number) < RESTART_ROWS && this.#isOpen(devices[at] as number));
+    const mark = (at: number, series: number) => {
+      this.#states[unknown[at]?.[series] as number] = ACTIVE;
+      hasMatch[at] = 1;
+    };
+    const request = await this.#request(devices, UNKNOWN);
+    const statistics = this.#filter === undefined ? ANY_STATISTICS : undefined;
+    for await (const batch of this.#context.reader.scan({ ...request, needsDevice, statistics })) {
+      if (batch.kind === "statistics") {
+        for (const { device, series } of batch.entries) mark(device, series);
+        continue;
+      }
+      const mask = this.#filter?.(batch);
+      for (let run = 0; run < batch.runs.count; run++) {
+        const at = batch.runs.ids[run] as number;
+        const from = batch.runs.from[run] as number;
+        const to = batch.runs.to[run] as number;
+        rowsRead[at] = (rowsRead[at] as number) + to - from;
+        for (const [i, column] of batch.columns.entries())
+          if (hasValue(column, mask, from, to)) mark(at, batch.series ?? i);
       }
     }
+    return devices.filter((device, at) => !needsDevice(at) && this.#isOpen(device));
   }
 
-  /** Marks the unknown series that have a value in a matching row. Returns true if there are any. */
-  #mark(batch: ColumnBatch, positionOf: (column: number) => number): boolean {
-    const mask = this.#judge?.(batch);
-    let hasMatch = false;
-    for (let at = 0; at < columnCountOf(batch); at++) {
-      if (this.#states[positionOf(at)] !== UNKNOWN) continue;
-      const column = columnAt(batch, at);
-      let row = 0;
-      while (row < batch.rows && (mask?.[row] === 0 || !isPresent(column, row))) row++;
-      if (row === batch.rows) continue;
-      this.#states[positionOf(at)] = ACTIVE;
-      hasMatch = true;
-    }
-    return hasMatch;
+  #positionsOf(device: number): number[] {
+    return (this.#devices[device] as DeviceSeries).map((_, i) => (this.#starts[device] as number) + i);
   }
+}
+
+function hasValue(column: Column, mask: ArrayLike<number> | undefined, from: number, to: number): boolean {
+  for (let row = from; row < to; row++) if (mask?.[row] !== 0 && isPresent(column, row)) return true;
+  return false;
 }
 
 function deviceOf(series: DeviceSeries): string {

@@ -1,10 +1,10 @@
-import type { SkippingLastVisitor } from "@ringtide/engine";
+import type { LastVisitor } from "@ringtide/engine";
 import { MAX_TIME, type Point, type Value } from "@ringtide/tsfile";
-import { type DeviceKind, seriesOfDevice } from "./device-kinds.ts";
+import type { DeviceKind } from "./device-kinds.ts";
 import { HeldValues } from "./held-values.ts";
 import { LastRows } from "./last-rows.ts";
-import { lastPassing, passes, timeJudge } from "./nearest-point.ts";
-import { isThere, type ReplicaContext } from "./resolve.ts";
+import { compileTimeFilter, lastPassing, passes } from "./nearest-point.ts";
+import type { ReplicaContext } from "./resolve.ts";
 import { type DeviceList, deviceLists, type FoundDevices, partOfList } from "./selection.ts";
 
 /** The points of one scan may take a quarter of the query's memory. Their texts may take as much again. */
@@ -16,7 +16,7 @@ const POINT_BYTES = 32;
  * The last points of consecutive devices. They are appended in the order of the scan, and a device has only one time if
  * all its points do, so that a point touches little memory.
  */
-class LastPoints implements SkippingLastVisitor {
+class LastPoints implements LastVisitor {
   /** 1 for a device that must be read by itself. */
   readonly isAlone: Uint8Array;
   /** For each device, the position of its first series in `#values`, and the number of series up to its last point. */
@@ -56,7 +56,7 @@ class LastPoints implements SkippingLastVisitor {
       this.#passes?.(time) === false ||
       (typeof value === "string" && values.sizeBytes + 2 * value.length > this.#maxBytes)
     ) {
-      this.skipped(device);
+      this.isAlone[device] = 1;
       return;
     }
     if (device !== this.#device) {
@@ -80,10 +80,6 @@ class LastPoints implements SkippingLastVisitor {
     this.#otherTimes[at] = time;
   }
 
-  skipped(device: number): void {
-    this.isAlone[device] = 1;
-  }
-
   /** Calls `use` with each point of a device. */
   each(device: number, use: (series: number, time: bigint, value: Value) => void): void {
     const start = this.#spans[2 * device] as number;
@@ -102,6 +98,7 @@ export async function* fleetLast(context: ReplicaContext, found: FoundDevices): 
   const { budget, pacer } = context;
   const maxSeries = budget.maxBytes / MEMORY_PARTS / POINT_BYTES;
   const rows = new LastRows(context);
+  const filter = compileTimeFilter(context.fragment);
   for await (const { paths, kinds } of deviceLists(context, found)) {
     for (let from = 0, to = 0; from < paths.length; from = to) {
       for (let series = 0; to < paths.length && (series < maxSeries || to === from); to++)
@@ -116,7 +113,8 @@ export async function* fleetLast(context: ReplicaContext, found: FoundDevices): 
         // The series of a device below this one may come between its own. The next list is not known yet.
         const mayInterleave = next === undefined || (next.length > device.length && next.startsWith(`${device}.`));
         rows.begin(device);
-        if (points.isAlone[at] === 1) rows.addPoints(device, kind, await readAlone(context, device, kind));
+        if (points.isAlone[at] === 1)
+          rows.addPoints(device, kind, await lastPassing(context, device, kind.stored, filter));
         else if (mayInterleave) rows.addPoints(device, kind, heldPoints(points, at));
         else points.each(at, (series, time, value) => rows.add(device, kind, series, time, value));
         if (!rows.isFull) continue;
@@ -132,15 +130,15 @@ export async function* fleetLast(context: ReplicaContext, found: FoundDevices): 
 async function pointsOf(context: ReplicaContext, list: DeviceList): Promise<LastPoints> {
   const { fragment, reader, budget, signal } = context;
   const { range } = fragment;
-  const judge = timeJudge(fragment);
-  const passesAll = judge === undefined && range.to === MAX_TIME;
+  const filter = compileTimeFilter(fragment);
+  const passesAll = filter === undefined && range.to === MAX_TIME;
   const points = new LastPoints(
     list,
     budget.maxBytes / MEMORY_PARTS,
-    passesAll ? undefined : (time) => passes(time, range, judge),
+    passesAll ? undefined : (time) => passes(time, range, filter),
   );
   const seriesOf = (at: number) => (list.kinds[at] as DeviceKind).stored;
-  await reader.lastOfDevices({ devices: list.paths, seriesOf, range, signal }, points);
+  await reader.last({ devices: list.paths, seriesOf, range, signal }, points);
   return points;
 }
 
@@ -150,20 +148,4 @@ function heldPoints(points: LastPoints, at: number): (Point | undefined)[] {
     held[series] = { time, value };
   });
   return held;
-}
-
-async function readAlone(context: ReplicaContext, device: string, kind: DeviceKind): Promise<(Point | undefined)[]> {
-  const { reader, fragment, pacer } = context;
-  await pacer.pace();
-  const all = seriesOfDevice(kind, device);
-  const there = all.filter((one) => isThere(reader, one));
-  if (there.length === 0) return [];
-  const lasts = await reader.lastOfDevice(
-    device,
-    there.map(({ measurement }) => measurement),
-  );
-  const judge = timeJudge(fragment);
-  const points = new Map<object, Point | undefined>();
-  for (const [at, one] of there.entries()) points.set(one, await lastPassing(context, one, lasts[at], judge));
-  return all.map((one) => points.get(one));
 }

@@ -1,3 +1,4 @@
+import { CACHED_LAST_DEVICES, type LastVisitor, type ScannedSeries } from "@ringtide/engine";
 import {
   type Column,
   columnFromValues,
@@ -11,18 +12,20 @@ import {
 import { textColumn } from "../columns.ts";
 import { MAX_NAMED_POINTS } from "../last-points.ts";
 import type { Fragment, ResolvedSeries } from "../model.ts";
+import type { RowMask } from "../operators/filter.ts";
 import { digestedNames, encodePoints } from "../wire/message.ts";
 import { encodeRows } from "../wire/rows.ts";
+import { storedSeries } from "./device-kinds.ts";
 import { fleetLast } from "./fleet-last.ts";
-import { lastPassing, passes, timeJudge } from "./nearest-point.ts";
-import { isThere, type ReplicaContext, seriesMessages } from "./resolve.ts";
+import { compileTimeFilter, lastPassing, passes } from "./nearest-point.ts";
+import { type ReplicaContext, seriesMessages } from "./resolve.ts";
 import { cachedLastSeries, findDevices, keep, type LastSeries, namedSeriesOf, resolveLastSeries } from "./selection.ts";
 
 const ROWS_PER_BATCH = 1024;
 /** The series are listed only if the query's memory has this much for each. */
 const LISTED_SERIES_BYTES = 1024;
-/** After this many yields, rows are sent as they are found, because the coordinator gives up on a silent replica. */
-const MAX_SILENT_TURNS = 200;
+/** After this time, rows are sent as they are found, because the coordinator gives up on a silent replica. */
+const MAX_SILENT_MS = 1000;
 /** Upper bounds for the encoded size of a row: its fixed part, and each UTF-16 code unit of its texts. */
 const ROW_BYTES = 72;
 const UNIT_BYTES = 3;
@@ -46,8 +49,8 @@ class Found {
  * as one message of names and points if they fit the coordinator's size limit, and as rows otherwise.
  */
 export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Array> {
-  const { reader, fragment, pacer } = context;
-  const { range, takesPoints } = fragment;
+  const { fragment, pacer } = context;
+  const { takesPoints } = fragment;
   const cached = cachedLastSeries(context);
   const devices = cached === undefined ? await findDevices(context) : undefined;
   const maxListed = Math.min(MAX_NAMED_POINTS, context.budget.maxBytes / LISTED_SERIES_BYTES);
@@ -62,29 +65,16 @@ export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Arr
   }
   const all = cached ?? (await resolveLastSeries(context));
   yield* seriesMessages(context, all.named);
-  const judge = timeJudge(fragment);
+  const filter = compileTimeFilter(fragment);
   let roomBytes = all.count > MAX_NAMED_POINTS || all.hasAliases ? 0 : (takesPoints?.roomBytes ?? 0);
   let found = new Found();
-  let turns = 0;
-  for (const part of all.devices) {
-    if (pacer.isDue) {
-      await pacer.pace();
-      if (++turns > MAX_SILENT_TURNS) roomBytes = 0;
-    }
-    const isSame = reader.schema.version === all.version;
-    const series = isSame ? part.series : part.series.filter((one) => isThere(reader, one));
-    if (series.length === 0) continue;
-    const points = await reader.lastOfDevice(
-      part.device,
-      isSame ? part.measurements : series.map((one) => one.measurement),
-    );
-    for (let i = 0; i < points.length; i++) {
-      const one = series[i] as ResolvedSeries;
-      const last = points[i];
-      if (last === undefined || last.time < range.from) continue;
-      const point = passes(last.time, range, judge) ? last : await lastPassing(context, one, last, judge);
-      if (point !== undefined) found.add(one, point);
-    }
+  const silentUntilMs = pacer.elapsedMs + MAX_SILENT_MS;
+  for (const part of partsOf(all.devices)) {
+    if (pacer.isDue) await pacer.pace();
+    const points = await lastPoints(context, part, filter);
+    for (const [at, point] of points.entries())
+      if (point !== undefined) found.add(part.series[at] as ResolvedSeries, point);
+    if (pacer.elapsedMs > silentUntilMs) roomBytes = 0;
     if (found.sizeBytes <= roomBytes || found.points.length < ROWS_PER_BATCH) continue;
     yield* rowsOf(found, fragment);
     found = new Found();
@@ -98,6 +88,67 @@ export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Arr
   const { digest, batch } = await namesOf(context, all, found.series);
   const names = digest === takesPoints?.digest ? undefined : batch;
   yield encodePoints({ digest, names }, lastPointsOf(found.series, found.points));
+}
+
+/** Consecutive series that are read with one request. It has all selected series of its devices. */
+interface SeriesPart {
+  readonly series: readonly ResolvedSeries[];
+  readonly devices: readonly string[];
+  /** For each device, its series, and their positions in `series`. */
+  readonly stored: readonly (readonly ScannedSeries[])[];
+  readonly positions: readonly (readonly number[])[];
+}
+
+/** An entry lives as long as the cache keeps the list of series. */
+const KNOWN_PARTS = new WeakMap<LastSeries["devices"], readonly SeriesPart[]>();
+
+function partsOf(runs: LastSeries["devices"]): readonly SeriesPart[] {
+  const known = KNOWN_PARTS.get(runs);
+  if (known !== undefined) return known;
+  const all = runs.flatMap(({ series }) => series);
+  const parts: SeriesPart[] = [];
+  let from = 0;
+  let to = 0;
+  let devices = new Map<string, number[]>();
+  const finishPart = () => {
+    const series = all.slice(from, to);
+    const positions = Array.from(devices.values(), (own) => own.map((at) => at - from));
+    const stored = positions.map((own) => own.map((at) => storedSeries(series[at] as ResolvedSeries)));
+    parts.push({ series, devices: Array.from(devices.keys()), stored, positions });
+    from = to;
+    devices = new Map();
+  };
+  for (const [device, own] of Map.groupBy(all.keys(), (at) => (all[at] as ResolvedSeries).device)) {
+    // The series of a device below another one may come between those of the other.
+    if (own[0] === to && (to - from >= ROWS_PER_BATCH || devices.size >= CACHED_LAST_DEVICES)) finishPart();
+    devices.set(device, own);
+    to = Math.max(to, (own.at(-1) as number) + 1);
+  }
+  finishPart();
+  KNOWN_PARTS.set(runs, parts);
+  return parts;
+}
+
+async function lastPoints(
+  context: ReplicaContext,
+  { series, devices, stored, positions }: SeriesPart,
+  filter: RowMask | undefined,
+): Promise<readonly (Point | undefined)[]> {
+  const { reader, fragment, signal } = context;
+  const { range } = fragment;
+  const points = new Array<Point | undefined>(series.length);
+  const failing = new Set<number>();
+  const seriesOf = (device: number) => stored[device] as readonly ScannedSeries[];
+  const point: LastVisitor["point"] = (device, at, time, value) => {
+    if (passes(time, range, filter)) points[positions[device]?.[at] as number] = { time, value };
+    else failing.add(device);
+  };
+  await reader.last({ devices, seriesOf, range, signal }, { point });
+  for (const device of failing) {
+    const passing = await lastPassing(context, devices[device] as string, seriesOf(device), filter);
+    for (const [at, one] of passing.entries()) points[positions[device]?.[at] as number] = one;
+  }
+  return points;
 }
 
 /** Series without a point have no row, so cached names are valid only while the same series have points. */
