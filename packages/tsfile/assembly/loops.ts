@@ -13,6 +13,8 @@ const SLACK = 16;
 /** 32-bit integers. */
 export const NUMBERS: usize = memory.data(4 * ROWS + SLACK);
 export const DOUBLES: usize = memory.data(8 * ROWS + SLACK);
+/** 64-bit integers. */
+export const LONGS: usize = memory.data(8 * ROWS + SLACK);
 /** Packed bits of one frame. */
 export const PACKED: usize = memory.data(4 * FRAME_VALUES + SLACK);
 /** Positions of patched values, as u16. */
@@ -79,6 +81,20 @@ export function integrate(first: i32, count: i32): void {
   for (let i = first; i < count; i++) {
     sum += load<i32>(NUMBERS + (i << 2));
     store<i32>(NUMBERS + (i << 2), sum);
+  }
+}
+
+/** Writes the first `count` numbers to LONGS, from position `to` on. It may overwrite one more. */
+export function widen(to: i32, count: i32): void {
+  for (let i = 0; i < count; i += 2) v128.store(LONGS + ((to + i) << 3), v128.load32x2_s(NUMBERS + (i << 2)));
+}
+
+/** Like `integrate`, for LONGS. */
+export function integrateLongs(first: i32, count: i32): void {
+  let sum: i64 = 0;
+  for (let at = LONGS + (first << 3), end = LONGS + (count << 3); at < end; at += 8) {
+    sum += load<i64>(at);
+    store<i64>(at, sum);
   }
 }
 

@@ -17,6 +17,7 @@ interface Compiled extends Loops {
   readonly memory: { readonly buffer: ArrayBuffer };
   readonly NUMBERS: Area;
   readonly DOUBLES: Area;
+  readonly LONGS: Area;
   readonly PACKED: Area;
   readonly POSITIONS: Area;
   readonly HISTOGRAM: Area;
@@ -46,6 +47,7 @@ function compiledLoops(): LoopsWithAreas {
   const areas = {
     numbers: new Int32Array(buffer, compiled.NUMBERS.value, MAX_BLOCK_ROWS),
     doubles: new Float64Array(buffer, compiled.DOUBLES.value, MAX_BLOCK_ROWS),
+    longs: new Int32Array(buffer, compiled.LONGS.value, 2 * MAX_BLOCK_ROWS),
     packed: new Uint8Array(buffer, compiled.PACKED.value, 4 * FRAME_VALUES),
     positions: new Uint16Array(buffer, compiled.POSITIONS.value, MAX_BLOCK_ROWS),
     histogram: new Int32Array(buffer, compiled.HISTOGRAM.value, WIDTHS),
@@ -59,6 +61,7 @@ function plainLoops(): LoopsWithAreas {
   const areas = {
     numbers: new Int32Array(MAX_BLOCK_ROWS),
     doubles: new Float64Array(MAX_BLOCK_ROWS),
+    longs: new Int32Array(2 * MAX_BLOCK_ROWS),
     packed: new Uint8Array(4 * FRAME_VALUES),
     positions: new Uint16Array(MAX_BLOCK_ROWS),
     histogram: new Int32Array(WIDTHS),
@@ -83,4 +86,4 @@ function bestLoops(): LoopsWithAreas {
 const best = bestLoops();
 export const { loops } = best;
 // Everything here is synchronous, so one set of areas serves all blocks.
-export const { numbers, doubles, packed, positions, histogram, range, summary } = best.areas;
+export const { numbers, doubles, longs, packed, positions, histogram, range, summary } = best.areas;

@@ -3,6 +3,8 @@ export interface Areas {
   /** 32-bit integers. */
   readonly numbers: Int32Array;
   readonly doubles: Float64Array;
+  /** 64-bit integers, as pairs of words, low word first. */
+  readonly longs: Int32Array;
   /** The packed bits of one frame. */
   readonly packed: Uint8Array;
   readonly positions: Uint16Array;
@@ -19,6 +21,8 @@ export interface Loops {
   findDigits(count: number, power: number, isFloat: boolean): number;
   differentiate(count: number): void;
   integrate(first: number, count: number): void;
+  widen(to: number, count: number): void;
+  integrateLongs(first: number, count: number): void;
   countWidths(from: number, count: number, center: number): void;
   findRange(from: number, count: number): void;
   pack(from: number, count: number, base: number, width: number): void;
@@ -75,6 +79,28 @@ export class PlainLoops implements Loops {
     for (let i = first; i < count; i++) {
       sum = (sum + (numbers[i] as number)) | 0;
       numbers[i] = sum;
+    }
+  }
+
+  widen(to: number, count: number): void {
+    const { numbers, longs } = this.#areas;
+    for (let i = 0; i < count; i++) {
+      const low = numbers[i] as number;
+      longs[2 * (to + i)] = low;
+      longs[2 * (to + i) + 1] = low >> 31;
+    }
+  }
+
+  integrateLongs(first: number, count: number): void {
+    const { longs } = this.#areas;
+    let low = longs[2 * first] as number;
+    let high = longs[2 * first + 1] as number;
+    for (let i = 2 * first + 2; i < 2 * count; i += 2) {
+      const byLow = longs[i] as number;
+      low = (low + byLow) | 0;
+      high = (high + (longs[i + 1] as number) + (low >>> 0 < byLow >>> 0 ? 1 : 0)) | 0;
+      longs[i] = low;
+      longs[i + 1] = high;
     }
   }
 

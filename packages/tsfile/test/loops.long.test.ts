@@ -55,6 +55,10 @@ describe("without WebAssembly", () => {
       usual.columnFromValues(usual.DataType.DOUBLE, each),
       usual.columnFromValues(usual.DataType.FLOAT, each),
       usual.columnFromValues(
+        usual.DataType.INT64,
+        each.map((value) => Math.round(value * 10 ** Math.min(decimals, 10))),
+      ),
+      usual.columnFromValues(
         usual.DataType.INT32,
         each.map((value) => Math.round(value * 1000)),
       ),

@@ -1,4 +1,4 @@
-import { FRAME_VALUES, histogram, loops, numbers, packed, positions, range } from "../loops.ts";
+import { FRAME_VALUES, histogram, longs, loops, numbers, packed, positions, range } from "../loops.ts";
 import type { Sink, Source } from "./streams.ts";
 
 /*
@@ -297,16 +297,12 @@ function writeOffsets(
   }
 }
 
-/** Reads what writeWideFrame wrote into `count` pairs, beginning with pair `from`. */
-export function readWideFrame(source: Source, pairs: Int32Array, from: number, count: number): void {
+/** Reads what writeWideFrame wrote into `count` pairs of `longs`, beginning with pair `from`. */
+export function readWideFrame(source: Source, from: number, count: number): void {
   if (source.end - source.at < 2) throw source.malformed("a frame is missing");
   if (source.view.getUint8(source.at + 1) !== WIDE_FORM) {
     readFrame(source, 0, count);
-    for (let i = 0; i < count; i++) {
-      const low = numbers[i] as number;
-      pairs[2 * (from + i)] = low;
-      pairs[2 * (from + i) + 1] = low >> 31;
-    }
+    loops.widen(from, count);
     return;
   }
   const width = source.u8();
@@ -322,9 +318,9 @@ export function readWideFrame(source: Source, pairs: Int32Array, from: number, c
   readPatches(source, patches, count);
   for (let i = 0; i < count; i++) {
     const low = ((lows[i] as number) + baseLow) | 0;
-    pairs[2 * (from + i)] = low;
+    longs[2 * (from + i)] = low;
     const carry = low >>> 0 < baseLow >>> 0 ? 1 : 0;
-    pairs[2 * (from + i) + 1] = (highs[i] as number) + baseHigh + carry;
+    longs[2 * (from + i) + 1] = (highs[i] as number) + baseHigh + carry;
   }
 }
 

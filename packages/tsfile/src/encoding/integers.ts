@@ -1,4 +1,4 @@
-import { FRAME_VALUES, loops, numbers } from "../loops.ts";
+import { FRAME_VALUES, longs, loops, numbers } from "../loops.ts";
 import { MAX_BLOCK_ROWS } from "../types.ts";
 import { readFrame, readWideFrame, writeFrame, writeWideFrame } from "./frames.ts";
 import type { Sink, Source } from "./streams.ts";
@@ -152,24 +152,12 @@ function differentiate(pairs: Int32Array, count: number): void {
 export function decodeInt64s(source: Source, out: Int32Array, count: number): void {
   const order = source.u8();
   if (order > 2 || order > count) throw source.malformed(`invalid delta order ${order} for ${count} values`);
-  for (let i = 0; i < 2 * order; i++) out[i] = source.i32();
+  for (let i = 0; i < 2 * order; i++) longs[i] = source.i32();
   for (let from = order; from < count; from += FRAME_VALUES)
-    readWideFrame(source, out, from, Math.min(FRAME_VALUES, count - from));
-  if (order === 2) integrate(out, 1, count);
-  if (order >= 1) integrate(out, 0, count);
-}
-
-/** Undoes `differentiate`: replaces each pair after pair `first` by the sum of all pairs from `first` to it. */
-function integrate(pairs: Int32Array, first: number, count: number): void {
-  let low = pairs[2 * first] as number;
-  let high = pairs[2 * first + 1] as number;
-  for (let i = 2 * first + 2; i < 2 * count; i += 2) {
-    const byLow = pairs[i] as number;
-    low = (low + byLow) | 0;
-    high = (high + (pairs[i + 1] as number) + (low >>> 0 < byLow >>> 0 ? 1 : 0)) | 0;
-    pairs[i] = low;
-    pairs[i + 1] = high;
-  }
+    readWideFrame(source, from, Math.min(FRAME_VALUES, count - from));
+  if (order === 2) loops.integrateLongs(1, count);
+  if (order >= 1) loops.integrateLongs(0, count);
+  out.set(longs.subarray(0, 2 * count));
 }
 
 /** Converts integral doubles between −2^53 and 2^53 to pairs. */
