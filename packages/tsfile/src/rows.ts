@@ -185,10 +185,10 @@ export function takeTimes(times: TimeVector, rows: Uint32Array): TimeVector {
 }
 
 /** The rows with the given numbers of one column. */
-export function takeColumn(column: Column, rows: Uint32Array): Column {
+export function takeColumn(column: Column, rows: Uint32Array, allocate = allocateValues): Column {
   const present = takeBits(column.present, rows);
   if (hasBytes(column)) return { type: column.type, values: takeTexts(column.values, rows), present };
-  const out = allocateValues(column.type, rows.length);
+  const out = allocate(column.type, rows.length);
   if (!hasBytes(out)) takeFixed(column.values, rows, out.values);
   return { ...out, present };
 }

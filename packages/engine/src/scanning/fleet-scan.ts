@@ -43,7 +43,7 @@ const BODY_BYTES = 1024 * 1024;
 const BATCH_BYTES = 256 * 1024;
 const BATCH_STATISTICS = 2048;
 /** A block with this many values is a batch by itself, because copying it would cost more. */
-const LONG_BLOCK_VALUES = 2048;
+const LONG_BLOCK_VALUES = 512;
 /** The work between two looks at the clock, in lookups. */
 export const STEP_LOOKUPS = 512;
 
@@ -176,10 +176,12 @@ export class FleetScan {
     const isLeft: DeviceTest = descending ? (plan) => plan.method === "merged" && isNeeded(plan) : isNeeded;
     for (const file of files) yield* this.#readFile(file, isLeft);
     yield* this.#readMemory(devices, isLeft);
+    // The merge writes to the buffer, so its input must not be there.
+    this.#merged.copyPending();
     const eras = this.#merged.take();
     for (const batch of descending ? eras.reverse() : eras) {
       // A device that is no longer needed may lack its newer versions.
-      const merged = mergeRuns(batch, (device) => needsDevice?.(device) !== false);
+      const merged = mergeRuns(batch, (device) => needsDevice?.(device) !== false, this.#clearBuffer());
       if (merged.rows > 0) yield merged;
     }
   }

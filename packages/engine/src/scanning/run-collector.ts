@@ -2,6 +2,7 @@ import {
   type Column,
   type ColumnBatch,
   DataType,
+  type DecodeBuffer,
   decodedBytesOf,
   GrowingColumn,
   isPresent,
@@ -12,6 +13,9 @@ import {
   takeColumn,
 } from "@ringtide/tsfile";
 import type { Runs, ScanBatch, ScannedSeries } from "../scans.ts";
+
+/** Each builder may grow to the size of all collected rows, so only a few keep their memory. */
+const REUSED_BUILDERS = 4;
 
 /** Builds the runs of one batch. */
 export class RunList {
@@ -50,13 +54,17 @@ class BatchBuilder {
   readonly base: bigint;
   readonly runs = new RunList();
   rows = 0;
-  readonly #times = new GrowingColumn(DataType.DOUBLE);
+  readonly #times: GrowingColumn;
   readonly #columns: readonly GrowingColumn[];
   #pending: PendingRows | undefined;
 
-  constructor(series: readonly ScannedSeries[], base: bigint) {
+  /** Takes over the memory of `previous`, which has the same series. */
+  constructor(series: readonly ScannedSeries[], base: bigint, previous: BatchBuilder | undefined) {
     this.base = base;
-    this.#columns = series.map(({ type }) => new GrowingColumn(storedType(type)));
+    this.#times = previous === undefined ? new GrowingColumn(DataType.DOUBLE) : previous.#times;
+    this.#columns =
+      previous === undefined ? series.map(({ type }) => new GrowingColumn(storedType(type))) : previous.#columns;
+    for (const column of [this.#times, ...this.#columns]) column.clear();
   }
 
   /** Returns the approximate memory of the rows. */
@@ -104,7 +112,9 @@ interface PendingRows {
 /** Copies short runs of many devices into a few batches: one for each list of series and era. */
 export class RunCollector {
   sizeBytes = 0;
-  readonly #builders = new Map<readonly ScannedSeries[], BatchBuilder[]>();
+  #builders = new Map<readonly ScannedSeries[], BatchBuilder[]>();
+  /** The builders of the last `take`. */
+  #previous: ReadonlyMap<readonly ScannedSeries[], BatchBuilder[]> | undefined;
   readonly #isInOrder: boolean;
   /** The builders that have pending rows. */
   readonly #unsaved = new Set<BatchBuilder>();
@@ -127,7 +137,7 @@ export class RunCollector {
   #builderOf(series: readonly ScannedSeries[], base: bigint): BatchBuilder {
     const builders = this.#builders.get(series) ?? [];
     for (const builder of builders) if (builder.base === base) return builder;
-    const builder = new BatchBuilder(series, base);
+    const builder = new BatchBuilder(series, base, this.#previous?.get(series)?.pop());
     this.#builders.set(series, [...builders, builder]);
     return builder;
   }
@@ -137,12 +147,13 @@ export class RunCollector {
     if (this.#unsaved.size > 0) this.#unsaved.clear();
   }
 
-  /** Removes and returns all rows, earliest era first. */
+  /** Removes and returns all rows, earliest era first. They are valid until the next `add`. */
   take(): ScanBatch[] {
     if (this.#builders.size === 0) return [];
     this.#unsaved.clear();
     const builders = Array.from(this.#builders.values()).flat();
-    this.#builders.clear();
+    this.#previous = builders.length <= REUSED_BUILDERS ? this.#builders : undefined;
+    this.#builders = new Map();
     this.sizeBytes = 0;
     return builders.sort((a, b) => Number(a.base - b.base)).map((builder) => builder.finish());
   }
@@ -152,7 +163,11 @@ export class RunCollector {
  * Merges the runs of each device into one. The runs cover the batch. Among rows with the same time, the last one that has
  * a value wins, column by column.
  */
-export function mergeRuns(batch: ScanBatch, isNeeded: (device: number) => boolean): ScanBatch {
+export function mergeRuns(
+  batch: ScanBatch,
+  isNeeded: (device: number) => boolean,
+  { allocate }: DecodeBuffer,
+): ScanBatch {
   const { ids, from, to } = batch.runs;
   const { base, offsets } = batch.times;
   // `order` has all rows, by device, time and version. `newest` has the last position in it of each device and time.
@@ -174,7 +189,8 @@ export function mergeRuns(batch: ScanBatch, isNeeded: (device: number) => boolea
     rows === batch.rows ? order : newestValues(column, order, newest.subarray(0, rows));
   const timeColumn: Column = { type: DataType.DOUBLE, values: offsets, present: undefined };
   const newestRows = rowsOf(timeColumn);
-  const take = (column: Column) => takeColumn(column, column.present === undefined ? newestRows : rowsOf(column));
+  const take = (column: Column) =>
+    takeColumn(column, column.present === undefined ? newestRows : rowsOf(column), allocate);
   const times = { base, offsets: take(timeColumn).values as Float64Array };
   return scanBatch({ rows, times, columns: batch.columns.map(take) }, merged.finish());
 }

@@ -233,6 +233,12 @@ export class GrowingColumn {
     this.#present = present;
   }
 
+  /** Removes all rows, but keeps the memory. Later rows overwrite the result of `finish`. */
+  clear(): void {
+    this.#rows = 0;
+    this.#present = undefined;
+  }
+
   finish(): Column {
     const column = this.#column;
     const rows = this.#rows;
