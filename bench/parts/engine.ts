@@ -115,16 +115,11 @@ async function watched(work: () => Promise<unknown>): Promise<{ ms: number; long
 }
 
 async function scanAll(engine: Engine): Promise<number> {
+  const series = engine.schema.ofDevice("root.bench.d0");
   let points = 0;
   for (let d = 0; d < DEVICES; d++)
-    for await (const batch of engine.scanDevice({
-      device: `root.bench.d${d}`,
-      measurements,
-      range,
-      descending: false,
-      signal,
-    }))
-      points += batch.rows * SERIES;
+    for await (const batch of engine.scan({ devices: [`root.bench.d${d}`], seriesOf: () => series, range, signal }))
+      if (batch.kind === "rows") points += batch.rows * SERIES;
   return points;
 }
 

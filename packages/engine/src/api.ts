@@ -1,26 +1,8 @@
 import type { GroupNumber, PathPattern, RequestId } from "@ringtide/common";
-import type { ColumnBatch, EncoderVersion, Point } from "@ringtide/tsfile";
+import type { EncoderVersion } from "@ringtide/tsfile";
 import type { Border, Feed, FeedUpdate, KnownBorder } from "./feeds/feed.ts";
-import type {
-  DeviceScanRequest,
-  PieceRequest,
-  ReplicaUsage,
-  SeriesPiece,
-  SeriesStatistics,
-  StatisticsRequest,
-  TimeRange,
-} from "./reads.ts";
-import type {
-  DevicesRequest,
-  DeviceVisitor,
-  LastVisitor,
-  ScanCosts,
-  ScanOutput,
-  ScanPart,
-  ScanPlanner,
-  ScanRequest,
-  SkippingLastVisitor,
-} from "./scans.ts";
+import type { PieceRequest, ReplicaUsage, SeriesPiece, TimeRange } from "./reads.ts";
+import type { DevicesRequest, LastVisitor, ScanCosts, ScanOutput, ScanPart, ScanRequest } from "./scans.ts";
 import type { EmptyDevices, EmptyDevicesRequest, OwnSchema, SchemaView } from "./series.ts";
 import type { FileContentIdentity, ImportCommand, ImportItem, NumberRules, WriteRules, WrittenRow } from "./writes.ts";
 
@@ -127,25 +109,11 @@ export interface EngineReader {
   last(request: DevicesRequest, visitor: LastVisitor): Promise<void>;
   /** Divides a scan for worker threads. Undefined if it is too little work. Only the data decides where it is cut. */
   split?(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined>;
-  /** Returns the rows in which at least one of the measurements has a value, in batches of bounded size. */
-  scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch>;
+}
+
+/** Reads one series for the leader, which writes the result to the log. Queries use `EngineReader.scan`. */
+export interface PieceReader {
   pieces(request: PieceRequest): AsyncGenerator<SeriesPiece>;
-  /**
-   * For each measurement, returns the statistics that together replace all its points in the range, in time order, or
-   * undefined if the caller has to read `pieces`. Reads nothing from disk except file indexes.
-   */
-  statistics(request: StatisticsRequest): Promise<readonly (readonly SeriesStatistics[] | undefined)[]>;
-  /** For each measurement, the point with the greatest time. Undefined when there is none. */
-  lastOfDevice(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]>;
-  /**
-   * Reads many devices that have little data each, much faster than one at a time. Each device is seen as it is at some
-   * moment during the call.
-   */
-  scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void>;
-  /** Like `last` for many devices. It leaves out points before the range, and ignores the end of the range. */
-  lastOfDevices(request: DevicesRequest, visitor: SkippingLastVisitor): Promise<void>;
-  /** Divides large reads into tasks for worker threads. A reader without it is read on the event loop. */
-  readonly planner?: ScanPlanner;
 }
 
 /** Identifies a file of a replica or a snapshot. All replicas of a group have the same files. */
@@ -261,7 +229,7 @@ export interface FileSalvage {
 }
 
 /** The storage of one replica. `Engine` (engine.ts) implements it, and `Engine.open(options)` opens one. */
-export interface ReplicaStorage extends EngineReader {
+export interface ReplicaStorage extends EngineReader, PieceReader {
   readonly schema: OwnSchema;
   /** Empties the node's cache of file indexes. The cache only speeds up reads. */
   clearCache(): void;

@@ -422,20 +422,10 @@ export class Engine implements ReplicaStorage {
     this.#files.clearCache();
   }
 
-  get planner(): Reader["planner"] {
-    return this.#reader.planner;
-  }
-
   readonly scan: Reader["scan"] = (request) => this.#reader.scan(request);
   readonly last: Reader["last"] = (request, visitor) => this.#reader.last(request, visitor);
   readonly split: Reader["split"] = (request, costs) => this.#reader.split(request, costs);
-  readonly scanDevice: Reader["scanDevice"] = (request) => this.#reader.scanDevice(request);
   readonly pieces: Reader["pieces"] = (request) => this.#reader.pieces(request);
-  readonly statistics: Reader["statistics"] = (request) => this.#reader.statistics(request);
-  readonly lastOfDevice: Reader["lastOfDevice"] = (device, measurements) =>
-    this.#reader.lastOfDevice(device, measurements);
-  readonly scanDevices: Reader["scanDevices"] = (request, visitor) => this.#reader.scanDevices(request, visitor);
-  readonly lastOfDevices: Reader["lastOfDevices"] = (request, visitor) => this.#reader.lastOfDevices(request, visitor);
 
   rest(): Promise<void> {
     const parts = [this.#flusher, this.#compactor, this.#activities];

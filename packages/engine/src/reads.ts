@@ -35,23 +35,6 @@ export interface ReplicaUsage {
   readonly damagedFiles: number;
 }
 
-export interface DeviceScanRequest {
-  readonly device: string;
-  /** The result columns, in order. The scan is empty if none exists, and fails with PATH_NOT_FOUND if only some do. */
-  readonly measurements: readonly string[];
-  readonly range: TimeRange;
-  readonly descending: boolean;
-  readonly signal: AbortSignal;
-  /** Skips files that are known to be damaged instead of failing. */
-  readonly skipsDamaged?: boolean;
-  /**
-   * Returns false for a block that may be skipped. `statisticsOf` takes the position of a measurement and returns
-   * undefined if there are no statistics. They may still count points that have been deleted since.
-   */
-  readonly needsBlock?: (statisticsOf: StatisticsOf) => boolean;
-  readonly blocks?: BlockCounts | undefined;
-}
-
 export type StatisticsOf = (column: number) => ColumnStatistics | undefined;
 
 /**
@@ -67,16 +50,6 @@ export type SeriesPiece =
 export interface SeriesStatistics {
   readonly base: bigint;
   readonly statistics: ColumnStatistics;
-}
-
-export interface StatisticsRequest {
-  readonly device: string;
-  readonly measurements: readonly string[];
-  readonly range: TimeRange;
-  /** Returns false for a span whose points are needed. If left out, no points are needed. */
-  readonly useStatistics?: (first: bigint, last: bigint) => boolean;
-  /** Counts the blocks of series that are answered from statistics. Other blocks are counted when they are read. */
-  readonly blocks?: BlockCounts | undefined;
 }
 
 export interface PieceRequest {

@@ -109,42 +109,6 @@ export interface ScanPart {
   readonly task: ScanTask | undefined;
 }
 
-/**
- * Receives the data of `scanDevices`, one device at a time, in an order that suits the files. Between `begin` and `end`
- * it gets the device's data in time order, merged and without deleted points.
- */
-export interface DeviceVisitor {
-  /**
-   * Allows batches that also have rows of other devices. Their times ascend only within each device, and consecutive
-   * devices get the same batch object. Without it, `rows` gets whole batches.
-   */
-  readonly takesSharedRows?: boolean;
-  /** Returns true if statistics can replace the rows of a block with this time span. Offsets count from `base`. */
-  takesStatistics?(device: number, base: bigint, first: number, last: number): boolean;
-  /** Returns false for a block that may be skipped. See `DeviceScanRequest.needsBlock`. */
-  needsBlock?(device: number, statisticsOf: StatisticsOf): boolean;
-  begin(device: number): void;
-  /** `series` is a position in `seriesOf(device)`. */
-  statistics?(series: number, base: bigint, statistics: ColumnStatistics): void;
-  /**
-   * Passes the rows [from, to) of a batch with a column for each series. None of them is without a value. The scan waits
-   * for a returned promise.
-   */
-  rows(batch: ColumnBatch, from: number, to: number): Promise<void> | undefined;
-  /** Returns false to stop the scan. */
-  end(device: number): boolean;
-  /** Called instead of all other methods for a device with much data, which the caller must then read by itself. */
-  skipped(device: number): void;
-}
-
-/** Receives the results of `lastOfDevices`. */
-export interface SkippingLastVisitor {
-  /** The points of a device come one after another, in the order of its series. A series without points is left out. */
-  point(device: number, series: number, time: bigint, value: Value): void;
-  /** Called instead of `point` for a device whose statistics are not enough. The caller must use `last` for it. */
-  skipped(device: number): void;
-}
-
 /** What a worker thread needs to read some devices, apart from the open files. `TaskReader` reads it. */
 export interface TaskData {
   readonly files: readonly { readonly index: number; readonly name: string; readonly path: string }[];
@@ -171,55 +135,4 @@ export interface ScanTask {
   /** Keeps the files open while `work` runs. If that fails with DISK_CORRUPT, marks the file that the error names. */
   run<T>(work: (data: TaskData, files: readonly SharedFile[]) => Promise<T>): Promise<T>;
   addCounts(counts: TaskCounts, to: BlockCounts): void;
-}
-
-/** A task for `TaskReader.scanDevices`. */
-export interface FleetTask {
-  readonly task: ScanTask;
-  /** Positions in the request, in the order of the task. */
-  readonly devices: readonly number[];
-}
-
-/** Work is measured in values: the cost of decoding one, and aggregating it. */
-export interface FleetCosts {
-  readonly taskValues: number;
-  /** The cost of a device's result. A scan that is cheaper than its results is not divided. */
-  readonly resultValues: number;
-  /** True if statistics can replace most blocks. */
-  readonly usesStatistics: boolean;
-}
-
-/** Devices whose rows are read side by side, usually one. */
-export interface SlicedRequest extends Pick<DevicesRequest, "devices" | "seriesOf" | "range" | "floorOf"> {
-  /** These two only serve to estimate the work. See `DeviceVisitor`. */
-  readonly takesStatistics?: ((base: bigint, first: number, last: number) => boolean) | undefined;
-  readonly needsBlock?: ((statisticsOf: StatisticsOf) => boolean) | undefined;
-}
-
-export interface TimeSlice {
-  readonly range: TimeRange;
-  readonly values: number;
-  /** The memory of the blocks that are decoded at the same time. */
-  readonly decodedBytes: number;
-}
-
-/** The state of some devices at one moment. */
-export interface SlicedRead {
-  /** Estimates the work that a thread would take over. Stops counting at `enough`. */
-  values(enough: number): Promise<number>;
-  /** Divides the range into consecutive slices. They depend only on the data and on `taskValues`. */
-  slices(taskValues: number): Promise<readonly TimeSlice[]>;
-  /** Adds a slice to a task from `ScanPlanner.newTask`, for one call of `TaskReader.next`. */
-  addTo(task: ScanTask, range: TimeRange): Promise<void>;
-}
-
-export interface ScanPlanner {
-  /** Divides a `scanDevices`. Undefined if that is too little work. `skipped` gets the devices that are in no task. */
-  fleetTasks(
-    request: DevicesRequest,
-    costs: FleetCosts,
-    skipped: (device: number) => void,
-  ): AsyncGenerator<FleetTask> | undefined;
-  capture(request: SlicedRequest): Promise<SlicedRead>;
-  newTask(): ScanTask;
 }

@@ -1,6 +1,7 @@
 import { PathPattern, type RequestId } from "@ringtide/common";
 import { DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { afterEach, describe, expect, it } from "vitest";
+import { lastOfDevice, scanDevice } from "../../../test/support/device-reads.ts";
 import type { Command, DeviceBlock, LooseValue } from "../src/api.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
 import { block, collect, range, rowsOf } from "./support/blocks.ts";
@@ -22,7 +23,7 @@ afterEach(async () => {
 
 async function rows(host: Host, device: string, ...measurements: string[]) {
   return rowsOf(
-    await collect(host.engine.scanDevice({ device, measurements, range: ALWAYS, descending: false, signal })),
+    await collect(scanDevice(host.engine, { device, measurements, range: ALWAYS, descending: false, signal })),
   );
 }
 
@@ -272,14 +273,14 @@ describe("deletions", () => {
         [3n, 33, 0],
       ];
       expect(await rows(host, "root.sg.d", "s", "t")).toEqual(expected);
-      expect(await host.engine.lastOfDevice("root.sg.d", ["s"])).toEqual([{ time: 3n, value: 33 }]);
+      expect(await lastOfDevice(host.engine, "root.sg.d", ["s"])).toEqual([{ time: 3n, value: 33 }]);
       await host.flushMemtable();
       await host.restart();
       expect(await rows(host, "root.sg.d", "s", "t")).toEqual(expected);
     }
     host.apply({ kind: "deleteData", patterns: ["root.**"], ...ALWAYS });
     expect(await rows(host, "root.sg.d", "s", "t")).toEqual([]);
-    expect(await host.engine.lastOfDevice("root.sg.d", ["s"])).toEqual([undefined]);
+    expect(await lastOfDevice(host.engine, "root.sg.d", ["s"])).toEqual([undefined]);
     await host.flushMemtable();
     await host.restart();
     expect(await rows(host, "root.sg.d", "s", "t")).toEqual([]);

@@ -3,6 +3,7 @@ import { basename, join } from "node:path";
 import { hasCode, RingtideError } from "@ringtide/common";
 import { SEED } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
+import { lastOfDevice } from "../../../test/support/device-reads.ts";
 import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import type { FileIdentity } from "../src/api.ts";
 import { range, rowsOf } from "./support/blocks.ts";
@@ -68,7 +69,7 @@ async function readAll(host: Host, name: string): Promise<number> {
     ["root.sg.e", 90],
   ] as const) {
     await right(async () => rows(host, device), expectedRows(0, count));
-    await right(async () => host.engine.lastOfDevice(device, ["s"]), [{ time: BigInt(count - 1), value: count - 1 }]);
+    await right(async () => lastOfDevice(host.engine, device, ["s"]), [{ time: BigInt(count - 1), value: count - 1 }]);
     for (const useStatistics of [undefined, () => true]) {
       const request = { device, measurement: "s", range: ALWAYS, signal, ...(useStatistics && { useStatistics }) };
       await right(async () => {

@@ -1,6 +1,7 @@
 import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { lastOfDevice, statisticsOfDevice } from "../../../test/support/device-reads.ts";
 import type { EmptyDevices, SeriesDefinition } from "../src/api.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
 import { collect, range } from "./support/blocks.ts";
@@ -139,8 +140,8 @@ describe("expireDevices", () => {
       prepare();
       expect(await rows(host, OLD)).toEqual([]);
       expect(await collect(engine.pieces({ ...asked, measurement: "s" }))).toEqual([]);
-      expect(await engine.statistics({ ...asked, measurements: ["s"] })).toEqual([[]]);
-      expect(await engine.lastOfDevice(OLD, ["s"])).toEqual([undefined]);
+      expect(await statisticsOfDevice(engine, { ...asked, measurements: ["s"] })).toEqual([[]]);
+      expect(await lastOfDevice(engine, OLD, ["s"])).toEqual([undefined]);
     }
   });
 

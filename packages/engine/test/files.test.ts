@@ -4,6 +4,7 @@ import { type RingtideError, utf8Bytes } from "@ringtide/common";
 import { openLevelKv } from "@ringtide/common/node";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { scanDevice, statisticsOfDevice } from "../../../test/support/device-reads.ts";
 import type { TimeRange } from "../src/api.ts";
 import { block, collect, range, rowsOf } from "./support/blocks.ts";
 import { CrashingPorts, OPENING_CHANGES } from "./support/crashing-ports.ts";
@@ -107,13 +108,13 @@ describe("reads", () => {
       host,
       rowsFrom(1500, 1, DEVICE, () => 9999),
     );
-    const scanned = host.engine.scanDevice({
+    const scanned = scanDevice(host.engine, {
       device: DEVICE,
       measurements: ["s"],
       range: ALWAYS,
       descending: false,
       signal,
-      needsBlock: (statisticsOf) => Number(statisticsOf(0)?.max) >= 2500,
+      needsBlock: (_, statisticsOf) => Number(statisticsOf(0)?.max) >= 2500,
     });
     const times = rowsOf(await collect(scanned)).map(([time]) => Number(time));
     expect(times).toEqual(range(1000, 2000));
@@ -141,24 +142,26 @@ describe("reads", () => {
     for (const from of [0, 1000]) insert(host, rowsFrom(from, 1000));
     await host.flushMemtable();
     const counts = async (range: TimeRange) =>
-      (await host.engine.statistics({ device: DEVICE, measurements: ["s"], range })).map((parts) =>
+      (await statisticsOfDevice(host.engine, { device: DEVICE, measurements: ["s"], range })).map((parts) =>
         parts?.map(({ statistics }) => statistics.count),
       );
     expect(await counts(ALWAYS)).toEqual([[2000]]);
     expect(await counts({ from: 1000n, to: 5000n })).toEqual([[1000]]);
     expect(await counts({ from: 1n, to: 5000n })).toEqual([undefined]);
     host.apply({ kind: "deleteData", patterns: ["root.**"], from: 5n, to: 5n });
-    expect(await counts(ALWAYS)).toEqual([undefined]);
+    expect(await counts(ALWAYS)).toEqual([[1999]]);
   });
 
-  it("name the path that they cannot find, and stop when their signal aborts", async () => {
+  it("return null for a missing series, and stop when their signal aborts", async () => {
     const host = await start();
     insert(host, rowsFrom(0, 10));
     const partly = { device: DEVICE, measurements: ["s", "none"], range: ALWAYS, descending: false };
-    expect(() => host.engine.scanDevice({ ...partly, signal: new AbortController().signal })).toThrow(`${DEVICE}.none`);
+    expect(rowsOf(await collect(scanDevice(host.engine, partly)))).toEqual(
+      expectedRows(0, 10).map((row) => [...row, null]),
+    );
     const reason = new Error("enough");
     const stopped = { device: DEVICE, measurements: ["s"], range: ALWAYS, descending: true };
-    await expect(collect(host.engine.scanDevice({ ...stopped, signal: AbortSignal.abort(reason) }))).rejects.toBe(
+    await expect(collect(scanDevice(host.engine, { ...stopped, signal: AbortSignal.abort(reason) }))).rejects.toBe(
       reason,
     );
   });

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { Disk } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { lastOfDevice, scanDevice, statisticsOfDevice } from "../../../test/support/device-reads.ts";
 import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import type { TimeRange } from "../src/api.ts";
 import { block, collect, range, rowsOf, type TestColumn } from "./support/blocks.ts";
@@ -49,13 +50,13 @@ function between(from: number, to: number): TimeRange {
 
 async function rowsIn(host: Host, times: TimeRange, measurements = ["s"]) {
   return rowsOf(
-    await collect(host.engine.scanDevice({ device: DEVICE, measurements, range: times, descending: false, signal })),
+    await collect(scanDevice(host.engine, { device: DEVICE, measurements, range: times, descending: false, signal })),
   );
 }
 
 /** The count of each part that statistics answer with. */
 async function countsIn(host: Host, times: TimeRange, device = DEVICE, measurement = "s") {
-  const [parts] = await host.engine.statistics({ device, measurements: [measurement], range: times });
+  const [parts] = await statisticsOfDevice(host.engine, { device, measurements: [measurement], range: times });
   return parts?.map(({ statistics }) => statistics.count);
 }
 
@@ -95,7 +96,7 @@ describe("a read of a time range", () => {
     const corrupt = { code: "DISK_CORRUPT" };
     await expect(rowsIn(host, between(190, 199))).rejects.toMatchObject(corrupt);
     await expect(countsIn(host, between(190, 199))).rejects.toMatchObject(corrupt);
-    await expect(host.engine.lastOfDevice(DEVICE, ["s"])).rejects.toMatchObject(corrupt);
+    await expect(lastOfDevice(host.engine, DEVICE, ["s"])).rejects.toMatchObject(corrupt);
   });
 
   it("uses one summary for each file that it covers, and blocks elsewhere", async () => {
@@ -154,7 +155,7 @@ describe("the last value", () => {
   const lastIs =
     (host: Host, time: number, value = time) =>
     async () =>
-      expect(await host.engine.lastOfDevice(DEVICE, ["s"])).toEqual([{ time: BigInt(time), value }]);
+      expect(await lastOfDevice(host.engine, DEVICE, ["s"])).toEqual([{ time: BigInt(time), value }]);
 
   it("is searched from the latest file back", async () => {
     const { host, readsOf } = await startCounting({ cacheBytes: 0 });

@@ -1,7 +1,9 @@
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { lastOfDevice } from "../../../test/support/device-reads.ts";
+import { lastOf } from "./scan-results.ts";
 import { block } from "./support/blocks.ts";
-import { DEVICE, insert, useHosts } from "./support/fixtures.ts";
+import { ALWAYS, DEVICE, insert, rowsFrom, useHosts } from "./support/fixtures.ts";
 import type { Host } from "./support/host.ts";
 
 const start = useHosts();
@@ -17,7 +19,7 @@ function remove(host: Host, from: number, to: number): void {
 /** Asks twice: the second answer comes from the cache. */
 async function expectLast(host: Host, time: number, value: number): Promise<void> {
   for (let i = 0; i < 2; i++)
-    expect(await host.engine.lastOfDevice(DEVICE, ["s"])).toEqual([{ time: BigInt(time), value }]);
+    expect(await lastOfDevice(host.engine, DEVICE, ["s"])).toEqual([{ time: BigInt(time), value }]);
 }
 
 it("the last value is right immediately after any change", async () => {
@@ -46,7 +48,23 @@ it("the last value is right immediately after any change", async () => {
   remove(host, 6, 100);
   await expectLast(host, 5, 2);
   remove(host, 0, 100);
-  expect(await host.engine.lastOfDevice(DEVICE, ["s"])).toEqual([undefined]);
+  expect(await lastOfDevice(host.engine, DEVICE, ["s"])).toEqual([undefined]);
   write(host, 1, 6);
   await expectLast(host, 1, 6);
+});
+
+it("the cached last points of a pack obey later deletions and TTLs", async () => {
+  const host = await start();
+  const devices = [DEVICE, "root.sg.other"];
+  insert(host, ...devices.map((device, at) => rowsFrom(at, 3, device)));
+  await host.flushMemtable();
+  const series = [{ measurement: "s", type: DataType.DOUBLE }];
+  const request = { devices, seriesOf: () => series, range: ALWAYS, signal: new AbortController().signal };
+  const lastTimes = async (floor?: bigint) =>
+    (await lastOf(host.engine, { ...request, floorOf: () => floor })).map(([point]) => point?.time);
+  expect(await lastTimes()).toEqual([2n, 3n]);
+  expect(await lastTimes(3n)).toEqual([undefined, 3n]);
+  remove(host, 2, 2);
+  expect(await lastTimes()).toEqual([1n, 3n]);
+  expect(await lastTimes(2n)).toEqual([undefined, 3n]);
 });

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { SeededRandom, seeds } from "@ringtide/testkit/testing";
 import { DataType, ERA_SPAN, FileReader, Pack, type Value } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { scanDevice } from "../../../test/support/device-reads.ts";
 import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import type { DeviceBlock } from "../src/api.ts";
 import { block, collect, range, rowsOf } from "./support/blocks.ts";
@@ -105,7 +106,7 @@ it("each member has its own rows, after a flush and after a compaction", async (
   for (const { device, types } of rounds[0] ?? []) {
     const own = rounds.flat().filter((one) => one.device === device);
     const measurements = types.map((_, c) => `s${c}`);
-    const found = host.engine.scanDevice({ device, measurements, range: ALWAYS, descending: false, signal });
+    const found = scanDevice(host.engine, { device, measurements, range: ALWAYS, descending: false, signal });
     expect(rowsOf(await collect(found))).toEqual(
       own.flatMap(({ times, values }) => times.map((time, row) => [time, ...values.map((one) => one[row] ?? null)])),
     );
@@ -144,9 +145,9 @@ it("finds the devices of a file whose directory does not fit into the cache", as
     expect(await rows(host, devices[number])).toEqual(expectedRows(number, 1));
   const seen = new Map<number, unknown>();
   const series = [{ measurement: "s", type: DOUBLE }];
-  await host.engine.lastOfDevices(
+  await host.engine.last(
     { devices, seriesOf: () => series, range: ALWAYS, signal },
-    { point: (at, _, time, value) => void seen.set(at, [time, value]), skipped: () => expect.unreachable() },
+    { point: (at, _, time, value) => void seen.set(at, [time, value]) },
   );
   expect(devices.map((_, at) => seen.get(at))).toEqual(expectedRows(0, 1500));
 });

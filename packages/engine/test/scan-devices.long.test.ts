@@ -1,11 +1,11 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Clock, RingtideError, wrapDisk, wrapFile } from "@ringtide/common";
-import { type ColumnBatch, DataType } from "@ringtide/tsfile";
+import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
-import type { DevicesRequest } from "../src/scans.ts";
-import { lastOf, scanned, visitorOf } from "./scan-results.ts";
+import type { ScanBatch, ScanRequest } from "../src/scans.ts";
+import { ANY_STATISTICS, lastOf, scanned } from "./scan-results.ts";
 import { block, range } from "./support/blocks.ts";
 import { HastyClock } from "./support/clocks.ts";
 import { flipByte, regionsOf } from "./support/damage.ts";
@@ -22,7 +22,7 @@ const OWN_BLOCKS: HostOptions = { encoderVersionAt: () => 2 };
 
 const devicesOf = (count: number) => range(0, count).map((at) => `root.sg.d${at}`);
 
-function requestOf(devices: readonly string[], more: Partial<DevicesRequest> = {}): DevicesRequest {
+function requestOf(devices: readonly string[], more: Partial<ScanRequest> = {}): ScanRequest {
   return { devices, seriesOf: () => S, range: ALWAYS, signal, ...more };
 }
 
@@ -65,8 +65,8 @@ describe("disk reads", () => {
     return {
       rows: await counted(() => scanned(engine, requestOf(devices))),
       again: await counted(() => scanned(engine, requestOf(devices)), false),
-      statistics: await counted(() => scanned(engine, requestOf(devices), { takesStatistics: () => true })),
-      unneeded: await counted(() => scanned(engine, requestOf(devices), { needsBlock: () => false })),
+      statistics: await counted(() => scanned(engine, requestOf(devices, { statistics: ANY_STATISTICS }))),
+      unneeded: await counted(() => scanned(engine, requestOf(devices, { needsBlock: () => false }))),
       recent: await counted(() => scanned(engine, requestOf(devices, { range: { from: 7n, to: 99n } }))),
       last: await counted(() => lastOf(engine, requestOf(devices))),
     };
@@ -143,24 +143,20 @@ describe("a damaged file", () => {
 });
 
 it("sees each device at one moment while rows are deleted, flushed and compacted", async () => {
-  const devices = devicesOf(600);
+  // More than a scan captures at a time.
+  const devices = devicesOf(4200);
   const host = await fleet(devices, 1);
   insertAll(host, devices, 3);
   const release = host.engine.hold();
-  const { visitor, found } = visitorOf(devices.length);
   let changed: Promise<void> | undefined;
   const change = async () => {
     host.apply({ kind: "deleteData", patterns: ["root.sg.*.s"], from: 2n, to: 3n });
     await host.flushMemtable();
     await host.compact(host.engine.files().map(({ index }) => index));
   };
-  await host.engine.scanDevices(requestOf(devices), {
-    ...visitor,
-    rows: (batch, from, to) => {
-      void visitor.rows(batch, from, to);
-      changed ??= change();
-      return changed;
-    },
+  const found = await scanned(host.engine, requestOf(devices), () => {
+    changed ??= change();
+    return changed;
   });
   release();
   expect(host.engine.files()).toHaveLength(1);
@@ -168,22 +164,20 @@ it("sees each device at one moment while rows are deleted, flushed and compacted
   expect(states).toEqual(new Set([expectedRows(0, 6).join(" "), "0,0 1,1 4,4 5,5"]));
 });
 
-it("passes the members of a pack as ranges of one batch, but only to a visitor that accepts them", async () => {
+it("returns each pack as one batch, and the rows in memory as another", async () => {
   const devices = devicesOf(5);
-  const { engine } = await fleet(devices, 1);
-  const seenBy = async (takesSharedRows: boolean) => {
-    const batches = new Set<ColumnBatch>();
-    const ranges: string[] = [];
-    const rows = (batch: ColumnBatch, from: number, to: number) => {
-      batches.add(batch);
-      ranges.push(`${from}-${to}/${batch.rows}`);
-      return undefined;
-    };
-    await scanned(engine, requestOf(devices, { range: { from: 1n, to: 9n } }), { takesSharedRows, rows });
-    return { batches: batches.size, ranges: ranges.join(" ") };
-  };
-  expect(await seenBy(true)).toEqual({ batches: 1, ranges: "1-3/15 4-6/15 7-9/15 10-12/15 13-15/15" });
-  expect(await seenBy(false)).toEqual({ batches: 5, ranges: "0-2/2 0-2/2 0-2/2 0-2/2 0-2/2" });
+  const host = await fleet(devices, 2);
+  insertAll(host, devices, 6);
+  const batches: string[] = [];
+  for await (const batch of host.engine.scan(requestOf(devices, { range: { from: 1n, to: 6n } }))) {
+    const { runs, rows } = batch as ScanBatch;
+    batches.push(`${Array.from(runs.from, (from, run) => `${from}-${runs.to[run]}`).join(" ")} of ${rows}`);
+  }
+  expect(batches).toEqual([
+    "1-3 4-6 7-9 10-12 13-15 of 15",
+    "0-3 3-6 6-9 9-12 12-15 of 15",
+    "0-1 1-2 2-3 3-4 4-5 of 5",
+  ]);
 });
 
 it("finds no rows of a missing device, a missing series, or a series with another type", async () => {
@@ -195,17 +189,21 @@ it("finds no rows of a missing device, a missing series, or a series with anothe
   expect(await lastOf(engine, request)).toEqual([[], [], [], [{ time: 2n, value: 2 }]]);
 });
 
-it("stops when the visitor says so, and throws the reason of an abort", async () => {
+it("stops reading devices that are no longer needed, and throws the reason of an abort", async () => {
   const devices = devicesOf(5);
-  const { engine } = await fleet(devices, 1);
-  expect((await scanned(engine, requestOf(devices), { end: () => false })).filter(Boolean)).toHaveLength(1);
+  const { engine } = await fleet(devices, 2);
+  let needed = 3;
+  const found = await scanned(engine, requestOf(devices, { needsDevice: (at) => at < needed }), async () => {
+    needed = 1;
+  });
+  expect(found.map(({ rows }) => rows.length)).toEqual([6, 3, 3, 0, 0]);
   const reason = new RingtideError("QUERY_CANCELLED", "enough");
   const aborted = requestOf(devices, { signal: AbortSignal.abort(reason) });
   await expect(scanned(engine, aborted)).rejects.toBe(reason);
   await expect(lastOf(engine, aborted)).rejects.toBe(reason);
 });
 
-describe("a device with much data is left to the caller", () => {
+describe("a device with much data is read by itself, after the others", () => {
   const times = (count: number) => range(0, count).map(BigInt);
   const texts = range(0, 30).map((at) => `${at}`.padEnd(50_000, "x"));
   const numbers = range(0, 200).map((at) => [`s${at}`, DataType.DOUBLE, range(0, 1000)] as const);
@@ -217,15 +215,28 @@ describe("a device with much data is left to the caller", () => {
   ] as const)("%s, in memory or in a file", async (_, columns) => {
     const host = await start();
     insert(host, block("root.sg.d0", times(columns[0]?.[2].length ?? 0), ...columns));
-    const seriesOf = () => columns.map(([measurement, type]) => ({ measurement, type }));
-    const isSkipped = async () => (await scanned(host.engine, requestOf(devicesOf(1), { seriesOf })))[0]?.isSkipped;
-    expect(await isSkipped()).toBe(true);
+    insert(
+      host,
+      block("root.sg.d1", [0n], ...columns.map(([name, type, values]) => [name, type, values.slice(0, 1)] as const)),
+    );
+    const series = columns.map(([measurement, type]) => ({ measurement, type }));
+    const expectSeparate = async () => {
+      const rows = new Map<string, number>();
+      // A request for few long devices would read all of them one at a time.
+      for await (const batch of host.engine.scan(requestOf(devicesOf(1001), { seriesOf: () => series })))
+        if (batch.kind === "rows") rows.set(batch.runs.ids.join(), (rows.get(batch.runs.ids.join()) ?? 0) + batch.rows);
+      expect(Array.from(rows)).toEqual([
+        ["1", 1],
+        ["0", columns[0]?.[2].length],
+      ]);
+    };
+    await expectSeparate();
     await host.flushMemtable();
-    expect(await isSkipped()).toBe(true);
+    await expectSeparate();
   });
 });
 
-it("yields to the event loop between wide devices, also if it skips them all", async () => {
+it("yields to the event loop between wide devices, also if none is needed", async () => {
   let [taken, mostTaken] = [0, 0];
   const hasty = new HastyClock({ isStill: true, lookMs: 10 });
   const clock = overriding<Clock>(hasty, {
@@ -235,14 +246,14 @@ it("yields to the event loop between wide devices, also if it skips them all", a
     },
   });
   const host = await start({ clock });
-  insert(host, rowsFrom(0, 3000, "root.sg.d0"));
+  insertAll(host, devicesOf(100), 0);
   const wide = range(0, 2000).map((at) => ({ measurement: `s${at}`, type: DataType.DOUBLE }));
   const seriesOf = () => {
     taken += wide.length;
     mostTaken = Math.max(mostTaken, taken);
     return wide;
   };
-  const found = await scanned(host.engine, requestOf(new Array(100).fill("root.sg.d0"), { seriesOf }));
-  expect(found.map((one) => one?.isSkipped)).toEqual(new Array(100).fill(true));
+  const found = await scanned(host.engine, requestOf(devicesOf(100), { seriesOf, needsDevice: () => false }));
+  expect(found.flatMap(({ rows }) => rows)).toEqual([]);
   expect(mostTaken).toBeLessThan(50_000);
 });

@@ -1,9 +1,10 @@
 import { amount, seeds } from "@ringtide/testkit/testing";
-import { columnAt, computeStatistics, type DataType, MAX_TIME, type TimeVector } from "@ringtide/tsfile";
+import { type DataType, MAX_TIME } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { lastOfDevice, scanDevice } from "../../../test/support/device-reads.ts";
 import type { Engine } from "../src/engine.ts";
 import type { DevicesRequest } from "../src/scans.ts";
-import { lastOf, type ScannedDevice, scanned } from "./scan-results.ts";
+import { ANY_STATISTICS, lastOf, type ScannedDevice, scanned } from "./scan-results.ts";
 import { collect, rowsOf } from "./support/blocks.ts";
 import { useHosts } from "./support/fixtures.ts";
 import { Model } from "./support/model.ts";
@@ -28,14 +29,10 @@ function randomRequest(random: SeededRandom, model: Model): DevicesRequest {
 }
 
 /** The count, the first point and the last point of a series. */
-function summaryOf({ pieces }: ScannedDevice, series: number): unknown {
-  const spans = pieces
-    .flatMap((piece) => {
-      if ("series" in piece) return piece.series === series ? [piece] : [];
-      const { base } = piece.times as TimeVector;
-      return [{ base, statistics: computeStatistics(columnAt(piece, series), piece.times) }];
-    })
-    .filter(({ statistics }) => statistics.count > 0);
+function summaryOf({ stored, computed }: ScannedDevice, series: number): unknown {
+  const spans = [...stored, ...computed]
+    .filter((span) => span.series === series && span.statistics.count > 0)
+    .sort((a, b) => Number(a.base - b.base) || a.statistics.firstTime - b.statistics.firstTime);
   const [first, last] = [spans[0], spans.at(-1)];
   return [
     spans.reduce((count, { statistics }) => count + statistics.count, 0),
@@ -48,29 +45,26 @@ function summaryOf({ pieces }: ScannedDevice, series: number): unknown {
 async function compare(engine: Engine, model: Model, request: DevicesRequest): Promise<[number, number]> {
   const release = engine.hold();
   const withRows = await scanned(engine, request);
-  const withStatistics = await scanned(engine, request, { takesStatistics: () => true });
+  const withStatistics = await scanned(engine, { ...request, statistics: ANY_STATISTICS });
   const lasts = await lastOf(engine, request);
   for (const [at, device] of request.devices.entries()) {
     const measurements = request.seriesOf(at).map(({ measurement }) => measurement);
     const floor = request.floorOf?.(device) ?? request.range.from;
     const range = { ...request.range, ...(floor > request.range.from && { from: floor }) };
     expect(withRows[at]?.rows).toEqual(model.rows(device, measurements, range));
-    if (range.from <= range.to && new Set(measurements).size === measurements.length) {
-      const alone = engine.scanDevice({ device, measurements, range, descending: false, signal });
-      expect(withRows[at]?.rows).toEqual(rowsOf(await collect(alone)));
-    }
+    const alone = scanDevice(engine, { device, measurements, range, descending: false, signal });
+    expect(withRows[at]?.rows).toEqual(rowsOf(await collect(alone)));
     for (const [series, measurement] of measurements.entries()) {
       const points = model.points(device, measurement, range);
       expect(summaryOf(withStatistics[at] as ScannedDevice, series)).toEqual([points.length, points[0], points.at(-1)]);
-      if (lasts[at] === "skipped") continue;
       const last = model.points(device, measurement, { from: range.from, to: MAX_TIME }).at(-1);
       expect(lasts[at]?.[series]).toEqual(last && { time: last[0], value: last[1] });
-      if (last !== undefined) expect([lasts[at]?.[series]]).toEqual(await engine.lastOfDevice(device, [measurement]));
+      if (last !== undefined) expect([lasts[at]?.[series]]).toEqual(await lastOfDevice(engine, device, [measurement]));
     }
   }
   release();
-  const statistics = withStatistics.flatMap((one) => one?.pieces ?? []).filter((piece) => "series" in piece);
-  return [statistics.length, lasts.flat().filter((point) => point !== "skipped").length];
+  const statistics = withStatistics.flatMap((one) => one.stored);
+  return [statistics.length, lasts.flat().length];
 }
 
 it.each(seeds(amount(1, 20)))("reads of many devices equal those of single ones, seed %i", async (seed) => {

@@ -1,5 +1,7 @@
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { lastOfDevice, scanDevice } from "../../../test/support/device-reads.ts";
+import type { ScanBatch } from "../src/scans.ts";
 import { lastOf, scanned } from "./scan-results.ts";
 import { block, collect, range, rowsOf } from "./support/blocks.ts";
 import { ALWAYS, insert, useHosts } from "./support/fixtures.ts";
@@ -40,22 +42,23 @@ it("scans of packs equal the reads of single devices, for all members and for a 
     await host.flushMemtable();
   }
   const { engine } = host;
-  const seriesOf = (device: string) => SERIES.filter(({ measurement }) => engine.schema.find(device, measurement));
+  const fewer = SERIES.slice(0, 2);
+  const seriesOf = (device: string) => (engine.schema.find(device, "n") === undefined ? fewer : SERIES);
   for (const devices of [DEVICES, DEVICES.filter((_, at) => at % 60 === 0), DEVICES.slice(7, 8)])
     for (const times of [ALWAYS, { from: 1n, to: 21n }]) {
       const request = { devices, seriesOf: (at: number) => seriesOf(devices[at] as string), range: times, signal };
       engine.clearCache();
       const shared = await scanned(engine, request);
-      const separate = await scanned(engine, request, { takesSharedRows: false });
+      const reversed = await scanned(engine, { ...request, descending: true });
       const lasts = await lastOf(engine, { ...request, range: ALWAYS });
       for (const [at, device] of devices.entries()) {
         const measurements = seriesOf(device).map(({ measurement }) => measurement);
         const rows = rowsOf(
-          await collect(engine.scanDevice({ device, measurements, range: times, descending: false, signal })),
+          await collect(scanDevice(engine, { device, measurements, range: times, descending: false, signal })),
         );
-        expect([shared[at]?.rows, separate[at]?.rows]).toEqual([rows, rows]);
+        expect([shared[at]?.rows, reversed[at]?.rows.toReversed()]).toEqual([rows, rows]);
         expect(measurements.map((_, series) => lasts[at]?.[series])).toEqual(
-          await engine.lastOfDevice(device, measurements),
+          await lastOfDevice(engine, device, measurements),
         );
       }
     }
@@ -79,28 +82,20 @@ it("scans and compactions return all rows when the packs of many files and kinds
     await host.flushMemtable();
   }
   const expectAllRows = async () => {
-    const seriesOf = (at: number) => measurementsOf(at).map((measurement) => ({ measurement, type: DOUBLE }));
-    const rightRows = new Map<number, number>();
-    let device = 0;
-    // A request for few devices with so many points would be left to the caller, so it names some that do not exist.
-    await host.engine.scanDevices(
-      { devices: DEVICES, seriesOf: (at) => seriesOf(at % devices.length), range: ALWAYS, signal },
-      {
-        takesSharedRows: true,
-        begin: (at) => {
-          device = at;
-        },
-        rows: ({ times, columns }, from, to) => {
-          const values = columns[0]?.values as Float64Array;
-          const right = range(from, to - from).filter(
-            (row) => values[row] === valueFor(device, times?.offsets[row] ?? -1),
-          );
-          rightRows.set(device, (rightRows.get(device) ?? 0) + right.length);
-        },
-        end: () => true,
-        skipped: (at) => expect.unreachable(`device ${at} was skipped`),
-      },
+    const series = range(0, kinds).map((at) =>
+      measurementsOf(at).map((measurement) => ({ measurement, type: DOUBLE })),
     );
+    const rightRows = new Map<number, number>();
+    // A request for few devices with so many points would read them one at a time, so it names some that do not exist.
+    const request = { devices: DEVICES, seriesOf: (at: number) => series[at % kinds] ?? [], range: ALWAYS, signal };
+    for await (const batch of host.engine.scan(request)) {
+      const { runs, times, columns } = batch as ScanBatch;
+      const values = columns[0]?.values as Float64Array;
+      for (const [run, device] of runs.ids.entries())
+        for (let row = runs.from[run] as number; row < (runs.to[run] as number); row++)
+          if (values[row] === valueFor(device, times.offsets[row] ?? -1))
+            rightRows.set(device, (rightRows.get(device) ?? 0) + 1);
+    }
     expect(Array.from(rightRows.values())).toEqual(devices.map(() => files * rowsPerFile));
   };
   await expectAllRows();

@@ -1,66 +1,57 @@
-import { assert } from "@ringtide/common";
-import { type ColumnBatch, type ColumnStatistics, type Point, sliceBatch } from "@ringtide/tsfile";
+import { type Column, computeStatistics, type Point, sliceBatch } from "@ringtide/tsfile";
 import type { EngineReader } from "../src/api.ts";
-import type { DevicesRequest, DeviceVisitor } from "../src/scans.ts";
+import { CACHED_LAST_DEVICES } from "../src/reading/reader.ts";
+import type { DevicesRequest, ScanRequest, StatisticsEntry, StatisticsUse } from "../src/scans.ts";
 import { rowsOf } from "./support/blocks.ts";
 
-/** What a scan has reported about one device. */
+export const ANY_STATISTICS: StatisticsUse = { takesSeries: () => true, takesSpan: () => true, isOneWindow: false };
+
+/** What a scan has returned for one device. */
 export interface ScannedDevice {
-  readonly isSkipped: boolean;
   readonly rows: ReturnType<typeof rowsOf>;
-  /** Rows and statistics in the order of their arrival. */
-  readonly pieces: (ColumnBatch | { series: number; base: bigint; statistics: ColumnStatistics })[];
+  /** For a scan with `statistics`: those that it has returned, and those of its rows. */
+  readonly stored: StatisticsEntry[];
+  readonly computed: StatisticsEntry[];
 }
 
-/** Returns a visitor that fills `found`, by position in the request. */
-export function visitorOf(devices: number): { visitor: DeviceVisitor; found: (ScannedDevice | undefined)[] } {
-  const found = new Array<ScannedDevice | undefined>(devices).fill(undefined);
-  let current: ScannedDevice;
-  const add = (device: number, isSkipped: boolean): ScannedDevice => {
-    assert(found[device] === undefined, "a device is visited once");
-    found[device] = { isSkipped, rows: [], pieces: [] };
-    return found[device];
-  };
-  const visitor: DeviceVisitor = {
-    begin: (device) => {
-      current = add(device, false);
-    },
-    statistics: (series, base, statistics) => void current.pieces.push({ series, base, statistics }),
-    takesSharedRows: true,
-    rows: (shared, from, to) => {
-      const batch = sliceBatch(shared, from, to);
-      current.pieces.push(batch);
-      current.rows.push(...rowsOf([batch]));
-      return undefined;
-    },
-    end: () => true,
-    skipped: (device) => void add(device, true),
-  };
-  return { visitor, found };
-}
-
+/** By position in the request. `afterBatch` runs while the scan is suspended. */
 export async function scanned(
   engine: EngineReader,
-  request: DevicesRequest,
-  more: Partial<DeviceVisitor> = {},
-): Promise<(ScannedDevice | undefined)[]> {
-  const { visitor, found } = visitorOf(request.devices.length);
-  await engine.scanDevices(request, { ...visitor, ...more });
+  request: ScanRequest,
+  afterBatch?: () => Promise<void>,
+): Promise<ScannedDevice[]> {
+  const found = request.devices.map((): ScannedDevice => ({ rows: [], stored: [], computed: [] }));
+  for await (const batch of engine.scan(request)) {
+    if (batch.kind === "statistics") for (const entry of batch.entries) found[entry.device]?.stored.push(entry);
+    else
+      for (const [run, device] of batch.runs.ids.entries()) {
+        const own = sliceBatch(batch, batch.runs.from[run] as number, batch.runs.to[run] as number);
+        const entryOf = (column: Column, at: number): StatisticsEntry => ({
+          device,
+          series: batch.series ?? at,
+          base: batch.times.base,
+          statistics: computeStatistics(column, own.times),
+        });
+        if (request.statistics === undefined) found[device]?.rows.push(...rowsOf([own]));
+        else found[device]?.computed.push(...own.columns.map(entryOf));
+      }
+    await afterBatch?.();
+  }
   return found;
 }
 
-/** The last points by device and series. */
-export async function lastOf(engine: EngineReader, request: DevicesRequest): Promise<(Point[] | "skipped")[]> {
-  const found = request.devices.map((): Point[] | "skipped" => []);
-  await engine.lastOfDevices(request, {
-    point: (device, series, time, value) => {
-      const points = found[device];
-      assert(Array.isArray(points), "a skipped device has no points");
-      points[series] = { time, value };
+/** The last points by device and series. It adds missing devices, so that the engine uses its search for fleets. */
+export async function lastOf(engine: EngineReader, request: DevicesRequest): Promise<Point[][]> {
+  const found = request.devices.map((): Point[] => []);
+  const devices = [...request.devices, ...new Array<string>(CACHED_LAST_DEVICES).fill("root.sg.missing")];
+  const seriesOf = (at: number) => (at < found.length ? request.seriesOf(at) : []);
+  await engine.last(
+    { ...request, devices, seriesOf },
+    {
+      point: (device, series, time, value) => {
+        (found[device] as Point[])[series] = { time, value };
+      },
     },
-    skipped: (device) => {
-      found[device] = "skipped";
-    },
-  });
+  );
   return found;
 }

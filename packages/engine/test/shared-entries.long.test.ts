@@ -13,6 +13,7 @@ import {
   writePlainRows,
 } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { scanDevice } from "../../../test/support/device-reads.ts";
 import type { Command, InsertPlainCommand, LooseValue } from "../src/api.ts";
 import { decodeWrite, encodeCommand } from "../src/commands/commands.ts";
 import { blockOfRow } from "../src/commands/row-blocks.ts";
@@ -82,7 +83,7 @@ async function pointsOf({ engine }: Host, device: string) {
   const measurements = engine.schema.ofDevice(device).map(({ measurement }) => measurement);
   if (measurements.length === 0) return [];
   const { signal } = new AbortController();
-  return rowsOf(await collect(engine.scanDevice({ device, measurements, range: ALWAYS, descending: false, signal })));
+  return rowsOf(await collect(scanDevice(engine, { device, measurements, range: ALWAYS, descending: false, signal })));
 }
 
 it("an insert that would be refused creates no series, and does not fail its neighbors", async () => {

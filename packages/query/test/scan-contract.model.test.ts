@@ -314,7 +314,7 @@ it.each(seeds(amount(1, 30)))("every reader returns the points that were written
   onTestFinished(() => engines.close());
   const fleet = new Fleet(engines, dice);
   let tasks = 0;
-  for (let step = 0; step < 10; step++) {
+  for (let step = 0; step < amount(6, 10); step++) {
     fleet.write();
     // Version 2 writes no packs.
     engines.encoderVersion = dice.chance(0.25) ? 2 : NEWEST_ENCODER_VERSION;
@@ -324,7 +324,7 @@ it.each(seeds(amount(1, 30)))("every reader returns the points that were written
       SERIES.map((one) => ({ ...one, device, points: fleet.pointsOf(device, one) })),
     );
     await checkReader(new NaiveReader(1, series, dice.pick([5, 50])), fleet, randomRequest(dice, fleet.devices));
-    for (let i = 0; i < 5; i++) {
+    for (let i = 0; i < amount(3, 5); i++) {
       const request = randomRequest(dice, fleet.devices);
       await checkReader(fleet.engine, fleet, request);
       if (request.descending !== true) tasks += await checkTasks(fleet, request, dice);

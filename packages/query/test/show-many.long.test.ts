@@ -1,8 +1,6 @@
-import type { DeviceScanRequest } from "@ringtide/engine";
-import { type ColumnBatch, DataType } from "@ringtide/tsfile";
+import { DataType } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { PassingReader } from "../src/replica/passing-reader.ts";
-import { Engines } from "./support/engines.ts";
+import { Engines, WatchedReader } from "./support/engines.ts";
 import { type NaiveSeries, pathOf } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -53,14 +51,6 @@ describe("a time condition in SHOW and COUNT", () => {
     pathOf(one) === "root.f.d1.z" ? { ...one, points: one.points.slice(0, 1) } : one,
   );
   let engines: Engines;
-  let scanned: string[] = [];
-
-  class WatchedReader extends PassingReader {
-    override scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch> {
-      scanned.push(request.device);
-      return super.scanDevice(request);
-    }
-  }
 
   beforeAll(async () => {
     engines = await Engines.open();
@@ -81,14 +71,11 @@ describe("a time condition in SHOW and COUNT", () => {
     ["time < 21", (time) => time >= 13n && time < 21n, 13n],
     ["time > 5 AND time < 5", () => false],
   ])("reads only large devices one by one: %s", async (condition, matches, from) => {
-    const cluster = new TestCluster(
-      engines.engines.map((engine) => new WatchedReader(engine)),
-      ["root.f"],
-    );
+    const readers = engines.engines.map((engine) => new WatchedReader(engine));
+    const cluster = new TestCluster(readers, ["root.f"]);
     // With so little memory, each group checks its series in several parts.
     cluster.maxMemoryBytes = 32_000;
     cluster.expiredNow = from === undefined ? [] : [{ path: "root.f", from }];
-    scanned = [];
     const active = stored.filter(({ points }) => points.some(({ time }) => matches(time)));
     const paths = active.map(pathOf).sort();
     const devices = Array.from(new Set(active.map(({ device }) => device))).sort();
@@ -99,6 +86,10 @@ describe("a time condition in SHOW and COUNT", () => {
     expect(await table(cluster, `COUNT TIMESERIES WHERE ${condition}`)).toEqual([String(paths.length)]);
     expect((await table(cluster, `SHOW DEVICES WHERE ${condition}`)).map((row) => row.trim())).toEqual(devices);
     expect(await table(cluster, `COUNT DEVICES WHERE ${condition}`)).toEqual([String(devices.length)]);
-    expect(scanned.filter((device) => device !== LARGE)).toEqual([]);
+    // Each check reads last points once, and then scans all its small devices together.
+    for (const { scans, lasts } of readers)
+      expect(scans.filter((scan) => scan.devices.some((device) => device !== LARGE)).length).toBeLessThanOrEqual(
+        lasts.length,
+      );
   });
 });

@@ -1,12 +1,10 @@
 import { type Deadline, RingtideError, within } from "@ringtide/common";
-import type { EngineReader, ReplicaStorage, Series, TimeRange } from "@ringtide/engine";
+import type { PieceReader, ReplicaStorage, Series, TimeRange } from "@ringtide/engine";
 
 /** Each span costs the sync target one more deletion, so only the widest gaps are kept. */
 const MAX_GAPS = 8;
 /** A block is decoded to find gaps only if it covers over 1/WIDE_SHARE of the time range, so at most three are. */
 const WIDE_SHARE = 4n;
-
-type Reader = Pick<EngineReader, "pieces">;
 
 /**
  * Runs `read` for at most half of a write's remaining time. It then aborts the signal and resolves immediately, because
@@ -34,7 +32,7 @@ export async function readBeforeWrite(
  * the target cluster may have rows there from before this cluster was reinstalled or restored.
  */
 export async function rowSpans(
-  reader: Reader,
+  reader: PieceReader,
   series: Series,
   range: TimeRange,
   minGap: bigint,
@@ -48,7 +46,7 @@ export async function rowSpans(
 }
 
 async function readSpans(
-  reader: Reader,
+  reader: PieceReader,
   { device, measurement }: Series,
   range: TimeRange,
   minGap: bigint,
@@ -75,7 +73,7 @@ async function readSpans(
 
 /** Counts the points of a series in `range`. Stops early once it has found one and `isEnough` returns true. */
 export async function countRows(
-  reader: Reader,
+  reader: PieceReader,
   { device, measurement }: Series,
   range: TimeRange,
   isEnough: () => boolean,

@@ -2,6 +2,7 @@ import { type ClusterOptions, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { asRingtideError, type Disk, META_GROUP, utf8Bytes, wrapDisk } from "@ringtide/common";
 import { DiskImage } from "@ringtide/testkit";
 import { expect, it } from "vitest";
+import { scanDevice } from "../../../../test/support/device-reads.ts";
 import { NodeFiles } from "../support/node-files.ts";
 import { GROUP } from "../support/nodes.ts";
 import { formSmall, range, SHORT, timesAt, writeLarge } from "../support/small-logs.ts";
@@ -177,7 +178,7 @@ it("refuses moves that cannot be made, and lets a read that has begun finish on 
     expect(second.exists(`groups/${GROUP}`)).toBe(false);
     storage.clearCache();
     const request = { device: "root.a.d", measurements: ["s"], range: { from: 0n, to: 1000n }, descending: false };
-    const batches = await Array.fromAsync(storage.scanDevice({ ...request, signal: new AbortController().signal }));
+    const batches = await Array.fromAsync(scanDevice(storage, { ...request, signal: new AbortController().signal }));
     expect(batches.flatMap(({ times }) => Array.from(times?.offsets ?? []))).toHaveLength(ROWS);
     release();
     const disk = nodes.machine(1).diskAt(SECOND);

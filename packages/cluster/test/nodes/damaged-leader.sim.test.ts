@@ -1,6 +1,7 @@
 import type { ClusterOptions, Consistency, Served } from "@ringtide/cluster";
 import { asRingtideError, Deadline, type Disk, RingtideError, wrapDisk } from "@ringtide/common";
 import { expect, it } from "vitest";
+import { scanDevice } from "../../../../test/support/device-reads.ts";
 import { GROUP } from "../support/nodes.ts";
 import { formSmall, range, SHORT, writeLarge } from "../support/small-logs.ts";
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
@@ -12,7 +13,7 @@ const countRows: ClusterOptions["runFragment"] = async function* (_fragment, rea
   yield new Uint8Array([0]);
   let rows = 0;
   const scan = { device: "root.a.d", measurements: ["s"], range: { from: 0n, to: 1000n }, descending: false, signal };
-  for await (const batch of reader.scanDevice(scan)) rows += batch.rows;
+  for await (const batch of scanDevice(reader, scan)) rows += batch.rows;
   yield new Uint8Array([rows]);
 };
 

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { lastOfDevice } from "../../../../test/support/device-reads.ts";
 import { GROUP, newRequest, writeCommand } from "../support/nodes.ts";
 import { simulate } from "../support/virtual-nodes.ts";
 
@@ -30,5 +31,6 @@ it("deletes expired points from the disks of all replicas", () =>
       () => replicas().every((storage) => storage?.files().length === 1),
       90_000,
     );
-    expect((await replicas()[0]?.lastOfDevice("root.a.d", ["s"]))?.[0]?.time).toBe(now);
+    const [first] = replicas();
+    expect((first && (await lastOfDevice(first, "root.a.d", ["s"])))?.[0]?.time).toBe(now);
   }));

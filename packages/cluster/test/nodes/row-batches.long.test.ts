@@ -15,6 +15,7 @@ import {
   valueAt,
 } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { scanDevice } from "../../../../test/support/device-reads.ts";
 import { RequestKind } from "../../src/base/request.ts";
 import { GROUP, replicaOf } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
@@ -47,7 +48,7 @@ async function pointsOf(nodes: VirtualNodes, device: string): Promise<readonly (
   const { storage } = replicaOf(leaderOf(nodes), leaderOf(nodes).cluster.data.placeOf(device).group);
   const request = { device, measurements: ["s"], range: { from: MIN_TIME, to: MAX_TIME }, descending: false };
   const batches = await nodes.during(
-    Array.fromAsync(storage.scanDevice({ ...request, signal: new AbortController().signal })),
+    Array.fromAsync(scanDevice(storage, { ...request, signal: new AbortController().signal })),
   );
   return batches.flatMap(({ rows, times, columns: [column] }) =>
     Array.from(

@@ -3,6 +3,7 @@ import type { RequestId } from "@ringtide/common";
 import { encodeCommand, encodeWrittenRows, type LooseValue, type WrittenRow } from "@ringtide/engine";
 import { DataType, MAX_TIME, MIN_TIME, timeAt, valueAt } from "@ringtide/tsfile";
 import { beforeAll, expect, it } from "vitest";
+import { scanDevice } from "../../../../test/support/device-reads.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
 
 /** Tests rows without a timestamp, on simulated nodes whose clocks jump and whose leaders change. */
@@ -53,18 +54,16 @@ async function rowsOf(device: string): Promise<(readonly [time: bigint, value: u
   const range = { from: MIN_TIME, to: MAX_TIME };
   const { signal } = new AbortController();
   const found: (readonly [bigint, unknown])[] = [];
-  for await (const { rows, times, columns } of storage?.scanDevice({
+  if (storage === undefined) return found;
+  for await (const { rows, times, columns } of scanDevice(storage, {
     device,
     measurements: ["s"],
     range,
     descending: false,
     signal,
-  }) ?? [])
+  }))
     for (let i = 0; i < rows; i++)
-      found.push([
-        times === undefined ? 0n : timeAt(times, i),
-        columns[0] === undefined ? null : valueAt(columns[0], i),
-      ]);
+      found.push([timeAt(times, i), columns[0] === undefined ? null : valueAt(columns[0], i)]);
   return found;
 }
 

@@ -1,5 +1,6 @@
 import { type Net, RingtideError } from "@ringtide/common";
 import { expect, it } from "vitest";
+import { scanDevice } from "../../../../test/support/device-reads.ts";
 import { withServerStreams } from "../support/changed-streams.ts";
 import { GROUP, writeCommand } from "../support/nodes.ts";
 import { formSmall, leaveBehind, SHORT } from "../support/small-logs.ts";
@@ -42,7 +43,7 @@ async function counts(nodes: VirtualNodes, id: number): Promise<readonly number[
     let rows = 0;
     const range = { from: 0n, to: 1000n };
     const { storage } = nodes.replica(id);
-    for await (const batch of storage.scanDevice({ device, measurements: ["s"], range, descending: false, signal }))
+    for await (const batch of scanDevice(storage, { device, measurements: ["s"], range, descending: false, signal }))
       rows += batch.rows;
     all.push(rows);
   }

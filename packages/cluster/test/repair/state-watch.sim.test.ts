@@ -2,6 +2,7 @@ import { type ClusterNode, stateDifference } from "@ringtide/cluster";
 import { encodeCommand } from "@ringtide/engine";
 import { timeAt } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { scanDevice } from "../../../../test/support/device-reads.ts";
 import { GROUP, replicaOf, writeCommand } from "../support/nodes.ts";
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
@@ -50,7 +51,7 @@ async function timesAt(node: ClusterNode): Promise<readonly bigint[]> {
   const range = { from: 0n, to: 100n };
   const request = { device: "root.a.d", measurements: ["s"], range, descending: false };
   const times: bigint[] = [];
-  const scan = replicaOf(node, GROUP).storage.scanDevice({ ...request, signal: new AbortController().signal });
+  const scan = scanDevice(replicaOf(node, GROUP).storage, { ...request, signal: new AbortController().signal });
   for await (const batch of scan)
     if (batch.times !== undefined) for (let i = 0; i < batch.rows; i++) times.push(timeAt(batch.times, i));
   return times;

@@ -1,5 +1,6 @@
 import type { ClusterNode, ClusterOptions, Served } from "@ringtide/cluster";
 import { type Clock, Deadline } from "@ringtide/common";
+import { lastOfDevice } from "../../../../test/support/device-reads.ts";
 import { GROUP, writeCommand } from "./nodes.ts";
 
 const DEVICE = "root.a.d";
@@ -7,7 +8,7 @@ const DEVICE = "root.a.d";
 /** The query fragment of these tests. Returns the last value of the only series, or nothing. */
 export const readLast: ClusterOptions["runFragment"] = async function* (_fragment, reader) {
   const isThere = reader.schema.find(DEVICE, "s") !== undefined;
-  const [point] = isThere ? await reader.lastOfDevice(DEVICE, ["s"]) : [];
+  const [point] = isThere ? await lastOfDevice(reader, DEVICE, ["s"]) : [];
   yield new TextEncoder().encode(point === undefined ? "" : String(point.value));
 };
 

@@ -1,4 +1,5 @@
 import type { ClusterNode, ClusterOptions } from "@ringtide/cluster";
+import { scanDevice } from "../../../../test/support/device-reads.ts";
 import { GROUP, replicaOf, writeCommand } from "./nodes.ts";
 import type { Start, VirtualNodes } from "./virtual-nodes.ts";
 
@@ -44,7 +45,7 @@ export function writeLarge(node: ClusterNode, time: number): Promise<unknown> {
 /** Times of the rows in the node's replica. */
 export async function timesAt(node: ClusterNode): Promise<number[]> {
   const times: number[] = [];
-  const scan = replicaOf(node, GROUP).storage.scanDevice({
+  const scan = scanDevice(replicaOf(node, GROUP).storage, {
     device: "root.a.d",
     measurements: ["s"],
     range: { from: 0n, to: 1_000_000n },

@@ -13,9 +13,9 @@ import {
   sliceBatch,
   type TimeVector,
 } from "@ringtide/tsfile";
-import type { DeviceScanRequest, SeriesStatistics, TimeRange } from "../api.ts";
+import type { SeriesStatistics, StatisticsOf, TimeRange } from "../api.ts";
 import type { FileBlocks } from "../files/file-blocks.ts";
-import type { CapturedDevice } from "../scanning/device-queue.ts";
+import { type CapturedDevice, NO_ID } from "../scanning/device-queue.ts";
 import { oneRun } from "../scanning/run-collector.ts";
 import type { ScanBatch, ScanOutput, ScanRequest, StatisticsEntry, StatisticsUse } from "../scans.ts";
 import { clustersOf, mergeSources, rowsOfWidth } from "../sources/merge.ts";
@@ -42,7 +42,6 @@ import {
   type IndexedFile,
   indexesOf,
   type ReadLimits,
-  sourcesOf,
 } from "./eras.ts";
 import { piecesByEra } from "./pieces.ts";
 
@@ -75,7 +74,7 @@ export async function* scanOneDevice(
   const range = { from: device.from, to: request.range.to };
   if (pacer.isDue) await pacer.pace();
   signal.throwIfAborted();
-  if (range.from > range.to || needsDevice?.(device.at) === false) return;
+  if (device.id === NO_ID || range.from > range.to || needsDevice?.(device.at) === false) return;
   const snapshot = { deviceId: device.id, files, inMemory, deletions };
   const indexes = cachedIndexesOf(snapshot, range) ?? (await indexesOf(snapshot, range));
   const read: DeviceRead = { device, indexes, request, range, limits, pacer };
@@ -253,47 +252,11 @@ async function* scanEachSeries(
   if (entries.length > 0) yield { kind: "statistics", entries };
 }
 
-interface Scan {
-  readonly wanted: readonly Wanted[];
-  readonly range: TimeRange;
-  readonly descending: boolean;
-  readonly signal: AbortSignal;
-  readonly needsBlock: DeviceScanRequest["needsBlock"];
-  readonly blocks: DeviceScanRequest["blocks"];
-}
-
-/**
- * Yields the rows in the range in which a wanted series has a value, in bounded batches. Throws the signal's reason
- * when it is aborted.
- */
-export async function* scanDevice(
-  snapshot: DeviceSnapshot,
-  scan: Scan,
-  limits: ReadLimits,
-  pacer: Pacer,
-): AsyncGenerator<ColumnBatch> {
-  const { wanted, range, descending, signal, needsBlock, blocks } = scan;
-  const { deletions } = snapshot;
-  const targetRows = rowsOfWidth(limits.targetRows, wanted.length);
-  signal.throwIfAborted();
-  const all = await sourcesOf(snapshot, range);
-  countInRange(blocks, all, wanted, range);
-  for (const era of erasOf(all, wanted, range, descending)) {
-    const sources = needsBlock === undefined ? era.sources : neededOf(era.sources, wanted, needsBlock);
-    const merged = mergeSources({ ...era, sources, wanted, deletions, descending, targetRows, pacer, blocks });
-    for await (const rows of merged) {
-      signal.throwIfAborted();
-      await pacer.pace();
-      yield* cut(descending ? reverseBatch(withoutEmptyRows(rows)) : withoutEmptyRows(rows), limits.maxBatchRows);
-    }
-  }
-}
-
 /** Filters out the sources that are not needed. Overlapping sources are all kept: each may hide values of another. */
 function neededOf(
   sources: readonly Source[],
   wanted: readonly Wanted[],
-  needsBlock: NonNullable<DeviceScanRequest["needsBlock"]>,
+  needsBlock: (statisticsOf: StatisticsOf) => boolean,
 ): readonly Source[] {
   const isNeeded = (source: Source) =>
     needsBlock((i) => {
@@ -374,12 +337,4 @@ function addEra(
     end = lastTime;
   }
   return true;
-}
-
-export async function statisticsOf(
-  snapshot: DeviceSnapshot,
-  wanted: readonly Wanted[],
-  asked: AskedColumns,
-): Promise<ReturnType<typeof statisticsIn>> {
-  return statisticsIn(snapshot, await indexesOf(snapshot, asked.range), wanted, asked);
 }

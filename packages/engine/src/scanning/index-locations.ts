@@ -49,11 +49,6 @@ export class IndexLocations {
     }
   }
 
-  /** False if the device was created or replaced after the scan began. Its ranges are then unknown. */
-  knows({ position, id }: { readonly position: number; readonly id: number }): boolean {
-    return this.#deviceIds[position] === id;
-  }
-
   /** Returns a function that finds a device's range in each of these loaded files. It reuses its result. */
   inAll(files: readonly DataFile[]): (device: CapturedDevice) => readonly (Range | undefined)[] {
     const all = files.map((file) => this.#ranges.get(file) as IndexRanges);

@@ -1,5 +1,6 @@
 import { type ColumnStatistics, computeStatistics, type Value } from "@ringtide/tsfile";
 import { expect } from "vitest";
+import { lastOfDevice, scanDevice, statisticsOfDevice } from "../../../../test/support/device-reads.ts";
 import type { SeriesPiece, TimeRange } from "../../src/api.ts";
 import type { Engine } from "../../src/engine.ts";
 import { collect, rowsOf } from "./blocks.ts";
@@ -96,7 +97,7 @@ export async function compareDevice(engine: Engine, model: Model, device: string
   const range = randomRange(random);
   const rows = model.rows(device, measurements, range);
   for (const descending of [false, true]) {
-    const batches = await collect(engine.scanDevice({ device, measurements, range, descending, signal }));
+    const batches = await collect(scanDevice(engine, { device, measurements, range, descending, signal }));
     expect(rowsOf(batches)).toEqual(descending ? rows.toReversed() : rows);
   }
   for (const measurement of all) await compareSeries(engine, model, device, measurement, range);
@@ -110,8 +111,8 @@ async function compareSeries(engine: Engine, model: Model, device: string, measu
     const pieces = await collect(engine.pieces(request));
     expectSummary(summaryOf(pieces), points);
   }
-  const [parts] = await engine.statistics({ device, measurements: [measurement], range });
+  const [parts] = await statisticsOfDevice(engine, { device, measurements: [measurement], range });
   if (parts !== undefined) expectSummary(summaryOf(parts.map((part) => ({ kind: "statistics", ...part }))), points);
   const last = model.points(device, measurement, { from: -(2n ** 63n), to: 2n ** 63n - 1n }).at(-1);
-  expect(await engine.lastOfDevice(device, [measurement])).toEqual([last && { time: last[0], value: last[1] }]);
+  expect(await lastOfDevice(engine, device, [measurement])).toEqual([last && { time: last[0], value: last[1] }]);
 }

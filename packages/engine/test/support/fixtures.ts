@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { afterEach, expect } from "vitest";
+import { scanDevice } from "../../../../test/support/device-reads.ts";
 import type { DeviceBlock } from "../../src/api.ts";
 import { block, collect, range, rowsOf } from "./blocks.ts";
 import { Host, type HostOptions } from "./host.ts";
@@ -55,7 +56,7 @@ export function insert(host: Host, ...blocks: readonly DeviceBlock[]): void {
 }
 
 export function scan(host: Host, device = DEVICE) {
-  return host.engine.scanDevice({ device, measurements: ["s"], range: ALWAYS, descending: false, signal });
+  return scanDevice(host.engine, { device, measurements: ["s"], range: ALWAYS, descending: false, signal });
 }
 
 export async function rows(host: Host, device = DEVICE) {

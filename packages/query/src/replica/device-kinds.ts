@@ -6,7 +6,7 @@ import { levelOfNodes } from "../operators/aggregate-columns.ts";
 import { leafSeries } from "../plan/range.ts";
 import { measurementKey } from "../resumed.ts";
 import { comparePaths, filtersEachDevice, isSkipped, seriesBytes } from "../series.ts";
-import type { NamedSeries } from "./alias-reader.ts";
+import type { NamedSeries } from "./alias-schema.ts";
 import { nodesOf, type SeriesPattern } from "./device-paths.ts";
 import { isForWildcards, type ReplicaContext, resolvedAs } from "./resolve.ts";
 import { storedTagOf, tagGroupOf } from "./series-tags.ts";

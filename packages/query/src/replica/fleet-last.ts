@@ -1,7 +1,6 @@
 import type { LastVisitor } from "@ringtide/engine";
 import { MAX_TIME, type Point, type Value } from "@ringtide/tsfile";
 import type { DeviceKind } from "./device-kinds.ts";
-import { HeldValues } from "./held-values.ts";
 import { LastRows } from "./last-rows.ts";
 import { compileTimeFilter, lastPassing, passes } from "./nearest-point.ts";
 import type { ReplicaContext } from "./resolve.ts";
@@ -11,6 +10,100 @@ import { type DeviceList, deviceLists, type FoundDevices, partOfList } from "./s
 const MEMORY_PARTS = 4;
 /** A point's value, and its time if that differs from the other times of its device. */
 const POINT_BYTES = 32;
+
+/** The tags of cells. */
+const NUMBER = 0;
+const NULL = 1;
+const BOOLEAN = 2;
+/** A bigint that a double holds exactly. */
+const INTEGER = 3;
+/** The cell has a position in the list of strings and other bigints. */
+const LISTED = 4;
+
+const PAGE_BITS = 13;
+const PAGE_CELLS = 2 ** PAGE_BITS;
+const IN_PAGE = PAGE_CELLS - 1;
+/** The first page starts with this many cells, because most results are small. */
+const FIRST_CELLS = 256;
+const NUMBER_BYTES = 8;
+const LISTED_BYTES = 32;
+
+/**
+ * A growing list of values of any type. Numbers are stored in typed arrays, without an object for each. It grows by pages,
+ * so that it never needs its memory twice.
+ */
+class ValueList {
+  length = 0;
+  #page = new Float64Array(FIRST_CELLS);
+  readonly #pages = [this.#page];
+  /** A page of only numbers has no tags. */
+  readonly #tags: (Uint8Array | undefined)[] = [undefined];
+  #capacity = FIRST_CELLS;
+  readonly #listed: Value[] = [];
+  #otherBytes = 0;
+
+  get sizeBytes(): number {
+    return this.length * NUMBER_BYTES + this.#otherBytes;
+  }
+
+  #pushNumber(value: number): void {
+    if (this.length === this.#capacity) this.#grow();
+    this.#page[this.length++ & IN_PAGE] = value;
+  }
+
+  push(value: Value | null | undefined): void {
+    if (typeof value === "number") this.#pushNumber(value);
+    else this.#pushOther(value);
+  }
+
+  #pushOther(value: Exclude<Value, number> | null | undefined): void {
+    if (value === null || value === undefined) {
+      this.#pushTagged(NULL, 0);
+      return;
+    }
+    const number = typeof value === "string" ? Number.NaN : Number(value);
+    if (typeof value === "string" || (typeof value === "bigint" && !Number.isSafeInteger(number))) {
+      this.#pushTagged(LISTED, this.#listed.push(value) - 1);
+      this.#otherBytes += LISTED_BYTES + (typeof value === "string" ? 2 * value.length : 0);
+    } else this.#pushTagged(typeof value === "bigint" ? INTEGER : BOOLEAN, number);
+  }
+
+  #pushTagged(tag: number, number: number): void {
+    const at = this.length;
+    this.#pushNumber(number);
+    const page = at >>> PAGE_BITS;
+    const tags = this.#tags[page] ?? new Uint8Array(PAGE_CELLS);
+    this.#tags[page] = tags;
+    tags[at & IN_PAGE] = tag;
+    this.#otherBytes++;
+  }
+
+  #tagAt(position: number): number {
+    return this.#tags[position >>> PAGE_BITS]?.[position & IN_PAGE] ?? NUMBER;
+  }
+
+  #numberAt(position: number): number {
+    return (this.#pages[position >>> PAGE_BITS] as Float64Array)[position & IN_PAGE] as number;
+  }
+
+  at(position: number): Value | undefined {
+    const tag = this.#tagAt(position);
+    const number = this.#numberAt(position);
+    if (tag === NUMBER) return number;
+    if (tag === NULL) return undefined;
+    if (tag === BOOLEAN) return number === 1;
+    return tag === INTEGER ? BigInt(number) : this.#listed[number];
+  }
+
+  #grow(): void {
+    const page = new Float64Array(PAGE_CELLS);
+    if (this.length < PAGE_CELLS) page.set(this.#page);
+    else this.#tags.push(undefined);
+    this.#page = page;
+    this.#pages[this.length >>> PAGE_BITS] = page;
+    this.#capacity = this.#pages.length * PAGE_CELLS;
+  }
+}
 
 /**
  * The last points of consecutive devices. They are appended in the order of the scan, and a device has only one time if
@@ -23,7 +116,7 @@ class LastPoints implements LastVisitor {
   readonly #spans: Uint32Array;
   /** The time of each device's first point. */
   readonly #times: BigInt64Array;
-  readonly #values = new HeldValues();
+  readonly #values = new ValueList();
   /** By position in `#values`, the times of devices that have several. Undefined until there is such a device. */
   #otherTimes: BigInt64Array | undefined;
   /** 1 for a device that has all its times in `#otherTimes`. */

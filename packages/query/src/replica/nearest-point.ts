@@ -14,16 +14,17 @@ import {
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
-import type { Fragment, ResolvedSeries } from "../model.ts";
-import { ruleFor } from "../operators/fill-rows.ts";
+import type { Fragment } from "../model.ts";
+import { interpolate, ruleFor } from "../operators/fill.ts";
 import { compilePredicate, type RowMask } from "../operators/filter.ts";
-import { interpolate } from "../operators/lines.ts";
+import { byDevice } from "../series.ts";
 import { encodeRows } from "../wire/rows.ts";
 import { storedSeries } from "./device-kinds.ts";
-import { type ReplicaContext, readTogether } from "./resolve.ts";
+import { type ReplicaContext, seriesMessages } from "./resolve.ts";
+import { seriesToRead } from "./selection.ts";
 
 /** Finds single points of the series of one device. All its searches see the device in the same state. */
-export class PointFinder {
+class PointFinder {
   readonly #context: ReplicaContext;
   readonly #device: string;
 
@@ -81,20 +82,19 @@ export async function lastPassing(
 type FillOperation = Extract<Fragment["operation"], { kind: "fill" }>;
 
 /** Sends one row at the FILL timestamp, in which series without a point there are filled. */
-export async function* runFill(
-  context: ReplicaContext,
-  operation: FillOperation,
-  series: readonly ResolvedSeries[],
-): AsyncGenerator<Uint8Array> {
+export async function* runFill(context: ReplicaContext, operation: FillOperation): AsyncGenerator<Uint8Array> {
+  const series = await seriesToRead(context);
+  yield* seriesMessages(context, series);
   if (series.length === 0) return;
-  for await (const part of readTogether(context, series)) {
+  const parts = context.fragment.byDevice ? await byDevice(context.pacer, series) : [{ series }];
+  for (const [number, part] of parts.entries()) {
     const columns: Column[] = [];
     for (const [device, own] of Map.groupBy(part.series.entries(), ([, one]) => one.device)) {
       const finder = new PointFinder(context, device);
       for (const [at, one] of own)
         columns[at] = columnFromValues(one.type, [await filledValue(finder, operation, storedSeries(one))]);
     }
-    yield* encodeRows(part.device, { rows: 1, times: timesFromBigints([operation.time]), columns });
+    yield* encodeRows(number, { rows: 1, times: timesFromBigints([operation.time]), columns });
   }
 }
 

@@ -5,9 +5,9 @@ import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import type { DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
 import { leafSeries } from "../plan/range.ts";
-import { byDevice, columnBytes, isSkipped, seriesBytes } from "../series.ts";
+import { columnBytes, isSkipped, seriesBytes } from "../series.ts";
 import { encodeSeries } from "../wire/message.ts";
-import type { NamedSeries } from "./alias-reader.ts";
+import type { NamedSeries } from "./alias-schema.ts";
 import { tagGroupOf } from "./series-tags.ts";
 
 /** What reads of points need. A task in a worker thread has this too. */
@@ -38,7 +38,7 @@ export interface FragmentThreads extends ScanThreads {
 
 /** The state of a running fragment. */
 export interface ReplicaContext extends ScanContext {
-  readonly reader: EngineReader;
+  readonly reader: Omit<EngineReader, "hold" | "appliedIndex">;
   /** Undefined if everything runs on the event loop. */
   readonly threads?: FragmentThreads | undefined;
   /** The cache of `lastSeries`, shared by all fragments on the node. */
@@ -116,7 +116,7 @@ export function resolvedAs(series: NamedSeries, patterns: number[], fragment: Fr
   };
 }
 
-function matching(text: string, reader: EngineReader): Iterable<Series> {
+function matching(text: string, reader: ReplicaContext["reader"]): Iterable<Series> {
   const pattern = new PathPattern(text);
   if (!pattern.isExact) return reader.schema.match(pattern, { prefix: false });
   if (pattern.nodes.length < 3) return [];
@@ -125,32 +125,12 @@ function matching(text: string, reader: EngineReader): Iterable<Series> {
   return series === undefined ? [] : [series];
 }
 
-/**
- * True if the series still exists with the type that the query resolved. If it was dropped, or recreated with another
- * type, it has no values for this query. Do not await between this check and starting the read.
- */
-export function isThere({ schema }: EngineReader, { device, measurement, type }: ResolvedSeries): boolean {
-  const series = schema.find(device, measurement);
-  return series !== undefined && seriesTypeOf(series) === type;
-}
-
-/** Yields the sets of series that are read together: all of them, or with ALIGN BY DEVICE one device at a time. */
-export async function* readTogether(
-  { fragment, reader, pacer }: ReplicaContext,
-  series: readonly ResolvedSeries[],
-): AsyncGenerator<{ readonly device: number; readonly series: readonly ResolvedSeries[] }> {
-  if (!fragment.byDevice) {
-    yield { device: 0, series };
-    return;
-  }
-  for (const [device, part] of (await byDevice(pacer, series)).entries()) {
-    await pacer.pace();
-    yield { device, series: withFilterSeries(part, fragment, reader) };
-  }
-}
-
 /** Returns the device's selected series, followed by those that only the predicate reads. */
-export function withFilterSeries(part: DeviceSeries, fragment: Fragment, reader: EngineReader): ResolvedSeries[] {
+export function withFilterSeries(
+  part: DeviceSeries,
+  fragment: Fragment,
+  reader: ReplicaContext["reader"],
+): ResolvedSeries[] {
   const named = new Set(leafSeries(fragment.predicate).flat());
   for (const { measurement } of part.series) named.delete(measurement);
   const others = [...named].flatMap((name) => reader.schema.find(part.device, name) ?? []);

@@ -1,20 +1,18 @@
-import { asRingtideError, type Clock, msText, RingtideError, yieldTurn } from "@ringtide/common";
+import { asRingtideError, type Clock, msText, nearestTtlPath, RingtideError, yieldTurn } from "@ringtide/common";
 import type { BlockCounts, EngineReader } from "@ringtide/engine";
 import { type FragmentMemory, MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
+import type { Fragment } from "../model.ts";
 import { decodeFragment } from "../wire/fragment.ts";
 import { encodeCounts } from "../wire/message.ts";
-import { AliasReader } from "./alias-reader.ts";
+import { AliasSchema } from "./alias-schema.ts";
 import { countSeries, listChildren, listDevices, listSeries } from "./browse.ts";
-import { CountingReader } from "./counting-reader.ts";
-import { ExpiringReader } from "./expiring-reader.ts";
 import { runLast } from "./last.ts";
-import { runSelect } from "./pipeline/run-select.ts";
 import { runFill } from "./nearest-point.ts";
-import { type ReplicaContext, type ScanThreads, seriesMessages } from "./resolve.ts";
-import { seriesToRead } from "./selection.ts";
+import { runSelect } from "./pipeline/run-select.ts";
+import type { ReplicaContext, ScanThreads } from "./resolve.ts";
 import { countTypes } from "./series-types.ts";
 import { listTags, summarize } from "./summary.ts";
-import { VisibleReader } from "./visible-reader.ts";
+import { VisibleSchema } from "./visible-schema.ts";
 
 /** The resources that all fragments on a node share. */
 export interface FragmentHost {
@@ -47,14 +45,10 @@ export async function* runFragment(
   const pacer = new QueryPacer(clock, signal);
   if (fragment.length > LONG_FRAGMENT_BYTES) await yieldTurn(clock);
   const decoded = decodeFragment(fragment);
-  const { expired, visible } = decoded;
-  const expiring = expired.length === 0 ? undefined : new ExpiringReader(reader, expired);
-  const alive = expiring ?? reader;
-  const seen = visible === undefined ? alive : new VisibleReader(alive, visible);
   const budget = new MemoryBudget(decoded.maxMemoryBytes, memory);
   if (progress !== undefined) progress.heldBytes = () => budget.heldBytes;
   const blocks = decoded.countsBlocks ? { inRange: 0, decoded: 0, rows: 0, files: new Set<object>() } : undefined;
-  const read = blocks === undefined ? seen : new CountingReader(seen, blocks);
+  const read = fragmentReader(reader, decoded, blocks);
   const { lastSeries, derived } = memory;
   const taskValues = pool?.testTaskValues ?? TASK_VALUES;
   const threads = pool && { ...pool, taskValues, encoded: fragment, blocks };
@@ -85,6 +79,26 @@ export async function* runFragment(
     release();
     budget.release(budget.usedBytes);
   }
+}
+
+/**
+ * Applies a fragment's TTLs and block counts to all its reads. To restrict it to the visible subtrees, filtering the schema
+ * is enough, because queries find series only there.
+ */
+function fragmentReader(
+  reader: EngineReader,
+  { expired, visible }: Fragment,
+  blocks: BlockCounts | undefined,
+): ReplicaContext["reader"] {
+  const floors = new Map(expired.map(({ path, from }) => [path, from]));
+  const floorOf = floors.size === 0 ? undefined : (device: string) => floors.get(nearestTtlPath(floors, device) ?? "");
+  return {
+    group: reader.group,
+    schema: visible === undefined ? reader.schema : new VisibleSchema(reader.schema, visible),
+    scan: (request) => reader.scan({ ...request, floorOf, blocks }),
+    last: (request, visitor) => reader.last({ ...request, floorOf }, visitor),
+    split: (request, costs) => reader.split?.({ ...request, floorOf }, costs) ?? Promise.resolve(undefined),
+  };
 }
 
 function evictedError(unreadMs: number): RingtideError {
@@ -128,21 +142,12 @@ function messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> {
     case "aggregate":
       return runSelect(withAliases(context), operation);
     case "fill":
-      return fillMessages(withAliases(context), operation);
+      return runFill(withAliases(context), operation);
   }
 }
 
 function withAliases(context: ReplicaContext): ReplicaContext {
   const { fragment, reader } = context;
   const count = fragment.hasProperties === true && reader.schema.hasAliases;
-  return count ? { ...context, reader: new AliasReader(reader) } : context;
-}
-
-async function* fillMessages(
-  context: ReplicaContext,
-  operation: Parameters<typeof runFill>[1],
-): AsyncGenerator<Uint8Array> {
-  const series = await seriesToRead(context);
-  yield* seriesMessages(context, series);
-  yield* runFill(context, operation, series);
+  return count ? { ...context, reader: { ...reader, schema: new AliasSchema(reader.schema) } } : context;
 }

@@ -3,7 +3,7 @@ import { matchAliases, type Series, type TagFilter } from "@ringtide/engine";
 import type { SchemaSearch } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { ACTIVITY_BYTES, Activity } from "./activity.ts";
-import { withOthers } from "./alias-reader.ts";
+import { withOthers } from "./alias-schema.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { termsFilter, wordFilter } from "./search-terms.ts";
 import { type Run, type RunFilter, seriesRuns, type Walk } from "./series-runs.ts";

@@ -3,7 +3,17 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nullLogger, utf8Bytes } from "@ringtide/common";
 import { createCompute, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
-import { type Command, Engine, encodeCommand, encodeCompaction, IndexCache } from "@ringtide/engine";
+import {
+  type Command,
+  type DevicesRequest,
+  Engine,
+  type EngineReader,
+  encodeCommand,
+  encodeCompaction,
+  IndexCache,
+  type LastVisitor,
+  type ScanRequest,
+} from "@ringtide/engine";
 import type { Dice } from "@ringtide/testkit/sql-model/dice";
 import {
   type ColumnBatch,
@@ -171,4 +181,34 @@ function piecesOf(series: NaiveSeries, dice: Dice): Point[][] {
     else pieces.push([point]);
   }
   return dice.chance(0.5) ? pieces : [...pieces, ...pieces.slice(0, 1)];
+}
+
+/** Passes all calls on to an engine, and records the requests. */
+export class WatchedReader implements EngineReader {
+  readonly group: number;
+  readonly appliedIndex = 0;
+  readonly schema: EngineReader["schema"];
+  readonly hold: EngineReader["hold"];
+  readonly split: Engine["split"];
+  scans: ScanRequest[] = [];
+  lasts: DevicesRequest[] = [];
+  readonly #engine: Engine;
+
+  constructor(engine: Engine) {
+    this.group = engine.group;
+    this.schema = engine.schema;
+    this.hold = () => engine.hold();
+    this.split = engine.split;
+    this.#engine = engine;
+  }
+
+  scan(request: ScanRequest): ReturnType<Engine["scan"]> {
+    this.scans.push(request);
+    return this.#engine.scan(request);
+  }
+
+  last(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
+    this.lasts.push(request);
+    return this.#engine.last(request, visitor);
+  }
 }

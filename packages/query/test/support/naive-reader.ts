@@ -1,12 +1,9 @@
 import type { GroupNumber, PathPattern } from "@ringtide/common";
 import { splitPath } from "@ringtide/common";
 import type {
-  DeviceScanRequest,
   DevicesRequest,
-  DeviceVisitor,
   EngineReader,
   LastVisitor,
-  PieceRequest,
   ScanBatch,
   ScannedSeries,
   ScanOutput,
@@ -14,16 +11,13 @@ import type {
   SchemaView,
   Series,
   SeriesExtras,
-  SeriesPiece,
   StatisticsEntry,
-  StatisticsRequest,
   TimeRange,
 } from "@ringtide/engine";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import {
   bytesOf,
   type Column,
-  type ColumnBatch,
   columnFromValues,
   computeStatistics,
   type DataType,
@@ -56,13 +50,6 @@ export class NaiveReader implements EngineReader {
   readonly #series: readonly (NaiveSeries & Series)[];
   readonly #batchRows: number;
   readonly #byPath: ReadonlyMap<string, NaiveSeries>;
-
-  /** Leaves every device to the caller. The tests with real engines cover the scans. */
-  async scanDevices({ devices }: DevicesRequest, visitor: Pick<DeviceVisitor, "skipped">): Promise<void> {
-    for (const at of devices.keys()) visitor.skipped(at);
-  }
-
-  readonly lastOfDevices = this.scanDevices;
 
   hold(): () => void {
     this.openStreams++;
@@ -173,69 +160,6 @@ export class NaiveReader implements EngineReader {
       const series = this.#byPath.get(pathOf({ device, measurement }));
       return series !== undefined && seriesTypeOf(series) === type ? within(series.points, { from, to }) : [];
     });
-  }
-
-  async *scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch> {
-    this.openStreams++;
-    try {
-      const series = request.measurements.map((name) => this.#find(request.device, name));
-      const rows = new Map<bigint, (Value | undefined)[]>();
-      series.forEach((one, column) => {
-        for (const { time, value } of within(one.points, request.range)) {
-          const row = rows.get(time) ?? series.map(() => undefined);
-          row[column] = value;
-          rows.set(time, row);
-        }
-      });
-      const sorted = [...rows].sort(([a], [b]) => (a < b !== request.descending ? -1 : 1));
-      for (const part of parts(sorted, this.#batchRows, ([time]) => time)) {
-        request.signal.throwIfAborted();
-        yield {
-          rows: part.length,
-          times: timesFromBigints(part.map(([time]) => time)),
-          columns: series.map((one, column) =>
-            columnFromValues(
-              one.type,
-              part.map(([, values]) => values[column]),
-            ),
-          ),
-        };
-      }
-    } finally {
-      this.openStreams--;
-    }
-  }
-
-  async *pieces(request: PieceRequest): AsyncGenerator<SeriesPiece> {
-    const series = this.#find(request.device, request.measurement);
-    const points = within(series.points, request.range);
-    for (const part of parts(points, this.#batchRows, (point) => point.time)) {
-      const times = timesFromBigints(part.map((point) => point.time));
-      const column = columnFromValues(
-        series.type,
-        part.map((point) => point.value),
-      );
-      const [first] = part;
-      const last = part.at(-1);
-      if (first !== undefined && last !== undefined && request.useStatistics?.(first.time, last.time) === true) {
-        yield { kind: "statistics", base: times.base, statistics: computeStatistics(column, times) };
-      } else yield { kind: "points", batch: { rows: part.length, times, columns: [column] } };
-    }
-  }
-
-  /** There are no statistics: all points are read. */
-  async statistics({ measurements }: StatisticsRequest) {
-    return measurements.map(() => undefined);
-  }
-
-  async lastOfDevice(device: string, measurements: readonly string[]): Promise<(Point | undefined)[]> {
-    return measurements.map((measurement) => this.#find(device, measurement).points.at(-1));
-  }
-
-  #find(device: string, measurement: string): NaiveSeries {
-    const series = this.#series.find((one) => one.device === device && one.measurement === measurement);
-    if (series === undefined) throw new Error(`no series ${device}.${measurement}`);
-    return series;
   }
 }
 

@@ -1,5 +1,5 @@
 import { hasCode } from "@ringtide/common";
-import type { DevicesRequest, ScanOutput, ScanPlanner, ScanRequest, SkippingLastVisitor } from "@ringtide/engine";
+import type { DevicesRequest } from "@ringtide/engine";
 import type { ScanThreads } from "@ringtide/query";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { randomFleetFixed, randomFleetQuestion } from "@ringtide/testkit/sql-model/fleet-questions";
@@ -14,8 +14,7 @@ import { type FleetWrite, randomFleet } from "@ringtide/testkit/sql-model/random
 import { askFixed } from "@ringtide/testkit/sql-model/random-last";
 import { type Piece, type RandomData, STORAGE_GROUPS } from "@ringtide/testkit/sql-model/random-series";
 import { columnFromValues, plainRow, RowBuilder, SeriesType, storedType, timesFromBigints } from "@ringtide/tsfile";
-import { PassingReader } from "../../src/replica/passing-reader.ts";
-import { Engines } from "./engines.ts";
+import { Engines, WatchedReader } from "./engines.ts";
 import { pathOf } from "./naive-reader.ts";
 import { answerOf } from "./questions.ts";
 import { TestCluster } from "./test-cluster.ts";
@@ -31,28 +30,13 @@ export class FleetOutcomes {
   undecided = 0;
   /** Runs with little memory that ended in QUERY_TOO_LARGE. */
   refused = 0;
-  /** Of the compared runs: those that scanned several devices, did so repeatedly in a group, or called `lastOfDevices`. */
+  /** Of the compared runs: those that scanned several devices, did so repeatedly in a group, or read their last points. */
   scanned = 0;
   scannedInParts = 0;
   streamedLast = 0;
 }
 
-/** Counts the reads of many devices. */
-class WatchedReader extends PassingReader {
-  scans = 0;
-  lasts = 0;
-  readonly planner = this.reader.planner as ScanPlanner;
-
-  override scan(request: ScanRequest): AsyncGenerator<ScanOutput> {
-    if (request.devices.length > 1) this.scans++;
-    return super.scan(request);
-  }
-
-  override lastOfDevices(request: DevicesRequest, visitor: SkippingLastVisitor): Promise<void> {
-    this.lasts++;
-    return super.lastOfDevices(request, visitor);
-  }
-}
+const isOfMany = ({ devices }: DevicesRequest): boolean => devices.length > 1;
 
 /** Runs random queries over random fleets in real storage, and throws at the first wrong result. */
 export async function askFleets(
@@ -126,7 +110,10 @@ class FleetAsker {
 
   async #answer(sql: string): ReturnType<typeof answerOf> {
     const { maxMemoryBytes } = this.#cluster;
-    for (const reader of this.#readers) [reader.scans, reader.lasts] = [0, 0];
+    for (const reader of this.#readers) {
+      reader.scans = [];
+      reader.lasts = [];
+    }
     this.#isRefused = false;
     return await answerOf(this.#cluster, sql, "UTC").catch((error: unknown) => {
       this.#isRefused = hasCode(error, "QUERY_TOO_LARGE") && maxMemoryBytes < this.#defaultMemoryBytes;
@@ -142,9 +129,9 @@ class FleetAsker {
     else if (difference !== undefined) return false;
     else {
       outcomes.compared++;
-      if (this.#readers.some(({ scans }) => scans > 0)) outcomes.scanned++;
-      if (this.#readers.some(({ scans }) => scans > 1)) outcomes.scannedInParts++;
-      if (this.#readers.some(({ lasts }) => lasts > 0)) outcomes.streamedLast++;
+      if (this.#readers.some(({ scans }) => scans.some(isOfMany))) outcomes.scanned++;
+      if (this.#readers.some(({ scans }) => scans.filter(isOfMany).length > 1)) outcomes.scannedInParts++;
+      if (this.#readers.some(({ lasts }) => lasts.some(isOfMany))) outcomes.streamedLast++;
     }
     return true;
   }

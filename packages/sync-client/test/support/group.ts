@@ -24,6 +24,7 @@ import {
   timesFromNumbers,
   valueAt,
 } from "@ringtide/tsfile";
+import { scanDevice } from "../../../../test/support/device-reads.ts";
 
 export const GROUP = 16;
 export const SLOT_STRATEGY = { name: "device-hash", slotCount: 10_000, salt: 2333 } as const;
@@ -130,7 +131,7 @@ export class Group {
     const { signal } = new AbortController();
     const range = { from: MIN_TIME, to: MAX_TIME };
     const rows: (readonly [bigint, unknown])[] = [];
-    for await (const { rows: count, times, columns } of this.engine.scanDevice({
+    for await (const { rows: count, times, columns } of scanDevice(this.engine, {
       ...{ device, measurements: ["s"], range, descending: false, signal },
     }))
       for (let row = 0; row < count; row++)

@@ -1,10 +1,10 @@
 import type { Pacer } from "@ringtide/common";
 import { clampedOffset, EMPTY_STATISTICS } from "@ringtide/tsfile";
-import type { TimeRange } from "../../api.ts";
+import type { StatisticsOf, TimeRange } from "../../api.ts";
 import type { DataFile } from "../../files/data-file.ts";
 import { type FileBlocks, FileSource } from "../../files/file-blocks.ts";
 import type { CapturedDevice } from "../../scanning/device-queue.ts";
-import type { ScanTask, SlicedRead, SlicedRequest, TimeSlice } from "../../scans.ts";
+import type { StatisticsUse } from "../../scans.ts";
 import { columnOfSeries, loadWanted, type Source, type Wanted } from "../../sources/source.ts";
 import type { TaskWriter } from "./task-writer.ts";
 
@@ -12,6 +12,20 @@ import type { TaskWriter } from "./task-writer.ts";
 export interface IndexedDevice {
   readonly device: CapturedDevice;
   readonly inFiles: readonly { readonly file: DataFile; readonly blocks: FileBlocks }[];
+}
+
+interface SlicedRequest {
+  readonly range: TimeRange;
+  /** These two only serve to estimate the work. See `ScanRequest`. */
+  readonly takesStatistics: StatisticsUse["takesSpan"] | undefined;
+  readonly needsBlock: ((statisticsOf: StatisticsOf) => boolean) | undefined;
+}
+
+interface TimeSlice {
+  readonly range: TimeRange;
+  readonly values: number;
+  /** The memory of the blocks that are decoded at the same time. */
+  readonly decodedBytes: number;
 }
 
 /** The cost of passing a block to a thread, in values: a fixed part, and one for each column of its header. */
@@ -22,8 +36,8 @@ const MIN_BLOCKS = 8;
 const VALUE_BYTES = 8;
 const BLOCKS_PER_STEP = 64;
 
-/** Divides a read of long series by time. See `SlicedRead`. */
-export class SlicedDevices implements SlicedRead {
+/** Divides a read of long series by time. All slices see the same state of the devices. */
+export class SlicedDevices {
   readonly #request: SlicedRequest;
   readonly #devices: readonly IndexedDevice[];
   readonly #pacer: Pacer;
@@ -34,6 +48,7 @@ export class SlicedDevices implements SlicedRead {
     this.#pacer = pacer;
   }
 
+  /** Estimates the work that a thread would take over. Stops counting at `enough`. */
   async values(enough: number): Promise<number> {
     let values = 0;
     await this.#visit((source, decoded) => {
@@ -45,6 +60,7 @@ export class SlicedDevices implements SlicedRead {
     return values;
   }
 
+  /** Divides the range into consecutive slices. They depend only on the data and on `taskValues`. */
   async slices(taskValues: number): Promise<readonly TimeSlice[]> {
     const blocks: { readonly base: bigint; readonly first: number; readonly values: number }[] = [];
     const largest = this.#devices.map(() => 0);
@@ -72,8 +88,7 @@ export class SlicedDevices implements SlicedRead {
     return [...slices, { range: { from, to: this.#request.range.to }, values, decodedBytes }];
   }
 
-  async addTo(task: ScanTask, range: TimeRange): Promise<void> {
-    const writer = task as TaskWriter;
+  async addTo(writer: TaskWriter, range: TimeRange): Promise<void> {
     for (const { device, inFiles } of this.#devices) {
       const isWanted = (source: Source) => isNeeded(source, device, range);
       writer.beginDevice(device, range);

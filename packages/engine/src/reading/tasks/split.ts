@@ -180,7 +180,7 @@ export class ScanSplitter {
       ? statistics?.takesSpan.bind(statistics)
       : undefined;
     const blockTest = unit.length === 1 ? needsBlock?.bind(request, unit[0] as number) : undefined;
-    return new SlicedDevices({ ...request, takesStatistics, needsBlock: blockTest }, devices, this.#pacer);
+    return new SlicedDevices({ range, takesStatistics, needsBlock: blockTest }, devices, this.#pacer);
   }
 
   /** A task gets one time slice of a long unit, or several shorter units. */

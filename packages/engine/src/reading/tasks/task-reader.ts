@@ -1,34 +1,17 @@
 import { assert, ByteReader, type Pacer, type SharedFile } from "@ringtide/common";
 import { type ColumnBatch, openBlock, type Range } from "@ringtide/tsfile";
-import type { BlockCounts, EngineReader, TimeRange } from "../../api.ts";
+import type { BlockCounts, TimeRange } from "../../api.ts";
 import { type FileBlocks, memberBlocks } from "../../files/file-blocks.ts";
 import { CapturedDevice } from "../../scanning/device-queue.ts";
 import { FleetScan } from "../../scanning/fleet-scan.ts";
 import { DecodedSource } from "../../scanning/memory-rows.ts";
-import { DeviceRun } from "../../scanning/scan-devices.ts";
-import type {
-  DevicesRequest,
-  DeviceVisitor,
-  ScannedSeries,
-  ScanOutput,
-  ScanRequest,
-  TaskCounts,
-  TaskData,
-} from "../../scans.ts";
-import { blockSource, type Deletion, type Source, type Wanted } from "../../sources/source.ts";
+import type { DevicesRequest, ScanOutput, ScanRequest, TaskCounts, TaskData } from "../../scans.ts";
+import { blockSource, type Deletion, type Source } from "../../sources/source.ts";
 import { decodeDeletion } from "../../store/records.ts";
-import { scanDevice, scanOneDevice, statisticsOf } from "../device-scan.ts";
-import type { DeviceSnapshot, IndexedFile } from "../eras.ts";
-import { seriesPieces } from "../pieces.ts";
+import { scanOneDevice } from "../device-scan.ts";
+import type { IndexedFile } from "../eras.ts";
 import { TaskFile } from "./task-file.ts";
 import { Tag } from "./task-writer.ts";
-
-/** A device of a `SlicedRequest`. Reads identify its series by `names`, which may be aliases. */
-interface SlicedDevice {
-  readonly path: string;
-  readonly names: readonly string[];
-  readonly series: readonly ScannedSeries[];
-}
 
 /** A device as `TaskWriter` has written it. */
 interface SentDevice {
@@ -108,58 +91,6 @@ export class TaskReader {
     });
   }
 
-  /** Scans the devices of a `FleetTask`. The request lists only those. */
-  async scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void> {
-    const run = new DeviceRun({ ...request, ...this.#counting }, visitor, this.#pacer);
-    for (let at = 0; at < request.devices.length; ) {
-      for (; at < request.devices.length && !run.isFull; at++) {
-        const sent = this.#nextDevice();
-        run.add(capturedOf(sent, request, at), this.#files, sent.ranges);
-      }
-      if (!(await run.visit())) return;
-    }
-  }
-
-  /** Returns a reader for the next slice that `SlicedRead.addTo` has added. */
-  next(devices: readonly SlicedDevice[]): Pick<EngineReader, "scanDevice" | "pieces" | "statistics"> {
-    const byPath = new Map(
-      devices.map(({ path, names, series }) => {
-        const sent = this.#nextDevice();
-        const { wanted } = new CapturedDevice(0, series, sent.ids, 0);
-        return [path, { sent, byName: new Map(names.map((name, at) => [name, wanted[at] as Wanted])) }];
-      }),
-    );
-    const find = ({ device, range }: { device: string; range: TimeRange }, names: readonly string[]) => {
-      const found = byPath.get(device);
-      assert(found !== undefined, "a task reads only its own devices");
-      return { ...snapshotOf(found.sent, range), wanted: names.map((name) => found.byName.get(name) as Wanted) };
-    };
-    const [{ limits }, pacer, blocks] = [this.#data, this.#pacer, this.#blocks];
-    return {
-      scanDevice: (request) => {
-        const { snapshot, range, wanted } = find(request, request.measurements);
-        return scanDevice(
-          snapshot,
-          { ...request, needsBlock: request.needsBlock, wanted, range, blocks },
-          limits,
-          pacer,
-        );
-      },
-      pieces: (request) => {
-        const { snapshot, range, wanted } = find(request, [request.measurement]);
-        return seriesPieces(snapshot, wanted[0] as Wanted, { ...request, range, ...this.#counting }, limits, pacer);
-      },
-      statistics: (request) => {
-        const { snapshot, range, wanted } = find(request, request.measurements);
-        return statisticsOf(snapshot, wanted, { ...request, range, ...this.#counting });
-      },
-    };
-  }
-
-  get #counting(): { readonly blocks?: BlockCounts } {
-    return this.#blocks === undefined ? {} : { blocks: this.#blocks };
-  }
-
   #nextDevice(): SentDevice {
     const reader = this.#reader;
     const ids = new Uint32Array(1 + reader.u32());
@@ -223,14 +154,4 @@ function capturedOf(
   device.deletions = deletions;
   device.from = floor !== undefined && floor > range.from ? floor : range.from;
   return device;
-}
-
-function snapshotOf(device: SentDevice, asked: TimeRange): { snapshot: DeviceSnapshot; range: TimeRange } {
-  const { id: deviceId, floor = asked.from, inFiles, inMemory, deletions } = device;
-  if (floor > asked.to) return { snapshot: { deviceId, files: [], inMemory: [], deletions }, range: asked };
-  const files = inFiles.map((blocks): IndexedFile => ({ mayHaveTimes: () => true, blocksOf: async () => blocks }));
-  return {
-    snapshot: { deviceId, files, inMemory, deletions },
-    range: floor > asked.from ? { ...asked, from: floor } : asked,
-  };
 }

@@ -1,20 +1,6 @@
 import type { PathPattern } from "@ringtide/common";
-import {
-  type DeviceFacts,
-  type DeviceScanRequest,
-  type EngineReader,
-  matchAliases,
-  type PieceRequest,
-  type SchemaView,
-  type Series,
-  type SeriesPiece,
-  type StatisticsRequest,
-  type TagFilter,
-} from "@ringtide/engine";
-import type { ColumnBatch, Point } from "@ringtide/tsfile";
-import { projectColumns } from "../columns.ts";
+import { type DeviceFacts, matchAliases, type SchemaView, type Series, type TagFilter } from "@ringtide/engine";
 import { comparePaths, pathOf } from "../series.ts";
-import { PassingReader } from "./passing-reader.ts";
 
 /** Merges `others` into series that are in path order, without duplicates. */
 export function* withOthers(sorted: Iterable<Series>, others: Iterable<Series>): Generator<Series> {
@@ -33,8 +19,11 @@ export function* withOthers(sorted: Iterable<Series>, others: Iterable<Series>):
 /** `storedPath` is the real path of the series, if `measurement` is an alias. */
 export type NamedSeries = Series & { readonly storedPath?: string };
 
-/** A schema view in which a series that is requested by its alias has that alias as its measurement. */
-class AliasSchema implements SchemaView {
+/**
+ * A schema view in which each alias is a separate series that wildcards do not match. Higher layers therefore need not
+ * know about aliases, and columns have the names that the statement uses.
+ */
+export class AliasSchema implements SchemaView {
   readonly #schema: SchemaView;
   /** Measurements by device and alias. An alias resolves to the same series for the whole query. */
   readonly #names = new Map<string, Map<string, string>>();
@@ -65,12 +54,6 @@ class AliasSchema implements SchemaView {
 
   get hasAliases(): boolean {
     return this.#schema.hasAliases;
-  }
-
-  /** Returns the stored measurement names, or the same array if no alias of the device was used. */
-  stored(device: string, measurements: readonly string[]): readonly string[] {
-    const names = this.#names.get(device);
-    return names === undefined ? measurements : measurements.map((name) => names.get(name) ?? name);
   }
 
   find(device: string, measurement: string): NamedSeries | undefined {
@@ -114,57 +97,4 @@ class AliasSchema implements SchemaView {
   matchDevices(pattern: PathPattern): Iterable<string> {
     return this.#schema.matchDevices(pattern);
   }
-}
-
-/**
- * Reads a replica as if each alias were a separate series that wildcards do not match. Higher layers therefore need not
- * know about aliases, and columns have the names that the statement uses.
- */
-export class AliasReader extends PassingReader {
-  readonly #schema: AliasSchema;
-
-  constructor(reader: EngineReader) {
-    super(reader);
-    this.#schema = new AliasSchema(reader.schema);
-  }
-
-  override get schema(): SchemaView {
-    return this.#schema;
-  }
-
-  override scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch> {
-    const names = this.#schema.stored(request.device, request.measurements);
-    if (names === request.measurements) return super.scanDevice(request);
-    // A series may be requested by both its name and its alias.
-    const measurements = [...new Set(names)];
-    const positions = new Map(measurements.map((name, at) => [name, at]));
-    const places = names.map((name) => positions.get(name) as number);
-    const { needsBlock } = request;
-    const test =
-      needsBlock &&
-      ({
-        needsBlock: (statisticsOf) => needsBlock((column) => statisticsOf(places[column] as number)),
-      } satisfies Partial<DeviceScanRequest>);
-    return withColumns(super.scanDevice({ ...request, measurements, ...test }), places);
-  }
-
-  override pieces(request: PieceRequest): AsyncGenerator<SeriesPiece> {
-    const [measurement = ""] = this.#schema.stored(request.device, [request.measurement]);
-    return super.pieces({ ...request, measurement });
-  }
-
-  override statistics(request: StatisticsRequest): ReturnType<EngineReader["statistics"]> {
-    return super.statistics({ ...request, measurements: this.#schema.stored(request.device, request.measurements) });
-  }
-
-  override lastOfDevice(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {
-    return super.lastOfDevice(device, this.#schema.stored(device, measurements));
-  }
-}
-
-async function* withColumns(
-  batches: AsyncIterable<ColumnBatch>,
-  places: readonly number[],
-): AsyncGenerator<ColumnBatch> {
-  for await (const batch of batches) yield projectColumns(batch, places);
 }
