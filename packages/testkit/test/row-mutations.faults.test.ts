@@ -9,6 +9,7 @@ const BUFFER = "packages/engine/test/row-buffer.long.test.ts";
 const BATCH = "packages/tsfile/test/row-batch.test.ts";
 const ENTRIES = "packages/engine/test/shared-entries.long.test.ts";
 const THREADS = "packages/ingest/test/threads.long.test.ts";
+const LASTS = "packages/engine/test/last-values.test.ts";
 const NODES = "packages/cluster/test/nodes/row-batches.long.test.ts";
 
 it.each([
@@ -26,6 +27,8 @@ it.each([
   ["refused-insert-fails-its-neighbors", ENTRIES, "does not fail its neighbors"],
   ["refused-insert-creates-series", ENTRIES, "would be refused creates no series"],
   ["series-created-before-the-request-table", ENTRIES, "does not recreate a deleted device"],
+  ["cached-last-point-ignores-deletions", LASTS, "the cached last points"],
+  ["cached-last-point-ignores-ttl", LASTS, "the cached last points"],
   ["unknown-id-acknowledged", ENTRIES, "the id of a deleted device"],
   ["delayed-insert-acknowledged-early", NODES, "inserts wait for commit_delay_ms"],
 ])("the tests of rows find the injected bug %s", async (name, file, test) => {

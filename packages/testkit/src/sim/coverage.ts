@@ -231,6 +231,7 @@ export const REPAIR_FLOORS: Floors = {
 /** The minimums for `--scans`. */
 export const SCANS_FLOORS: Floors = {
   "aggregate checked": 3000,
+  "whole writes checked": 2000,
   "task ended before an earlier one": 3000,
   "task cancelled in the queue": 200,
   "thread died": 100,

@@ -111,6 +111,20 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
     what: "a refused insert leaves the series of its earlier rows",
   },
   {
+    name: "cached-last-point-ignores-deletions",
+    file: "packages/engine/src/scanning/last-of-devices.ts",
+    pattern: "search.set(i, time, value, version, record.index);",
+    replacement: "search.set(i, time, value, version, Infinity);",
+    what: "the cached last point of a pack is returned although it was deleted since",
+  },
+  {
+    name: "cached-last-point-ignores-ttl",
+    file: "packages/engine/src/scanning/last-of-devices.ts",
+    pattern: "if (at < 0 || !search.isLater(i, end, version)) continue;",
+    replacement: "if (at < 0 || (end >= device.from && !search.isLater(i, end, version))) continue;",
+    what: "the cached last point of a pack is returned although it has expired since",
+  },
+  {
     name: "unknown-id-acknowledged",
     file: `${COMMANDS}/apply.ts`,
     pattern: "if (!isTaken) declined.push(i);",

@@ -1,6 +1,7 @@
 import type { Mutation } from "../mutation.ts";
 
 const TASKS = "packages/engine/src/reading/tasks";
+const SCAN = "packages/engine/src/reading/scan.ts";
 const QUEUE = "packages/query/src/replica/pipeline/threads.ts";
 
 export const SCAN_MUTATIONS: readonly Mutation[] = [
@@ -10,6 +11,27 @@ export const SCAN_MUTATIONS: readonly Mutation[] = [
     pattern: "devices.push({ device, inFiles });",
     replacement: "devices.push({ device: captureDevice(this.#replica, request, device.at), inFiles });",
     what: "a scan takes the rows in memory later than the files, and misses those that were flushed in between",
+    scenario: "scans",
+  },
+  {
+    name: "series-aggregated-at-different-moments",
+    file: SCAN,
+    pattern: "return scanOneDevice(device, files, request, limits, pacer);",
+    replacement: `if (statistics === undefined || device.series.length === 1) return scanOneDevice(device, files, request, limits, pacer);
+      return (async function* () {
+        for (const [series, one] of device.series.entries())
+          for await (const batch of scan(replica, { ...request, statistics: undefined, seriesOf: () => [one] }, limits, pacer))
+            yield Object.assign(batch, { series });
+      })();`,
+    what: "an aggregate captures a device again for each series, and sees half of a write",
+    scenario: "scans",
+  },
+  {
+    name: "points-searched-at-different-moments",
+    file: SCAN,
+    pattern: "const state = known ?? {",
+    replacement: "const state = {",
+    what: "FILL and LAST with a condition capture a device again for each series, and see half of a write",
     scenario: "scans",
   },
   {

@@ -4,6 +4,7 @@ import type { SeededRandom } from "../../random/seeded-random.ts";
 import { withDeadline } from "../../workload/deadline.ts";
 import { Violation } from "../checks/violation.ts";
 import type { Coverage } from "../coverage.ts";
+import { PAIR_QUERIES, PairedSeries } from "./paired-series.ts";
 import { THREAD_DIED } from "./scan-threads.ts";
 
 /** Devices with a row at every `step`-th time. The long ones get blocks, and those of the fleet are members of packs. */
@@ -51,15 +52,18 @@ interface ScanClientOptions {
 /** Appends rows, and checks aggregates over the acknowledged ones while flushes and compactions move them. */
 export class ScanClient {
   readonly #options: ScanClientOptions;
+  readonly #pairs: PairedSeries;
   #rounds = 0;
 
   constructor(options: ScanClientOptions) {
     this.#options = options;
+    this.#pairs = new PairedSeries(options.session);
   }
 
   async prepare(): Promise<void> {
     const { session } = this.#options;
     await session.execute("SET STORAGE GROUP TO root.scans");
+    await this.#pairs.prepare();
     for (; this.#rounds < 2; this.#rounds++) await session.insert(tabletsOf(this.#rounds));
     await session.execute("FLUSH");
     await session.execute(`DELETE FROM root.scans.*.*.s WHERE time >= ${DELETED.from} AND time <= ${DELETED.to}`);
@@ -75,13 +79,23 @@ export class ScanClient {
       const timeoutMs = random.chance(0.2) ? random.between(0, OVERLAP_MS) : TIMEOUT_MS;
       return this.#attempt(timeoutMs, (signal) => this.#check(random.pick(this.#questions()), signal));
     };
+    const writePair = () => this.#attempt(TIMEOUT_MS, (signal) => this.#pairs.write(signal));
+    const askPair = async () => {
+      const isChecked = await this.#attempt(TIMEOUT_MS, (signal) =>
+        this.#pairs.check(random.pick(PAIR_QUERIES), signal),
+      );
+      if (isChecked) this.#options.coverage.add("whole writes checked");
+    };
     while (!stop.aborted) {
       // Writing an old round again makes blocks overlap.
       const round = random.chance(0.2) ? 1 + random.below(this.#rounds - 1) : this.#rounds;
       const isWritten = await this.#attempt(TIMEOUT_MS, (signal) => session.insert(tabletsOf(round), { signal }));
       if (isWritten && round === this.#rounds) this.#rounds++;
       if (random.chance(0.5)) clearCaches();
-      await Promise.all([soon(ask), soon(askSlices), soon(askSlices), random.chance(0.6) && soon(flush)]);
+      await Promise.all([
+        ...[ask, askSlices, askSlices, writePair, writePair, askPair, askPair].map(soon),
+        random.chance(0.6) && soon(flush),
+      ]);
       await sleep(clock, random.between(0, 2 * THINK_MS));
     }
   }
@@ -89,6 +103,7 @@ export class ScanClient {
   /** Asks every kind of query. Needs a cluster without faults. */
   async finish(): Promise<void> {
     for (const ask of this.#questions()) await this.#check(ask, new AbortController().signal);
+    for (const sql of PAIR_QUERIES) await this.#pairs.check(sql, new AbortController().signal);
   }
 
   /** Returns false if the request failed in a way that the faults explain. */
