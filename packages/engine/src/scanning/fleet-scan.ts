@@ -6,6 +6,7 @@ import {
   DecodeBuffer,
   hasFullColumn,
   lowerBound,
+  MAX_INSERT_DECODED_BYTES,
   type Pack,
   type PackRows,
   type Range,
@@ -228,8 +229,10 @@ export class FleetScan {
       runRows += this.#addRows(plan, file.record.index, batch, from, to, hasNoEmptyRows, runs);
       if (this.#direct.sizeBytes >= BATCH_BYTES) yield* this.#direct.take();
     }
-    // Filters and the reversal process all rows of a batch, so a few rows of a pack are copied instead.
-    if (2 * runRows >= batch.rows) yield scanBatch(batch, runs.finish());
+    // Filters and the reversal process all rows of a batch, so a few rows of a pack are copied instead. So are packs
+    // that lack many of the series: their empty columns take no memory only until the caller copies them.
+    if (2 * runRows >= batch.rows && batch.rows * view.rowBytes <= MAX_INSERT_DECODED_BYTES)
+      yield scanBatch(batch, runs.finish());
     else
       for (let run = 0; run < runs.ids.length; run++) {
         this.#direct.add(runs.ids[run] as number, view.series, batch, runs.from[run] as number, runs.to[run] as number);

@@ -159,7 +159,9 @@ export class ScanPlan {
     if (view.found === 0) return;
     view.members.push(member);
     view.plans.push(plan);
-    this.#bytesIfMerged += pack.rowsOf(member) * view.rowBytes;
+    const bytes = pack.rowsOf(member) * view.rowBytes;
+    this.#bytesIfDirect = Math.max(this.#bytesIfDirect, bytes);
+    this.#bytesIfMerged += bytes;
     this.#checkOrder(plan, pack.base, first, last);
   }
 
