@@ -7,9 +7,8 @@ export const PACK_MUTATIONS: readonly Mutation[] = [
   {
     name: "member-gets-a-row-of-its-neighbor",
     file: `${ENGINE}/sources/pack-member.ts`,
-    pattern: "    return this.#holder.withRows(pack, (all) => ({\n",
-    replacement:
-      "    if (member + 1 < pack.members) own[rows - 1]++;\n    return this.#holder.withRows(pack, (all) => ({\n",
+    pattern: "    return {\n",
+    replacement: "    if (member + 1 < pack.members) own[rows - 1]++;\n    return {\n",
     what: "the last row of a device in a pack has the values of the next device",
   },
   {
