@@ -145,7 +145,7 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
     return rowsOfTags(rows, step, run);
   },
   columns: arrangeColumns,
-  measurements: alignMeasurements,
+  measurements: (rows, step, run) => alignMeasurements(rows, step, run, run.query.options.mixesDevices === true),
   compute: computeColumns,
   reverse: (rows, step, run) => ({ ...rows, batches: reverseRows(rows.batches, step, run) }),
   emptyWindows: (rows, step, { pacer }) => ({ ...rows, batches: addEmptyWindows(rows.batches, step, pacer) }),

@@ -40,14 +40,26 @@ const TEXT_AS_NAME = /^"'.*'"$/s;
 type MeasurementColumn = RowColumn & { readonly constant?: string };
 
 /** Implements ALIGN BY DEVICE: a partition for each device, with a column per measurement of each item. */
-export async function alignMeasurements(rows: Rows, step: MeasurementsStep, run: StepContext): Promise<Rows> {
+export async function alignMeasurements(
+  rows: Rows,
+  step: MeasurementsStep,
+  run: StepContext,
+  mixesDevices: boolean,
+): Promise<Rows> {
   const { devices: found = [] } = rows;
   const devices = step.ordersByFrom ? inOrderOfFrom(run.source.items, found) : found;
   if (devices.length === 0 && !run.source.answers.keepsColumns) return noRows();
   const columns = await columnsOf(run, devices);
   const runs = rows.runs ?? listedRuns(run, devices);
   const project = (one: MergedRun, slice: ColumnBatch) => projectPart(run.source.items, one, slice, columns, step);
-  const options = { maxRows: Math.min(MAX_ROWS, MAX_CELLS / (columns.length + 1)), listsSeries: step.listsSeries };
+  // Joining a device that lacks nearly all columns copies its nulls. That is wasted if the result separates the devices.
+  const staysApart = ({ part }: MergedRun) =>
+    !mixesDevices && (part.columns ?? part.series).length * SPARSE_RATIO < columns.length;
+  const options = {
+    staysApart,
+    maxRows: Math.min(MAX_ROWS, MAX_CELLS / (columns.length + 1)),
+    listsSeries: step.listsSeries,
+  };
   return { columns, batches: batchesOfDevices(runs, project, options, run.pacer), aligned: devices };
 }
 
@@ -189,12 +201,20 @@ function typeInColumn({ aggregate }: MeasurementColumn, type: SeriesType): Serie
 
 /** A batch of several devices has at most this many cells, counting the missing columns of each device. */
 const MAX_CELLS = 65_536;
+const SPARSE_RATIO = 16;
+
+interface BatchOptions {
+  readonly maxRows: number;
+  readonly listsSeries: boolean;
+  /** True for a run that must not be appended to the runs of another part. */
+  readonly staysApart: (run: MergedRun) => boolean;
+}
 
 /** Joins the runs into batches with a partition for each device. */
 async function* batchesOfDevices(
   merged: AsyncIterable<readonly MergedRun[]>,
   project: (run: MergedRun, rows: ColumnBatch) => ColumnBatch,
-  { maxRows, listsSeries }: { readonly maxRows: number; readonly listsSeries: boolean },
+  { maxRows, listsSeries, staysApart }: BatchOptions,
   pacer: QueryPacer,
 ): AsyncGenerator<PartitionedBatch> {
   for await (const all of merged) {
@@ -204,11 +224,16 @@ async function* batchesOfDevices(
       const runs: MergedRun[] = [];
       for (; at < all.length; at++) {
         const run = all[at] as MergedRun;
-        if (run.rows > 0) {
-          const isSameEra = runs[0]?.part.batch.times?.base === run.part.batch.times?.base;
-          if (runs.length > 0 && (!isSameEra || list.rows + run.rows > maxRows)) break;
-          runs.push(run);
+        const [first] = runs;
+        if (run.rows > 0 && first !== undefined) {
+          if (list.rows + run.rows > maxRows) break;
+          if (
+            run.part !== first.part &&
+            (staysApart(run) || run.part.batch.times?.base !== first.part.batch.times?.base)
+          )
+            break;
         }
+        if (run.rows > 0) runs.push(run);
         list.add(run.device, list.rows + run.rows, listsSeries ? run.part.series : undefined);
       }
       if (list.partitions.length > 0) yield list.of(joinRuns(runs, project));

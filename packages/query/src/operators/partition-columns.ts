@@ -3,7 +3,7 @@ import { type Column, type ColumnBatch, columnAt, DataType, eraOf, sliceBatch, v
 import type { QueryPacer } from "../budget.ts";
 import { rowsToRepeat } from "../columns.ts";
 import { type PartitionKey, type RowColumn, type Rows, WHOLE } from "../model.ts";
-import { type PartitionedBatch, PartitionList, partitioned, splitBatch, takePartitions } from "../partitions.ts";
+import { type PartitionedBatch, PartitionList, partitioned, splitBatch } from "../partitions.ts";
 import { valuesOfSet } from "../set-batch.ts";
 import { rowsPerBatch } from "./merge.ts";
 
@@ -17,12 +17,13 @@ export function addKeyColumns(rows: Rows, key: PartitionKey, separates: boolean,
   const keys = key === "device" ? key : [...key.keys()];
   async function* batches(): AsyncGenerator<ColumnBatch> {
     for await (const input of rows.batches) {
-      const batch = partitioned(input);
-      const count = separates ? 1 : batch.partitions.length;
-      for (let at = 0; at < batch.partitions.length; at += count) {
-        for (const [part, added] of withKeyColumns(takePartitions(batch, at, at + count), keys)) {
+      for (const [part, added] of withKeyColumns(partitioned(input), keys)) {
+        const batch = { rows: part.rows, times: part.times, columns: [...added, ...part.columns] };
+        let from = 0;
+        for (const end of separates ? part.ends : [part.rows]) {
           if (pacer.isDue) await pacer.pace();
-          yield { rows: part.rows, times: part.times, columns: [...added, ...part.columns] };
+          yield sliceBatch(batch, from, end);
+          from = end;
         }
       }
     }
