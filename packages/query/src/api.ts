@@ -246,7 +246,7 @@ export interface AnswerStyle {
   /**
    * Whether FILL also uses values from outside the result. `within a distance`: with GROUP BY, only if the statement
    * gives a maximum distance. `last points`: always, and `last_value` windows follow the rules of IoTDB 0.12
-   * (`coordinator/last-value-fill.ts`).
+   * (`coordinator/fill.ts`).
    */
   readonly fillsFromOutside: "always" | "last points" | "within a distance" | "never";
   /** FILL at a single timestamp treats `previousUntilLast` as `previous`, so no later point is required. */

@@ -182,10 +182,7 @@ export async function* mapBatches(
  */
 export async function* mapPartitions(
   batches: AsyncGenerator<ColumnBatch>,
-  operator: (
-    rows: AsyncGenerator<ColumnBatch>,
-    series: readonly PartSeries[] | undefined,
-  ) => AsyncIterable<ColumnBatch>,
+  operator: (rows: AsyncGenerator<ColumnBatch>) => AsyncIterable<ColumnBatch>,
 ): AsyncGenerator<PartitionedBatch> {
   const read = async (): Promise<PartitionedBatch | undefined> => {
     const next = await batches.next();
@@ -212,7 +209,7 @@ export async function* mapPartitions(
         return list.of(rows);
       };
       if (series !== undefined) yield assigned({ rows: 0, times: undefined, columns: [] });
-      for await (const rows of operator(rowsOfPartition(partition), series)) if (rows.rows > 0) yield assigned(rows);
+      for await (const rows of operator(rowsOfPartition(partition))) if (rows.rows > 0) yield assigned(rows);
       for await (const _ of rowsOfPartition(partition)); // skips the rows that the operator did not read
     }
   } finally {

@@ -20,7 +20,7 @@ export const QUERY_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "column-limit-counts-items",
-    file: `${QUERY}/operators/choose-columns.ts`,
+    file: `${QUERY}/operators/columns.ts`,
     pattern: "new Set(values.slice(offset, limit === undefined ? undefined : offset + limit))",
     replacement:
       "new Set(values.filter((at) => { const item = columns[at]?.item ?? 0; return item >= offset && item < offset + (limit ?? Infinity); }))",
