@@ -51,13 +51,13 @@ export class FragmentMemory {
   /** The idle fragments, longest idle first. */
   readonly resting = new Set<RestingFragment>();
   /** The devices, tag sets and series that recent fragments have selected. */
-  readonly lastSeries: ByteCache<unknown>;
+  readonly selections: ByteCache<unknown>;
   /** Tag indexes and summaries of names. */
   readonly derived: ByteCache<unknown>;
 
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes;
-    this.lastSeries = new ByteCache(maxBytes / 16);
+    this.selections = new ByteCache(maxBytes / 16);
     this.derived = new ByteCache(maxBytes / 8);
   }
 

@@ -116,7 +116,8 @@ export class Execution {
             if (run.isDue) await run.pace();
           }
         writer.endTable(table);
-        if (run.isDue) await run.pace();
+        // A SELECT pauses before each table, so that a complete result is sent without delay.
+        if (statement.kind === "show" && run.isDue) await run.pace();
       }
       run.check();
       return statement.kind === "show" ? [...showWarnings(statement), ...run.notes] : run.notes;

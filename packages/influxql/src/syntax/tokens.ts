@@ -129,11 +129,13 @@ export class Tokens {
     if (first === "'" || first === '"') return this.#quoted(offset, first);
     if (first === "$") return this.#bound(offset);
     const token = (kind: string, text: string): Token => ({ kind, text, offset, length: text.length });
-    const decimal = this.#match(DECIMAL, offset);
+    // The first character rules out most patterns.
+    const isDigit = first >= "0" && first <= "9";
+    const decimal = isDigit || first === "." ? this.#match(DECIMAL, offset) : undefined;
     if (decimal !== undefined) return token("number", decimal);
-    const digits = this.#match(INTEGER_OR_DURATION, offset);
+    const digits = isDigit ? this.#match(INTEGER_OR_DURATION, offset) : undefined;
     if (digits !== undefined) return token(/\D/.test(digits) ? "duration" : "integer", digits);
-    const word = this.#match(WORD, offset);
+    const word = first >= "A" ? this.#match(WORD, offset) : undefined;
     if (word !== undefined) {
       const upper = word.toUpperCase();
       return KEYWORDS.has(upper) ? token(upper, upper) : token("identifier", word);
@@ -146,6 +148,9 @@ export class Tokens {
 
   #afterSpace(from: number): number {
     for (let at = from; ; ) {
+      while (this.text[at] === " ") at++;
+      const next = this.text[at];
+      if (next === undefined || (next > " " && next !== "/" && next !== "-")) return at;
       const commentEnd = this.text.startsWith("/*", at) ? this.text.indexOf("*/", at + 2) : -1;
       const length = commentEnd >= 0 ? commentEnd + 2 - at : this.#match(SPACE, at)?.length;
       if (length === undefined) return at;

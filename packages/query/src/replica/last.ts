@@ -19,7 +19,14 @@ import { storedSeries } from "./device-kinds.ts";
 import { fleetLast } from "./fleet-last.ts";
 import { compileTimeFilter, lastPassing, passes } from "./nearest-point.ts";
 import { type ReplicaContext, seriesMessages } from "./resolve.ts";
-import { cachedLastSeries, findDevices, keep, type LastSeries, namedSeriesOf, resolveLastSeries } from "./selection.ts";
+import {
+  cachedLastSeries,
+  cacheLastSeries,
+  findDevices,
+  type LastSeries,
+  namedSeriesOf,
+  resolveLastSeries,
+} from "./selection.ts";
 
 const ROWS_PER_BATCH = 1024;
 /** The series are listed only if the query's memory has this much for each. */
@@ -156,7 +163,7 @@ async function namesOf(context: ReplicaContext, all: LastSeries, series: Resolve
   const { shown } = all;
   if (shown?.series.length === series.length && series.every((one, i) => one === shown.series[i])) return shown.names;
   const names = await digestedNames(nameColumns(series, context.fragment));
-  keep(context, { ...all, shown: { series, names } });
+  cacheLastSeries(context, { ...all, shown: { series, names } });
   return names;
 }
 

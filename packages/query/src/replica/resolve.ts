@@ -41,8 +41,8 @@ export interface ReplicaContext extends ScanContext {
   readonly reader: Omit<EngineReader, "hold" | "appliedIndex">;
   /** Undefined if everything runs on the event loop. */
   readonly threads?: FragmentThreads | undefined;
-  /** The cache of `lastSeries`, shared by all fragments on the node. */
-  readonly lastSeries: ByteCache<unknown>;
+  /** The cache of `selection.ts`, shared by all fragments on the node. */
+  readonly selections: ByteCache<unknown>;
   /** The cache of `derivedFrom`, also shared. */
   readonly derived: ByteCache<unknown>;
 }

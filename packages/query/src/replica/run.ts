@@ -49,10 +49,10 @@ export async function* runFragment(
   if (progress !== undefined) progress.heldBytes = () => budget.heldBytes;
   const blocks = decoded.countsBlocks ? { inRange: 0, decoded: 0, rows: 0, files: new Set<object>() } : undefined;
   const read = fragmentReader(reader, decoded, blocks);
-  const { lastSeries, derived } = memory;
+  const { selections, derived } = memory;
   const taskValues = pool?.testTaskValues ?? TASK_VALUES;
   const threads = pool && { ...pool, taskValues, encoded: fragment, blocks };
-  const context = { fragment: decoded, reader: read, budget, signal, pacer, lastSeries, derived, threads };
+  const context = { fragment: decoded, reader: read, budget, signal, pacer, selections, derived, threads };
   const release = reader.hold();
   const messages = blocks === undefined ? messagesOf(context) : withCounts(messagesOf(context), blocks);
   let isGivenUp = false;

@@ -76,11 +76,11 @@ function selectionKey({ reader, fragment }: ReplicaContext): string {
 }
 
 /** The result may be of an earlier schema version. */
-function cachedSelection({ fragment, lastSeries: cache }: ReplicaContext, key: string): Selection | undefined {
+function cachedSelection({ fragment, selections: cache }: ReplicaContext, key: string): Selection | undefined {
   return fragment.resumed === undefined ? (cache.get(key) as Selection | undefined) : undefined;
 }
 
-function cacheSelection({ fragment, reader, lastSeries: cache }: ReplicaContext, selection: Selection): void {
+function cacheSelection({ fragment, reader, selections: cache }: ReplicaContext, selection: Selection): void {
   const { key, found, members, last } = selection;
   const { version, hasAliases, hasStoredTags } = reader.schema;
   if (fragment.resumed !== undefined) return;
@@ -205,7 +205,10 @@ export function namedSeriesOf({ kinds }: FoundDevices): ResolvedSeries[] {
 /** Yields all devices. Those after the first list are found again, so they may have kinds that are new. */
 export async function* deviceLists(context: ReplicaContext, found: FoundDevices): AsyncGenerator<DeviceList> {
   yield found.first;
-  if (!found.hasMore) return;
+  if (found.hasMore) yield* laterLists(context, found);
+}
+
+async function* laterLists(context: ReplicaContext, found: FoundDevices): AsyncGenerator<DeviceList> {
   const walk = new DeviceWalk(context, { after: found.first.paths.at(-1) });
   while (!walk.isDone) {
     const list = await walk.next();
@@ -388,7 +391,7 @@ export interface LastSeries {
   readonly key: string;
   /** The schema version in which the series were resolved. */
   readonly version: symbol;
-  readonly devices: readonly (DeviceSeries & { readonly measurements: readonly string[] })[];
+  readonly devices: readonly DeviceSeries[];
   /** The first series for each combination of patterns. The coordinator needs no others. */
   readonly named: readonly ResolvedSeries[];
   readonly count: number;
@@ -417,20 +420,24 @@ export function cachedLastSeries(context: ReplicaContext): LastSeries | undefine
 
 /** Resolves the series, and caches them with the result of `findDevices`. */
 export async function resolveLastSeries(context: ReplicaContext): Promise<LastSeries> {
-  const found = { key: selectionKey(context), version: context.reader.schema.version, ...(await find(context)) };
-  keep(context, found);
+  const found = {
+    key: selectionKey(context),
+    version: context.reader.schema.version,
+    ...(await listLastSeries(context)),
+  };
+  cacheLastSeries(context, found);
   return found;
 }
 
-async function find(context: ReplicaContext): Promise<Omit<LastSeries, "key" | "version">> {
+async function listLastSeries(context: ReplicaContext): Promise<Omit<LastSeries, "key" | "version">> {
   const all = await seriesToRead(context);
-  const devices: LastSeries["devices"][number][] = [];
+  const devices: DeviceSeries[] = [];
   const firsts = new Map<string, ResolvedSeries>();
   let heldBytes = 0;
   let peakBytes = 0;
   let hasAliases = false;
   for (const { device, series } of runsOfDevices(all)) {
-    devices.push({ device, series, measurements: series.map(({ measurement }) => measurement) });
+    devices.push({ device, series });
     for (const one of series) {
       if (context.pacer.isDue) await context.pacer.pace();
       const kind = one.patterns.join();
@@ -443,7 +450,7 @@ async function find(context: ReplicaContext): Promise<Omit<LastSeries, "key" | "
   return { devices, named: Array.from(firsts.values()), count: all.length, hasAliases, heldBytes, peakBytes };
 }
 
-export function keep(context: ReplicaContext, last: LastSeries): void {
+export function cacheLastSeries(context: ReplicaContext, last: LastSeries): void {
   const selection = cachedSelection(context, last.key);
   const isCurrent = last.version === context.reader.schema.version;
   if (isCurrent && selection?.found.version === last.version) cacheSelection(context, { ...selection, last });
@@ -507,10 +514,11 @@ export async function findMembers(context: ReplicaContext, operation: SetsOperat
   let members = earlier;
   if (members === undefined || added !== undefined) {
     const listed: Member[] = [];
+    const adding = addMembers(context, operation, (earlier && added) ?? found.first, listed);
+    while (adding.next().done !== true) if (pacer.isDue) await pacer.pace();
     if (found.hasMore)
-      for await (const list of deviceLists(context, found))
+      for await (const list of laterLists(context, found))
         await paced(addMembers(context, operation, list, listed), pacer);
-    else await paced(addMembers(context, operation, (earlier && added) ?? found.first, listed), pacer);
     members = await paced(orderMembers(context, operation, listed, earlier), pacer);
   }
   budget.release(budget.usedBytes - beforeBytes);

@@ -27,7 +27,8 @@ export function readSetsMessage(input: ByteReader): SetsMessage {
     input.fail("rows of tag sets lack their times or their sets");
   const devices = readTexts(input);
   const deviceOfRow = new Uint32Array(new Uint8Array(input.raw(devices.length === 0 ? 0 : 4 * rows)).buffer);
-  if (deviceOfRow.some((at) => at >= devices.length)) input.fail("row of an unknown device");
+  for (let row = 0; row < deviceOfRow.length; row++)
+    if ((deviceOfRow[row] as number) >= devices.length) input.fail("row of an unknown device");
   return { kind: "sets", sets, ends, devices, deviceOfRow, batch: { rows, times, columns } };
 }
 
