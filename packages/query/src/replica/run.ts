@@ -70,6 +70,7 @@ export async function* runFragment(
       yield message;
       memory.resting.delete(rest);
       if (isGivenUp) throw evictedError(clock.monotonicMs() - rest.sinceMs);
+      if (pacer.isDue) await pacer.pace();
     }
   } catch (error) {
     throwIfAborted(signal);

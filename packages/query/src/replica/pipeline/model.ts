@@ -27,7 +27,10 @@ export interface PlannedShape extends Shape {
 }
 
 export interface ReplicaPlan {
-  readonly lists: Iterable<PartitionedList> | AsyncIterable<PartitionedList>;
+  /** Undefined if the result has no columns. */
+  readonly list: PartitionedList | undefined;
+  /** Set if the devices exceed one list. */
+  readonly laterLists?: AsyncIterator<PartitionedList, undefined> | undefined;
   /** Throws if the filter or an aggregate does not suit the types of the series. */
   readonly shapeOf: (kind: DeviceKind) => PlannedShape;
   /** Undefined for raw rows. */

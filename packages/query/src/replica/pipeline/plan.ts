@@ -43,10 +43,12 @@ export interface Selection {
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
-export async function select(context: ReplicaContext, operation: SelectOperation): Promise<Selection> {
-  const { fragment, pacer } = context;
-  if (operation.kind === "sets") return await selectSets(context, operation);
+export function select(context: ReplicaContext, operation: SelectOperation): Promise<Selection> {
+  return operation.kind === "sets" ? selectSets(context, operation) : selectSeries(context, operation);
+}
 
+async function selectSeries(context: ReplicaContext, operation: RawOperation | AggregateOperation): Promise<Selection> {
+  const { fragment, pacer } = context;
   const levels = operation.kind === "aggregate" ? operation.levels : undefined;
   const alignsDevices = fragment.predicate !== undefined && !filtersEachDevice(fragment);
   const listsSeries = fragment.streamsDevices !== true && (levels === undefined || alignsDevices);
@@ -176,7 +178,7 @@ function withOwnColumns(shape: Shape, aggregates?: readonly AggregateColumn[]): 
 }
 
 /** What the plans of `raw` and `aggregate` have in common. */
-function basePlan(context: ReplicaContext, operation: RawOperation | AggregateOperation): Omit<ReplicaPlan, "lists"> {
+function basePlan(context: ReplicaContext, operation: RawOperation | AggregateOperation): Omit<ReplicaPlan, "list"> {
   const { fragment } = context;
   const isRaw = operation.kind === "raw";
   const aggregates = isRaw ? undefined : aggregatesOf(operation.items, operation.levels !== undefined);
@@ -207,7 +209,7 @@ function alignedRowsPlan(
     return withOwnColumns(compileShape(context, kind, undefined, filteredDevice));
   });
   const encoder = new RowsEncoder(fragment, () => shapeOf(list.kinds[0] as DeviceKind));
-  return { ...basePlan(context, operation), shapeOf, lists: [partitionByDevice(list, encoder)] };
+  return { ...basePlan(context, operation), shapeOf, list: partitionByDevice(list, encoder) };
 }
 
 /** ALIGN BY DEVICE for a coordinator that has the list of all series. */
@@ -218,7 +220,7 @@ function listedDevicesPlan(
 ): ReplicaPlan {
   const plan = basePlan(context, operation);
   const encoder = new RowsEncoder(context.fragment, (device) => plan.shapeOf(list.kinds[device] as DeviceKind));
-  return { ...plan, lists: [partitionByDevice(list, encoder)] };
+  return { ...plan, list: partitionByDevice(list, encoder) };
 }
 
 /** ALIGN BY DEVICE over any number of devices. */
@@ -232,16 +234,17 @@ function streamedDevicesPlan(
     const shapeOf = (device: number): PlannedShape => plan.shapeOf(list.kinds[device] as DeviceKind);
     return partitionByDevice(list, new DevicesEncoder(context.fragment, list.paths, shapeOf));
   };
-  async function* allLists(): AsyncGenerator<PartitionedList> {
-    for await (const list of deviceLists(context, found)) yield partitioned(list);
+  async function* later(): AsyncGenerator<PartitionedList, undefined> {
+    for await (const list of deviceLists(context, found)) if (list !== found.first) yield partitioned(list);
   }
-  return { ...plan, lists: found.hasMore ? allLists() : [partitioned(found.first)], maxRows: plan.maxPartitionRows };
+  const laterLists = found.hasMore ? later() : undefined;
+  return { ...plan, list: partitioned(found.first), laterLists, maxRows: plan.maxPartitionRows };
 }
 
 /** A row for each window, with these columns. */
 function pivotedPlan(
   { fragment }: ReplicaContext,
-  plan: Omit<ReplicaPlan, "lists">,
+  plan: Omit<ReplicaPlan, "list">,
   { paths, kinds }: DeviceList,
   aggregates: readonly AggregateColumn[],
   pivot: Omit<Pivot, "layout">,
@@ -250,7 +253,7 @@ function pivotedPlan(
   const encoder = new RowsEncoder(fragment, () => ({ layout, aggregates }));
   const list = { paths, kinds, partitionOf: new Uint32Array(paths.length), starts: [0, paths.length], encoder };
   const aggregation = plan.aggregation && { ...plan.aggregation, pivot: { ...pivot, layout } };
-  return { ...plan, aggregation, lists: layout.length === 0 ? [] : [list] };
+  return { ...plan, aggregation, list: layout.length === 0 ? undefined : list };
 }
 
 /** A column for each aggregate of each series. */
@@ -344,7 +347,7 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
       ? fragment.descending && mostRows === 1
       : windows === undefined && items.every(({ name }) => name === "last_value" || name === "max_time");
   const plan: ReplicaPlan = {
-    lists: [list],
+    list,
     shapeOf,
     aggregation: partialsOf && { grid: gridOf(fragment), keepsEmptyWindows: false, pivot: undefined },
     maxPartitionRows: mostRows,

@@ -30,30 +30,20 @@ const FEW_DEVICES = 1000;
 export async function* runSelect(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {
   const { pacer } = context;
   const selection = await select(context, operation);
-  for (const message of encodeSeries(selection.named, selection.seriesCount)) {
-    yield message;
-    if (pacer.isDue) await pacer.pace();
-  }
+  // These loops avoid `yield*`, which wraps each step of a plain generator in several promises.
+  for (const message of encodeSeries(selection.named, selection.seriesCount)) yield message;
 
   const plan = selection.plan();
   const reader = new PassReader(context, plan);
-  for await (const list of plan.lists) {
+  for (let { list } = plan; list !== undefined; list = plan.laterLists && (await plan.laterLists.next()).value) {
     for (const pass of reader.passesOver(list)) {
       // A scan yields only after it has worked for a while itself, so many short scans never would.
       if (pacer.isDue) await pacer.pace();
-      for await (const batch of await reader.read(pass)) {
-        reader.countSent(batch);
-        for (const message of list.encoder.encode(batch)) {
-          yield message;
-          if (pacer.isDue) await pacer.pace();
-        }
-      }
+      if (reader.canStream(pass)) yield* reader.stream(pass);
+      else for (const batch of await reader.buffer(pass)) for (const message of reader.encode(pass, batch)) yield message;
     }
     if (reader.isDone) return;
-    for (const message of list.encoder.finish()) {
-      yield message;
-      if (pacer.isDue) await pacer.pace();
-    }
+    for (const message of list.encoder.finish()) yield message;
   }
 }
 
@@ -81,11 +71,12 @@ class PassReader {
     return this.#remainingRows === 0;
   }
 
-  countSent({ parts }: ResultBatch): void {
-    for (const { rows } of parts.values()) {
+  encode({ list }: Pass, batch: ResultBatch): Iterable<Uint8Array> {
+    for (const { rows } of batch.parts.values()) {
       this.#remainingRows -= rows;
       this.#remainingPartitionRows -= rows;
     }
+    return list.encoder.encode(batch);
   }
 
   /** Each pass is sized by the one before it, which must have been read and sent. */
@@ -124,10 +115,26 @@ class PassReader {
     }
   }
 
-  read(pass: Pass): AsyncIterable<ResultBatch> | Promise<Iterable<ResultBatch>> {
-    const { aggregation, needsOnlyLast } = this.#plan;
-    if (aggregation !== undefined) return this.#aggregate(pass, aggregation);
-    return pass.end - pass.first === 1 && !needsOnlyLast ? this.#stream(pass) : this.#reorder(pass);
+  /** The raw rows of one device are in order already, and need no buffer. */
+  canStream({ first, end }: Pass): boolean {
+    return end - first === 1 && this.#plan.aggregation === undefined && !this.#plan.needsOnlyLast;
+  }
+
+  async *stream(pass: Pass): AsyncGenerator<Uint8Array> {
+    const scan = this.#rowScanOf(pass);
+    const shape = scan.shapes[0] as PlannedShape;
+    for await (const all of scanRows(this.#context, scan)) {
+      const batch = withLayout(sliceBatch(all, 0, Math.min(all.rows, this.#remainingPartitionRows)), shape);
+      this.#readRows += batch.rows;
+      const parts = new Map([[shape.layout, batch]]);
+      for (const message of this.encode(pass, { devices: [pass.first], rows: [batch.rows], parts })) yield message;
+      if (this.#remainingPartitionRows === 0) return;
+    }
+  }
+
+  buffer(pass: Pass): Promise<Iterable<ResultBatch>> {
+    const { aggregation } = this.#plan;
+    return aggregation === undefined ? this.#reorder(pass) : this.#aggregate(pass, aggregation);
   }
 
   #positions(): TimeRange {
@@ -151,18 +158,6 @@ class PassReader {
   #rowScanOf(pass: Pass): PlannedScan {
     const maxRows = Number.isFinite(this.#remainingPartitionRows) ? this.#remainingPartitionRows : undefined;
     return { ...this.#scanOf(pass, pass.positions), descending: pass.descending, maxRows };
-  }
-
-  /** The rows of one device are in order already, and need no buffer. */
-  async *#stream(pass: Pass): AsyncGenerator<ResultBatch> {
-    const scan = this.#rowScanOf(pass);
-    const shape = scan.shapes[0] as PlannedShape;
-    for await (const all of scanRows(this.#context, scan)) {
-      const batch = withLayout(sliceBatch(all, 0, Math.min(all.rows, this.#remainingPartitionRows)), shape);
-      this.#readRows += batch.rows;
-      yield { devices: [pass.first], rows: [batch.rows], parts: new Map([[shape.layout, batch]]) };
-      if (this.#remainingPartitionRows === 0) return;
-    }
   }
 
   async #reorder(pass: Pass): Promise<Iterable<ResultBatch>> {
