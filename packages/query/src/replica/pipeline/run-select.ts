@@ -40,7 +40,8 @@ export async function* runSelect(context: ReplicaContext, operation: SelectOpera
       // A scan yields only after it has worked for a while itself, so many short scans never would.
       if (pacer.isDue) await pacer.pace();
       if (reader.canStream(pass)) yield* reader.stream(pass);
-      else for (const batch of await reader.buffer(pass)) for (const message of reader.encode(pass, batch)) yield message;
+      else
+        for (const batch of await reader.buffer(pass)) for (const message of reader.encode(pass, batch)) yield message;
     }
     if (reader.isDone) return;
     for (const message of list.encoder.finish()) yield message;

@@ -9,6 +9,8 @@ import { type DeviceScan, requestOf } from "./scan.ts";
 
 /** The cost of returning one window of one series from a thread, in decoded values. */
 const CELL_VALUES = 16;
+/** The cost of describing a device to a thread. The event loop reads a smaller device about as fast. */
+const DEVICE_VALUES = 128;
 /** The second task is queued, so that a thread does not wait for the event loop or for an earlier task. */
 const TASKS_PER_THREAD = 2;
 /** The read buffers of a task. */
@@ -52,7 +54,7 @@ export async function aggregateOnThreads(
   const request = requestOf(context, { ...scan, statistics: buffer.statisticsHint(scan.shapes) });
   const parts = await reader.split?.(request, {
     taskValues,
-    resultValues: sharesCells ? (scan.partitions * partitionValues) / scan.paths.length : partitionValues,
+    resultValues: DEVICE_VALUES + partitionValues * (sharesCells ? scan.partitions / scan.paths.length : 1),
     alignsDevices: aligned !== undefined,
     isForced: threads.testTaskValues !== undefined,
   });
