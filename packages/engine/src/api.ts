@@ -100,7 +100,7 @@ export interface EngineReader {
   hold(): () => void;
   /**
    * Returns the rows in which a requested series has a value, merged and without deleted points. Each device's rows come
-   * in time order, but devices interleave, and statistics may come at any point.
+   * in time order, but devices interleave, and statistics may come at any point, even for times within a run.
    *
    * A batch is valid until the next one is requested. In a scan of one device, batches stay valid, and each is one run.
    */

@@ -33,7 +33,9 @@ function summaryOf({ stored, computed }: ScannedDevice, series: number): unknown
   const spans = [...stored, ...computed]
     .filter((span) => span.series === series && span.statistics.count > 0)
     .sort((a, b) => Number(a.base - b.base) || a.statistics.firstTime - b.statistics.firstTime);
-  const [first, last] = [spans[0], spans.at(-1)];
+  const [first] = spans;
+  // A run may have the rows before and after a block that statistics replace.
+  const [last] = spans.toSorted((a, b) => Number(b.base - a.base) || b.statistics.lastTime - a.statistics.lastTime);
   return [
     spans.reduce((count, { statistics }) => count + statistics.count, 0),
     first && [first.base + BigInt(first.statistics.firstTime), first.statistics.first],
