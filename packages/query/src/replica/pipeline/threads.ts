@@ -15,8 +15,6 @@ const DEVICE_VALUES = 128;
 const TASKS_PER_THREAD = 2;
 /** The read buffers of a task. */
 const READ_BYTES = 1024 * 1024;
-/** Every task has all aligned series, so a filter that aligns more of them runs on the event loop. */
-const MAX_ALIGNED_SERIES = 1024;
 
 export interface AggregatedScan extends Omit<DeviceScan, "shapes">, CellOwners {
   /** The number of partitions that the devices have. */
@@ -39,8 +37,8 @@ export async function aggregateOnThreads(
 ): Promise<boolean> {
   const { threads, reader } = context;
   const { buffer } = target;
-  const { aligned, filter, series, selected } = scan.shapes[0] as AggregatedShape;
-  if (threads === undefined || (aligned !== undefined && series.length > MAX_ALIGNED_SERIES)) return false;
+  const { aligned, filter, selected } = scan.shapes[0] as AggregatedShape;
+  if (threads === undefined) return false;
   // A thread has neither the paths nor the schema, so it knows no tags.
   if (filter !== undefined && filter.tagKeys.length > 0) return false;
   const isMergeable = (shape: AggregatedShape, at: number): boolean =>
