@@ -111,6 +111,7 @@ it(
       const data = (await DATA_SETS[seed % DATA_SETS.length]?.(new Dice(seed), clusters)) as DataSet;
       if (clusters.mixed.nodes.every((node) => dataFilesOf(node).length > 0)) sharedDataSets++;
       await compareAll(clusters, data, seed, report);
+      process.stdout.write(`after seed ${seed}: ${report.differences} of ${report.queries} queries differ\n`);
     }
     console.log(String(report));
     expect(report.differences, "queries that are printed as DIFFERENT").toBe(0);

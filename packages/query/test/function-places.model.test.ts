@@ -15,11 +15,11 @@ import {
 import { differenceOf, UNDECIDED } from "@ringtide/testkit/sql-model/random-answers";
 import { TYPES } from "@ringtide/testkit/sql-model/random-expressions";
 import { STORAGE_GROUPS } from "@ringtide/testkit/sql-model/random-series";
+import { wildSelect } from "@ringtide/testkit/sql-model/wild-selects";
 import { amount, isFull, SEED } from "@ringtide/testkit/testing";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
-import { wildSelect } from "./support/wild-selects.ts";
 
 const DIALECTS: readonly DialectName[] = ["ringtide", "iotdb-0.12", "iotdb-0.13", "iotdb-1"];
 const REFUSALS = /^(?:SQL_SEMANTIC|TYPE_MISMATCH|UNSUPPORTED):/;

@@ -12,8 +12,8 @@ import { randomClockQuestion } from "@ringtide/testkit/sql-model/sets/random-clo
 import { randomSetData } from "@ringtide/testkit/sql-model/sets/random-set-data";
 import { randomSetQuestion } from "@ringtide/testkit/sql-model/sets/random-sets";
 import { randomTagList, withTagCondition } from "@ringtide/testkit/sql-model/tag-questions";
+import { wildSelect } from "@ringtide/testkit/sql-model/wild-selects";
 import { writeFleet, writePiece, writeSeries } from "@ringtide/testkit/sql-model/write-series";
-import { wildSelect } from "../../../packages/query/test/support/wild-selects.ts";
 import { HOURS, MINUTE_MS, sampleData } from "../../compat/influxql/data.ts";
 import { randomStatements } from "../../compat/influxql/generate.ts";
 import { DATABASE } from "../../compat/influxql/servers.ts";

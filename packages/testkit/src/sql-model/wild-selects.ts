@@ -1,7 +1,7 @@
 import { entryOf, type FunctionName, isAggregate, isChoice } from "@ringtide/sql";
-import type { Dice } from "@ringtide/testkit/sql-model/dice";
-import { callText, FUNCTIONS } from "@ringtide/testkit/sql-model/function-places";
-import { TYPES } from "@ringtide/testkit/sql-model/random-expressions";
+import type { Dice } from "./dice.ts";
+import { callText, FUNCTIONS } from "./function-places.ts";
+import { TYPES } from "./random-expressions.ts";
 
 /* Generates syntactically valid SELECTs, whether or not they make sense. They read the series of `placesData`. */
 
