@@ -146,18 +146,21 @@ export class HttpServer<Caller> {
     const request = new IncomingRequest(message, target, { clock, budget, invite });
     const abort = () => request.abort();
     connection.requests.add(abort);
-    connection.served = connection.served.then(async () => {
-      if (message.socket.writable) await this.#serve({ connection, request, response, target, probe });
+    const release = () => {
       probe.stop();
       releaseHead();
       connection.requests.delete(abort);
-    });
+    };
+    const exchange = { connection, request, response, target, probe };
+    connection.served = this.#serve(exchange, connection.served, release);
   }
 
-  /** Never rejects. */
-  async #serve(exchange: Exchange): Promise<void> {
+  /** Begins after the previous request of the connection, and calls `release` at the end. Never rejects. */
+  async #serve(exchange: Exchange, previous: Promise<void>, release: () => void): Promise<void> {
     const { connection, request, response, probe } = exchange;
     const { clock, limits } = this.#options;
+    await previous;
+    if (!response.req.socket.writable) return release();
     this.#connections.setIdle(connection);
     try {
       const answer = await this.#answer(exchange);
@@ -183,6 +186,7 @@ export class HttpServer<Caller> {
       this.#connections.close(connection);
     } finally {
       this.#dismiss(exchange);
+      release();
     }
   }
 

@@ -152,24 +152,30 @@ export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<Colu
   // A client that is not reading will not fetch the error either, so release the query's resources immediately.
   signal.addEventListener("abort", () => void batches.return?.().catch(() => undefined), { once: true });
   const unread = clock.setTimer(FIRST_READ_MS, () => rest(0));
+  const fail = (error: unknown): never => {
+    finish(error);
+    // If the user lost access, the batches have not ended, so close them here.
+    void batches.return?.().catch(() => undefined);
+    throw failure(error);
+  };
+  const deliver = (step: IteratorResult<ColumnBatch>) => {
+    try {
+      check();
+      if (step.done === true) finish();
+      else rest(batchBytes(step.value));
+      return step;
+    } catch (error) {
+      return fail(error);
+    }
+  };
+  const read = () => {
+    time.work(); // the wait for a slot does not count
+    return batches.next().then(deliver, fail);
+  };
   const iterator: AsyncIterator<ColumnBatch> = {
-    next: async () => {
+    next: () => {
       unread.cancel();
-      try {
-        signal.throwIfAborted();
-        if (!gate.tryResume(place)) await gate.resume(place, signal);
-        time.work(); // the wait for a slot does not count
-        const step = await batches.next();
-        check();
-        if (step.done === true) finish();
-        else rest(batchBytes(step.value));
-        return step;
-      } catch (error) {
-        finish(error);
-        // If the user lost access, the batches have not ended, so close them here.
-        void batches.return?.().catch(() => undefined);
-        throw failure(error);
-      }
+      return !signal.aborted && gate.tryResume(place) ? read() : gate.resume(place, signal).then(read, fail);
     },
     return: async () => {
       unread.cancel();

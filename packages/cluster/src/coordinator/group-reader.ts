@@ -31,7 +31,8 @@ import {
 } from "./follower-confirmation.ts";
 import type { LeaderCall } from "./leader-call.ts";
 import type { Leaders } from "./leaders.ts";
-import { type Messages, Prefetched, readConfirmed } from "./read-confirmed.ts";
+import { LazyMessages, type Messages } from "./messages.ts";
+import { readConfirmed } from "./read-confirmed.ts";
 
 export type Consistency = "strong" | "mid" | "weak";
 
@@ -124,15 +125,37 @@ export class GroupReader {
    * CONSISTENCY_UNAVAILABLE. `mid` does the same while a majority can confirm a leader, and otherwise reads from the
    * replica that has applied the most. `weak` prefers this node's replica.
    */
-  async *read(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): AsyncGenerator<Uint8Array> {
+  read(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): AsyncIterable<Uint8Array> {
+    let begun: Begun | undefined;
+    let first: Promise<IteratorResult<Uint8Array>> | undefined;
+    const fail = (error: unknown): never => {
+      throw options.signal.aborted || begun === undefined ? error : metAt(begun.node, error);
+    };
+    // As with `for await`, the caller must wait for each message before it requests the next one or returns.
+    const iterator: AsyncIterator<Uint8Array> = {
+      next: () => {
+        if (begun !== undefined) return begun.rest.next().catch(fail);
+        first ??= this.#open(group, fragment, options).then((opened) => {
+          begun = opened;
+          return opened.first;
+        });
+        return first;
+      },
+      return: async () => (await begun?.rest.return(undefined)) ?? { done: true, value: undefined },
+    };
+    return { [Symbol.asyncIterator]: () => iterator };
+  }
+
+  async #open(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): Promise<Begun> {
     const { resumes, signal } = options;
     const { clock, logger } = this.#parts.options.ports;
     if (resumes !== undefined && resumes.error.code !== "DISK_CORRUPT") {
       this.#parts.leaders.learn(group, resumes.error);
       await sleep(clock, (resumes.count - 1) * RESUME_PAUSE_MS, signal);
     }
-    const { node, isLeader, fallback, messages } =
+    const begun =
       (await this.#readConfirmed(group, fragment, options)) ?? (await this.#readUnconfirmed(group, fragment, options));
+    const { node, isLeader, fallback } = begun;
     if (fallback !== undefined) this.#parts.fallbacks.add(1);
     options.onServed(isLeader ? "leader" : node === this.#parts.self ? "local" : "replica", fallback);
     if (resumes !== undefined) {
@@ -146,11 +169,7 @@ export class GroupReader {
         why: message,
       });
     }
-    try {
-      yield* messages;
-    } catch (error) {
-      throw signal.aborted ? error : metAt(node, error);
-    }
+    return begun;
   }
 
   /** Returns undefined if the read is `weak`, or is `mid` and no leader has confirmed in time. */
@@ -217,9 +236,7 @@ export class GroupReader {
           ? this.#readHere({ group, epoch, fragment, confirmWithinMs, node, query }, signal)
           : this.#readAt(node, asked, options);
       const messages = opened instanceof Promise ? await opened : opened;
-      const first = messages.next();
-      await first;
-      return { node, isLeader: confirmWithinMs > 0, messages: new Prefetched([first], messages) };
+      return { node, isLeader: confirmWithinMs > 0, first: await messages.next(), rest: messages };
     } catch (error) {
       throw hasCode(error, "DISK_CORRUPT") ? metAt(node, error) : error;
     }
@@ -314,15 +331,13 @@ export class GroupReader {
     return readConfirmed({ raft, clock, timeoutMs, signal }, (ended) => this.#run(asked, ended));
   }
 
-  async *#run({ group, epoch, fragment, node, query }: LocalFragment, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    const storage = this.storageOf(group, epoch);
+  #run({ group, epoch, fragment, node, query }: LocalFragment, signal: AbortSignal): Messages {
     const running = { node, query, heldBytes: () => 0 };
-    this.running.add(running);
-    try {
-      yield* this.#parts.options.runFragment(fragment, storage, signal, running);
-    } finally {
-      this.running.delete(running);
-    }
+    const open = () => {
+      this.running.add(running);
+      return this.#parts.options.runFragment(fragment, this.storageOf(group, epoch), signal, running);
+    };
+    return new LazyMessages(open, () => this.running.delete(running));
   }
 
   /** Returns this node's replica. Throws unless it has caught up and is in this epoch. */
@@ -348,7 +363,8 @@ interface Begun {
   readonly node: NodeId;
   readonly isLeader: boolean;
   readonly fallback?: GroupFallback | undefined;
-  readonly messages: AsyncIterable<Uint8Array>;
+  readonly first: IteratorResult<Uint8Array>;
+  readonly rest: Messages;
 }
 
 /** Adds the node of the replica to its error, so that a resumed read can avoid it. */

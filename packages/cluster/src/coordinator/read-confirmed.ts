@@ -1,11 +1,7 @@
 import { type Clock, yieldTurn } from "@ringtide/common";
 import type { RaftGroup } from "../group/raft-group.ts";
 import { confirmHere } from "../group/read-barrier.ts";
-
-/** The messages of a read. `return` ends the read, even if no message was ever taken. */
-export interface Messages extends AsyncIterableIterator<Uint8Array> {
-  return(value: undefined): Promise<IteratorResult<Uint8Array>>;
-}
+import { type Messages, Prefetched } from "./messages.ts";
 
 interface Confirmation {
   readonly raft: RaftGroup;
@@ -49,27 +45,3 @@ export async function readConfirmed(
 
 /** The number of messages to prefetch: the series names and the first rows. */
 const FIRST_MESSAGES = 2;
-
-/** Returns the prefetched messages, and then the rest. A generator would add several promises to each message. */
-export class Prefetched implements Messages {
-  readonly #first: Promise<IteratorResult<Uint8Array>>[];
-  readonly #rest: Messages;
-
-  constructor(first: Promise<IteratorResult<Uint8Array>>[], rest: Messages) {
-    this.#first = first;
-    this.#rest = rest;
-  }
-
-  next(): Promise<IteratorResult<Uint8Array>> {
-    return this.#first.shift() ?? this.#rest.next();
-  }
-
-  return(): Promise<IteratorResult<Uint8Array>> {
-    this.#first.length = 0;
-    return this.#rest.return(undefined);
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-}

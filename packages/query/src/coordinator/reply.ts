@@ -24,21 +24,20 @@ import { GroupStream } from "./group-stream.ts";
 
 /** Wraps batches so that the query is closed at their end, on an error, and on `return()`, even before any read. */
 export function closingBatches(run: QueryRun, batches: AsyncGenerator<ColumnBatch>): AsyncIterable<ColumnBatch> {
+  const { signal, progress } = run.options;
+  const fail = async (error: unknown): Promise<never> => {
+    await run.close();
+    throwIfAborted(signal);
+    throw asRingtideError(error);
+  };
+  const deliver = (step: IteratorResult<ColumnBatch>) => {
+    if (step.done === true && !run.isRead) return run.close().then(() => step, fail);
+    if (step.done === true) run.release();
+    else if (progress !== undefined) progress.rows += step.value.rows;
+    return step;
+  };
   const iterator: AsyncIterator<ColumnBatch> = {
-    next: async () => {
-      try {
-        throwIfAborted(run.options.signal);
-        const step = await batches.next();
-        if (step.done === true && run.isRead) run.release();
-        else if (step.done === true) await run.close();
-        else if (run.options.progress !== undefined) run.options.progress.rows += step.value.rows;
-        return step;
-      } catch (error) {
-        await run.close();
-        throwIfAborted(run.options.signal);
-        throw asRingtideError(error);
-      }
-    },
+    next: () => (signal.aborted ? fail(signal.reason) : batches.next().then(deliver, fail)),
     return: async () => {
       await run.close();
       await batches.return(undefined);
