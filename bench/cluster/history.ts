@@ -13,6 +13,7 @@ import { countOf, onlyOf } from "../support/flags.ts";
 import { printHeader } from "../support/header.ts";
 import { countOfAll, History, POINTS_PER_ROUND, type PointsAt, type Query } from "../support/history.ts";
 import { settle } from "../support/peers/side.ts";
+import { checkoutOf } from "../support/release.ts";
 import { inRunDirectory } from "../support/run-directory.ts";
 import { cpuSecondsOfAll, loadAverage } from "../support/usage.ts";
 import { WatchedCluster } from "../support/watched-cluster.ts";
@@ -60,6 +61,7 @@ const { values: flags } = parseArgs({
     points: { type: "string", default: "1e8,1e9" },
     profile: { type: "string" },
     project: { type: "string" },
+    release: { type: "string" },
     turns: { type: "string", default: "3" },
   },
 });
@@ -72,28 +74,52 @@ const sizes = flags.points.split(",").map((text) => countOf("points", text));
 if (sizes.some((points) => points % POINTS_PER_ROUND !== 0))
   throw new Error(`--points: each size must be a multiple of ${POINTS_PER_ROUND}`);
 
-/** Returns the median CPU time of a query in ms. */
-async function measure(cluster: WatchedCluster, name: string, query: Query): Promise<number> {
-  const repeatFor = (leastCpuMs: number) => cpuMsPerCall(cluster.pids, leastCpuMs, () => query(cluster.session));
-  await repeatFor(2 * cpuMs);
-  const samples: number[] = [];
-  for (let turn = 0; turn < turns; turn++) samples.push(await repeatFor(cpuMs));
-  if (flags.profile !== undefined) await cluster.profile(flags.profile, name, () => repeatFor(2 * cpuMs));
-  return percentile(samples, 0.5);
+const release = flags.release === undefined ? undefined : checkoutOf(flags.release);
+
+/** This build, or the release. */
+interface Build {
+  readonly cluster: WatchedCluster;
+  readonly directory: string;
 }
 
-async function load(cluster: WatchedCluster, history: History): Promise<void> {
-  await cluster.start();
+/** A running build with the changes of a case. */
+interface Prepared {
+  readonly cluster: WatchedCluster;
+  readonly pointsAt: PointsAt;
+}
+
+/** Measures the builds in turns, and returns the median CPU time of each in ms. */
+async function measure(
+  builds: readonly Prepared[],
+  name: string,
+  queryOf: (pointsAt: PointsAt) => Query,
+): Promise<number[]> {
+  const runs = builds.map(({ cluster, pointsAt }) => {
+    const query = queryOf(pointsAt);
+    const repeatFor = (leastCpuMs: number) => cpuMsPerCall(cluster.pids, leastCpuMs, () => query(cluster.session));
+    return { cluster, repeatFor, samples: [] as number[] };
+  });
+  for (const { repeatFor } of runs) await repeatFor(2 * cpuMs);
+  for (let turn = 0; turn < turns; turn++)
+    for (const { repeatFor, samples } of turn % 2 === 0 ? runs : runs.toReversed())
+      samples.push(await repeatFor(cpuMs));
+  const [own] = runs;
+  if (flags.profile !== undefined) await own?.cluster.profile(flags.profile, name, () => own.repeatFor(2 * cpuMs));
+  return runs.map(({ samples }) => percentile(samples, 0.5));
+}
+
+async function load({ cluster, directory }: Build, history: History): Promise<void> {
   const before = cpuSecondsOfAll(cluster.pids);
   await history.load(cluster.session);
   await settle(cluster);
   console.log(`load: ${short(((cpuSecondsOfAll(cluster.pids) - before) * 1e9) / history.points)} ns of CPU per point`);
   await cluster.stop();
+  renameSync(directory, `${directory}-loaded`);
 }
 
-/** Returns the CPU times of the last hour and of the count. */
-async function runCase(cluster: WatchedCluster, directory: string, history: History, each: Case): Promise<number[]> {
-  const { name, settings, change, compactedFor } = each;
+async function prepare({ cluster, directory }: Build, history: History, each: Case): Promise<Prepared> {
+  const { settings, change, compactedFor } = each;
+  cpSync(`${directory}-loaded`, directory, { recursive: true });
   if (settings !== undefined) cluster.configure(settings);
   await cluster.start();
   const pointsAt = (await change?.(history, cluster.session)) ?? (() => history.points);
@@ -102,12 +128,20 @@ async function runCase(cluster: WatchedCluster, directory: string, history: Hist
     await untilCompacted(directory, compactedFor);
     await settle(cluster);
   }
-  const times = [
-    await measure(cluster, `${history.points}-${name}-last-hour`, history.lastHour()),
-    await measure(cluster, `${history.points}-${name}-count`, countOfAll(pointsAt)),
-  ];
-  await cluster.stop();
-  return times;
+  return { cluster, pointsAt };
+}
+
+/** Returns the CPU times of the last hour and of the count, followed by those of the release. */
+async function runCase(builds: readonly Build[], history: History, each: Case): Promise<number[]> {
+  const prepared: Prepared[] = [];
+  for (const build of builds) prepared.push(await prepare(build, history, each));
+  const lastHour = await measure(prepared, `${history.points}-${each.name}-last-hour`, () => history.lastHour());
+  const count = await measure(prepared, `${history.points}-${each.name}-count`, countOfAll);
+  for (const { cluster, directory } of builds) {
+    await cluster.stop();
+    rmSync(directory, { recursive: true });
+  }
+  return lastHour.flatMap((ms, build) => [ms, count[build] as number]);
 }
 
 /** Returns the CPU times in ms, by case. */
@@ -115,25 +149,28 @@ async function runSize(points: number): Promise<object> {
   console.log(`\n${points / 1e6} M points, machine load ${loadAverage()}`);
   const history = new History(points);
   const results = new Map<Case, readonly number[]>();
-  let cluster: WatchedCluster | undefined;
+  const builds: Build[] = [];
   const run = async (scratch: string) => {
-    const [directory, loaded] = [join(scratch, "cluster"), join(scratch, "loaded")];
-    cluster = new WatchedCluster({ directory, scratch, nodes, project: flags.project });
-    await load(cluster, history);
-    renameSync(directory, loaded);
-    for (const each of cases) {
-      cpSync(loaded, directory, { recursive: true });
-      results.set(each, await runCase(cluster, directory, history, each));
-      rmSync(directory, { recursive: true });
+    for (const project of release === undefined ? [flags.project] : [flags.project, release.directory]) {
+      const directory = join(scratch, `cluster-${builds.length}`);
+      builds.push({ cluster: new WatchedCluster({ directory, scratch, nodes, project }), directory });
     }
+    // A new cluster chooses free ports, so the other one must be running to keep its own.
+    for (const { cluster } of builds) await cluster.start();
+    for (const build of builds) await load(build, history);
+    for (const each of cases) results.set(each, await runCase(builds, history, each));
   };
-  await inRunDirectory(flags.dir, run, () => cluster?.stop());
+  await inRunDirectory(flags.dir, run, async () => {
+    for (const { cluster } of builds) await cluster.stop();
+  });
+  const queries = ["last hour", "count"];
   const cellOf = (each: Case, ms: number, query: number) => {
     const plainMs = each === PLAIN ? undefined : results.get(PLAIN)?.[query];
-    return plainMs === undefined ? short(ms) : `${short(ms)} (${short(ms / plainMs)}x)`;
+    const baseMs = release === undefined ? plainMs : results.get(each)?.[query + queries.length];
+    return baseMs === undefined ? short(ms) : `${short(ms)} (${short(ms / baseMs)}x)`;
   };
   printColumns([
-    ["CPU ms per query", "last hour", "count"],
+    ["CPU ms per query", ...queries, ...(release === undefined ? [] : queries.map((name) => `${name}, release`))],
     ...[...results].map(([each, times]) => [each.name, ...times.map((ms, query) => cellOf(each, ms, query))]),
   ]);
   return Object.fromEntries([...results].map(([{ name }, [lastHourMs, countMs]]) => [name, { lastHourMs, countMs }]));
@@ -141,7 +178,7 @@ async function runSize(points: number): Promise<object> {
 
 const header = printHeader();
 console.log(`Ringtide${flags.project === undefined ? "" : ` of ${flags.project}`} with ${nodes} node(s)`);
-console.log(`medians of ${turns} round(s); in parentheses, relative to the plain case`);
+console.log(`medians of ${turns} round(s); in parentheses, relative to ${release?.title ?? "the plain case"}`);
 const bySize: Record<number, object> = {};
 for (const points of sizes) bySize[points] = await runSize(points);
 if (flags.json) console.log(JSON.stringify({ ...header, ...bySize }));

@@ -2,24 +2,27 @@
  * The data and the queries of TSBS cpu-only, on Ringtide, VictoriaMetrics and QuestDB in turns. Measures the CPU time of
  * the servers, and checks the results against the generated data. `--load-only` instead compares the load by line
  * protocol, also with InfluxDB and with an earlier release.
- * `--influxql` compares InfluxQL with Ringtide's SQL and with InfluxDB.
+ * `--influxql` compares InfluxQL with Ringtide's SQL and with InfluxDB. `--wordings` compares two ways to write a query,
+ * and `--dashboard` measures latency during writes.
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { cpuMsPerCall } from "../support/cpu-per-call.ts";
 import { percentile, printColumns, short } from "../support/figures.ts";
 import { countOf, onlyOf } from "../support/flags.ts";
+import { compareDashboards, dashboardMinutes } from "../support/fleet/dashboard.ts";
 import { Fleet, MINUTE_MS, START_MS, STEP_MS } from "../support/fleet/data.ts";
 import { influxPeer, influxPeerForQueries, measureHostLists, ownSystems } from "../support/fleet/influxql.ts";
 import { type Contender, compareLineLoad } from "../support/fleet/line-load.ts";
 import { type Load, measureLoad, printFleetLoads, printPeerLoads, type SystemLoad } from "../support/fleet/load.ts";
 import { type OwnOptions, ownServer, peerServer } from "../support/fleet/load-servers.ts";
-import { askerOf, measureQuery, type Outcome } from "../support/fleet/measure.ts";
-import { metricsPeer, peerSystem, questPeer } from "../support/fleet/peer-systems.ts";
+import { askerOf, measureQuery, measureWarmUp, type Outcome } from "../support/fleet/measure.ts";
+import { type FleetPeer, metricsPeer, peerSystem, questPeer } from "../support/fleet/peer-systems.ts";
 import { type FleetQuery, queriesOf } from "../support/fleet/queries.ts";
 import type { System } from "../support/fleet/system.ts";
 import { fieldsPerHost, generateWorkload, VARIANTS } from "../support/fleet/variants.ts";
+import { AVERAGES, LAYOUTS, type Layout, type RunningCluster, Wordings } from "../support/fleet/wordings.ts";
 import { printHeader } from "../support/header.ts";
 import { chosenNames, findInstalled } from "../support/peers/installed.ts";
 import { settle } from "../support/peers/side.ts";
@@ -36,11 +39,13 @@ const HOST_MINUTES = 400_000;
 const { values: flags } = parseArgs({
   options: {
     "cpu-ms": { type: "string", default: "500" },
+    dashboard: { type: "boolean", default: false },
     dir: { type: "string", default: ".bench" },
     hosts: { type: "string" },
     influxql: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
     keep: { type: "string" },
+    layouts: { type: "string" },
     lines: { type: "string" },
     "load-only": { type: "boolean", default: false },
     memory: { type: "boolean", default: false },
@@ -58,12 +63,19 @@ const { values: flags } = parseArgs({
     senders: { type: "string" },
     set: { type: "string", multiple: true, default: [] },
     turns: { type: "string", default: "3" },
+    "warm-up": { type: "string" },
+    wordings: { type: "boolean", default: false },
   },
 });
 
 const isLoadOnly = flags["load-only"];
-if (flags.influxql && isLoadOnly) throw new Error("--influxql and --load-only exclude each other");
-for (const flag of ["lines", "memory-limit", "points", "release", "release-set", "senders"] as const)
+const isInfluxQl = flags.influxql || flags.dashboard;
+const modes = (["load-only", "wordings", "dashboard", "influxql"] as const).filter((mode) => flags[mode]);
+if (modes.length > 1) throw new Error(`--${modes.join(" and --")} exclude each other`);
+if (flags.layouts !== undefined && !flags.wordings) throw new Error("--layouts needs --wordings");
+for (const flag of ["keep", "memory", "profile", "warm-up"] as const)
+  if (flags[flag] && (flags.dashboard || flags.wordings)) throw new Error(`--${modes[0]} does not support --${flag}`);
+for (const flag of ["lines", "memory-limit", "points", "senders"] as const)
   if (flags[flag] !== undefined && !isLoadOnly) throw new Error(`--${flag} needs --load-only`);
 if (flags["release-set"] !== undefined && flags.release === undefined) throw new Error("--release-set needs --release");
 if (flags.points !== undefined && flags.minutes !== undefined)
@@ -74,9 +86,19 @@ const [nodes = 1, ...otherNodeCounts] = countsOf("nodes", flags.nodes);
 if (otherNodeCounts.length > 0 && !isLoadOnly) throw new Error("several values of --nodes need --load-only");
 const effort = { turns: countOf("turns", flags.turns), cpuMs: countOf("cpu-ms", flags["cpu-ms"]) };
 const givenMinutes = flags.minutes === undefined ? undefined : countOf("minutes", flags.minutes);
-const queried = flags.influxql ? [influxPeerForQueries] : [metricsPeer, questPeer(flags.questdb, "nosync")];
-const known = isLoadOnly ? [influxPeer, ...queried, questPeer(flags.questdb, "sync")] : queried;
-const chosen = flags.peers === "none" ? [] : chosenNames(known, flags.peers);
+const warmUp = flags["warm-up"] === undefined ? undefined : countOf("warm-up", flags["warm-up"]);
+
+function knownPeers(): readonly FleetPeer[] {
+  const queried = [metricsPeer, questPeer(flags.questdb, "nosync", isInfluxQl)];
+  if (isLoadOnly) return [influxPeer, ...queried, questPeer(flags.questdb, "sync")];
+  if (flags.wordings) return [];
+  if (flags.dashboard) return [influxPeerForQueries];
+  return flags.influxql ? [influxPeerForQueries, ...queried] : queried;
+}
+
+const known = knownPeers();
+const peerList = flags.peers ?? (flags.influxql ? influxPeer.name : undefined);
+const chosen = peerList === "none" ? [] : chosenNames(known, peerList);
 const installed = findInstalled(known.filter(({ name }) => chosen.includes(name)));
 const peers = installed.map(({ peer }) => peer);
 
@@ -129,13 +151,20 @@ async function compare(
 ): Promise<object> {
   const medians: Record<string, object> = {};
   const rows = [["CPU ms per query", ...systems.map(({ title }) => title), ...(flags.memory ? ["Ringtide, MB"] : [])]];
-  for (const query of queries) {
-    const outcomes = await measureQuery(systems, fleet, query, effort);
-    const row = [query.name, ...outcomes.map((outcome, i) => cellOf(outcome, i === 0 ? undefined : outcomes[0]))];
+  const addRow = (name: string, outcomes: readonly Outcome[]): string[] => {
+    const row = [name, ...outcomes.map((outcome, i) => cellOf(outcome, i === 0 ? undefined : outcomes[0]))];
     rows.push(row);
-    medians[query.name] = Object.fromEntries(
+    medians[name] = Object.fromEntries(
       outcomes.map((each, i) => [systems[i]?.title, typeof each === "string" ? each : percentile(each, 0.5)]),
     );
+    return row;
+  };
+  if (warmUp !== undefined)
+    for (const [name, outcomes] of await measureWarmUp(systems, fleet, warmUp)) addRow(name, outcomes);
+  await measureHostLists(systems, fleet);
+  for (const query of queries) {
+    const outcomes = await measureQuery(systems, fleet, query, effort);
+    const row = addRow(query.name, outcomes);
     if (outcomes.includes("FAILED")) process.exitCode = 1;
     if (outcomes[0] === "FAILED") continue;
     // Both slow the nodes down, so they have their own runs.
@@ -155,48 +184,109 @@ async function compare(
 /** Ringtide's load at each size. */
 const ownLoads: SystemLoad[] = [];
 
-async function compareQueries(hosts: number): Promise<object> {
-  const minutes = givenMinutes ?? Math.min(60, Math.ceil(HOST_MINUTES / hosts));
-  const queries = onlyOf(queriesOf(START_MS + minutes * MINUTE_MS), flags.only);
-  const fleet = new Fleet(hosts, minutes);
-  console.log(`\n${hosts} hosts, ${minutes} minutes, ${fleet.points / 1e6} M points, machine load ${loadAverage()}`);
-  const ends: (() => Promise<void> | void)[] = [];
-  const run = async (scratch: string) => {
-    const parent = flags.keep === undefined ? scratch : resolve(flags.keep, `${hosts}x${minutes}-ten-tags`);
-    const directory = join(parent, `ringtide-${nodes}`);
-    const cluster = new WatchedCluster({ directory, scratch, nodes, project: flags.project, settings: flags.set });
+/** Functions that stop what a run has started. */
+type Ends = (() => Promise<void> | void)[];
+
+function withEnds(run: (scratch: string, ends: Ends) => Promise<object>): Promise<object> {
+  const ends: Ends = [];
+  const endAll = async (): Promise<void> => {
+    for (const end of ends.toReversed()) await end();
+  };
+  return inRunDirectory(flags.dir, (scratch) => run(scratch, ends), endAll);
+}
+
+interface Build {
+  readonly cluster: WatchedCluster;
+  readonly directory: string;
+  start(): Promise<RunningCluster>;
+}
+
+/** Returns this build, followed by the release if there is one. */
+function buildsIn(parent: string, scratch: string, ends: Ends): readonly [Build, ...Build[]] {
+  const build = (title: string, name: string, project: string | undefined, settings: readonly string[]): Build => {
+    const directory = join(parent, `${name}-${nodes}`);
+    const cluster = new WatchedCluster({ directory, scratch, nodes, project, settings });
     ends.push(() => cluster.stop());
-    const inSql: System[] = [];
-    const startOurs = async () => {
+    const start = async (): Promise<RunningCluster> => {
       const http = await startWithHttp(cluster);
       ends.push(() => http.close());
-      const [first, ...others] = ownSystems(cluster, http, fleet, flags.influxql);
-      inSql.push(...others);
+      return { title, cluster, http };
+    };
+    return { cluster, directory, start };
+  };
+  const own = build("Ringtide", "ringtide", flags.project, flags.set);
+  if (flags.release === undefined) return [own];
+  const { title, directory } = checkoutOf(flags.release);
+  return [own, build(title, basename(directory), directory, flags["release-set"] ?? [])];
+}
+
+function generateFleet(hosts: number, minutes: number): Fleet {
+  const fleet = new Fleet(hosts, minutes);
+  console.log(`\n${hosts} hosts, ${minutes} minutes, ${fleet.points / 1e6} M points, machine load ${loadAverage()}`);
+  return fleet;
+}
+
+function compareQueries(hosts: number): Promise<object> {
+  const minutes = givenMinutes ?? Math.min(60, Math.ceil(HOST_MINUTES / hosts));
+  const queries = onlyOf(queriesOf(START_MS + minutes * MINUTE_MS), flags.only);
+  const loaded = generateFleet(hosts, minutes);
+  // A longer fleet begins with the rows of a shorter one.
+  const fleet = flags.dashboard ? new Fleet(hosts, minutes + dashboardMinutes(effort.turns)) : loaded;
+  return withEnds(async (scratch, ends) => {
+    const parent = flags.keep === undefined ? scratch : resolve(flags.keep, `${hosts}x${minutes}-ten-tags`);
+    const [{ cluster, directory, start }, release] = buildsIn(parent, scratch, ends);
+    const inSql: System[] = [];
+    const startOurs = async () => {
+      const [first, ...others] = ownSystems(cluster, (await start()).http, fleet, isInfluxQl);
+      if (release === undefined && !flags.dashboard) inSql.push(...others);
       return first;
     };
     const loads: SystemLoad[] = [];
-    const loadOurs = (system: System) => loadWatched(cluster, () => measureLoad(system, fleet, directory));
+    const loadOurs = (system: System) => loadWatched(cluster, () => measureLoad(system, loaded, directory));
     const systems: [System, ...System[]] = [await open(directory, startOurs, loadOurs, loads), ...inSql];
     ownLoads.push({ ...(loads[0] as SystemLoad), title: `${hosts} hosts` });
+    const add = async (own: string, startOther: () => Promise<System>): Promise<void> => {
+      systems.push(await open(own, startOther, (system) => measureLoad(system, loaded, own), loads));
+    };
+    if (release !== undefined)
+      await add(release.directory, async () => {
+        const { title, http } = await release.start();
+        return { ...ownSystems(release.cluster, http, fleet, isInfluxQl)[0], title: `Ringtide ${title}` };
+      });
     for (const peer of peers) {
       const processes = new ServerProcesses();
       ends.push(() => processes.end("SIGTERM"));
-      const start = async () => {
+      await add(join(parent, peer.name), async () => {
         const database = await peer.start(join(parent, peer.name), processes);
         ends.push(() => database.close());
         return peerSystem(peer, database, processes.pids, fleet);
-      };
-      const own = join(parent, peer.name);
-      systems.push(await open(own, start, (system) => measureLoad(system, fleet, own), loads));
+      });
     }
+    if (flags.dashboard) return { dashboard: await compareDashboards(systems, fleet, loaded.endMs, effort.turns) };
     printPeerLoads(loads);
-    await measureHostLists(systems, fleet);
     const load = Object.fromEntries(loads.map(({ title, ...figures }) => [title, figures]));
     return { load, queries: await compare(cluster, systems, fleet, queries) };
-  };
-  return inRunDirectory(flags.dir, run, async () => {
-    for (const end of ends.toReversed()) await end();
   });
+}
+
+/** Returns the medians by layout. */
+async function compareWordings(hosts: number): Promise<object> {
+  const averages = onlyOf(AVERAGES, flags.only);
+  const layouts = (flags.layouts ?? "flushed").split(",") as Layout[];
+  const unknown = layouts.find((layout) => !LAYOUTS.includes(layout));
+  if (unknown !== undefined) throw new Error(`--layouts: "${unknown}" is not one of ${LAYOUTS.join(", ")}`);
+  const fleet = generateFleet(hosts, givenMinutes ?? 10);
+  const results: Record<string, object> = {};
+  for (const layout of layouts)
+    results[layout] = await withEnds(async (scratch, ends) => {
+      console.log(`\nlayout: ${layout}`);
+      const builds: RunningCluster[] = [];
+      for (const { start } of buildsIn(scratch, scratch, ends)) builds.push(await start());
+      const wordings = new Wordings(fleet, layout);
+      await wordings.load(builds);
+      return await wordings.compare(builds, averages, effort);
+    });
+  return results;
 }
 
 /** The systems of `--load-only`. The baseline is the release, or else the first system. */
@@ -256,10 +346,11 @@ async function compareLoads(): Promise<Record<string, object>> {
 }
 
 async function compareFleets(): Promise<Record<string, object>> {
-  console.log("in parentheses, Ringtide's figure divided by the peer's");
+  if (!flags.wordings && !flags.dashboard) console.log("in parentheses, Ringtide's figure divided by the peer's");
   const results: Record<string, object> = {};
-  for (const hosts of countsOf("hosts", flags.hosts ?? "4000,40000,100000"))
-    results[hosts] = await compareQueries(hosts);
+  const sizes = flags.wordings ? "40000" : flags.dashboard ? "1000" : "4000,40000,100000";
+  for (const hosts of countsOf("hosts", flags.hosts ?? sizes))
+    results[hosts] = await (flags.wordings ? compareWordings(hosts) : compareQueries(hosts));
   printFleetLoads(ownLoads);
   return results;
 }

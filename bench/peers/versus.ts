@@ -30,6 +30,7 @@ const { values: flags } = parseArgs({
     seconds: { type: "string" },
     tablets: { type: "boolean", default: false },
     turns: { type: "string" },
+    "warm-up-seconds": { type: "string", default: "5" },
   },
 });
 if ([flags.rows, flags.tablets, flags.inserts || flags.queries !== undefined].filter(Boolean).length > 1)
@@ -43,9 +44,10 @@ function compare(builds: Pair<Build>): Promise<object> {
   const { cases = ROW_CASES, inserts, queries, rows, seconds = rows ? "2" : "20", turns = "5" } = flags;
   if (flags.tablets) return compareTablets(builds, countOf("turns", turns));
   const ms = 1000 * Number(seconds);
+  const warmUpMs = 1000 * countOf("warm-up-seconds", flags["warm-up-seconds"]);
   return rows
     ? compareRows(builds, { cases: cases.split(","), turns: Number(turns), turnMs: ms })
-    : compareQueries(builds, { inserts, names: queries?.split(","), measureMs: ms });
+    : compareQueries(builds, { inserts, names: queries?.split(","), warmUpMs, measureMs: ms });
 }
 
 const before = flags.release === undefined ? flags.before : checkoutOf(flags.release).directory;

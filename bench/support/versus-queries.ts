@@ -10,14 +10,13 @@ import { type Pair, runBoth } from "./turns.ts";
 import type { Build } from "./two-builds.ts";
 import { cpuSecondsOfAll } from "./usage.ts";
 
-/** Warm-up per query, for JIT compilation on both sides. */
-const WARM_UP_MS = 5000;
-
 export interface QueryComparison {
   /** Measures inserts instead of queries. */
   readonly inserts: boolean;
   /** The queries to measure. Undefined means all. */
   readonly names: readonly string[] | undefined;
+  /** Warm-up per query, for JIT compilation on both sides. */
+  readonly warmUpMs: number;
   /** Measurement time per query. */
   readonly measureMs: number;
 }
@@ -66,11 +65,11 @@ async function askBoth(sides: Pair<Side>, query: Timed, forMs: number, nextTurn:
   return { ours: costOf("ours"), theirs: costOf("theirs") };
 }
 
-async function compare(sides: Pair<Side>, query: Timed, measureMs: number): Promise<Cost> {
+async function compare(sides: Pair<Side>, query: Timed, { warmUpMs, measureMs }: QueryComparison): Promise<Cost> {
   // The turn decides the timestamps of an insert, which must not overwrite those of the warm-up.
   let turn = 0;
   const nextTurn = (): number => turn++;
-  await askBoth(sides, query, WARM_UP_MS, nextTurn);
+  await askBoth(sides, query, warmUpMs, nextTurn);
   const { ours, theirs } = await askBoth(sides, query, measureMs, nextTurn);
   return { medianMs: ours.medianMs / theirs.medianMs, cpuMs: ours.cpuMs / theirs.cpuMs };
 }
@@ -95,7 +94,7 @@ export async function compareQueries(builds: Pair<Build>, options: QueryComparis
   const queries = chosen(options.inserts ? INSERTS : reads, options.names);
   const sides = await runBoth(0, builds, (build) => load(build, walks));
   const ratios: Record<string, Cost> = {};
-  for (const query of queries) ratios[query.name] = await compare(sides, query, options.measureMs);
+  for (const query of queries) ratios[query.name] = await compare(sides, query, options);
   const all = Object.values(ratios);
   ratios["geometric mean"] = {
     medianMs: meanOf(all.map(({ medianMs }) => medianMs)),

@@ -59,9 +59,11 @@ export class Fleet {
     return this.#values[(((timeMs - START_MS) / STEP_MS) * this.hosts + host) * FIELDS.length + field] as number;
   }
 
-  linesOf({ timeMs, hosts }: Insert): Buffer {
+  /** With `fieldCountOf`, a host has only its first fields. */
+  linesOf({ timeMs, hosts }: Insert, fieldCountOf?: (host: number) => number): Buffer {
     const lines = hosts.map((host) => {
-      const values = FIELDS.map((name, field) => `${name}=${this.valueAt(timeMs, host, field)}i`);
+      const fields = fieldCountOf === undefined ? FIELDS : FIELDS.slice(0, fieldCountOf(host));
+      const values = fields.map((name, field) => `${name}=${this.valueAt(timeMs, host, field)}i`);
       return `cpu,${this.#tagSets[host]} ${values} ${nanosecondsOf(timeMs)}\n`;
     });
     return Buffer.from(lines.join(""));

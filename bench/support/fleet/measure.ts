@@ -1,8 +1,15 @@
 import { cpuMsPerCall } from "../cpu-per-call.ts";
+import { cpuSecondsOfAll } from "../usage.ts";
 import type { Fleet } from "./data.ts";
-import { expectedOf } from "./digest.ts";
-import { type FleetQuery, questionsOf } from "./queries.ts";
+import { type Digest, expectedOf } from "./digest.ts";
+import { type FleetQuery, type Question, queriesOf, questionsOf } from "./queries.ts";
 import type { System } from "./system.ts";
+
+export function checkResult(fleet: Fleet, question: Question, { text: found }: Digest): void {
+  const expected = expectedOf(fleet, question).text;
+  if (found !== expected)
+    throw new Error(`wrong result for hosts ${question.hosts ?? "all"}: ${found}, expected ${expected}`);
+}
 
 /** Returns a function that runs the query. It checks each result for a few hosts, and the first for all hosts. */
 export function askerOf(system: System, fleet: Fleet, query: FleetQuery): () => Promise<void> {
@@ -12,9 +19,7 @@ export function askerOf(system: System, fleet: Fleet, query: FleetQuery): () => 
     const question = next();
     const digest = await system.ask(question);
     if (isChecked) return;
-    const [found, expected] = [digest().text, expectedOf(fleet, question).text];
-    if (found !== expected)
-      throw new Error(`wrong result for hosts ${question.hosts ?? "all"}: ${found}, expected ${expected}`);
+    checkResult(fleet, question, digest());
     isChecked = question.hosts === undefined;
   };
 }
@@ -28,29 +33,73 @@ export interface Effort {
 /** The CPU time per query in each round, or why there is none. */
 export type Outcome = readonly number[] | "not supported" | "FAILED";
 
-/** Runs one query on all systems in turns. A failure is printed, and ends the query only for that system. */
-export async function measureQuery(
-  systems: readonly System[],
-  fleet: Fleet,
-  query: FleetQuery,
-  { turns, cpuMs }: Effort,
-): Promise<Outcome[]> {
-  const runs = systems.map((system) => ({
-    system,
-    ask: askerOf(system, fleet, query),
-    outcome: (system.knows(query) ? [] : "not supported") as Outcome,
-  }));
+interface Run {
+  readonly title: string;
+  readonly pids: readonly number[];
+  /** Undefined if the system does not support the query. */
+  readonly ask: (() => Promise<void>) | undefined;
+}
+
+/** Measures the runs in turns. A failure is printed, and ends only that run. */
+export async function measureInTurns(all: readonly Run[], { turns, cpuMs }: Effort): Promise<Outcome[]> {
+  const runs = all.map((run) => ({ ...run, outcome: (run.ask === undefined ? "not supported" : []) as Outcome }));
   for (let turn = 0; turn < turns; turn++)
     for (const run of turn % 2 === 0 ? runs : runs.toReversed()) {
-      const { system, ask, outcome } = run;
-      if (typeof outcome === "string") continue;
+      const { title, pids, ask, outcome } = run;
+      if (ask === undefined || typeof outcome === "string") continue;
       try {
-        if (turn === 0) await cpuMsPerCall(system.pids, 2 * cpuMs, ask);
-        run.outcome = [...outcome, await cpuMsPerCall(system.pids, cpuMs, ask)];
+        if (turn === 0) await cpuMsPerCall(pids, 2 * cpuMs, ask);
+        run.outcome = [...outcome, await cpuMsPerCall(pids, cpuMs, ask)];
       } catch (error) {
-        console.error(`FAILED: ${query.name} on ${system.title}: ${error}`);
+        console.error(`FAILED: ${title}: ${error}`);
         run.outcome = "FAILED";
       }
     }
   return runs.map(({ outcome }) => outcome);
+}
+
+export function measureQuery(
+  systems: readonly System[],
+  fleet: Fleet,
+  query: FleetQuery,
+  effort: Effort,
+): Promise<Outcome[]> {
+  const runs = systems.map((system) => ({
+    title: `${query.name} on ${system.title}`,
+    pids: system.pids,
+    ask: system.knows(query) ? askerOf(system, fleet, query) : undefined,
+  }));
+  return measureInTurns(runs, effort);
+}
+
+const COUNTED_QUERIES = 200;
+const QUERIES_PER_TURN = 100;
+
+/**
+ * Measures the first queries of one host that the systems get, and as many again after `warmUp` more. Returns the mean
+ * CPU time of each system, by phase.
+ */
+export async function measureWarmUp(
+  systems: readonly System[],
+  fleet: Fleet,
+  warmUp: number,
+): Promise<Map<string, Outcome[]>> {
+  const query = { ...(queriesOf(fleet.endMs)[0] as FleetQuery), name: "warm-up" };
+  const askers = systems.map((system) => ({ pids: system.pids, ask: askerOf(system, fleet, query) }));
+  const measure = async (): Promise<Outcome[]> => {
+    const runs = askers.map((asker) => ({ ...asker, cpuSeconds: 0 }));
+    for (let turn = 0; turn < COUNTED_QUERIES / QUERIES_PER_TURN; turn++)
+      for (const run of turn % 2 === 0 ? runs : runs.toReversed()) {
+        const before = cpuSecondsOfAll(run.pids);
+        for (let call = 0; call < QUERIES_PER_TURN; call++) await run.ask();
+        run.cpuSeconds += cpuSecondsOfAll(run.pids) - before;
+      }
+    return runs.map(({ cpuSeconds }) => [(1000 * cpuSeconds) / COUNTED_QUERIES]);
+  };
+  const first = await measure();
+  for (let call = 0; call < warmUp; call++) await Promise.all(askers.map(({ ask }) => ask()));
+  return new Map([
+    [`one host, first ${COUNTED_QUERIES}`, first],
+    [`one host, after ${COUNTED_QUERIES + warmUp}`, await measure()],
+  ]);
 }

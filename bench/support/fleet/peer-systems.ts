@@ -6,7 +6,7 @@ import { FIELDS, type Fleet, STEP_MS } from "./data.ts";
 import { Digest, NO_HOST } from "./digest.ts";
 import { HIGH, type Question } from "./queries.ts";
 import { pairTotals, type System, type Totals } from "./system.ts";
-import { hostName, hostOf } from "./tags.ts";
+import { hostName, hostOf, tagsOf } from "./tags.ts";
 
 /** A peer, with the queries in its language. */
 export interface FleetPeer extends DatabasePeer {
@@ -62,7 +62,10 @@ const metricsTotals: FleetPeer["totalsOf"] = async (database, measurement, field
   return totals;
 };
 
-function questSqlOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Question): string {
+const OTHER_TAGS = tagsOf(0).flatMap(([key]) => (key === "hostname" ? [] : [key]));
+
+function questSqlOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Question, hasAllTags: boolean): string {
+  const columns = `timestamp, hostname, ${[...fields, ...(hasAllTags ? OTHER_TAGS : [])]}`;
   const ofHosts = hosts === undefined ? "" : ` AND hostname IN (${hosts.map((host) => `'${hostName(host)}'`)})`;
   const from = `FROM cpu WHERE timestamp >= ${fromMs}000 AND timestamp < ${toMs}000${ofHosts}`;
   const windows = `${fields.map((field) => `${kind}(${field})`)} ${from} SAMPLE BY ${windowMs / 1000}s`;
@@ -72,22 +75,22 @@ function questSqlOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Ques
     case "avg":
       return `SELECT timestamp, hostname, ${windows}`;
     case "high":
-      return `SELECT timestamp, hostname, ${fields} ${from} AND ${fields[0]} > ${HIGH}`;
+      return `SELECT ${columns} ${from} AND ${fields[0]} > ${HIGH}`;
     case "last":
-      return `SELECT timestamp, hostname, ${fields} FROM cpu LATEST ON timestamp PARTITION BY hostname`;
+      return `SELECT ${columns} FROM cpu LATEST ON timestamp PARTITION BY hostname`;
   }
 }
 
-const questDialect: FleetPeer["dialect"] = (database) => ({
+const questDialect = (database: Database, hasAllTags: boolean): ReturnType<FleetPeer["dialect"]> => ({
   knows: () => true,
   async ask(question) {
-    const text = await database.get(pathOf("/exec", { query: questSqlOf(question) }));
+    const text = await database.get(pathOf("/exec", { query: questSqlOf(question, hasAllTags) }));
     return () => {
       const digest = new Digest();
       for (const [time, ...cells] of JSON.parse(text).dataset as readonly [string, ...(string | number)[]][]) {
         const timeMs = Date.parse(time);
         const host = question.kind === "max" ? NO_HOST : hostOf(String(cells.shift()));
-        for (const [field, value] of cells.entries()) digest.add(host, timeMs, field, Number(value));
+        for (const field of question.fields.keys()) digest.add(host, timeMs, field, Number(cells[field]));
       }
       return digest;
     };
@@ -106,8 +109,13 @@ export const metricsPeer: FleetPeer = {
   diskDelayMs: METRICS_DISK_DELAY_MS,
 };
 
-export function questPeer(jar: string | undefined, commitMode: CommitMode): FleetPeer {
-  return { ...questdb(jar, commitMode), dialect: questDialect, totalsOf: questTotals };
+/** With `hasAllTags`, raw rows have all ten tags, like those of `SELECT *` in InfluxQL. */
+export function questPeer(jar: string | undefined, commitMode: CommitMode, hasAllTags = false): FleetPeer {
+  return {
+    ...questdb(jar, commitMode),
+    dialect: (database) => questDialect(database, hasAllTags),
+    totalsOf: questTotals,
+  };
 }
 
 export function peerSystem(peer: FleetPeer, database: Database, pids: readonly number[], fleet: Fleet): System {
