@@ -25,7 +25,7 @@ import {
   withConstantsDefined,
 } from "../operators/fill.ts";
 import { windowGrid } from "../operators/window-grid.ts";
-import { fillRules } from "../plan/clauses.ts";
+import { fillRules, isCount } from "../plan/clauses.ts";
 import { type OuterWindow, OuterWindows } from "../plan/outer-windows.ts";
 import { windowRows } from "../plan/plan.ts";
 import { findAgain } from "../plan/select.ts";
@@ -351,6 +351,7 @@ function neededOperands(
   const expression = step.items[item]?.expression;
   if (expression === undefined || !isStrict(expression)) return undefined;
   const called = operandsIn(expression);
+  // Counts are non-null even in windows without points.
   const needed = operands.filter((_, at) => !isCount(called[at]));
   return needed.length === 0 ? undefined : needed;
 }
@@ -358,11 +359,6 @@ function neededOperands(
 function isStrict(expression: Expression): boolean {
   if (expression.kind !== "call" || operandsIn(expression)[0] === expression) return true;
   return STRICT.has(expression.function) && expression.inputs.every(isStrict);
-}
-
-/** Counts are non-null even in windows without points. */
-function isCount(operand: Expression | undefined): boolean {
-  return operand?.kind === "call" && operand.function.startsWith("count");
 }
 
 const UNTIL_LAST: ColumnFill = { type: undefined, method: "untilLast", before: undefined, after: undefined };

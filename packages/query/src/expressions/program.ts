@@ -178,7 +178,7 @@ class ProgramBuilder {
   /** Evaluates a call whose inputs are all constants. Returns undefined if the result is null or the call pauses. */
   #fold(type: SeriesType, computation: Computation, inputs: readonly number[]): Literal | undefined {
     const columns = inputs.map((at) => this.slotAt(at).read?.(ONE_ROW)).filter((column) => column !== undefined);
-    const made = computation.begin()(columns, ONE_ROW, (rows) => new Float64Array(rows));
+    const made = computation.kernel(columns, ONE_ROW, (rows) => new Float64Array(rows));
     const first = isWork(made) ? made.next() : ({ done: true, value: made } as const);
     const value = first.done === true ? valueAt(first.value, 0) : null;
     return value === null ? undefined : literalOf(value, type);

@@ -7,7 +7,6 @@ import type { Slot, Step } from "./steps.ts";
 
 /** Returns a function that computes the slot `output` for each batch, pausing between steps. */
 export function runOf(slots: readonly Slot[], steps: readonly Step[], output: number): ProgramRun {
-  const kernels = steps.map(({ computation }) => computation.begin());
   const unread = unreadAfter(steps, output);
   const scratch = new Scratch();
   const forSteps = (rows: number) => scratch.take(rows);
@@ -22,8 +21,7 @@ export function runOf(slots: readonly Slot[], steps: readonly Step[], output: nu
     };
     for (const [at, step] of steps.entries()) {
       if (at > 0) yield;
-      const made = kernels[at]?.(step.inputs.map(read), batch, step.output === output ? forResult : forSteps);
-      assert(made !== undefined, "each step has a kernel");
+      const made = step.computation.kernel(step.inputs.map(read), batch, step.output === output ? forResult : forSteps);
       columns[step.output] = isWork(made) ? yield* made : made;
       for (const slot of unread[at] ?? []) scratch.giveBack(read(slot));
     }

@@ -30,8 +30,8 @@ export interface Computation {
   readonly reads: readonly number[];
   /** The indexes of the inputs to convert to DOUBLE first. */
   readonly doubles?: readonly number[];
-  /** Creates the kernel for a new sequence of batches, with no state from earlier rows. */
-  readonly begin: () => Kernel | PausingKernel;
+  /** Its result must not depend on earlier calls: it serves all partitions, and may get the same rows again. */
+  readonly kernel: Kernel | PausingKernel;
 }
 
 /** Prepares a call. The types of its inputs have been checked. */
@@ -42,12 +42,12 @@ type Loop<Numbers extends readonly unknown[]> = (out: Float64Array, ...inputs: N
 
 /** Wraps a stateless kernel. */
 export function ofColumns(reads: readonly number[], kernel: Kernel): Computation {
-  return { reads, begin: () => kernel };
+  return { reads, kernel };
 }
 
 /** Wraps a stateless pausing kernel that reads only the first input. */
 export function withPauses(kernel: PausingKernel): Computation {
-  return { reads: [0], begin: () => kernel };
+  return { reads: [0], kernel };
 }
 
 /** Defines a function of one number that returns DOUBLE. */

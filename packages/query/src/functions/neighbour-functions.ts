@@ -35,7 +35,7 @@ export const NEIGHBOUR_FUNCTIONS = {
 
 export type NeighbourFunctionName = keyof typeof NEIGHBOUR_FUNCTIONS;
 
-const makeAbsolute = abs([], new Map()).begin();
+const makeAbsolute = abs([], new Map()).kernel;
 
 function absolute(column: Column): Column {
   const batch = { rows: rowsOf(column), times: undefined, columns: [column] };

@@ -1,4 +1,4 @@
-import { type ColumnBatch, eraOf, sliceBatch, timeAt } from "@ringtide/tsfile";
+import { type ColumnBatch, sliceBatch, timeAt } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
 import { spreadColumn } from "../columns.ts";
 import type { EmptyWindowsStep } from "../model.ts";
@@ -153,13 +153,12 @@ class AllWindows {
 
   #labelsAround(window: number): Labels {
     if (window >= this.#labels.from && window < this.#labels.to) return this.#labels;
-    const grid = this.#grid;
-    const base = eraOf(grid.label(window));
+    const era = this.#grid.labelsAround(window);
     const page = window - (window % LABELS_AT_ONCE);
-    const from = firstWhere(page, window, (other) => eraOf(grid.label(other)) === base);
-    const end = Math.min(grid.count, page + LABELS_AT_ONCE);
-    const to = firstWhere(window, end, (other) => eraOf(grid.label(other)) !== base);
-    this.#labels = { from, to, base, offsets: grid.labels(from, to, base) };
+    const from = Math.max(era.from, page);
+    const to = Math.min(era.to, page + LABELS_AT_ONCE);
+    const offsets = new Float64Array(to - from).map((_, at) => era.offsetOf(from + at));
+    this.#labels = { from, to, base: era.base, offsets };
     return this.#labels;
   }
 

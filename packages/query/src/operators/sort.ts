@@ -485,7 +485,7 @@ function compareEnds(a: TextVector, i: number, b: TextVector, j: number): number
 }
 
 /** Compares row `i` of `a` with row `j` of `b` by all keys: negative if it sorts first. */
-export function compareRows(a: readonly KeyValues[], i: number, b: readonly KeyValues[], j: number): number {
+function compareRows(a: readonly KeyValues[], i: number, b: readonly KeyValues[], j: number): number {
   for (let key = 0; key < a.length; key++) {
     const order = compareValues(a[key] as KeyValues, i, b[key] as KeyValues, j);
     if (order !== 0) return order;

@@ -14,8 +14,6 @@ export interface WindowGrid {
   firstEndingFrom(time: bigint): number;
   /** Returns the last window that starts at or before the time, or −1 if there is none. */
   lastBeginningBy(time: bigint): number;
-  /** Returns the labels of windows [from, to), as offsets from the start of their era. */
-  labels(from: number, to: number, base: bigint): Float64Array;
   /** Returns the windows that overlap the era at `base`. */
   inEra(base: bigint): EraWindows;
   /** Returns the labels that are in the same era as the label of this window. */
@@ -26,7 +24,7 @@ export interface WindowGrid {
  * The windows that overlap one era. They keep their numbers, and times are offsets in the era, so that no bigint is
  * needed. A time outside the era may be rounded, but remains outside.
  */
-export interface EraWindows {
+interface EraWindows {
   /** The window after the last one. */
   readonly end: number;
   first(window: number): number;
@@ -107,13 +105,6 @@ class RegularGrid implements WindowGrid {
     return window < BigInt(this.count) ? Number(window) : this.count - 1;
   }
 
-  labels(from: number, to: number, base: bigint): Float64Array {
-    const offsets = steps(Number(this.label(from) - base), Number(this.#spec.step), to - from);
-    // The end of the range may clip the last window.
-    if (to > from) offsets[to - from - 1] = Number(this.label(to - 1) - base);
-    return offsets;
-  }
-
   inEra(base: bigint): EraWindows {
     if (this.#era?.base !== base) {
       const isExact = this.#spec.interval < ERA_SPAN && this.#spec.step < ERA_SPAN;
@@ -130,12 +121,6 @@ class RegularGrid implements WindowGrid {
     const last = offsetOf(to - 1);
     return { base, from, to, offsetOf: (other) => (other === to - 1 ? last : first + (other - from) * step) };
   }
-}
-
-function steps(first: number, step: number, count: number): Float64Array {
-  const numbers = new Float64Array(count);
-  for (let i = 0; i < count; i++) numbers[i] = first + i * step;
-  return numbers;
 }
 
 class ListedGrid implements WindowGrid {
@@ -170,10 +155,6 @@ class ListedGrid implements WindowGrid {
 
   lastBeginningBy(time: bigint): number {
     return firstWhere(0, this.count, (window) => this.first(window) > time) - 1;
-  }
-
-  labels(from: number, to: number, base: bigint): Float64Array {
-    return Float64Array.from({ length: to - from }, (_, i) => Number(this.label(from + i) - base));
   }
 
   inEra(base: bigint): EraWindows {

@@ -96,8 +96,8 @@ export function needsAllRows(statement: SelectStatement, { keys }: RowClauses, r
   return withoutNull !== undefined || columnLimit !== undefined || columnOffset !== undefined || sorts;
 }
 
-export function isCount(expression: Expression): boolean {
-  return expression.kind === "call" && expression.function.startsWith("count");
+export function isCount(expression: Expression | undefined): boolean {
+  return expression?.kind === "call" && expression.function.startsWith("count");
 }
 
 export function limited(offset: number, limit: number | undefined): readonly LimitStep[] {
