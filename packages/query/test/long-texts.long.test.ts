@@ -5,6 +5,7 @@ import { amount, checksSpeed, seeds } from "@ringtide/testkit/testing";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { RE2JS } from "re2js";
 import { expect, it } from "vitest";
+import { devicesOfGroup } from "./fleet-support.ts";
 import { collect, TestCluster } from "./support/test-cluster.ts";
 
 function clusterOf(texts: readonly string[]): TestCluster {
@@ -133,4 +134,22 @@ it("matches long texts in the same way as short ones", async () => {
     for (const [item, expected] of items)
       expect(await valuesOf(cluster, item), `SEED=${seed}: ${item}`).toEqual(texts.map(expected));
   }
+});
+
+const GROWN = `replace(t, 'a', '${"x".repeat(100_000)}')`;
+
+it.each([
+  ["a column", `SELECT ${GROWN} FROM root.a.*`],
+  ["an intermediate value", `SELECT startsWith(${GROWN}, 'target'='x') FROM root.a.*`],
+])("does not add up the text of different devices in %s", async (_, select) => {
+  // The texts of the first devices do not grow, so the later ones are processed many at a time.
+  const series = devicesOfGroup(100, "root.a.d").map((device, at) => {
+    const points = Array.from({ length: 20 }, (_, time) => ({ time: BigInt(time), value: at < 60 ? "b" : "a" }));
+    return { device, measurement: "t", type: DataType.TEXT, points };
+  });
+  const cluster = TestCluster.naive(series, ["root.a"], 2000);
+  cluster.clock = { ...cluster.clock, monotonicMs: () => 0 };
+  let rows = 0;
+  for await (const batch of (await cluster.query(`${select} ALIGN BY DEVICE`)).batches) rows += batch.rows;
+  expect(rows).toBe(2000);
 });

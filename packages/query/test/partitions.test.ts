@@ -104,6 +104,7 @@ it.each([
     [null, 3, 5, 6],
   ],
   ["the time of an aggregate without windows", "count(v) + time FROM root.g.*", [null, null], [2, 2]],
+  ["that time in a function of several rows", "cumulative_sum(count(v) + time) FROM root.g.*", [null, null], [2, 2]],
 ])("devices and tag sets differ in %s", async (_, select, ofDevices, ofSets) => {
   const cluster = TestCluster.naive([seriesOf(1, [1, null, 3]), seriesOf(2, [null, 5, 6])], ["root.g"]);
   const valuesBy = async (key: string) =>

@@ -23,6 +23,7 @@ import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../functions/ne
 import type { Alongside } from "../functions/neighbours/neighbours.ts";
 import { AVERAGE_FEWER, DescendingNeighbours, heldBytesOf } from "../functions/neighbours/neighbours.ts";
 import { type Points, pointsIn, rowsOfPoints, timeColumn } from "../functions/points.ts";
+import type { ComputeStep } from "../model.ts";
 import {
   filterPartitions,
   mapBatches,
@@ -44,6 +45,7 @@ export interface ChoiceOptions {
   /** Whether every row must be kept, as for windows. */
   readonly keepsRows: boolean;
   readonly descending: boolean;
+  readonly hasTime: boolean;
   /** See `ComputeStep`. */
   readonly isInterleaved: boolean;
   readonly budget: MemoryBudget;
@@ -82,6 +84,11 @@ export function addChoices(
   return result;
 }
 
+/** Rows without a time have time 0 in a `PartitionedBatch`, but for expressions their time is null. */
+export function programInput(batch: ColumnBatch, { hasTime }: Pick<ComputeStep, "hasTime">): ColumnBatch {
+  return hasTime === false ? { rows: batch.rows, times: undefined, columns: batch.columns } : batch;
+}
+
 /** Inner calls run first. Even stages have the preceding-row functions, and odd stages the whole-series ones. */
 function stageOf({ stage, function: name }: ChoiceCall): number {
   return stage * 2 + (name in NEIGHBOUR_FUNCTIONS ? 0 : 1);
@@ -113,13 +120,13 @@ async function* addNeighbours(
       yield input;
       continue;
     }
-    for (const batch of splitBatch(partitioned(input), rowsPerBatch(columns.length))) {
-      const inputs = await parts.columns(batch, (part) => runAll(runs, part));
-      const results = kept.map((at) => columnAt(batch, at));
-      for (const [at, call] of functions.entries())
-        results.push(await call.next({ ...batch, columns: [inputs[at] as Column] }));
-      yield withColumns(batch, arranged(columns.length, batch.rows, results, places));
-    }
+    for (const rows of splitBatch(partitioned(input), rowsPerBatch(columns.length)))
+      for await (const [batch, inputs] of parts.slices(rows, (part) => runAll(runs, programInput(part, options)))) {
+        const results = kept.map((at) => columnAt(batch, at));
+        for (const [at, call] of functions.entries())
+          results.push(await call.next({ ...batch, columns: [inputs[at] as Column] }));
+        yield withColumns(batch, arranged(columns.length, batch.rows, results, places));
+      }
   }
   budget.release(stateBytes);
 }
@@ -296,7 +303,7 @@ class Feed {
     }
     const batch = partitioned(next.value);
     const runs = this.#calls.map(({ run }) => run);
-    const inputs = await this.#parts.columns(batch, (part) => runAll(runs, part));
+    const inputs = await this.#parts.columns(batch, (part) => runAll(runs, programInput(part, this.#options)));
     if (this.#kept !== undefined) this.#keep(this.#rows, projectColumns(batch, this.#kept), this.#advice);
     for (const [at, call] of this.#calls.entries()) {
       this.#keepPoints(call.found, call.chooser.add(pointsIn(batch, inputs[at] as Column)));

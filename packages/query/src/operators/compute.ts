@@ -12,7 +12,7 @@ import { runAll } from "../expressions/run.ts";
 import type { ComputedItem, ComputeStep, RowColumn, Rows, Source } from "../model.ts";
 import { filterPartitions, type PartitionedBatch, partitioned, splitBatch } from "../partitions.ts";
 import { COLUMN_BYTES } from "../series.ts";
-import { addChoices } from "./choices.ts";
+import { addChoices, programInput } from "./choices.ts";
 import { checkAlias, noRows } from "./columns.ts";
 import type { StepContext } from "./context.ts";
 import { checkCondition, conditionsMask, mergeMask, rowsWithValues } from "./filter.ts";
@@ -44,6 +44,7 @@ export async function computeColumns(rows: Rows, step: ComputeStep, run: StepCon
       needed: new Set((filtersLast ? computed : results).flatMap(({ reads }) => reads)),
       keepsRows: !step.needsValue || step.items.some(({ expression }) => usesGaps(expression)),
       descending: step.descending === true,
+      hasTime: step.hasTime !== false,
       isInterleaved: step.isInterleaved === true,
       budget,
       pacer,
@@ -106,21 +107,19 @@ async function* computedRows(
   const runs = results.map(({ program }) => program.begin());
   const parts = new Parts(pacer);
   for await (const input of batches) {
-    // A statement may compute many more columns than it reads.
-    for (const batch of splitBatch(partitioned(input), rowsPerBatch(runs.length))) {
-      const columns =
-        batch.rows === 0
-          ? results.map(({ column }) => emptyColumn(column.type, 0))
-          : await parts.columns(programInput(batch, step), (part) => runAll(runs, part));
-      const all = { ...batch, columns };
-      const kept = required === undefined ? all : filterPartitions(all, rowsWithValues(all, required));
-      if (kept.partitions.length > 0) yield kept;
+    if (input.rows === 0) {
+      const empty = { ...partitioned(input), columns: results.map(({ column }) => emptyColumn(column.type, 0)) };
+      if (empty.partitions.length > 0) yield empty;
+      continue;
     }
+    // A statement may compute many more columns than it reads.
+    for (const batch of splitBatch(partitioned(input), rowsPerBatch(runs.length)))
+      for await (const [slice, columns] of parts.slices(batch, (part) => runAll(runs, programInput(part, step)))) {
+        const all = { ...slice, columns };
+        const kept = required === undefined ? all : filterPartitions(all, rowsWithValues(all, required));
+        if (kept.partitions.length > 0) yield kept;
+      }
   }
-}
-
-function programInput(batch: PartitionedBatch, { hasTime }: ComputeStep): ColumnBatch {
-  return hasTime === false ? { rows: batch.rows, times: undefined, columns: batch.columns } : batch;
 }
 
 interface ComputedColumn {
