@@ -23,8 +23,6 @@ function manyDevices(devices: number, points: number): TestCluster {
 describe("the memory of a query", () => {
   it("is released when the caller stops reading", async () => {
     const cluster = manyDevices(9, 2000);
-    // The windows of all nine devices would need twice as much.
-    cluster.maxMemoryBytes = 1 << 20;
     const result = await cluster.query("select s from root.g.*");
     let batches = 0;
     for await (const batch of result.batches) {
@@ -36,8 +34,6 @@ describe("the memory of a query", () => {
 
   it("is released when nothing was ever read, and when LIMIT has enough rows", async () => {
     const cluster = manyDevices(9, 2000);
-    // The windows of all nine devices would need twice as much.
-    cluster.maxMemoryBytes = 1 << 20;
     const result = await cluster.query("select s from root.g.*");
     await result.batches[Symbol.asyncIterator]().return?.();
     expect(cluster.openStreams).toBe(0);
@@ -75,6 +71,18 @@ describe("the memory of a query", () => {
     expect(heldBytes).toHaveLength(9);
     expect(Math.min(...heldBytes)).toBeGreaterThan(2000 * 100);
     expect(Math.max(...heldBytes)).toBeLessThan(2 * Math.min(...heldBytes));
+  });
+
+  it.each(["device", "tags(host)"])("holds the texts of overlapping windows of few hosts, by %s", async (key) => {
+    const series = Array.from({ length: 12 }, (_, host) => ({
+      ...walk(`root.g.host:${host}`, 0),
+      type: DataType.TEXT,
+      points: Array.from({ length: 10 }, (_, i) => ({ time: BigInt(60 + i), value: `${i}`.repeat(400) })),
+    }));
+    const cluster = TestCluster.naive(series, ["root.g"], 50);
+    cluster.maxMemoryBytes = 1 << 20;
+    const sql = `select mode(upper(s)) from root.g.* group by ([0, 100), 50ms, 1ms) align by ${key}`;
+    expect((await cluster.rows(sql)).rows).toHaveLength(1200);
   });
 
   it("stays small when no two devices have a time in common", async () => {
@@ -137,6 +145,9 @@ describe("the memory of a query", () => {
     expect(windowCount).toBe(1000);
     expect(peakBytes).toBeGreaterThan(10 * 20_000);
     expect(peakBytes).toBeLessThan(many.readers.size * many.maxMemoryBytes);
+    // The texts are charged: there is no room for even one.
+    many.maxMemoryBytes = 30_000;
+    await expect(many.rows(sql)).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
   });
 
   it("limits how many windows are gathered at once when there are many series", async () => {
@@ -162,8 +173,6 @@ describe("the memory of a query", () => {
 describe("cancellation", () => {
   it("ends a query with the reason it was aborted with", async () => {
     const cluster = manyDevices(9, 2000);
-    // The windows of all nine devices would need twice as much.
-    cluster.maxMemoryBytes = 1 << 20;
     const controller = new AbortController();
     const result = await cluster.query("select s from root.g.*", controller.signal);
     const iterator = result.batches[Symbol.asyncIterator]();

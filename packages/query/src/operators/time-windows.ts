@@ -7,6 +7,7 @@ import type { Accumulator } from "../functions/accumulator.ts";
 import type { PartSeries } from "../model.ts";
 import { type PartitionedBatch, PartitionList, partitioned, startOf } from "../partitions.ts";
 import { Aggregation, type CellStore } from "./aggregation.ts";
+import { longestText } from "./parts.ts";
 import type { EraLabels, WindowGrid } from "./window-grid.ts";
 
 /** Result rows that still lack their columns. Their cells are released when the next item is requested. */
@@ -77,12 +78,15 @@ interface TimeWindowsOptions {
 
 /** The query memory for each value of a step. The cells of a step may hold their values, as those of a median do. */
 const STEP_BYTES_PER_VALUE = 256;
+/** A cell is charged two bytes per character, and most of the memory must remain for the cells that are still open. */
+const STEP_BYTES_PER_TEXT_BYTE = 16;
 
 /** Windows of time. Partitions are numbered as they arrive, so cells are created in the order of their keys. */
 export class TimeWindows implements Windowing {
   readonly #options: TimeWindowsOptions;
   readonly #aggregation: Aggregation<CellStore>;
   readonly #complete: CellList;
+  readonly #maxStepValues: number;
   /** The partitions from number `#firstPartition` on. Earlier ones are complete. */
   readonly #partitions: Partition[] = [];
   #firstPartition = 0;
@@ -94,9 +98,9 @@ export class TimeWindows implements Windowing {
   #reservedBytes = 0;
 
   constructor(store: CellStore, options: TimeWindowsOptions) {
-    const { grid, budget, maxRows, link } = options;
+    const { grid, maxRows, link } = options;
     const aggregation = new Aggregation(store, grid);
-    aggregation.stepValues = Math.min(aggregation.stepValues, budget.maxBytes / STEP_BYTES_PER_VALUE);
+    this.#maxStepValues = aggregation.stepValues;
     aggregation.onNewCell = (cell, partition, window) => {
       const previous = this.#newestKey >= partition * grid.count ? this.#newestCell : undefined;
       link?.(cell, { first: grid.first(window), last: grid.last(window) }, previous);
@@ -110,7 +114,7 @@ export class TimeWindows implements Windowing {
   }
 
   *add(batch: PartitionedBatch): CellSteps {
-    const { grid } = this.#options;
+    const { grid, budget } = this.#options;
     const { partitions, ends, times } = batch;
     if (grid.count === 0 || partitions.length === 0) return;
     const runs = runsOf(batch, (at) => {
@@ -122,6 +126,9 @@ export class TimeWindows implements Windowing {
     let openKey = this.#lastPartition * grid.count;
     if (startOf(batch, ends.length - 1) < batch.rows)
       openKey += Math.min(grid.count - 1, grid.firstEndingFrom(timeAt(times, batch.rows - 1)));
+    const textBytes = longestText(batch.columns) / Math.max(1, batch.rows);
+    const valueBytes = STEP_BYTES_PER_VALUE + STEP_BYTES_PER_TEXT_BYTE * textBytes;
+    this.#aggregation.stepValues = Math.min(this.#maxStepValues, budget.maxBytes / valueBytes);
     const newestBefore = this.#newestKey;
     for (const _ of this.#aggregation.update(batch.columns, times, runs)) {
       this.#reserve();
