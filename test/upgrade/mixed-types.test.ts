@@ -9,13 +9,21 @@ import type { UpgradableNode } from "./support/upgradable-node.ts";
 /** Enough devices that every group has some. */
 const DEVICES = 12;
 const FILTERED = "SELECT v FROM root.raw.* WHERE v > 0 ALIGN BY DEVICE";
+const LITTLE_MEMORY = ["--query_memory_bytes", String(1 << 20)];
+/** A column for each field of these hosts does not fit in that memory. */
+const HOSTS = 60;
+const FIELDS = Array.from({ length: 12 }, (_, at) => `f${at}`);
+const BY_HOST = "SELECT sum(*) FROM root.fleet.** GROUP BY TAGS(host)";
+const BY_LEVEL = "SELECT sum(abs(*)) FROM root.fleet.** GROUP BY LEVEL = 1";
 
 it("a text among numbers fails a query as before, and is skipped after the last upgrade", async () => {
   const { nodes } = await releasedNodes("24583581");
   const [first, ...others] = nodes as [UpgradableNode, ...UpgradableNode[]];
-  await Promise.all(nodes.map((node) => node.start(node === first ? "today" : "released")));
+  await Promise.all(
+    nodes.map((node) => (node === first ? node.start("today", LITTLE_MEMORY) : node.start("released"))),
+  );
   const session = await connectPinned(first.address, HANG_LIMIT_MS);
-  const rows = async () => (await session.execute(FILTERED)).toArray();
+  const rows = async (sql = FILTERED) => (await session.execute(sql)).toArray();
   for (let i = 0; i < DEVICES; i++) await session.execute(`INSERT INTO root.raw.d${i}(time, v) VALUES (1, 1.5)`);
   expect(await rows()).toHaveLength(DEVICES);
   await session.execute("INSERT INTO root.raw.odd(time, v) VALUES (1, 'n/a')");
@@ -27,11 +35,22 @@ it("a text among numbers fails a query as before, and is skipped after the last 
   const into = "SELECT v INTO root.a_longer_name.m(v) FROM root.tags.m.** ALIGN BY TAGS(host)";
   expect(await refusal(session.execute(into))).toMatch(/^PATH_INVALID: .*INTO has written 1 points/);
 
+  // Released nodes can stream the devices of a level, but GROUP BY TAGS needs newer ones to read tag sets.
+  const ones = FIELDS.map(() => 1);
+  await Promise.all(
+    Array.from({ length: HOSTS }, (_, host) =>
+      session.execute(`INSERT INTO root.fleet.host:h${host}(time, ${FIELDS.join()}) VALUES (1, ${ones.join()})`),
+    ),
+  );
+  expect((await rows(BY_LEVEL)).map(({ values }) => values)).toEqual([FIELDS.map(() => HOSTS)]);
+  expect(await refusal(rows(BY_HOST))).toMatch(/^QUERY_TOO_LARGE/);
+
   for (const node of others) {
     await node.stop();
     await node.start("today");
     await caughtUp(nodes.map(({ address }) => address));
   }
-  await expect.poll(rows).toHaveLength(DEVICES);
+  await expect.poll(() => rows()).toHaveLength(DEVICES);
+  expect(await rows(BY_HOST)).toHaveLength(HOSTS);
   await session.close();
 });

@@ -1,11 +1,14 @@
 /** GROUP BY TAGS, and expressions by level, return the same results when a column per host does not fit in memory. */
+import { RingtideError } from "@ringtide/common";
+import type { QueryCluster } from "@ringtide/query";
 import type { DialectName } from "@ringtide/session";
 import { amount } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { alter, clusterOf, write } from "./fleet-support.ts";
+import { alter, clusterOf, devicesOfGroup, write } from "./fleet-support.ts";
 import { Engines } from "./support/engines.ts";
-import { collect } from "./support/test-cluster.ts";
+import { FailingCluster, onceAfter } from "./support/failing-cluster.ts";
+import { collect, TestCluster } from "./support/test-cluster.ts";
 
 const { DOUBLE, INT32, INT64, TEXT } = DataType;
 const HOSTS = 240;
@@ -35,6 +38,11 @@ beforeAll(async () => {
   }
   write(engines, "root.g.cpu.untagged", 1n, ["f0", DOUBLE, [7]]);
   write(engines, "root.g.cpu", 1n, ["f0", DOUBLE, [9]]);
+  // In path order, the series of nested devices come before those of their parent.
+  const [parent = ""] = devicesOfGroup(1, "root.g.nested.d");
+  for (const device of [parent, ...devicesOfGroup(1, `${parent}.a`)]) write(engines, device, 1n, ["z", DOUBLE, [1]]);
+  write(engines, `${parent}.b`, 1n, ["y", DOUBLE, [1]]);
+  await engines.flush();
 });
 afterAll(() => engines.close());
 
@@ -67,6 +75,8 @@ it.each([
   `SELECT first_value(*) ${FROM} GROUP BY ((-4, 8], 2ms), TAGS(host) ORDER BY TIME DESC LIMIT 1100 OFFSET 99`,
   `SELECT min_time(f0) ${FROM} WHERE time < 9 AND TAGS(host) != 'h1' GROUP BY time(4ms), TAGS(host)`,
   `SELECT count(f0) ${FROM} WHERE time < 0 AND time > 0 GROUP BY TAGS(host)`,
+  "SELECT count(*) FROM root.g.** GROUP BY TAGS(host)",
+  "SELECT count(-z), count(*) FROM root.g.** GROUP BY LEVEL = 1",
   BY_LEVEL,
   `SELECT count(a + 1), sum(f0), last_value(upper(t)), max_value(abs(a)), avg(-nothing) ${FROM} GROUP BY LEVEL = 2`,
   `SELECT count(*), median(-f0), percentile(f0, 90) ${FROM} WHERE time != 3 GROUP BY LEVEL = 1`,
@@ -100,4 +110,65 @@ it.each([
   [`SELECT integral(f0) ${FROM} GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
 ])("%s fails with %s", async (sql, code) => {
   await expect(resultOf(sql, LITTLE_BYTES)).rejects.toMatchObject({ code });
+});
+
+const IN_PASSES = `SELECT count(a), sum(f0) ${FROM} GROUP BY ([0, 64), 2ms), TAGS(host)`;
+
+it.each([IN_PASSES, BY_LEVEL])("%s continues on another replica", async (sql) => {
+  const { rows } = await clusterOf(engines).rows(sql);
+  for (const messages of [1, 2, 3]) {
+    const cluster = new FailingCluster(clusterOf(engines), onceAfter(messages));
+    cluster.maxMemoryBytes = LITTLE_BYTES;
+    expect((await cluster.rows(sql)).rows).toEqual(rows);
+    expect(cluster.failures).toBeGreaterThan(0);
+    expect(cluster.memory.usedBytes).toBe(0);
+  }
+});
+
+it("GROUP BY TAGS continues after groups have split", async () => {
+  const current = clusterOf(engines);
+  class Splitting extends TestCluster {
+    hasSplit = false;
+    override async *run(...request: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+      if (this.hasSplit) throw new RingtideError("SLOT_NOT_OWNED", "the group has split");
+      yield* super.run(...request);
+    }
+    async askLater<T>(ask: (cluster: QueryCluster) => Promise<T>): Promise<T> {
+      // A request is repeated if another split interrupts it.
+      await ask(current);
+      return await ask(current);
+    }
+  }
+  const cluster = new Splitting(engines.engines, ["root.g"]);
+  cluster.maxMemoryBytes = LITTLE_BYTES;
+  const result = await cluster.query(IN_PASSES);
+  cluster.hasSplit = true;
+  expect(await collect(result)).toEqual((await current.rows(IN_PASSES)).rows);
+});
+
+it("EXPLAIN ANALYZE counts the blocks of the passes", async () => {
+  const { rows } = await clusterOf(engines, { maxMemoryBytes: LITTLE_BYTES }).rows(`EXPLAIN ANALYZE ${IN_PASSES}`);
+  const [step, , , blocksRead] = rows[0]?.values ?? [];
+  expect(step).toBe("scan");
+  expect(blocksRead).toBeGreaterThanOrEqual(HOSTS);
+});
+
+it("closing the result cancels the pass that is being read", async () => {
+  const requested = Promise.withResolvers<void>();
+  class Watched extends TestCluster {
+    isWatching = false;
+    override run(...request: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+      if (this.isWatching) requested.resolve();
+      return super.run(...request);
+    }
+  }
+  const cluster = new Watched(engines.engines, ["root.g"]);
+  cluster.maxMemoryBytes = LITTLE_BYTES;
+  const result = await cluster.query(BY_HOST);
+  const batches = result.batches[Symbol.asyncIterator]();
+  cluster.isWatching = true;
+  const reading = expect(batches.next()).rejects.toMatchObject({ code: "QUERY_CANCELLED" });
+  await requested.promise;
+  await Promise.all([batches.return?.(), reading]);
+  expect(cluster.memory.usedBytes).toBe(0);
 });

@@ -1,4 +1,4 @@
-import { knows, RingtideError } from "@ringtide/common";
+import { hasWildcard, knows, RingtideError } from "@ringtide/common";
 import type { SelectItem } from "@ringtide/sql";
 import {
   type Column,
@@ -25,6 +25,7 @@ import { needsCoordinator, partsOf } from "../functions/aggregates.ts";
 import {
   type AggregateLevelsStep,
   type ComputeStep,
+  type Operation,
   type PartSeries,
   type ResolvedSeries,
   type RowColumn,
@@ -46,13 +47,13 @@ import { runsOf } from "../operators/time-windows.ts";
 import { type WindowGrid, wholeRange, windowGrid } from "../operators/window-grid.ts";
 import { partitioned, startOf } from "../partitions.ts";
 import { aggregateItems, findAgain } from "../plan/select.ts";
-import { intersectRanges } from "../ranges.ts";
+import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { COLUMN_BYTES, checkFound, findSeries, type MatchedSeries, skipKey } from "../series.ts";
 import { type TagSet, valuesOfSet } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { readSets } from "./merge-sets.ts";
 import { noteGroupedKeys, noteSelected } from "./notes.ts";
-import { plainFragment, QueryRun } from "./reply.ts";
+import { plainFragment, type QueryRun } from "./reply.ts";
 
 /*
  * GROUP BY TAGS has a column for each tag group, and an aggregate of an expression by level has one for each series.
@@ -274,6 +275,7 @@ const NUMBER_BYTES = 9;
 const TEXT_BYTES = 128;
 /** A fragment lists the windows of its pass. */
 const MAX_PASS_WINDOWS = 1024;
+const PASS_ADVICE = "use ALIGN BY TAGS, or select fewer measurements";
 
 const ONLY_SETS: Partial<SetsOperation> = { items: [], keepsEmptySets: true, mostRows: 0 };
 
@@ -283,9 +285,11 @@ async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): P
   const { found, batches } = await openSets(query, plan, ONLY_SETS);
   checkFound(source, found);
   if (plan.steps.some(({ kind }) => kind === "notes")) await noteSelected(query, source, found);
+  const hasWildcards = source.items.some(({ text }) => hasWildcard(text));
+  const firsts = hasWildcards ? await query.followUp((run) => firstSeries(run, source)) : [];
   const columns = new TagColumns(step);
   for (const { name: aggregate, item, pattern } of aggregateItems(source))
-    for (const series of found[pattern] ?? []) {
+    for (const series of [...(firsts[pattern] ?? []), ...(found[pattern] ?? [])]) {
       const { measurement: key } = series;
       const type = aggregateTypeOf(aggregate, series, false);
       columns.add({ name: `${source.items[item]?.called}(${key})`, aggregate, item, key, type });
@@ -305,6 +309,20 @@ async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): P
   await noteGroupedKeys(query, source, [[{ ...series, tags: JSON.stringify(examples) }]]);
   const passes = new TagPasses(query, plan, found, inTagOrder(groups, source.answers), columns.aggregates);
   return { columns: columns.finish(), batches: passes.batches(), found };
+}
+
+/** Columns follow the first series of each measurement in path order. A response by tag set may name other series. */
+async function firstSeries(run: QueryRun, source: Source): Promise<MatchedSeries> {
+  const { patterns, pathTags, groups } = findAgain(source, run.cluster);
+  const items = aggregateItems(source);
+  const operation: Operation = { kind: "aggregate", items, windows: undefined, levels: [0] };
+  // No series has the empty key, so all of them are in one tag group.
+  const fragment = { ...plainFragment(run, { patterns, range: NO_TIMES }, operation), pathTags, tagKeys: [""] };
+  const replies = await run.openSelect(new Map(groups.map((group) => [group, fragment])));
+  return findSeries(
+    source,
+    replies.map(({ series }) => series),
+  );
 }
 
 /** Reads the plan's series by the tag sets of its keys. */
@@ -358,6 +376,7 @@ interface Pass {
   readonly columns: readonly Column[];
   /** The row for each window and group, in the order of the result. */
   readonly rows: Uint32Array;
+  readonly sizeBytes: number;
 }
 
 /** Tag sets arrive one after another, but the result is ordered by time. Each pass buffers as many windows as fit. */
@@ -402,9 +421,8 @@ class TagPasses {
     const longest = groups.reduce((length, { set }) => Math.max(length, set.length), 0);
     const maxRows = Math.min(rowsPerBatch(keys.length + this.#columns.length), rowsToRepeat(longest));
     for (const windows of windowChunks(this.#grid, Math.max(1, Math.min(fitting, MAX_PASS_WINDOWS)), descending)) {
-      const beforeBytes = budget.usedBytes;
-      const pass = await this.#inOwnRun((run) => this.#read(run, windows));
-      const passBytes = budget.usedBytes - beforeBytes;
+      const pass = await this.#query.followUp((run) => this.#read(run, windows));
+      budget.reserve(pass.sizeBytes, PASS_ADVICE);
       for (let from = 0; from < pass.rows.length; from += maxRows) {
         if (pacer.isDue) await pacer.pace();
         const rows = pass.rows.subarray(from, from + maxRows);
@@ -424,24 +442,11 @@ class TagPasses {
         );
         yield { rows: rows.length, times, columns };
       }
-      budget.release(passBytes);
-    }
-  }
-
-  /** A run keeps its replies until it is closed, and there may be many passes. */
-  async #inOwnRun<T>(read: (run: QueryRun) => Promise<T>): Promise<T> {
-    const { cluster, options, signal } = this.#query;
-    const { progress: _, ...ownOptions } = options;
-    const run = new QueryRun(cluster, { ...ownOptions, signal });
-    try {
-      return await read(run);
-    } finally {
-      await run.close();
+      budget.release(pass.sizeBytes);
     }
   }
 
   async #read(run: QueryRun, windows: Uint32Array): Promise<Pass> {
-    const { budget } = this.#query;
     const { source, descending } = this.#plan;
     const ascending = Array.from(windows.toSorted());
     const firsts = ascending.map((window) => this.#grid.first(window));
@@ -464,7 +469,7 @@ class TagPasses {
       return { rows: count, times: undefined, columns };
     };
     const rows = new Uint32Array(windows.length * this.#groups.length);
-    budget.reserve(rows.byteLength);
+    run.budget.reserve(rows.byteLength, PASS_ADVICE);
     const buffered = [project(1, [])];
     let bufferedRows = 1;
     for await (const next of read.batches) {
@@ -479,11 +484,12 @@ class TagPasses {
         }
       }
       const projected = project(batch.rows, batch.columns);
-      budget.reserve(batchBytes(projected), "use ALIGN BY TAGS, or select fewer measurements");
+      run.budget.reserve(batchBytes(projected), PASS_ADVICE);
       buffered.push(projected);
       bufferedRows += batch.rows;
     }
-    return { columns: concatBatches(buffered).columns, rows };
+    const joined = concatBatches(buffered);
+    return { columns: joined.columns, rows, sizeBytes: rows.byteLength + batchBytes(joined) };
   }
 
   /** Sets the null counts of the groups that have the measurement to 0. `groups` has the group of each row. */
@@ -511,7 +517,7 @@ class TagPasses {
       ...source.pathTags,
       skipped: new Set([...(source.pathTags.skipped ?? []), ...others]),
     };
-    await this.#inOwnRun(async (run) => {
+    await this.#query.followUp(async (run) => {
       const { batches } = await openSets(run, { ...this.#plan, source: { ...source, pathTags } }, ONLY_SETS);
       for await (const batch of batches)
         for (const set of partitioned(batch).partitions) {

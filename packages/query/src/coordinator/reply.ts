@@ -97,6 +97,9 @@ export class QueryRun {
   readonly #over = new AbortController();
   readonly #leaveCaller: () => void;
   readonly #replies: GroupReply[] = [];
+  #hasFollowUps = false;
+  /** The totals of the follow-up runs that have ended. */
+  #followUps: Traffic = { receivedBytes: 0, blocks: { inRange: 0, decoded: 0, rows: 0, files: 0 } };
 
   constructor(cluster: QueryCluster, options: QueryOptions, countsBlocks = false) {
     this.cluster = cluster;
@@ -150,27 +153,40 @@ export class QueryRun {
     return this.open(new Map(groups.map((group) => [group, fragment])));
   }
 
+  /**
+   * Makes a further request in a run of its own, because a run keeps its replies until it is closed. `read` sees the
+   * current groups, and is called again if one of them splits. Its bytes and blocks count for this run.
+   */
+  followUp<T>(read: (run: QueryRun) => Promise<T>): Promise<T> {
+    this.#hasFollowUps = true;
+    const { progress: _, ...options } = this.options;
+    const attempt = async (cluster: QueryCluster): Promise<T> => {
+      const run = new QueryRun(cluster, { ...options, signal: this.signal }, this.countsBlocks);
+      try {
+        return await read(run);
+      } finally {
+        this.#followUps = run.#replies.reduce(addTraffic, this.#followUps);
+        await run.close();
+      }
+    };
+    return this.cluster.askLater?.(attempt) ?? attempt(this.cluster);
+  }
+
   /** What the groups have sent so far. */
   get received(): Received {
-    const sum = (of: (reply: GroupReply) => number) => this.#replies.reduce((total, reply) => total + of(reply), 0);
+    const { receivedBytes, blocks } = this.#replies.reduce(addTraffic, this.#followUps);
     return {
       groups: this.#replies.length,
-      series: sum(({ series, seriesCount }) => seriesCount ?? series.length),
-      bytes: sum(({ receivedBytes }) => receivedBytes),
-      blocks: this.countsBlocks
-        ? {
-            inRange: sum(({ blocks }) => blocks.inRange),
-            decoded: sum(({ blocks }) => blocks.decoded),
-            rows: sum(({ blocks }) => blocks.rows),
-            files: sum(({ blocks }) => blocks.files),
-          }
-        : undefined,
+      series: this.#replies.reduce((total, { series, seriesCount }) => total + (seriesCount ?? series.length), 0),
+      bytes: receivedBytes,
+      blocks: this.countsBlocks ? blocks : undefined,
     };
   }
 
   /** True once all replies were read to their ends. They then hold nothing on the replicas. */
   get isRead(): boolean {
-    return this.#replies.every((reply) => reply.isRead);
+    // A follow-up may be running, which `close` has to abort.
+    return !this.#hasFollowUps && this.#replies.every((reply) => reply.isRead);
   }
 
   /** Ends a query that `isRead`. */
@@ -186,6 +202,20 @@ export class QueryRun {
     const closed = Promise.all(this.#replies.map((reply) => reply.close()));
     await within(closed, this.options.deadline.clock, CLOSE_LIMIT_MS, () => CLOSED).catch(unlessClosed);
   }
+}
+
+type Traffic = Pick<GroupReply, "receivedBytes" | "blocks">;
+
+function addTraffic(a: Traffic, b: Traffic): Traffic {
+  return {
+    receivedBytes: a.receivedBytes + b.receivedBytes,
+    blocks: {
+      inRange: a.blocks.inRange + b.blocks.inRange,
+      decoded: a.blocks.decoded + b.blocks.decoded,
+      rows: a.blocks.rows + b.blocks.rows,
+      files: a.blocks.files + b.blocks.files,
+    },
+  };
 }
 
 function unlessClosed(error: unknown): void {
