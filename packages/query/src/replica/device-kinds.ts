@@ -28,17 +28,6 @@ export function storedSeries({ measurement, type, storedPath }: ResolvedSeries):
   return { measurement: storedPath === undefined ? measurement : splitSeries(storedPath).measurement, type };
 }
 
-/** The series of a kind in another device. */
-export function seriesOfDevice({ series, stored }: DeviceKind, device: string): readonly ResolvedSeries[] {
-  if (series[0]?.device === device) return series;
-  return series.map((one, at) => ({
-    ...one,
-    device,
-    path: `${device}.${one.measurement}`,
-    ...(one.storedPath !== undefined && { storedPath: `${device}.${stored[at]?.measurement}` }),
-  }));
-}
-
 export function kindBytes({ series }: DeviceKind): number {
   return series.reduce((bytes, one) => bytes + seriesBytes(one), 0);
 }

@@ -11,7 +11,7 @@ import { type TagSet, tagSetOf } from "../set-batch.ts";
 import { choiceKey } from "../wire/fragment.ts";
 import type { Work } from "../work.ts";
 import { paced, sortOrder } from "../work.ts";
-import { type DeviceKind, DeviceKinds, kindBytes, seriesOfDevice, storedSeries } from "./device-kinds.ts";
+import { type DeviceKind, DeviceKinds, kindBytes, storedSeries } from "./device-kinds.ts";
 import { DevicePaths, deviceOrderOf } from "./device-paths.ts";
 import { type Matched, type ReplicaContext, resolvedAs, resolvedBytes, resolveSeries } from "./resolve.ts";
 import { TagPositions, tagOf } from "./series-tags.ts";
@@ -656,10 +656,6 @@ export function namedSeries({ distinctKinds }: Members): ResolvedSeries[] {
       if (!firsts.has(key)) firsts.set(key, one);
     }
   return [...firsts.values()].sort((a, b) => comparePaths(a.path, b.path));
-}
-
-export function seriesOfMember({ paths, kinds }: Members, member: number): readonly ResolvedSeries[] {
-  return seriesOfDevice(kinds[member] as DeviceKind, paths[member] as string);
 }
 
 /** Returns undefined for a tag that is missing or empty. */
