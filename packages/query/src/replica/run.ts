@@ -98,7 +98,7 @@ function fragmentReader(
     schema: visible === undefined ? reader.schema : new VisibleSchema(reader.schema, visible),
     scan: (request) => reader.scan({ ...request, floorOf, blocks }),
     last: (request, visitor) => reader.last({ ...request, floorOf }, visitor),
-    split: (request, costs) => reader.split?.({ ...request, floorOf }, costs) ?? Promise.resolve(undefined),
+    split: (request, costs) => reader.split?.({ ...request, floorOf, blocks }, costs) ?? Promise.resolve(undefined),
   };
 }
 

@@ -19,6 +19,8 @@ interface SlicedRequest {
   /** These two only serve to estimate the work. See `ScanRequest`. */
   readonly takesStatistics: StatisticsUse["takesSpan"] | undefined;
   readonly needsBlock: ((statisticsOf: StatisticsOf) => boolean) | undefined;
+  /** Called for each member of a pack. The event loop decodes those, so the task cannot count them. */
+  readonly onDecoded: (device: CapturedDevice, member: Source, file: DataFile) => void;
 }
 
 interface TimeSlice {
@@ -99,6 +101,7 @@ export class SlicedDevices {
           for (const member of sources) {
             const batch = await loadWanted(member, device.wanted, []);
             writer.addRows(device, member, { batch, from: 0, to: batch.rows });
+            this.#request.onDecoded(device, member, file);
           }
         if (this.#pacer.isDue) await this.#pacer.pace();
       }

@@ -9,7 +9,7 @@ import { hasManyRowsInMemory, MAX_INDEX_BYTES } from "../../scanning/fleet-scan.
 import { IndexLocations } from "../../scanning/index-locations.ts";
 import { MemoryRows } from "../../scanning/memory-rows.ts";
 import type { ScanCosts, ScanPart, ScanRequest } from "../../scans.ts";
-import { columnsOfWanted } from "../../sources/source.ts";
+import { columnsOfWanted, type Source } from "../../sources/source.ts";
 import type { ReadLimits } from "../eras.ts";
 import { hasFewLongDevices } from "../scan.ts";
 import { type IndexedDevice, isNeeded, SlicedDevices } from "./sliced-read.ts";
@@ -180,7 +180,19 @@ export class ScanSplitter {
       ? statistics?.takesSpan.bind(statistics)
       : undefined;
     const blockTest = unit.length === 1 ? needsBlock?.bind(request, unit[0] as number) : undefined;
-    return new SlicedDevices({ range, takesStatistics, needsBlock: blockTest }, devices, this.#pacer);
+    const onDecoded = this.#countMember.bind(this);
+    return new SlicedDevices({ range, takesStatistics, needsBlock: blockTest, onDecoded }, devices, this.#pacer);
+  }
+
+  /** Counts as a scan does: once for rows, and once for each series for aggregates. */
+  #countMember({ wanted }: CapturedDevice, member: Source, file: DataFile): void {
+    const { blocks, statistics } = this.#request;
+    if (blocks === undefined) return;
+    const count = statistics === undefined ? 1 : columnsOfWanted(member, wanted).length;
+    blocks.inRange += count;
+    blocks.decoded += count;
+    blocks.rows += count * member.rows;
+    blocks.files.add(file);
   }
 
   /** A task gets one time slice of a long unit, or several shorter units. */
