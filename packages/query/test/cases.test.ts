@@ -1,7 +1,7 @@
 import { globSync } from "node:fs";
 import { basename } from "node:path";
 import { asRingtideError } from "@ringtide/common";
-import { columnFromValues, NEWEST_ENCODER_VERSION, seriesTypeOf, timesFromBigints, typeName } from "@ringtide/tsfile";
+import { columnFromValues, seriesTypeOf, timesFromBigints, typeName } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { decodeMessage } from "../src/wire/message.ts";
 import { Engines } from "./support/engines.ts";
@@ -67,7 +67,6 @@ function insert(engines: Engines, all: readonly NaiveSeries[], isWritten: (row: 
 
 async function store(all: readonly NaiveSeries[], storage: Variant["storage"]): Promise<Engines> {
   const engines = await Engines.open();
-  engines.encoderVersion = NEWEST_ENCODER_VERSION;
   for (const [engine, own] of Map.groupBy(all, ({ device }) => engines.engineOf(device))) {
     const series = own.map((one) => ({ ...one, path: pathOf(one), encoding: "PLAIN", compression: "SNAPPY" }));
     engines.apply(engine, { kind: "createSeries", series });

@@ -1,7 +1,7 @@
 /* Every write gives the series `t` and `v` of a device the same points, so a result in which they differ has seen half of one. */
 
 import type { DevicesRequest, LastVisitor, ScanOutput, ScanRequest } from "@ringtide/engine";
-import { columnFromValues, DataType, NEWEST_ENCODER_VERSION, timesFromNumbers } from "@ringtide/tsfile";
+import { columnFromValues, DataType, timesFromNumbers } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Engines, WatchedReader } from "./support/engines.ts";
 import { eagerThreads, groupOf, TestCluster } from "./support/test-cluster.ts";
@@ -69,7 +69,6 @@ async function expectEqualColumns(cluster: TestCluster, sql: string): Promise<vo
 
 beforeAll(async () => {
   engines = await Engines.open();
-  engines.encoderVersion = NEWEST_ENCODER_VERSION;
   for (const device of DEVICES)
     write(
       device,

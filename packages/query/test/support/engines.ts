@@ -21,6 +21,7 @@ import {
   type EncoderVersion,
   encodeBlock,
   eraOf,
+  NEWEST_ENCODER_VERSION,
   type Point,
   timesFromBigints,
 } from "@ringtide/tsfile";
@@ -34,7 +35,7 @@ export class Engines {
   /** Has a directory with the data files of each group. */
   readonly directory: string;
   /** Of the files that are written next. */
-  encoderVersion: EncoderVersion = 2;
+  encoderVersion: EncoderVersion = NEWEST_ENCODER_VERSION;
   readonly #close: () => Promise<void>;
   readonly #indexes = new Map<Engine, number>();
 

@@ -48,6 +48,8 @@ export async function askFleets(
   for (const seed of seeds) {
     const dice = new Dice(seed);
     const engines = await Engines.open();
+    // The files of earlier releases have no packs.
+    if (seed % 4 === 0) engines.encoderVersion = 2;
     try {
       const asker = new FleetAsker(engines, outcomes, threads);
       for (const { writes, data } of randomFleet(dice)) {
