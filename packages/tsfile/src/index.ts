@@ -89,7 +89,16 @@ export { RowBuilder } from "./row-batch/builder.ts";
 export { type ColumnFormat, RowFormat } from "./row-batch/format.ts";
 export { RowBatchReader, RowBatchWriter, readWidths, writeWidths } from "./row-batch/wire.ts";
 export { anyLayoutOf, isSendable, layoutOf, type RowLayout } from "./row-layout.ts";
-export { concatBatches, filterRows, reverseBatch, rowNumbers, sliceBatch, takeColumn, takeRows } from "./rows.ts";
+export {
+  concatBatches,
+  concatColumns,
+  filterRows,
+  reverseBatch,
+  rowNumbers,
+  sliceBatch,
+  takeColumn,
+  takeRows,
+} from "./rows.ts";
 export * from "./series-types.ts";
 export {
   addSums,

@@ -131,7 +131,7 @@ function concatTimes(batches: readonly ColumnBatch[], rows: number): TimeVector 
 }
 
 /** All rows of the columns, in the given order. The columns must have one type. */
-function concatColumns(columns: readonly Column[]): Column {
+export function concatColumns(columns: readonly Column[]): Column {
   const type = columns[0]?.type as DataType;
   let rows = 0;
   let textBytes = 0;

@@ -51,7 +51,7 @@ export async function aggregateTask(
   });
   const shapes = Array.from(input.shapeOf, (at) => distinct[at] as AggregatedShape);
   const buffer = new CellBuffer(gridOf(fragment), input.bounds);
-  const scan = { paths: reader.devices, shapes, partitionOf, range, statistics: buffer.statisticsHint(shapes) };
+  const scan = { paths: reader.devices, shapes, partitionOf, range, ...buffer.hintsFor({ shapes, partitionOf }) };
   // The caller has charged the cells. Their texts may exceed one pass, but not the query's memory for each device.
   const texts = new MemoryBudget(fragment.maxMemoryBytes * shapes.length);
   for await (const batch of scanDevices(context, scan))

@@ -7,7 +7,7 @@ import { isUndivided, type WindowGrid, wholeRange, windowGrid } from "../../oper
 import type { Work } from "../../work.ts";
 import type { PlannedShape } from "./model.ts";
 
-export type AggregatedShape = Omit<PlannedShape, "layout" | "sources">;
+export type AggregatedShape = Omit<PlannedShape, "layout" | "outputs">;
 
 /** For each device of a scan, its shape and the partition whose cells get its rows. */
 export interface CellOwners {
@@ -53,15 +53,18 @@ export class CellBuffer {
     return aggregation;
   }
 
-  /** Tells a scan where statistics can replace points. */
-  statisticsHint(shapes: readonly AggregatedShape[]): ScanRequest["statistics"] {
+  /** Tells a scan where statistics can replace points, and which devices are beyond the bounds. */
+  hintsFor({ shapes, partitionOf }: CellOwners): Pick<ScanRequest, "statistics" | "needsDevice"> {
     const isOneWindow = this.grid.count === 1;
-    return {
+    const statistics: ScanRequest["statistics"] = {
       isOneWindow,
       takesSeries: (device, series) =>
         this.aggregationOf(shapes[device] as AggregatedShape).accumulators.takesStatistics(series),
       takesSpan: (base, first, last) => isOneWindow || isUndivided(this.grid, base, first, last),
     };
+    // Aligned devices are one partition, which is always needed.
+    if (shapes[0]?.aligned !== undefined) return { statistics };
+    return { statistics, needsDevice: (device) => (partitionOf[device] as number) < this.bounds.endPartition };
   }
 
   /** Pauses after each bounded step and at the end, so that the caller can check `sizeBytes`. */

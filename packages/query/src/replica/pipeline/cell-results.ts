@@ -22,6 +22,8 @@ import type { Pass } from "./pass.ts";
 /** The maximum values of a batch with a column for each series, which is a few milliseconds of work. */
 const MAX_PIVOT_VALUES = 65_536;
 const VALUE_BYTES = 8;
+/** Each aggregate of each shape has a fixed cost per batch, so merging many shapes must not make batches shorter than this. */
+const MIN_MERGED_ROWS = 64;
 
 export function windowsPerBatch(columns: number): number {
   return rowsPerBatch(columns, MAX_PIVOT_VALUES);
@@ -67,7 +69,8 @@ export function* pivotedResults(
   const kindsOfShapes = Map.groupBy(kinds.keys(), shapeOf);
   let values = 0;
   for (const [shape, own] of kindsOfShapes) values += own.length * shape.aggregates.length;
-  const maxRows = windowsPerBatch(Math.max(values, layout.length));
+  const maxRows = Math.min(windowsPerBatch(layout.length), Math.max(MIN_MERGED_ROWS, windowsPerBatch(values)));
+  const columnsOfKinds = new Map(kinds.keys().map((kind) => [kind, columnsOf(kind)]));
   const step = descending ? -1 : 1;
   const { from, to } = buffer.bounds;
   for (let first = descending ? to - 1 : from; first >= from && first < to; ) {
@@ -85,7 +88,7 @@ export function* pivotedResults(
       const all = { rows: cells.length, times: undefined, columns: aggregation.accumulators.finish(cells) };
       own.forEach((kind, i) => {
         const finished = sliceBatch(all, i * rows, (i + 1) * rows).columns;
-        for (const [at, column] of columnsOf(kind).entries())
+        for (const [at, column] of columnsOfKinds.get(kind)?.entries() ?? [])
           sources[column]?.push({ shape, finished, at, targets: undefined });
       });
     }
@@ -156,6 +159,7 @@ class BatchBuilder {
   readonly #rows: number[] = [];
   readonly #cellsOfShapes = new Map<PlannedShape, ShapeCells>();
   readonly #offsetsOfLayouts = new Map<Layout, number[]>();
+  readonly #maxValues: number;
   #remainingValues: number;
   #remainingRows = MAX_ROWS;
   /** These belong to the current partition. */
@@ -166,7 +170,8 @@ class BatchBuilder {
   constructor(buffer: CellBuffer, labels: EraLabels, maxBytes: number) {
     this.#buffer = buffer;
     this.#labels = labels;
-    this.#remainingValues = maxBytes / VALUE_BYTES;
+    this.#maxValues = maxBytes / VALUE_BYTES;
+    this.#remainingValues = this.#maxValues;
   }
 
   hasRoomFor(window: number): boolean {
@@ -186,7 +191,7 @@ class BatchBuilder {
     this.#offsetsOfLayouts.set(layout, this.#offsets);
     this.#cells = shapes.map((shape) => this.#cellsOf(shape));
     const aggregates = shapes.reduce((count, shape) => count + shape.aggregates.length, 0);
-    this.#rowValues = 1 + Math.max(layout.length, aggregates);
+    this.#rowValues = 1 + Math.max(layout.length, Math.min(aggregates, this.#maxValues / MIN_MERGED_ROWS));
   }
 
   addRow(partition: number, window: number): void {
@@ -209,8 +214,7 @@ class BatchBuilder {
       for (const { shape, aggregation, cells, targets: listed } of own) {
         const finished = aggregation.accumulators.finish(new Uint32Array(cells));
         const targets = listed.length === rows ? undefined : new Uint32Array(listed);
-        for (const [column, at] of shape.sources.entries())
-          if (at >= 0) sources[column]?.push({ shape, finished, at, targets });
+        for (const { column, source: at } of shape.outputs) sources[column]?.push({ shape, finished, at, targets });
       }
       const columns = layout.map((type, at) => combine(sources[at] ?? [], type, rows));
       parts.set(layout, { rows, times: { base: this.#labels.base, offsets }, columns });

@@ -22,8 +22,8 @@ export interface PlannedShape extends Shape {
   /** Empty for raw rows. */
   readonly aggregates: readonly AggregateColumn[];
   readonly layout: Layout;
-  /** For each column of the layout, the position of its series or aggregate, or −1. */
-  readonly sources: readonly number[];
+  /** The columns of the layout that the shape has, in order, each with the position of its series or aggregate. */
+  readonly outputs: readonly { readonly column: number; readonly source: number }[];
 }
 
 export interface ReplicaPlan {

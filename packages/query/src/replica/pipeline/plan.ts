@@ -174,7 +174,12 @@ function aggregatesOf(items: readonly AggregateItem[], isPartial: boolean): (kin
 /** Gives a shape a column for each of its aggregates, or without them for each selected series. */
 function withOwnColumns(shape: Shape, aggregates?: readonly AggregateColumn[]): PlannedShape {
   const layout = (aggregates ?? shape.series.slice(0, shape.selected)).map(({ type }) => type);
-  return { ...shape, aggregates: aggregates ?? [], layout, sources: layout.map((_, at) => at) };
+  return {
+    ...shape,
+    aggregates: aggregates ?? [],
+    layout,
+    outputs: layout.map((_, at) => ({ column: at, source: at })),
+  };
 }
 
 /** What the plans of `raw` and `aggregate` have in common. */
@@ -319,14 +324,17 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
     const aggregates = partialsOf?.(kind).map((one) =>
       one.name === "count" ? { ...one, type: DataType.DOUBLE } : one,
     );
-    const sources = layout.map(() => -1);
+    const sources = new Map<number, number>();
     if (aggregates === undefined)
-      for (const { column, series } of columns.inputsOf(kind.series)) sources[column] = series;
+      for (const { column, series } of columns.inputsOf(kind.series)) sources.set(column, series);
     for (const [at, { item, name, series }] of aggregates?.entries() ?? []) {
       const { measurement } = kind.series[series] as ResolvedSeries;
-      sources[columns.placeOf({ item, aggregate: name, measurement })] = at;
+      sources.set(columns.placeOf({ item, aggregate: name, measurement }), at);
     }
-    return { ...compileShape(context, kind, fragment.predicate), aggregates: aggregates ?? [], layout, sources };
+    // A series that was created after the query began may have no column.
+    sources.delete(-1);
+    const outputs = Array.from(sources, ([column, source]) => ({ column, source })).sort((a, b) => a.column - b.column);
+    return { ...compileShape(context, kind, fragment.predicate), aggregates: aggregates ?? [], layout, outputs };
   });
   // The coordinator can skip series of unsuitable types only before the first message.
   for (const kind of members.distinctKinds) {

@@ -6,11 +6,13 @@ import {
   clampedOffset,
   columnAt,
   concatBatches,
+  concatColumns,
   ERA_SPAN,
   emptyColumn,
   hasBytes,
   type SeriesType,
   storedType,
+  takeColumn,
   takeRows,
   typeAt,
   typeName,
@@ -31,9 +33,10 @@ const KEPT_SHARE = 2 / 3;
 /** Rows beyond the limit of their partition may grow to this number before they are dropped. */
 const SURPLUS_ROWS = 16_384;
 /** A batch has much overhead if it has few rows, so this many are joined into one. */
-const JOINED_BATCHES = 64;
+const JOINED_BATCHES = 16;
+const VALUE_BYTES = 8;
 
-/** The values of the rows that have one layout, in the order of their arrival. */
+/** The values of the rows of one shape, in the order of their arrival. It stores only the columns that the shape has. */
 class RowValues {
   rows = 0;
   #joined: ColumnBatch[] = [];
@@ -58,7 +61,7 @@ export class RowBuffer {
   readonly #maxPartitionRows: number;
   /** The rows that each device may still add. */
   readonly #remaining: Float64Array;
-  #values = new Map<Layout, RowValues>();
+  #values = new Map<PlannedShape, RowValues>();
   #sizeBytes = 0;
   /** For each row: its device, its time as era number and offset, its position in `#values`, and its memory. */
   readonly #devices: number[] = [];
@@ -86,8 +89,8 @@ export class RowBuffer {
     const shape = this.#shapes[batch.runs.ids[0] as number] as PlannedShape;
     const all = { rows: batch.rows, times: undefined, columns: batch.columns };
     const isReusable = batch.isCopy === true && rows.length === batch.rows;
-    const copy = withLayout(isReusable ? all : takeRows(all, new Uint32Array(rows)), shape);
-    const values = this.#values.get(shape.layout) ?? new RowValues();
+    const copy = outputColumns(isReusable ? all : takeRows(all, new Uint32Array(rows)), shape);
+    const values = this.#values.get(shape) ?? new RowValues();
     const sizeOf = rowSizes(copy);
     for (let row = 0; row < copy.rows; row++) {
       const sizeBytes = KEY_BYTES + sizeOf(row);
@@ -96,7 +99,7 @@ export class RowBuffer {
       this.#sizeBytes += sizeBytes;
     }
     values.add(copy);
-    this.#values.set(shape.layout, values);
+    this.#values.set(shape, values);
 
     const maxRows = 2 * (pass.endPartition - pass.partition) * this.#maxPartitionRows + SURPLUS_ROWS;
     if (this.#sizeBytes > pass.maxBytes || this.#devices.length > maxRows) yield* this.#compact();
@@ -135,8 +138,11 @@ export class RowBuffer {
     for (let from = 0, to = 0; from < order.length; from = to) {
       const era = this.#eras[order[from] as number] as number;
       const end = Math.min(order.length, from + MAX_ROWS);
-      for (let bytes = 0; to < end && bytes < maxBytes && this.#eras[order[to] as number] === era; to++)
-        bytes += this.#sizes[order[to] as number] as number;
+      for (let bytes = 0; to < end && bytes < maxBytes && this.#eras[order[to] as number] === era; to++) {
+        const row = order[to] as number;
+        const { layout, outputs } = this.#shapeOf(row);
+        bytes += (this.#sizes[row] as number) + VALUE_BYTES * (layout.length - outputs.length);
+      }
       yield this.#batchOf(order.subarray(from, to), BigInt(era) * ERA_SPAN);
     }
   }
@@ -153,19 +159,38 @@ export class RowBuffer {
       }
     }
     const parts = new Map<Layout, ColumnBatch>();
-    for (const [layout, own] of this.#byLayout(order)) {
+    for (const [layout, own] of Map.groupBy(order, (row) => this.#shapeOf(row).layout)) {
       const offsets = new Float64Array(own.map((row) => this.#offsets[row] as number));
-      parts.set(layout, { ...this.#take(layout, own), times: { base, offsets } });
+      parts.set(layout, { rows: own.length, times: { base, offsets }, columns: this.#columnsOf(layout, own) });
     }
     return { devices, rows, parts };
   }
 
-  #byLayout(rows: Uint32Array): ReadonlyMap<Layout, readonly number[]> {
-    return Map.groupBy(rows, (row) => (this.#shapes[this.#devices[row] as number] as PlannedShape).layout);
+  /** Builds the result columns of rows that have this layout. */
+  #columnsOf(layout: Layout, rows: readonly number[]): readonly Column[] {
+    const first = this.#shapeOf(rows[0] as number);
+    if (rows.every((row) => this.#shapeOf(row) === first))
+      return withNullColumns(this.#take(first, rows), first).columns;
+    const pieces: (ColumnPiece[] | undefined)[] = new Array(layout.length);
+    for (const [shape, targets] of Map.groupBy(rows.keys(), (at) => this.#shapeOf(rows[at] as number))) {
+      const own = targets.map((at) => rows[at] as number);
+      const { columns } = this.#take(shape, own);
+      for (const [at, { column }] of shape.outputs.entries()) {
+        pieces[column] ??= [];
+        pieces[column].push({ values: columns[at] as Column, targets });
+      }
+    }
+    return nullColumns(layout, rows.length).map((nulls, at) =>
+      pieces[at] === undefined ? nulls : interleave(pieces[at], nulls.type, rows.length),
+    );
   }
 
-  #take(layout: Layout, rows: readonly number[]): ColumnBatch {
-    return (this.#values.get(layout) as RowValues).take(rows.map((row) => this.#places[row] as number));
+  #shapeOf(row: number): PlannedShape {
+    return this.#shapes[this.#devices[row] as number] as PlannedShape;
+  }
+
+  #take(shape: PlannedShape, rows: readonly number[]): ColumnBatch {
+    return (this.#values.get(shape) as RowValues).take(rows.map((row) => this.#places[row] as number));
   }
 
   /** Records the device and time of the rows that the pass needs, and returns their numbers in the batch. */
@@ -211,12 +236,12 @@ export class RowBuffer {
 
     // The order of arrival keeps the rows of each device in order, and lets the keys move in place.
     const kept = order.subarray(0, count).sort();
-    const compacted = new Map<Layout, RowValues>();
-    for (const [layout, rows] of this.#byLayout(kept)) {
+    const compacted = new Map<PlannedShape, RowValues>();
+    for (const [shape, rows] of Map.groupBy(kept, (row) => this.#shapeOf(row))) {
       yield;
       const values = new RowValues();
-      values.add(this.#take(layout, rows));
-      compacted.set(layout, values);
+      values.add(this.#take(shape, rows));
+      compacted.set(shape, values);
       for (let place = 0; place < rows.length; place++) this.#places[rows[place] as number] = place;
     }
     this.#values = compacted;
@@ -239,19 +264,51 @@ export class RowBuffer {
   }
 }
 
+/** The values that one shape contributes to a column, and their rows in it. */
+interface ColumnPiece {
+  readonly values: Column;
+  readonly targets: readonly number[];
+}
+
+function interleave(pieces: readonly ColumnPiece[], type: SeriesType, rows: number): Column {
+  // Position 0 is the null for the rows of other shapes.
+  const positions = new Uint32Array(rows);
+  let position = 1;
+  for (const { targets } of pieces) for (const row of targets) positions[row] = position++;
+  return takeColumn(concatColumns([emptyColumn(type, 1), ...pieces.map(({ values }) => values)]), positions);
+}
+
 /** Converts the columns of a device's series to those of the result. A block that needs no change stays encoded. */
-export function withLayout(batch: ColumnBatch, { layout, sources }: PlannedShape): ColumnBatch {
-  const hasType = (source: number, at: number): boolean =>
-    source >= 0 && typeAt(batch, source) === storedType(layout[at] as SeriesType);
-  if (sources.every(hasType)) return projectColumns(batch, sources);
-  const nullsOfType: Column[] = [];
-  const columns = layout.map((type, at): Column => {
-    const source = sources[at] as number;
-    if (source >= 0) return castColumn(columnAt(batch, source), typeName(type)) ?? columnAt(batch, source);
-    nullsOfType[type] ??= emptyColumn(type, batch.rows);
-    return nullsOfType[type];
+export function withLayout(batch: ColumnBatch, shape: PlannedShape): ColumnBatch {
+  return withNullColumns(outputColumns(batch, shape), shape);
+}
+
+/** Returns a column for each of the shape's outputs, with the type that it has in the result. */
+function outputColumns(batch: ColumnBatch, { layout, outputs }: PlannedShape): ColumnBatch {
+  const sources = outputs.map(({ source }) => source);
+  if (outputs.every(({ column, source }) => typeAt(batch, source) === storedType(layout[column] as SeriesType)))
+    return projectColumns(batch, sources);
+  const columns = outputs.map(({ column, source }) => {
+    const values = columnAt(batch, source);
+    return castColumn(values, typeName(layout[column] as SeriesType)) ?? values;
   });
   return { rows: batch.rows, times: batch.times, columns };
+}
+
+/** Adds the columns of the layout that are not among the shape's outputs. */
+function withNullColumns(batch: ColumnBatch, { layout, outputs }: PlannedShape): ColumnBatch {
+  if (outputs.length === layout.length) return batch;
+  const columns = nullColumns(layout, batch.rows);
+  for (const [at, { column }] of outputs.entries()) columns[column] = columnAt(batch, at);
+  return { rows: batch.rows, times: batch.times, columns };
+}
+
+function nullColumns(layout: Layout, rows: number): Column[] {
+  const ofType: Column[] = [];
+  return layout.map((type) => {
+    ofType[type] ??= emptyColumn(type, rows);
+    return ofType[type];
+  });
 }
 
 /** Returns a function for the memory of a row's values. */

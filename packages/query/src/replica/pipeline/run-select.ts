@@ -24,8 +24,10 @@ import { type AggregatedScan, aggregateOnThreads } from "./threads.ts";
 
 /** From this many rows on, a scan of its own adds little to the cost of a device. */
 const LARGE_DEVICE_ROWS = 4096;
-/** A list of at most this many devices may have large ones, so its first device is read as a sample. */
+/** A list of at most this many devices may have large ones, so its first devices are read as a sample. */
 const FEW_DEVICES = 1000;
+/** The first device alone is no sample: it may be new or idle. */
+const SAMPLE_PASSES = 2;
 
 export async function* runSelect(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {
   const { pacer } = context;
@@ -39,6 +41,7 @@ export async function* runSelect(context: ReplicaContext, operation: SelectOpera
     for (const pass of reader.passesOver(list)) {
       // A scan yields only after it has worked for a while itself, so many short scans never would.
       if (pacer.isDue) await pacer.pace();
+      for (const _ of reader.compileShapes(pass)) if (pacer.isDue) await pacer.pace();
       if (reader.canStream(pass)) yield* reader.stream(pass);
       else
         for (const batch of await reader.buffer(pass)) for (const message of reader.encode(pass, batch)) yield message;
@@ -88,9 +91,9 @@ class PassReader {
     if (isEmptyRange(positions) || maxPartitionRows === 0) return;
     const pass = new Pass(list, positions, fragment.descending, budget);
     // The coordinator may need only the first devices, and large ones are better streamed than buffered.
-    let isSample = fragment.byDevice && list.paths.length <= FEW_DEVICES;
+    let samplePasses = fragment.byDevice && list.paths.length <= FEW_DEVICES ? SAMPLE_PASSES : 0;
     const isLimited = Number.isFinite(maxRows);
-    pass.nextPartitions(isSample || isLimited ? 1 : list.paths.length);
+    pass.nextPartitions(samplePasses > 0 || isLimited ? 1 : list.paths.length);
     if (aggregation !== undefined && pass.endPartition === 1) {
       // Unless some of them are empty, the first windows are all that a limit needs.
       const windows = aggregation.keepsEmptyWindows
@@ -111,8 +114,17 @@ class PassReader {
       const devices = pass.end - first;
       const areLarge = this.#readRows >= devices * LARGE_DEVICE_ROWS;
       if (passes > 1 || (areLarge && aggregation === undefined)) pass.nextPartitions(1);
-      else pass.nextPartitions(isSample && !areLarge && !isLimited ? list.paths.length : devices * pass.growth);
-      isSample = false;
+      else
+        pass.nextPartitions(samplePasses === 1 && !areLarge && !isLimited ? list.paths.length : devices * pass.growth);
+      samplePasses--;
+    }
+  }
+
+  /** Fills the plan's cache of shapes with pauses, because a pass may have thousands. */
+  *compileShapes({ list: { kinds }, first, end }: Pass): Work<void> {
+    for (const kind of new Set(kinds.slice(first, end))) {
+      this.#plan.shapeOf(kind);
+      yield;
     }
   }
 
@@ -203,10 +215,7 @@ class PassReader {
   async #aggregateScan(pass: Pass, buffer: CellBuffer, all: AggregatedScan): Promise<void> {
     const fit = (): void => this.#fitCells(pass, buffer);
     const scanHere = (scan: AggregatedScan): Promise<void> => {
-      const statistics = buffer.statisticsHint(scan.shapes);
-      const needsDevice = (device: number): boolean =>
-        (scan.partitionOf[device] as number) < buffer.bounds.endPartition;
-      return this.#scan({ ...scan, statistics, needsDevice }, function* (batch) {
+      return this.#scan({ ...scan, ...buffer.hintsFor(scan) }, function* (batch) {
         for (const _ of buffer.add(batch, scan)) yield fit();
       });
     };

@@ -35,21 +35,25 @@ export async function aggregateOnThreads(
   scan: AggregatedScan,
   target: CellTarget,
 ): Promise<boolean> {
-  const { threads, reader } = context;
+  const { threads, reader, pacer } = context;
   const { buffer } = target;
   const { aligned, filter, selected } = scan.shapes[0] as AggregatedShape;
   if (threads === undefined) return false;
   // A thread has neither the paths nor the schema, so it knows no tags.
   if (filter !== undefined && filter.tagKeys.length > 0) return false;
-  const isMergeable = (shape: AggregatedShape, at: number): boolean =>
-    (at > 0 && shape === scan.shapes[at - 1]) || buffer.aggregationOf(shape).accumulators.isMergeable;
-  if (!scan.shapes.every(isMergeable)) return false;
+  for (const shape of new Set(scan.shapes)) {
+    if (!buffer.aggregationOf(shape).accumulators.isMergeable) return false;
+    if (pacer.isDue) await pacer.pace();
+  }
 
   const { taskValues } = threads;
   const partitionValues = CELL_VALUES * (buffer.bounds.to - buffer.bounds.from) * selected;
   // The devices of a task share their cells only if there are few partitions.
   const sharesCells = scan.partitions < scan.paths.length && scan.partitions * partitionValues < taskValues;
-  const request = requestOf(context, { ...scan, statistics: buffer.statisticsHint(scan.shapes) });
+  const hints = buffer.hintsFor(scan);
+  // Skipped devices move the borders of tasks, so the sum of several devices would depend on the number of threads.
+  const needsDevice = scan.partitions === scan.paths.length ? hints.needsDevice : undefined;
+  const request = requestOf(context, { ...scan, statistics: hints.statistics, needsDevice });
   const parts = await reader.split?.(request, {
     taskValues,
     resultValues: DEVICE_VALUES + partitionValues * (sharesCells ? scan.partitions / scan.paths.length : 1),
