@@ -61,3 +61,12 @@ it("merges the windows of devices with different series in long batches", async 
   expect(rows.map(({ values }) => values)).toEqual(new Array(60).fill(new Array(6).fill(32)));
   expect(cluster.messages).toBeLessThan(8);
 });
+
+it("reads few windows for a LIMIT, even if the first ones are empty", async () => {
+  const engines = await openEngines();
+  write(engines, "root.g.d", 20_000n, ["s", DOUBLE, [1]]);
+  const readers = engines.engines.map((engine) => new WatchedReader(engine));
+  const sql = "SELECT sum(s) FROM root.g.d GROUP BY ([0, 5000000), 1ms) LIMIT 1 OFFSET 20000";
+  expect((await new TestCluster(readers, ["root.g"]).rows(sql)).rows).toEqual([{ time: 20_000n, values: [1] }]);
+  for (const { range } of readers.flatMap(({ scans }) => scans)) expect(range.to).toBeLessThan(200_000n);
+});

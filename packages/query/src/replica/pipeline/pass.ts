@@ -82,7 +82,7 @@ export class Pass {
   }
 
   /** Moves on within the partition. Returns false if the pass has completed its partitions. */
-  nextInPartition(): boolean {
+  nextInPartition(keepsEmptyWindows: boolean): boolean {
     const { starts } = this.list;
     const { from, to } = this.positions;
     const all = this.#allPositions;
@@ -91,8 +91,8 @@ export class Pass {
       if (this.descending ? from === all.from : to === all.to) return false;
       this.first = starts[this.partition] as number;
       this.positions = this.descending ? { from: all.from, to: from - 1n } : { from: to + 1n, to: all.to };
-      // A pass without rows says nothing about their density.
-      if (this.#chargedBytes > 0) this.limitPositions(Number(to - from + 1n) * this.growth);
+      // A pass without rows says nothing about their density. But empty windows in the result count towards a LIMIT.
+      if (this.#chargedBytes > 0 || keepsEmptyWindows) this.limitPositions(Number(to - from + 1n) * this.growth);
     }
     this.end = starts[this.endPartition] as number;
     this.charge(0);

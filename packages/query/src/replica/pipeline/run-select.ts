@@ -109,7 +109,7 @@ class PassReader {
       do {
         passes++;
         yield pass;
-      } while (this.#remainingPartitionRows > 0 && pass.nextInPartition());
+      } while (this.#remainingPartitionRows > 0 && pass.nextInPartition(aggregation?.keepsEmptyWindows === true));
 
       const devices = pass.end - first;
       const areLarge = this.#readRows >= devices * LARGE_DEVICE_ROWS;

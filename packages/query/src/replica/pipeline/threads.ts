@@ -51,7 +51,7 @@ export async function aggregateOnThreads(
   // The devices of a task share their cells only if there are few partitions.
   const sharesCells = scan.partitions < scan.paths.length && scan.partitions * partitionValues < taskValues;
   const hints = buffer.hintsFor(scan);
-  // Skipped devices move the borders of tasks, so the sum of several devices would depend on the number of threads.
+  // Skipped devices change where tasks end, so the sum of several devices would depend on the number of threads.
   const needsDevice = scan.partitions === scan.paths.length ? hints.needsDevice : undefined;
   const request = requestOf(context, { ...scan, statistics: hints.statistics, needsDevice });
   const parts = await reader.split?.(request, {
