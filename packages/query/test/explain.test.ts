@@ -65,6 +65,8 @@ it("EXPLAIN ANALYZE runs the query, and adds rows, bytes and times", async () =>
 it("EXPLAIN ANALYZE reports how many blocks were read and how many were skipped", async () => {
   const engines = await Engines.open();
   onTestFinished(() => engines.close());
+  // Later versions put so few rows into a pack, whose members have no statistics.
+  engines.encoderVersion = 2;
   const points = Array.from({ length: 200 }, (_, at) => ({ time: BigInt(at), value: at }));
   for (const part of [points.slice(0, 100), points.slice(100)]) {
     engines.insertPoints({ device: "root.a.d1", measurement: "s", type: DataType.DOUBLE, points: part });
