@@ -316,7 +316,7 @@ function askOutside(query: QueryRun, source: Source, steps: readonly Step[], run
   return query.cluster.askLater?.((now) => ask(now, findAgain(source, now))) ?? ask(query.cluster, source);
 }
 
-export function idOf({ item, key }: Pick<RowColumn, "item" | "key">): string {
+function idOf({ item, key }: Pick<RowColumn, "item" | "key">): string {
   return `${item} ${key}`;
 }
 

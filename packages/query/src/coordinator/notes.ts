@@ -93,7 +93,7 @@ function parentOf(nodes: readonly string[]): string {
  * Adds a note if one of the `suspects` among the selected patterns leaves out a series without tags. Line protocol
  * stores a line without tags in the device that is above those with tags.
  */
-export async function noteUntagged(
+async function noteUntagged(
   run: QueryRun,
   selected: readonly string[],
   suspects: readonly string[] = selected,
@@ -132,11 +132,7 @@ async function noteUnchosen(run: QueryRun, missing: readonly string[], condition
 }
 
 /** Adds notes about the measurements of ALIGN BY TAGS that no device of FROM has. */
-export async function noteMeasurements(
-  run: QueryRun,
-  from: readonly string[],
-  names: readonly string[],
-): Promise<void> {
+async function noteMeasurements(run: QueryRun, from: readonly string[], names: readonly string[]): Promise<void> {
   const [device = "root"] = from;
   const exists = async (patterns: readonly string[]) => (await someSeries(run, patterns, 1)).length > 0;
   for (const name of names.slice(0, MAX_NAMES)) {
@@ -149,7 +145,7 @@ export async function noteMeasurements(
 }
 
 /** Adds a note if no series of FROM has one of the tag keys. */
-export async function noteUnknownKeys(run: QueryRun, from: readonly string[], keys: readonly string[]): Promise<void> {
+async function noteUnknownKeys(run: QueryRun, from: readonly string[], keys: readonly string[]): Promise<void> {
   if (from.length > MAX_NAMES) return;
   const known = new Set<string>();
   for (const path of from) for (const key of await tagKeysBelow(run, path)) known.add(key);

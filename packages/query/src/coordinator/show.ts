@@ -387,7 +387,7 @@ const SERIES_DETAILS = ["deadband", "deadband parameters", "max point number"];
 const DEVICE_DETAILS = ["isAligned", "template"];
 
 /** Converts a replica's rows to those of SHOW TIMESERIES. Replicas of earlier releases send no properties. */
-export function seriesRows(
+function seriesRows(
   { rows, columns: listed }: ColumnBatch,
   storageGroupOf: (path: string) => string | null,
   isDetailed: boolean,

@@ -155,7 +155,7 @@ interface NamedItem {
 }
 
 /** Renames SELECT LAST rows to their item's alias, if that item matches one series. A series has one row per name. */
-export async function withAliases(
+async function withAliases(
   batches: AsyncIterable<ColumnBatch>,
   { source, budget, pacer, notes }: StepContext,
 ): Promise<AsyncGenerator<ColumnBatch>> {
