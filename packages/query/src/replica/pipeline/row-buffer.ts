@@ -21,7 +21,7 @@ import {
 import { projectColumns } from "../../columns.ts";
 import { MAX_ROWS } from "../../operators/merge.ts";
 import { firstWhere } from "../../operators/window-grid.ts";
-import { isSorted, sortOrder, type Work } from "../../work.ts";
+import { isSorted, sortByIntegers, sortOrder, type Work } from "../../work.ts";
 import type { Layout, PlannedShape, ResultBatch } from "./model.ts";
 import type { Pass } from "./pass.ts";
 import type { FilteredBatch } from "./shapes.ts";
@@ -34,6 +34,8 @@ const KEPT_SHARE = 2 / 3;
 const SURPLUS_ROWS = 16_384;
 /** A batch has much overhead if it has few rows, so this many are joined into one. */
 const JOINED_BATCHES = 16;
+/** From this many rows on, a radix sort is faster than comparing them. */
+const RADIX_SORT_ROWS = 512;
 const VALUE_BYTES = 8;
 
 /** The values of the rows of one shape, in the order of their arrival. It stores only the columns that the shape has. */
@@ -124,7 +126,11 @@ export class RowBuffer {
     let kept = 0;
     for (let partition = firstPartition, from = 0; partition < endPartition; partition++) {
       const to = ends[Math.min(end, list.starts[partition + 1] as number) - first - 1] as number;
-      if (!isSorted(order, from, to, compare)) yield* sortOrder(order.subarray(from, to), compare);
+      if (!isSorted(order, from, to, compare)) {
+        const own = order.subarray(from, to);
+        if (own.length < RADIX_SORT_ROWS) yield* sortOrder(own, compare);
+        else for (const keys of [offsets, eras]) yield* sortByIntegers(own, keys, descending);
+      }
       const rows = Math.min(to - from, this.#maxPartitionRows);
       if (kept < from) order.copyWithin(kept, from, from + rows);
       kept += rows;
@@ -159,7 +165,7 @@ export class RowBuffer {
       }
     }
     const parts = new Map<Layout, ColumnBatch>();
-    for (const [layout, own] of Map.groupBy(order, (row) => this.#shapeOf(row).layout)) {
+    for (const [layout, own] of this.#group(order, (shape) => shape.layout)) {
       const offsets = new Float64Array(own.map((row) => this.#offsets[row] as number));
       parts.set(layout, { rows: own.length, times: { base, offsets }, columns: this.#columnsOf(layout, own) });
     }
@@ -169,7 +175,7 @@ export class RowBuffer {
   /** Builds the result columns of rows that have this layout. */
   #columnsOf(layout: Layout, rows: readonly number[]): readonly Column[] {
     const first = this.#shapeOf(rows[0] as number);
-    if (rows.every((row) => this.#shapeOf(row) === first))
+    if (this.#values.size === 1 || rows.every((row) => this.#shapeOf(row) === first))
       return withNullColumns(this.#take(first, rows), first).columns;
     const pieces: (ColumnPiece[] | undefined)[] = new Array(layout.length);
     for (const [shape, targets] of Map.groupBy(rows.keys(), (at) => this.#shapeOf(rows[at] as number))) {
@@ -183,6 +189,14 @@ export class RowBuffer {
     return nullColumns(layout, rows.length).map((nulls, at) =>
       pieces[at] === undefined ? nulls : interleave(pieces[at], nulls.type, rows.length),
     );
+  }
+
+  /** Groups rows by their shape or its layout. Most passes have only one. */
+  #group<Key>(rows: Uint32Array, keyOf: (shape: PlannedShape) => Key): Iterable<readonly [Key, readonly number[]]> {
+    if (this.#values.size > 1 || rows.length === 0) return Map.groupBy(rows, (row) => keyOf(this.#shapeOf(row)));
+    const all = new Array<number>(rows.length);
+    for (let at = 0; at < rows.length; at++) all[at] = rows[at] as number;
+    return [[keyOf(this.#shapeOf(all[0] as number)), all]];
   }
 
   #shapeOf(row: number): PlannedShape {
@@ -237,7 +251,7 @@ export class RowBuffer {
     // The order of arrival keeps the rows of each device in order, and lets the keys move in place.
     const kept = order.subarray(0, count).sort();
     const compacted = new Map<PlannedShape, RowValues>();
-    for (const [shape, rows] of Map.groupBy(kept, (row) => this.#shapeOf(row))) {
+    for (const [shape, rows] of this.#group(kept, (shape) => shape)) {
       yield;
       const values = new RowValues();
       values.add(this.#take(shape, rows));

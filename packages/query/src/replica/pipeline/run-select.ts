@@ -91,7 +91,8 @@ class PassReader {
     if (isEmptyRange(positions) || maxPartitionRows === 0) return;
     const pass = new Pass(list, positions, fragment.descending, budget);
     // The coordinator may need only the first devices, and large ones are better streamed than buffered.
-    let samplePasses = fragment.byDevice && list.paths.length <= FEW_DEVICES ? SAMPLE_PASSES : 0;
+    const readsAllRows = aggregation === undefined && !Number.isFinite(maxPartitionRows);
+    let samplePasses = (fragment.byDevice || readsAllRows) && list.paths.length <= FEW_DEVICES ? SAMPLE_PASSES : 0;
     const isLimited = Number.isFinite(maxRows);
     pass.nextPartitions(samplePasses > 0 || isLimited ? 1 : list.paths.length);
     if (aggregation !== undefined && pass.endPartition === 1) {
