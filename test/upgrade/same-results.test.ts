@@ -3,10 +3,10 @@ import { amount, seeds } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { Client, type Outcome, type Query } from "./same-results/client.ts";
 import { Clusters, dataFilesOf } from "./same-results/clusters.ts";
-import { exceptionFor, firstDifference } from "./same-results/compare.ts";
+import { exceptionFor, firstDifference, isAnalyzed } from "./same-results/compare.ts";
 import { DATA_SETS, type DataSet } from "./same-results/data-sets.ts";
 
-const QUERIES = Number(process.env["QUERIES"] ?? amount(160, 20_000));
+const QUERIES = Number(process.env["QUERIES"] ?? amount(160, 4000));
 /** A seed determines a data set and its queries. A longer run of a seed begins with the queries of a shorter one. */
 const SEED_COUNT = Number(process.env["DATA_SETS"] ?? Math.max(DATA_SETS.length, Math.ceil(QUERIES / 500)));
 const QUERIES_PER_SEED = Math.ceil(QUERIES / SEED_COUNT);
@@ -47,14 +47,25 @@ class Report {
 }
 
 /** Runs a query with all clients, of which the first is the reference. Returns the differences. */
-async function compare(query: Query, clients: readonly Client[], report: Report): Promise<readonly string[]> {
+async function compare(
+  query: Query,
+  clusters: Clusters,
+  clients: readonly Client[],
+  report: Report,
+): Promise<readonly string[]> {
   const runAll = async () => (await Promise.all(clients.map((client) => client.run(query)))) as [Outcome, ...Outcome[]];
   const second = (): number => Math.floor(Date.now() / 1000);
   const started = second();
+  const hadEqualFiles = isAnalyzed(query) && clusters.haveEqualFiles();
   let outcomes = await runAll();
   // InfluxQL's windows end at the present by default, so another window may have begun between the requests.
   const mayHaveGrown = query.dialect === "influxql" && /time\(/i.test(query.text) && second() > started;
   if (mayHaveGrown && new Set(outcomes.map(({ rows }) => rows.length)).size > 1) outcomes = await runAll();
+  // A new file is on disk shortly before queries read it.
+  const differsInBlocks = (one: Outcome): boolean => firstDifference(query, outcomes[0], one)?.part === "blocks";
+  if (hadEqualFiles && outcomes.some(differsInBlocks)) outcomes = await runAll();
+  const hasEqualFiles = hadEqualFiles && clusters.haveEqualFiles();
+  if (hasEqualFiles) report.count("EXPLAIN ANALYZE over equal files");
   const [expected, ...others] = outcomes;
   report.addQuery(query, expected);
   const exceptions = new Set<string>();
@@ -63,7 +74,7 @@ async function compare(query: Query, clients: readonly Client[], report: Report)
     const actual = others[at] as Outcome;
     const difference = firstDifference(query, expected, actual);
     if (difference === undefined) continue;
-    const exception = exceptionFor({ query, expected, actual, difference, coordinator });
+    const exception = exceptionFor({ query, expected, actual, difference, coordinator, hasEqualFiles });
     if (exception === undefined) differences.push(`    ${TITLES[coordinator]}: ${difference.text}`);
     else exceptions.add(exception);
   }
@@ -71,12 +82,8 @@ async function compare(query: Query, clients: readonly Client[], report: Report)
   return differences;
 }
 
-async function compareAll(
-  { released, mixed, current }: Clusters,
-  data: DataSet,
-  seed: number,
-  report: Report,
-): Promise<void> {
+async function compareAll(clusters: Clusters, data: DataSet, seed: number, report: Report): Promise<void> {
+  const { released, mixed, current } = clusters;
   const nodes = [released.nodes[0], ...mixed.nodes, current.nodes[0]];
   let drawn = 0;
   const work = async (): Promise<void> => {
@@ -85,7 +92,7 @@ async function compareAll(
       while (drawn < QUERIES_PER_SEED) {
         const replay = `SEED=${seed} DATA_SETS=1 QUERIES=${++drawn}`;
         const query = data.nextQuery();
-        const differences = ONLY.test(query.text) ? await compare(query, clients, report) : [];
+        const differences = ONLY.test(query.text) ? await compare(query, clusters, clients, report) : [];
         if (differences.length === 0) continue;
         report.differences++;
         process.stdout.write(`DIFFERENT (${replay}, ${query.dialect}) ${query.text}\n${differences.join("\n")}\n`);

@@ -15,6 +15,8 @@ export interface Query {
   readonly text: string;
   /** The URL parameters of an InfluxQL request. */
   readonly parameters?: Readonly<Record<string, string>>;
+  /** Whether the data has times on both sides of 0, or of another multiple of 2^52. */
+  readonly spansEras?: boolean;
   /** The same query for the model, which can tell whether its result depends on rounding. */
   readonly model?: Asked | undefined;
 }

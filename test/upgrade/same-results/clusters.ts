@@ -1,10 +1,10 @@
-import { globSync, mkdtempSync, rmSync } from "node:fs";
+import { globSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { operate, parseAddress, type Session } from "@ringtide/client";
+import type { Session } from "@ringtide/client";
 import type { Writer } from "@ringtide/testkit/sql-model/write-series";
 import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
-import { expect, onTestFinished } from "vitest";
+import { onTestFinished } from "vitest";
 import { type Data, loadRingtide } from "../../compat/influxql/servers.ts";
 import { connectPinned } from "../../robustness/support/pinned-session.ts";
 import { portsFor } from "../../support/ports.ts";
@@ -12,8 +12,8 @@ import { ReleasedPrograms } from "../support/released-programs.ts";
 import { UpgradableNode, type Version } from "../support/upgradable-node.ts";
 
 /**
- * With one replica per group, each node must serve the reads of its own groups. Without automatic compactions, all
- * clusters have the same files.
+ * With one replica per group, each node must serve the reads of its own groups. Fewer automatic compactions keep the
+ * files of the clusters equal.
  */
 const FLAGS = Object.entries({
   default_replica_num: "1",
@@ -42,6 +42,14 @@ async function startCluster(programs: ReleasedPrograms, first: Version, second: 
   return { home, nodes, session };
 }
 
+/** A new cluster raises its version and that of its encoder shortly after the start. Until then, it writes no packs. */
+async function untilVersion({ nodes }: Cluster, version: number): Promise<void> {
+  for (const [name, number] of Object.entries({ "version of the cluster": version, encoder: 3 })) {
+    const line = `"version":${number},"message":"switched to a newer ${name}`;
+    await eventually(`a node logs ${line}`, () => nodes.some(({ log }) => log.includes(line)));
+  }
+}
+
 /**
  * Three clusters with the same groups. They get the same writes in the same order, because series numbers and block
  * counts depend on that order.
@@ -67,11 +75,7 @@ export class Clusters implements Writer {
       startCluster(programs, "released", "today"),
       startCluster(programs, "today", "today"),
     ]);
-    // A new cluster raises its version shortly after the start. These requests need versions 4 and 5.
-    for (const { session } of [released, mixed])
-      await expect.poll(async () => (await session.execute("SHOW TAG KEYS root")).toArray()).toEqual([]);
-    const address = parseAddress(current.nodes[0].address);
-    await expect.poll(() => operate(address, { do: "setLeaderSites", sites: [] })).toBeDefined();
+    await Promise.all([untilVersion(released, 4), untilVersion(mixed, 4), untilVersion(current, 5)]);
     return new Clusters(released, mixed, current);
   }
 
@@ -79,7 +83,9 @@ export class Clusters implements Writer {
     if (sql.startsWith("SHOW")) return this.released.session.execute(sql);
     return this.#write(async ({ session, home }) => {
       const result = await session.execute(sql);
-      if (sql === "FULL MERGE") await eventually("the compactions end", () => isCompacted(home));
+      // A file that is already being compacted needs another FULL MERGE.
+      if (sql === "FULL MERGE")
+        await eventually("the compactions end", () => isCompacted(home) || session.execute(sql).then(() => false));
       return result;
     });
   }
@@ -92,11 +98,25 @@ export class Clusters implements Writer {
     return this.#write(({ nodes }) => loadRingtide(`http://${nodes[0].http}`, data));
   }
 
-  /** Deletes all storage groups and their files. */
+  /** Deletes all storage groups, files and templates, so that a data set does not depend on the previous one. */
   async clear(): Promise<void> {
-    const names = (await (await this.execute("SHOW STORAGE GROUP")).toArray()).map(({ values }) => String(values[0]));
-    if (names.length === 0) return;
-    for (const sql of [`DELETE STORAGE GROUP ${names.join(", ")}`, "FLUSH", "FULL MERGE"]) await this.execute(sql);
+    const namesOf = async (sql: string): Promise<string[]> =>
+      (await (await this.execute(sql)).toArray()).map(({ values }) => String(values[0]));
+    const groups = await namesOf("SHOW STORAGE GROUP");
+    if (groups.length === 0) return;
+    for (const sql of [`DELETE STORAGE GROUP ${groups.join(", ")}`, "FLUSH", "FULL MERGE"]) await this.execute(sql);
+    for (const name of await namesOf("SHOW SCHEMA TEMPLATES")) await this.execute(`DROP SCHEMA TEMPLATE ${name}`);
+  }
+
+  /** A deletion can start a compaction and a flush, which each cluster does at another moment. */
+  haveEqualFiles(): boolean {
+    const sizesOf = ({ nodes }: Cluster): string =>
+      nodes
+        .flatMap(dataFilesOf)
+        .sort()
+        .map((file) => statSync(file, { throwIfNoEntry: false })?.size)
+        .join();
+    return new Set([this.released, this.mixed, this.current].map(sizesOf)).size === 1;
   }
 
   #write<T>(write: (cluster: Cluster) => Promise<T>): Promise<T> {

@@ -4,7 +4,7 @@ import { Unspecified } from "@ringtide/testkit/sql-model/sets/unspecified";
 import type { Cell, Outcome, Query } from "./client.ts";
 
 export interface Difference {
-  readonly part: "error" | "columns" | "properties" | "notes" | "rows";
+  readonly part: "error" | "columns" | "properties" | "notes" | "rows" | "blocks";
   readonly text: string;
 }
 
@@ -14,6 +14,7 @@ interface Comparison {
   readonly actual: Outcome;
   readonly difference: Difference;
   readonly coordinator: "released" | "mixed" | "current";
+  readonly hasEqualFiles: boolean;
 }
 
 /** The bound of docs/queries.md, relative to the sum of the absolute values. */
@@ -33,17 +34,20 @@ function isRounded(a: Cell | undefined, b: Cell | undefined): boolean {
   return Math.abs(a - b) <= SUM_ERROR * Math.max(ABSOLUTE_SUM, Math.abs(a));
 }
 
-/** Removes the figures of EXPLAIN ANALYZE that depend on timing, on encodings and on the size of batches. */
-function comparableRows({ text }: Query, { rows }: Outcome): Outcome["rows"] {
-  if (!text.startsWith("EXPLAIN ANALYZE")) return rows;
-  // With LIMIT, each step may have read ahead, and the replicas may not have sent their block counts.
-  const stopsEarly = /\bLIMIT\b/.test(text);
-  return rows.map(([, step = null, where = null, series = null, ...figures]) => [
-    step,
-    where,
-    series,
-    ...(stopsEarly ? [] : figures.slice(0, 3)),
-  ]);
+export const isAnalyzed = ({ text }: Query): boolean => text.startsWith("EXPLAIN ANALYZE");
+
+/** If a query stops early, its counts of rows and blocks depend on how far each step has read ahead. */
+const stopsEarly = ({ text }: Query): boolean => /\bLIMIT\b|SLIMIT.*ALIGN BY TAGS/.test(text);
+
+/** Of EXPLAIN ANALYZE, keeps the plan and the counts of rows. */
+function comparableRows(query: Query, { rows }: Outcome): Outcome["rows"] {
+  if (!isAnalyzed(query)) return rows;
+  return rows.map((row) => [...row.slice(1, 4), ...(stopsEarly(query) ? [] : row.slice(6, 7))]);
+}
+
+function blocksOf({ rows }: Outcome): { readonly read: number; readonly skipped: number } {
+  const scan = rows.find(([, step]) => step === "scan");
+  return { read: Number(scan?.[4] ?? 0), skipped: Number(scan?.[5] ?? 0) };
 }
 
 export function firstDifference(query: Query, expected: Outcome, actual: Outcome): Difference | undefined {
@@ -62,6 +66,8 @@ export function firstDifference(query: Query, expected: Outcome, actual: Outcome
     const where = ` (${actualRows.length} and ${expectedRows.length}), row ${row} from cell ${from}`;
     return contrast("rows", a.slice(from, from + 10), b.slice(from, from + 10), where);
   }
+  if (isAnalyzed(query) && !stopsEarly(query) && show(blocksOf(expected)) !== show(blocksOf(actual)))
+    return contrast("blocks", blocksOf(expected), blocksOf(actual));
   return undefined;
 }
 
@@ -83,12 +89,20 @@ const MIXED_NUMBERS = new RegExp(
 
 const isTypeError = ({ error }: Outcome): boolean => ["SQL_SEMANTIC", "TYPE_MISMATCH"].includes(error?.code ?? "");
 
-/** The permitted differences. All but the last are changes that CHANGELOG.md lists. */
+/** The permitted differences. The first two are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "series of unsuitable types are skipped": ({ coordinator, expected, actual }) =>
     coordinator === "current" && isTypeError(expected) && actual.notes.some((note) => note.startsWith("skipped ")),
   "numbers of different types share a column": ({ coordinator, expected, actual }) =>
     MIXED_NUMBERS.test(expected.error?.message ?? "") && actual.error === undefined && coordinator !== "released",
+  "the block counts are of different files": ({ difference, hasEqualFiles }) =>
+    difference.part === "blocks" && !hasEqualFiles,
+  "the release reads a device with several eras twice": ({ query, difference, expected, actual }) =>
+    difference.part === "blocks" &&
+    query.spansEras === true &&
+    query.text.includes("ALIGN BY DEVICE") &&
+    blocksOf(actual).read < blocksOf(expected).read &&
+    blocksOf(expected).read <= 2 * blocksOf(actual).read,
   "the rounding of a sum decides the result": dependsOnRounding,
 };
 

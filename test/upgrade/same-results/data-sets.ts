@@ -14,6 +14,7 @@ import { randomSetQuestion } from "@ringtide/testkit/sql-model/sets/random-sets"
 import { randomTagList, withTagCondition } from "@ringtide/testkit/sql-model/tag-questions";
 import { wildSelect } from "@ringtide/testkit/sql-model/wild-selects";
 import { writeFleet, writePiece, writeSeries } from "@ringtide/testkit/sql-model/write-series";
+import { eraOf } from "@ringtide/tsfile";
 import { HOURS, MINUTE_MS, sampleData } from "../../compat/influxql/data.ts";
 import { randomStatements } from "../../compat/influxql/generate.ts";
 import { DATABASE } from "../../compat/influxql/servers.ts";
@@ -106,6 +107,7 @@ async function sqlDataSet(
   // Long results over many series take most of the time.
   const hasBlocks = dice.chance(written.series.length > 200 ? 0.25 : 0.7);
   const data = hasBlocks ? await appendBlocks(dice, clusters, written, start) : written;
+  const spansEras = new Set(data.series.flatMap(({ points }) => points.map(({ time }) => eraOf(time)))).size > 1;
   const withLongWindows = (question: Question): Question => {
     const { grouping } = question;
     if (grouping === undefined || dice.chance(0.8)) return question;
@@ -122,6 +124,7 @@ async function sqlDataSet(
     return {
       dialect: dice.chance(0.55) ? "ringtide" : dice.pick(IOTDB_DIALECTS),
       text: explain + sql,
+      spansEras,
       model: typeof question === "string" ? undefined : { question, data },
     };
   };
