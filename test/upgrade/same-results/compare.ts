@@ -89,12 +89,21 @@ const MIXED_NUMBERS = new RegExp(
 
 const isTypeError = ({ error }: Outcome): boolean => ["SQL_SEMANTIC", "TYPE_MISMATCH"].includes(error?.code ?? "");
 
-/** The permitted differences. The first two are changes that CHANGELOG.md lists. */
+/** The permitted differences. The first three are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "series of unsuitable types are skipped": ({ coordinator, expected, actual }) =>
     coordinator === "current" && isTypeError(expected) && actual.notes.some((note) => note.startsWith("skipped ")),
   "numbers of different types share a column": ({ coordinator, expected, actual }) =>
     MIXED_NUMBERS.test(expected.error?.message ?? "") && actual.error === undefined && coordinator !== "released",
+  "LAST with a condition searches all series of a device, to read one state": ({
+    query,
+    difference,
+    expected,
+    actual,
+  }) =>
+    difference.part === "blocks" &&
+    /SELECT LAST .* WHERE .*time/.test(query.text) &&
+    blocksOf(actual).read > blocksOf(expected).read,
   "the block counts are of different files": ({ difference, hasEqualFiles }) =>
     difference.part === "blocks" && !hasEqualFiles,
   "the release reads a device with several eras twice": ({ query, difference, expected, actual }) =>
