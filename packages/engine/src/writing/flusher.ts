@@ -66,10 +66,9 @@ class FlushPace {
     this.#newerBytes = options.newerBytes();
   }
 
-  /** Call it before each attempt to write. A wait for the flush thread or for disk space must not permit a burst. */
+  /** Call it before the first write. A wait for the flush thread must not permit a burst. */
   begin(): void {
     this.#beganMs = this.#options.clock.monotonicMs();
-    this.#writtenBytes = 0;
   }
 
   /** Paces the CPU work between two writes. */
@@ -263,7 +262,9 @@ export class Flusher {
       const pace = this.#pace(signal);
       // A full disk must not keep the node's only flush thread busy, so its retries use the same parts.
       const parts = await this.#encodeOnThread(input);
-      const record = await this.#room.repeat(() => this.#writeFile(input, parts, pace), signal);
+      // A retry starts afresh: the rows that arrived while the disk was full must not delay it further.
+      const write = () => this.#writeFile(input, parts, this.#room.isFull ? this.#pace(signal) : pace);
+      const record = await this.#room.repeat(write, signal);
       try {
         return { record, file: record && (await files.openWritten(record)) };
       } catch (error) {
