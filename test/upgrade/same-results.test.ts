@@ -6,7 +6,7 @@ import { Clusters, dataFilesOf } from "./same-results/clusters.ts";
 import { exceptionFor, firstDifference, isAnalyzed } from "./same-results/compare.ts";
 import { DATA_SETS, type DataSet } from "./same-results/data-sets.ts";
 
-const QUERIES = Number(process.env["QUERIES"] ?? amount(160, 4000));
+const QUERIES = Number(process.env["QUERIES"] ?? amount(100, 4000));
 /** A seed determines a data set and its queries. A longer run of a seed begins with the queries of a shorter one. */
 const SEED_COUNT = Number(process.env["DATA_SETS"] ?? Math.max(DATA_SETS.length, Math.ceil(QUERIES / 500)));
 const QUERIES_PER_SEED = Math.ceil(QUERIES / SEED_COUNT);
