@@ -87,7 +87,7 @@ export async function* scanOneDevice(
   }
   if (left.length === 0) return;
   const sources = blocksIn(indexes, range).concat(inMemory);
-  const eras = erasOf(sources, wanted, range, descending);
+  const eras = neededEras(read, erasOf(sources, wanted, range, descending));
   if (blocks !== undefined)
     for (const counted of statistics === undefined ? [wanted] : left.map((series) => wanted.slice(series, series + 1)))
       countInRange(blocks, sources, counted, range);
@@ -102,18 +102,24 @@ export async function* scanOneDevice(
   } else yield* statistics === undefined ? scanRows(read, eras) : scanEachSeries(read, sources, left, statistics);
 }
 
+/** Applies the request's block filter. It also rules out a member of a pack that lacks the filter's series. */
+function neededEras({ device, request }: DeviceRead, eras: readonly EraSources[]): readonly EraSources[] {
+  const needsBlock = request.needsBlock?.bind(request, device.at);
+  if (needsBlock === undefined) return eras;
+  return eras
+    .map((era) => ({ ...era, sources: neededOf(era.sources, device.wanted, needsBlock) }))
+    .filter(({ sources }) => sources.length > 0);
+}
+
 async function* scanRows(read: DeviceRead, eras: readonly EraSources[]): AsyncGenerator<ScanBatch> {
   const { device, request, limits, pacer } = read;
   const { at, wanted, deletions } = device;
   const { signal, blocks, needsDevice, descending = false } = request;
-  const needsBlock = request.needsBlock?.bind(request, at);
   const targetRows = rowsOfWidth(limits.targetRows, wanted.length);
   let left = request.maxRows ?? Number.POSITIVE_INFINITY;
   for (const era of eras) {
-    const sources = needsBlock === undefined ? era.sources : neededOf(era.sources, wanted, needsBlock);
     for await (const rows of mergeSources({
       ...era,
-      sources,
       wanted,
       deletions,
       descending,
