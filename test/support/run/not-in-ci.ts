@@ -7,6 +7,8 @@ export const NOT_IN_CI: readonly string[] = [
   "test/upgrade/rolling/{c8c11993,7e4ced9c}.test.ts",
   // This needs a cluster of its own, with several groups per node.
   "test/upgrade/batched-reads.test.ts",
+  // This needs six nodes. CI compares the same kinds of queries with the model instead.
+  "test/upgrade/same-results.test.ts",
   // These cover single features during an upgrade.
   "test/upgrade/{compression,disks,encodings,into-fleets,into-wildcards,large-last,replica-marks}.test.ts",
   "test/upgrade/{resumed-reads,series,size-splits,sync-changes}.test.ts",

@@ -29,7 +29,16 @@ function contrast(part: Difference["part"], expected: unknown, actual: unknown, 
   return { part, text: `${part}${where}: ${show(actual)}, but the release has ${show(expected)}` };
 }
 
-function isRounded(a: Cell | undefined, b: Cell | undefined): boolean {
+/** JSON has no types, so a floating-point value of InfluxQL above 2^53 arrives as an integer. */
+function asDouble(cell: Cell | undefined): Cell | undefined {
+  return typeof cell === "string" && cell.startsWith("bigint ") ? Number(cell.slice("bigint ".length)) : cell;
+}
+
+function isRounded(expected: Cell | undefined, actual: Cell | undefined): boolean {
+  const a = asDouble(expected);
+  const b = asDouble(actual);
+  // Different integers with the same double are no floating-point values.
+  if (typeof expected === "string" && a === b) return false;
   if (typeof a !== "number" || typeof b !== "number" || !Number.isFinite(a)) return false;
   return Math.abs(a - b) <= SUM_ERROR * Math.max(ABSOLUTE_SUM, Math.abs(a));
 }
@@ -112,6 +121,11 @@ const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> 
     query.text.includes("ALIGN BY DEVICE") &&
     blocksOf(actual).read < blocksOf(expected).read &&
     blocksOf(expected).read <= 2 * blocksOf(actual).read,
+  // A scan of one device skips a pack member that lacks the filter's series. A scan of many decodes the whole pack.
+  "another access method skips other blocks of the same total": ({ query, difference, expected, actual }) =>
+    difference.part === "blocks" &&
+    /WHERE .*ALIGN BY/.test(query.text) &&
+    blocksOf(actual).read + blocksOf(actual).skipped === blocksOf(expected).read + blocksOf(expected).skipped,
   "the rounding of a sum decides the result": dependsOnRounding,
 };
 
