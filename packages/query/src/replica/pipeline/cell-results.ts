@@ -64,7 +64,7 @@ export function* pivotedResults(
   { layout, columnsOf }: Pivot,
   kinds: ReadonlyMap<DeviceKind, number>,
   shapeOf: ReplicaPlan["shapeOf"],
-  descending: boolean,
+  { descending, maxTextBytes }: { readonly descending: boolean; readonly maxTextBytes: number },
 ): Generator<ResultBatch> {
   const kindsOfShapes = Map.groupBy(kinds.keys(), shapeOf);
   let values = 0;
@@ -73,10 +73,12 @@ export function* pivotedResults(
   const columnsOfKinds = new Map(kinds.keys().map((kind) => [kind, columnsOf(kind)]));
   const step = descending ? -1 : 1;
   const { from, to } = buffer.bounds;
+  // The coordinator holds a batch of every group, so the texts of a whole pass would be too much.
+  const maxTextRows = Math.ceil(((to - from) * maxTextBytes) / Math.max(1, buffer.valueBytes));
   for (let first = descending ? to - 1 : from; first >= from && first < to; ) {
     const labels = buffer.grid.labelsAround(first);
     const remaining = descending ? first + 1 - Math.max(from, labels.from) : Math.min(to, labels.to) - first;
-    const rows = Math.min(maxRows, remaining);
+    const rows = Math.min(maxRows, maxTextRows, remaining);
     const sources = layout.map((): ColumnSource[] => []);
     for (const [shape, own] of kindsOfShapes) {
       const aggregation = buffer.aggregationOf(shape);

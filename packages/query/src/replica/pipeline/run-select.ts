@@ -210,7 +210,10 @@ class PassReader {
       const scan = this.#scanOf(pass, range, devices);
       await this.#aggregateScan(pass, buffer, { ...scan, partitionOf, partitions: kinds.size });
     }
-    return pivotedResults(buffer, pivot, kinds, this.#plan.shapeOf, pass.descending);
+    return pivotedResults(buffer, pivot, kinds, this.#plan.shapeOf, {
+      descending: pass.descending,
+      maxTextBytes: maxMessageBytes(budget),
+    });
   }
 
   async #aggregateScan(pass: Pass, buffer: CellBuffer, all: AggregatedScan): Promise<void> {
