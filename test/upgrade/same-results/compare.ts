@@ -91,6 +91,16 @@ function dependsOnRounding({ query: { model, text }, difference }: Comparison): 
   }
 }
 
+/** Windows without an upper bound end when the query starts, and `__endTime` shows that time. */
+function differsOnlyInPresent({ query, expected, actual }: Comparison): boolean {
+  const withoutPresent = (outcome: Outcome): Outcome => {
+    const isPresent = (cell: Cell): boolean => Math.abs(Number(cell) - Date.now()) < 60_000;
+    return { ...outcome, rows: outcome.rows.map((row) => row.map((cell) => (isPresent(cell) ? "now" : cell))) };
+  };
+  if (!query.text.includes("__endTime")) return false;
+  return firstDifference(query, withoutPresent(expected), withoutPresent(actual)) === undefined;
+}
+
 const NUMBER = "(?:INT32|INT64|FLOAT|DOUBLE)";
 const MIXED_NUMBERS = new RegExp(
   `would mix ${NUMBER} and ${NUMBER} series|^ALIGN BY DEVICE: .* is ${NUMBER}, but .* is ${NUMBER}$`,
@@ -126,6 +136,7 @@ const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> 
     difference.part === "blocks" &&
     /WHERE .*ALIGN BY/.test(query.text) &&
     blocksOf(actual).read + blocksOf(actual).skipped === blocksOf(expected).read + blocksOf(expected).skipped,
+  "the last window ends at the present": differsOnlyInPresent,
   "the rounding of a sum decides the result": dependsOnRounding,
 };
 
