@@ -301,7 +301,7 @@ describe("statements that end early", () => {
 
   it("a query that would need too much memory is QUERY_TOO_LARGE", async () => {
     const cases = [
-      "SELECT avg(s) FROM root.large.* WHERE s > 5 GROUP BY ([0, 1000000), 1ms)",
+      "SELECT median(s * 2), median(s * 3) FROM root.large.* GROUP BY LEVEL = 1",
       "SELECT last_value(s) FROM root.large.d0 GROUP BY ([0, 9000000), 1ms) FILL(ALL[linear])",
       "SELECT count(s) FROM root.large.d0 GROUP BY ([0, 100000000000), 1ms)",
     ];
@@ -320,7 +320,15 @@ describe("statements that end early", () => {
       tabletFromArrays({ device: "root.texts.d", times, columns: [{ name: "s", type: "TEXT", values }] }),
     );
     const windows = "FROM root.texts.d GROUP BY ([0, 60), 1ms)";
-    await expect(ask(session, `SELECT last_value(s) ${windows}`)).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
+    // Windows that do not fit together are computed in passes, but the texts of one row must fit.
+    expect((await ask(session, `SELECT last_value(s) ${windows}`)).rows).toHaveLength(60);
+    const columns = times.map((i) => ({ name: `s${i}`, type: "TEXT" as const, values: [text] }));
+    for (const column of columns)
+      await session.insert(tabletFromArrays({ device: "root.texts.wide", times: [0], columns: [column] }));
+    await expect(ask(session, "SELECT last_value(*) FROM root.texts.wide")).rejects.toMatchObject({
+      code: "QUERY_TOO_LARGE",
+    });
+    expect((await ask(session, "SELECT count(*), max_time(*) FROM root.texts.wide")).rows).toHaveLength(1);
     expect((await ask(session, `SELECT count(s), max_time(s) ${windows}`)).rows).toHaveLength(60);
     expect((await ask(session, "SELECT last_value(s) FROM root.texts.d")).rows).toEqual([[text]]);
   });
