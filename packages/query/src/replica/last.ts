@@ -19,14 +19,8 @@ import { storedSeries } from "./device-kinds.ts";
 import { fleetLast } from "./fleet-last.ts";
 import { compileTimeFilter, lastPassing, passes } from "./nearest-point.ts";
 import { type ReplicaContext, seriesMessages } from "./resolve.ts";
-import {
-  cachedLastSeries,
-  cacheLastSeries,
-  findDevices,
-  type LastSeries,
-  namedSeriesOf,
-  resolveLastSeries,
-} from "./selection.ts";
+import { findDevices, type LastSeries, namedSeriesOf } from "./selection.ts";
+import { cachedLastSeries, cacheLastSeries, resolveLastSeries } from "./series-list.ts";
 
 const ROWS_PER_BATCH = 1024;
 /** The series are listed only if the query's memory has this much for each. */

@@ -21,7 +21,7 @@ import { byDevice } from "../series.ts";
 import { encodeRows } from "../wire/rows.ts";
 import { storedSeries } from "./device-kinds.ts";
 import { type ReplicaContext, seriesMessages } from "./resolve.ts";
-import { seriesToRead } from "./selection.ts";
+import { seriesToRead } from "./series-list.ts";
 
 /** Finds single points of the series of one device. All its searches see the device in the same state. */
 class PointFinder {

@@ -1,21 +1,20 @@
-/* Selects what a fragment reads: devices with their kinds, and from those its tag sets or its list of series. */
+/* Selects what a fragment reads: devices with their kinds. It caches them with what queries derive from them. */
 
 import type { Series } from "@ringtide/engine";
-import type { Column, LastNames } from "@ringtide/tsfile";
+import type { LastNames } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
-import type { DeviceSeries, Predicate, ResolvedSeries, SetsOperation } from "../model.ts";
+import type { DeviceSeries, ResolvedSeries } from "../model.ts";
 import { leafSeries } from "../plan/range.ts";
-import { isInPart, measurementKey } from "../resumed.ts";
-import { comparePaths, filtersEachDevice, runsOfDevices, seriesBytes } from "../series.ts";
-import { type TagSet, tagSetOf } from "../set-batch.ts";
+import { isInPart } from "../resumed.ts";
+import { comparePaths, filtersEachDevice } from "../series.ts";
+import type { TagSet } from "../set-batch.ts";
 import { choiceKey } from "../wire/fragment.ts";
-import type { Work } from "../work.ts";
-import { paced, sortOrder } from "../work.ts";
-import { type DeviceKind, DeviceKinds, kindBytes, storedSeries } from "./device-kinds.ts";
+import { type DeviceKind, DeviceKinds, kindBytes } from "./device-kinds.ts";
 import { DevicePaths, deviceOrderOf } from "./device-paths.ts";
-import { type Matched, type ReplicaContext, resolvedAs, resolvedBytes, resolveSeries } from "./resolve.ts";
-import { TagPositions, tagOf } from "./series-tags.ts";
-import { type ChosenDevices, chosenAmong, chosenAtOnce, chosenDevices } from "./tag-index.ts";
+import type { ReplicaContext } from "./resolve.ts";
+import type { TagPositions } from "./series-tags.ts";
+import type { ChosenDevices } from "./tag-choice.ts";
+import { chosenAmong, chosenAtOnce, chosenDevices } from "./tag-index.ts";
 
 /** Consecutive devices that a query reads, with the kind of each. */
 export interface DeviceList {
@@ -37,8 +36,8 @@ export interface FoundDevices {
 /** The memory of a listed device: its list entries, and the arrays that scans keep by position. */
 const DEVICE_BYTES = 64;
 /** A list may take an eighth of the query's memory: 131,072 devices by default. */
-const MEMORY_PARTS = 8;
-const DEVICES_PER_STEP = 64;
+export const MEMORY_PARTS = 8;
+export const DEVICES_PER_STEP = 64;
 /** The most devices that are added to a cached selection. They are sorted without a pause. */
 const MAX_NEW_DEVICES = 4096;
 
@@ -54,7 +53,7 @@ interface Selection {
 }
 
 /** Has everything that a `Selection` depends on, except for the schema. */
-function selectionKey({ reader, fragment }: ReplicaContext): string {
+export function selectionKey({ reader, fragment }: ReplicaContext): string {
   const { operation } = fragment;
   return JSON.stringify([
     reader.group,
@@ -76,11 +75,11 @@ function selectionKey({ reader, fragment }: ReplicaContext): string {
 }
 
 /** The result may be of an earlier schema version. */
-function cachedSelection({ fragment, selections: cache }: ReplicaContext, key: string): Selection | undefined {
+export function cachedSelection({ fragment, selections: cache }: ReplicaContext, key: string): Selection | undefined {
   return fragment.resumed === undefined ? (cache.get(key) as Selection | undefined) : undefined;
 }
 
-function cacheSelection({ fragment, reader, selections: cache }: ReplicaContext, selection: Selection): void {
+export function cacheSelection({ fragment, reader, selections: cache }: ReplicaContext, selection: Selection): void {
   const { key, found, members, last } = selection;
   const { version, hasAliases, hasStoredTags } = reader.schema;
   if (fragment.resumed !== undefined) return;
@@ -96,7 +95,7 @@ function cacheSelection({ fragment, reader, selections: cache }: ReplicaContext,
   cache.put(key, selection, bytes + (last === undefined ? 0 : cachedLastBytes(last)));
 }
 
-function kindsBytes(kinds: Iterable<DeviceKind>): number {
+export function kindsBytes(kinds: Iterable<DeviceKind>): number {
   let bytes = 0;
   for (const kind of kinds) bytes += kindBytes(kind);
   return bytes;
@@ -110,7 +109,7 @@ export async function findDevices(context: ReplicaContext): Promise<FoundDevices
   const key = selectionKey(context);
   let selection = cachedSelection(context, key);
   if (selection?.found.version !== context.reader.schema.version) {
-    selection = await select(context, key, selection);
+    selection = await selectDevices(context, key, selection);
     cacheSelection(context, { key, found: selection.found, kindsByKey: selection.kindsByKey });
   }
   const { found } = selection;
@@ -119,7 +118,11 @@ export async function findDevices(context: ReplicaContext): Promise<FoundDevices
 }
 
 /** Updates an outdated selection if possible, and otherwise walks the schema. The caller charges the result. */
-async function select(context: ReplicaContext, key: string, outdated: Selection | undefined): Promise<Selection> {
+export async function selectDevices(
+  context: ReplicaContext,
+  key: string,
+  outdated: Selection | undefined,
+): Promise<Selection> {
   const updated = outdated && (await withNewDevices(context, outdated));
   if (updated !== undefined) return updated;
   const { version } = context.reader.schema;
@@ -208,7 +211,8 @@ export async function* deviceLists(context: ReplicaContext, found: FoundDevices)
   if (found.hasMore) yield* laterLists(context, found);
 }
 
-async function* laterLists(context: ReplicaContext, found: FoundDevices): AsyncGenerator<DeviceList> {
+/** Yields the devices after the first list. */
+export async function* laterLists(context: ReplicaContext, found: FoundDevices): AsyncGenerator<DeviceList> {
   const walk = new DeviceWalk(context, { after: found.first.paths.at(-1) });
   while (!walk.isDone) {
     const list = await walk.next();
@@ -288,104 +292,6 @@ class DeviceWalk {
   }
 }
 
-/**
- * Lists the series that a fragment reads, in path order. A condition on tags chooses among those of SELECT. A filter on
- * values reads the series that satisfy it too, the other series of the chosen devices, and its own full paths. A resumed
- * fragment reads the series of the first replica; those that no longer exist have no values.
- */
-export async function seriesToRead(context: ReplicaContext): Promise<readonly ResolvedSeries[]> {
-  const { fragment, reader, budget, pacer } = context;
-  const { resumed, operation } = fragment;
-  if (resumed === undefined) return await matchingSeries(context);
-  // GROUP BY LEVEL has named only one series of each column.
-  if (operation.kind === "aggregate" && operation.levels !== undefined)
-    return await matchingSeries({ ...context, fragment: { ...fragment, resumed: undefined } });
-  for (const series of resumed.series) {
-    if (pacer.isDue) await pacer.pace();
-    budget.reserve(resolvedBytes(series, fragment));
-    // The alias reader learns an alias when it is looked up.
-    if (series.storedPath !== undefined) reader.schema.find(series.device, series.measurement);
-  }
-  return resumed.series;
-}
-
-async function matchingSeries(context: ReplicaContext): Promise<readonly ResolvedSeries[]> {
-  const { patterns, filterPatterns, pathTags } = context.fragment;
-  if (pathTags?.condition === undefined) return await resolveSeries(context);
-  const list = new SeriesList(context);
-  await list.addChosen(patterns, 0);
-  if (filterPatterns.length > 0) {
-    await list.addOfListedDevices(filterPatterns, patterns.length);
-    await list.addChosen(filterPatterns, patterns.length);
-    const full = new Set(pathTags.fullPatterns);
-    for (const [at, text] of filterPatterns.entries())
-      if (full.has(text)) await list.addAll(text, patterns.length + at);
-  }
-  return list.sorted();
-}
-
-/** Collects series from the kinds of their devices. `first` is the position of `patterns` in the fragment. */
-class SeriesList {
-  readonly #context: ReplicaContext;
-  readonly #byPath = new Map<string, Matched>();
-
-  constructor(context: ReplicaContext) {
-    this.#context = context;
-  }
-
-  sorted(): readonly ResolvedSeries[] {
-    return Array.from(this.#byPath.values()).sort((a, b) => comparePaths(a.path, b.path));
-  }
-
-  /** Adds the matches that satisfy the condition on tags. */
-  addChosen(patterns: readonly string[], first: number): Promise<void> {
-    return this.#addFound(this.#asking({ patterns }), first);
-  }
-
-  /** Adds all matches, whatever their tags. */
-  addAll(pattern: string, at: number): Promise<void> {
-    const { pathTags } = this.#context.fragment;
-    const anyTags = pathTags?.skipped && { ...pathTags, condition: undefined, wildcardTypes: undefined };
-    return this.#addFound(this.#asking({ patterns: [pattern], pathTags: anyTags }), at);
-  }
-
-  /** Adds the matches in the devices that already have a series in the list. */
-  async addOfListedDevices(patterns: readonly string[], first: number): Promise<void> {
-    const paths = new DevicePaths(patterns);
-    const kinds = new DeviceKinds(this.#context);
-    for (const device of new Set(Array.from(this.#byPath.values(), (series) => series.device))) {
-      const kind = kinds.of(device, paths.patternsOf(device));
-      if (kind !== undefined) await this.#add(device, kind, first);
-    }
-  }
-
-  #asking(changes: Partial<ReplicaContext["fragment"]>): ReplicaContext {
-    return { ...this.#context, fragment: { ...this.#context.fragment, ...changes } };
-  }
-
-  async #addFound(context: ReplicaContext, first: number): Promise<void> {
-    for await (const { paths, kinds } of deviceLists(context, await findDevices(context)))
-      for (const [at, device] of paths.entries()) await this.#add(device, kinds[at] as DeviceKind, first);
-  }
-
-  async #add(device: string, { series, selected }: DeviceKind, first: number): Promise<void> {
-    const { fragment, reader, budget, pacer } = this.#context;
-    if (pacer.isDue) await pacer.pace();
-    for (const { measurement, patterns } of series.slice(0, selected)) {
-      const found = reader.schema.find(device, measurement);
-      if (found === undefined) continue;
-      const path = `${device}.${measurement}`;
-      let listed = this.#byPath.get(path);
-      if (listed === undefined) {
-        listed = resolvedAs(found, [], fragment);
-        budget.reserve(resolvedBytes(listed, fragment));
-        this.#byPath.set(path, listed);
-      }
-      for (const at of patterns) if (!listed.patterns.includes(first + at)) listed.patterns.push(first + at);
-    }
-  }
-}
-
 /** A replica's series for SELECT LAST, cached for the next query with the same patterns and privileges. */
 export interface LastSeries {
   readonly key: string;
@@ -408,60 +314,12 @@ export interface LastSeries {
 const SERIES_BYTES = 64;
 const LAST_DEVICE_BYTES = 192;
 
-/** Returns the cached series, if they are current. They are charged the same memory as freshly resolved ones. */
-export function cachedLastSeries(context: ReplicaContext): LastSeries | undefined {
-  const { reader, budget } = context;
-  const kept = cachedSelection(context, selectionKey(context))?.last;
-  if (kept?.version !== reader.schema.version) return undefined;
-  budget.reserve(kept.peakBytes);
-  budget.release(kept.peakBytes - kept.heldBytes);
-  return kept;
-}
-
-/** Resolves the series, and caches them with the result of `findDevices`. */
-export async function resolveLastSeries(context: ReplicaContext): Promise<LastSeries> {
-  const found = {
-    key: selectionKey(context),
-    version: context.reader.schema.version,
-    ...(await listLastSeries(context)),
-  };
-  cacheLastSeries(context, found);
-  return found;
-}
-
-async function listLastSeries(context: ReplicaContext): Promise<Omit<LastSeries, "key" | "version">> {
-  const all = await seriesToRead(context);
-  const devices: DeviceSeries[] = [];
-  const firsts = new Map<string, ResolvedSeries>();
-  let heldBytes = 0;
-  let peakBytes = 0;
-  let hasAliases = false;
-  for (const { device, series } of runsOfDevices(all)) {
-    devices.push({ device, series });
-    for (const one of series) {
-      if (context.pacer.isDue) await context.pacer.pace();
-      const kind = one.patterns.join();
-      if (!firsts.has(kind)) firsts.set(kind, one);
-      heldBytes += seriesBytes(one);
-      peakBytes += seriesBytes(one) * one.patterns.length;
-      hasAliases ||= one.storedPath !== undefined;
-    }
-  }
-  return { devices, named: Array.from(firsts.values()), count: all.length, hasAliases, heldBytes, peakBytes };
-}
-
-export function cacheLastSeries(context: ReplicaContext, last: LastSeries): void {
-  const selection = cachedSelection(context, last.key);
-  const isCurrent = last.version === context.reader.schema.version;
-  if (isCurrent && selection?.found.version === last.version) cacheSelection(context, { ...selection, last });
-}
-
 function cachedLastBytes({ devices, count, peakBytes, shown }: LastSeries): number {
   const namesBytes = shown === undefined ? 0 : batchBytes(shown.names.batch);
   return peakBytes + count * SERIES_BYTES + devices.length * LAST_DEVICE_BYTES + namesBytes;
 }
 
-type StoredTags = Series["tags"];
+export type StoredTags = Series["tags"];
 
 /**
  * The members of a group's tag sets, in the order of the result. A member is a device. If the series of a device store
@@ -483,193 +341,4 @@ export interface Members extends DeviceList {
   readonly tagPositions: TagPositions;
   /** The memory that a query is charged. */
   readonly sizeBytes: number;
-}
-
-interface Member {
-  readonly path: string;
-  readonly kind: DeviceKind;
-  readonly tags: StoredTags;
-  readonly name: string;
-  readonly set: TagSet;
-  /** Its position in the `Members` that are being extended. */
-  readonly previous: number | undefined;
-}
-
-/** The entries of a member in the lists, and the ids that the engine keeps for it. */
-const MEMBER_BYTES = 64;
-const SET_BYTES = 40;
-const ADVICE = "select fewer devices with a condition on tags or a narrower path";
-
-/** Finds the members. Those of an earlier query are reused, and extended by new devices. */
-export async function findMembers(context: ReplicaContext, operation: SetsOperation): Promise<Members> {
-  const { reader, budget, pacer } = context;
-  const key = selectionKey(context);
-  const cached = cachedSelection(context, key);
-  if (cached?.found.version === reader.schema.version && cached.members !== undefined) {
-    budget.reserve(cached.members.sizeBytes, ADVICE);
-    return cached.members;
-  }
-  const beforeBytes = budget.usedBytes;
-  const { found, kindsByKey, added, members: earlier } = await select(context, key, cached);
-  let members = earlier;
-  if (members === undefined || added !== undefined) {
-    const listed: Member[] = [];
-    const adding = addMembers(context, operation, (earlier && added) ?? found.first, listed);
-    while (adding.next().done !== true) if (pacer.isDue) await pacer.pace();
-    if (found.hasMore)
-      for await (const list of laterLists(context, found))
-        await paced(addMembers(context, operation, list, listed), pacer);
-    members = await paced(orderMembers(context, operation, listed, earlier), pacer);
-  }
-  budget.release(budget.usedBytes - beforeBytes);
-  budget.reserve(members.sizeBytes, ADVICE);
-  cacheSelection(context, { key, found, kindsByKey, members });
-  return members;
-}
-
-function* addMembers(
-  context: ReplicaContext,
-  { keys, tags: selected, reversesSets }: SetsOperation,
-  { paths, kinds }: DeviceList,
-  members: Member[],
-): Work<void> {
-  const { reader, fragment, budget } = context;
-  const used = reader.schema.hasStoredTags
-    ? [...new Set([...keys, ...selected, ...filteredTags(fragment.predicate)])]
-    : [];
-  const split = used.length === 0 ? undefined : splitter(context, used);
-  const add = (path: string, kind: DeviceKind, tags: StoredTags, name: string) => {
-    const set = tagSetOf(keys.map((key) => tagOf({ device: path, tags }, key) ?? ""));
-    if (!isInPart(fragment.resumed?.part, set, reversesSets)) return;
-    budget.reserve(MEMBER_BYTES + SET_BYTES + set.length, ADVICE);
-    members.push({ path, kind, tags, name, set, previous: undefined });
-  };
-  for (let at = 0; at < paths.length; at++) {
-    const path = paths[at] as string;
-    const kind = kinds[at] as DeviceKind;
-    if (split === undefined || reader.schema.ofDevice(path).every(({ tags }) => tags === undefined))
-      add(path, kind, undefined, path);
-    else for (const part of split(path, kind)) add(path, part.kind, part.tags, part.name);
-    if ((at + 1) % DEVICES_PER_STEP === 0 || keys.length + used.length > DEVICES_PER_STEP) yield;
-  }
-}
-
-/** Returns a function that groups the selected series of a device by their values for the `used` tags. */
-function splitter(
-  { reader, fragment, budget }: ReplicaContext,
-  used: readonly string[],
-): (device: string, kind: DeviceKind) => Pick<Member, "kind" | "tags" | "name">[] {
-  const filtered = new Set(leafSeries(fragment.predicate).flat());
-  const known = new Map<string, DeviceKind>();
-  const partOf = (whole: DeviceKind, selected: readonly ResolvedSeries[]): DeviceKind => {
-    const key = JSON.stringify([whole.series[0]?.path, whole.selected, selected.map(({ measurement }) => measurement)]);
-    let kind = known.get(key);
-    if (kind !== undefined) return kind;
-    const others = whole.series.filter((one) => filtered.has(one.measurement) && !selected.includes(one));
-    const series = [...selected, ...others.map((one) => ({ ...one, patterns: [] }))];
-    kind = { series, selected: selected.length, stored: series.map(storedSeries) };
-    budget.reserve(kindBytes(kind), ADVICE);
-    known.set(key, kind);
-    return kind;
-  };
-  return (device, kind) => {
-    const tagsOf = (one: ResolvedSeries | undefined) => reader.schema.find(device, one?.measurement ?? "")?.tags;
-    const groups = Map.groupBy(kind.series.slice(0, kind.selected), (one) => {
-      const tagged = { device, tags: tagsOf(one) };
-      return tagSetOf(used.map((key) => tagOf(tagged, key) ?? ""));
-    });
-    if (groups.size === 1) return [{ kind, tags: tagsOf(kind.series[0]), name: device }];
-    return Array.from(groups, ([values, series]) => {
-      return { kind: partOf(kind, series), tags: tagsOf(series[0]), name: `${device}\0${values}` };
-    });
-  };
-}
-
-/** Sorts new members among the earlier ones, and divides all into sets. */
-function* orderMembers(
-  { fragment, budget }: ReplicaContext,
-  operation: SetsOperation,
-  added: readonly Member[],
-  earlier: Members | undefined,
-): Work<Members> {
-  const found = earlier === undefined ? added : (yield* listMembers(earlier)).concat(added);
-  const setSign = operation.reversesSets ? -1 : 1;
-  const nameSign = fragment.descending ? -1 : 1;
-  const order = new Uint32Array(found.length);
-  for (let at = 0; at < order.length; at++) order[at] = at;
-  yield* sortOrder(order, (a, b) => {
-    const one = found[a] as Member;
-    const other = found[b] as Member;
-    return setSign * comparePaths(one.set, other.set) || nameSign * comparePaths(one.name, other.name);
-  });
-  const kindSet = new Set(earlier?.distinctKinds);
-  for (const { kind } of added) kindSet.add(kind);
-  const paths: string[] = [];
-  const kinds: DeviceKind[] = [];
-  const tags: StoredTags[] = [];
-  const names: string[] = [];
-  const sets: TagSet[] = [];
-  const starts: number[] = [];
-  const setOf = new Uint32Array(found.length);
-  const usedTags = operation.tags.concat(filteredTags(fragment.predicate));
-  const tagPositions = new TagPositions({ paths, tags }, found.length, usedTags, budget.maxBytes / MEMORY_PARTS);
-  let seriesCount = 0;
-  let sizeBytes = found.length * MEMBER_BYTES + kindsBytes(kindSet);
-  for (let at = 0; at < order.length; at++) {
-    const member = found[order[at] as number] as Member;
-    paths.push(member.path);
-    kinds.push(member.kind);
-    tags.push(member.tags);
-    names.push(member.name);
-    if (member.set !== sets.at(-1)) {
-      sets.push(member.set);
-      starts.push(at);
-      sizeBytes += SET_BYTES + member.set.length;
-    }
-    setOf[at] = sets.length - 1;
-    seriesCount += member.kind.selected;
-    if (earlier !== undefined && member.previous !== undefined)
-      tagPositions.copy(at, earlier.tagPositions, member.previous);
-    if ((at + 1) % DEVICES_PER_STEP === 0) yield;
-  }
-  starts.push(found.length);
-  const distinctKinds = Array.from(kindSet);
-  return { paths, kinds, tags, names, sets, setOf, starts, distinctKinds, seriesCount, tagPositions, sizeBytes };
-}
-
-function* listMembers({ paths, kinds, tags, names, sets, setOf }: Members): Work<Member[]> {
-  const members: Member[] = [];
-  for (const [at, path] of paths.entries()) {
-    const set = sets[setOf[at] as number] as TagSet;
-    members.push({ path, kind: kinds[at] as DeviceKind, tags: tags[at], name: names[at] as string, set, previous: at });
-    if (at % DEVICES_PER_STEP === 0) yield;
-  }
-  return members;
-}
-
-/** The series that determine the columns: the first with each measurement, type and patterns. */
-export function namedSeries({ distinctKinds }: Members): ResolvedSeries[] {
-  const firsts = new Map<string, ResolvedSeries>();
-  for (const { series, selected } of distinctKinds)
-    for (const one of series.slice(0, selected)) {
-      const key = measurementKey(one);
-      if (!firsts.has(key)) firsts.set(key, one);
-    }
-  return [...firsts.values()].sort((a, b) => comparePaths(a.path, b.path));
-}
-
-/** Returns undefined for a tag that is missing or empty. */
-export function tagOfMember({ tagPositions }: Members, member: number, key: string): string | undefined {
-  return tagPositions.value(member, key);
-}
-
-/** Returns a TEXT column with the `tagOfMember` of each row. */
-export function tagColumn({ tagPositions }: Members, key: string, memberOfRow: ArrayLike<number>): Column {
-  return tagPositions.column(memberOfRow, key);
-}
-
-/** The keys of the tags that a predicate reads. */
-export function filteredTags(predicate: Predicate | undefined): string[] {
-  if (predicate === undefined) return [];
-  return [...new Set(leafSeries(predicate).flat())].flatMap((name) => /^TAGS\((.*)\)$/s.exec(name)?.[1] ?? []);
 }

@@ -13,9 +13,10 @@ import { encodeRows } from "../wire/rows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
 import { DevicePaths, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { type Derived, type DeviceSource, derivedFrom } from "./schema-cache.ts";
 import { deviceLists, findDevices } from "./selection.ts";
 import { differentlyTagged, type Tagged, taggedIn, tagOf, tagsOf } from "./series-tags.ts";
-import { chosenDevices, type Derived, type DeviceSource, derivedFrom, indexedValues } from "./tag-index.ts";
+import { chosenDevices, indexedValues } from "./tag-index.ts";
 
 const DEVICES_PER_STEP = 64;
 const ADVICE = "name a measurement, add a condition on tags, or use LIMIT";

@@ -1,16 +1,15 @@
-/* Finds devices by their tags, with indexes that are built on first use and extended as the schema grows. */
-
-import { isPrefixPath, PathPattern } from "@ringtide/common";
-import type { SchemaView, Series } from "@ringtide/engine";
+import type { Series } from "@ringtide/engine";
 import { DataType } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import type { Predicate } from "../model.ts";
-import { compilePacedPredicate, type PacedMask } from "../operators/filter.ts";
+import { compilePacedPredicate } from "../operators/filter.ts";
 import { leafSeries } from "../plan/range.ts";
 import { paced, sortOrder } from "../work.ts";
 import { type DevicePaths, deviceOrderOf } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
-import { differentlyTagged, type Tagged, taggedIn, tagOf } from "./series-tags.ts";
+import { cachedDerived, type Derived, type DeviceSource, derivedFrom, derivedKey } from "./schema-cache.ts";
+import { type Tagged, taggedIn, tagOf } from "./series-tags.ts";
+import { BATCH_SIZE, type ChosenDevices, TagChoice } from "./tag-choice.ts";
 
 /** This many devices are tested or sorted without a pause. */
 const FEW_DEVICES = 256;
@@ -21,18 +20,6 @@ const MAX_INDEXED_PATHS = 64;
 /** The most tests that read all values of a tag, and the most tags. With more, one pass over the devices is cheaper. */
 const MAX_SCANS = 8;
 const MAX_TAGS = 16;
-/** The limit of a batch of tag values, in characters plus one for each value. A stored value may take 64 KiB. */
-const BATCH_SIZE = 1 << 16;
-/** The most combinations of tag values whose outcome is remembered, and the longest one. */
-const MAX_OUTCOMES = 4096;
-const MAX_OUTCOME_LENGTH = 256;
-
-/** Consecutive devices that have a series whose tags satisfy the condition. */
-export interface ChosenDevices {
-  readonly devices: Iterable<string>;
-  /** The ids of the chosen series, for the devices in which only some are chosen. */
-  readonly partly?: ReadonlyMap<string, ReadonlySet<number>>;
-}
 
 /** Yields the candidates that satisfy the fragment's condition on tags, in the order that the fragment needs. */
 export async function* chosenDevices(context: ReplicaContext, paths: DevicePaths): AsyncGenerator<ChosenDevices> {
@@ -67,9 +54,8 @@ export function chosenAtOnce(context: ReplicaContext, paths: DevicePaths): Itera
   const values = listedValues(condition);
   const key = values && onlyKeyOf(condition);
   if (values === undefined || key === undefined || reader.schema.hasStoredTags) return undefined;
-  const entry = cache.get(derivedKey(context, path, TABLE)) as Entry<DeviceTable> | undefined;
-  if (entry?.version !== reader.schema.version || entry.pending.length > 0) return undefined;
-  const table = entry.derived;
+  const table = cachedDerived<DeviceTable>(context, path, TABLE);
+  if (table === undefined) return undefined;
   const index = cache.get(derivedKey(context, path, indexName(key))) as TagIndex | undefined;
   if (index?.tableId !== table.id || index.rows < table.paths.length) return undefined;
   const devices = new Set<string>();
@@ -141,70 +127,6 @@ export async function indexedValues(
     isListed[code] = 1;
   }
   return values;
-}
-
-export type DeviceSource = Pick<SchemaView, "hasStoredTags" | "ofDevice">;
-
-/** Something that is derived from the series of many devices, such as an index. */
-export interface Derived {
-  /** The estimated memory. */
-  readonly bytes: number;
-  /** Adds a device. It is added again when it has more series. */
-  add(device: string, schema: DeviceSource): void;
-}
-
-interface Entry<T> {
-  readonly derived: T;
-  /** The schema version that `derived` reflects once nothing is pending. */
-  version: symbol;
-  /** The devices that remain to be added. Concurrent queries share this work, and any of them may be aborted. */
-  readonly pending: Iterator<string>[];
-}
-
-function derivedKey({ reader, fragment: { visible } }: ReplicaContext, path: string, name: string): string {
-  // All users who may read the whole path share one entry.
-  const view = visible === undefined || visible.some((top) => isPrefixPath(top, path)) ? "" : JSON.stringify(visible);
-  return `${reader.group} ${view} ${path.length} ${path} ${name}`;
-}
-
-/**
- * Returns what `create` derives from the visible devices at and below `path`. It is cached under `name`, and extended
- * when series are added. It is built again if series were altered or removed. If it outgrows the query's memory limit,
- * it is returned incomplete, so the caller must check `bytes`.
- */
-export async function derivedFrom<T extends Derived>(
-  context: ReplicaContext,
-  path: string,
-  name: string,
-  create: () => T,
-): Promise<T> {
-  const { budget, pacer, derived: cache } = context;
-  const { schema } = context.reader;
-  const key = derivedKey(context, path, name);
-  const { version } = schema;
-  let entry = cache.get(key) as Entry<T> | undefined;
-  if (entry?.version === version && entry.pending.length === 0) return entry.derived;
-  const grown = entry?.version === version ? [] : entry && schema.grownSince(entry.version);
-  if (entry === undefined || grown === undefined) {
-    entry = { derived: create(), version, pending: [schema.matchDevices(new PathPattern(path))[Symbol.iterator]()] };
-    cache.put(key, entry, 0);
-  } else {
-    entry.version = version;
-    entry.pending.push(grown.filter((device) => isPrefixPath(path, device)).values());
-  }
-  const { derived, pending } = entry;
-  try {
-    for (let steps = 1; pending[0] !== undefined && derived.bytes <= budget.maxBytes; steps++) {
-      const { done, value: device } = pending[0].next();
-      if (done === true) pending.shift();
-      else derived.add(device, schema);
-      if (steps % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
-    }
-  } finally {
-    if (derived.bytes > budget.maxBytes) cache.delete(key);
-    else cache.put(key, entry, derived.bytes);
-  }
-  return derived;
 }
 
 /** The names of the table and the indexes of a path in the cache. */
@@ -494,68 +416,6 @@ function ascending(numbers: Int32Array, limit: number): Int32Array {
   let count = 0;
   for (let number = 0; number < limit; number++) if (isPresent[number] === 1) numbers[count++] = number;
   return numbers.subarray(0, count);
-}
-
-/**
- * Applies a condition on tags to devices. Their tags become the rows of a batch with a TEXT column per key, so the
- * condition runs like one on values. A device has a single row, unless its series store different tags.
- */
-class TagChoice {
-  readonly #context: ReplicaContext;
-  readonly #keys: readonly string[];
-  readonly #judge: PacedMask;
-  /** By the values of the keys. Many devices have the same values, and a pattern is slow to test. */
-  readonly #outcomes = new Map<string, boolean>();
-
-  constructor(context: ReplicaContext, condition: Predicate) {
-    this.#context = context;
-    this.#keys = Array.from(new Set(leafSeries(condition).flat()));
-    const columns = new Map(this.#keys.map((key, index) => [key, [{ index, type: DataType.TEXT, name: key }]]));
-    this.#judge = compilePacedPredicate(condition, (key) => columns.get(key) ?? [], context.pacer);
-  }
-
-  async choose(candidates: readonly string[]): Promise<ChosenDevices> {
-    const { schema } = this.#context.reader;
-    const series = candidates.map((device) => schema.ofDevice(device));
-    const rows = series.map(differentlyTagged);
-    const passing = await this.#passing(rows.flat());
-    const devices: string[] = [];
-    const partly = new Map<string, ReadonlySet<number>>();
-    for (const [at, own] of rows.entries()) {
-      if (!own.some((row) => passing.has(row))) continue;
-      const device = candidates[at] as string;
-      devices.push(device);
-      if (own.every((row) => passing.has(row))) continue;
-      const chosen = new Set(own.filter((row) => passing.has(row)).map(({ tags }) => tags));
-      partly.set(device, new Set(series[at]?.filter(({ tags }) => chosen.has(tags)).map(({ id }) => id)));
-    }
-    return { devices, partly };
-  }
-
-  async #passing(rows: readonly Series[]): Promise<ReadonlySet<Series>> {
-    const passing = new Set<Series>();
-    for (let next = 0; next < rows.length; ) {
-      const open: { readonly row: Series; readonly values: readonly string[]; readonly key: string }[] = [];
-      for (let size = 0; next < rows.length && size < BATCH_SIZE; next++) {
-        const row = rows[next] as Series;
-        const values = this.#keys.map((key) => tagOf(row, key) ?? "");
-        const key = values.length === 1 ? (values[0] as string) : JSON.stringify(values);
-        const outcome = this.#outcomes.get(key);
-        if (outcome === true) passing.add(row);
-        if (outcome === undefined) open.push({ row, values, key });
-        size += 1 + key.length;
-      }
-      const columns = this.#keys.map((_, at) => textColumn(open.map(({ values }) => values[at])));
-      const mask = open.length === 0 ? [] : await this.#judge({ rows: open.length, times: undefined, columns });
-      for (const [at, { row, key }] of open.entries()) {
-        if (mask[at] === 1) passing.add(row);
-        if (this.#outcomes.size < MAX_OUTCOMES && key.length <= MAX_OUTCOME_LENGTH)
-          this.#outcomes.set(key, mask[at] === 1);
-      }
-      if (this.#context.pacer.isDue) await this.#context.pacer.pace();
-    }
-    return passing;
-  }
 }
 
 /** Returns the tag that a test reads, unless it reads several. */

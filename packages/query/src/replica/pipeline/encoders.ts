@@ -13,7 +13,8 @@ import type { AggregateColumn, DevicePart, DeviceRun, Fragment, SetsOperation } 
 import { encodeDevices, encodeOneDevice } from "../../wire/devices.ts";
 import { encodeRows } from "../../wire/rows.ts";
 import { encodeSets } from "../../wire/sets.ts";
-import { type Members, tagColumn, tagOfMember } from "../selection.ts";
+import { tagColumn, tagOfMember } from "../members.ts";
+import type { Members } from "../selection.ts";
 import type { Encoder, Layout, PlannedShape, ResultBatch } from "./model.ts";
 import { rowSizes } from "./row-buffer.ts";
 

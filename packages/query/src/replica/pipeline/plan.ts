@@ -10,18 +10,17 @@ import { SetLayout } from "../../operators/set-layout.ts";
 import { measurementKey } from "../../resumed.ts";
 import { byDevice, columnBytes, filtersEachDevice, isSelected, runsOfDevices } from "../../series.ts";
 import type { DeviceKind } from "../device-kinds.ts";
+import { findMembers, namedSeries, tagOfMember } from "../members.ts";
 import { type ReplicaContext, withFilterSeries } from "../resolve.ts";
 import {
   type DeviceList,
   deviceLists,
   type FoundDevices,
   findDevices,
-  findMembers,
-  namedSeries,
+  laterLists,
   namedSeriesOf,
-  seriesToRead,
-  tagOfMember,
 } from "../selection.ts";
+import { seriesToRead } from "../series-list.ts";
 import { checkFilterTypes } from "../series-types.ts";
 import { gridOf } from "./cell-buffer.ts";
 import { DevicesEncoder, RowsEncoder, SetsEncoder } from "./encoders.ts";
@@ -240,10 +239,14 @@ function streamedDevicesPlan(
     return partitionByDevice(list, new DevicesEncoder(context.fragment, list.paths, shapeOf));
   };
   async function* later(): AsyncGenerator<PartitionedList, undefined> {
-    for await (const list of deviceLists(context, found)) if (list !== found.first) yield partitioned(list);
+    for await (const list of laterLists(context, found)) yield partitioned(list);
   }
-  const laterLists = found.hasMore ? later() : undefined;
-  return { ...plan, list: partitioned(found.first), laterLists, maxRows: plan.maxPartitionRows };
+  return {
+    ...plan,
+    list: partitioned(found.first),
+    laterLists: found.hasMore ? later() : undefined,
+    maxRows: plan.maxPartitionRows,
+  };
 }
 
 /** A row for each window, with these columns. */

@@ -17,8 +17,8 @@ import {
 import { filtersEachDevice, isSkipped } from "../../series.ts";
 import { tagOperand } from "../../set-batch.ts";
 import { type DeviceKind, storedSeries } from "../device-kinds.ts";
+import { filteredTags } from "../members.ts";
 import type { ScanContext } from "../resolve.ts";
-import { filteredTags } from "../selection.ts";
 
 /** Devices with the same series share a shape, whatever their partitions, so that a scan returns them in one batch. */
 export interface Shape extends DeviceKind {
