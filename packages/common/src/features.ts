@@ -142,6 +142,8 @@ export const FEATURES = {
   skippedSeries: 5,
   /** Row batches, between nodes and in the log, where they name devices by id. */
   rowBatches: 5,
+  /** `locf`, and the aggregates of held values and counters. Replicas read the last points before a range. */
+  heldValues: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

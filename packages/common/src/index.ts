@@ -7,7 +7,7 @@ export { nearest } from "./config/settings.ts";
 export { databasePath } from "./database-path.ts";
 export * from "./errors.ts";
 export { renderErrorDocs } from "./errors-doc.ts";
-export { knows } from "./features.ts";
+export { FEATURES, knows } from "./features.ts";
 export { createInlineCompute } from "./inline-compute.ts";
 export { inLanes } from "./lanes.ts";
 export { listed } from "./listed.ts";

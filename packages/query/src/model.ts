@@ -2,9 +2,11 @@ import type { GroupNumber } from "@ringtide/common";
 import type { Expired, TimeRange } from "@ringtide/engine";
 import type {
   AggregateName,
+  Call,
   Comparison,
   Expression,
   FillItem,
+  Holding,
   Literal,
   RowPick,
   RowWindows,
@@ -14,6 +16,7 @@ import type { ColumnBatch, EncoderVersion, LastNames, SeriesType, SeriesTypeName
 import type { AnswerStyle, ResultSet } from "./api.ts";
 import type { AskedProperties } from "./asked-properties.ts";
 import type { FillRule } from "./fill-rule.ts";
+import type { HeldAggregation, TimelineSpec } from "./held-model.ts";
 import type { TakesPoints } from "./last-points.ts";
 import type { DeviceSeries, MergedRun, ResolvedSeries, RowsMessage, SetsOperation } from "./messages.ts";
 import type { Resumed } from "./resumed.ts";
@@ -79,6 +82,8 @@ export interface PlannedItem {
   readonly aggregate: AggregateName | undefined;
   /** The function name as it appears in column names. */
   readonly called: string;
+  /** Set for an aggregate of held values, whose columns are named by its whole argument. */
+  readonly heldCall?: Call;
   /** The path as written in the statement. ALIGN BY DEVICE derives column names from it. */
   readonly text: string;
   readonly alias: string | undefined;
@@ -119,6 +124,7 @@ export interface Source {
   readonly pathTags: PathTags | undefined;
   /** See `SelectStatement`. */
   readonly keepsMissing?: true;
+  readonly held?: HeldAggregation;
 }
 
 /** The part of a query that one data group runs. */
@@ -158,6 +164,13 @@ export interface Fragment extends AskedProperties {
   readonly pathTags?: PathTags | undefined;
   /** Requires `hasProperties`. */
   readonly resumed?: Resumed | undefined;
+  /** Requires `hasProperties`. */
+  readonly held?: HeldAggregation | undefined;
+  /**
+   * For ascending raw rows without a filter: before this time, only the last point of each series is needed. More may be
+   * sent. Requires `hasProperties` and the feature `heldValues`.
+   */
+  readonly onlyLastBefore?: bigint | undefined;
   readonly operation: Operation;
 }
 
@@ -293,6 +306,24 @@ export interface ComputedItem {
   readonly isHidden: boolean;
   /** The type to assume for a series that no device has. Defaults to the type of its column. */
   readonly typeIfMissing?: SeriesTypeName;
+  /** If set, the item is null in the rows that a `hold` step has inserted. */
+  readonly isOnlyAtPoints?: boolean;
+}
+
+/** Replaces points with held values, and drops the rows before the range. */
+export interface HoldStep {
+  readonly kind: "hold";
+  /** By item. An item without one keeps its points. */
+  readonly holdings: readonly (Holding | undefined)[];
+  readonly timeline: TimelineSpec;
+}
+
+/** Converts durations to seconds, and divides each rate by the part of its window that is within `range`. */
+export interface SecondsStep {
+  readonly kind: "seconds";
+  readonly ticksPerSecond: number;
+  readonly range: TimeRange;
+  readonly windows: WindowSpec | undefined;
 }
 
 export interface ComputeStep {
@@ -434,6 +465,10 @@ export type Step =
       /** True if devices are ordered by FROM path. */
       readonly ordersByFrom: boolean;
     }
+  | HoldStep
+  | SecondsStep
+  /** Joins the tag sets that agree in their first `keys` values, and sorts the rows of each by time. */
+  | { readonly kind: "regroup"; readonly keys: number }
   | ComputeStep
   | ReverseStep
   | AggregateStep

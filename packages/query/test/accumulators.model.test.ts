@@ -157,7 +157,7 @@ function check(random: SeededRandom, name: AggregateName, type: SeriesTypeName):
 
 it.each(seeds(amount(4, 200)))("any split and merge of an aggregate equals one pass (seed %i)", (seed) => {
   const random = new SeededRandom(seed);
-  for (const name of AGGREGATES)
+  for (const name of AGGREGATES.filter((one) => entryOf(one).reads === undefined))
     for (const type of Object.keys(VALUES) as SeriesTypeName[]) {
       const takes = entryOf(name).takes[name.endsWith("_by") ? 1 : 0];
       if (name === "count_if" ? type === "BOOLEAN" : takes?.types.includes(type)) check(random, name, type);

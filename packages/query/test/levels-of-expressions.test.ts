@@ -1,4 +1,4 @@
-import { AGGREGATES } from "@ringtide/sql";
+import { AGGREGATES, entryOf } from "@ringtide/sql";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { amount, seeds } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
@@ -51,7 +51,7 @@ describe("GROUP BY LEVEL", () => {
   });
 
   it("gives the same result for `s + 0` as for `s`", async () => {
-    const names = AGGREGATES.filter((name) => !needsCoordinator(name));
+    const names = AGGREGATES.filter((name) => !needsCoordinator(name) && entryOf(name).reads === undefined);
     for (const seed of seeds(amount(40, 1000))) {
       const dice = new Dice(seed);
       const devices = ["root.a.x.d1", "root.a.y.d1", "root.b.x.d1", "root.b.x.d2"].slice(0, 1 + dice.below(4));

@@ -1,5 +1,5 @@
 import { systemClock } from "@ringtide/common/node";
-import { AGGREGATES, type RowWindows } from "@ringtide/sql";
+import { AGGREGATES, entryOf, type RowWindows } from "@ringtide/sql";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { cutRows, type PlainRow } from "@ringtide/testkit/sql-model/row-windows";
 import { amount, seeds } from "@ringtide/testkit/testing";
@@ -136,7 +136,7 @@ it("forms the same windows as a row-by-row evaluation, in both time orders", asy
 });
 
 // One function per query, because a function that needs more than statistics changes how all of them are computed.
-it.each(AGGREGATES.filter((name) => !needsCoordinator(name)))(
+it.each(AGGREGATES.filter((name) => !needsCoordinator(name) && entryOf(name).reads === undefined))(
   "%s of a session is the same in both time orders",
   async (name) => {
     const points = [3, -7, 3, 5, -7, 5, 2, 2, 9].map((value, at) => ({ time: BigInt(at < 6 ? at : 100 + at), value }));

@@ -105,7 +105,7 @@ describe("statistics, rates and running sums", () => {
     ["SELECT sum(s) FROM root.a HAVING count(DISTINCT s) > 1", "the function count_distinct"],
     ["SELECT sum(s) FROM root.a GROUP BY VARIATION(log2(s))", "the function log2"],
   ])("finds what earlier releases do not know in %s", (sql, expected) => {
-    expect(newerFunctionOf(parse(sql, { precision: "ms", zone: "UTC" }) as SelectStatement)).toBe(expected);
+    expect(newerFunctionOf(parse(sql, { precision: "ms", zone: "UTC" }) as SelectStatement)?.[0]).toBe(expected);
   });
 
   it.each(["median(s)", "percentile(s, 95)", "count_distinct(s)"])(

@@ -18,7 +18,7 @@ import {
   type QueryResult,
   type QueryStatement,
 } from "@ringtide/query";
-import { newerFunctionOf } from "@ringtide/sql";
+import { type NewerPart, newerFunctionOf } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { QueryWatch } from "./access/guard.ts";
 import { notesOn } from "./access/view.ts";
@@ -224,16 +224,15 @@ export interface WorkingQuery extends Pick<BegunQuery, "open" | "options"> {
 }
 
 /** Names the part of a statement that replicas of earlier releases do not support, if there is one, and its feature. */
-export function newerPartOf(
-  statement: QueryStatement,
-): readonly [string, "pathTags" | "searchTerms" | "seriesProperties" | "tagSets"] | undefined {
+export function newerPartOf(statement: QueryStatement): NewerPart | undefined {
   if (statement.kind === "explain") return newerPartOf(statement.select);
   if (statement.kind === "summary") return statement.of === "databases" ? undefined : ["InfluxQL", "tagSets"];
   if (statement.kind === "showTags") return ["SHOW TAG", "pathTags"];
+  const newerFunction = statement.kind === "select" ? newerFunctionOf(statement) : undefined;
+  if (newerFunction !== undefined && newerFunction[1] !== "tagSets") return newerFunction;
   if ("alignByTags" in statement) return ["ALIGN BY TAGS", "tagSets"];
   if ("groupByClock" in statement) return ["GROUP BY time()", "tagSets"];
-  const newerFunction = statement.kind === "select" ? newerFunctionOf(statement) : undefined;
-  if (newerFunction !== undefined) return [newerFunction, "tagSets"];
+  if (newerFunction !== undefined) return newerFunction;
   if ("tagCondition" in statement) return ["conditions on tags", "pathTags"];
   if (statement.kind === "select") return statement.groupByTags && ["GROUP BY TAGS", "seriesProperties"];
   if ("where" in statement && statement.where?.kind === "terms") return ["CONTAINS ALL", "searchTerms"];

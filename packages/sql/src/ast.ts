@@ -63,6 +63,21 @@ export interface PathText {
   readonly isTag?: true;
   /** Set by a front end that knows that the series differ in type. Series of other types than these are skipped. */
   readonly types?: readonly TypeName[];
+  /** Set by the planner for a series that is read as held values, instead of points. */
+  readonly holding?: Holding;
+}
+
+export interface Holding {
+  /** `step` is the increase of a counter since its previous point. */
+  readonly kind: "value" | "step";
+  /** In ticks. It may be infinite. */
+  readonly maxAge: number;
+  /** The value at which a counter wraps around to 0, or 0 if it does not. */
+  readonly rollover: number;
+  /** Set if the statement calls `locf`, which column names then show. */
+  readonly shownParameters?: readonly string[];
+  /** Set in the argument of an aggregate over held values, which combines only series of the same device. */
+  readonly isPerDevice?: true;
 }
 
 export type Expression =
@@ -193,6 +208,8 @@ export interface SelectStatement {
   readonly skipped?: ReadonlySet<string>;
   /** A path without series gives an empty column. Set by continuous queries, which must outlive their sources. */
   readonly keepsMissing?: true;
+  /** The range that `rate` divides by if WHERE has no lower bound. Set by the query package. */
+  readonly rateRange?: { readonly from: bigint; readonly to: bigint };
   readonly groupBy: GroupByTime | undefined;
   /** GROUP BY LEVEL = n, m, in ascending order and without duplicates. Requires aggregates. */
   readonly groupByLevels: readonly number[] | undefined;

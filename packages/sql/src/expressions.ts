@@ -1,5 +1,5 @@
 import { assert } from "@ringtide/common";
-import type { Call, Expression, Literal, PathText, SelectItem, TimeExpression } from "./ast.ts";
+import type { Call, Expression, Literal, PathText, SelectItem, SelectStatement, TimeExpression } from "./ast.ts";
 import { type Comparison, type FunctionName, isComparison } from "./functions.ts";
 
 export function callOf(name: FunctionName, inputs: readonly Expression[], typed: string = name): Call {
@@ -18,14 +18,32 @@ function collectSeries(expression: Expression, series: PathText[]): void {
   else if (expression.kind === "call") for (const input of expression.inputs) collectSeries(input, series);
 }
 
+/** Returns the calls of an expression, each before those in its inputs. */
+export function callsIn(expression: Expression): readonly Call[] {
+  const calls = expression.kind === "call" ? [expression] : [];
+  for (const { inputs } of calls) for (const input of inputs) if (input.kind === "call") calls.push(input);
+  return calls;
+}
+
+/** Replaces each series, in source order. */
+export function mapSeries(expression: Expression, map: (path: PathText) => PathText): Expression {
+  if (expression.kind === "series") return { kind: "series", path: map(expression.path) };
+  if (expression.kind !== "call") return expression;
+  return { ...expression, inputs: expression.inputs.map((input) => mapSeries(input, map)) };
+}
+
+/** Returns the expressions of all clauses, without those of subqueries. */
+export function expressionsOf(select: SelectStatement): readonly Expression[] {
+  const { items, where, having, groupByRows, withoutNull, orderBy = [] } = select;
+  const columns = [...items, ...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
+  return [...columns, where, having, groupByRows?.decider].filter((expression) => expression !== undefined);
+}
+
 /** Replaces the full paths of this device's series with bare measurement names. */
 export function withMeasurements(expression: Expression, device: string): Expression {
-  if (expression.kind === "call")
-    return { ...expression, inputs: expression.inputs.map((input) => withMeasurements(input, device)) };
-  if (expression.kind !== "series" || !expression.path.text.startsWith(`${device}.`)) return expression;
-  const { path } = expression;
-  if (path.isTag) return expression;
-  return { kind: "series", path: { ...path, text: path.text.slice(device.length + 1) } };
+  return mapSeries(expression, (path) =>
+    path.isTag || !path.text.startsWith(`${device}.`) ? path : { ...path, text: path.text.slice(device.length + 1) },
+  );
 }
 
 /** Returns the first series of a select item. Every item has one. */

@@ -119,8 +119,12 @@ function positionalOf(
 ): Parameter & { readonly text: string } {
   const { positional: key = "", parameters } = entryOf(name);
   const { place } = operand;
-  if (operand.kind === "integer" || operand.kind === "decimal")
-    return { key, place, value: operand.text, text: operand.text };
+  const isNumber = operand.kind === "integer" || operand.kind === "decimal";
+  if (isNumber && key === "maxAge") {
+    const rollover = entryOf(name).reads !== "steps" ? "" : `. For a rollover, write ${name}(s, 'rollover'='65536')`;
+    throw new Fault("SQL_SEMANTIC", place, `the maximum age needs a unit, as in ${name}(s, 5m)${rollover}`);
+  }
+  if (isNumber) return { key, place, value: operand.text, text: operand.text };
   const isDuration = parameters?.[key]?.isDuration === true;
   if (!isDuration || operand.kind !== "series" || !isSpan(operand)) {
     const wanted = isDuration ? "a duration" : "a number";
@@ -130,7 +134,11 @@ function positionalOf(
   // A unit may be shorter than a tick.
   const { months, ticks: nanos } = locate(place, () => parseDuration(text, { ...options, precision: "ns" }));
   if (months > 0 || nanos === 0n)
-    throw new Fault("SQL_SEMANTIC", place, `the unit of ${name} must have a fixed length above 0, such as 1s or 30d`);
+    throw new Fault(
+      "SQL_SEMANTIC",
+      place,
+      `the ${key === "maxAge" ? "maximum age" : key} of ${name} must have a fixed length above 0, such as 1s or 30d`,
+    );
   const nanosPerTick = TICKS_PER_MS.ns / TICKS_PER_MS[options.precision];
   return { key, place, text, value: String(Number(nanos) / Number(nanosPerTick)) };
 }

@@ -1,31 +1,29 @@
-import type { Expression, SelectStatement } from "./ast.ts";
+import { FEATURES } from "@ringtide/common";
+import type { Call, SelectStatement } from "./ast.ts";
+import type { Feature } from "./catalogue/entry.ts";
+import { callsIn, expressionsOf } from "./expressions.ts";
 import { calledName, entryOf } from "./functions.ts";
 
-/**
- * Names the first function, synonym or parameter in an expression that nodes without the feature `tagSets` can neither
- * parse nor run, such as "the function median".
- */
-function newerFunctionIn(expression: Expression | undefined): string | undefined {
-  if (expression?.kind !== "call") return undefined;
-  const { function: name, typed, inputs, parameters } = expression;
+/** A part of a statement, such as "the function median", and the feature without which nodes cannot parse or run it. */
+export type NewerPart = readonly [string, Feature];
+
+/** Returns the function, synonym or parameter of a SELECT that needs the highest cluster version. */
+export function newerFunctionOf(select: SelectStatement): NewerPart | undefined {
+  let newest: NewerPart | undefined;
+  for (const call of expressionsOf(select).flatMap(callsIn)) {
+    const part = newerPartOfCall(call);
+    if (part !== undefined && (newest === undefined || FEATURES[part[1]] > FEATURES[newest[1]])) newest = part;
+  }
+  return newest;
+}
+
+function newerPartOfCall({ function: name, typed, parameters }: Call): NewerPart | undefined {
   const entry = entryOf(name);
   const called = calledName(name, typed);
-  if (entry.isNewer === true || called !== name) return `the function ${called}`;
-  const parameter = parameters?.keys().find((key) => entry.parameters?.[key]?.isNewer === true);
-  return parameter === undefined ? firstIn(inputs) : `the parameter ${parameter} of ${name}`;
-}
-
-/** Like `newerFunctionIn`, for all clauses of a SELECT. */
-export function newerFunctionOf(select: SelectStatement): string | undefined {
-  const { items, where, having, groupByRows, withoutNull, orderBy = [] } = select;
-  const columns = [...items, ...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
-  return firstIn([...columns, where, having, groupByRows?.decider]);
-}
-
-function firstIn(expressions: readonly (Expression | undefined)[]): string | undefined {
-  for (const expression of expressions) {
-    const found = newerFunctionIn(expression);
-    if (found !== undefined) return found;
+  if (entry.since !== undefined || called !== name) return [`the function ${called}`, entry.since ?? "tagSets"];
+  for (const key of parameters?.keys() ?? []) {
+    const since = entry.parameters?.[key]?.since;
+    if (since !== undefined) return [`the parameter ${key} of ${name}`, since];
   }
   return undefined;
 }

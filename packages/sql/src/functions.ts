@@ -1,6 +1,7 @@
 import { AGGREGATE_FUNCTIONS } from "./catalogue/aggregates.ts";
 import { CHOICE_FUNCTIONS } from "./catalogue/choices.ts";
 import type { FunctionEntry } from "./catalogue/entry.ts";
+import { HELD_FUNCTIONS } from "./catalogue/held.ts";
 import { NEIGHBOUR_FUNCTIONS } from "./catalogue/neighbours.ts";
 import { OPERATORS } from "./catalogue/operators.ts";
 import { ROW_FUNCTIONS } from "./catalogue/rows.ts";
@@ -11,6 +12,7 @@ const CATALOGUE = {
   ...NEIGHBOUR_FUNCTIONS,
   ...CHOICE_FUNCTIONS,
   ...AGGREGATE_FUNCTIONS,
+  ...HELD_FUNCTIONS,
 };
 
 type Catalogue = typeof CATALOGUE;
@@ -56,7 +58,9 @@ export const COMPARISONS: readonly Comparison[] = NAMES.filter(isComparison);
 export const AGGREGATES: readonly AggregateName[] = NAMES.filter(isAggregate);
 
 /** The functions and operators that need only the values of a row. */
-export const OF_ROWS: readonly FunctionName[] = NAMES.filter((name) => !isAggregate(name) && !isChoice(name));
+export const OF_ROWS: readonly FunctionName[] = NAMES.filter((name) =>
+  ["comparison", "condition", "row"].includes(entryOf(name).kind),
+);
 
 /** The functions that are called by name, which excludes operators. */
 export const CALLED: readonly FunctionName[] = NAMES.filter((name) => entryOf(name).example !== undefined);

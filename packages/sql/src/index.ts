@@ -6,7 +6,18 @@ export { roughTicks } from "./continuous.ts";
 export { DATA_TYPES, type TypeName } from "./data-types.ts";
 export { isKnownSetting } from "./definitions.ts";
 export { COMPRESSIONS, ENCODINGS, encodingsFor, OLD_DICTIONARY } from "./encodings.ts";
-export { callOf, isDevice, literalIn, selectedSeries, seriesIn, singleTime, timeIn } from "./expressions.ts";
+export {
+  callOf,
+  callsIn,
+  expressionsOf,
+  isDevice,
+  literalIn,
+  mapSeries,
+  selectedSeries,
+  seriesIn,
+  singleTime,
+  timeIn,
+} from "./expressions.ts";
 export {
   AGGREGATES,
   type AggregateName,
@@ -24,7 +35,7 @@ export {
   OF_ROWS,
   type RowFunctionName,
 } from "./functions.ts";
-export { newerFunctionOf } from "./functions-newer.ts";
+export { type NewerPart, newerFunctionOf } from "./functions-newer.ts";
 export { type SetInto, setIntoOf } from "./into-sets.ts";
 export { pathsEmptiedBy, warningBefore } from "./large-deletions.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";

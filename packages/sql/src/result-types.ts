@@ -85,6 +85,8 @@ function checkComparable(name: FunctionName, all: readonly TypedInput[]): void {
 
 /** Returns the result type of an aggregate. Throws SQL_SEMANTIC if it does not accept the series type. */
 export function aggregateResultType(name: AggregateName, type: TypeName): TypeName {
+  // The series may be only one operand of the argument, whose type is checked when it is compiled.
+  if (entryOf(name).reads !== undefined) return "DOUBLE";
   return resultTypeOf(name, [{ type, name: "the series" }]);
 }
 

@@ -1,5 +1,5 @@
 import type { Place, SelectItem } from "./ast.ts";
-import { isAggregate } from "./functions.ts";
+import { entryOf, isAggregate } from "./functions.ts";
 import { excerpt, quote, refuse } from "./tokens.ts";
 
 /** Rejects duplicate keys in GROUP BY TAGS or ALIGN BY TAGS. */
@@ -22,7 +22,9 @@ export function checkTagItems(items: readonly SelectItem[], keys: readonly strin
     const isPlain =
       expression.kind === "call" &&
       isAggregate(expression.function) &&
-      (expression.typed === "__endTime" || expression.inputs.every(({ kind }) => kind === "series"));
+      (expression.typed === "__endTime" ||
+        entryOf(expression.function).reads !== undefined ||
+        expression.inputs.every(({ kind }) => kind === "series"));
     if (!isPlain)
       refuse(place, "GROUP BY TAGS takes aggregates of series, not expressions", { rule: "tagsWithExpression" });
     if (alias !== undefined && keys.includes(alias))

@@ -48,3 +48,6 @@ export interface RowPick {
 
 /** A key that stands for the tag `device`. Without that tag, a device of the tree has its path as the value. */
 export const DEVICE_TAG = "\0device";
+
+/** A key whose value is always the path of the device. Requires the feature `heldValues`. */
+export const PATH_TAG = "\0path";

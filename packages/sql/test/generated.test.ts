@@ -12,6 +12,7 @@ const TABLES: Readonly<Record<string, FunctionEntry["kind"]>> = {
   "Scalar function": "row",
   "Preceding-row function": "neighbours",
   "Whole-series function": "choice",
+  "Held-value function": "held",
   Aggregate: "aggregate",
 };
 

@@ -1,7 +1,7 @@
 import { asRingtideError, assert, type GroupNumber, knows } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import type { ExplainStatement, SelectStatement } from "@ringtide/sql";
-import { type ColumnBatch, typedAs } from "@ringtide/tsfile";
+import { type ColumnBatch, MIN_TIME, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet } from "../api.ts";
 import { throwIfAborted } from "../budget.ts";
 import { joinsRows } from "../expressions/operands.ts";
@@ -21,6 +21,8 @@ import type { StepContext } from "../operators/context.ts";
 import { addEmptyWindows } from "../operators/empty-windows.ts";
 import { zeroCounts } from "../operators/fill.ts";
 import { filterRows } from "../operators/filter.ts";
+import { holdValues } from "../operators/held/hold.ts";
+import { convertToSeconds } from "../operators/held/seconds.ts";
 import { lastRows } from "../operators/last-rows.ts";
 import { mergeLevels } from "../operators/level.ts";
 import { limitCountedPartitions, limitEachPartition, limitPartitions, limitRows } from "../operators/limit.ts";
@@ -29,12 +31,12 @@ import { addKeyColumns, withRowTimes } from "../operators/partition-columns.ts";
 import { pickRows } from "../operators/picks.ts";
 import { reverseRows } from "../operators/reverse.ts";
 import { sortRows } from "../operators/sort.ts";
-import { readSubqueries, type SubqueryRows } from "../operators/subqueries.ts";
+import { readSubqueries, regroupRows, type SubqueryRows } from "../operators/subqueries.ts";
 import { rowsOfTags } from "../operators/tag-rows.ts";
 import { addWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { mapBatches } from "../partitions.ts";
-import { intersectRanges } from "../ranges.ts";
+import { intersectRanges, isEmptyRange } from "../ranges.ts";
 import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
 import { operationFor } from "../wire/fragment.ts";
 import { explain, WatchedSteps } from "./explain.ts";
@@ -146,6 +148,9 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   },
   columns: arrangeColumns,
   measurements: (rows, step, run) => alignMeasurements(rows, step, run, run.query.options.mixesDevices === true),
+  hold: holdValues,
+  seconds: convertToSeconds,
+  regroup: (rows, { keys }, run) => regroupRows(rows, keys, run),
   compute: computeColumns,
   reverse: (rows, step, run) => ({ ...rows, batches: reverseRows(rows.batches, step, run) }),
   emptyWindows: (rows, step, { pacer }) => ({ ...rows, batches: addEmptyWindows(rows.batches, step, pacer) }),
@@ -237,7 +242,7 @@ function fragmentFor(
   const { source, merge, descending } = plan;
   if (merge.by === "tag set") {
     const { predicate, pathTags } = source;
-    return { ...plainFragment(query, source, merge.operation), predicate, descending, pathTags };
+    return { ...plainFragment(query, source, merge.operation), predicate, descending, pathTags, ...heldPartOf(plan) };
   }
   const isLast = plan.steps.some(({ kind }) => kind === "last");
   return {
@@ -251,7 +256,14 @@ function fragmentFor(
     pathTags: source.pathTags,
     takesPoints: last?.takesPoints(group),
     ...operationFor(plan, group),
+    ...heldPartOf(plan),
   };
+}
+
+function heldPartOf({ source: { held }, steps }: RowsPlan): Partial<FragmentRequest> | undefined {
+  const range = steps.find((step) => step.kind === "hold")?.timeline.range;
+  if (range === undefined) return held && { held };
+  return isEmptyRange(range) ? { range } : { range: { from: MIN_TIME, to: range.to }, onlyLastBefore: range.from };
 }
 
 /** Narrows the range to the GROUP BY windows, unless a function depends on preceding or following rows. */

@@ -136,6 +136,10 @@ function describeStep(step: Step | ReplicaStep): string | undefined {
       const names = [...new Set(step.items.map(({ name }) => name))].join(", ");
       return `aggregate ${names}${"computed" in step ? " by level" : ""}${inWindows(step.windows)}`;
     }
+    case "hold":
+      return "hold each value until the next one";
+    case "regroup":
+      return "join the devices of each tag set";
     case "lastPoints":
       return "find the last point of each series";
     case "fillAt":
@@ -171,6 +175,7 @@ function describeStep(step: Step | ReplicaStep): string | undefined {
       return "add empty windows";
     case "pick":
       return "pick rows";
+    case "seconds":
     case "zeroCounts":
     case "rowTime":
     case "keyColumns":

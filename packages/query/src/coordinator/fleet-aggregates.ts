@@ -76,7 +76,7 @@ interface FleetInput {
 /** Returns undefined if the plan's result depends on having all its columns at once. */
 export function fleetInputOf(plan: RowsPlan, cluster: QueryCluster): FleetInput | undefined {
   const { source, steps } = plan;
-  if (source.compared.length > 0 || source.keepsMissing === true) return undefined;
+  if (source.compared.length > 0 || source.keepsMissing === true || source.held !== undefined) return undefined;
   const [first, second] = steps.filter(({ kind }) => kind !== "notes" && kind !== "columns");
   if (first?.kind === "level" && second?.kind === "tags" && knows(cluster, "skippedSeries"))
     return { lastStep: second, read: (query) => readTagGroups(query, plan, second) };

@@ -10,6 +10,7 @@ import {
   storedType,
   typeName,
 } from "@ringtide/tsfile";
+import { type NameStyle, nameOfItem } from "../expressions/name.ts";
 import { finishPartials, mergePartials, partsOf } from "../functions/aggregates.ts";
 import type { PlannedItem, RowColumn, Rows, RowsPlan, SetsMerge, SetsMessage, SetsOperation } from "../model.ts";
 import { checkAlias, typeOfMissing } from "../operators/columns.ts";
@@ -46,7 +47,13 @@ export function readSets(
   const outputs = read.items.flatMap(({ alias }, item): Output[] => {
     const key = tagKeys[item];
     if (key === undefined)
-      return outputsOf(source.items[numbers.indexOf(item)] as PlannedItem, item, ofItems.get(item), layout);
+      return outputsOf(
+        source.items[numbers.indexOf(item)] as PlannedItem,
+        item,
+        ofItems.get(item),
+        layout,
+        source.answers,
+      );
     const column = { name: alias ?? key, aggregate: undefined, item, key: tagOperand(key), type: DataType.TEXT };
     return [{ column, parts: [layout.columns.length + tags.indexOf(key)] }];
   });
@@ -63,13 +70,15 @@ interface Output {
 }
 
 function outputsOf(
-  { aggregate, called, alias, text }: PlannedItem,
+  planned: PlannedItem,
   item: number,
   found: readonly SetMeasurement[] | undefined,
   layout: SetLayout,
+  style: NameStyle,
 ): Output[] {
+  const { aggregate, alias, text } = planned;
   const columnOf = (key: string, type: SeriesType) => {
-    return { name: alias ?? (aggregate === undefined ? key : `${called}(${key})`), aggregate, item, key, type };
+    return { name: alias ?? nameOfItem(planned, key, style), aggregate, item, key, type };
   };
   if (found === undefined)
     return isExact(`root.x.${text}`)

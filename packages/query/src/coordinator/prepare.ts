@@ -1,6 +1,10 @@
 import { knows } from "@ringtide/common";
+import type { TimeRange } from "@ringtide/engine";
 import {
+  callOf,
+  callsIn,
   type Expression,
+  expressionsOf,
   isAggregate,
   type SelectItem,
   type SelectStatement,
@@ -15,11 +19,13 @@ import { checkColumnOffset } from "../operators/columns.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { clockRange, clockWindows, minTimeItems } from "../plan/clock.ts";
+import { usesHeldValues } from "../plan/held.ts";
 import { planOf } from "../plan/plan.ts";
+import { withinRange } from "../plan/range.ts";
 import { sourceOf, timeRangeOf } from "../plan/select.ts";
 import { type SetWindows, setRows, setsPlan } from "../plan/sets.ts";
 import { windowsOf } from "../plan/windows.ts";
-import { ALL_TIMES, earlier, isEmptyRange, NO_TIMES } from "../ranges.ts";
+import { ALL_TIMES, earlier, hullOf, isEmptyRange, NO_TIMES } from "../ranges.ts";
 import { checkFound, findSeries } from "../series.ts";
 import type { RunPlan } from "./fill.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
@@ -32,7 +38,8 @@ interface PreparedSelect {
   readonly plan: Plan;
 }
 
-export async function prepareSelect(run: QueryRun, select: SelectStatement, runPlan: RunPlan): Promise<PreparedSelect> {
+export async function prepareSelect(run: QueryRun, asked: SelectStatement, runPlan: RunPlan): Promise<PreparedSelect> {
+  const select = hasOpenRate(asked, run.options.now) ? await withRateRange(run, asked, runPlan) : asked;
   const { alignByTags, columnLimit, columnOffset = 0, groupByClock } = select;
   if (alignByTags === undefined) {
     const chosen = columnLimit === undefined && columnOffset === 0 ? select : await withChosenSeries(run, select);
@@ -60,7 +67,7 @@ async function withChosenSeries(run: QueryRun, statement: SelectStatement): Prom
   const isJoined = rest.alignByDevice || rest.groupByLevels !== undefined || rest.groupByRows !== undefined;
   // With a condition on tags, the selected series decide which devices a filter reads.
   const decidesFilter = rest.tagCondition !== undefined && seriesIn(rest.where).length > 0;
-  if (isJoined || decidesFilter || !rest.items.every(isOfSeries)) return statement;
+  if (isJoined || decidesFilter || usesHeldValues(statement) || !rest.items.every(isOfSeries)) return statement;
   const found = await seriesOfItems(run, statement);
   if (found.length === 0) return rest;
   checkColumnOffset(columnOffset, found.length);
@@ -144,9 +151,9 @@ async function withFirstPoint(run: QueryRun, statement: SelectStatement, runPlan
   const withoutRows = { ...statement, offset: 0, limit: 0 };
   if (isEmptyRange(range)) return withoutRows;
   if (range.from !== MIN_TIME) return statement;
-  const firstPoint = await firstTime(run, firstTimesOf(statement), runPlan);
-  if (firstPoint === undefined || firstPoint > range.to) return withoutRows;
-  return { ...statement, groupByClock: { ...clock, firstPoint } };
+  const times = await queryTimes(run, firstTimesOf(withoutHeldFilter(statement, now)), runPlan);
+  if (isEmptyRange(times) || times.from > range.to) return withoutRows;
+  return { ...statement, groupByClock: { ...clock, firstPoint: times.from } };
 }
 
 /** Selects `min_time` of the same series. The grouping stays, because it decides which series WHERE compares. */
@@ -156,33 +163,33 @@ function firstTimesOf(statement: SelectStatement): SelectStatement {
   return { ...rest, items, fill: [], descending: false, offset: 0, limit: undefined };
 }
 
-/** Returns the earliest time in the result. */
-async function firstTime(
+/** Returns the range of the times that a statement selects. */
+async function queryTimes(
   { cluster, options, signal }: QueryRun,
   statement: SelectStatement,
   runPlan: RunPlan,
-): Promise<bigint | undefined> {
+): Promise<TimeRange> {
   const run = new QueryRun(cluster, { ...options, signal });
   try {
-    const plan = planOf(statement, cluster, options);
+    const { plan } = await prepareSelect(run, statement, runPlan);
     const rows = await runPlan(run, { ...plan, steps: plan.steps.filter(({ kind }) => kind !== "notes") });
-    return await earliestValue(rows, run.pacer);
+    return await rangeOfValues(rows, run.pacer);
   } finally {
     await run.close();
   }
 }
 
-async function earliestValue({ batches }: Rows, pacer: QueryPacer): Promise<bigint | undefined> {
-  let first: bigint | undefined;
+async function rangeOfValues({ batches }: Rows, pacer: QueryPacer): Promise<TimeRange> {
+  let range = NO_TIMES;
   for await (const { rows, columns } of batches) {
     for (const column of columns)
       for (let row = 0; row < rows; row++) {
         const time = valueAt(column, row);
-        if (typeof time === "bigint") first = earlier(first ?? time, time);
+        if (typeof time === "bigint") range = hullOf(range, { from: time, to: time });
       }
     if (pacer.isDue) await pacer.pace();
   }
-  return first;
+  return range;
 }
 
 /** Plans the windows. If GROUP BY time() has no lower bound, it first asks for the time of the first point. */
@@ -230,7 +237,7 @@ async function firstPoint(run: QueryRun, statement: SelectStatement, runPlan: Ru
   const paths = statement.items.flatMap(({ expression }) => seriesIn(expression)).filter(({ isTag }) => isTag !== true);
   const items = minTimeItems(paths);
   const read = {
-    ...statement,
+    ...withoutHeldFilter(statement, run.options.now),
     items,
     keys: [],
     descending: false,
@@ -238,5 +245,32 @@ async function firstPoint(run: QueryRun, statement: SelectStatement, runPlan: Ru
     mostRows: undefined,
     reversesSets: false,
   };
-  return await earliestValue(await runPlan(run, setRows(read, run)), run.pacer);
+  const times = await rangeOfValues(await runPlan(run, setRows(read, run)), run.pacer);
+  return isEmptyRange(times) ? undefined : times.from;
+}
+
+/** A value may hold into the time in which WHERE is true, so the first point counts whether or not it passes. */
+function withoutHeldFilter(statement: SelectStatement, now: bigint): SelectStatement {
+  if (!usesHeldValues(statement)) return statement;
+  return { ...statement, where: withinRange(undefined, timeRangeOf(statement.where, now)) };
+}
+
+function hasOpenRate(select: SelectStatement, now: bigint): boolean {
+  if (select.groupBy !== undefined || select.groupByClock !== undefined || !usesHeldValues(select)) return false;
+  return countersOfRates(select).length > 0 && timeRangeOf(select.where, now).from === MIN_TIME;
+}
+
+function countersOfRates(select: SelectStatement): readonly Expression[] {
+  const calls = expressionsOf(select).flatMap(callsIn);
+  return calls.flatMap((call) => (call.function === "rate" ? call.inputs : []));
+}
+
+/** Without a lower bound, a rate refers to the time from the first point of all its counters to the last. */
+async function withRateRange(run: QueryRun, select: SelectStatement, runPlan: RunPlan): Promise<SelectStatement> {
+  const { groupByRows, ...plain } = firstTimesOf(withoutHeldFilter(select, run.options.now));
+  const items = countersOfRates(select)
+    .flatMap((counter) => [callOf("min_time", [counter]), callOf("max_time", [counter])])
+    .map((expression) => ({ expression, alias: undefined }));
+  const { from, to } = await queryTimes(run, { ...plain, items, keepsMissing: true }, runPlan);
+  return { ...select, rateRange: { from, to: to - 1n } };
 }

@@ -5,9 +5,12 @@ import {
   type FunctionName,
   isComparison,
   type Literal,
+  seriesIn,
   type TimeExpression,
 } from "@ringtide/sql";
 import type { AnswerStyle } from "../api.ts";
+import type { PlannedItem } from "../model.ts";
+import { splitLastNode } from "./held.ts";
 import { isOperand } from "./operands.ts";
 
 export type NameStyle = Pick<AnswerStyle, "namesAsTyped" | "namesInShort">;
@@ -26,7 +29,17 @@ export function nameOf(expression: Expression, names: readonly string[], style: 
   return written(expression, { left: names.values(), style });
 }
 
+/** Returns the name of an item's column for a series, a level name or a measurement. It ignores the alias. */
+export function nameOfItem({ aggregate, called, heldCall, text }: PlannedItem, key: string, style: NameStyle): string {
+  if (heldCall === undefined) return aggregate === undefined ? key : `${called}(${key})`;
+  const { parent } = splitLastNode(key);
+  const names = seriesIn(heldCall).map((path) => (path.text === text ? key : parent + splitLastNode(path.text).name));
+  return callName(heldCall, { left: names.values(), style });
+}
+
 function written(expression: Expression, naming: Naming): string {
+  const ofLocf = expression.kind === "series" ? expression.path.holding?.shownParameters : undefined;
+  if (ofLocf !== undefined) return `locf(${[naming.left.next().value, ...ofLocf].join(", ")})`;
   if (isOperand(expression)) return naming.left.next().value ?? "";
   if (expression.kind === "time") return "Time";
   return expression.kind === "constant" ? constantName(expression.value) : callName(expression, naming);

@@ -14,7 +14,7 @@ import {
   valuesIn,
 } from "@ringtide/tsfile";
 import { type Hold, InputAccumulators, InputRows } from "./accumulator.ts";
-import { Count, EndPoint, Extreme, ExtremePoint, type Sign, Sum, Variance } from "./array-accumulators.ts";
+import { Count, EndPoint, Extreme, ExtremePoint, type Sign, Sum, Variance, WeightedSum } from "./array-accumulators.ts";
 import { doublesOf, NumberWriter } from "./numbers.ts";
 import {
   Area,
@@ -110,6 +110,12 @@ const AGGREGATES: Readonly<Record<AggregateName, Aggregate>> = {
   stddev_pop: variance("population", Math.sqrt),
   stddev_samp: variance("sample", Math.sqrt),
   stddev: variance("sample", Math.sqrt),
+  // The inputs of these five come from `operators/held`, which also converts their results to seconds.
+  time_weighted_avg: { accumulate: weighted("mean"), merge: mergeWeightedMeans, using: ["duration"] },
+  duration: { accumulate: weighted("length"), merge: aggregatePartials(sum("sum")) },
+  duration_if: { accumulate: weighted("sum"), merge: aggregatePartials(sum("sum")) },
+  increase: selfMerging(sum("sum")),
+  rate: selfMerging(sum("sum")),
   mode: { create: ({ type, hold }) => new ValueCounts(type, hold) },
   median: { create: ({ hold }) => new RankedValues(hold, "median") },
   count_distinct: { create: ({ hold }) => new DistinctValues(hold) },
@@ -218,6 +224,20 @@ function sum(result: "sum" | "mean"): Accumulate {
     const sums = input.shared("sum", () => new Sum());
     return (cells) => sums.finish(cells, counts, result);
   };
+}
+
+function weighted(result: "sum" | "length" | "mean"): Accumulate {
+  return (input) => {
+    const sums = input.shared("weighted sum", () => new WeightedSum());
+    return (cells) => sums.finish(cells, result);
+  };
+}
+
+function mergeWeightedMeans(sources: readonly PartialColumn[], rows: Uint32Array): Column {
+  const sums = new WeightedSum();
+  sums.resize(rows.length);
+  for (const { values, using, targets = rows } of sources) sums.addPartials(values, using[0] as Column, targets);
+  return sums.finish(rows, "mean");
 }
 
 function divide(parts: readonly Column[], type: SeriesType): Column {

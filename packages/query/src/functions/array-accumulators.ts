@@ -544,3 +544,59 @@ export class ExtremePoint extends Selector {
     }
   }
 }
+
+/** The sum of the values times the lengths of their intervals, which are the second column, and the sum of the lengths. */
+export class WeightedSum extends ArrayAccumulator {
+  constructor() {
+    super(2);
+  }
+
+  update(rows: InputRows): void {
+    const { count, ids, from, to } = rows.runs;
+    const { present } = rows.column;
+    const lengths = doublesOf(rows.columns[1] as Column);
+    // Of a text, only the duration is asked for.
+    const values = hasBytes(rows.column) ? lengths : rows.doubles;
+    for (let run = 0; run < count; run++) {
+      let sum = 0;
+      let total = 0;
+      for (let row = from[run] as number, end = to[run] as number; row < end; row++) {
+        const length = lengths[row] as number;
+        if (length === 0 || !hasBit(present, row)) continue;
+        sum += (values[row] as number) * length;
+        total += length;
+      }
+      this.#add(ids[run] as number, sum, total);
+    }
+  }
+
+  merge({ numbers }: CellStates, cells: Uint32Array): void {
+    for (let i = 0; i < cells.length; i++)
+      this.#add(cells[i] as number, numbers[2 * i] as number, numbers[2 * i + 1] as number);
+  }
+
+  addPartials(means: Column, durations: Column, cells: Uint32Array): void {
+    const values = doublesOf(means);
+    const lengths = doublesOf(durations);
+    for (let row = 0; row < values.length; row++) {
+      const length = lengths[row] as number;
+      if (hasBit(means.present, row)) this.#add(cells[row] as number, (values[row] as number) * length, length);
+    }
+  }
+
+  #add(cell: number, sum: number, length: number): void {
+    (this.numbers[2 * cell] as number) += sum;
+    (this.numbers[2 * cell + 1] as number) += length;
+  }
+
+  /** A cell in which no value held is null. */
+  finish(cells: Uint32Array, result: "sum" | "length" | "mean"): Column {
+    const out = new NumberWriter(DataType.DOUBLE, cells.length);
+    for (let row = 0; row < cells.length; row++) {
+      const sum = this.numbers[2 * (cells[row] as number)] as number;
+      const length = this.numbers[2 * (cells[row] as number) + 1] as number;
+      if (length > 0) out.set(row, result === "mean" ? sum / length : result === "sum" ? sum : length);
+    }
+    return out.column();
+  }
+}

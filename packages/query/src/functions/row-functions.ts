@@ -85,7 +85,10 @@ export const ROW_FUNCTIONS = {
   lower,
   trim,
   strcmp,
-} satisfies Record<Exclude<FunctionName, AggregateName | ChoiceFunctionName | keyof typeof EXPANSIONS>, Preparation>;
+} satisfies Record<
+  Exclude<FunctionName, AggregateName | ChoiceFunctionName | "locf" | keyof typeof EXPANSIONS>,
+  Preparation
+>;
 
 /** Builds calls and constants in a program. Inputs and results are slot indexes. */
 export interface Composer {

@@ -1,5 +1,5 @@
 import { asRingtideError, RingtideError, splitPath } from "@ringtide/common";
-import { type AggregateName, aggregateResultType } from "@ringtide/sql";
+import { type AggregateName, aggregateResultType, entryOf } from "@ringtide/sql";
 import { SeriesType, typeName } from "@ringtide/tsfile";
 import { isRankedByRows, partsOf } from "../functions/aggregates.ts";
 import { type AggregateColumn, type AggregateItem, type KeyedColumn, type ResolvedSeries, WHOLE } from "../model.ts";
@@ -55,7 +55,7 @@ export function aggregateColumns(
   /** For each item and function, 1 for each series that already has a column. */
   const made = new Map<string, Uint8Array>();
   for (const item of items) {
-    const owner = parts ? item.item : WHOLE;
+    const owner = parts ? item.item : ownerOf(item.item, item.name);
     const functions = (parts ? partsOf(item.name) : [item.name]).map((name) => {
       const key = `${owner} ${name}`;
       const isMade = made.get(key) ?? new Uint8Array(series.length);
@@ -76,6 +76,11 @@ export function aggregateColumns(
     });
   }
   return columns;
+}
+
+/** Items share a final aggregate of a series, unless it is one of held values, which also depends on its argument. */
+export function ownerOf(item: number, name: AggregateName): number {
+  return entryOf(name).reads === undefined ? WHOLE : item;
 }
 
 /** The key includes the item, because the same function may cover different series in another item. */

@@ -13,6 +13,7 @@ import { spreadColumn } from "../columns.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
 import { needsAllPoints, needsCoordinator, spansWindows } from "../functions/aggregates.ts";
+import { LENGTH_ITEM } from "../held-model.ts";
 import {
   type AggregateColumn,
   type AggregateItem,
@@ -201,6 +202,14 @@ function argumentsOf(aggregate: AggregateOfComputed, columns: readonly RowColumn
     columns.flatMap((column, at) => (column.item === input ? [{ ...column, at }] : [])),
   );
   const all = lists.flat();
+  if (entryOf(name).reads !== undefined) {
+    const [values = [], lengths = []] = lists;
+    return values.map((column) => {
+      checkedType(aggregate, [column]);
+      const key = [column.key, ...shownParameters].join(", ");
+      return { column: { ...column, key }, inputs: [column, ...lengths].map(({ at }) => at) };
+    });
+  }
   if (all.length === 0 || !needsCoordinator(name)) return all.map((column) => ({ column, inputs: [column.at] }));
   const combinations = name === "count_time" ? [{ operands: all, prefix: 0 }] : inOrderOfPrefixes(lists);
   return Array.from(combinations, ({ operands: read, prefix }): Argument => {
@@ -354,7 +363,7 @@ function nameOfColumn(
   style: NameStyle,
 ): string {
   const expression = computed[item];
-  if (expression === undefined || operands === undefined) return key;
+  if (expression === undefined || operands === undefined || operands[0]?.item === LENGTH_ITEM) return key;
   const names = operands.map((operand) => levelOfPath(operand.key, levels));
   return nameOf(expression, names, style);
 }

@@ -1,6 +1,7 @@
 import { type BrokenRule, PathPattern, RingtideError } from "@ringtide/common";
 import { type AggregateName, entryOf } from "@ringtide/sql";
 import { areAllColumns, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType } from "@ringtide/tsfile";
+import { nameOfItem } from "../expressions/name.ts";
 import {
   type PlannedColumn,
   type PlannedItem,
@@ -24,11 +25,12 @@ export function arrangeColumns(rows: Rows, { levels }: Extract<Step, { kind: "co
   const columns: RowColumn[] = [];
   const picked: number[] = [];
   const missingTypes: SeriesType[] = [];
-  for (const [item, { aggregate, called, alias }] of run.source.items.entries()) {
+  for (const [item, planned] of run.source.items.entries()) {
+    const { aggregate, alias } = planned;
     const keys = placesIn(run, item, levels);
     checkAlias(alias, keys.length);
     for (const { key, prefix, isMissing } of keys) {
-      const name = alias ?? (aggregate === undefined ? key : `${called}(${key})`);
+      const name = alias ?? nameOfItem(planned, key, run.source.answers);
       if (isMissing === true) {
         const type = typeOfMissing({ aggregate });
         columns.push({ name, type, aggregate, item, key, prefix, isMissing });

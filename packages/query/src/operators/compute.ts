@@ -1,14 +1,16 @@
 import { RingtideError } from "@ringtide/common";
+import { seriesIn } from "@ringtide/sql";
 import { type ColumnBatch, emptyColumn, SeriesType } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import { compiledFor } from "../expressions/bind.ts";
-import type { Program } from "../expressions/bound.ts";
+import type { BoundExpression, Program } from "../expressions/bound.ts";
 import { type ChoiceCall, columnsIn, withoutChoices } from "../expressions/choice-calls.ts";
 import { combinationsOf, countCombinations } from "../expressions/combinations.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
-import { joinsRows, usesGaps } from "../expressions/operands.ts";
+import { joinsRows, operandsIn, usesGaps } from "../expressions/operands.ts";
 import { programOf } from "../expressions/program.ts";
 import { runAll } from "../expressions/run.ts";
+import { POINT_ITEM } from "../held-model.ts";
 import type { ComputedItem, ComputeStep, RowColumn, Rows, Source } from "../model.ts";
 import { filterPartitions, type PartitionedBatch, partitioned, splitBatch } from "../partitions.ts";
 import { COLUMN_BYTES } from "../series.ts";
@@ -16,6 +18,7 @@ import { addChoices, programInput } from "./choices.ts";
 import { checkAlias, noRows } from "./columns.ts";
 import type { StepContext } from "./context.ts";
 import { checkCondition, conditionsMask, mergeMask, rowsWithValues } from "./filter.ts";
+import { combinationsByDevice, type ReadColumn } from "./held/combinations.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { Parts } from "./parts.ts";
 
@@ -147,14 +150,16 @@ async function columnsOfItems(
   const computed: ComputedColumn[] = [];
   for (const [number, item] of items.entries()) {
     const lists = item.operands.map((operand) => ofItems.get(operand) ?? []);
-    const count = countCombinations(lists);
+    const ofDevices = deviceCombinations(item, lists, budget);
+    const count = ofDevices?.length ?? countCombinations(lists);
     checkAlias(item.alias, count);
     reserveColumns(count, budget);
-    for (const combination of inOrderOfPrefixes(lists)) {
+    for (const combination of ofDevices ?? inOrderOfPrefixes(lists)) {
       if (pacer.isDue) await pacer.pace();
       const made = computedColumn(item, number, combination, {
         firstPlace: read.length + calls.length,
         style: source.answers,
+        points: item.isOnlyAtPoints === true ? ofItems.get(POINT_ITEM)?.[0] : undefined,
       });
       computed.push(made);
       calls.push(...made.calls);
@@ -174,8 +179,6 @@ function reserveColumns(count: number, budget: MemoryBudget): void {
   budget.reserve(count * COLUMN_BYTES);
 }
 
-type ReadColumn = RowColumn & { readonly at: number };
-
 interface Combination {
   readonly operands: readonly ReadColumn[];
   /** The index of the combination of FROM paths. */
@@ -192,11 +195,32 @@ export function* inOrderOfPrefixes(lists: readonly (readonly ReadColumn[])[]): G
   }
 }
 
+/** Returns undefined unless the item is the argument of an aggregate over held values, and has several operands. */
+function deviceCombinations(
+  { expression }: ComputedItem,
+  lists: readonly (readonly ReadColumn[])[],
+  budget: MemoryBudget,
+): readonly Combination[] | undefined {
+  const first = lists.length > 1 ? operandsIn(expression)[0] : undefined;
+  if (first?.kind !== "series" || first.path.holding?.isPerDevice !== true) return undefined;
+  // One more than fit, so that the caller refuses them.
+  const all = combinationsByDevice(seriesIn(expression), lists).take(budget.maxBytes / COLUMN_BYTES + 1);
+  return Array.from(all, (operands) => ({ operands, prefix: operands[0]?.prefix ?? 0 }));
+}
+
+interface ColumnOptions {
+  /** The position of the next column that a choice call adds. */
+  readonly firstPlace: number;
+  readonly style: NameStyle;
+  /** If set, the result is null where this column is false. */
+  readonly points: ReadColumn | undefined;
+}
+
 function computedColumn(
   { expression, alias, isHidden, typeIfMissing }: ComputedItem,
   item: number,
   { operands, prefix }: Combination,
-  { firstPlace, style }: { readonly firstPlace: number; readonly style: NameStyle },
+  { firstPlace, style, points }: ColumnOptions,
 ): ComputedColumn & { readonly calls: readonly ChoiceCall[] } {
   const typed = operands.map((operand) => {
     const isOther = operand.isMissing === true && typeIfMissing !== undefined;
@@ -206,7 +230,11 @@ function computedColumn(
     // A function of a missing series is missing too, and as a condition it must be BOOLEAN.
     const isCondition = bound.kind === "missing" && typeIfMissing === "BOOLEAN";
     const { rest, calls } = withoutChoices(isCondition ? { ...bound, type: SeriesType.BOOLEAN } : bound, firstPlace);
-    return { program: programOf(rest), reads: columnsIn(rest), calls, isMissing: rest.kind === "missing" };
+    const whole: BoundExpression =
+      points === undefined
+        ? rest
+        : { kind: "call", function: "case", inputs: [{ kind: "column", ...points }, rest], parameters: new Map() };
+    return { program: programOf(whole), reads: columnsIn(whole), calls, isMissing: rest.kind === "missing" };
   });
   const key = nameOf(
     expression,

@@ -12,20 +12,20 @@ import {
 } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
 import { constantText } from "../columns.ts";
-import {
-  type DevicePart,
-  type DeviceRows,
-  type MergedRun,
-  type PlannedItem,
-  type ResolvedSeries,
-  type RowColumn,
-  type Rows,
-  type Step,
-  WHOLE,
+import { nameOfItem } from "../expressions/name.ts";
+import type {
+  DevicePart,
+  DeviceRows,
+  MergedRun,
+  PlannedItem,
+  ResolvedSeries,
+  RowColumn,
+  Rows,
+  Step,
 } from "../model.ts";
 import { type PartitionedBatch, PartitionList } from "../partitions.ts";
 import { isExact } from "../series.ts";
-import { aggregateColumns, SentColumns } from "./aggregate-columns.ts";
+import { aggregateColumns, ownerOf, SentColumns } from "./aggregate-columns.ts";
 import { checkAlias, noRows, typeOfMissing } from "./columns.ts";
 import { commonType } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
@@ -102,7 +102,7 @@ async function columnsOf(
         }
       }
     }
-    const { aggregate, called, alias, text } = item;
+    const { aggregate, alias, text } = item;
     const isMissing = seen.size === 0;
     if (isMissing && aggregate === undefined && source.answers.hasConstantColumns && TEXT_AS_NAME.test(text)) {
       const constant = nameOfNode(text);
@@ -114,7 +114,7 @@ async function columnsOf(
     checkAlias(alias, seen.size);
     for (const [key, { type }] of seen)
       columns.push({
-        name: alias ?? (aggregate === undefined ? key : `${called}(${key})`),
+        name: alias ?? nameOfItem(item, key, source.answers),
         aggregate,
         item: at,
         key,
@@ -188,7 +188,10 @@ function projectPart(
       blanks.set(column.type, blank);
       return blank;
     }
-    const place = column.aggregate === undefined ? at : sent.placeOf({ ...column, type, item: WHOLE }, likely);
+    const place =
+      column.aggregate === undefined
+        ? at
+        : sent.placeOf({ ...column, type, item: ownerOf(column.item, column.aggregate) }, likely);
     const own = columnAt(batch, place);
     return castColumn(own, typeName(column.type)) ?? own;
   });

@@ -2,6 +2,7 @@ import { assert, RingtideError } from "@ringtide/common";
 import type { PathText } from "@ringtide/sql";
 import {
   type Column,
+  type ColumnBatch,
   columnAt,
   concatBatches,
   DataType,
@@ -13,7 +14,7 @@ import {
 } from "@ringtide/tsfile";
 import { spreadColumn } from "../columns.ts";
 import type { RowColumn, Rows, RowsPlan, SubqueriesMerge } from "../model.ts";
-import { mapPartitions, type PartitionedBatch, PartitionList, partitioned } from "../partitions.ts";
+import { mapBatches, mapPartitions, type PartitionedBatch, PartitionList, partitioned } from "../partitions.ts";
 import { type TagSet, tagSetOf, valuesOfSet } from "../set-batch.ts";
 import type { StepResources } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
@@ -89,10 +90,22 @@ function sourceOf(
       }
   }
   const sorts = (regroups && !keepsOrder) || rows.descending !== descending;
-  if (!sorts) return { places, batches: projected() };
-  const { budget, pacer } = run;
+  return { places, batches: sorts ? sortedByTime(projected(), descending, run) : projected() };
+}
+
+/** Implements the step `regroup`. */
+export function regroupRows(rows: Rows, keys: number, run: StepResources): Rows {
+  const batches = mapBatches(rows.batches, (batch) => withFewerKeys(partitioned(batch), keys));
+  return { ...rows, batches: sortedByTime(batches, false, run) };
+}
+
+function sortedByTime(
+  batches: AsyncGenerator<ColumnBatch>,
+  descending: boolean,
+  { budget, pacer }: StepResources,
+): AsyncGenerator<PartitionedBatch> {
   const byTime = { keys: [{ column: undefined, descending, nullsFirst: false }], maxRows: undefined, budget, pacer };
-  return { places, batches: mapPartitions(projected(), (own) => sortRows(own, byTime)) };
+  return mapPartitions(batches, (own) => sortRows(own, byTime));
 }
 
 function withFewerKeys(batch: PartitionedBatch, keys: number): PartitionedBatch {

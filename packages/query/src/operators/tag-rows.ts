@@ -2,7 +2,8 @@ import { RingtideError } from "@ringtide/common";
 import { type ColumnBatch, columnAt, columnFromValues, DataType, takeRows, typeName, valueAt } from "@ringtide/tsfile";
 import type { AnswerStyle, TagValues } from "../api.ts";
 import { textColumn } from "../columns.ts";
-import { type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
+import { nameOfItem } from "../expressions/name.ts";
+import { type PlannedItem, type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
 import { checkAlias } from "./columns.ts";
@@ -72,7 +73,10 @@ export async function rowsOfTags(rows: Rows, step: TagsStep, run: StepContext): 
     // An aggregate that the coordinator computed from rows already has its name.
     const computedFrom = read.operands?.[0]?.series;
     const { measurement = "", tags = "[]" } = computedFrom ?? seriesOf.get(read.key) ?? {};
-    const name = computedFrom === undefined ? `${source.items[read.item]?.called}(${measurement})` : read.name;
+    const name =
+      computedFrom === undefined
+        ? nameOfItem(source.items[read.item] as PlannedItem, measurement, source.answers)
+        : read.name;
     const group = groups.get(tags) ?? { values: JSON.parse(tags) as TagValues, places: [] };
     group.places[columns.add({ ...read, name, key: measurement })] = place;
     groups.set(tags, group);

@@ -1,8 +1,11 @@
 import { assert } from "@ringtide/common";
-import { type AggregateName, type Expression, isAggregate, type SelectItem } from "@ringtide/sql";
+import { type AggregateName, type Expression, entryOf, isAggregate, type SelectItem, seriesIn } from "@ringtide/sql";
+import { isHeldAggregate, withHeldSeries } from "../expressions/held.ts";
 import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
 import { needsCoordinator } from "../functions/aggregates.ts";
+import { LENGTH_ITEM } from "../held-model.ts";
 import type { AggregateOfComputed, ComputedItem, ComputeStep } from "../model.ts";
+import type { HeldPlanner } from "./held.ts";
 
 /** The stages that turn the columns that are read into the result columns of a SELECT. */
 export interface Stages {
@@ -31,6 +34,7 @@ export interface StageOptions {
   readonly having: Expression | undefined;
   /** The expression that determines the boundaries of data-driven windows. */
   readonly decider: Expression | undefined;
+  readonly held: HeldPlanner | undefined;
 }
 
 type Item = Omit<ComputedItem, "operands">;
@@ -61,38 +65,57 @@ export class PlannedItems {
    * - If an operand is an aggregate that cannot be read, such as an aggregate of an expression, raw series are read and
    *   the coordinator aggregates their rows.
    */
-  stages({ now, calledAs, isReadable, where, having, decider }: StageOptions): Stages {
-    const isRead = (expression: Expression) => isReadAsItIs(expression, isReadable);
-    const isFiltered = where !== undefined || having !== undefined;
-    if (!isFiltered && this.#items.every(({ expression, isHidden }) => !isHidden && isRead(expression)))
-      return { read: this.#items };
-    const operands = new Distinct();
-    const items = this.#items.map((item) => computedItem(item, operands, now));
-    const ofAggregates = operands.all.some(({ kind }) => kind === "call");
-    const compute = filtered({ kind: "compute", items, needsValue: !ofAggregates }, having, operands, now);
-    if (operands.all.every(isRead) && (where === undefined || !ofAggregates)) {
-      const filtering = whereTrue(compute, where, operands, now);
-      return { read: unnamed(operands), compute: filtering };
-    }
-    const inputs = new Distinct();
-    const aggregates = operands.all.map((operand) => aggregateOf(operand, inputs, calledAs));
-    const deciding = decider === undefined ? undefined : inputs.numberOf(decider);
-    const series = new Distinct();
-    const ofInputs = inputs.all.map((input, at): ComputedItem => {
-      const isCondition = aggregates.some((one) => one.name === "count_if" && one.inputs[0] === at);
-      return { ...computedItem(hidden(input), series, now), typeIfMissing: isCondition ? "BOOLEAN" : "DOUBLE" };
+  stages(options: StageOptions): Stages {
+    const { held, having, decider } = options;
+    if (held === undefined) return stagesOf(this.#items, options);
+    const items = this.#items.map((item) => ({ ...item, expression: withHeldSeries(item.expression) }));
+    return stagesOf(items, {
+      ...options,
+      isReadable: () => held.isOnReplicas,
+      where: held.isOnReplicas ? undefined : held.where,
+      having: having && withHeldSeries(having),
+      decider: decider && withHeldSeries(decider),
     });
-    const rows = whereTrue({ kind: "compute", items: ofInputs, needsValue: false }, where, series, now);
-    return { read: unnamed(series), ofRows: { compute: rows, aggregates, decider: deciding }, compute };
   }
+}
+
+function stagesOf(
+  all: readonly Item[],
+  { now, calledAs, isReadable, where, having, decider, held }: StageOptions,
+): Stages {
+  const isRead = (expression: Expression) => isReadAsItIs(expression, isReadable);
+  const computes = where !== undefined || having !== undefined || held?.isOnReplicas === false;
+  if (!computes && all.every(({ expression, isHidden }) => !isHidden && isRead(expression))) return { read: all };
+  const operands = new Distinct();
+  const items = all.map((item) => computedItem(item, operands, now));
+  const ofAggregates = operands.all.some(({ kind }) => kind === "call");
+  const compute = filtered({ kind: "compute", items, needsValue: !ofAggregates }, having, operands, now);
+  if (operands.all.every(isRead) && (where === undefined || !ofAggregates)) {
+    const filtering = whereTrue(compute, where, operands, now);
+    return { read: unnamed(operands), compute: filtering };
+  }
+  const inputs = new Distinct();
+  const aggregates = operands.all.map((operand) => aggregateOf(operand, inputs, calledAs));
+  const deciding = decider === undefined ? undefined : inputs.numberOf(decider);
+  const series = new Distinct();
+  const ofInputs = inputs.all.map((input, at): ComputedItem => {
+    if (input === INTERVAL_LENGTH) return { ...hidden(input), operands: [LENGTH_ITEM] };
+    const isCondition = aggregates.some(({ name, inputs: [first] }) => name.endsWith("_if") && first === at);
+    return {
+      ...computedItem(hidden(input), series, now),
+      typeIfMissing: isCondition ? "BOOLEAN" : "DOUBLE",
+      ...(held?.rules.hasIntervals === true && { isOnlyAtPoints: seriesIn(input)[0]?.holding?.isPerDevice !== true }),
+    };
+  });
+  const rows = whereTrue({ kind: "compute", items: ofInputs, needsValue: false }, where, series, now);
+  return { read: unnamed(series), ofRows: { compute: rows, aggregates, decider: deciding }, compute };
 }
 
 function isReadAsItIs(expression: Expression, isReadable: (name: AggregateName) => boolean): boolean {
   if (expression.kind !== "call") return expression.kind === "series";
   const { function: name, inputs } = expression;
-  return (
-    isAggregate(name) && !needsCoordinator(name) && isReadable(name) && inputs.every(({ kind }) => kind === "series")
-  );
+  const hasReadableInputs = isHeldAggregate(expression) || inputs.every(({ kind }) => kind === "series");
+  return isAggregate(name) && !needsCoordinator(name) && isReadable(name) && hasReadableInputs;
 }
 
 function hidden(expression: Expression): Item {
@@ -120,14 +143,18 @@ function whereTrue(step: ComputeStep, where: Expression | undefined, operands: D
   return where === undefined ? all : { ...all, isWhere: true, needsSelectedValue: true };
 }
 
+/** The second input of the aggregates that weight values by time. No series has this name. */
+const INTERVAL_LENGTH: Expression = { kind: "series", path: { text: "", place: { offset: 0, length: 0 } } };
+
 function aggregateOf(operand: Expression, inputs: Distinct, calledAs: StageOptions["calledAs"]): AggregateOfComputed {
   assert(operand.kind === "call" && isAggregate(operand.function), "series are not mixed with aggregates");
   const { function: name, typed, parameters = new Map() } = operand;
   const [input] = operand.inputs;
+  const all = entryOf(name).reads === "intervals" ? [...operand.inputs, INTERVAL_LENGTH] : operand.inputs;
   return {
     name,
     called: calledAs(name, typed),
-    inputs: operand.inputs.map((one) => inputs.numberOf(one)),
+    inputs: all.map((one) => inputs.numberOf(one)),
     parameters,
     shownParameters: operand.shownParameters,
     text: name === "count_time" && input?.kind === "series" ? input.path.text : undefined,

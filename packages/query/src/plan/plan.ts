@@ -22,6 +22,7 @@ import type { ColumnFill } from "../operators/fill.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { filtersEachDevice } from "../series.ts";
 import { clauseSteps, fillRulesAt, limited, needsAllRows, rowClauses } from "./clauses.ts";
+import { HeldPlanner } from "./held.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { checkRowByRow } from "./range.ts";
 import { aggregateItems, filtersDevicesOnCoordinator, runsOnCoordinator, semantic, sourceOf } from "./select.ts";
@@ -49,12 +50,16 @@ export function planOf(asked: SelectStatement, cluster: QueryCluster, options: Q
   return tagPlan({ ...statement, groupByTags }, cluster, options, plainPlan);
 }
 
-function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Plan {
+function plainPlan(written: SelectStatement, cluster: QueryCluster, options: QueryOptions): Plan {
+  const held = HeldPlanner.of(written, cluster, options);
+  const statement = held?.statement ?? written;
   if (statement.last) return lastPlan(sourceOf(statement, cluster, options), statement, cluster);
   const items = new PlannedItems(statement.items);
   const clauses = rowClauses(statement, items);
-  const { read, ofRows, compute } = stagesOf(items, statement, cluster, options);
-  const found = sourceOf({ ...statement, items: read }, cluster, options);
+  const { read, ofRows, compute } = stagesOf(items, statement, held, cluster, options);
+  const ofPoints = sourceOf({ ...statement, items: read }, cluster, options);
+  const found = held?.completeSource(ofPoints, read) ?? ofPoints;
+  const holding = held?.holdSteps(read, found) ?? [];
   // With `ofRows`, individual series are read, and the coordinator groups their aggregates by level.
   const source = ofRows === undefined ? found : { ...found, levels: undefined };
   const { descending, fill, groupByRows } = statement;
@@ -66,13 +71,16 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
   const ofWindows =
     ofRows === undefined ? computed : [ofRows.compute, aggregateStep(ofRows, statement, source), ...computed];
   // Functions over several rows would restart outside the range, and give different values.
-  const isRepeatable = !ofWindows.some(joinsWindows);
+  const isRepeatable = held === undefined && !ofWindows.some(joinsWindows);
   const result = { source, hasTime, isPlain: !aggregates, ofWindows: isRepeatable ? ofWindows : undefined };
   // LIMIT cannot be pushed down if input rows may be dropped or reordered.
   const limitsOnCoordinator = compute !== undefined || needsAllRows(statement, clauses, result);
-  const cutsBack = descending && canCutBackwards(statement, source);
+  const cutsBack = descending && held === undefined && canCutBackwards(statement, source);
   const cutsForwards = groupByRows !== undefined && !cutsBack;
-  const reverses = compute !== undefined && descending && (cutsForwards || needsAscending(compute));
+  const reverses =
+    compute !== undefined &&
+    descending &&
+    (cutsForwards || needsAscending(compute) || (held !== undefined && !aggregates));
   const reads = limitsOnCoordinator
     ? { ...statement, items: read, offset: 0, limit: undefined, descending: descending && !reverses }
     : statement;
@@ -84,15 +92,15 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
     const rows =
       ofRows === undefined
         ? functionRows(source, reads.descending)
-        : aggregatedRows(source, reads, { ...ofRows, cutsBack });
-    return finished(rows, steps, { ...answer, operation });
+        : aggregatedRows(source, reads, { ...ofRows, cutsBack, holding });
+    return finished(rows, [...(held?.secondsSteps(source) ?? []), ...steps], { ...answer, operation });
   }
   if (isFilled && singleTime(statement.where) !== undefined && source.answers.fillsFromOutside !== "never") {
     const rows = oneTimeRows(source, statement, cluster, options);
     return finished(rows, steps, { ...answer, descending: false, operation: "FILL" });
   }
   const rows = seriesRows(source, reads);
-  return finished(rows, steps, { ...answer, operation: isFilled ? "FILL" : "QUERY" });
+  return finished(rows, [...holding, ...steps], { ...answer, operation: isFilled ? "FILL" : "QUERY" });
 }
 
 type OfRows = NonNullable<Stages["ofRows"]>;
@@ -120,6 +128,7 @@ function canCutBackwards({ groupByRows }: SelectStatement, { answers }: Source):
 function stagesOf(
   items: PlannedItems,
   statement: SelectStatement,
+  held: HeldPlanner | undefined,
   cluster: QueryCluster,
   options: QueryOptions,
 ): Stages {
@@ -138,6 +147,7 @@ function stagesOf(
     where: filters ? where : undefined,
     having,
     decider: groupByRows?.decider,
+    held,
   });
 }
 
@@ -159,13 +169,13 @@ function refuseDeepDevices({ items }: SelectStatement, { fixesDepth }: AnswerSty
 function aggregatedRows(
   source: Source,
   statement: SelectStatement,
-  { cutsBack, ...ofRows }: OfRows & { readonly cutsBack: boolean },
+  { cutsBack, holding, ...ofRows }: OfRows & { readonly cutsBack: boolean; readonly holding: readonly Step[] },
 ): RowsPlan {
   const { descending } = statement;
   const { compute } = ofRows;
   const readsBack = cutsBack && !needsAscending(compute);
   const rows = seriesRows(source, { ...statement, descending: readsBack, fill: [] });
-  const steps: Step[] = [...rows.steps.map(listingSeries), { ...compute, descending: readsBack }];
+  const steps: Step[] = [...rows.steps.map(listingSeries), ...holding, { ...compute, descending: readsBack }];
   if (cutsBack && !readsBack) steps.push({ kind: "reverse" });
   steps.push(aggregateStep(ofRows, statement, source));
   if (cutsBack && !descending) steps.push({ kind: "reverse" });

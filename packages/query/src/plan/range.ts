@@ -224,3 +224,10 @@ function joinTests(kind: "and" | "or", operands: readonly Predicate[]): Predicat
 function isOneSeries(series: readonly string[]): boolean {
   return series.length === 1 && series[0]?.includes("*") === false;
 }
+
+/** Returns a condition that also requires the time to be in the range. */
+export function withinRange(where: Expression | undefined, { from, to }: TimeRange): Expression {
+  const bound = (comparison: ">=" | "<=", value: bigint) =>
+    callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
+  return callOf("and", [bound(">=", from), bound("<=", to), ...(where === undefined ? [] : [where])]);
+}

@@ -23,6 +23,7 @@ import {
 } from "@ringtide/sql";
 import { MIN_TIME, seriesTypeNamed } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
+import { isHeldAggregate } from "../expressions/held.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
 import type { AggregateItem, PathTags, Source } from "../model.ts";
@@ -205,7 +206,11 @@ function functionOf({ expression }: SelectItem, { namesAsTyped }: AnswerStyle) {
   if (expression.kind !== "call") return { aggregate: undefined, called: "" };
   const { function: name, typed } = expression;
   assert(isAggregate(name), "functions in SELECT are aggregates");
-  return { aggregate: name, called: namesAsTyped ? typed : calledName(name, typed) };
+  return {
+    aggregate: name,
+    called: namesAsTyped ? typed : calledName(name, typed),
+    ...(isHeldAggregate(expression) && { heldCall: expression }),
+  };
 }
 
 /** Maps the same series to the cluster's current groups, which may have split. */

@@ -2,10 +2,10 @@ import { assert, hasWildcard } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   calledName,
-  callOf,
   type Expression,
   fixTime,
   isAggregate,
+  PATH_TAG,
   type SelectItem,
   type SelectStatement,
   seriesIn,
@@ -13,15 +13,16 @@ import {
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
 import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints } from "../functions/aggregates.ts";
-import type { ComputeStep, Plan, ReplicaStep, RowsPlan, SetsOperation, Step } from "../model.ts";
+import type { ComputeStep, Plan, ReplicaStep, RowsPlan, SetsOperation, Source, Step } from "../model.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { tagOperand } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { isCount } from "./clauses.ts";
+import { HeldPlanner } from "./held.ts";
 import { PlannedItems, type Stages } from "./items.ts";
-import { predicateOf, splitByTime } from "./range.ts";
-import { aggregateItems, choiceByTags, semantic, sourceOfDevices } from "./select.ts";
+import { predicateOf, splitByTime, withinRange } from "./range.ts";
+import { aggregateItems, choiceByTags, semantic, sourceOfDevices, timeRangeOf } from "./select.ts";
 
 /** The windows of a query with ALIGN BY TAGS. */
 export interface SetWindows {
@@ -52,6 +53,7 @@ class SetPlanner {
   readonly #byTags: NonNullable<SelectStatement["alignByTags"]>;
   readonly #windows: SetWindows;
   readonly #stages: Stages;
+  readonly #held: HeldPlanner | undefined;
   readonly #isAggregated: boolean;
   /** The time of each set's row, or the item that has it. */
   readonly #rowTime: bigint | { readonly item: number } | undefined;
@@ -63,7 +65,8 @@ class SetPlanner {
     const { alignByTags, having } = statement;
     assert(alignByTags !== undefined, "the statement has ALIGN BY TAGS");
     this.#context = context;
-    this.#statement = statement;
+    this.#held = HeldPlanner.of(statement, context.cluster, context.options);
+    this.#statement = this.#held?.statement ?? statement;
     this.#byTags = alignByTags;
     this.#windows = windows;
     const { subqueries, rowTime } = alignByTags;
@@ -82,6 +85,7 @@ class SetPlanner {
       now,
       calledAs: (name, typed) => (answers.namesAsTyped ? typed : calledName(name, typed)),
       isReadable: () => isPushedDown,
+      held: this.#held,
       where: subqueries && statement.where,
       having,
       decider: undefined,
@@ -96,6 +100,7 @@ class SetPlanner {
     const steps = this.#steps;
     const input = this.#read(subqueries);
     this.#descending = input.descending;
+    this.#hold(input);
     if (countsEmptySets === true) this.#limitSets();
     if (ofRows !== undefined) {
       this.#compute(ofRows.compute);
@@ -108,6 +113,7 @@ class SetPlanner {
         isSparse: true,
       });
     }
+    if (this.#held !== undefined) steps.push(...this.#held.secondsSteps(this.#times));
     if (this.#isAggregated) this.#completeWindows();
     if (compute !== undefined) this.#compute(compute);
     if (pick !== undefined) {
@@ -125,7 +131,7 @@ class SetPlanner {
     const operation = resultOperation(this.#isAggregated, this.#hasWindows, fill.length > 0);
     return {
       ...input,
-      source: { ...input.source, windows },
+      source: { ...(this.#held?.completeSource(input.source, this.#stages.read) ?? input.source), windows },
       steps,
       partitionKey: keys,
       answer: { hasTime, descending, timesOrdered: false, operation },
@@ -160,10 +166,30 @@ class SetPlanner {
     return dropsRows || this.#joinsRows ? undefined : this.#maxRows;
   }
 
+  get #times(): Pick<Source, "range" | "windows"> {
+    const { windows, range } = this.#windows;
+    return { windows, range: intersectRanges(range, timeRangeOf(this.#statement.where, this.#context.options.now)) };
+  }
+
+  /** True if the coordinator holds values. It then needs the rows of each device by themselves, in ascending order. */
+  get #holdsHere(): boolean {
+    return this.#held?.isOnReplicas === false;
+  }
+
+  #hold({ merge }: RowsPlan): void {
+    if (this.#held === undefined) return;
+    const { length } = this.#byTags.keys;
+    this.#steps.push(...this.#held.holdSteps(this.#stages.read, this.#times));
+    if (this.#holdsHere && (merge.by !== "subquery" || merge.keys.length > length))
+      this.#steps.push({ kind: "regroup", keys: length });
+  }
+
   #read(plans: readonly Plan[]): RowsPlan {
-    const { keys, subqueries, pick, reversesSets = false } = this.#byTags;
+    const { subqueries, pick, reversesSets = false } = this.#byTags;
+    const finest = plans[0]?.partitionKey ?? [...this.#byTags.keys, PATH_TAG];
+    const keys = this.#holdsHere && finest !== "device" ? finest : this.#byTags.keys;
     const { read: items, ofRows } = this.#stages;
-    const reduces = ofRows !== undefined || pick !== undefined;
+    const reduces = ofRows !== undefined || pick !== undefined || this.#holdsHere;
     const descending = !reduces && this.#worksDescending;
     if (subqueries === undefined) {
       const windows = reduces ? undefined : this.#windows.windows;
@@ -254,13 +280,6 @@ function canBePushedDown(operand: Expression): boolean {
 function resultOperation(isAggregated: boolean, hasWindows: boolean, isFilled: boolean): ResultSet["operation"] {
   if (hasWindows) return isFilled ? "GROUP_BY_FILL" : "GROUPBYTIME";
   return isAggregated ? "AGGREGATION" : isFilled ? "FILL" : "QUERY";
-}
-
-/** Returns a condition that also requires the time to be in the range. */
-function withinRange(where: Expression | undefined, { from, to }: TimeRange): Expression {
-  const bound = (comparison: ">=" | "<=", value: bigint) =>
-    callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
-  return callOf("and", [bound(">=", from), bound("<=", to), ...(where === undefined ? [] : [where])]);
 }
 
 /** What ALIGN BY TAGS reads from the replicas. */

@@ -3,12 +3,11 @@ import type { ScannedSeries, Series } from "@ringtide/engine";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import type { ResolvedSeries } from "../model.ts";
 import { levelOfNodes } from "../operators/aggregate-columns.ts";
-import { leafSeries } from "../plan/range.ts";
 import { measurementKey } from "../resumed.ts";
 import { comparePaths, filtersEachDevice, isSkipped, seriesBytes } from "../series.ts";
 import type { NamedSeries } from "./alias-schema.ts";
 import { nodesOf, type SeriesPattern } from "./device-paths.ts";
-import { isForWildcards, type ReplicaContext, resolvedAs } from "./resolve.ts";
+import { isForWildcards, neededMeasurements, type ReplicaContext, resolvedAs } from "./resolve.ts";
 import { storedTagOf, tagGroupOf } from "./series-tags.ts";
 
 /**
@@ -55,12 +54,13 @@ export class DeviceKinds {
 
   /** `earlier` has the kinds of an earlier walk with the same selection. */
   constructor(context: ReplicaContext, earlier?: ReadonlyMap<string, DeviceKind>) {
-    const { operation, predicate, tagKeys, resumed } = context.fragment;
+    const { operation, held, tagKeys, resumed } = context.fragment;
     this.#context = context;
     this.byKey = new Map(earlier);
     this.#known = resumed && new Set(resumed.series.map(measurementKey));
     this.#levels = operation.kind === "aggregate" && tagKeys === undefined ? operation.levels : undefined;
-    this.#filtered = filtersEachDevice(context.fragment) ? Array.from(new Set(leafSeries(predicate).flat())) : [];
+    this.#filtered =
+      held !== undefined || filtersEachDevice(context.fragment) ? Array.from(neededMeasurements(context.fragment)) : [];
   }
 
   /**

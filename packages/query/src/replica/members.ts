@@ -8,6 +8,7 @@ import type { Work } from "../work.ts";
 import { paced, sortOrder } from "../work.ts";
 import { type DeviceKind, kindBytes, storedSeries } from "./device-kinds.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { neededMeasurements } from "./resolve.ts";
 import {
   cachedSelection,
   cacheSelection,
@@ -97,7 +98,7 @@ function splitter(
   { reader, fragment, budget }: ReplicaContext,
   used: readonly string[],
 ): (device: string, kind: DeviceKind) => Pick<Member, "kind" | "tags" | "name">[] {
-  const filtered = new Set(leafSeries(fragment.predicate).flat());
+  const filtered = neededMeasurements(fragment);
   const known = new Map<string, DeviceKind>();
   const partOf = (whole: DeviceKind, selected: readonly ResolvedSeries[]): DeviceKind => {
     const key = JSON.stringify([whole.series[0]?.path, whole.selected, selected.map(({ measurement }) => measurement)]);

@@ -1,7 +1,9 @@
 import { type ByteCache, type Compute, hasWildcard, PathPattern, splitSeries } from "@ringtide/common";
 import type { BlockCounts, EngineReader, Series } from "@ringtide/engine";
+import { seriesIn } from "@ringtide/sql";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
+import { OWN_SERIES } from "../held-model.ts";
 import type { DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
 import { leafSeries } from "../plan/range.ts";
@@ -125,13 +127,20 @@ function matching(text: string, reader: ReplicaContext["reader"]): Iterable<Seri
   return series === undefined ? [] : [series];
 }
 
-/** Returns the device's selected series, followed by those that only the predicate reads. */
+/** The measurements that are read from each selected device, for its filter or for the arguments of its aggregates. */
+export function neededMeasurements({ predicate, held }: Fragment): Set<string> {
+  if (held === undefined) return new Set(leafSeries(predicate).flat());
+  const paths = [held.where, ...held.inputs.values()].flatMap(seriesIn);
+  return new Set(paths.map(({ text }) => text).filter((text) => text !== OWN_SERIES));
+}
+
+/** Returns the device's selected series, followed by its other `neededMeasurements`. */
 export function withFilterSeries(
   part: DeviceSeries,
   fragment: Fragment,
   reader: ReplicaContext["reader"],
 ): ResolvedSeries[] {
-  const named = new Set(leafSeries(fragment.predicate).flat());
+  const named = neededMeasurements(fragment);
   for (const { measurement } of part.series) named.delete(measurement);
   const others = [...named].flatMap((name) => reader.schema.find(part.device, name) ?? []);
   return [...part.series, ...others.map((series) => resolvedAs(series, [], fragment))];

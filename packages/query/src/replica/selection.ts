@@ -4,7 +4,6 @@ import type { Series } from "@ringtide/engine";
 import type { LastNames } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { DeviceSeries, ResolvedSeries } from "../model.ts";
-import { leafSeries } from "../plan/range.ts";
 import { isInPart } from "../resumed.ts";
 import { comparePaths, filtersEachDevice } from "../series.ts";
 import type { TagSet } from "../set-batch.ts";
@@ -12,6 +11,7 @@ import { choiceKey } from "../wire/fragment.ts";
 import { type DeviceKind, DeviceKinds, kindBytes } from "./device-kinds.ts";
 import { DevicePaths, deviceOrderOf } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { neededMeasurements } from "./resolve.ts";
 import type { TagPositions } from "./series-tags.ts";
 import type { ChosenDevices } from "./tag-choice.ts";
 import { chosenAmong, chosenAtOnce, chosenDevices } from "./tag-index.ts";
@@ -62,7 +62,7 @@ export function selectionKey({ reader, fragment }: ReplicaContext): string {
     fragment.visible,
     choiceKey(fragment),
     filtersEachDevice(fragment),
-    leafSeries(fragment.predicate),
+    Array.from(neededMeasurements(fragment)),
     fragment.numbersSeries,
     fragment.hasProperties,
     fragment.tagKeys,

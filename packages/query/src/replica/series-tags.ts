@@ -1,6 +1,6 @@
 import { nameOfNode, tagOfNode } from "@ringtide/common";
 import type { SchemaView, Series } from "@ringtide/engine";
-import { DEVICE_TAG } from "@ringtide/sql";
+import { DEVICE_TAG, PATH_TAG } from "@ringtide/sql";
 import { type Column, DataType, presenceBytes, setBit } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import { DOT, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
@@ -20,6 +20,7 @@ const COLON = 58;
 /** The value of one tag. It does not split the path, so it suits a walk over a fleet. */
 export function tagOf(tagged: Tagged, key: string): string | undefined {
   const { device, tags } = tagged;
+  if (key === PATH_TAG) return device;
   if (key === DEVICE_TAG) return tagOf(tagged, "device") ?? (isInTree(device) ? device : undefined);
   const stored = tags?.get(key);
   if (stored !== undefined || !device.includes(":")) return stored;

@@ -7,6 +7,7 @@ import type { FillRule } from "../fill-rule.ts";
 import type { Fragment, Operation, PathTags, ReplicaStep, RowsPlan, SetsOperation } from "../model.ts";
 import type { Resumed } from "../resumed.ts";
 import type { WindowSpec } from "../window-spec.ts";
+import { readHeld, writeHeld } from "./held.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 import { decodeMessage, encodeSeries } from "./message.ts";
 import { readPredicate, writePredicate } from "./predicate.ts";
@@ -356,8 +357,11 @@ const SEARCH_KINDS = ["tag", "path", "type", "template", "terms"] as const satis
 const NEEDS_POINT = 1;
 /** `PathTags` follows the other properties. Requires cluster version 4. */
 const HAS_PATH_TAGS = 2;
-/** `Resumed` follows all other properties. Requires cluster version 4. */
+/** `Resumed` follows `PathTags`. Requires cluster version 4. */
 const IS_RESUMED = 4;
+/** `HeldAggregation` and `onlyLastBefore` follow `Resumed`. They require cluster version 5. */
+const HAS_HELD = 8;
+const LOOKS_BACK = 16;
 
 /** The flags of `PathTags`. */
 const FILTERS_DEVICES = 1;
@@ -365,15 +369,22 @@ const HAS_TYPES = 2;
 /** Requires cluster version 5. */
 const HAS_SKIPPED = 4;
 
-type Properties = AskedProperties & Pick<Fragment, "pathTags" | "resumed">;
+type Properties = AskedProperties & Pick<Fragment, "pathTags" | "resumed" | "held" | "onlyLastBefore">;
 
-function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys, pathTags, resumed }: Properties): void {
+function writeProperties(out: ByteWriter, properties: Properties): void {
+  const { search, needsPoint, tagKeys, pathTags, resumed, held, onlyLastBefore } = properties;
   writeOptional(out, search, (one) => writeSearch(out, one));
-  const added = (pathTags === undefined ? 0 : HAS_PATH_TAGS) + (resumed === undefined ? 0 : IS_RESUMED);
+  const added =
+    (pathTags === undefined ? 0 : HAS_PATH_TAGS) +
+    (resumed === undefined ? 0 : IS_RESUMED) +
+    (held === undefined ? 0 : HAS_HELD) +
+    (onlyLastBefore === undefined ? 0 : LOOKS_BACK);
   out.u8((needsPoint === true ? NEEDS_POINT : 0) + added);
   writeList(out, tagKeys ?? [], (key) => out.text(key));
   if (pathTags !== undefined) writePathTags(out, pathTags);
   if (resumed !== undefined) writeResumed(out, resumed);
+  if (held !== undefined) writeHeld(out, held);
+  if (onlyLastBefore !== undefined) out.i64(onlyLastBefore);
 }
 
 function writePathTags(out: ByteWriter, pathTags: PathTags): void {
@@ -401,6 +412,8 @@ function readProperties(input: ByteReader): Properties {
     ...(tagKeys.length > 0 && { tagKeys }),
     ...((flags & HAS_PATH_TAGS) !== 0 && { pathTags: readPathTags(input) }),
     ...((flags & IS_RESUMED) !== 0 && { resumed: readResumed(input) }),
+    ...((flags & HAS_HELD) !== 0 && { held: readHeld(input) }),
+    ...((flags & LOOKS_BACK) !== 0 && { onlyLastBefore: input.i64() }),
   };
 }
 

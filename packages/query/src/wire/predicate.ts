@@ -89,7 +89,7 @@ const EXPRESSION_KINDS: readonly ReturnType<typeof entryOf>["kind"][] = ["compar
 const MAX_EXPRESSION_DEPTH = 1_001;
 
 /** Writes an expression in postfix order. Its time expressions must already be resolved. */
-function writeExpression(out: ByteWriter, expression: Expression): void {
+export function writeExpression(out: ByteWriter, expression: Expression): void {
   writeList(out, inputsFirst(expression), (node) => {
     writeChoice(out, NODES, node.kind);
     if (node.kind === "constant") {
@@ -116,7 +116,7 @@ interface Part {
 }
 
 /** Reads an expression. `operands` supplies its series names, for error messages. */
-function readExpression(input: ByteReader, operands: readonly (readonly string[])[]): Expression {
+export function readExpression(input: ByteReader, operands: readonly (readonly string[])[]): Expression {
   const parts: Part[] = [];
   let series = 0;
   readList(input, 1, () => {

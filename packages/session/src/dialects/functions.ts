@@ -15,4 +15,4 @@ export const FUNCTIONS_0_13: ReadonlySet<string> = new Set([
 ]);
 
 /** IoTDB 1 has none of the newer functions built in. */
-export const FUNCTIONS_1: ReadonlySet<string> = new Set(CALLED.filter((name) => entryOf(name).isNewer !== true));
+export const FUNCTIONS_1: ReadonlySet<string> = new Set(CALLED.filter((name) => entryOf(name).since === undefined));

@@ -1,4 +1,7 @@
+import type { FEATURES } from "@ringtide/common";
 import type { TypeName, TypeSet } from "../data-types.ts";
+
+export type Feature = keyof typeof FEATURES;
 
 /** A named parameter of a function: `top_k(s, 'k'='2')`. Its value is always written as a string. */
 export interface ParameterEntry {
@@ -13,8 +16,8 @@ export interface ParameterEntry {
   readonly repeats?: true;
   /** The value is a number of ticks, which may be fractional. As a positional argument, it may be a duration. */
   readonly isDuration?: true;
-  /** Nodes without the feature `tagSets` do not know the parameter. */
-  readonly isNewer?: true;
+  /** Nodes without this feature do not know the parameter. */
+  readonly since?: Feature;
 }
 
 /** The unit of time of a rate or an area. The minimum is a nanosecond at the coarsest precision. */
@@ -24,9 +27,11 @@ export const UNIT = { kind: "number", isDuration: true, least: 0.000001, most: 1
 export interface FunctionEntry {
   /**
    * `condition`: a keyword operator, such as AND, IN or CASE. `row`: a scalar function, which needs only one row.
-   * `neighbours`: also needs preceding rows. `choice`: selects points from the whole series.
+   * `neighbours`: also needs preceding rows. `choice`: selects points from the whole series. `held`: `locf`.
    */
-  readonly kind: "comparison" | "condition" | "row" | "neighbours" | "choice" | "aggregate";
+  readonly kind: "comparison" | "condition" | "row" | "neighbours" | "choice" | "held" | "aggregate";
+  /** For an aggregate of held values: whether it reads the intervals in which they hold, or the steps of a counter. */
+  readonly reads?: "intervals" | "steps";
   /** Orders the functions of one kind in lists, and identifies them in messages between nodes. Never change it. */
   readonly number: number;
   readonly takes: readonly TypeSet[];
@@ -39,8 +44,8 @@ export interface FunctionEntry {
   readonly parameters?: Readonly<Record<string, ParameterEntry>>;
   /** The parameter that may also be written as the last argument, without its name: `percentile(s, 95)`. */
   readonly positional?: string;
-  /** Nodes without the feature `tagSets` do not know the function. */
-  readonly isNewer?: true;
+  /** Nodes without this feature do not know the function. */
+  readonly since?: Feature;
   /** `input`: the type of the first input. */
   readonly result: TypeName | "input" | ResultRule;
   /** A short description for docs/functions.md. Operators have none. */

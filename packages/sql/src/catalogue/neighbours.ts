@@ -1,8 +1,8 @@
 import { ANYTHING, NUMBERS } from "../data-types.ts";
 import { type FunctionEntries, UNIT } from "./entry.ts";
 
-const unit = { ...UNIT, default: "1", isNewer: true } as const;
-const ignoreDecreases = { kind: "boolean", default: "false", isNewer: true } as const;
+const unit = { ...UNIT, default: "1", since: "tagSets" } as const;
+const ignoreDecreases = { kind: "boolean", default: "false", since: "tagSets" } as const;
 
 /** Functions that also use preceding points. They skip rows in which their input is null. */
 export const NEIGHBOUR_FUNCTIONS = {
@@ -71,7 +71,7 @@ export const NEIGHBOUR_FUNCTIONS = {
   moving_average: {
     kind: "neighbours",
     number: 7,
-    isNewer: true,
+    since: "tagSets",
     takes: [NUMBERS],
     parameters: { points: { kind: "whole number", least: 1, most: 100_000 } },
     positional: "points",
@@ -82,7 +82,7 @@ export const NEIGHBOUR_FUNCTIONS = {
   cumulative_sum: {
     kind: "neighbours",
     number: 8,
-    isNewer: true,
+    since: "tagSets",
     takes: [NUMBERS],
     result: "DOUBLE",
     about: "sum of the values so far",

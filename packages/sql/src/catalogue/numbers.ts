@@ -2,7 +2,7 @@ import { NUMBERS, WHOLE_NUMBERS } from "../data-types.ts";
 import type { FunctionEntries } from "./entry.ts";
 
 const ofNumber = { kind: "row", takes: [NUMBERS], result: "DOUBLE" } as const;
-const ofTwo = { ...ofNumber, takes: [NUMBERS, NUMBERS], isNewer: true } as const;
+const ofTwo = { ...ofNumber, takes: [NUMBERS, NUMBERS], since: "tagSets" } as const;
 
 export const NUMBER_FUNCTIONS = {
   abs: { ...ofNumber, number: 6, result: "input", about: "absolute value", example: "abs(s)" },
@@ -39,5 +39,5 @@ export const NUMBER_FUNCTIONS = {
     about: "angle of the point (x, y) in radians, with y as the first argument",
     example: "atan2(s, 2)",
   },
-  log2: { ...ofNumber, number: 47, isNewer: true, about: "base-2 logarithm", example: "log2(s)" },
+  log2: { ...ofNumber, number: 47, since: "tagSets", about: "base-2 logarithm", example: "log2(s)" },
 } as const satisfies FunctionEntries;

@@ -22,7 +22,10 @@ import { MEASUREMENTS, type RandomData, randomValue } from "./random-series.ts";
 
 /* Generates queries that put each function of the catalog into each position of a SELECT. */
 
-export const FUNCTIONS: readonly FunctionName[] = [...new Set([...OF_ROWS, ...CALLED])];
+export const FUNCTIONS: readonly FunctionName[] = [...new Set([...OF_ROWS, ...CALLED])].filter(
+  // Held values have a model of their own.
+  (name) => entryOf(name).kind !== "held" && entryOf(name).reads === undefined,
+);
 
 const DEVICES = ["root.a.d1", "root.b.d1"];
 

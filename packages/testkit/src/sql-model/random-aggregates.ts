@@ -10,8 +10,11 @@ import { ingredients, isCondition, isSelectable, type Subject, until } from "./s
 const COLLECTED: readonly FunctionName[] = ["count_if", "count_time", "max_by", "min_by"];
 const RANKED: readonly TypeName[] = ["INT32", "INT64", "FLOAT", "DOUBLE", "STRING", "DATE", "TIMESTAMP"];
 
+/** Aggregates of held values have a model of their own. */
+const OF_POINTS = AGGREGATES.filter((name) => entryOf(name).reads === undefined);
+
 function namesFor(joinsLevels: boolean): readonly FunctionName[] {
-  return joinsLevels ? AGGREGATES.filter((name) => !COLLECTED.includes(name)) : AGGREGATES;
+  return joinsLevels ? OF_POINTS.filter((name) => !COLLECTED.includes(name)) : OF_POINTS;
 }
 
 function takes(name: FunctionName, type: TypeName): boolean {

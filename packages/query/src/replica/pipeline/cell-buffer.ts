@@ -40,8 +40,9 @@ export class CellBuffer {
   aggregationOf(shape: AggregatedShape): Aggregation {
     let aggregation = this.aggregations.get(shape);
     if (aggregation === undefined) {
-      const calls = shape.aggregates.map(({ name, series, type }) => ({ name, inputs: [series], type }));
-      const types = shape.series.slice(0, shape.selected).map(({ type }) => type);
+      const calls =
+        shape.held?.calls ?? shape.aggregates.map(({ name, series, type }) => ({ name, inputs: [series], type }));
+      const types = shape.held?.types ?? shape.series.slice(0, shape.selected).map(({ type }) => type);
       const accumulators = new Accumulators(calls, types, (bytes, advice) => {
         this.sizeBytes += bytes;
         this.valueBytes += bytes;

@@ -1,4 +1,5 @@
 /* Translates the released `raw`, `aggregate` and `sets` fragments into the one plan that replicas run. */
+
 import { RingtideError } from "@ringtide/common";
 import { DataType, rowNumbers } from "@ringtide/tsfile";
 import { needsAllPoints } from "../../functions/aggregates.ts";
@@ -24,6 +25,7 @@ import { seriesToRead } from "../series-list.ts";
 import { checkFilterTypes } from "../series-types.ts";
 import { gridOf } from "./cell-buffer.ts";
 import { DevicesEncoder, RowsEncoder, SetsEncoder } from "./encoders.ts";
+import { heldInputsOf } from "./held-inputs.ts";
 import type { Encoder, PartitionedList, Pivot, PlannedShape, ReplicaPlan } from "./model.ts";
 import { maxMessageBytes } from "./pass.ts";
 import { compileShape, isOneDevice, kindOf, type Shape } from "./shapes.ts";
@@ -53,6 +55,7 @@ async function selectSeries(context: ReplicaContext, operation: RawOperation | A
   const listsSeries = fragment.streamsDevices !== true && (levels === undefined || alignsDevices);
   const read = listsSeries ? await seriesToRead(context) : await findDevices(context);
   if (fragment.predicate !== undefined) await checkFilterTypes(context, read);
+  if (fragment.held !== undefined) await checkHeldTypes(context, basePlan(context, operation), read);
   const series = "kinds" in read ? namedSeriesOf(read) : read;
 
   if (operation.kind === "aggregate" && levels !== undefined) {
@@ -77,6 +80,19 @@ async function selectSeries(context: ReplicaContext, operation: RawOperation | A
   return { named: series, plan: () => listedDevicesPlan(context, operation, list) };
 }
 
+/** The coordinator can skip series of unsuitable types only before the first message. */
+async function checkHeldTypes(
+  context: ReplicaContext,
+  { shapeOf }: Pick<ReplicaPlan, "shapeOf">,
+  read: FoundDevices | readonly ResolvedSeries[],
+): Promise<void> {
+  const { pacer } = context;
+  for (const part of "kinds" in read ? read.kinds : await byDevice(pacer, read)) {
+    if (pacer.isDue) await pacer.pace();
+    shapeOf("device" in part ? kindOfDevice(context, part.series) : part);
+  }
+}
+
 /** GROUP BY LEVEL names only the series that determine its columns: the first of each level name, type and patterns. */
 async function firstOfEachLevel(
   { fragment, budget, pacer }: ReplicaContext,
@@ -99,7 +115,7 @@ async function firstOfEachLevel(
 
 /** Adds the series that the filter of each device reads. */
 function kindOfDevice({ fragment, reader }: ReplicaContext, series: readonly ResolvedSeries[]): DeviceKind {
-  if (fragment.predicate === undefined) return kindOf(series);
+  if (fragment.predicate === undefined && fragment.held === undefined) return kindOf(series);
   const { device } = series[0] as ResolvedSeries;
   return kindOf(withFilterSeries({ device, series }, fragment, reader), series.length);
 }
@@ -187,7 +203,10 @@ function basePlan(context: ReplicaContext, operation: RawOperation | AggregateOp
   const isRaw = operation.kind === "raw";
   const aggregates = isRaw ? undefined : aggregatesOf(operation.items, operation.levels !== undefined);
   return {
-    shapeOf: shapeCache((kind) => withOwnColumns(compileShape(context, kind, fragment.predicate), aggregates?.(kind))),
+    shapeOf: shapeCache((kind) => {
+      const shape = withOwnColumns(compileShape(context, kind, fragment.predicate), aggregates?.(kind));
+      return { ...shape, held: heldInputsOf(fragment, kind.series, shape.aggregates) };
+    }),
     aggregation: isRaw ? undefined : { grid: gridOf(fragment), keepsEmptyWindows: true, pivot: undefined },
     maxPartitionRows: isRaw ? operation.offset + (operation.limit ?? UNLIMITED) : UNLIMITED,
     maxRows: UNLIMITED,
@@ -275,8 +294,12 @@ function seriesPlan(
   const columns = aggregateColumns(operation.items, series, false);
   const ofSeries = Map.groupBy(columns.keys(), (at) => series[(columns[at] as AggregateColumn).series]);
   const columnsOf = (kind: DeviceKind): number[] =>
-    plan.shapeOf(kind).aggregates.map(({ name, series: at }) => {
-      return ofSeries.get(kind.series[at])?.find((column) => columns[column]?.name === name) ?? -1;
+    plan.shapeOf(kind).aggregates.map(({ name, item, series: at }) => {
+      return (
+        ofSeries
+          .get(kind.series[at])
+          ?.find((column) => columns[column]?.name === name && columns[column].item === item) ?? -1
+      );
     });
   return pivotedPlan(context, plan, list, columns, { columnsOf, allLists: undefined });
 }
@@ -337,7 +360,13 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
     // A series that was created after the query began may have no column.
     sources.delete(-1);
     const outputs = Array.from(sources, ([column, source]) => ({ column, source })).sort((a, b) => a.column - b.column);
-    return { ...compileShape(context, kind, fragment.predicate), aggregates: aggregates ?? [], layout, outputs };
+    return {
+      ...compileShape(context, kind, fragment.predicate),
+      aggregates: aggregates ?? [],
+      layout,
+      outputs,
+      held: heldInputsOf(fragment, kind.series, aggregates),
+    };
   });
   // The coordinator can skip series of unsuitable types only before the first message.
   for (const kind of members.distinctKinds) {
@@ -363,7 +392,7 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
     aggregation: partialsOf && { grid: gridOf(fragment), keepsEmptyWindows: false, pivot: undefined },
     maxPartitionRows: mostRows,
     maxRows: UNLIMITED,
-    needsOnlyLast: isLast && fragment.predicate === undefined,
+    needsOnlyLast: isLast && fragment.predicate === undefined && fragment.held === undefined,
   };
   return { named, seriesCount: members.seriesCount, plan: () => plan };
 }

@@ -1,4 +1,5 @@
 /* The source of the pipeline: scans devices, aligns them by time where the query needs that, and filters their rows. */
+
 import { assert } from "@ringtide/common";
 import type { LastVisitor, ScanBatch, ScanRequest, StatisticsBatch } from "@ringtide/engine";
 import {
@@ -13,6 +14,8 @@ import {
 import { projectColumns } from "../../columns.ts";
 import { mergeByTime } from "../../operators/merge.ts";
 import type { ReplicaContext, ScanContext } from "../resolve.ts";
+import { scanHeld } from "./held-scan.ts";
+import { scanWithLookBack } from "./look-back.ts";
 import type { AlignedDevices, FilteredBatch, Shape, TagLookup } from "./shapes.ts";
 
 /** Batches and hints identify a device by its position in `paths`. */
@@ -26,8 +29,11 @@ export interface DeviceScan
 
 /** Yields the rows that pass the filter, with a column for each selected series. See `EngineReader.scan`. */
 export function scanDevices(context: ScanContext, scan: DeviceScan): AsyncGenerator<FilteredBatch | StatisticsBatch> {
+  const { held, onlyLastBefore } = context.fragment;
+  if (held !== undefined) return scanHeld(context, scan, held);
   const { aligned, filter } = scan.shapes[0] ?? {};
   const request = requestOf(context, scan);
+  if (onlyLastBefore !== undefined && aligned === undefined) return scanWithLookBack(context, request, onlyLastBefore);
   const batches = aligned === undefined ? context.reader.scan(request) : alignByTime(context, aligned, request);
   return filter === undefined ? batches : filterBatches(batches, scan);
 }

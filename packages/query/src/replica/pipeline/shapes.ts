@@ -19,12 +19,15 @@ import { tagOperand } from "../../set-batch.ts";
 import { type DeviceKind, storedSeries } from "../device-kinds.ts";
 import { filteredTags } from "../members.ts";
 import type { ScanContext } from "../resolve.ts";
+import type { HeldInputs } from "./held-inputs.ts";
 
 /** Devices with the same series share a shape, whatever their partitions, so that a scan returns them in one batch. */
 export interface Shape extends DeviceKind {
   readonly filter: RowFilter | undefined;
   /** Set if the series belong to several devices. Their rows are aligned by time, and count as those of one device. */
   readonly aligned: AlignedDevices | undefined;
+  /** Set for aggregates of held values, which replace `filter`. */
+  readonly held?: HeldInputs | undefined;
 }
 
 export interface AlignedDevices {
@@ -162,6 +165,11 @@ class RowFilter {
     const passing = findRows(batch.runs, mask);
     return passing.rows.length === 0 ? undefined : copyRows(projectColumns(batch, this.#selected), passing);
   }
+}
+
+/** Returns the rows of the runs whose mask byte is 1. */
+export function maskedRows(batch: ColumnBatch & { readonly runs: Runs }, mask: Uint8Array): FilteredBatch {
+  return copyRows(batch, findRows(batch.runs, mask));
 }
 
 export function rowsInRuns({ count, from, to }: Runs): number {

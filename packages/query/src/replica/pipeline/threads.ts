@@ -38,7 +38,7 @@ export async function aggregateOnThreads(
   const { threads, reader, pacer } = context;
   const { buffer } = target;
   const { aligned, filter, selected } = scan.shapes[0] as AggregatedShape;
-  if (threads === undefined) return false;
+  if (threads === undefined || context.fragment.held !== undefined) return false;
   // A thread has neither the paths nor the schema, so it knows no tags.
   if (filter !== undefined && filter.tagKeys.length > 0) return false;
   for (const shape of new Set(scan.shapes)) {

@@ -1,0 +1,78 @@
+/* Rewrites the functions of held values into series with a `Holding`, which are then read like any others. */
+
+import { RingtideError } from "@ringtide/common";
+import {
+  type Call,
+  callsIn,
+  type Expression,
+  entryOf,
+  type Holding,
+  isChoice,
+  mapSeries,
+  nodesOfTarget,
+  type PathText,
+  seriesIn,
+} from "@ringtide/sql";
+
+/** How `locf` holds a value by default. */
+export const LATEST_VALUE: Holding = { kind: "value", maxAge: Number.POSITIVE_INFINITY, rollover: 0 };
+
+export function isHeldAggregate(expression: Expression): boolean {
+  return expression.kind === "call" && entryOf(expression.function).reads !== undefined;
+}
+
+/** Replaces `locf`, and the series in the arguments of aggregates over held values. Throws SQL_SEMANTIC for misuse. */
+export function withHeldSeries(expression: Expression): Expression {
+  if (expression.kind !== "call") return expression;
+  if (expression.function === "locf") {
+    const holding = { ...holdingOf(expression), shownParameters: expression.shownParameters ?? [] };
+    return { kind: "series", path: { ...onlySeriesOf(expression), holding } };
+  }
+  const inputs = expression.inputs.map(withHeldSeries);
+  if (!isHeldAggregate(expression)) return { ...expression, inputs };
+  checkArgument(expression);
+  const own = holdingOf(expression);
+  const held = (path: PathText): PathText => {
+    const maxAge = Math.min(own.maxAge, path.holding?.maxAge ?? own.maxAge);
+    return { ...path, holding: { ...path.holding, ...own, maxAge, isPerDevice: true } };
+  };
+  return { ...expression, inputs: inputs.map((input) => mapSeries(input, held)) };
+}
+
+/** Lets the series that `locf` does not name hold too. Column names do not show that. */
+export function withAllSeriesHeld(expression: Expression): Expression {
+  return mapSeries(withHeldSeries(expression), (path) => ({ holding: LATEST_VALUE, ...path }));
+}
+
+function holdingOf({ function: name, parameters }: Call): Holding {
+  return {
+    kind: entryOf(name).reads === "steps" ? "step" : "value",
+    maxAge: Math.floor(Number(parameters?.get("maxAge") ?? LATEST_VALUE.maxAge)),
+    rollover: Number(parameters?.get("rollover") ?? 0),
+  };
+}
+
+function onlySeriesOf({ function: name, inputs: [input] }: Call): PathText {
+  if (input?.kind === "series" && input.path.isTag !== true) return input.path;
+  const fill = name === "locf" ? ". To repeat an aggregate in empty windows, use FILL(previous)" : "";
+  throw new RingtideError(
+    "SQL_SEMANTIC",
+    `${name} takes a series: write ${name}(a) * 2 + ${name}(b) instead of ${name}(a * 2 + b)${fill}`,
+  );
+}
+
+function checkArgument(call: Call): void {
+  const name = call.function;
+  if (entryOf(name).reads === "steps") onlySeriesOf(call);
+  if (seriesIn(call).every(({ isTag }) => isTag === true))
+    throw new RingtideError("SQL_SEMANTIC", `${name} needs a series: ${entryOf(name).example}`);
+  const other = callsIn(call).find((inner) => isChoice(inner.function));
+  if (other !== undefined)
+    throw new RingtideError("SQL_SEMANTIC", `${name} cannot contain ${other.function}: compute that in a subquery`);
+}
+
+/** Divides a path or pattern into its last node and the text before that, including the dot. */
+export function splitLastNode(path: string): { readonly parent: string; readonly name: string } {
+  const name = nodesOfTarget(path).at(-1) ?? "";
+  return { parent: path.slice(0, path.length - name.length), name };
+}

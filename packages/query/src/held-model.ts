@@ -1,0 +1,36 @@
+/* The parts of a plan that concern held values. The README explains how they are computed. */
+
+import type { TimeRange } from "@ringtide/engine";
+import type { Expression } from "@ringtide/sql";
+import type { WindowSpec } from "./window-spec.ts";
+
+/** What the timeline of a query depends on, besides its range and windows. */
+export interface TimelineRules {
+  /** No value holds beyond this time. */
+  readonly now: bigint;
+  /** True if the rows must cover the whole range, each with the length of its interval. */
+  readonly hasIntervals: boolean;
+  /** The times at which a condition on the time may change its result, in ascending order. */
+  readonly cuts: readonly bigint[];
+}
+
+export interface TimelineSpec extends TimelineRules {
+  readonly range: TimeRange;
+  readonly windows: WindowSpec | undefined;
+}
+
+/** Tells a replica to aggregate held values. Requires the feature `heldValues`. */
+export interface HeldAggregation extends TimelineRules {
+  /** Replaces the predicate. Its series are measurements, and it filters each device separately. */
+  readonly where: Expression | undefined;
+  /** The argument of each item that aggregates held values. Its series are measurements, or OWN_SERIES. */
+  readonly inputs: ReadonlyMap<number, Expression>;
+}
+
+/** In an argument, stands for each series that the item's pattern matches. */
+export const OWN_SERIES = "";
+
+/** The item of the column that has the length of each row's interval, in ticks. */
+export const LENGTH_ITEM = -2;
+/** The item of the column that is true for the rows with a point, and false for those that only begin an interval. */
+export const POINT_ITEM = -3;

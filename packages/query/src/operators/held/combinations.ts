@@ -1,0 +1,78 @@
+/*
+ * An expression normally has a column for each combination of its operands' series. The argument of an aggregate over
+ * held values combines only series of the same device instead, so that the results of a level can be added up.
+ */
+
+import { hasWildcard } from "@ringtide/common";
+import type { PathText } from "@ringtide/sql";
+import { DataType } from "@ringtide/tsfile";
+import { combinationsOf } from "../../expressions/combinations.ts";
+import { splitLastNode } from "../../expressions/held.ts";
+import type { RowColumn } from "../../model.ts";
+
+export type ReadColumn = RowColumn & { readonly at: number };
+
+/** The operands whose paths differ only in their last nodes, and their columns by device and measurement. */
+interface Siblings {
+  readonly operands: readonly number[];
+  readonly devices: Map<string, Map<string, ReadColumn[]>>;
+}
+
+/** `lists` has the columns of each path. A device that lacks a series gets a missing column for it. */
+export function* combinationsByDevice(
+  paths: readonly PathText[],
+  lists: readonly (readonly ReadColumn[])[],
+): Generator<readonly ReadColumn[]> {
+  const groups = Map.groupBy(paths.keys(), (at) => deviceOf(paths[at] as PathText, paths[at]?.text ?? ""));
+  const choices = Array.from(groups.values(), (operands) =>
+    Array.from(choicesOf(siblingsOf(operands, paths, lists), paths)),
+  );
+  for (const chosen of combinationsOf(choices)) yield Object.assign([], ...chosen) as ReadColumn[];
+}
+
+function deviceOf({ isTag }: PathText, path: string): string {
+  return isTag === true ? "" : splitLastNode(path).parent;
+}
+
+function siblingsOf(
+  operands: readonly number[],
+  paths: readonly PathText[],
+  lists: readonly (readonly ReadColumn[])[],
+): Siblings {
+  const devices: Siblings["devices"] = new Map();
+  for (const operand of operands)
+    for (const column of lists[operand] ?? []) {
+      const path = paths[operand] as PathText;
+      const device = deviceOf(path, column.key);
+      const ofDevice = devices.get(device) ?? new Map<string, ReadColumn[]>();
+      // Each match of a wildcard is a separate choice, whereas all exact names belong to every choice.
+      const match = path.isTag !== true && hasWildcard(splitLastNode(path.text).name) ? column.key : "";
+      const columns = ofDevice.get(match) ?? [];
+      columns[operand] = column;
+      devices.set(device, ofDevice.set(match, columns));
+    }
+  return { operands, devices };
+}
+
+/** Yields arrays that have columns only at the positions of the siblings. */
+function* choicesOf({ operands, devices }: Siblings, paths: readonly PathText[]): Generator<ReadColumn[]> {
+  for (const [device, matches] of devices)
+    for (const [match, columns] of matches) {
+      if (match === "" && matches.size > 1) continue;
+      const choice: ReadColumn[] = [];
+      for (const operand of operands) {
+        const key = device + splitLastNode(paths[operand]?.text ?? "").name;
+        const missing = {
+          name: key,
+          key,
+          type: DataType.DOUBLE,
+          aggregate: undefined,
+          item: -1,
+          at: -1,
+          isMissing: true,
+        };
+        choice[operand] = columns[operand] ?? matches.get("")?.[operand] ?? missing;
+      }
+      yield choice;
+    }
+}

@@ -1,0 +1,127 @@
+/* Computes one column for the rows of a timeline: the held values of a series, or the steps of a counter. */
+
+import type { Holding } from "@ringtide/sql";
+import {
+  type Column,
+  columnFromValues,
+  concatColumns,
+  DataType,
+  hasBit,
+  presenceBytes,
+  rowsOf,
+  setBit,
+  type TimeVector,
+  takeColumn,
+  type Value,
+  valueAt,
+} from "@ringtide/tsfile";
+import type { Hold } from "../../functions/accumulator.ts";
+import { doublesOf, halvesOf, remainderAt } from "../../functions/numbers.ts";
+import { INSERTED, type TimelineRows } from "./timeline.ts";
+
+/** Carries the last point of each slot from one batch to the next. */
+export class HeldSeries {
+  readonly #holding: Holding;
+  readonly #now: bigint;
+  readonly #charge: Hold;
+  readonly #values: (Value | undefined)[] = [];
+  readonly #bases: bigint[] = [];
+  readonly #offsets: number[] = [];
+
+  /** `charge` is told the memory of the texts that are carried. */
+  constructor(holding: Holding, now: bigint, charge: Hold) {
+    this.#holding = holding;
+    this.#now = now;
+    this.#charge = charge;
+  }
+
+  reset(slot: number): void {
+    this.#carry(slot, undefined, 0n, Number.NEGATIVE_INFINITY);
+  }
+
+  /** Takes rows that precede the range. */
+  addEarlier(input: Column, { base, offsets }: TimeVector, slot: number, from: number, to: number): void {
+    let row = to - 1;
+    while (row >= from && !hasBit(input.present, row)) row--;
+    if (row >= from) this.#carry(slot, valueAt(input, row) as Value, base, offsets[row] as number);
+  }
+
+  /** A slot must have at most one run. */
+  columnFor(input: Column, timeline: TimelineRows): Column {
+    const carried: (Value | undefined)[] = [undefined];
+    for (const slot of timeline.runs.ids) carried.push(this.#values[slot]);
+    const values = concatColumns([input, columnFromValues(input.type, carried)]);
+    const found = this.#findRows(input, timeline);
+    if (this.#holding.kind === "value") return takeColumn(values, found);
+    return stepsOf(values, found, timeline, this.#holding.rollover);
+  }
+
+  /**
+   * Returns for each row the position of the value that holds. For the point of a counter, that is the value before it.
+   * The rows of the input are followed by a null, and then by the carried value of each run.
+   */
+  #findRows(input: Column, { rows, times: { base, offsets }, sources, lengths, runs }: TimelineRows): Uint32Array {
+    const { maxAge } = this.#holding;
+    const isCounter = this.#holding.kind === "step";
+    const { present } = input;
+    const now = Number(this.#now - base);
+    const none = rowsOf(input);
+    const found = new Uint32Array(rows);
+    for (let run = 0; run < runs.count; run++) {
+      const slot = runs.ids[run] as number;
+      const carriedBase = this.#bases[slot] as bigint;
+      let latest = none + 1 + run;
+      let since = (this.#offsets[slot] as number) + (carriedBase === base ? 0 : Number(carriedBase - base));
+      for (let row = runs.from[run] as number, end = runs.to[run] as number; row < end; row++) {
+        const source = sources[row] as number;
+        const time = offsets[row] as number;
+        if (source !== INSERTED && hasBit(present, source)) {
+          found[row] = isCounter ? (time - since <= maxAge ? latest : none) : source;
+          latest = source;
+          since = time;
+        } else {
+          // Otherwise another series' point at the moment of expiry would decide whether a window has an increase.
+          const until = time + (isCounter ? 1 : (lengths[row] as number));
+          found[row] = until - since <= maxAge && until <= now ? latest : none;
+        }
+      }
+      if (latest < none) this.#carry(slot, valueAt(input, latest) as Value, base, since);
+    }
+    return found;
+  }
+
+  #carry(slot: number, value: Value | undefined, base: bigint, offset: number): void {
+    const addedBytes = textBytesOf(value) - textBytesOf(this.#values[slot]);
+    this.#values[slot] = value;
+    this.#bases[slot] = base;
+    this.#offsets[slot] = offset;
+    if (addedBytes !== 0) this.#charge(addedBytes);
+  }
+}
+
+function textBytesOf(value: Value | undefined): number {
+  return typeof value === "string" ? 2 * value.length : 0;
+}
+
+/** The step is 0 at a first point, and while a value holds. `rollover` is 0 for a counter that does not wrap around. */
+function stepsOf(column: Column, previous: Uint32Array, { rows, sources }: TimelineRows, rollover: number): Column {
+  const values = doublesOf(column);
+  const halves = column.type === DataType.INT64 ? halvesOf(column.values) : undefined;
+  const steps = new Float64Array(rows);
+  const present = new Uint8Array(presenceBytes(rows));
+  for (let row = 0; row < rows; row++) {
+    const source = sources[row] as number;
+    const before = previous[row] as number;
+    const isPoint = source !== INSERTED && hasBit(column.present, source);
+    const hasPrevious = hasBit(column.present, before);
+    if (isPoint || hasPrevious) setBit(present, row);
+    if (!isPoint || !hasPrevious) continue;
+    const value = values[source] as number;
+    // A double cannot hold a large INT64 counter, but it can hold its steps.
+    const remainder = halves === undefined ? 0 : remainderAt(halves, source) - remainderAt(halves, before);
+    const step = value - (values[before] as number) + remainder;
+    const untilRollover = rollover > 0 ? Math.max(0, rollover - (values[before] as number) + remainder) : 0;
+    steps[row] = step < 0 ? untilRollover + value : step;
+  }
+  return { type: DataType.DOUBLE, values: steps, present };
+}

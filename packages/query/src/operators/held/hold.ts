@@ -1,0 +1,119 @@
+/* The coordinator's step that replaces points with held values, in each partition. */
+
+import { type Column, type ColumnBatch, DataType, type SeriesType } from "@ringtide/tsfile";
+import type { QueryPacer } from "../../budget.ts";
+import { LENGTH_ITEM, POINT_ITEM } from "../../held-model.ts";
+import type { HoldStep, RowColumn, Rows } from "../../model.ts";
+import { type PartitionedBatch, PartitionList, partitioned, startOf } from "../../partitions.ts";
+import type { StepResources } from "../context.ts";
+import type { Partition } from "../time-windows.ts";
+import { type HeldBatch, HeldRows, heldType } from "./held-rows.ts";
+import { INSERTED } from "./timeline.ts";
+
+/** Keeps the positions of the columns, and appends those of LENGTH_ITEM and POINT_ITEM. */
+export function holdValues(rows: Rows, { holdings, timeline }: HoldStep, { budget, pacer }: StepResources): Rows {
+  const outputs = rows.columns.map(({ item, isMissing }, input) => ({
+    input,
+    holding: isMissing === true ? undefined : holdings[item],
+  }));
+  const types = rows.columns.map(({ type }) => type);
+  const columns = rows.columns.map((column, at) => ({
+    ...column,
+    type: heldType(column.key, column.type, outputs[at]?.holding),
+  }));
+  const held = new HeldRows(timeline, types, outputs, (bytes) => budget.reserve(bytes));
+  return {
+    ...rows,
+    columns: [...columns, addedColumn(LENGTH_ITEM, DataType.DOUBLE), addedColumn(POINT_ITEM, DataType.BOOLEAN)],
+    batches: heldBatches(rows.batches, new HeldPartitions(held), pacer),
+  };
+}
+
+function addedColumn(item: number, type: SeriesType): RowColumn {
+  return { name: "", key: "", aggregate: undefined, item, type, operands: [] };
+}
+
+async function* heldBatches(
+  batches: AsyncIterable<ColumnBatch>,
+  partitions: HeldPartitions,
+  pacer: QueryPacer,
+): AsyncGenerator<PartitionedBatch> {
+  for await (const batch of batches)
+    for (const result of partitions.add(partitioned(batch))) {
+      yield result;
+      if (pacer.isDue) await pacer.pace();
+    }
+  for (const result of partitions.end()) {
+    yield result;
+    if (pacer.isDue) await pacer.pace();
+  }
+}
+
+interface SlotPartition extends Partition {
+  readonly slot: number;
+}
+
+/** Gives each partition of a batch a slot. Only the last one keeps its slot for the next batch. */
+class HeldPartitions {
+  readonly #held: HeldRows;
+  /** The last partition of the previous batch, and those of this one. */
+  #partitions: SlotPartition[] = [];
+  /** How many of them the output has listed. */
+  #listed = 0;
+
+  constructor(held: HeldRows) {
+    this.#held = held;
+  }
+
+  *add(batch: PartitionedBatch): Generator<PartitionedBatch> {
+    for (const rows of this.#heldRows(batch)) yield this.#withPartitions(rows);
+    const empty = new PartitionList();
+    for (const { key, series } of this.#partitions.slice(this.#listed)) empty.add(key, 0, series);
+    if (empty.partitions.length > 0) yield empty.of({ rows: 0, times: undefined, columns: [] });
+    this.#partitions = this.#partitions.slice(-1);
+    this.#listed = this.#partitions.length;
+  }
+
+  *end(): Generator<PartitionedBatch> {
+    this.#held.begin();
+    for (const { slot } of this.#partitions)
+      for (const rows of this.#held.finish(slot)) yield this.#withPartitions(rows);
+    for (const rows of this.#held.flush()) yield this.#withPartitions(rows);
+  }
+
+  *#heldRows(batch: PartitionedBatch): Generator<HeldBatch> {
+    const held = this.#held;
+    let current = this.#partitions[0];
+    const taken = current?.slot;
+    held.begin(batch.rows === 0 ? undefined : batch);
+    for (const [at, key] of batch.partitions.entries()) {
+      if (key !== current?.key) {
+        if (current !== undefined) yield* held.finish(current.slot);
+        current = { key, series: batch.series?.[at], slot: at === taken ? batch.partitions.length : at };
+        this.#partitions.push(current);
+        held.reset(current.slot);
+      }
+      yield* held.add(current.slot, startOf(batch, at), batch.ends[at] as number);
+    }
+    yield* held.flush();
+  }
+
+  #withPartitions({ rows, times, columns, sources, runs }: HeldBatch): PartitionedBatch {
+    const list = new PartitionList();
+    for (let run = 0; run < runs.count; run++) {
+      while (this.#partitions[this.#listed - 1]?.slot !== runs.ids[run]) {
+        const { key, series } = this.#partitions[this.#listed++] as SlotPartition;
+        list.add(key, list.rows, series);
+      }
+      const { key, series } = this.#partitions[this.#listed - 1] as SlotPartition;
+      list.add(key, runs.to[run] as number, series);
+    }
+    return list.of({ rows, times, columns: [...columns, pointFlags(sources)] });
+  }
+}
+
+function pointFlags(sources: Int32Array): Column {
+  const values = new Uint8Array(sources.length);
+  for (let row = 0; row < values.length; row++) values[row] = sources[row] === INSERTED ? 0 : 1;
+  return { type: DataType.BOOLEAN, values, present: undefined };
+}

@@ -1,0 +1,259 @@
+/* Plans a SELECT that uses held values. Replicas aggregate them if each device can be treated by itself. */
+
+import { hasWildcard, knows, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import type { TimeRange } from "@ringtide/engine";
+import {
+  type Call,
+  callOf,
+  callsIn,
+  type Expression,
+  expressionsOf,
+  fixTime,
+  isAggregate,
+  isChoice,
+  mapSeries,
+  type PathText,
+  type SelectItem,
+  type SelectStatement,
+  seriesIn,
+  timeIn,
+} from "@ringtide/sql";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import type { QueryCluster, QueryOptions } from "../api.ts";
+import {
+  isHeldAggregate,
+  LATEST_VALUE,
+  splitLastNode,
+  withAllSeriesHeld,
+  withHeldSeries,
+} from "../expressions/held.ts";
+import { withFixedTimes } from "../expressions/operands.ts";
+import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
+import { OWN_SERIES, type TimelineRules } from "../held-model.ts";
+import type { HoldStep, Source, Step } from "../model.ts";
+import { windowGrid } from "../operators/window-grid.ts";
+import { intersectRanges, NO_TIMES } from "../ranges.ts";
+import { checkRowByRow, isTest, withinRange } from "./range.ts";
+import { semantic, timeRangeOf } from "./select.ts";
+
+export function usesHeldValues(statement: SelectStatement): boolean {
+  return expressionsOf(statement).some(hasHeldValues);
+}
+
+function hasHeldValues(expression: Expression): boolean {
+  if (expression.kind !== "call") return expression.kind === "series" && expression.path.holding !== undefined;
+  return expression.function === "locf" || isHeldAggregate(expression) || expression.inputs.some(hasHeldValues);
+}
+
+/** What both planners add for held values. The constructor throws SQL_SEMANTIC or UNSUPPORTED. */
+export class HeldPlanner {
+  /** Its WHERE has only the time range, because a point holds whether or not its own row passes the filter. */
+  readonly statement: SelectStatement;
+  /** The rest of WHERE, which filters the rows of held values. */
+  readonly where: Expression | undefined;
+  readonly isOnReplicas: boolean;
+  readonly rules: TimelineRules;
+  readonly #aggregates: readonly Call[];
+  readonly #ticksPerSecond: number;
+
+  /** Returns undefined if the statement has no held values. */
+  static of(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): HeldPlanner | undefined {
+    if (!usesHeldValues(statement)) return undefined;
+    if (knows(cluster, "heldValues")) return new HeldPlanner(statement, options);
+    throw new RingtideError(
+      "UNSUPPORTED",
+      "held values and counters are not supported until all nodes have this version",
+    );
+  }
+
+  private constructor(statement: SelectStatement, { now, precision, computesHere }: QueryOptions) {
+    const calls = expressionsOf(statement).map(withHeldSeries).flatMap(callsIn);
+    const aggregates = calls.filter((call) => isAggregate(call.function));
+    const held = aggregates.filter(isHeldAggregate);
+    checkAggregates(statement, aggregates);
+    const hasIntervals = held.length > 0 && statement.groupByRows === undefined;
+    const where = conditionOf(statement.where, aggregates);
+    const tested = where === undefined ? held : [...held, where];
+    const cuts = new Set(hasIntervals ? tested.flatMap((expression) => cutsOf(expression, now)) : []);
+    this.statement = { ...statement, where: withinRange(undefined, timeRangeOf(statement.where, now)) };
+    this.where = where && withFixedTimes(where, now);
+    this.isOnReplicas = computesHere !== true && suitsReplicas(statement, aggregates, where);
+    this.rules = { now, hasIntervals, cuts: Array.from(cuts).sort((a, b) => Number(a - b)) };
+    this.#aggregates = aggregates;
+    this.#ticksPerSecond = 1000 * Number(TICKS_PER_MS[precision]);
+    if (!this.isOnReplicas && statement.groupByTags !== undefined && seriesIn(where).length > 0)
+      throw semantic("GROUP BY TAGS cannot filter these aggregates by held values: use ALIGN BY TAGS");
+  }
+
+  /** Adds what the replicas must do. `read` has the items of the source. */
+  completeSource(source: Source, read: readonly SelectItem[]): Source {
+    if (!this.isOnReplicas) return source;
+    const inputs = new Map<number, Expression>();
+    for (const [item, { expression }] of read.entries())
+      if (expression.kind === "call" && isHeldAggregate(expression))
+        inputs.set(item, withFixedTimes(withMeasurements(expression.inputs[0] as Expression), this.rules.now));
+    const held = { ...this.rules, where: this.where, inputs };
+    if (!isOneDevice(this.statement) || filtersDevices(this.statement)) return { ...source, held };
+    // The series of the filter are resolved like those of a predicate, so that a misspelled name is an error.
+    const paths = Array.from(
+      new Set(seriesIn(this.where).map(({ text }) => `${this.statement.from[0]?.text}.${text}`)),
+    );
+    const filterPatterns = paths.filter((path) => !source.patterns.includes(path));
+    return { ...source, held, filterPatterns, compared: paths.map((path) => [path]) };
+  }
+
+  /** The steps that precede the filter and the expressions. */
+  holdSteps(read: readonly SelectItem[], source: Pick<Source, "range" | "windows">): HoldStep[] {
+    if (this.isOnReplicas) return [];
+    const holdings = read.map(({ expression }) => {
+      const { isTag, holding } = seriesIn(expression)[0] as PathText;
+      // Inserted rows have the tags of their device.
+      return isTag === true ? LATEST_VALUE : holding;
+    });
+    return [
+      { kind: "hold", holdings, timeline: { ...this.rules, range: coveredRange(source), windows: source.windows } },
+    ];
+  }
+
+  /** The steps that directly follow the aggregates. */
+  secondsSteps({ range, windows }: Pick<Source, "range" | "windows">): Step[] {
+    if (!this.#aggregates.some((call) => ["rate", "duration", "duration_if"].includes(call.function))) return [];
+    const past = intersectRanges(this.statement.rateRange ?? range, { from: MIN_TIME, to: this.rules.now - 1n });
+    return [{ kind: "seconds", ticksPerSecond: this.#ticksPerSecond, range: past, windows }];
+  }
+}
+
+function coveredRange({ range, windows }: Pick<Source, "range" | "windows">): TimeRange {
+  if (windows === undefined) return range;
+  const grid = windowGrid(windows);
+  return grid.count === 0 ? NO_TIMES : intersectRanges(range, { from: grid.first(0), to: grid.last(grid.count - 1) });
+}
+
+function checkAggregates({ groupByRows }: SelectStatement, aggregates: readonly Call[]): void {
+  const held = aggregates.filter(isHeldAggregate);
+  const ofTime = held.find((call) => call.function !== "increase");
+  if (groupByRows !== undefined && ofTime !== undefined) {
+    const clause = `GROUP BY ${groupByRows.windows.kind.toUpperCase()}`;
+    throw semantic(`${ofTime.function} needs windows of time, but ${clause} groups rows: use GROUP BY EPISODE`);
+  }
+  // Such a function would also see the rows that only begin an interval.
+  const ofRows = aggregates
+    .flatMap(callsIn)
+    .find((call) => isChoice(call.function) && (call.inputs[0]?.kind !== "series" || hasHeldValues(call)));
+  if (held[0] !== undefined && ofRows !== undefined)
+    throw semantic(`${ofRows.function} of an expression cannot be combined with ${held[0].function}: use two queries`);
+}
+
+/** Returns the part of WHERE that the time range does not express, with its held series. */
+function conditionOf(where: Expression | undefined, aggregates: readonly Call[]): Expression | undefined {
+  const parts = where === undefined ? [] : conjunctsOf(where).filter((part) => !isTimeBound(part));
+  if (parts[0] === undefined) return undefined;
+  const condition = withHeldSeries(parts.length === 1 ? parts[0] : callOf("and", parts));
+  checkRowByRow(condition);
+  const held = aggregates.filter(isHeldAggregate);
+  const ofPoints = seriesIn(condition).filter(({ holding, isTag }) => holding === undefined && isTag !== true);
+  if (held[0] === undefined || ofPoints[0] === undefined) return condition;
+  const counters = new Set(
+    held.flatMap(seriesIn).flatMap(({ text, holding }) => (holding?.kind === "step" ? text : [])),
+  );
+  const counter = ofPoints.find(({ text }) => counters.has(text))?.text;
+  if (counter !== undefined)
+    throw semantic(
+      `WHERE cannot remove points of the counter ${counter}, because its steps are computed first. Filter in a subquery: SELECT increase(${counter}) FROM (SELECT ${counter} FROM … WHERE …)`,
+    );
+  // With other aggregates, this would silently change which points they count.
+  if (held.length === aggregates.length) return withAllSeriesHeld(condition);
+  const { text } = ofPoints[0];
+  throw semantic(
+    `${held[0].function} needs a condition that holds between points: write locf(${text}) instead of ${text} in WHERE`,
+  );
+}
+
+function conjunctsOf(condition: Expression): readonly Expression[] {
+  return condition.kind === "call" && condition.function === "and"
+    ? condition.inputs.flatMap(conjunctsOf)
+    : [condition];
+}
+
+function isTimeTest(expression: Expression): boolean {
+  return expression.kind === "call" && expression.inputs[0]?.kind === "time" && isTest(expression);
+}
+
+function isTimeBound(condition: Expression): boolean {
+  return condition.kind === "call" && isTimeTest(condition) && ["<", "<=", "=", ">=", ">"].includes(condition.function);
+}
+
+/** Returns the times at which an expression may change although no series does. */
+function cutsOf(expression: Expression, now: bigint): bigint[] {
+  if (expression.kind === "time")
+    throw semantic("with an aggregate of held values, time can only be compared with timestamps");
+  if (expression.kind !== "call") return [];
+  if (!isTimeTest(expression)) return expression.inputs.flatMap((input) => cutsOf(input, now));
+  const times = expression.inputs.slice(1).map((constant) => fixTime(timeIn(constant), now));
+  return times.flatMap((time) => (time === MAX_TIME ? [time] : [time, time + 1n]));
+}
+
+function suitsReplicas(
+  statement: SelectStatement,
+  aggregates: readonly Call[],
+  where: Expression | undefined,
+): boolean {
+  const { groupByRows, groupByLevels, alignByTags, items } = statement;
+  if (aggregates.length === 0 || groupByRows !== undefined || alignByTags?.subqueries !== undefined) return false;
+  const filtered = seriesIn(where);
+  if (filtered.length > 0) {
+    const selected = items.flatMap(({ expression }) => seriesIn(expression));
+    if (
+      !filtered.every(isSingleName) ||
+      [...filtered, ...selected].some(({ text }) => splitLastNode(text).parent !== "")
+    )
+      return false;
+    // Otherwise the condition must be true for all devices at the same time, including those that `*` finds below one.
+    const isAlone = isOneDevice(statement) && groupByLevels === undefined && selected.every(isSingleName);
+    if (!isAlone && !filtersDevices(statement)) return false;
+  }
+  const combinesSeries = groupByLevels !== undefined || alignByTags !== undefined;
+  return aggregates.every((call) => {
+    const {
+      function: name,
+      inputs: [input],
+    } = call;
+    if (isHeldAggregate(call)) return isOfOneDevice(call);
+    if (!isAggregate(name) || needsCoordinator(name) || (combinesSeries && needsAllPoints(name))) return false;
+    return input?.kind === "series" && input.path.holding === undefined && input.path.isTag !== true;
+  });
+}
+
+function isOneDevice({ from }: SelectStatement): boolean {
+  return from.length === 1 && !hasWildcard(from[0]?.text ?? "");
+}
+
+function filtersDevices({ alignByDevice, alignByTags, groupByTags }: SelectStatement): boolean {
+  return alignByDevice || alignByTags !== undefined || groupByTags !== undefined;
+}
+
+function isSingleName({ text, isTag }: PathText): boolean {
+  return isTag !== true && !hasWildcard(splitLastNode(text).name);
+}
+
+/** The calls that may be true although one of their series is missing. */
+const ACCEPTS_NULL = ["or", "not", "is null", "case", "case of"];
+
+/** True if a replica can compute the aggregate from each match of its first series, and other series of that device. */
+function isOfOneDevice(call: Call): boolean {
+  const [first, ...rest] = seriesIn(call) as [PathText, ...PathText[]];
+  const others = rest.filter(({ text, isTag }) => text !== first.text || isTag === true);
+  if (others.length === 0) return true;
+  const { parent } = splitLastNode(first.text);
+  if (![first, ...others].every((path) => isSingleName(path) && splitLastNode(path.text).parent === parent))
+    return false;
+  return !callsIn(call).some((inner) => ACCEPTS_NULL.includes(inner.function));
+}
+
+function withMeasurements(argument: Expression): Expression {
+  const own = seriesIn(argument)[0]?.text;
+  return mapSeries(argument, (path) => ({
+    ...path,
+    text: path.text === own ? OWN_SERIES : splitLastNode(path.text).name,
+  }));
+}

@@ -1,0 +1,93 @@
+/* Compiles the filter and the arguments of aggregates over held values, for the devices of one shape. */
+
+import { RingtideError } from "@ringtide/common";
+import { type Expression, entryOf, type Holding, resultTypeOf, seriesIn } from "@ringtide/sql";
+import { DataType, type SeriesType, typeName } from "@ringtide/tsfile";
+import { conditionFor, programFor } from "../../expressions/bind.ts";
+import type { Program } from "../../expressions/bound.ts";
+import type { AggregateCall } from "../../functions/accumulators.ts";
+import { type HeldAggregation, OWN_SERIES } from "../../held-model.ts";
+import type { AggregateColumn, Fragment, ResolvedSeries } from "../../model.ts";
+import { type HeldColumn, heldType } from "../../operators/held/held-rows.ts";
+import { isSkipped } from "../../series.ts";
+
+/** The position of the interval lengths among the inputs of the aggregates. The results of the programs follow. */
+const LENGTHS = 0;
+const OWN_POINTS: Expression = { kind: "series", path: { text: OWN_SERIES, place: { offset: 0, length: 0 } } };
+
+export function heldInputsOf(
+  fragment: Fragment,
+  series: readonly ResolvedSeries[],
+  aggregates: readonly AggregateColumn[] = [],
+): HeldInputs | undefined {
+  return fragment.held && new HeldInputs(fragment, fragment.held, series, aggregates);
+}
+
+/** The constructor throws SQL_SEMANTIC or TYPE_MISMATCH if an expression does not suit the series. */
+export class HeldInputs {
+  /** What the filter and the programs read. */
+  readonly columns: HeldColumn[] = [];
+  readonly filter: Program | undefined;
+  readonly programs: Program[] = [];
+  readonly calls: readonly AggregateCall[];
+  readonly #fragment: Fragment;
+  readonly #series: readonly ResolvedSeries[];
+  readonly #columnPlaces = new Map<string, number>();
+  readonly #inputPlaces = new Map<string, number>();
+
+  constructor(
+    fragment: Fragment,
+    { where, inputs }: HeldAggregation,
+    series: readonly ResolvedSeries[],
+    aggregates: readonly AggregateColumn[],
+  ) {
+    this.#fragment = fragment;
+    this.#series = series;
+    this.filter = where && conditionFor(where, this.#operandsOf(where, -1));
+    if (this.filter !== undefined && this.filter.type !== DataType.BOOLEAN)
+      throw new RingtideError("SQL_SEMANTIC", "a condition must be true or false, such as locf(s1) > 5");
+    this.calls = aggregates.map((aggregate) => {
+      const { name, type, item } = aggregate;
+      const input = this.#inputOf(aggregate, inputs.get(item));
+      return { name, type, inputs: entryOf(name).reads === "intervals" ? [input, LENGTHS] : [input] };
+    });
+  }
+
+  /** The types of the inputs of `calls`. */
+  get types(): SeriesType[] {
+    return [DataType.DOUBLE, ...this.programs.map(({ type }) => type)];
+  }
+
+  #inputOf({ name, item, series }: AggregateColumn, argument: Expression | undefined): number {
+    const key = `${series} ${argument === undefined ? "" : item}`;
+    const known = this.#inputPlaces.get(key);
+    if (known !== undefined) return known;
+    const expression = argument ?? OWN_POINTS;
+    const operands = this.#operandsOf(expression, series);
+    const program = (name === "duration_if" ? conditionFor : programFor)(expression, operands);
+    if (argument !== undefined && !operands.includes(undefined))
+      resultTypeOf(name, [{ type: typeName(program.type), name: this.#series[series]?.path ?? "" }], new Map());
+    this.#inputPlaces.set(key, this.programs.push(program));
+    return this.programs.length;
+  }
+
+  #operandsOf(expression: Expression, own: number): Parameters<typeof programFor>[1] {
+    return seriesIn(expression).map(({ text, holding }) => {
+      const input = text === OWN_SERIES ? own : this.#series.findIndex(({ measurement }) => measurement === text);
+      const series = this.#series[input];
+      if (series === undefined || isSkipped(this.#fragment, text, series)) return undefined;
+      return {
+        at: this.#columnOf(input, holding),
+        type: heldType(series.path, series.type, holding),
+        name: series.path,
+      };
+    });
+  }
+
+  #columnOf(input: number, holding: Holding | undefined): number {
+    const key = `${input} ${holding?.kind} ${holding?.maxAge} ${holding?.rollover}`;
+    const at = this.#columnPlaces.get(key) ?? this.columns.push({ input, holding }) - 1;
+    this.#columnPlaces.set(key, at);
+    return at;
+  }
+}

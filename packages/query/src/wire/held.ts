@@ -1,0 +1,47 @@
+import type { ByteReader, ByteWriter } from "@ringtide/common";
+import { type Expression, mapSeries, seriesIn } from "@ringtide/sql";
+import type { HeldAggregation } from "../held-model.ts";
+import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
+import { readExpression, writeExpression } from "./predicate.ts";
+
+const HOLDINGS = ["value", "step"] as const;
+
+export function writeHeld(out: ByteWriter, { now, hasIntervals, cuts, where, inputs }: HeldAggregation): void {
+  out.i64(now).u8(hasIntervals ? 1 : 0);
+  writeList(out, cuts, (time) => out.i64(time));
+  writeOptional(out, where, (condition) => writeHeldExpression(out, condition));
+  writeList(out, Array.from(inputs), ([item, argument]) => writeHeldExpression(out.u32(item), argument));
+}
+
+export function readHeld(input: ByteReader): HeldAggregation {
+  return {
+    now: input.i64(),
+    hasIntervals: input.u8() === 1,
+    cuts: readList(input, 8, () => input.i64()),
+    where: readOptional(input, () => readHeldExpression(input)),
+    inputs: new Map(readList(input, 12, () => [input.u32(), readHeldExpression(input)] as const)),
+  };
+}
+
+function writeHeldExpression(out: ByteWriter, expression: Expression): void {
+  const series = seriesIn(expression);
+  writeList(out, series, ({ text }) => out.text(text));
+  writeExpression(out, expression);
+  for (const { holding } of series)
+    writeOptional(out, holding, ({ kind, maxAge, rollover }) => {
+      writeChoice(out, HOLDINGS, kind);
+      out.f64(maxAge).f64(rollover);
+    });
+}
+
+function readHeldExpression(input: ByteReader): Expression {
+  const names = readList(input, 4, () => [input.text()]);
+  return mapSeries(readExpression(input, names), (path) => {
+    const holding = readOptional(input, () => ({
+      kind: choiceFrom(input, HOLDINGS),
+      maxAge: input.f64(),
+      rollover: input.f64(),
+    }));
+    return holding === undefined ? path : { ...path, holding };
+  });
+}
