@@ -8,7 +8,6 @@ import {
   callsIn,
   type Expression,
   expressionsOf,
-  fixTime,
   isAggregate,
   isChoice,
   mapSeries,
@@ -16,9 +15,8 @@ import {
   type SelectItem,
   type SelectStatement,
   seriesIn,
-  timeIn,
 } from "@ringtide/sql";
-import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { MIN_TIME } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions } from "../api.ts";
 import {
   isHeldAggregate,
@@ -33,7 +31,8 @@ import { OWN_SERIES, type TimelineRules } from "../held-model.ts";
 import type { HoldStep, Source, Step } from "../model.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
-import { checkRowByRow, isTest, withinRange } from "./range.ts";
+import { isTimeTest, timelineRules } from "./cuts.ts";
+import { checkRowByRow, withinRange } from "./range.ts";
 import { semantic, timeRangeOf } from "./select.ts";
 
 export function usesHeldValues(statement: SelectStatement): boolean {
@@ -74,11 +73,10 @@ export class HeldPlanner {
     const hasIntervals = held.length > 0 && statement.groupByRows === undefined;
     const where = conditionOf(statement.where, aggregates);
     const tested = where === undefined ? held : [...held, where];
-    const cuts = new Set(hasIntervals ? tested.flatMap((expression) => cutsOf(expression, now)) : []);
     this.statement = { ...statement, where: withinRange(undefined, timeRangeOf(statement.where, now)) };
     this.where = where && withFixedTimes(where, now);
     this.isOnReplicas = computesHere !== true && suitsReplicas(statement, aggregates, where);
-    this.rules = { now, hasIntervals, cuts: Array.from(cuts).sort((a, b) => Number(a - b)) };
+    this.rules = timelineRules(tested, hasIntervals, now);
     this.#aggregates = aggregates;
     this.#ticksPerSecond = 1000 * Number(TICKS_PER_MS[precision]);
     if (!this.isOnReplicas && statement.groupByTags !== undefined && seriesIn(where).length > 0)
@@ -175,22 +173,8 @@ function conjunctsOf(condition: Expression): readonly Expression[] {
     : [condition];
 }
 
-function isTimeTest(expression: Expression): boolean {
-  return expression.kind === "call" && expression.inputs[0]?.kind === "time" && isTest(expression);
-}
-
 function isTimeBound(condition: Expression): boolean {
   return condition.kind === "call" && isTimeTest(condition) && ["<", "<=", "=", ">=", ">"].includes(condition.function);
-}
-
-/** Returns the times at which an expression may change although no series does. */
-function cutsOf(expression: Expression, now: bigint): bigint[] {
-  if (expression.kind === "time")
-    throw semantic("with an aggregate of held values, time can only be compared with timestamps");
-  if (expression.kind !== "call") return [];
-  if (!isTimeTest(expression)) return expression.inputs.flatMap((input) => cutsOf(input, now));
-  const times = expression.inputs.slice(1).map((constant) => fixTime(timeIn(constant), now));
-  return times.flatMap((time) => (time === MAX_TIME ? [time] : [time, time + 1n]));
 }
 
 function suitsReplicas(
