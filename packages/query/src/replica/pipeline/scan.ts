@@ -1,7 +1,7 @@
 /* The source of the pipeline: scans devices, aligns them by time where the query needs that, and filters their rows. */
 
 import { assert } from "@ringtide/common";
-import type { LastVisitor, ScanBatch, ScanRequest, StatisticsBatch } from "@ringtide/engine";
+import { type LastVisitor, oneRun, type ScanBatch, type ScanRequest, type StatisticsBatch } from "@ringtide/engine";
 import {
   type ColumnBatch,
   columnFromValues,
@@ -87,8 +87,7 @@ async function* alignByTime(
   for await (const merged of mergeByTime(streams, { descending, budget, pacer })) {
     const { rows, times, columns } = projectColumns(merged, aligned.columns);
     assert(times !== undefined, "aligned rows have times");
-    const runs = { count: 1, ids: Uint32Array.of(0), from: Uint32Array.of(0), to: Uint32Array.of(rows) };
-    yield { kind: "rows", rows, times, columns, runs, series: undefined };
+    yield { kind: "rows", rows, times, columns, runs: oneRun(0, 0, rows), series: undefined };
   }
 }
 
