@@ -12,7 +12,7 @@ import { paced, type Work } from "../../work.ts";
 import type { DeviceKind } from "../device-kinds.ts";
 import type { ReplicaContext } from "../resolve.ts";
 import { type DeviceList, partOfList } from "../selection.ts";
-import { CellBuffer } from "./cell-buffer.ts";
+import { type AggregatedShape, CellBuffer } from "./cell-buffer.ts";
 import { partitionedResults, pivotedResults, windowsPerBatch } from "./cell-results.ts";
 import type { PartitionedList, PlannedAggregation, PlannedShape, ReplicaPlan, ResultBatch } from "./model.ts";
 import { maxMessageBytes, Pass } from "./pass.ts";
@@ -224,9 +224,25 @@ class PassReader {
       });
     };
     if (isEmptyRange(all.range) || all.paths.length === 0) return;
-    if (!this.#plan.needsOnlyLast && (await aggregateOnThreads(this.#context, all, { buffer, fit, scanHere })))
+    const rest = needsOnlyFirstTime(all, buffer) ? await this.#aggregateFirstPoint(buffer, all) : all;
+    if (isEmptyRange(rest.range)) return;
+    if (!this.#plan.needsOnlyLast && (await aggregateOnThreads(this.#context, rest, { buffer, fit, scanHere })))
       this.#readRows = Number.POSITIVE_INFINITY;
-    else await scanHere(all);
+    else await scanHere(rest);
+  }
+
+  /**
+   * Aggregates the first point of one device, and returns the scan of the time before it. Devices in packs have no
+   * statistics, so finding the first time of a fleet would otherwise decode its whole history.
+   */
+  async #aggregateFirstPoint(buffer: CellBuffer, all: AggregatedScan): Promise<AggregatedScan> {
+    const sample = { paths: all.paths.slice(0, 1), shapes: all.shapes.slice(0, 1), range: all.range, maxRows: 1 };
+    for await (const batch of scanRows(this.#context, sample)) {
+      await paced(buffer.add(batch, all), this.#context.pacer);
+      const first = batch.times.base + BigInt(batch.times.offsets[batch.runs.from[0] as number] as number);
+      return { ...all, range: { from: all.range.from, to: first - 1n } };
+    }
+    return all;
   }
 
   /** Halves the pass until its cells fit. A single cell may take all memory of the query. */
@@ -263,6 +279,18 @@ class PassReader {
       if (pacer.isDue) await pacer.pace();
     }
   }
+}
+
+/** True if the result is a single `min_time` of a fleet. GROUP BY time() without a lower bound starts with that query. */
+function needsOnlyFirstTime({ shapes, partitions }: AggregatedScan, { grid }: CellBuffer): boolean {
+  if (shapes.length <= FEW_DEVICES || partitions > 1 || grid.count > 1) return false;
+  const first = shapes[0] as AggregatedShape;
+  return (
+    first.filter === undefined &&
+    first.series.length === 1 &&
+    first.aggregates.every(({ name }) => name === "min_time") &&
+    shapes.every((shape) => shape === first)
+  );
 }
 
 /** Returns the number of each device's kind, and adds new kinds to `numbers`. */
