@@ -231,7 +231,9 @@ export class FleetScan {
     }
     // Filters and the reversal process all rows of a batch, so a few rows of a pack are copied instead. So are packs
     // that lack many of the series: their empty columns take no memory only until the caller copies them.
-    if (2 * runRows >= batch.rows && batch.rows * view.rowBytes <= MAX_INSERT_DECODED_BYTES)
+    // Aggregates without a filter read only the runs.
+    const isWorthCopying = this.#request.statistics === undefined && 2 * runRows < batch.rows;
+    if (runRows > 0 && !isWorthCopying && batch.rows * view.rowBytes <= MAX_INSERT_DECODED_BYTES)
       yield scanBatch(batch, runs.finish());
     else
       for (let run = 0; run < runs.ids.length; run++) {
