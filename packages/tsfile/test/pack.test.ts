@@ -7,6 +7,7 @@ import {
   type Column,
   columnFromValues,
   DataType,
+  DecodeBuffer,
   encodeBlock,
   Pack,
   PackBuilder,
@@ -70,6 +71,25 @@ it("a pack returns the series, times and values of each member", () => {
   });
   expect(found).toEqual(MEMBERS);
   expect(pack.memberOf(1)).toBe(-1);
+});
+
+it.each([0, 1])("a scan gets each member's own times, if members are alike and one time is off by %i", (jitter) => {
+  const spaced = (first: number, step: number, length: number) =>
+    Array.from({ length }, (_, row) => first + row * step);
+  const usual = spaced(0, 4, 101);
+  const others = [usual.with(1, 4 + jitter), spaced(0, 2, 201), spaced(200, 2, 101), spaced(0, 2, 101)];
+  const members = others.flatMap((other) => [usual, usual, other]);
+  const builder = new PackBuilder(0n, [DOUBLE]);
+  for (const [slot, times] of members.entries()) {
+    const columns = [columnFromValues(DOUBLE, times)];
+    const batch = { rows: times.length, times: timesFromBigints(times.map(BigInt)), columns };
+    builder.add({ id: slot + 1, slot }, [slot + 1], [{ batch, from: 0, to: batch.rows }]);
+  }
+  const rows = open(builder.finish(VERSION));
+  for (const first of [0, 1]) {
+    const times = rows.decodeTimes(first, members.length, new DecodeBuffer().allocate);
+    expect(Array.from(times)).toEqual(members.slice(first).flat());
+  }
 });
 
 it.each([

@@ -210,6 +210,8 @@ function sumOf(before: SeriesColumn | undefined, differences: Column): SeriesCol
 
 /** Up to a quarter of a pack's rows are decoded without the others, if the encoding allows it. */
 const FEW_ROWS_SHARE = 4;
+/** For fewer times, a loop is faster than a call into the runtime. */
+const MIN_COPIED_TIMES = 64;
 
 const scratch = new Uint8Array(MAX_BLOCK_ROWS * 8);
 
@@ -316,8 +318,12 @@ export class PackRows {
       ? allocate(DataType.DOUBLE, to - from)
       : sliceColumn(this.#decode(0, allocate), from, to);
     const times = stored.values as Float64Array;
-    for (let member = first; member < end; member++)
-      this.#addEvenTimes(member, times, (starts[member] as number) - from);
+    for (let member = first; member < end; member++) {
+      const at = (starts[member] as number) - from;
+      // The devices of a fleet often report at the same times, and copying those is faster than computing them.
+      if (member > first && this.#repeatsTimes(member)) times.copyWithin(at, at - this.pack.rowsOf(member), at);
+      else this.#addEvenTimes(member, times, at);
+    }
     return times;
   }
 
@@ -330,6 +336,19 @@ export class PackRows {
       columns: types.map((_, column) => this.column(column)),
     };
     return this.#all;
+  }
+
+  /** True if a member has the same times as the one before it, and enough of them to copy. */
+  #repeatsTimes(member: number): boolean {
+    const { pack } = this;
+    const rows = pack.rowsOf(member);
+    return (
+      pack.hasRegularTimes &&
+      rows >= MIN_COPIED_TIMES &&
+      rows === pack.rowsOf(member - 1) &&
+      pack.firstTimes[member] === pack.firstTimes[member - 1] &&
+      pack.lastTimes[member] === pack.lastTimes[member - 1]
+    );
   }
 
   /** Turns a member's stored differences, which begin at `times[at]`, into its times. */
