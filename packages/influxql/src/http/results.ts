@@ -9,8 +9,10 @@ import { JsonBytes, VALUE_BYTES, writeInt32, writeShortText } from "./json-bytes
 import type { QueryRequest } from "./request.ts";
 import { TimeWriter } from "./times.ts";
 
-/** The size of a piece of the body. The status waits for the first piece, so a short result never fails after it. */
-const PIECE_BYTES = 64 * 1024;
+/** The status waits for the first piece of the body, so a short result never fails after it. */
+const FIRST_PIECE_BYTES = 64 * 1024;
+/** The HTTP server writes 64 KiB at a time. This leaves room for the last row, which would need a write of its own. */
+const PIECE_BYTES = 60 * 1024;
 const [OPEN, CLOSE, COMMA] = [0x5b, 0x5d, 0x2c];
 
 /** Writes a response. A series is closed only when the next row is known, because `partial` depends on it. */
@@ -28,6 +30,7 @@ export class ResultWriter {
   #set: TagSet | undefined;
   #seriesRows = 0;
   #afterBytes: Uint8Array | undefined;
+  #pieceBytes = FIRST_PIECE_BYTES;
 
   constructor(precision: Precision, { epochNs, chunkRows }: Pick<QueryRequest, "epochNs" | "chunkRows">) {
     this.#times = new TimeWriter(this.#json, precision, epochNs);
@@ -35,7 +38,7 @@ export class ResultWriter {
   }
 
   get isFull(): boolean {
-    return this.#json.length >= PIECE_BYTES;
+    return this.#json.length >= this.#pieceBytes;
   }
 
   /** False if the response has rows of the statement and no place for an error after them. */
@@ -45,6 +48,7 @@ export class ResultWriter {
 
   take(): Uint8Array {
     this.#start = undefined;
+    this.#pieceBytes = PIECE_BYTES;
     return this.#json.take();
   }
 
@@ -105,7 +109,7 @@ export class ResultWriter {
         }
         this.#seriesRows++;
         this.#writeRow(times, columns, row);
-        if (json.length >= PIECE_BYTES) yield;
+        if (this.isFull) yield;
       }
     }
   }
