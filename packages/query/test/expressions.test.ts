@@ -1,6 +1,7 @@
-import { type Expression, OF_ROWS, type TypeName } from "@ringtide/sql";
+import type { Expression, TypeName } from "@ringtide/sql";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { type Cell, valueIn } from "@ringtide/testkit/sql-model/expressions";
+import { MODELED_OF_ROWS } from "@ringtide/testkit/sql-model/modeled-functions";
 import {
   BLOBS,
   DATES,
@@ -118,7 +119,7 @@ function bind(expression: Expression): BoundExpression {
 it("matches a naive row-by-row evaluation", () => {
   for (const seed of SEEDS) {
     const dice = new Dice(seed);
-    const expression = randomExpression(dice, { series: SERIES, functions: OF_ROWS });
+    const expression = randomExpression(dice, { series: SERIES, functions: MODELED_OF_ROWS });
     const run = programOf(bind(expression)).begin();
     for (const { times, cells, batch } of [randomRows(dice), randomRows(dice)]) {
       const expected = times.map((time, row) => {

@@ -89,9 +89,11 @@ it("no syntactically valid SELECT fails with INTERNAL", async () => {
   const dice = new Dice(SEED);
   const faults: string[] = [];
   let answered = 0;
-  const runs = amount(300, 60_000);
+  const runs = amount(600, 120_000);
   for (let run = 0; run < runs; run++) {
-    const [sql, dialect] = [wildSelect(dice), dice.pick(DIALECTS)];
+    const usesNewer = run % 2 === 1;
+    const sql = wildSelect(dice, { usesNewer });
+    const dialect = usesNewer && dice.chance(0.7) ? "ringtide" : dice.pick(DIALECTS);
     cluster.computesHere = dice.chance(0.2);
     const outcome = await cluster
       .rows(sql, "UTC", dialect)

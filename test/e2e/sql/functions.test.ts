@@ -2,6 +2,7 @@ import { connect, type Session } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import {
+  ALL_FUNCTIONS,
   callText,
   FUNCTIONS,
   POSITIONS,
@@ -53,7 +54,7 @@ it("INTO writes the result of each function", async () => {
 
 it("no function causes an INTERNAL error in the conditions of other statements", async () => {
   await session.execute("INSERT INTO root.others.d(time, s) VALUES (1, 1)");
-  const statements = FUNCTIONS.flatMap((name) => {
+  const statements = ALL_FUNCTIONS.flatMap((name) => {
     const of = (input: string) => callText(name, "DOUBLE", () => input);
     return [
       `SHOW QUERIES WHERE ${of("ElapsedTime")} IS NULL`,

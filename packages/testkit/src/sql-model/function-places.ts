@@ -16,16 +16,15 @@ import { SeriesType, typedAs } from "@ringtide/tsfile";
 import { type Clauses, clausesText } from "./clauses.ts";
 import type { Dice } from "./dice.ts";
 import { valueIn } from "./expressions.ts";
+import { isModeled } from "./modeled-functions.ts";
 import { TYPES } from "./random-expressions.ts";
 import type { Question } from "./random-selects.ts";
 import { MEASUREMENTS, type RandomData, randomValue } from "./random-series.ts";
 
 /* Generates queries that put each function of the catalog into each position of a SELECT. */
 
-export const FUNCTIONS: readonly FunctionName[] = [...new Set([...OF_ROWS, ...CALLED])].filter(
-  // Held values have a model of their own.
-  (name) => entryOf(name).kind !== "held" && entryOf(name).reads === undefined,
-);
+export const ALL_FUNCTIONS: readonly FunctionName[] = [...new Set([...OF_ROWS, ...CALLED])];
+export const FUNCTIONS: readonly FunctionName[] = ALL_FUNCTIONS.filter(isModeled);
 
 const DEVICES = ["root.a.d1", "root.b.d1"];
 
@@ -59,6 +58,7 @@ const CALLS: Partial<Readonly<Record<FunctionName, string>>> = {
   count_if: "count_if(#, 1, 'ignoreNull'='FALSE')",
   integral: "integral(#, 2ms)",
   moving_average: "moving_average(#, 2)",
+  duration_if: "duration_if(#)",
   pow: "pow(#, @)",
   atan2: "atan2(1, #)",
   max_by: "max_by(#, l2)",

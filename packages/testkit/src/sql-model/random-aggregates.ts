@@ -2,6 +2,7 @@ import type { TypeName } from "@ringtide/sql";
 import { AGGREGATES, type Call, type Expression, entryOf, type FunctionName } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
+import { isModeled } from "./modeled-functions.ts";
 import { randomExpression, TYPES } from "./random-expressions.ts";
 import { ofSameType } from "./random-series-calls.ts";
 import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
@@ -10,11 +11,10 @@ import { ingredients, isCondition, isSelectable, type Subject, until } from "./s
 const COLLECTED: readonly FunctionName[] = ["count_if", "count_time", "max_by", "min_by"];
 const RANKED: readonly TypeName[] = ["INT32", "INT64", "FLOAT", "DOUBLE", "STRING", "DATE", "TIMESTAMP"];
 
-/** Aggregates of held values have a model of their own. */
-const OF_POINTS = AGGREGATES.filter((name) => entryOf(name).reads === undefined);
+const MODELED = AGGREGATES.filter(isModeled);
 
 function namesFor(joinsLevels: boolean): readonly FunctionName[] {
-  return joinsLevels ? OF_POINTS.filter((name) => !COLLECTED.includes(name)) : OF_POINTS;
+  return joinsLevels ? MODELED.filter((name) => !COLLECTED.includes(name)) : MODELED;
 }
 
 function takes(name: FunctionName, type: TypeName): boolean {

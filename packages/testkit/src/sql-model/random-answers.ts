@@ -1,8 +1,8 @@
 import { hasCode } from "@ringtide/common";
-import { OF_ROWS } from "@ringtide/sql";
 import type { Answer } from "./clauses.ts";
 import { Dice } from "./dice.ts";
 import { type DialectRules, differenceBetween, expectedAnswer } from "./expected-answer.ts";
+import { MODELED_OF_ROWS } from "./modeled-functions.ts";
 import { aliasOf } from "./random-properties.ts";
 import { type Question, randomSelect, smallerQuestions, sqlOf } from "./random-selects.ts";
 import { DEVICES, MEASUREMENTS, type RandomData, typeNameOf, underAllNames } from "./random-series.ts";
@@ -32,7 +32,7 @@ export function subjectOf({ series, unit }: RandomData): Subject {
     wildcards: ["root.b.*", "root.*.d1"],
     wide: ["root", "root.a.*", "root.a.**"],
     measurements: series.some(({ alias }) => alias !== undefined) ? WITH_ALIASES : MEASUREMENTS,
-    functions: OF_ROWS,
+    functions: MODELED_OF_ROWS,
     times,
     unit,
   };

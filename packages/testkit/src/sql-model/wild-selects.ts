@@ -1,6 +1,7 @@
 import { entryOf, type FunctionName, isAggregate, isChoice } from "@ringtide/sql";
 import type { Dice } from "./dice.ts";
-import { callText, FUNCTIONS } from "./function-places.ts";
+import { ALL_FUNCTIONS, callText, FUNCTIONS } from "./function-places.ts";
+import { isModeled } from "./modeled-functions.ts";
 import { TYPES } from "./random-expressions.ts";
 
 /* Generates syntactically valid SELECTs, whether or not they make sense. They read the series of `placesData`. */
@@ -19,9 +20,22 @@ const TAG_TESTS = ["TAGS(site) = 'a'", "TAGS(none) IS NULL", "TAGS(site) != t1",
 const ALIGNMENTS = ["DEVICE", "DEVICE", "DEVICE", "TAGS(site)", "TAGS(site)", "TAGS()", "TAGS(none, site)"];
 const ODD_VALUES = ["", "0", "1", "-1", "0.5", "1e400", "9223372036854775807", "-9223372036854775808", "x1", "FALSE"];
 const ODD_PARAMETERS = [...ODD_VALUES, "DATE", "BLOB", "timestamp", "SUM", ">=2", "<>1", "("];
-const AGGREGATES = FUNCTIONS.filter(isAggregate);
-const OF_SERIES = FUNCTIONS.filter(isChoice);
-const OF_ROWS = FUNCTIONS.filter((name) => !isAggregate(name) && !isChoice(name));
+const NEWER_FUNCTIONS = ALL_FUNCTIONS.filter((name) => !isModeled(name));
+
+/** The random source of a statement, and whether it may use what release 0.4.0 lacks. */
+interface Choices {
+  readonly dice: Dice;
+  readonly usesNewer: boolean;
+}
+
+function isScalar(name: FunctionName): boolean {
+  return !isAggregate(name) && !isChoice(name);
+}
+
+function pickFunction({ dice, usesNewer }: Choices, isOfKind: (name: FunctionName) => boolean): FunctionName {
+  const newer = usesNewer && dice.chance(0.5) ? NEWER_FUNCTIONS.filter(isOfKind) : [];
+  return dice.pick(newer.length > 0 ? newer : FUNCTIONS.filter(isOfKind));
+}
 
 function call(dice: Dice, name: FunctionName, input: (series: string) => string): string {
   const { takes, parameters = {}, example } = entryOf(name);
@@ -34,18 +48,21 @@ function call(dice: Dice, name: FunctionName, input: (series: string) => string)
 }
 
 /** With `isAggregated`, series mostly appear inside aggregates. */
-function expression(dice: Dice, isAggregated: boolean, depth: number, series = "i1"): string {
+function expression(choices: Choices, isAggregated: boolean, depth: number, series = "i1"): string {
+  const { dice } = choices;
   if (dice.chance(0.06)) return dice.pick(ODD_INPUTS.split(" "));
-  const inner = (aggregated: boolean) => (one: string) => expression(dice, aggregated, depth - 1, one);
+  const inner = (aggregated: boolean) => (one: string) => expression(choices, aggregated, depth - 1, one);
   if (depth > 0 && dice.chance(0.6))
-    return call(dice, dice.pick(dice.chance(0.4) ? OF_SERIES : OF_ROWS), inner(isAggregated));
+    return call(dice, pickFunction(choices, dice.chance(0.4) ? isChoice : isScalar), inner(isAggregated));
   if (!isAggregated && dice.chance(0.98)) return series;
-  return dice.chance(0.5) ? `last_value(${inner(false)(series)})` : call(dice, dice.pick(AGGREGATES), inner(false));
+  return dice.chance(0.5)
+    ? `last_value(${inner(false)(series)})`
+    : call(dice, pickFunction(choices, isAggregate), inner(false));
 }
 
-export function wildSelect(dice: Dice): string {
+export function wildSelect(dice: Dice, { usesNewer } = { usesNewer: false }): string {
   const isAggregated = dice.chance(0.6);
-  const value = (aggregated = isAggregated) => expression(dice, aggregated, dice.below(3));
+  const value = (aggregated = isAggregated) => expression({ dice, usesNewer }, aggregated, dice.below(3));
   const test = (aggregated: boolean) => `${value(aggregated)}${dice.pick(["", " > 0", " IS NULL", " IS NOT NULL"])}`;
   const maybe = (share: number, text: () => string) => (dice.chance(share) ? text() : "");
   const windows = () => dice.pick(dice.chance(0.6) ? WINDOWS : CLOCKS);

@@ -1,7 +1,8 @@
-import { CALLED, callOf, type Expression, entryOf, OF_ROWS } from "@ringtide/sql";
+import { CALLED, callOf, type Expression, entryOf } from "@ringtide/sql";
 import type { Clauses } from "../clauses.ts";
 import type { Dice } from "../dice.ts";
 import { columnOf } from "../expand.ts";
+import { isModeled, MODELED_OF_ROWS } from "../modeled-functions.ts";
 import { type Asked, modelSeries } from "../random-answers.ts";
 import { type Question, selectWith } from "../random-selects.ts";
 import type { RandomData } from "../random-series.ts";
@@ -22,7 +23,7 @@ export function randomSetQuestion(dice: Dice, data: RandomData, options: ClockOp
     wildcards: WILDCARDS,
     wide: [],
     measurements: SET_MEASUREMENTS,
-    functions: OF_ROWS,
+    functions: MODELED_OF_ROWS,
     times: data.series.flatMap(({ points }) => points.map(({ time }) => time)),
     unit: data.unit,
   };
@@ -45,7 +46,7 @@ function randomPaths(dice: Dice, { devices }: Subject): readonly string[] {
   return [...dice.shuffled(devices).slice(0, 1 + dice.below(5)), ...(dice.chance(0.3) ? [dice.pick(WILDCARDS)] : [])];
 }
 
-const OF_PRECEDING_ROWS = CALLED.filter((name) => entryOf(name).kind === "neighbours");
+const OF_PRECEDING_ROWS = CALLED.filter((name) => isModeled(name) && entryOf(name).kind === "neighbours");
 
 /** Selects only a function of preceding rows. With one operand, the result is often determined even if times repeat. */
 function withPrecedingRows(dice: Dice, question: Question): Question {
