@@ -107,6 +107,8 @@ export interface EngineReader {
   scan(request: ScanRequest): AsyncGenerator<ScanOutput>;
   /** Finds the last point of each series. It leaves out points before the range, and ignores the end of the range. */
   last(request: DevicesRequest, visitor: LastVisitor): Promise<void>;
+  /** The first times of the files that overlap the range. A search backward in time can use them to open few files. */
+  fileStarts?(range: ScanRequest["range"]): readonly bigint[];
   /** Divides a scan for worker threads. Undefined if it is too little work. Only the data decides where it is cut. */
   split?(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined>;
 }

@@ -100,7 +100,7 @@ export interface ScanCosts {
   readonly isForced: boolean;
 }
 
-/** A part of a scan. The slices of a device are consecutive parts, in ascending time order. */
+/** A part of a scan. The slices of a device are consecutive parts in ascending time order, and cover the whole range. */
 export interface ScanPart {
   /** Positions in the request. */
   readonly devices: readonly number[];

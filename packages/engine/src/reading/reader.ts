@@ -33,6 +33,11 @@ export class Reader {
     return scan(this.#options, request, this.#options.limits, new Pacer(this.#options.clock));
   }
 
+  fileStarts({ from, to }: ScanRequest["range"]): readonly bigint[] {
+    const files = this.#options.files().filter((file) => !file.isDamaged && file.minTime <= to && file.maxTime >= from);
+    return files.map(({ minTime }) => minTime);
+  }
+
   split(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined> {
     return new ScanSplitter(this.#options, request, costs).split();
   }

@@ -18,6 +18,7 @@ import {
 } from "@ringtide/tsfile";
 import type { QueryCluster, TagValues } from "../api.ts";
 import { batchBytes, rowsToRepeat, textColumn } from "../columns.ts";
+import { nameOfItem } from "../expressions/name.ts";
 import { propagatesNull } from "../expressions/nulls.ts";
 import { looksAround } from "../expressions/operands.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
@@ -27,6 +28,7 @@ import {
   type ComputeStep,
   type Operation,
   type PartSeries,
+  type PlannedItem,
   type ResolvedSeries,
   type RowColumn,
   type Rows,
@@ -41,6 +43,7 @@ import { aggregateTypeOf, columnKey, levelOfDevice } from "../operators/aggregat
 import { Aggregation } from "../operators/aggregation.ts";
 import { arrangeColumns, noBatches, noRows } from "../operators/columns.ts";
 import { computeColumns } from "../operators/compute.ts";
+import { convertToSeconds } from "../operators/held/seconds.ts";
 import { rowsPerBatch } from "../operators/merge.ts";
 import { inTagOrder, TagColumns, type TagsStep } from "../operators/tag-rows.ts";
 import { runsOf } from "../operators/time-windows.ts";
@@ -76,8 +79,8 @@ interface FleetInput {
 /** Returns undefined if the plan's result depends on having all its columns at once. */
 export function fleetInputOf(plan: RowsPlan, cluster: QueryCluster): FleetInput | undefined {
   const { source, steps } = plan;
-  if (source.compared.length > 0 || source.keepsMissing === true || source.held !== undefined) return undefined;
-  const [first, second] = steps.filter(({ kind }) => kind !== "notes" && kind !== "columns");
+  if (source.compared.length > 0 || source.keepsMissing === true) return undefined;
+  const [first, second] = steps.filter(({ kind }) => kind !== "notes" && kind !== "columns" && kind !== "seconds");
   if (first?.kind === "level" && second?.kind === "tags" && knows(cluster, "skippedSeries"))
     return { lastStep: second, read: (query) => readTagGroups(query, plan, second) };
   if (first?.kind !== "compute" || second?.kind !== "aggregate" || !("levels" in second)) return undefined;
@@ -292,7 +295,13 @@ async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): P
     for (const series of [...(firsts[pattern] ?? []), ...(found[pattern] ?? [])]) {
       const { measurement: key } = series;
       const type = aggregateTypeOf(aggregate, series, false);
-      columns.add({ name: `${source.items[item]?.called}(${key})`, aggregate, item, key, type });
+      columns.add({
+        name: nameOfItem(source.items[item] as PlannedItem, key, source.answers),
+        aggregate,
+        item,
+        key,
+        type,
+      });
     }
   const groups: TagGroup[] = [];
   for await (const batch of batches)
@@ -308,7 +317,9 @@ async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): P
   const examples = step.keys.map((_, at) => groups.find(({ values }) => values[at] !== null)?.values[at]);
   await noteGroupedKeys(query, source, [[{ ...series, tags: JSON.stringify(examples) }]]);
   const passes = new TagPasses(query, plan, found, inTagOrder(groups, source.answers), columns.aggregates);
-  return { columns: columns.finish(), batches: passes.batches(), found };
+  const rows = { columns: columns.finish(), batches: passes.batches() };
+  const seconds = plan.steps.find((one) => one.kind === "seconds");
+  return { ...(seconds === undefined ? rows : convertToSeconds(rows, seconds)), found };
 }
 
 /** Columns follow the first series of each measurement in path order. A response by tag set may name other series. */
@@ -317,7 +328,12 @@ async function firstSeries(run: QueryRun, source: Source): Promise<MatchedSeries
   const items = aggregateItems(source);
   const operation: Operation = { kind: "aggregate", items, windows: undefined, levels: [0] };
   // No series has the empty key, so all of them are in one tag group.
-  const fragment = { ...plainFragment(run, { patterns, range: NO_TIMES }, operation), pathTags, tagKeys: [""] };
+  const fragment = {
+    ...plainFragment(run, { patterns, range: NO_TIMES }, operation),
+    pathTags,
+    held: source.held,
+    tagKeys: [""],
+  };
   const replies = await run.openSelect(new Map(groups.map((group) => [group, fragment])));
   return findSeries(
     source,
@@ -340,7 +356,12 @@ async function openSets(query: QueryRun, plan: RowsPlan, read: Partial<SetsOpera
     ...read,
   };
   const pathTags = source.pathTags && { ...source.pathTags, filtersDevices: true };
-  const fragment = { ...plainFragment(query, source, operation), predicate: source.predicate, pathTags };
+  const fragment = {
+    ...plainFragment(query, source, operation),
+    predicate: source.predicate,
+    held: source.held,
+    pathTags,
+  };
   const replies = await query.openSelect(new Map(source.groups.map((group) => [group, fragment])));
   const items = source.items.map(
     ({ text, alias }): SelectItem => ({

@@ -273,7 +273,7 @@ export class Aggregation<Store extends CellStore = Accumulators> {
 }
 
 /** Like `lowerBound` in [from, end), but tries `guess` first. With regular times, all windows have as many rows. */
-function lowerBoundNear(offsets: Float64Array, bound: number, from: number, guess: number, end: number): number {
+export function lowerBoundNear(offsets: Float64Array, bound: number, from: number, guess: number, end: number): number {
   if ((offsets[end - 1] as number) < bound) return end;
   let low = Math.min(guess, end - 1);
   if ((offsets[low] as number) >= bound)

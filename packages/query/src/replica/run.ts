@@ -98,6 +98,7 @@ function fragmentReader(
     schema: visible === undefined ? reader.schema : new VisibleSchema(reader.schema, visible),
     scan: (request) => reader.scan({ ...request, floorOf, blocks }),
     last: (request, visitor) => reader.last({ ...request, floorOf }, visitor),
+    fileStarts: (range) => reader.fileStarts?.(range) ?? [],
     split: (request, costs) => reader.split?.({ ...request, floorOf, blocks }, costs) ?? Promise.resolve(undefined),
   };
 }

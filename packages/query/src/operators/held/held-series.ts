@@ -104,24 +104,29 @@ function textBytesOf(value: Value | undefined): number {
 }
 
 /** The step is 0 at a first point, and while a value holds. `rollover` is 0 for a counter that does not wrap around. */
-function stepsOf(column: Column, previous: Uint32Array, { rows, sources }: TimelineRows, rollover: number): Column {
+function stepsOf(column: Column, earlier: Uint32Array, { rows, sources }: TimelineRows, rollover: number): Column {
   const values = doublesOf(column);
   const halves = column.type === DataType.INT64 ? halvesOf(column.values) : undefined;
   const steps = new Float64Array(rows);
   const present = new Uint8Array(presenceBytes(rows));
   for (let row = 0; row < rows; row++) {
     const source = sources[row] as number;
-    const before = previous[row] as number;
+    const before = earlier[row] as number;
     const isPoint = source !== INSERTED && hasBit(column.present, source);
     const hasPrevious = hasBit(column.present, before);
     if (isPoint || hasPrevious) setBit(present, row);
     if (!isPoint || !hasPrevious) continue;
     const value = values[source] as number;
     // A double cannot hold a large INT64 counter, but it can hold its steps.
-    const remainder = halves === undefined ? 0 : remainderAt(halves, source) - remainderAt(halves, before);
-    const step = value - (values[before] as number) + remainder;
-    const untilRollover = rollover > 0 ? Math.max(0, rollover - (values[before] as number) + remainder) : 0;
-    steps[row] = step < 0 ? untilRollover + value : step;
+    const previous = values[before] as number;
+    const remainder = halves === undefined ? 0 : remainderAt(halves, before);
+    const step = value - previous + (halves === undefined ? 0 : remainderAt(halves, source) - remainder);
+    steps[row] = step < 0 ? stepAfterDecrease(previous, remainder, value, rollover) : step;
   }
   return { type: DataType.DOUBLE, values: steps, present };
+}
+
+/** `remainder` is what rounding took from the previous value. */
+export function stepAfterDecrease(previous: number, remainder: number, value: number, rollover: number): number {
+  return rollover > 0 ? Math.max(0, rollover - previous - remainder) + value : value;
 }

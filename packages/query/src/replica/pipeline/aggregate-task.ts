@@ -1,10 +1,12 @@
 /* The function that a worker thread runs: the pipeline from the scan to the cells, for a part of a pass. */
+
 import { type Clock, type ComputeTask, RingtideError, type SharedFile, type TaskPorts } from "@ringtide/common";
-import { type TaskCounts, type TaskData, TaskReader, type TimeRange } from "@ringtide/engine";
+import { type ScanBatch, type TaskCounts, type TaskData, TaskReader, type TimeRange } from "@ringtide/engine";
 import { MemoryBudget, QueryPacer } from "../../budget.ts";
 import type { AggregationState, CellBounds } from "../../operators/aggregation.ts";
 import { decodeFragment } from "../../wire/fragment.ts";
 import { type AggregatedShape, CellBuffer, gridOf } from "./cell-buffer.ts";
+import { heldInputsOf } from "./held-inputs.ts";
 import { scanDevices } from "./scan.ts";
 import { compileShape } from "./shapes.ts";
 
@@ -17,6 +19,8 @@ export interface AggregateInput {
   /** For each device, the position of its shape, and its partition. */
   readonly shapeOf: Uint32Array;
   readonly partitionOf: Uint32Array;
+  /** For held values, the last rows before the range. */
+  readonly earlier: readonly ScanBatch[] | undefined;
   /** A flag shared with the caller. Setting it to 1 ends the task early. */
   readonly stop: Int32Array<SharedArrayBuffer>;
 }
@@ -38,7 +42,7 @@ export async function aggregateTask(
   { clock }: TaskPorts,
   files: readonly SharedFile[],
 ): Promise<AggregateOutput> {
-  const { range, partitionOf } = input;
+  const { range, partitionOf, earlier } = input;
   const fragment = decodeFragment(input.fragment);
   const { signal } = new AbortController();
   const pacer = new TaskPacer(clock, signal, input.stop);
@@ -47,11 +51,23 @@ export async function aggregateTask(
   const distinct = input.shapes.map((sent): AggregatedShape => {
     const shape = compileShape(context, sent, fragment.predicate);
     const aligned = shape.aligned && { ...shape.aligned, paths: reader.devices };
-    return { ...shape, aligned, aggregates: sent.aggregates };
+    return {
+      ...shape,
+      aligned,
+      aggregates: sent.aggregates,
+      held: heldInputsOf(fragment, sent.series, sent.aggregates),
+    };
   });
   const shapes = Array.from(input.shapeOf, (at) => distinct[at] as AggregatedShape);
   const buffer = new CellBuffer(gridOf(fragment), input.bounds);
-  const scan = { paths: reader.devices, shapes, partitionOf, range, ...buffer.hintsFor({ shapes, partitionOf }) };
+  const scan = {
+    paths: reader.devices,
+    shapes,
+    partitionOf,
+    range,
+    earlier,
+    ...buffer.hintsFor({ shapes, partitionOf }),
+  };
   // The caller has charged the cells. Their texts may exceed one pass, but not the query's memory for each device.
   const texts = new MemoryBudget(fragment.maxMemoryBytes * shapes.length);
   for await (const batch of scanDevices(context, scan))

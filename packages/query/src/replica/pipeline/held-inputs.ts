@@ -8,11 +8,16 @@ import type { Program } from "../../expressions/bound.ts";
 import type { AggregateCall } from "../../functions/accumulators.ts";
 import { type HeldAggregation, OWN_SERIES } from "../../held-model.ts";
 import type { AggregateColumn, Fragment, ResolvedSeries } from "../../model.ts";
+import { commonType } from "../../operators/common-type.ts";
 import { type HeldColumn, heldType } from "../../operators/held/held-rows.ts";
 import { isSkipped } from "../../series.ts";
 
-/** The position of the interval lengths among the inputs of the aggregates. The results of the programs follow. */
-const LENGTHS = 0;
+/** An argument that is just a numeric series. */
+export interface PlainInput {
+  readonly input: number;
+  readonly holding: Holding;
+}
+
 const OWN_POINTS: Expression = { kind: "series", path: { text: OWN_SERIES, place: { offset: 0, length: 0 } } };
 
 export function heldInputsOf(
@@ -32,6 +37,7 @@ export class HeldInputs {
   readonly calls: readonly AggregateCall[];
   readonly #fragment: Fragment;
   readonly #series: readonly ResolvedSeries[];
+  readonly #plain: PlainInput[] = [];
   readonly #columnPlaces = new Map<string, number>();
   readonly #inputPlaces = new Map<string, number>();
 
@@ -48,14 +54,19 @@ export class HeldInputs {
       throw new RingtideError("SQL_SEMANTIC", "a condition must be true or false, such as locf(s1) > 5");
     this.calls = aggregates.map((aggregate) => {
       const { name, type, item } = aggregate;
-      const input = this.#inputOf(aggregate, inputs.get(item));
-      return { name, type, inputs: entryOf(name).reads === "intervals" ? [input, LENGTHS] : [input] };
+      const input = 2 * this.#inputOf(aggregate, inputs.get(item));
+      return { name, type, inputs: entryOf(name).reads === "intervals" ? [input, input + 1] : [input] };
     });
   }
 
-  /** The types of the inputs of `calls`. */
+  /** The types of the inputs of `calls`. Each argument is followed by the lengths of its intervals. */
   get types(): SeriesType[] {
-    return [DataType.DOUBLE, ...this.programs.map(({ type }) => type)];
+    return this.programs.flatMap(({ type }) => [type, DataType.DOUBLE]);
+  }
+
+  /** The arguments, if all are plain and there is no filter. */
+  get plainInputs(): readonly PlainInput[] | undefined {
+    return this.filter === undefined && this.#plain.length === this.programs.length ? this.#plain : undefined;
   }
 
   #inputOf({ name, item, series }: AggregateColumn, argument: Expression | undefined): number {
@@ -67,8 +78,11 @@ export class HeldInputs {
     const program = (name === "duration_if" ? conditionFor : programFor)(expression, operands);
     if (argument !== undefined && !operands.includes(undefined))
       resultTypeOf(name, [{ type: typeName(program.type), name: this.#series[series]?.path ?? "" }], new Map());
-    this.#inputPlaces.set(key, this.programs.push(program));
-    return this.programs.length;
+    const holding = expression.kind === "series" ? expression.path.holding : undefined;
+    if (holding !== undefined && commonType(program.type, DataType.DOUBLE) !== undefined)
+      this.#plain.push({ input: series, holding });
+    this.#inputPlaces.set(key, this.programs.length);
+    return this.programs.push(program) - 1;
   }
 
   #operandsOf(expression: Expression, own: number): Parameters<typeof programFor>[1] {

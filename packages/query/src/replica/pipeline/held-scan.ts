@@ -2,7 +2,7 @@
 
 import type { ScanBatch, ScanRequest } from "@ringtide/engine";
 import type { Column } from "@ringtide/tsfile";
-import { MIN_TIME } from "@ringtide/tsfile";
+import { MIN_TIME, rowNumbers } from "@ringtide/tsfile";
 import type { ProgramRun } from "../../expressions/bound.ts";
 import { runAll } from "../../expressions/run.ts";
 import type { Hold } from "../../functions/accumulator.ts";
@@ -12,7 +12,8 @@ import { type HeldBatch, HeldRows } from "../../operators/held/held-rows.ts";
 import { Parts } from "../../operators/parts.ts";
 import type { ScanContext } from "../resolve.ts";
 import type { HeldInputs } from "./held-inputs.ts";
-import { scanWithLookBack } from "./look-back.ts";
+import { HeldSums, suitsHeldSums } from "./held-sums.ts";
+import { scanLastRows } from "./look-back.ts";
 import { maskedRows, type Shape } from "./shapes.ts";
 
 /** The memory that is carried for each device and column. It may take an eighth of the query's memory. */
@@ -22,6 +23,12 @@ const MEMORY_PARTS = 8;
 interface HeldScan extends Pick<ScanRequest, "range" | "needsDevice"> {
   readonly paths: readonly string[];
   readonly shapes: readonly Shape[];
+  /** The result of `rowsBefore`. A worker thread gets it from the event loop, because it can read only its own range. */
+  readonly earlier?: readonly ScanBatch[] | undefined;
+}
+
+export function rowsBefore(context: ScanContext, request: ScanRequest): AsyncGenerator<ScanBatch> {
+  return scanLastRows(context, { ...request, range: { from: MIN_TIME, to: request.range.from - 1n } });
 }
 
 /** Yields the inputs of `HeldInputs.calls`. The result does not depend on how a range is divided into scans. */
@@ -32,6 +39,7 @@ export async function* scanHeld(
 ): AsyncGenerator<ScanBatch> {
   const { operation } = context.fragment;
   const timeline = { ...held, range: scan.range, windows: "windows" in operation ? operation.windows : undefined };
+  if (scan.earlier !== undefined) return yield* scanSome(context, scan, timeline, 0, scan.paths.length);
   for (let first = 0, end = 0; first < scan.paths.length; first = end) {
     if (scan.needsDevice?.(first) === false) return;
     for (let bytes = 0; end < scan.paths.length && bytes < context.budget.maxBytes / MEMORY_PARTS; end++)
@@ -43,7 +51,7 @@ export async function* scanHeld(
 /** Scans the devices [first, end). */
 async function* scanSome(
   context: ScanContext,
-  { paths, shapes, range, needsDevice }: HeldScan,
+  { paths, shapes, range, needsDevice, earlier }: HeldScan,
   timeline: TimelineSpec,
   first: number,
   end: number,
@@ -54,54 +62,71 @@ async function* scanSome(
     textBytes += bytes;
     budget.reserve(bytes);
   };
-  const ofShapes = new Map<Shape | undefined, HeldDevices>();
+  const ofShapes = new Map<Shape | undefined, HeldDevices | HeldSums>();
   const slots = new Uint32Array(end - first);
-  for (let device = first; device < end; device++) {
-    const shape = shapes[device] as Shape;
-    const devices = ofShapes.get(shape) ?? new HeldDevices(context, shape, timeline, charge);
-    ofShapes.set(shape, devices);
-    slots[device - first] = devices.addSlot(device);
+  for (const [shape, devices] of Map.groupBy(rowNumbers(first, end), (device) => shapes[device] as Shape)) {
+    for (let slot = 0; slot < devices.length; slot++) slots[(devices[slot] as number) - first] = slot;
+    const plain = suitsHeldSums(timeline) ? shape.held?.plainInputs : undefined;
+    ofShapes.set(
+      shape,
+      plain === undefined
+        ? new HeldDevices(context, shape, devices, timeline, charge)
+        : new HeldSums(plain, devices, timeline),
+    );
   }
   const request = {
     // The engine recognizes a list that it has seen before.
     devices: slots.length === paths.length ? paths : paths.slice(first, end),
     seriesOf: (at: number) => (shapes[first + at] as Shape).stored,
-    range: { from: MIN_TIME, to: range.to },
+    range,
     needsDevice: needsDevice && ((at: number) => needsDevice(first + at)),
     signal,
   };
-  for await (const batch of scanWithLookBack(context, request, range.from)) {
-    const devices = ofShapes.get(shapes[first + (batch.runs.ids[0] as number)]) as HeldDevices;
-    yield* devices.inputsOf(devices.add(batch, slots));
-  }
-  for (const devices of ofShapes.values()) yield* devices.inputsOf(devices.finish(needsDevice));
+  const within = context.reader.scan(request) as AsyncGenerator<ScanBatch>;
+  for (const batches of [earlier ?? rowsBefore(context, request), within])
+    for await (const batch of batches) {
+      const devices = ofShapes.get(shapes[first + (batch.runs.ids[0] as number)]);
+      yield* devices?.add(batch, slots) ?? [];
+    }
+  for (const devices of ofShapes.values()) yield* devices.finish(needsDevice);
   budget.release(textBytes);
 }
 
 /** The devices of one shape. */
 class HeldDevices {
   readonly #rows: HeldRows;
-  readonly #deviceOfSlot: number[] = [];
+  readonly #deviceOfSlot: readonly number[];
   readonly #filter: ComputedMask | undefined;
   readonly #programs: readonly ProgramRun[];
   readonly #parts: Parts;
 
-  constructor({ pacer }: ScanContext, { series, held }: Shape, timeline: TimelineSpec, charge: Hold) {
+  constructor(
+    { pacer }: ScanContext,
+    { series, held }: Shape,
+    devices: readonly number[],
+    timeline: TimelineSpec,
+    charge: Hold,
+  ) {
     const { columns, filter, programs } = held as HeldInputs;
     const types = series.map(({ type }) => type);
     this.#rows = new HeldRows(timeline, types, columns, charge);
     this.#filter = filter && conditionsMask("and", [filter]);
     this.#programs = programs.map((program) => program.begin());
     this.#parts = new Parts(pacer);
+    this.#deviceOfSlot = devices;
+    for (const slot of devices.keys()) this.#rows.reset(slot);
   }
 
-  addSlot(device: number): number {
-    const slot = this.#deviceOfSlot.push(device) - 1;
-    this.#rows.reset(slot);
-    return slot;
+  add(batch: ScanBatch, slots: Uint32Array): AsyncGenerator<ScanBatch> {
+    return this.#inputsOf(this.#rowsOf(batch, slots));
   }
 
-  *add(batch: ScanBatch, slots: Uint32Array): Generator<HeldBatch> {
+  /** Adds the time after the last points. */
+  finish(needsDevice: HeldScan["needsDevice"]): AsyncGenerator<ScanBatch> {
+    return this.#inputsOf(this.#lastRows(needsDevice));
+  }
+
+  *#rowsOf(batch: ScanBatch, slots: Uint32Array): Generator<HeldBatch> {
     const { count, ids, from, to } = batch.runs;
     this.#rows.begin(batch);
     for (let run = 0; run < count; run++)
@@ -109,14 +134,14 @@ class HeldDevices {
     yield* this.#rows.flush();
   }
 
-  *finish(needsDevice: HeldScan["needsDevice"]): Generator<HeldBatch> {
+  *#lastRows(needsDevice: HeldScan["needsDevice"]): Generator<HeldBatch> {
     this.#rows.begin();
     for (const [slot, device] of this.#deviceOfSlot.entries())
       if (needsDevice?.(device) !== false) yield* this.#rows.finish(slot);
     yield* this.#rows.flush();
   }
 
-  async *inputsOf(batches: Iterable<HeldBatch>): AsyncGenerator<ScanBatch> {
+  async *#inputsOf(batches: Iterable<HeldBatch>): AsyncGenerator<ScanBatch> {
     for (const all of batches) {
       const batch = this.#filter === undefined ? all : maskedRows(all, await this.#parts.mask(all, this.#filter));
       if (batch.rows === 0) continue;
@@ -127,7 +152,7 @@ class HeldDevices {
         kind: "rows",
         rows,
         times,
-        columns: [columns.at(-1) as Column, ...inputs],
+        columns: inputs.flatMap((input) => [input, columns.at(-1) as Column]),
         runs: { ...runs, ids },
         series: undefined,
       };

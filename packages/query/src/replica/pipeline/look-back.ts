@@ -6,9 +6,8 @@ import { rowsPerBatch } from "../../operators/merge.ts";
 import { intersectRanges, isEmptyRange } from "../../ranges.ts";
 import type { ScanContext } from "../resolve.ts";
 
-/** The search begins with this many ticks, and widens for the series that had no point. Older files thus stay unread. */
-const FIRST_SPAN = 2n ** 18n;
-const SPAN_GROWTH = 32n;
+/** The search begins in the newest file. Each further round reads this many times the files, for the series without a point. */
+const FILE_GROWTH = 4;
 /** The memory for the point of one series. The points may take an eighth of the query's memory. */
 const POINT_BYTES = 128;
 const MEMORY_PARTS = 8;
@@ -28,19 +27,24 @@ export async function* scanWithLookBack(
   request: ScanRequest,
   start: bigint,
 ): AsyncGenerator<ScanBatch> {
+  const { range } = request;
+  yield* scanLastRows(context, { ...request, range: intersectRanges(range, { from: range.from, to: start - 1n }) });
+  const rest = intersectRanges(range, { from: start, to: range.to });
+  yield* context.reader.scan({ ...request, range: rest }) as AsyncGenerator<ScanBatch>;
+}
+
+/** Yields the last point of each series in the range, as ascending rows. The batches stay valid. */
+export async function* scanLastRows(context: ScanContext, request: ScanRequest): AsyncGenerator<ScanBatch> {
   const { devices, seriesOf, range } = request;
-  const before = intersectRanges(range, { from: range.from, to: start - 1n });
   const maxSearches = context.budget.maxBytes / MEMORY_PARTS / POINT_BYTES;
-  for (let device = 0; device < devices.length && !isEmptyRange(before); ) {
+  for (let device = 0; device < devices.length && !isEmptyRange(range); ) {
     const searches: Search[] = [];
     for (; device < devices.length && searches.length < maxSearches; device++)
       for (let series = 0; series < seriesOf(device).length; series++)
         searches.push({ device, series, base: 0n, offset: 0, value: undefined });
-    await findLastPoints(context, request, searches, before);
+    await findLastPoints(context, request, searches);
     for (const batch of batchesOf(searches, seriesOf)) yield batch;
   }
-  const rest = intersectRanges(range, { from: start, to: range.to });
-  yield* context.reader.scan({ ...request, range: rest }) as AsyncGenerator<ScanBatch>;
 }
 
 /** Each series is scanned by itself, so that a rare one does not cost all later points of a frequent one. */
@@ -48,28 +52,35 @@ async function findLastPoints(
   { reader, signal }: ScanContext,
   request: ScanRequest,
   all: readonly Search[],
-  range: TimeRange,
 ): Promise<void> {
-  const singles = new Map<ScannedSeries, readonly ScannedSeries[]>();
-  const singleOf = ({ device, series }: Search): readonly ScannedSeries[] => {
-    const one = request.seriesOf(device)[series] as ScannedSeries;
-    if (!singles.has(one)) singles.set(one, [one]);
-    return singles.get(one) as readonly ScannedSeries[];
-  };
-  for (let span = FIRST_SPAN, { to } = range; to >= range.from; to -= span, span *= SPAN_GROWTH) {
-    const open = all.filter(({ value }) => value === undefined);
-    if (open.length === 0) return;
+  const lists = new Map<readonly ScannedSeries[], (readonly ScannedSeries[])[]>();
+  const singles = all.map(({ device, series }) => {
+    const own = request.seriesOf(device);
+    if (own.length === 1) return own;
+    if (!lists.has(own))
+      lists.set(
+        own,
+        own.map((one) => [one]),
+      );
+    return lists.get(own)?.[series];
+  });
+  // The engine looks up a list of devices only once.
+  const isSameList = all.length === request.devices.length && all.every(({ device }, at) => device === at);
+  const devices = isSameList ? request.devices : all.map(({ device }) => request.devices[device] as string);
+  for (const range of roundsOf(request.range, reader.fileStarts?.(request.range) ?? [])) {
+    if (all.every(({ value }) => value !== undefined)) return;
     const batches = reader.scan({
-      devices: open.map(({ device }) => request.devices[device] as string),
-      seriesOf: (at) => singleOf(open[at] as Search),
-      range: intersectRanges(range, { from: to - span + 1n, to }),
+      devices,
+      seriesOf: (at) => singles[at] as readonly ScannedSeries[],
+      needsDevice: (at) => all[at]?.value === undefined,
+      range,
       descending: true,
       maxRows: 1,
       signal,
     }) as AsyncGenerator<ScanBatch>;
     for await (const batch of batches)
       for (let run = 0; run < batch.runs.count; run++) {
-        const search = open[batch.runs.ids[run] as number] as Search;
+        const search = all[batch.runs.ids[run] as number] as Search;
         if (search.value !== undefined) continue;
         const row = batch.runs.from[run] as number;
         search.base = batch.times.base;
@@ -77,6 +88,18 @@ async function findLastPoints(
         search.value = valueAt(columnAt(batch, 0), row) as Value;
       }
   }
+}
+
+/** Divides the range from its end backward, so that older files are opened only if a series needs them. */
+function* roundsOf({ from, to }: TimeRange, fileStarts: readonly bigint[]): Generator<TimeRange> {
+  const starts = Array.from(new Set(fileStarts)).sort((a, b) => Number(b - a));
+  let end = to;
+  for (let files = 1; files < starts.length && (starts[files - 1] as bigint) > from; files *= FILE_GROWTH) {
+    const start = starts[files - 1] as bigint;
+    yield { from: start, to: end };
+    end = start - 1n;
+  }
+  yield { from, to: end };
 }
 
 /** Joins the points into rows. A batch has one era and one list of series. */

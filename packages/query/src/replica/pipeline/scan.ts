@@ -25,6 +25,8 @@ export interface DeviceScan
   /** Either all have a filter, or none has. One with aligned devices is the only one. */
   readonly shapes: readonly Shape[];
   readonly tagOf?: TagLookup | undefined;
+  /** See `HeldScan`. */
+  readonly earlier?: readonly ScanBatch[] | undefined;
 }
 
 /** Yields the rows that pass the filter, with a column for each selected series. See `EngineReader.scan`. */

@@ -1,10 +1,13 @@
 /* Runs the parts of a large aggregate on worker threads, and merges their cells. */
+
 import { RingtideError } from "@ringtide/common";
 import type { ScanPart, ScanTask } from "@ringtide/engine";
 import { throwIfAborted } from "../../budget.ts";
+import { batchBytes } from "../../columns.ts";
 import type { FragmentThreads, ReplicaContext } from "../resolve.ts";
 import { AGGREGATE_TASK, type AggregateInput, type AggregateOutput } from "./aggregate-task.ts";
 import type { AggregatedShape, CellBuffer, CellOwners } from "./cell-buffer.ts";
+import { rowsBefore } from "./held-scan.ts";
 import { type DeviceScan, requestOf } from "./scan.ts";
 
 /** The cost of returning one window of one series from a thread, in decoded values. */
@@ -37,8 +40,8 @@ export async function aggregateOnThreads(
 ): Promise<boolean> {
   const { threads, reader, pacer } = context;
   const { buffer } = target;
-  const { aligned, filter, selected } = scan.shapes[0] as AggregatedShape;
-  if (threads === undefined || context.fragment.held !== undefined) return false;
+  const { aligned, filter, held, selected } = scan.shapes[0] as AggregatedShape;
+  if (threads === undefined) return false;
   // A thread has neither the paths nor the schema, so it knows no tags.
   if (filter !== undefined && filter.tagKeys.length > 0) return false;
   for (const shape of new Set(scan.shapes)) {
@@ -53,7 +56,11 @@ export async function aggregateOnThreads(
   const hints = buffer.hintsFor(scan);
   // Skipped devices change where tasks end, so the sum of several devices would depend on the number of threads.
   const needsDevice = scan.partitions === scan.paths.length ? hints.needsDevice : undefined;
-  const request = requestOf(context, { ...scan, statistics: hints.statistics, needsDevice });
+  const request = requestOf(context, {
+    ...scan,
+    statistics: held === undefined ? hints.statistics : undefined,
+    needsDevice,
+  });
   const parts = await reader.split?.(request, {
     taskValues,
     resultValues: DEVICE_VALUES + partitionValues * (sharesCells ? scan.partitions / scan.paths.length : 1),
@@ -77,12 +84,13 @@ interface RunningTask {
  * neither on timing nor on the number of threads. However it ends, no task is left running or charged.
  */
 async function runParts(
-  { budget, signal, pacer }: ReplicaContext,
+  context: ReplicaContext,
   threads: FragmentThreads,
   all: AggregatedScan,
   { buffer, fit, scanHere }: CellTarget,
   parts: AsyncIterable<ScanPart>,
 ): Promise<void> {
+  const { budget, signal, pacer } = context;
   const stop = new Int32Array(new SharedArrayBuffer(4));
   const queued = new AbortController();
   const cancel = (): void => {
@@ -117,7 +125,9 @@ async function runParts(
       }
       const { input, shapes, resultBytes } = describeTask(scan, buffer);
       if (resultBytes === 0) continue;
-      const bytes = READ_BYTES + task.sizeBytes + resultBytes;
+      const earlier = context.fragment.held && (await Array.fromAsync(rowsBefore(context, requestOf(context, scan))));
+      const earlierBytes = earlier?.reduce((sum, batch) => sum + batchBytes(batch), 0) ?? 0;
+      const bytes = READ_BYTES + task.sizeBytes + earlierBytes + resultBytes;
       const mayStart = (): boolean => running.length < TASKS_PER_THREAD * threads.count && budget.hasRoomForTask(bytes);
       while (running.length > 0 && !mayStart()) await mergeFirst();
       throwIfAborted(signal);
@@ -125,7 +135,7 @@ async function runParts(
       const output = task.run((data, files) => {
         // A signal of its own for each task: Node.js warns about more than ten listeners on one.
         const options = { transfer: [data.bytes.buffer], files, signal: AbortSignal.any([queued.signal]) };
-        return threads.compute.run(AGGREGATE_TASK, { ...input, fragment, data, stop }, options);
+        return threads.compute.run(AGGREGATE_TASK, { ...input, fragment, data, earlier, stop }, options);
       });
       // A failure is thrown when it is the task's turn.
       output.catch(() => undefined);
@@ -152,7 +162,7 @@ function scanOfPart(all: AggregatedScan, { devices, range }: ScanPart): Aggregat
 }
 
 interface TaskDescription {
-  readonly input: Omit<AggregateInput, "fragment" | "data" | "stop">;
+  readonly input: Omit<AggregateInput, "fragment" | "data" | "earlier" | "stop">;
   readonly shapes: readonly AggregatedShape[];
   /** An upper bound. It is 0 if the pass needs none of the task's cells. */
   readonly resultBytes: number;
