@@ -3,8 +3,9 @@
  * the servers, and checks the results against the generated data. `--load-only` instead compares the load by line
  * protocol, also with InfluxDB and with an earlier release.
  * `--influxql` compares InfluxQL with Ringtide's SQL and with InfluxDB. `--wordings` compares two ways to write a query,
- * and `--dashboard` measures latency during writes.
+ * `--held` compares aggregates of held values with `avg`, and `--dashboard` measures latency during writes.
  */
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -13,6 +14,7 @@ import { percentile, printColumns, short } from "../support/figures.ts";
 import { countOf, onlyOf } from "../support/flags.ts";
 import { compareDashboards, dashboardMinutes } from "../support/fleet/dashboard.ts";
 import { Fleet, MINUTE_MS, START_MS, STEP_MS } from "../support/fleet/data.ts";
+import { compareHeldValues, HISTORY_PARTS } from "../support/fleet/held-values.ts";
 import { influxPeer, influxPeerForQueries, measureHostLists, ownSystems } from "../support/fleet/influxql.ts";
 import { type Contender, compareLineLoad } from "../support/fleet/line-load.ts";
 import { type Load, measureLoad, printFleetLoads, printPeerLoads, type SystemLoad } from "../support/fleet/load.ts";
@@ -41,6 +43,7 @@ const { values: flags } = parseArgs({
     "cpu-ms": { type: "string", default: "500" },
     dashboard: { type: "boolean", default: false },
     dir: { type: "string", default: ".bench" },
+    held: { type: "boolean", default: false },
     hosts: { type: "string" },
     influxql: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
@@ -70,11 +73,12 @@ const { values: flags } = parseArgs({
 
 const isLoadOnly = flags["load-only"];
 const isInfluxQl = flags.influxql || flags.dashboard;
-const modes = (["load-only", "wordings", "dashboard", "influxql"] as const).filter((mode) => flags[mode]);
+const modes = (["load-only", "wordings", "held", "dashboard", "influxql"] as const).filter((mode) => flags[mode]);
 if (modes.length > 1) throw new Error(`--${modes.join(" and --")} exclude each other`);
 if (flags.layouts !== undefined && !flags.wordings) throw new Error("--layouts needs --wordings");
 for (const flag of ["keep", "memory", "profile", "warm-up"] as const)
-  if (flags[flag] && (flags.dashboard || flags.wordings)) throw new Error(`--${modes[0]} does not support --${flag}`);
+  if (flags[flag] && (flags.dashboard || flags.wordings || flags.held))
+    throw new Error(`--${modes[0]} does not support --${flag}`);
 for (const flag of ["lines", "memory-limit", "points", "senders"] as const)
   if (flags[flag] !== undefined && !isLoadOnly) throw new Error(`--${flag} needs --load-only`);
 if (flags["release-set"] !== undefined && flags.release === undefined) throw new Error("--release-set needs --release");
@@ -91,7 +95,7 @@ const warmUp = flags["warm-up"] === undefined ? undefined : countOf("warm-up", f
 function knownPeers(): readonly FleetPeer[] {
   const queried = [metricsPeer, questPeer(flags.questdb, "nosync", isInfluxQl)];
   if (isLoadOnly) return [influxPeer, ...queried, questPeer(flags.questdb, "sync")];
-  if (flags.wordings) return [];
+  if (flags.wordings || flags.held) return [];
   if (flags.dashboard) return [influxPeerForQueries];
   return flags.influxql ? [influxPeerForQueries, ...queried] : queried;
 }
@@ -269,6 +273,13 @@ function compareQueries(hosts: number): Promise<object> {
   });
 }
 
+function compareHeld(hosts: number): Promise<object> {
+  const fleet = generateFleet(hosts, HISTORY_PARTS * (givenMinutes ?? 10));
+  return withEnds((scratch, ends) =>
+    compareHeldValues(fleet, (name) => buildsIn(join(scratch, name), scratch, ends)[0].start(), effort),
+  );
+}
+
 /** Returns the medians by layout. */
 async function compareWordings(hosts: number): Promise<object> {
   const averages = onlyOf(AVERAGES, flags.only);
@@ -346,11 +357,16 @@ async function compareLoads(): Promise<Record<string, object>> {
 }
 
 async function compareFleets(): Promise<Record<string, object>> {
-  if (!flags.wordings && !flags.dashboard) console.log("in parentheses, Ringtide's figure divided by the peer's");
+  if (!flags.wordings && !flags.held && !flags.dashboard)
+    console.log("in parentheses, Ringtide's figure divided by the peer's");
   const results: Record<string, object> = {};
-  const sizes = flags.wordings ? "40000" : flags.dashboard ? "1000" : "4000,40000,100000";
+  const sizes = flags.wordings ? "40000" : flags.dashboard ? "1000" : flags.held ? "4000" : "4000,40000,100000";
   for (const hosts of countsOf("hosts", flags.hosts ?? sizes))
-    results[hosts] = await (flags.wordings ? compareWordings(hosts) : compareQueries(hosts));
+    results[hosts] = await (flags.wordings
+      ? compareWordings(hosts)
+      : flags.held
+        ? compareHeld(hosts)
+        : compareQueries(hosts));
   printFleetLoads(ownLoads);
   return results;
 }
