@@ -264,7 +264,8 @@ async function answerOnce(handler: UnaryHandler, call: ServedCall, request: Uint
 async function answerAll(handler: StreamHandler, call: ServedCall, request: Uint8Array): Promise<void> {
   if (call.isOver) return;
   const cut = new AbortController();
-  call.onCut = (reason) => cut.abort(reason);
+  // V8 would allocate an arrow function here in the old generation, where it keeps the finished call alive.
+  call.onCut = cut.abort.bind(cut);
   try {
     call.begin();
     await sendAll(handler(request, call.caller, cut.signal), call.writer, cut.signal);

@@ -107,7 +107,9 @@ export class QueryRun {
     this.options = options;
     this.answers = options.answers ?? OWN_ANSWERS;
     this.budget = new MemoryBudget(options.maxMemoryBytes);
-    if (options.progress !== undefined) options.progress.heldBytes = () => this.budget.usedBytes;
+    // V8 allocates a function in the old generation if it is written directly in the assignment of a property.
+    const heldBytes = (): number => this.budget.usedBytes;
+    if (options.progress !== undefined) options.progress.heldBytes = heldBytes;
     this.signal = this.#over.signal;
     this.#leaveCaller = abortWith(this.#over, options.signal);
     this.pacer = new QueryPacer(options.deadline.clock, options.signal);

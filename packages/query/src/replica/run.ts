@@ -27,6 +27,8 @@ const TASK_VALUES = 2 ** 20;
 
 /** A larger fragment takes milliseconds to decode, and a local coordinator may have just encoded it, so yield first. */
 const LONG_FRAGMENT_BYTES = 65_536;
+/** The callbacks of a fragment that has ended. */
+const ENDED = { giveUp: (): void => undefined, heldBytes: (): number => 0 };
 
 /**
  * Runs a fragment against a replica's storage, yielding to the event loop during long work. The first messages of a
@@ -46,7 +48,9 @@ export async function* runFragment(
   if (fragment.length > LONG_FRAGMENT_BYTES) await yieldTurn(clock);
   const decoded = decodeFragment(fragment);
   const budget = new MemoryBudget(decoded.maxMemoryBytes, memory);
-  if (progress !== undefined) progress.heldBytes = () => budget.heldBytes;
+  // V8 allocates a function in the old generation if it is written directly in the assignment of a property.
+  const heldBytes = (): number => budget.heldBytes;
+  if (progress !== undefined) progress.heldBytes = heldBytes;
   const blocks = decoded.countsBlocks ? { inRange: 0, decoded: 0, rows: 0, files: new Set<object>() } : undefined;
   const read = fragmentReader(reader, decoded, blocks);
   const { selections, derived } = memory;
@@ -61,11 +65,11 @@ export async function* runFragment(
     budget.release(budget.usedBytes);
     messages.return(undefined).catch(() => undefined); // the next read reports the error
   };
-  let rest = { sinceMs: 0, giveUp };
+  const rest = { sinceMs: 0, giveUp };
   try {
     for await (const message of messages) {
       throwIfAborted(signal);
-      rest = { sinceMs: clock.monotonicMs(), giveUp };
+      rest.sinceMs = clock.monotonicMs();
       memory.resting.add(rest);
       yield message;
       memory.resting.delete(rest);
@@ -77,6 +81,10 @@ export async function* runFragment(
     throw asRingtideError(error);
   } finally {
     memory.resting.delete(rest);
+    // The discarded hash tables of a long-lived Set refer to its former members until the next full garbage collection.
+    // Through these two functions, they would keep all data of the fragment alive.
+    rest.giveUp = ENDED.giveUp;
+    if (progress !== undefined) progress.heldBytes = ENDED.heldBytes;
     release();
     budget.release(budget.usedBytes);
   }

@@ -218,11 +218,8 @@ class PassReader {
 
   async #aggregateScan(pass: Pass, buffer: CellBuffer, all: AggregatedScan): Promise<void> {
     const fit = (): void => this.#fitCells(pass, buffer);
-    const scanHere = (scan: AggregatedScan): Promise<void> => {
-      return this.#scan({ ...scan, ...buffer.hintsFor(scan) }, function* (batch) {
-        for (const _ of buffer.add(batch, scan)) yield fit();
-      });
-    };
+    const scanHere = (scan: AggregatedScan): Promise<void> =>
+      this.#scan({ ...scan, ...buffer.hintsFor(scan) }, (batch) => afterEachStep(buffer.add(batch, scan), fit));
     if (isEmptyRange(all.range) || all.paths.length === 0) return;
     const rest = needsOnlyFirstTime(all, buffer) ? await this.#aggregateFirstPoint(buffer, all) : all;
     if (isEmptyRange(rest.range)) return;
@@ -291,6 +288,10 @@ function needsOnlyFirstTime({ shapes, partitions }: AggregatedScan, { grid }: Ce
     first.aggregates.every(({ name }) => name === "min_time") &&
     shapes.every((shape) => shape === first)
   );
+}
+
+function* afterEachStep(work: Work<void>, action: () => void): Work<void> {
+  for (const _ of work) yield action();
 }
 
 /** Returns the number of each device's kind, and adds new kinds to `numbers`. */

@@ -120,8 +120,7 @@ class RowFilter {
     const findSeries = findColumns(fragment, series);
     const find = (text: string): readonly FilterColumn[] => tags.get(text) ?? findSeries(text);
     this.#evaluate = compilePacedPredicate(predicate, find, pacer);
-    const blockTest = compileBlockTest(predicate, find);
-    this.needsBlock = (statisticsOf) => blockTest((at) => (at < series.length ? statisticsOf(at) : undefined));
+    this.needsBlock = withoutTagStatistics(compileBlockTest(predicate, find), series.length);
     this.#pacer = pacer;
     this.#selected = Array.from({ length: selected }, (_, at) => at);
     this.#hasOwnSeries = selected < series.length;
@@ -170,6 +169,10 @@ class RowFilter {
 /** Returns the rows of the runs whose mask byte is 1. */
 export function maskedRows(batch: ColumnBatch & { readonly runs: Runs }, mask: Uint8Array): FilteredBatch {
   return copyRows(batch, findRows(batch.runs, mask));
+}
+
+function withoutTagStatistics(test: BlockTest, seriesCount: number): BlockTest {
+  return (statisticsOf) => test((at) => (at < seriesCount ? statisticsOf(at) : undefined));
 }
 
 export function rowsInRuns({ count, from, to }: Runs): number {
