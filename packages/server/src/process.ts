@@ -16,6 +16,9 @@ export function garbageFlags(budgetBytes: number): readonly string[] {
     "--external-memory-accounted-in-global-limit",
     // The margin above live memory at which V8 collects. By default it is up to 300%, and malloc keeps that space.
     `--heap-growing-percent=${isSmall ? 50 : 100}`,
+    // If a collection finds most objects of one source line alive, V8 allocates all later ones in the old generation.
+    // That happens during any query of many series. The garbage of later queries would then wait for a full collection.
+    "--no-allocation-site-pretenuring",
     // This affects only threads that start later. They would otherwise inherit the event loop's larger semi-space.
     ...(isSmall ? ["--max-semi-space-size=4"] : []),
   ];
