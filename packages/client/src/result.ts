@@ -244,7 +244,8 @@ export class Result implements AsyncIterable<Row> {
 
 /** What the application has already been told about a result. The notes say, for example, that it may be stale. */
 function headerText({ columns, notes }: Result): string {
-  return JSON.stringify([columns, notes]);
+  // Hints depend on the latest rows and on a time limit, so they may differ between two runs.
+  return JSON.stringify([columns, notes.filter((note) => !note.startsWith("hint: "))]);
 }
 
 /**

@@ -63,6 +63,8 @@ export interface QueryOptions {
   readonly precision: Precision;
   /** The session's time zone, which determines the boundaries of calendar days and months. */
   readonly zone: string;
+  /** The text that the statement was parsed from. If set, the result may have a hint that suggests another statement. */
+  readonly sql?: string | undefined;
   /** Defaults to `OWN_ANSWERS`. */
   readonly answers?: AnswerStyle;
   /** Whether to count the blocks read, and the rows and elapsed time of each step. */

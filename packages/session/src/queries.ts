@@ -205,7 +205,10 @@ interface AskedQuery {
 }
 
 /** The forms of a result that the caller needs or accepts. */
-type ResultForms = Pick<QueryOptions, "takesPoints" | "listsDevices" | "mixesDevices" | "takesSets" | "answers">;
+type ResultForms = Pick<
+  QueryOptions,
+  "takesPoints" | "listsDevices" | "mixesDevices" | "takesSets" | "answers" | "sql"
+>;
 
 interface BegunQuery {
   /** Starts the statement, or another that reads the same paths. Resolves when the columns are known. */
@@ -264,7 +267,8 @@ export class Queries {
     watch: QueryWatch,
   ): Promise<StatementResult> {
     const { takesPoints = false, mixesDevices = false, takesSets = false } = request;
-    const forms = { takesPoints, mixesDevices, takesSets };
+    // Front ends that take sets have another language, in which hints would not be valid.
+    const forms = { takesPoints, mixesDevices, takesSets, sql: takesSets ? undefined : request.sql };
     return this.#begin({ session, statement, request, now, watch }, async ({ open, places, turns }) => {
       const rows = await open(statement, forms);
       const { served, fallback } = places;

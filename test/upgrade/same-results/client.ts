@@ -85,7 +85,9 @@ function failure({
 async function runSql(session: Session, sql: string): Promise<Outcome> {
   try {
     const result = await session.execute(sql);
-    const { columns, hasTime, descending, operation, notes } = result;
+    const { columns, hasTime, descending, operation } = result;
+    // The release has no hints.
+    const notes = result.notes.filter((note) => !note.startsWith("hint: "));
     const isFloat = columns.map(({ type }) => type === "DOUBLE" || type === "FLOAT");
     const rows = (await result.toArray()).map(({ time, values }) => [
       String(time ?? ""),

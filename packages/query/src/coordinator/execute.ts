@@ -42,12 +42,13 @@ import { operationFor } from "../wire/fragment.ts";
 import { explain, WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
 import { fleetInputOf } from "./fleet-aggregates.ts";
+import { runWithHints } from "./hints.ts";
 import { foundBy, mergeDevices, mergeRuns } from "./merge-devices.ts";
 import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { readSets } from "./merge-sets.ts";
 import { mergeTimes } from "./merge-times.ts";
-import { notedBatches, noteGroupedKeys, noteSelected } from "./notes.ts";
+import { notedBatches, noteGroupedKeys, noteHeldColumns, noteSelected } from "./notes.ts";
 import { prepareSelect } from "./prepare.ts";
 import { closingBatches, type FragmentRequest, plainFragment, QueryRun } from "./reply.ts";
 import { show } from "./show.ts";
@@ -93,7 +94,9 @@ async function runSelect(
 ): Promise<ResultSet & Pick<QueryResult, "sources">> {
   const { traces, takesSets, listsDevices, mixesDevices } = run.options;
   const { statement, plan } = await prepareSelect(run, query.kind === "explain" ? query.select : query, runPlan);
-  const planned = await runPlan(run, plan, query.kind === "explain" || traces === true ? steps : undefined);
+  const planned = await (query.kind === "explain" || traces === true
+    ? runPlan(run, plan, steps)
+    : runWithHints(run, query, plan, runPlan));
   if (query.kind === "explain") return await explain(run, query, steps, plan, planned);
   const { partitionKey, answer } = plan;
   const hasSets = statement.alignByTags !== undefined;
@@ -148,10 +151,13 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   },
   columns: arrangeColumns,
   measurements: (rows, step, run) => alignMeasurements(rows, step, run, run.query.options.mixesDevices === true),
-  hold: holdValues,
+  hold: async (rows, step, run) => {
+    await noteHeldColumns(run.query, run.source, rows);
+    return holdValues(rows, step, run);
+  },
   seconds: convertToSeconds,
   regroup: (rows, { keys }, run) => regroupRows(rows, keys, run),
-  compute: computeColumns,
+  compute: (rows, step, run) => computeColumns(run.query.decreases?.observe(rows, step) ?? rows, step, run),
   reverse: (rows, step, run) => ({ ...rows, batches: reverseRows(rows.batches, step, run) }),
   emptyWindows: (rows, step, { pacer }) => ({ ...rows, batches: addEmptyWindows(rows.batches, step, pacer) }),
   zeroCounts: (rows, _, run) => zeroCounts(rows, run),

@@ -57,6 +57,16 @@ export async function noteGroupedKeys(run: QueryRun, source: Source, found: Matc
   await noteUnknownKeys(run, [...from], [...unseen]);
 }
 
+/** Adds notes about held series that no device has. In `duration_if(a OR b)`, the result would not show that. */
+export async function noteHeldColumns(run: QueryRun, source: Source, { columns }: Rows): Promise<void> {
+  if (!source.answers.hasNotes || run.notes.length > 0 || source.pathTags?.condition !== undefined) return;
+  const missing = columns.filter(({ isMissing }) => isMissing === true);
+  await noteMissing(
+    run,
+    missing.flatMap(({ key }) => source.patterns.find((text) => text.endsWith(`.${key}`)) ?? []),
+  );
+}
+
 /** Adds notes about SELECT patterns that matched no series. */
 async function noteMissing(run: QueryRun, missing: readonly string[]): Promise<void> {
   for (const text of missing.slice(0, MAX_NOTES)) {
@@ -131,8 +141,12 @@ async function noteUnchosen(run: QueryRun, missing: readonly string[], condition
   await noteMissing(run, missing.slice(0, 1));
 }
 
-/** Adds notes about the measurements of ALIGN BY TAGS that no device of FROM has. */
-async function noteMeasurements(run: QueryRun, from: readonly string[], names: readonly string[]): Promise<void> {
+/** Adds notes about the measurements that no device of FROM has. */
+export async function noteMeasurements(
+  run: QueryRun,
+  from: readonly string[],
+  names: readonly string[],
+): Promise<void> {
   const [device = "root"] = from;
   const exists = async (patterns: readonly string[]) => (await someSeries(run, patterns, 1)).length > 0;
   for (const name of names.slice(0, MAX_NAMES)) {

@@ -20,6 +20,7 @@ import {
 } from "../api.ts";
 import { MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
 import type { DevicesMessage, Fragment, Operation, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
+import type { DecreaseObserver } from "./decreases.ts";
 import { GroupStream } from "./group-stream.ts";
 
 /** Wraps batches so that the query is closed at their end, on an error, and on `return()`, even before any read. */
@@ -94,6 +95,8 @@ export class QueryRun {
   readonly pacer: QueryPacer;
   /** Hints for the user, returned with the result. */
   readonly notes: string[] = [];
+  /** Set if the statement may get a hint about counters. */
+  decreases: DecreaseObserver | undefined;
   readonly #over = new AbortController();
   readonly #leaveCaller: () => void;
   readonly #replies: GroupReply[] = [];

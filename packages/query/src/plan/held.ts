@@ -121,7 +121,7 @@ export class HeldPlanner {
   }
 }
 
-function coveredRange({ range, windows }: Pick<Source, "range" | "windows">): TimeRange {
+export function coveredRange({ range, windows }: Pick<Source, "range" | "windows">): TimeRange {
   if (windows === undefined) return range;
   const grid = windowGrid(windows);
   return grid.count === 0 ? NO_TIMES : intersectRanges(range, { from: grid.first(0), to: grid.last(grid.count - 1) });

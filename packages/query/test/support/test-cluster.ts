@@ -76,6 +76,7 @@ export class TestCluster implements QueryCluster {
   clock: Clock = countingClock();
   readonly memory = new FragmentMemory(64 << 20);
   lastNames: ByteCache<unknown> | undefined = lastNamesCache(64 << 20);
+  givesHints = false;
   takesPoints = false;
   mixesDevices = false;
   visible: readonly string[] | undefined;
@@ -156,6 +157,7 @@ export class TestCluster implements QueryCluster {
       precision: "ms",
       zone,
       answers,
+      sql: this.givesHints && typeof sql === "string" ? sql : undefined,
       lastNames: this.lastNames,
       takesPoints: this.takesPoints,
       mixesDevices: this.mixesDevices,

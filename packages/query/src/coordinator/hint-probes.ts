@@ -1,0 +1,187 @@
+/* What hints are built from: the first rows of a result, further queries, and edits of the statement's text. */
+import { abortWith, RingtideError } from "@ringtide/common";
+import { type Expression, oneLine, type Place, parse, type SelectStatement } from "@ringtide/sql";
+import type { ColumnBatch } from "@ringtide/tsfile";
+import { batchBytes } from "../columns.ts";
+import type { RowColumn, Rows } from "../model.ts";
+import { type PartitionedBatch, partitioned } from "../partitions.ts";
+import { readPaths } from "../plan/select.ts";
+import type { RunPlan } from "./fill.ts";
+import { noteMeasurements } from "./notes.ts";
+import { prepareSelect } from "./prepare.ts";
+import { QueryRun } from "./reply.ts";
+
+const MAX_PREVIEW_BYTES = 128 * 1024;
+const MAX_PREVIEW_BATCHES = 256;
+/** The time limit for all probes of one query. */
+const MAX_PROBE_MS = 500;
+const SAMPLE_ROWS = 256;
+const TIMED_OUT = new RingtideError("QUERY_CANCELLED", "the check for a hint took too long");
+
+/** The first batches of a result. They are read ahead, because notes are sent before the rows. */
+export class Preview {
+  readonly columns: readonly RowColumn[];
+  readonly batches: ColumnBatch[] = [];
+  isComplete = false;
+  /** An error is thrown by `replay`, after the rows that preceded it. */
+  failure: { readonly error: unknown } | undefined;
+  readonly #rest: AsyncGenerator<ColumnBatch>;
+
+  constructor({ columns, batches }: Rows) {
+    this.columns = columns;
+    this.#rest = batches;
+  }
+
+  /** Reads one batch, and more for as long as `needsMore` accepts the last one. */
+  async read(needsMore: (batch: ColumnBatch) => boolean): Promise<void> {
+    try {
+      for (let bytes = 0; bytes < MAX_PREVIEW_BYTES && this.batches.length < MAX_PREVIEW_BATCHES; ) {
+        const next = await this.#rest.next();
+        this.isComplete = next.done === true;
+        if (next.done === true) return;
+        this.batches.push(next.value);
+        if (!needsMore(next.value)) return;
+        bytes += batchBytes(next.value);
+      }
+    } catch (error) {
+      this.failure = { error };
+    }
+  }
+
+  /** Yields the whole result. */
+  async *replay(): AsyncGenerator<ColumnBatch> {
+    try {
+      while (this.batches.length > 0) yield this.batches.shift() as ColumnBatch;
+      if (this.failure !== undefined) throw this.failure.error;
+      yield* this.#rest;
+    } finally {
+      await this.#rest.return(undefined);
+    }
+  }
+}
+
+/** Runs the queries that confirm a hint, with the privileges and the remaining memory of the user's query. */
+export class Probes {
+  readonly #run: QueryRun;
+  readonly #runPlan: RunPlan;
+  #endMs: number | undefined;
+
+  constructor(run: QueryRun, runPlan: RunPlan) {
+    this.#run = run;
+    this.#runPlan = runPlan;
+  }
+
+  /** True if `test` accepts a batch of the result. */
+  some(
+    select: SelectStatement,
+    test: (batch: PartitionedBatch, columns: readonly RowColumn[]) => boolean,
+  ): Promise<boolean> {
+    return this.#attempt(async (run) => {
+      const { plan } = await prepareSelect(run, select, this.#runPlan);
+      const { columns, batches } = await this.#runPlan(run, plan);
+      for await (const batch of batches) if (test(partitioned(batch), columns)) return true;
+      return false;
+    });
+  }
+
+  /** Adds notes about the names that no device of FROM has. Returns true if there are any. */
+  noteUnknown(from: readonly string[], names: readonly string[]): Promise<boolean> {
+    return this.#attempt(async (run) => {
+      await noteMeasurements(run, from, names);
+      this.#run.notes.push(...run.notes);
+      return run.notes.length > 0;
+    });
+  }
+
+  /** A probe that fails or times out confirms nothing. The user's result does not depend on it. */
+  async #attempt(probe: (run: QueryRun) => Promise<boolean>): Promise<boolean> {
+    const { cluster, budget, signal, answers } = this.#run;
+    const { progress: _, ...options } = this.#run.options;
+    const { clock, leftMs } = options.deadline;
+    this.#endMs ??= clock.monotonicMs() + Math.min(MAX_PROBE_MS, leftMs / 4);
+    const timeoutMs = this.#endMs - clock.monotonicMs();
+    if (timeoutMs <= 0) return false;
+    const abort = new AbortController();
+    const detach = abortWith(abort, signal);
+    const timer = clock.setTimer(timeoutMs, () => abort.abort(TIMED_OUT));
+    const run = new QueryRun(cluster, {
+      ...options,
+      signal: abort.signal,
+      answers: { ...answers, hasNotes: false },
+      maxMemoryBytes: budget.maxBytes - budget.usedBytes,
+      mixesDevices: true,
+    });
+    try {
+      return await probe(run);
+    } catch (error) {
+      if (error instanceof RingtideError) return false;
+      throw error;
+    } finally {
+      timer.cancel();
+      detach();
+      await run.close();
+    }
+  }
+}
+
+export type Scope = Pick<SelectStatement, "from" | "tagCondition" | "alignByDevice">;
+
+/** Builds a query for the first rows of some expressions. */
+export function sampleOf(scope: Scope, expressions: readonly Expression[], where: Expression): SelectStatement {
+  return {
+    kind: "select",
+    last: false,
+    items: expressions.map((expression) => ({ expression, alias: undefined })),
+    from: scope.from,
+    where,
+    ...(scope.tagCondition && { tagCondition: scope.tagCondition }),
+    groupBy: undefined,
+    groupByLevels: undefined,
+    fill: [],
+    alignByDevice: scope.alignByDevice,
+    descending: false,
+    offset: 0,
+    limit: SAMPLE_ROWS,
+  };
+}
+
+/** Replaces the text at `place` with a call of `name` on the text at `argument`. */
+export interface Edit {
+  readonly place: Place;
+  readonly name: string;
+  readonly argument: Place;
+}
+
+export interface Suggestion {
+  readonly text: string;
+  readonly select: SelectStatement;
+}
+
+/** Edits the user's text, and appends `clause`. Returns undefined if nothing changes, or the outcome is invalid. */
+export function suggest(
+  { options: { sql = "", precision, zone } }: QueryRun,
+  original: SelectStatement,
+  edits: readonly Edit[],
+  clause = "",
+): Suggestion | undefined {
+  if (edits.length === 0 && clause === "") return undefined;
+  let edited = "";
+  let end = 0;
+  for (const { place, name, argument } of edits.toSorted((a, b) => a.place.offset - b.place.offset)) {
+    // Aliases and BETWEEN put the same text into the tree twice.
+    if (place.offset < end) continue;
+    edited += `${sql.slice(end, place.offset)}${name}(${sql.slice(argument.offset, argument.offset + argument.length)})`;
+    end = place.offset + place.length;
+  }
+  try {
+    const text = `${oneLine(edited + sql.slice(end)).replace(/ ?;$/, "")} ${clause}`.trim();
+    const select = parse(text, { precision, zone });
+    // Privileges were checked only for the paths of the original.
+    const allowed = new Set(readPaths(original));
+    if (select.kind !== "select" || !readPaths(select).every((path) => allowed.has(path))) return undefined;
+    return { text, select: { ...select, ...(original.skipped && { skipped: original.skipped }) } };
+  } catch (error) {
+    if (error instanceof RingtideError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,229 @@
+import { RingtideError } from "@ringtide/common";
+import { DataType } from "@ringtide/tsfile";
+import { describe, expect, it } from "vitest";
+import type { NaiveSeries } from "./support/naive-reader.ts";
+import { TestCluster } from "./support/test-cluster.ts";
+
+function series(path: string, points: Readonly<Record<number, number | string>>): NaiveSeries {
+  const [device = "", measurement = ""] = path.split(".");
+  return {
+    device: `root.hall.${device}`,
+    measurement,
+    type: measurement === "state" ? DataType.TEXT : DataType.DOUBLE,
+    points: Object.entries(points).map(([time, value]) => ({ time: BigInt(time), value })),
+    tags: new Map([
+      ["vendor", "acme"],
+      ["name", device],
+    ]),
+  };
+}
+
+function regular(count: number, start = 0): Record<number, number> {
+  return Object.fromEntries(Array.from({ length: count }, (_, at) => [start + at * 10, 40 + (at % 7) * 5]));
+}
+
+const PLANT = [
+  series("a.power", regular(60)),
+  series("a.amps", regular(60)),
+  series("a.volts", { 3: 230, 303: 240 }),
+  series("a.state", { 5: "running", 205: "idle" }),
+  series("a.kwh", { 0: 900, 10: 910, 20: 920, 30: 2, 40: 12, 50: 22 }),
+  series("a.valve", { 0: 0, 10: 1, 20: 0, 30: 1, 40: 0, 50: 1 }),
+  series("a.pressure", { 1: 5, 192: 0.5, 203: 5, 580: 0.5, 584: 5 }),
+  series("a.interrupted", { ...regular(15), ...regular(15, 450) }),
+  series("a.temperature", { 10: 80, 20: 81 }),
+  series("b.temperature", { 10: 80, 20: 99 }),
+  series("b.power", regular(60, 1)),
+  series("b.state", { 7: "idle" }),
+  series("b.kwh", { 1: 100, 11: 110, 21: 120, 31: 130 }),
+];
+
+class CountingCluster extends TestCluster {
+  override givesHints = true;
+  requests = 0;
+  /** Runs before each request. */
+  onRequest: ((signal: AbortSignal) => void) | undefined;
+
+  constructor() {
+    super([...TestCluster.naive(PLANT, [], 100).readers.values()], ["root.hall"]);
+  }
+
+  override async *run(...call: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+    this.requests++;
+    this.onRequest?.(call[2].signal);
+    yield* super.run(...call);
+  }
+}
+
+/** Also checks that hints change no row, and leave nothing open. */
+async function ask(
+  sql: string,
+  cluster = new CountingCluster(),
+): Promise<{ notes: readonly string[]; extraRequests: number }> {
+  const plain = new CountingCluster();
+  plain.givesHints = false;
+  plain.visible = cluster.visible;
+  const { rows, result } = await cluster.rows(sql);
+  expect(rows).toEqual((await plain.rows(sql)).rows);
+  expect([cluster.openStreams, cluster.memory.usedBytes]).toEqual([0, 0]);
+  return { notes: result.notes ?? [], extraRequests: cluster.requests - plain.requests };
+}
+
+const A = "FROM root.hall.a";
+const ALL = "FROM root.hall.*";
+const WINDOWS = "WHERE time >= 0 AND time < 600 GROUP BY time(100ms)";
+const LATER = "WHERE time >= 300 AND time < 600";
+const RUNNING = `SELECT avg(power) ${A} WHERE state = 'running'`;
+
+/** The statements for each reason. `{a|b}` is `a` in the user's statement, and `b` in the suggested one. */
+const HINTS: Readonly<Record<string, readonly string[]>> = {
+  "power and state have points at different times": [
+    `SELECT avg(power) ${A} WHERE {state|locf(state)} = 'running'`,
+    `SELECT sum(power), count(power) ${A} WHERE 'running' = {state|locf(state)} AND time > 100 AND power > 0`,
+    `select power{ -- kW\n |} ${A} where {state|locf(state)} in ('running') order by time desc limit 3{;|}`,
+    `SELECT __endTime, max(power) ${A} WHERE {state|locf(state)} = 'running' GROUP BY ([0, 600), 100ms)`,
+    `SELECT avg(power) ${ALL} WHERE {state|locf(state)} = 'running'{| ALIGN BY DEVICE}`,
+    ...["ALIGN BY DEVICE", "ALIGN BY TAGS(vendor)", "GROUP BY TAGS(vendor)"].map(
+      (clause) => `SELECT avg(power) ${ALL} WHERE {state|locf(state)} = 'running' ${clause}`,
+    ),
+  ],
+  "amps have points at different times": [
+    `SELECT {volts * amps|locf(volts) * locf(amps)} ${A}`,
+    `SELECT power, {volts * amps|locf(volts) * locf(amps)} AS watts ${A}`,
+    `SELECT max({volts * amps|locf(volts) * locf(amps)}) ${ALL} ALIGN BY DEVICE`,
+    "SELECT {b.power / a.amps|locf(b.power) / locf(a.amps)} FROM root.hall",
+  ],
+  "kwh falls from 920 to 2,": [
+    `SELECT {sum(non_negative_difference(kwh))|increase(kwh)} ${A}`,
+    `SELECT {sum(non_negative_difference(kwh))|increase(kwh)} AS e ${ALL} ${WINDOWS} HAVING e > 0 ALIGN BY DEVICE`,
+    `SELECT {sum(non_negative_difference(kwh))|increase(kwh)} ${ALL} ALIGN BY TAGS(name)`,
+    `SELECT {non_negative_difference(max(kwh))|increase(kwh)} ${A} GROUP BY ([0, 60), 10ms) ORDER BY TIME DESC`,
+  ],
+  "subtracts points of different devices": [
+    `SELECT {sum(non_negative_difference(kwh, 'ignoreDecreases'='true'))|increase(kwh)} ${ALL} ALIGN BY TAGS(vendor)`,
+    `SELECT {sum(non_negative_difference(kwh))|increase(kwh)} ${ALL} ${WINDOWS} ALIGN BY TAGS()`,
+  ],
+  "root.hall.a.pressure has points at irregular times": [
+    `SELECT avg(power), {avg|time_weighted_avg}(pressure) ${A} ${WINDOWS}`,
+    `SELECT {avg|time_weighted_avg}(pressure) * 2 ${ALL} GROUP BY ([0, 600), 100ms) ALIGN BY DEVICE`,
+    `SELECT {avg|time_weighted_avg}(pressure) ${ALL} ${WINDOWS} ALIGN BY TAGS(vendor, name)`,
+  ],
+  "WHERE must be true for all devices": [
+    `SELECT temperature ${ALL} WHERE temperature > 95{| ALIGN BY DEVICE}`,
+    `SELECT count(temperature) ${A}, root.hall.b WHERE temperature > 95{ ; -- hot| ALIGN BY DEVICE}`,
+    `SELECT avg(power) ${ALL} WHERE locf(state) = 'running'{| ALIGN BY DEVICE}`,
+  ],
+  "has a value before the time range": [
+    `SELECT {power, state|locf(power), locf(state)} ${A} ${LATER} FILL(previous)`,
+    `SELECT {avg|time_weighted_avg}(pressure) ${A} ${LATER} GROUP BY time(100ms) FILL(previous) ORDER BY TIME DESC`,
+    `SELECT {avg|time_weighted_avg}(pressure) ${ALL} ${LATER} GROUP BY time(100ms) FILL(previous) ALIGN BY TAGS(name)`,
+  ],
+};
+
+describe.each(Object.entries(HINTS))("%s", (reason, statements) => {
+  it.each(statements)("%s", async (both) => {
+    const [written = "", meant = ""] = ["$1", "$2"].map((side) => both.replaceAll(/\{(.*?)\|(.*?)\}/gs, side));
+    const { notes } = await ask(written);
+    expect(notes.map((note) => note.split(", write: "))).toEqual([[expect.stringContaining(reason), meant]]);
+    expect(await ask(meant)).toEqual({ notes: [], extraRequests: 0 });
+  });
+});
+
+it.each([
+  [`SELECT non_negative_derivative(kwh, 1s) ${A}`, "use increase(kwh) or rate(kwh)"],
+  [`SELECT last_value(state) ${A} ${LATER} GROUP BY time(100ms) FILL(previous)`, "move the range from WHERE"],
+])("gives advice if no function can be substituted: %s", async (sql, advice) => {
+  expect((await ask(sql)).notes).toEqual([expect.stringContaining(advice)]);
+});
+
+it.each([
+  `SELECT power ${A} WHERE power > 1000`,
+  `SELECT avg(power) ${A} WHERE amps > 50`,
+  `SELECT power * amps, power - amps ${A}`,
+  `SELECT avg(volts) * avg(amps) ${A}`,
+  `SELECT temperature ${ALL} WHERE temperature > 50`,
+  `SELECT temperature ${ALL} WHERE temperature > 100 ALIGN BY DEVICE`,
+  `SELECT avg(power) ${ALL} ${WINDOWS} ALIGN BY DEVICE`,
+  `SELECT avg(power) ${A} GROUP BY ([0, 900), 3ms)`,
+  "SELECT sum(non_negative_difference(kwh)) FROM root.hall.b ALIGN BY TAGS(vendor)",
+  `SELECT sum(non_negative_difference(power)), sum(non_negative_difference(valve)) ${A}`,
+  `SELECT sum(non_negative_difference(kwh, 'ignoreDecreases'='true')) ${A}`,
+  `SELECT power, amps ${A} ${LATER} FILL(previous)`,
+  `SELECT power, state ${A} FILL(previous)`,
+  `SELECT power, state ${A} ${LATER} FILL(previous, 5ms)`,
+])("an ordinary query has no hint and makes no further request: %s", async (sql) => {
+  expect(await ask(sql)).toEqual({ notes: [], extraRequests: 0 });
+});
+
+it.each([
+  `SELECT avg(power) ${A} WHERE state = 'fault'`,
+  `SELECT avg(power) ${A} WHERE amps > 1000`,
+  `SELECT volts * amps ${A} WHERE time > 700`,
+  `SELECT temperature ${ALL} WHERE temperature > 100`,
+  `SELECT temperature ${ALL} WHERE temperature > 50 LIMIT 2 OFFSET 2`,
+  `SELECT avg(interrupted) ${A} ${WINDOWS}`,
+  `SELECT power, state ${A} WHERE time >= 0 FILL(previous)`,
+  `SELECT duration_if(state = 'fault' AND power > 0) ${ALL} ALIGN BY DEVICE`,
+])("a result that is rightly empty has no hint: %s", async (sql) => {
+  expect((await ask(sql)).notes).toEqual([]);
+});
+
+describe.each([A, ALL])("a misspelled held series %s", (from) => {
+  it.each(["", "ALIGN BY DEVICE", "ALIGN BY TAGS(vendor)", "GROUP BY TAGS(vendor)", "GROUP BY LEVEL = 1"])(
+    "is reported: %s",
+    async (clause) => {
+      for (const sql of [
+        `SELECT avg(power) ${from} WHERE locf(stat) = 'running'`,
+        `SELECT increase(kwh) ${from} WHERE stat = 'running'`,
+        `SELECT duration_if(stat = 'running') ${from}`,
+        `SELECT avg(power), duration_if(stat = 'running') ${from}`,
+        `SELECT duration_if(power > 0 AND stat = 'running') ${from}`,
+        `SELECT duration_if(power > 0 OR stat = 'running') ${from}`,
+      ]) {
+        const said = await ask(`${sql} ${clause}`).then(
+          ({ notes }) => notes,
+          (error: Error) => [error.message],
+        );
+        expect.soft(said, sql).toEqual([expect.stringMatching(/^no series .*\.stat\b/)]);
+      }
+    },
+  );
+});
+
+it("a hint reveals nothing about series that the user may not read", async () => {
+  const cluster = new CountingCluster();
+  cluster.visible = ["root.hall.a"];
+  expect((await ask(`SELECT temperature ${ALL} WHERE temperature > 95`, cluster)).notes).toEqual([]);
+});
+
+it("there are no hints while some nodes lack the suggested functions, or for IoTDB clients", async () => {
+  const cluster = new CountingCluster();
+  cluster.clusterVersion = 4;
+  expect(await ask(RUNNING, cluster)).toEqual({ notes: [], extraRequests: 0 });
+  expect((await new CountingCluster().rows(RUNNING, "UTC", "iotdb-1")).result.notes).toEqual([]);
+});
+
+it("a query succeeds if the check for a hint fails", async () => {
+  const cluster = new CountingCluster();
+  cluster.onRequest = () => {
+    if (cluster.requests > 1) throw new RingtideError("QUERY_TOO_LARGE", "no memory");
+  };
+  expect(await ask(RUNNING, cluster)).toEqual({ notes: [], extraRequests: 1 });
+});
+
+it("a query succeeds if the check for a hint times out", async () => {
+  const cluster = new CountingCluster();
+  const timers = new Set<() => void>();
+  cluster.clock = {
+    ...cluster.clock,
+    setTimer: (_, fire) => {
+      timers.add(fire);
+      return { cancel: () => void timers.delete(fire) };
+    },
+  };
+  cluster.onRequest = (signal) => {
+    for (const fire of timers) fire();
+    signal.throwIfAborted();
+  };
+  expect(await ask(RUNNING, cluster)).toEqual({ notes: [], extraRequests: 1 });
+});
