@@ -144,6 +144,8 @@ export const FEATURES = {
   rowBatches: 5,
   /** `locf`, and the aggregates of held values and counters. Replicas read the last points before a range. */
   heldValues: 5,
+  /** Date and time functions, and continuous queries with WITH LOCAL TIME, INTERVAL or calendar arithmetic. */
+  localTime: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -12,6 +12,15 @@ export interface TimelineRules {
   readonly hasIntervals: boolean;
   /** The times at which a condition on the time may change its result, in ascending order. */
   readonly cuts: readonly bigint[];
+  /** The clocks that functions such as `hour(time)` read. Their boundaries are too many to list in `cuts`. */
+  readonly clocks: readonly ClockSpec[];
+}
+
+/** A local clock, and how finely a function reads it. */
+export interface ClockSpec {
+  readonly zone: string;
+  readonly resolutionMs: number;
+  readonly ticksPerMs: number;
 }
 
 export interface TimelineSpec extends TimelineRules {

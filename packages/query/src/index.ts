@@ -23,6 +23,8 @@ export { compileRegexp } from "./functions/rows/regexp.ts";
 export { LastBatch } from "./last-points.ts";
 export { valuesOfListed } from "./operators/listed-rows.ts";
 export type { PartitionedBatch } from "./partitions.ts";
+export { clockWindowAt } from "./plan/clock.ts";
+export { usesHeldValues } from "./plan/held.ts";
 export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";
 export { earlier, floorDivide, later } from "./ranges.ts";

@@ -41,8 +41,25 @@ export type Literal =
  * the precision and time zone in `ParseOptions`.
  */
 export type TimeExpression =
-  | { readonly kind: "ticks"; readonly value: bigint }
-  | { readonly kind: "now"; readonly offset: bigint };
+  /** `calendarZone` is set for a result of `date_trunc`. Days that are added to it follow the calendar of that zone. */
+  | { readonly kind: "ticks"; readonly value: bigint; readonly calendarZone?: string }
+  /** The steps are applied before the offset. */
+  | {
+      readonly kind: "now";
+      readonly offset: bigint;
+      readonly steps?: readonly CalendarStep[];
+      readonly calendarZone?: string;
+    };
+
+export type TimeUnit = "second" | "minute" | "hour" | "day" | "week" | "month" | "quarter" | "year";
+
+/** Adds `offset` ticks to a time, and then truncates it to a unit, or adds months and days. */
+export interface CalendarStep {
+  readonly offset: bigint;
+  readonly change: TimeUnit | { readonly months: number; readonly days: number };
+  readonly zone: string;
+  readonly precision: Precision;
+}
 
 /** A duration in ticks, or in calendar months (`1mo`, `1y`), whose length depends on where they start. */
 export interface Duration {
@@ -298,6 +315,8 @@ export interface CreateContinuousQueryStatement {
   readonly boundaryBeginsRange: boolean;
   /** TIMEOUT POLICY DISCARD: if several runs are due, only the newest is executed. */
   readonly discards: boolean;
+  /** Set by WITH LOCAL TIME. Each run uses these windows instead of the `groupBy` of the body. */
+  readonly clock?: GroupByClock;
   /** The query has no time range of its own. Each run supplies one. */
   readonly body: SelectIntoStatement;
   /** The query as IoTDB 0.13 displays it. Undefined if that release cannot express it. */

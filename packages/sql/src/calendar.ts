@@ -11,8 +11,8 @@ const DAY_MS = 86_400_000;
 /** The largest distance from 1970 that a JavaScript date can have. */
 const MAX_DATE_MS = 8.64e15;
 
-/** Adds calendar months, then days, to a time. */
-export type AddToCalendar = (time: bigint, months: number, days?: number) => bigint;
+/** Adds calendar months, then days and milliseconds on the local clock, to a time. */
+export type AddToCalendar = (time: bigint, months: number, days?: number, clockMs?: number) => bigint;
 
 /**
  * Returns a function for calendar arithmetic in a time zone. It preserves the time of day, and clamps the day to the
@@ -21,18 +21,23 @@ export type AddToCalendar = (time: bigint, months: number, days?: number) => big
 export function monthAdder(options: CalendarOptions): AddToCalendar {
   const perMs = TICKS_PER_MS[options.precision];
   const offsetAt = cachedOffsetsOf(options.zone);
-  return (time, months, days = 0) => {
-    if (months === 0 && days === 0) return time;
-    const ms = time / perMs - (time % perMs < 0n ? 1n : 0n);
-    const rest = time - ms * perMs;
-    const utc = inDateRange(Number(ms));
-    const wall = inDateRange(addWallMonths(utc + offsetAt(utc) * 1000, months) + days * DAY_MS);
+  return (time, months, days = 0, clockMs = 0) => {
+    if (months === 0 && days === 0 && clockMs === 0) return time;
+    const { ms, rest } = splitTicks(time, perMs);
+    const wall = inDateRange(addWallMonths(ms + offsetAt(ms) * 1000, months) + days * DAY_MS + clockMs);
     return BigInt(inDateRange(localToEpochMs(wall, offsetAt))) * perMs + rest;
   };
 }
 
+/** Divides a time into milliseconds and the remaining ticks. Throws TIME_OUT_OF_RANGE if it has no date. */
+export function splitTicks(time: bigint, perMs: bigint): { readonly ms: number; readonly rest: bigint } {
+  const ms = time / perMs - (time % perMs < 0n ? 1n : 0n);
+  return { ms: inDateRange(Number(ms)), rest: time - ms * perMs };
+}
+
 function inDateRange(ms: number): number {
-  if (Math.abs(ms) < MAX_DATE_MS - 2 * DAY_MS) return ms;
+  // The margin allows for truncating to a year, and for looking up the offsets around the result.
+  if (Math.abs(ms) < MAX_DATE_MS - 400 * DAY_MS) return ms;
   throw new RingtideError("TIME_OUT_OF_RANGE", "calendar arithmetic is limited to 270,000 years from 1970");
 }
 

@@ -32,6 +32,12 @@ export function inputOf(operand: Operand, options: ParseOptions, isNumber = fals
   const leaf = { depth: 0, place };
   if (operand.kind === "call") return { ...operand, expression: operand.call };
   if (operand.kind === "series") {
+    if (operand.isInterval)
+      throw new Fault(
+        "SQL_SEMANTIC",
+        place,
+        "an interval can be added only to a constant time, as in time > now() - interval '1 day'",
+      );
     if (operand.isTime) return { ...leaf, expression: { kind: "time" }, type: "INT64" };
     return { ...leaf, expression: { kind: "series", path: operand.path }, type: operand.path.isTag && "TEXT" };
   }

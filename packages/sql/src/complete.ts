@@ -60,7 +60,7 @@ export function complete(text: string): Completion {
     if (PATH_RULES.has(rule) || (type.name === "RootPath" && rule !== "accessName")) path = true;
     if (type === SingleValue && rule !== "parameter") {
       path = true;
-      words.add("TIME");
+      words.add("TIME").add("today(");
       for (const name of CALLED) words.add(`${name}(`);
     }
     if (rule === "privilege" && type === Word) for (const name of PRIVILEGE_NAMES) words.add(name);

@@ -2,9 +2,9 @@ import type { IToken, ParserMethod } from "chevrotain";
 import { nameOf } from "./access.ts";
 import { AccessRules } from "./access-rules.ts";
 import type { Statement } from "./ast.ts";
-import { buildContinuousQuery, type Resample, type WrittenSpan } from "./continuous.ts";
+import { buildContinuousQuery, buildLocalTimeQuery, type Resample, type WrittenSpan } from "./continuous.ts";
 import { placeBetween, placeOf } from "./operand.ts";
-import { Comma, K } from "./tokens.ts";
+import { Comma, Fault, K } from "./tokens.ts";
 
 /** Grammar rules for continuous queries. */
 export class ContinuousRules extends AccessRules {
@@ -16,15 +16,26 @@ export class ContinuousRules extends AccessRules {
       this.CONSUME(K.POLICY);
       return this.OR([{ ALT: () => this.CONSUME(K.BLOCKED) }, { ALT: () => this.CONSUME(K.DISCARD) }]);
     });
+    const local = this.OPTION2(() => {
+      const first = this.CONSUME(K.WITH);
+      this.CONSUME(K.LOCAL);
+      this.CONSUME(K.TIME);
+      this.ACTION(() => {
+        if (!this.syntax.hasLocalTime)
+          throw new Fault("SQL_SYNTAX", placeOf(first), "WITH LOCAL TIME is not available to IoTDB clients");
+      });
+      return first;
+    });
     const begin = this.CONSUME(K.BEGIN);
-    this.isContinuous = true;
+    this.isContinuous = local === undefined;
     const body = this.SUBRULE(this.select);
     this.isContinuous = false;
     this.CONSUME(K.END);
     return this.ACTION(() => {
       const written = { name, resample: resample ?? {}, discards: policy?.tokenType === K.DISCARD, body };
       const tokens = this.input.slice(this.input.indexOf(begin) + 1);
-      return buildContinuousQuery({ ...written, tokens, place: placeOf(begin) }, this.options);
+      const build = local === undefined ? buildContinuousQuery : buildLocalTimeQuery;
+      return build({ ...written, tokens, place: placeOf(begin) }, this.options);
     });
   });
 

@@ -15,6 +15,7 @@ import type {
 import { placeOf } from "./operand.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
 import { nodesOfTarget } from "./targets.ts";
+import { timeUnitOf } from "./time-calls.ts";
 import { parseTimestamp } from "./times.ts";
 import { DurationText, K, refuse } from "./tokens.ts";
 
@@ -92,6 +93,16 @@ export function buildContinuousQuery(written: WrittenQuery, options: ParseOption
   };
 }
 
+/** Builds a query WITH LOCAL TIME, whose body was parsed like a SELECT outside continuous queries. */
+export function buildLocalTimeQuery(written: WrittenQuery, options: ParseOptions): CreateContinuousQueryStatement {
+  const { body, place } = written;
+  const { groupByClock: clock, ...rest } = body.kind === "select" ? body : body.select;
+  if (clock === undefined) refuse(place, "WITH LOCAL TIME needs windows such as GROUP BY time(8h, 6h)");
+  const select = { ...rest, groupBy: { ...RANGE_OF_RUN, interval: clock.interval, step: clock.interval } };
+  const query = { ...written, body: body.kind === "select" ? select : { ...body, select } };
+  return { ...buildContinuousQuery(query, options), clock, earlierText: undefined };
+}
+
 function spansOf(
   { resample, place }: WrittenQuery,
   interval: Duration | undefined,
@@ -135,8 +146,10 @@ function spansOf(
   return { every, startBefore, endBefore };
 }
 
+/** A condition such as `hour(time) >= 6` does not count, because it sets no range. */
 function hasTime(expression: Expression | undefined): boolean {
-  return expression?.kind === "time" || (expression?.kind === "call" && expression.inputs.some(hasTime));
+  if (expression?.kind !== "call") return expression?.kind === "time";
+  return timeUnitOf(expression) === undefined && expression.inputs.some(hasTime);
 }
 
 /** Rejects what IoTDB 0.13 rejects. */

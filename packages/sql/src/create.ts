@@ -3,7 +3,7 @@ import type { Expression, InsertStatement, ParseOptions, PathText, Place, TimeEx
 import { seriesIn, timeLimitOf } from "./expressions.ts";
 import { exactPathOf, measurementOf, type Operand, placeOf, timeOf, typedLiteralOf } from "./operand.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
-import { shiftTime, ticksOf } from "./times.ts";
+import { areComparable, shiftTime, ticksOf } from "./times.ts";
 import { Fault, K, quote, refuse } from "./tokens.ts";
 
 /** A row of INSERT, as written. */
@@ -102,7 +102,7 @@ export function timeRangeOf(condition: Expression | undefined, place: Place): Re
   if (series !== undefined) throw new Fault("SQL_SEMANTIC", series.place, "DELETE can only filter by time");
   narrow(range, condition, place);
   const { from, to } = range;
-  if (from?.kind === to?.kind && from !== undefined && to !== undefined && ticksOf(from) > ticksOf(to))
+  if (from !== undefined && to !== undefined && areComparable(from, to) && ticksOf(from) > ticksOf(to))
     throw empty(place);
   return range;
 }
@@ -139,6 +139,8 @@ function tighter(
   if (bound.kind !== other.kind) {
     throw new Fault("SQL_SEMANTIC", place, "DELETE cannot use both now() and a fixed time for the same bound");
   }
+  if (!areComparable(bound, other))
+    refuse(place, "DELETE cannot combine a calendar time such as today() with another time for the same bound");
   const isLater = ticksOf(other) > ticksOf(bound);
   return isLater === (direction === 1) ? other : bound;
 }

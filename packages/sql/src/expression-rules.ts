@@ -2,9 +2,10 @@ import { type IToken, type ParserMethod, type TokenType, tokenMatcher } from "ch
 import type { Expression } from "./ast.ts";
 import { caseOf } from "./cases.ts";
 import { conditionIn, membershipOf, negated, rangeOf, testOf } from "./conditions.ts";
-import { functionAt, functionCallOf, type WrittenParameter } from "./function-calls.ts";
+import { type Arguments, functionAt, functionCallOf, type WrittenParameter } from "./function-calls.ts";
 import { type Operand, operandAt, placeBetween, placeOf } from "./operand.ts";
 import { type Judge, LEVELS, Terms } from "./terms.ts";
+import { timeCallOf, timeFunctionAt } from "./time-calls.ts";
 import {
   Arithmetic,
   CloseRound,
@@ -27,9 +28,6 @@ import {
   SuffixPath,
 } from "./tokens.ts";
 import { ValueRules } from "./value-rules.ts";
-
-/** The maximum nesting of parentheses. Each level uses stack. */
-const MAX_NESTING = 200;
 
 /** Keywords that begin a predicate on the preceding value. */
 const TESTS: ReadonlySet<TokenType> = new Set([K.NOT, K.IN, K.CONTAINS, K.BETWEEN, K.LIKE, K.REGEXP, K.IS]);
@@ -64,7 +62,6 @@ function requireSubstring(word: IToken, inputs: readonly Operand[], from: IToken
 
 /** Grammar rules for expressions and conditions. */
 export class ExpressionRules extends ValueRules {
-  #depth = 0;
   readonly #terms = new Terms();
   /** Whether series may be named by full paths from root. */
   protected takesFullPaths = true;
@@ -111,7 +108,13 @@ export class ExpressionRules extends ValueRules {
     const word = this.CONSUME1(Name);
     this.CONSUME1(OpenRound);
     const inputs = [operandAt(this.CONSUME1(SingleValue))];
-    return functionCallOf(word, { inputs, parameters: [], type: undefined }, this.CONSUME1(CloseRound), this.options);
+    return this.#callOf(word, { inputs, parameters: [], type: undefined }, this.CONSUME1(CloseRound));
+  }
+
+  #callOf(word: IToken, written: Arguments, close: IToken): Operand {
+    const name = timeFunctionAt(word, this.options);
+    if (name === undefined) return functionCallOf(word, written, close, this.options);
+    return timeCallOf(name, written, placeBetween(word, close), this.options);
   }
 
   /** A bound of BETWEEN. It excludes AND, which belongs to the BETWEEN. */
@@ -172,10 +175,10 @@ export class ExpressionRules extends ValueRules {
   });
 
   private readonly parentheses: ParserMethod<[], Operand> = this.RULE("parentheses", () => {
-    this.#enter(this.CONSUME(OpenRound));
+    this.enterNesting(this.CONSUME(OpenRound));
     const operand = this.SUBRULE(this.expression);
     this.CONSUME(CloseRound);
-    this.#depth--;
+    this.nesting--;
     return operand;
   });
 
@@ -184,10 +187,10 @@ export class ExpressionRules extends ValueRules {
     const inputs: Operand[] = [];
     const parameters: WrittenParameter[] = [];
     const open = this.CONSUME(OpenRound);
-    this.#enter(open);
+    this.enterNesting(open);
     this.ACTION(() => {
       // Report an unknown function before any error in its arguments.
-      if (word.tokenType !== K.NOW) functionAt(word);
+      if (word.tokenType !== K.NOW && timeFunctionAt(word, this.options) === undefined) functionAt(word);
     });
     const called = this.ACTION(() => this.#withDistinct(word));
     this.MANY_SEP({
@@ -218,11 +221,11 @@ export class ExpressionRules extends ValueRules {
       return this.CONSUME1(Name);
     });
     const close = this.CONSUME(CloseRound);
-    this.#depth--;
+    this.nesting--;
     return this.ACTION((): Operand => {
-      const isNow = word.tokenType === K.NOW && this.LA(-1) === open;
+      const isNow = word.tokenType === K.NOW && /^now$/i.test(word.image) && this.LA(-1) === open;
       if (isNow) return { kind: "time", time: { kind: "now", offset: 0n }, place: placeBetween(word, close) };
-      return functionCallOf(called, { inputs, parameters, type }, close, this.options);
+      return this.#callOf(called, { inputs, parameters, type }, close);
     });
   });
 
@@ -236,7 +239,7 @@ export class ExpressionRules extends ValueRules {
   private readonly caseExpression: ParserMethod<[], Operand> = this.RULE("caseExpression", () => {
     const first = this.CONSUME(K.CASE);
     const pairs: Operand[] = [];
-    this.#enter(first);
+    this.enterNesting(first);
     const subject = this.OPTION({
       GATE: () => this.LA(1).tokenType !== K.WHEN,
       DEF: () => this.SUBRULE(this.expression),
@@ -252,7 +255,7 @@ export class ExpressionRules extends ValueRules {
       return this.SUBRULE3(this.expression);
     });
     const end = this.CONSUME(K.END);
-    this.#depth--;
+    this.nesting--;
     return this.ACTION(() => caseOf({ subject, pairs, other, place: placeBetween(first, end) }, this.options));
   });
 
@@ -328,14 +331,6 @@ export class ExpressionRules extends ValueRules {
     throw new Fault("SQL_SEMANTIC", placeOf(token), message);
   }
 
-  #enter(open: IToken): void {
-    this.ACTION(() => {
-      this.#depth++;
-      if (this.#depth > MAX_NESTING)
-        throw new Fault("SQL_SYNTAX", placeOf(open), `parentheses are nested deeper than ${MAX_NESTING} levels`);
-    });
-  }
-
   /** Decides whether `case` or `tags` is the keyword or a series name. */
   #tellKeyword(): void {
     const word = this.LA(1);
@@ -383,7 +378,7 @@ export class ExpressionRules extends ValueRules {
 
   /** Resets any state left by a parse that failed. */
   protected restart(): void {
-    this.#depth = 0;
+    this.nesting = 0;
     this.#terms.clear();
     this.takesFullPaths = true;
     this.#isFilter = false;

@@ -38,7 +38,9 @@ export {
 export { type NewerPart, newerFunctionOf } from "./functions-newer.ts";
 export { type SetInto, setIntoOf } from "./into-sets.ts";
 export { pathsEmptiedBy, warningBefore } from "./large-deletions.ts";
+export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./local-clock.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
+export { fixTime } from "./moved-time.ts";
 export { oneLine } from "./one-line.ts";
 export { textLiteral } from "./operand.ts";
 export { parse } from "./parse.ts";
@@ -54,8 +56,8 @@ export {
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 export * from "./tag-sets.ts";
 export { filledNode, filledNodes, fixedTargets, hasPlaceholder, nodesOfTarget, SAME } from "./targets.ts";
+export { timeUnitOf } from "./time-calls.ts";
 export {
-  fixTime,
   formatTimestamp,
   isFixedOffset,
   localToEpochMs,

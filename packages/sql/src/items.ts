@@ -4,6 +4,7 @@ import { inputOf } from "./calls.ts";
 import { seriesIn } from "./expressions.ts";
 import { isAggregate } from "./functions.ts";
 import { type Operand, pathOf, suffixAt, unquote } from "./operand.ts";
+import { timeCallIn } from "./time-items.ts";
 import { quote, refuse } from "./tokens.ts";
 
 /** Returns the expression of a select item. A bare value is a series name: `SELECT 5`. */
@@ -13,7 +14,7 @@ export function selectedOf(operand: Operand, options: ParseOptions): Expression 
   if (operand.kind === "string" && options.syntax?.selectsTexts === true)
     return { kind: "series", path: suffixAt(operand.place, quotedNode(`'${unquote(operand.token)}'`)) };
   const { expression } = inputOf(operand, options);
-  if (seriesIn(expression).length > 0) return expression;
+  if (seriesIn(expression).length > 0 || timeCallIn(expression) !== undefined) return expression;
   return refuse(operand.place, "the expression must refer to at least one series");
 }
 

@@ -2,6 +2,7 @@ import { PathPattern, RingtideError, splitPath, splitSeries } from "@ringtide/co
 import type { IToken } from "chevrotain";
 import type { Call, Literal, ParseOptions, PathText, Place, TimeExpression } from "./ast.ts";
 import type { TypeName } from "./data-types.ts";
+import { INTERVAL } from "./time-tokens.ts";
 import { parseInt64, parseTimestamp, ticksOf } from "./times.ts";
 import {
   Bytes,
@@ -104,7 +105,14 @@ export type Operand =
   /** A date without quotes. It may also be the name of a series. */
   | { readonly kind: "date"; readonly token: IToken; readonly place: Place }
   | { readonly kind: "time"; readonly time: TimeExpression; readonly place: Place }
-  | { readonly kind: "series"; readonly path: PathText; readonly isTime: boolean; readonly place: Place }
+  | {
+      readonly kind: "series";
+      readonly path: PathText;
+      readonly isTime: boolean;
+      readonly place: Place;
+      /** Set for a duration that was written with INTERVAL. */
+      readonly isInterval?: true;
+    }
   /** A computed value. `type` is set if it does not depend on the types of series. */
   | {
       readonly kind: "call";
@@ -137,6 +145,7 @@ export function operandAt(token: IToken): Operand {
     default: {
       const path = token.tokenType === RootPath ? patternOf(token) : suffixOf(token);
       const isTime = token.tokenType === K.TIME || token.tokenType === K.TIMESTAMP;
+      if (token.payload === INTERVAL) return { kind: "series", path, isTime, place, isInterval: true };
       return { kind: "series", path, isTime, place };
     }
   }
@@ -247,7 +256,7 @@ export function fitnessAsSeries(operand: Operand): number {
 export function pathOf(operand: Operand): PathText | undefined {
   switch (operand.kind) {
     case "series":
-      return operand.path;
+      return operand.isInterval ? undefined : operand.path;
     case "integer":
     case "decimal":
       return /^[+-]/.test(operand.text) ? undefined : suffixAt(operand.place, operand.text);

@@ -4,6 +4,7 @@ import type { ParseOptions } from "./ast.ts";
 import { type Patterns, patternsFor, withShownChars } from "./patterns.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
 import { endOfText, ownText, type TextSyntax } from "./texts.ts";
+import { markTimes } from "./time-tokens.ts";
 import {
   Bytes,
   CloseRound,
@@ -42,7 +43,9 @@ interface Scanned {
 
 /** Tokenizes a statement. Throws SQL_SYNTAX for an unterminated string or comment, or an invalid character. */
 export function scan(text: string, options: ScanOptions): Scanned {
-  return new Scanner(text, options).scan();
+  const scanned = new Scanner(text, options).scan();
+  if ((options.syntax ?? OWN_SYNTAX).hasLocalTime) markTimes(scanned.tokens);
+  return scanned;
 }
 
 /** Keywords in a SELECT that are followed by a value, although they are also valid series names. */

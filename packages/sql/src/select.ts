@@ -18,7 +18,8 @@ import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { isSingleNode } from "./operand.ts";
 import { checkSetItems, checkSetRows, refuseTags } from "./set-checks.ts";
 import { checkTagItems } from "./tag-groups.ts";
-import { ticksOf } from "./times.ts";
+import { checkTimeItems } from "./time-items.ts";
+import { areComparable, ticksOf } from "./times.ts";
 import { Fault, quote, refuse } from "./tokens.ts";
 import { seriesOutside, withoutAliases, withWindowEnds } from "./window-items.ts";
 
@@ -99,6 +100,7 @@ export function buildSelect(written: SelectParts): SelectStatement {
   if (sets === undefined) refuseTags(items);
   else if (!last) checkAlignByTags(parts, sets, clause);
   checkItems(items);
+  checkTimeItems(items, hasWindows, last);
   if (last) checkLast(parts);
   const windows = clause("groupByTime");
   if (windows?.groupBy !== undefined) checkWindow(windows.groupBy, windows.place);
@@ -272,8 +274,7 @@ function checkDisableAlign({ items, clauses }: SelectParts, place: Place): void 
 function checkWindow({ start, end, interval, step }: GroupByTime, place: Place): void {
   if (isZero(interval)) refuse(place, "the interval of GROUP BY is zero");
   if (isZero(step)) refuse(place, "the step of GROUP BY is zero");
-  const isComparable = start.kind === end.kind;
-  if (isComparable && ticksOf(end) <= ticksOf(start))
+  if (areComparable(start, end) && ticksOf(end) <= ticksOf(start))
     refuse(place, "the range of GROUP BY ends before it begins, or is empty");
 }
 

@@ -23,6 +23,8 @@ export interface Syntax {
   readonly yearsHaveDays: boolean;
   /** Window durations use calendar days, so a day may have 23 or 25 hours. */
   readonly followsCalendar: boolean;
+  /** Date and time functions, INTERVAL, calendar months in `now() - 1mo`, and WITH LOCAL TIME are accepted. */
+  readonly hasLocalTime: boolean;
   /** Days up to 31 are accepted in any month, and are clamped to its last day. */
   readonly allowsDay31: boolean;
   /**
@@ -52,6 +54,7 @@ export const OWN_SYNTAX: Syntax = {
   allowsTwins: false,
   yearsHaveDays: false,
   followsCalendar: true,
+  hasLocalTime: true,
   allowsDay31: false,
   ttlReach: "all",
   takesAnySetting: false,

@@ -7,7 +7,7 @@ import { shorten } from "./tokens.ts";
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-function isInt64(value: bigint): boolean {
+export function isInt64(value: bigint): boolean {
   return value >= INT64_MIN && value <= INT64_MAX;
 }
 
@@ -220,16 +220,12 @@ export function parseTimestamp(text: string, options: ParseOptions): bigint {
   return ticks;
 }
 
-/** Resolves a time to ticks. Throws TIME_OUT_OF_RANGE if `now()` plus its offset exceeds signed 64 bits. */
-export function fixTime(time: TimeExpression, now: bigint): bigint {
-  if (time.kind === "ticks") return time.value;
-  const ticks = now + time.offset;
-  if (!isInt64(ticks))
-    throw new RingtideError("TIME_OUT_OF_RANGE", `now() with that offset is ${ticks}, beyond signed 64 bits`);
-  return ticks;
+/** True if the order of two times does not depend on now(). */
+export function areComparable(a: TimeExpression, b: TimeExpression): boolean {
+  return a.kind === b.kind && !("steps" in a) && !("steps" in b);
 }
 
-/** Returns a sort key for times of the same kind: their ticks, or their offset from now(). */
+/** Returns a sort key for comparable times: their ticks, or their offset from now(). */
 export function ticksOf(time: TimeExpression): bigint {
   return time.kind === "now" ? time.offset : time.value;
 }
@@ -238,7 +234,7 @@ export function ticksOf(time: TimeExpression): bigint {
 export function shiftTime(time: TimeExpression, ticks: bigint): TimeExpression | undefined {
   const moved = ticksOf(time) + ticks;
   if (!isInt64(moved)) return undefined;
-  return time.kind === "now" ? { kind: "now", offset: moved } : { kind: "ticks", value: moved };
+  return time.kind === "now" ? { ...time, offset: moved } : { ...time, value: moved };
 }
 
 function ticksOfNumber(text: string): bigint {

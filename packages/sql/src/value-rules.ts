@@ -3,6 +3,7 @@ import type { Duration, ParseOptions, PathText, TimeExpression } from "./ast.ts"
 import { movedTime } from "./moved-time.ts";
 import { type Operand, patternOf, placeBetween, placeOf, timeAt, timeOf, unquote } from "./operand.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
+import { timeCallOf, timeFunctionAt } from "./time-calls.ts";
 import { parseDuration } from "./times.ts";
 import {
   Bytes,
@@ -29,6 +30,8 @@ import {
 
 /** The largest number in LIMIT, OFFSET, LEVEL and KILL QUERY. */
 const MAX_COUNT = 2 ** 31 - 1;
+/** The maximum nesting of parentheses. Each level uses stack. */
+const MAX_NESTING = 200;
 
 /**
  * The base of the grammar: rules for paths, values, times, durations and counts. Subclasses add clauses and statements.
@@ -37,6 +40,7 @@ const MAX_COUNT = 2 ** 31 - 1;
 export class ValueRules extends EmbeddedActionsParser {
   /** Set before each parse. */
   options: ParseOptions = { precision: "ms", zone: "Z" };
+  protected nesting = 0;
 
   protected get syntax(): Syntax {
     return this.options.syntax ?? OWN_SYNTAX;
@@ -140,7 +144,7 @@ export class ValueRules extends EmbeddedActionsParser {
     ]),
   );
 
-  /** A date or now(), with durations added or subtracted. */
+  /** A date, now(), today() or date_trunc of a time, with durations added or subtracted. */
   protected readonly moment: ParserMethod<[], Operand> = this.RULE("moment", () => {
     let time: TimeExpression | undefined;
     const first = this.OR([
@@ -148,8 +152,15 @@ export class ValueRules extends EmbeddedActionsParser {
       {
         ALT: () => {
           const now = this.CONSUME(K.NOW);
-          this.CONSUME(OpenRound);
-          this.CONSUME(CloseRound);
+          this.enterNesting(this.CONSUME(OpenRound));
+          const inputs = this.OPTION(() => {
+            const unit = this.stringOperand(this.CONSUME(SingleQuoted));
+            this.CONSUME(Comma);
+            return [unit, this.SUBRULE(this.value)];
+          });
+          const close = this.CONSUME(CloseRound);
+          this.nesting--;
+          time = this.ACTION(() => this.#calledTime(now, inputs ?? [], close));
           return now;
         },
       },
@@ -168,6 +179,24 @@ export class ValueRules extends EmbeddedActionsParser {
       return { kind: "time", time: time ?? timeAt(first, this.options), place: placeBetween(first, this.LA(0)) };
     });
   });
+
+  #calledTime(word: IToken, inputs: readonly Operand[], close: IToken): TimeExpression {
+    const { options } = this;
+    const name = timeFunctionAt(word, options);
+    const place = placeBetween(word, close);
+    if (name !== undefined)
+      return timeOf(timeCallOf(name, { inputs, parameters: [], type: undefined }, place, options), options);
+    if (inputs.length > 0) throw new Fault("SQL_SYNTAX", place, "now takes no arguments");
+    return timeAt(word, options);
+  }
+
+  protected enterNesting(open: IToken): void {
+    this.ACTION(() => {
+      this.nesting++;
+      if (this.nesting > MAX_NESTING)
+        throw new Fault("SQL_SYNTAX", placeOf(open), `parentheses are nested deeper than ${MAX_NESTING} levels`);
+    });
+  }
 
   private stringOperand(token: IToken): Operand {
     return { kind: "string", token, place: this.ACTION(() => placeOf(token)) };

@@ -110,7 +110,7 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
   [`${S}WHERE 1 = 2`, "SQL_SEMANTIC", "1:34", "time or a series on one side"],
   [`${S}WHERE s1 = X'CAF'`, "SQL_SEMANTIC", "1:35", "two hexadecimal digits per byte"],
   [`${S}WHERE time > 1.5`, "SQL_SEMANTIC", "1:37", "a time must be an integer"],
-  [`${S}WHERE time > now() - 1mo`, "SQL_SEMANTIC", "1:45", "calendar months"],
+  [`${S}WHERE time > now() - 1mo1d`, "SQL_SEMANTIC", "1:45", "calendar months"],
   [`${S}WHERE time > 2020-02-30`, "SQL_SEMANTIC", "1:37", "does not exist"],
   ["INSERT INTO root.sg.d(time, s1) VALUES (1, 2), (3)", "SQL_SEMANTIC", "1:48", "row 2 has 1 value for 2 columns"],
   ["INSERT INTO root.sg.d(time, s1, s1) VALUES (1, 2, 3)", "SQL_SEMANTIC", "1:33", "column 's1' is given twice"],

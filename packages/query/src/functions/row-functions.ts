@@ -21,6 +21,7 @@ import {
   trim,
   upper,
 } from "./rows/texts.ts";
+import * as times from "./rows/times.ts";
 
 /** The scalar functions and operators. Their names and types are in the catalog of the `sql` package. */
 export const ROW_FUNCTIONS = {
@@ -85,6 +86,14 @@ export const ROW_FUNCTIONS = {
   lower,
   trim,
   strcmp,
+  minute: times.minute,
+  hour: times.hour,
+  day_of_week: times.dayOfWeek,
+  day: times.day,
+  month: times.month,
+  year: times.year,
+  date_trunc: times.dateTrunc,
+  to_timestamp: (inputs) => cast(inputs, new Map([["type", "TIMESTAMP"]])),
 } satisfies Record<
   Exclude<FunctionName, AggregateName | ChoiceFunctionName | "locf" | keyof typeof EXPANSIONS>,
   Preparation

@@ -1,6 +1,7 @@
 import { RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
+  type CalendarOptions,
   cachedOffsetsOf,
   callOf,
   formatTimestamp,
@@ -71,6 +72,12 @@ export function clockWindows(clock: GroupByClock, range: TimeRange, options: Win
   return listed(all, range);
 }
 
+/** Returns the start of the window of GROUP BY time() that contains the time, and the start of the next. */
+export function clockWindowAt(clock: GroupByClock, time: bigint, options: CalendarOptions): readonly [bigint, bigint] {
+  if (clock.interval.months === 0) return new ClockBoundaries(clock, options).around(time);
+  return monthBoundaries(clock, { from: time, to: time }, options).around(time);
+}
+
 function beyondTimes(): RingtideError {
   return new RingtideError(
     "TIME_OUT_OF_RANGE",
@@ -118,7 +125,7 @@ class ClockBoundaries implements Boundaries {
   /** Returns local time minus UTC, in ticks. */
   readonly #zoneAt: (time: bigint) => bigint;
 
-  constructor({ interval, offset, zone }: GroupByClock, options: WindowOptions) {
+  constructor({ interval, offset, zone }: GroupByClock, options: CalendarOptions) {
     const perMs = TICKS_PER_MS[options.precision];
     const offsetAt = cachedOffsetsOf(options.zone);
     const { from, to } = calendarReach(options);
@@ -183,7 +190,7 @@ class ClockBoundaries implements Boundaries {
 }
 
 /** Windows that start on the first day of a month, plus the offset. */
-function monthBoundaries(clock: GroupByClock, range: TimeRange, options: WindowOptions): Boundaries {
+function monthBoundaries(clock: GroupByClock, range: TimeRange, options: CalendarOptions): Boundaries {
   const { interval, offset, offsetMonths = 0 } = clock;
   const reach = calendarReach(options);
   if (earlier(range.from, range.from - offset) < reach.from || later(range.to, range.to - offset) > reach.to)

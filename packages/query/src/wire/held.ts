@@ -1,14 +1,15 @@
 import type { ByteReader, ByteWriter } from "@ringtide/common";
 import { type Expression, mapSeries, seriesIn } from "@ringtide/sql";
-import type { HeldAggregation } from "../held-model.ts";
+import type { ClockSpec, HeldAggregation } from "../held-model.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 import { readExpression, writeExpression } from "./predicate.ts";
 
 const HOLDINGS = ["value", "step"] as const;
 
-export function writeHeld(out: ByteWriter, { now, hasIntervals, cuts, where, inputs }: HeldAggregation): void {
+export function writeHeld(out: ByteWriter, { now, hasIntervals, cuts, clocks, where, inputs }: HeldAggregation): void {
   out.i64(now).u8(hasIntervals ? 1 : 0);
   writeList(out, cuts, (time) => out.i64(time));
+  writeList(out, clocks, ({ zone, resolutionMs, ticksPerMs }) => out.text(zone).u32(resolutionMs).u32(ticksPerMs));
   writeOptional(out, where, (condition) => writeHeldExpression(out, condition));
   writeList(out, Array.from(inputs), ([item, argument]) => writeHeldExpression(out.u32(item), argument));
 }
@@ -18,9 +19,16 @@ export function readHeld(input: ByteReader): HeldAggregation {
     now: input.i64(),
     hasIntervals: input.u8() === 1,
     cuts: readList(input, 8, () => input.i64()),
+    clocks: readList(input, 12, () => readClock(input)),
     where: readOptional(input, () => readHeldExpression(input)),
     inputs: new Map(readList(input, 12, () => [input.u32(), readHeldExpression(input)] as const)),
   };
+}
+
+function readClock(input: ByteReader): ClockSpec {
+  const clock = { zone: input.text(), resolutionMs: input.u32(), ticksPerMs: input.u32() };
+  if (clock.resolutionMs === 0 || clock.ticksPerMs === 0) input.fail("a clock has the resolution 0");
+  return clock;
 }
 
 function writeHeldExpression(out: ByteWriter, expression: Expression): void {

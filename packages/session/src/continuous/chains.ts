@@ -130,15 +130,16 @@ export class Chains {
   #rewrittenTicks(definition: Definition): bigint {
     const known = this.#rewritten.get(definition);
     if (known !== undefined) return known;
-    const { every, startBefore, endBefore, body } = definition.statement;
+    const { every, startBefore, endBefore, body, clock } = definition.statement;
     const ticks = (span: Duration | undefined) => (span === undefined ? 0n : roughTicks(span, this.#options.precision));
     const step = ticks(body.select.groupBy?.step);
     const corrected = this.#correctedTicks(definition);
     const overlap = later(ticks(startBefore) - ticks(endBefore) - ticks(every), corrected > 0n ? corrected + step : 0n);
-    // Days and months may be longer than their nominal length.
-    const margin = [every, startBefore].some(({ months, days }) => months > 0 || days !== undefined)
-      ? overlap / 8n
-      : 0n;
+    // Days, months and hours on the local clock may be longer than their nominal length.
+    const margin =
+      clock !== undefined || [every, startBefore].some(({ months, days }) => months > 0 || days !== undefined)
+        ? overlap / 8n
+        : 0n;
     const rewritten = overlap > 0n ? overlap + step + margin : 0n;
     this.#rewritten.set(definition, rewritten);
     return rewritten;

@@ -79,6 +79,8 @@ export class ContinuousQueries {
     // Every node parses the stored text, and any of them may run it.
     const [what, feature] = newerPartOf(statement.body.select) ?? [];
     if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
+    if (this.#parts.definitions.needsLocalTime(order, dialect))
+      await requireFeature(cluster, "localTime", "continuous queries can use local time and INTERVAL");
     const paths = () => [...definition.reads, ...definition.writes].map((nodes) => nodes.join("."));
     requireKnownNames(cluster.metaState.clusterVersion, paths);
     const twice = fixedTargets(statement.body.into).find((path, at, all) => all.indexOf(path) < at);
@@ -99,7 +101,7 @@ export class ContinuousQueries {
     const notes = [
       ...(inexactness === undefined ? [] : [`warning: continuous query ${name} ${inexactness}`]),
       ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
-      ...notesOnWindows(statement.body.select, { sql, zone, precision: this.#options.precision, nowMs }),
+      ...notesOnWindows(statement, { sql, zone, precision: this.#options.precision, nowMs }),
       ...notesOnIntegral(statement.body.select),
       ...chainNotes,
       ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster),

@@ -1,12 +1,12 @@
 import type { ContinuousOrder } from "@ringtide/cluster";
-import { asRingtideError, assert, type RingtideError } from "@ringtide/common";
+import { asRingtideError, assert, RingtideError } from "@ringtide/common";
 import { type CreateContinuousQueryStatement, type ParseOptions, parse } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 import { DIALECTS } from "../dialects/index.ts";
 import { pathsOf, type QueryPaths } from "../into/paths.ts";
 import { type Dependence, dependencesOf } from "./dependences.ts";
 import { inexactnessOf } from "./inexactness.ts";
-import { RowGrid } from "./row-grid.ts";
+import { type RowGrid, rowGridOf } from "./row-grid.ts";
 import { Schedule } from "./schedule.ts";
 
 export interface Definition extends QueryPaths {
@@ -43,6 +43,17 @@ export class Definitions {
     return definition;
   }
 
+  /** True if a valid query has syntax that needs the feature `localTime`. Constants leave no trace of it in the tree. */
+  needsLocalTime({ sql, zone }: ContinuousOrder, { syntax }: Dialect): boolean {
+    try {
+      parse(sql, { ...this.#options, zone, syntax: { ...syntax, hasLocalTime: false } });
+      return false;
+    } catch (error) {
+      if (error instanceof RingtideError) return true;
+      throw error;
+    }
+  }
+
   #read({ sql, zone, created, ...order }: ContinuousOrder): Definition {
     const dialect = Object.values(DIALECTS).find(({ name }) => name === order.dialect);
     assert(dialect !== undefined, `${order.dialect} is a dialect`);
@@ -52,8 +63,8 @@ export class Definitions {
     const schedule = new Schedule(statement, BigInt(created), options);
     return {
       ...{ statement, dialect, schedule, ...pathsOf(statement.body, dialect) },
-      grid: new RowGrid(statement, schedule, options),
-      dependences: dependencesOf(statement.body.select, dialect),
+      grid: rowGridOf(statement, schedule, options),
+      dependences: dependencesOf(statement, dialect),
       inexactness: inexactnessOf(statement, schedule, options.precision),
     };
   }

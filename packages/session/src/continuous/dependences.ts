@@ -1,5 +1,13 @@
 import { later } from "@ringtide/query";
-import { type Call, type Expression, entryOf, isAggregate, type SelectStatement, seriesIn } from "@ringtide/sql";
+import {
+  type Call,
+  type CreateContinuousQueryStatement,
+  type Expression,
+  entryOf,
+  isAggregate,
+  type SelectStatement,
+  seriesIn,
+} from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 
 /** Columns whose last value before a row affects the query's result for that row. */
@@ -21,7 +29,11 @@ export interface Dependence {
  * Returns what a query needs from before its range, outermost step first: each entry is correct once the entries after
  * it have their earlier values. Empty for a query that is not computed row by row.
  */
-export function dependencesOf(query: SelectStatement, dialect: Dialect): readonly Dependence[] {
+export function dependencesOf(
+  { body, clock }: CreateContinuousQueryStatement,
+  dialect: Dialect,
+): readonly Dependence[] {
+  const query = body.select;
   const { having, withoutNull: _, orderBy: __, ...rest } = query;
   const items = query.items.map(({ expression }) => expression);
   const calls = [...items, ...(having === undefined ? [] : [having])].flatMap(callsIn);
@@ -52,7 +64,8 @@ export function dependencesOf(query: SelectStatement, dialect: Dialect): readonl
   const reaches = query.fill.filter(({ method }) => method === "previous").map(({ before }) => before?.ticks);
   if (reaches.length === 0) return neighbours;
   const reach = reaches.every((one) => one !== undefined) ? reaches.reduce(later) : undefined;
-  const looksOutside = query.groupBy !== undefined && dialect.answers.fillsFromOutside === "always";
+  const looksOutside =
+    query.groupBy !== undefined && clock === undefined && dialect.answers.fillsFromOutside === "always";
   const fill = { reach, isBuiltIn: looksOutside && neighbours.length === 0 };
   return [{ select: selecting(judged, items), values: 1, fill }, ...neighbours];
 }

@@ -1,11 +1,12 @@
 import { TICKS_PER_MS } from "@ringtide/common";
-import { type WindowSteps, windowsOf } from "@ringtide/query";
+import { clockWindowAt, type WindowSteps, windowsOf } from "@ringtide/query";
 import {
   type CalendarOptions,
   type CreateContinuousQueryStatement,
   callOf,
   type Duration,
   type Expression,
+  type GroupByClock,
   roughTicks,
   type SelectStatement,
 } from "@ringtide/sql";
@@ -23,7 +24,61 @@ const DAY_MS = 86_400_000n;
  * The windows of a continuous query. All runs share one sequence of windows, and each run writes the windows that end
  * in its range, so every window is complete. Without GROUP BY, each tick counts as a window.
  */
-export class RowGrid {
+export interface RowGrid {
+  /** Returns the rows of the windows that end in the range. */
+  rowsOf(range: RunRange): RunRows;
+  /** Returns the start of the last window that starts at or before `time`. */
+  floor(time: bigint): bigint;
+  /** Returns the last tick of the first window that starts at or after `time`. */
+  lastTimeOfFirstFrom(time: bigint): bigint;
+  /**
+   * Restricts the query to a range that starts with a window. Unless `isCutOff`, FILL may also see the windows before
+   * the range, and functions such as `difference` may read all earlier rows.
+   */
+  selectOver(select: SelectStatement, range: RunRange, isCutOff: boolean): SelectStatement;
+}
+
+export function rowGridOf(
+  statement: CreateContinuousQueryStatement,
+  schedule: Schedule,
+  options: CalendarOptions,
+): RowGrid {
+  const { clock } = statement;
+  return clock === undefined ? new StepGrid(statement, schedule, options) : new ClockGrid(clock, options);
+}
+
+/** The windows of WITH LOCAL TIME, which are those of GROUP BY time() in other queries. */
+class ClockGrid implements RowGrid {
+  readonly #clock: GroupByClock;
+  readonly #options: CalendarOptions;
+
+  constructor(clock: GroupByClock, options: CalendarOptions) {
+    this.#clock = clock;
+    this.#options = options;
+  }
+
+  rowsOf(range: RunRange): RunRows {
+    const end = this.floor(range.end);
+    return { start: this.floor(range.start), end, readEnd: end };
+  }
+
+  floor(time: bigint): bigint {
+    return clockWindowAt(this.#clock, time, this.#options)[0];
+  }
+
+  lastTimeOfFirstFrom(time: bigint): bigint {
+    const [, start] = clockWindowAt(this.#clock, time - 1n, this.#options);
+    return clockWindowAt(this.#clock, start, this.#options)[1] - 1n;
+  }
+
+  selectOver(select: SelectStatement, range: RunRange): SelectStatement {
+    const restricted = { ...select, groupBy: undefined, where: whereWithin(select, range) };
+    return select.groupBy === undefined ? restricted : { ...restricted, groupByClock: this.#clock };
+  }
+}
+
+/** Windows that are counted in steps from BOUNDARY. */
+class StepGrid implements RowGrid {
   readonly #origin: bigint;
   readonly #steps: WindowSteps | undefined;
   /** An upper bound on the length of a window. */
@@ -43,7 +98,6 @@ export class RowGrid {
     this.#longest = 2n * roughTicks(groupBy.interval, options.precision);
   }
 
-  /** Returns the rows of the windows that end in the range. */
   rowsOf(range: RunRange): RunRows {
     const steps = this.#steps;
     if (steps === undefined) return { ...range, readEnd: range.end };
@@ -51,26 +105,19 @@ export class RowGrid {
     return { start: steps.first(first), end: steps.first(behind), readEnd: steps.last(behind - 1n) + 1n };
   }
 
-  /** Returns the start of the last window that starts at or before `time`. */
   floor(time: bigint): bigint {
     return this.#steps?.first(this.#steps.at(time)) ?? time;
   }
 
-  /** Returns the last tick of the first window that starts at or after `time`. */
   lastTimeOfFirstFrom(time: bigint): bigint {
     return this.#steps?.last(this.#steps.at(time - 1n) + 1n) ?? time;
   }
 
-  /**
-   * Restricts the query to a range that starts with a window. Unless `isCutOff`, FILL also sees the windows before the
-   * range, and functions such as `difference` read all earlier rows.
-   */
   selectOver(select: SelectStatement, range: RunRange, isCutOff: boolean): SelectStatement {
     const [start, end] = [ticks(range.start), ticks(range.end)];
     const groupBy = select.groupBy && { ...select.groupBy, start, end, origin: this.#origin };
     if (groupBy !== undefined && !isCutOff) return { ...select, groupBy };
-    const conditions = [timeIs(">=", range.start), timeIs("<", range.end), ...(select.where ? [select.where] : [])];
-    return { ...select, groupBy, where: callOf("and", conditions) };
+    return { ...select, groupBy, where: whereWithin(select, range) };
   }
 
   /** Returns the number of the first window that contains `time` or later ticks. */
@@ -83,6 +130,10 @@ export class RowGrid {
     }
     return low;
   }
+}
+
+function whereWithin({ where }: SelectStatement, { start, end }: RunRange): Expression {
+  return callOf("and", [timeIs(">=", start), timeIs("<", end), ...(where ? [where] : [])]);
 }
 
 export function timeIs(comparison: ">=" | "<", time: bigint): Expression {

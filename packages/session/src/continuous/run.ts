@@ -1,5 +1,5 @@
 import { hasCode, knows, listed, TICKS_PER_MS } from "@ringtide/common";
-import { later } from "@ringtide/query";
+import { earlier, later, usesHeldValues } from "@ringtide/query";
 import { formatTimestamp, type SelectIntoStatement } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { expiredNote } from "../expired-rows.ts";
@@ -161,13 +161,19 @@ function limitTargets(options: SessionServiceOptions, definition: Definition, pl
   const { select } = definition.statement.body;
   if (hasNoTime(select)) return undefined;
   const { rows, newFrom, beginning, beganMs, onSkip } = plan;
+  const holdsValues = usesHeldValues(select);
   return ({ sources }) => {
     // The read has already started, so it sees everything that has not expired by now.
     const expiry = new SourceExpiry(definition, options);
+    const now = options.cluster.time.nowTicks();
     const wasSlow = definition.dependences.length > 0 && options.clock.monotonicMs() - beganMs > EXPIRY_MARGIN_MS;
-    const rangeOf = (scope: string, edge = beginning.from): RunRange => {
+    const rangeOf = (scope: string, expiredBefore: bigint | undefined): RunRange => {
+      const edge = expiredBefore ?? beginning.from;
       // What the look-back found may have expired since.
-      const safe = wasSlow && edge > beginning.from ? newFrom : rows.start;
+      let safe = wasSlow && edge > beginning.from ? newFrom : rows.start;
+      // A held value needs a point before its window. In the older half of the TTL, that point may have expired since
+      // an earlier run wrote the correct result.
+      if (holdsValues && expiredBefore !== undefined) safe = later(safe, earlier(newFrom, (expiredBefore + now) / 2n));
       const start = later(later(safe, edge), beginning.rightFrom.get(scope) ?? safe);
       if (start > newFrom) onSkip();
       return { start, end: rows.end };

@@ -1,5 +1,5 @@
 import { type Precision, TICKS_PER_MS } from "@ringtide/common";
-import { earlier } from "@ringtide/query";
+import { clockWindowAt, earlier } from "@ringtide/query";
 import {
   type AddToCalendar,
   type CalendarOptions,
@@ -12,7 +12,7 @@ import {
 
 type Timing = Pick<
   CreateContinuousQueryStatement,
-  "every" | "startBefore" | "endBefore" | "boundary" | "boundaryBeginsRange"
+  "every" | "startBefore" | "endBefore" | "boundary" | "boundaryBeginsRange" | "clock"
 >;
 
 /** The time range [start, end). */
@@ -22,6 +22,7 @@ export interface RunRange {
 }
 
 const DAY_MS = 86_400_000n;
+const CLOCK_CHANGE_MS = 3_600_000n;
 const NONE: Duration = { months: 0, ticks: 0n };
 
 /**
@@ -34,20 +35,26 @@ const NONE: Duration = { months: 0, ticks: 0n };
 export class Schedule {
   /** The first run time at or after the query's creation. */
   readonly first: bigint;
-  /** The time that BOUNDARY specifies. */
+  /** The time that BOUNDARY specifies. WITH LOCAL TIME rounds it up to the start of a window. */
   readonly origin: bigint;
   /** True when the ranges are shorter than EVERY, so that no run reads the rows between them. */
   readonly leavesGaps: boolean;
   readonly #timing: Timing;
   readonly #precision: Precision;
   readonly #add: AddToCalendar;
+  /** True if hours are counted on the local clock, so that runs stay at the ends of windows when it changes. */
+  readonly #followsClock: boolean;
 
   constructor(timing: Timing, created: bigint, options: CalendarOptions) {
     this.#timing = timing;
     this.#precision = options.precision;
     this.#add = monthAdder(options);
-    this.origin = fixTime(timing.boundary, created);
+    const { clock } = timing;
+    const boundary = fixTime(timing.boundary, created);
+    this.origin = clock === undefined ? boundary : clockWindowAt(clock, boundary - 1n, options)[1];
     const ticks = (span: Duration) => roughTicks(span, options.precision);
+    // More frequent runs would be out of order in the skipped hour, and pause in the repeated one.
+    this.#followsClock = clock !== undefined && ticks(timing.every) > CLOCK_CHANGE_MS * TICKS_PER_MS[options.precision];
     this.leavesGaps = ticks(timing.startBefore) - ticks(timing.endBefore) < ticks(timing.every);
     const zero = this.#time(0n);
     this.first = created <= zero ? zero : this.after(created - 1n);
@@ -106,6 +113,11 @@ export class Schedule {
       BigInt(part(every)) * number + BigInt(part(shift)) - BigInt(part(before));
     const days = sum((span) => span.days ?? 0);
     const rest = sum((span) => span.ticks) - days * DAY_MS * TICKS_PER_MS[this.#precision];
-    return this.#add(this.origin, Number(sum((span) => span.months)), Number(days)) + rest;
+    const months = Number(sum((span) => span.months));
+    if (!this.#followsClock) return this.#add(this.origin, months, Number(days)) + rest;
+    const perMs = TICKS_PER_MS[this.#precision];
+    const time = this.#add(this.origin, months, Number(days), Number(rest / perMs)) + (rest % perMs);
+    // A skipped local time moves forward, but a range must not end after its run.
+    return before === NONE ? time : earlier(time, this.#time(number));
   }
 }

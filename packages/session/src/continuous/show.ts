@@ -1,7 +1,7 @@
 import type { ContinuousQuery } from "@ringtide/cluster";
 import type { Precision } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { fixTime, formatTimestamp, type Into, roughTicks } from "@ringtide/sql";
+import { formatTimestamp, type Into, roughTicks } from "@ringtide/sql";
 import { DataType, type Value } from "@ringtide/tsfile";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
@@ -31,11 +31,7 @@ export function showContinuous(
     column("cq name", TEXT, ({ name }) => name),
     span("every interval", "every"),
     span("for interval", "startBefore"),
-    column(
-      "boundary",
-      INT64,
-      ({ definition, created }) => definition && fixTime(definition.statement.boundary, created),
-    ),
+    column("boundary", INT64, ({ definition }) => definition?.schedule.origin),
     column("query sql", TEXT, ({ definition, sql }) => (isOwn ? sql : (definition?.statement.earlierText ?? sql))),
     column("target path", TEXT, ({ definition }) => definition && targetText(definition.statement.body.into)),
   ] as const;

@@ -1,5 +1,5 @@
 import { type Precision, TICKS_PER_MS } from "@ringtide/common";
-import { offsetsOf, type SelectStatement } from "@ringtide/sql";
+import { type CreateContinuousQueryStatement, offsetsOf } from "@ringtide/sql";
 
 const STEP_NOTE =
   "in a continuous query, the second duration of GROUP BY time() is the step between windows, not an offset: to shift the windows, use RESAMPLE BOUNDARY";
@@ -18,8 +18,12 @@ interface Creation {
 }
 
 /** Says where `GROUP BY time()` means something else than in other queries. Stored queries keep their meaning. */
-export function notesOnWindows({ groupBy }: SelectStatement, { sql, zone, precision, nowMs }: Creation): string[] {
-  if (groupBy === undefined || !/\bby\s+time\s*\(/i.test(sql)) return [];
+export function notesOnWindows(
+  { body, clock }: CreateContinuousQueryStatement,
+  { sql, zone, precision, nowMs }: Creation,
+): string[] {
+  const { groupBy } = body.select;
+  if (groupBy === undefined || clock !== undefined || !/\bby\s+time\s*\(/i.test(sql)) return [];
   const { interval, step } = groupBy;
   if (step.ticks !== interval.ticks) return [STEP_NOTE];
   if (interval.months !== 0 || interval.days !== undefined) return [];

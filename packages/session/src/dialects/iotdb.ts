@@ -11,6 +11,7 @@ export const IOTDB_SYNTAX: Syntax = {
   allowsDay31: true,
   ttlReach: "storage groups",
   limitsInto: true,
+  hasLocalTime: false,
   schedules: "earlier",
 };
 

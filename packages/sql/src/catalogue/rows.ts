@@ -2,6 +2,7 @@ import { ANYTHING, DATA_TYPES, NUMBERS } from "../data-types.ts";
 import type { FunctionEntries, ResultRule } from "./entry.ts";
 import { NUMBER_FUNCTIONS } from "./numbers.ts";
 import { TEXT_FUNCTIONS } from "./texts.ts";
+import { TIME_FUNCTIONS } from "./times.ts";
 
 const typeParameter: ResultRule = (_, parameters) => {
   const name = parameters.get("type")?.toUpperCase();
@@ -57,4 +58,5 @@ export const ROW_FUNCTIONS = {
     example: "on_off(s, 'threshold'='5')",
   },
   ...TEXT_FUNCTIONS,
+  ...TIME_FUNCTIONS,
 } as const satisfies FunctionEntries;

@@ -4,8 +4,9 @@
  */
 
 import type { Runs } from "@ringtide/engine";
+import { LocalClock } from "@ringtide/sql";
 import { type Column, ERA_SPAN, eraOf, hasBit, lowerBound, type TimeVector } from "@ringtide/tsfile";
-import type { TimelineSpec } from "../../held-model.ts";
+import type { ClockSpec, TimelineSpec } from "../../held-model.ts";
 import { earlier } from "../../ranges.ts";
 import { type WindowGrid, wholeRange, windowGrid } from "../window-grid.ts";
 
@@ -38,6 +39,28 @@ const ERA_TICKS = Number(ERA_SPAN);
 const NEVER = Number.POSITIVE_INFINITY;
 const FIRST_CAPACITY = 256;
 
+/** The boundaries of a local clock, as offsets in one era. */
+class ClockCuts {
+  readonly #spec: ClockSpec;
+  readonly #clock: LocalClock;
+  /** The start of the era, in milliseconds and remaining ticks, which doubles represent exactly. */
+  readonly #baseMs: number;
+  readonly #baseRest: number;
+
+  constructor(base: bigint, spec: ClockSpec) {
+    this.#spec = spec;
+    this.#clock = LocalClock.of(spec.zone);
+    this.#baseMs = Number(base / BigInt(spec.ticksPerMs));
+    this.#baseRest = Number(base % BigInt(spec.ticksPerMs));
+  }
+
+  after(time: number): number {
+    const { ticksPerMs, resolutionMs } = this.#spec;
+    const ms = this.#baseMs + Math.floor((time + this.#baseRest) / ticksPerMs);
+    return (this.#clock.nextBoundary(ms, resolutionMs) - this.#baseMs) * ticksPerMs - this.#baseRest;
+  }
+}
+
 /** The boundaries that all devices share, as offsets in one era. */
 class EraCuts {
   readonly base: bigint;
@@ -46,21 +69,25 @@ class EraCuts {
   readonly end: number;
   readonly #windows: ReturnType<WindowGrid["inEra"]>;
   readonly #listed: Float64Array;
+  readonly #clocks: readonly ClockCuts[];
 
-  constructor(base: bigint, { range, cuts }: TimelineSpec, grid: WindowGrid, end: bigint) {
+  constructor(base: bigint, { range, cuts, clocks }: TimelineSpec, grid: WindowGrid, end: bigint) {
     this.base = base;
     this.start = Number(range.from - base);
     this.end = Number(end - base);
     this.#windows = grid.inEra(base);
     this.#listed = Float64Array.from(cuts, (time) => Number(time - base));
+    this.#clocks = clocks.map((clock) => new ClockCuts(base, clock));
   }
 
   after(time: number): number {
     const windows = this.#windows;
     const starting = windows.firstStartingAfter(time);
     const ending = windows.firstEndingFrom(time);
+    let end = this.end;
+    for (const clock of this.#clocks) end = Math.min(end, clock.after(time));
     return Math.min(
-      this.end,
+      end,
       starting < windows.end ? windows.first(starting) : NEVER,
       ending < windows.end ? windows.last(ending) + 1 : NEVER,
       this.#listed.length === 0 ? NEVER : (this.#listed[lowerBound(this.#listed, time + 1)] ?? NEVER),
