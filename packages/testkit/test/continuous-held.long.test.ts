@@ -52,6 +52,7 @@ describe("held values in continuous queries", () => {
       ["difference(increase(kwh))", "::(v)", "hour(time) = 1", `${windows} ALIGN BY DEVICE`],
       ["locf(*)", "::(::)", "", "ALIGN BY DEVICE"],
       ["difference(locf(kwh)), state", "::(v, s)", "", "ALIGN BY DEVICE"],
+      ["time_difference(locf(state)), kwh", "::(t, v)", "", "ALIGN BY DEVICE"],
       ["minute(time), kwh", "::(m, v)", "", "ALIGN BY DEVICE"],
     ] as const;
     const text = ([items, target, filter, clauses]: (typeof queries)[number], name: string, range = "") => {

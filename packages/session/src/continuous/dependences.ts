@@ -1,9 +1,11 @@
-import { later } from "@ringtide/query";
+import { later, usesHeldValues } from "@ringtide/query";
 import {
   type Call,
   type CreateContinuousQueryStatement,
+  callOf,
   type Expression,
   entryOf,
+  expressionsOf,
   isAggregate,
   type SelectStatement,
   seriesIn,
@@ -42,12 +44,17 @@ export function dependencesOf(
   const plain = { ...rest, fill: [], descending: false };
   const judged = { ...plain, ...(having !== undefined && { having }) };
   const ofRows = { ...plain, groupBy: undefined, groupByLevels: undefined };
+  // locf has a value in the rows of all series of the query, so a search for the previous row must read them too.
+  const rowSeries = calls.some((call) => call.function === "locf") ? expressionsOf(judged).flatMap(seriesIn) : [];
+  const rowSources = rowSeries
+    .filter(({ isTag }) => isTag !== true)
+    .map((path) => callOf("locf", [{ kind: "series", path }]));
   const levels = (select: SelectStatement, expressions: readonly Expression[]) =>
     callsByDepth(expressions).map((level) => ({
-      select: selecting(
-        select,
-        level.flatMap(({ inputs }) => inputs),
-      ),
+      select: selecting(select, [
+        ...level.flatMap(({ inputs }) => inputs),
+        ...(select.groupBy === undefined ? rowSources : []),
+      ]),
       values: level.reduce((most, { parameters }) => Math.max(most, Number(parameters?.get("points") ?? 0) - 1), 1),
     }));
   const aggregates = calls.filter((call) => isAggregate(call.function));
@@ -65,7 +72,10 @@ export function dependencesOf(
   if (reaches.length === 0) return neighbours;
   const reach = reaches.every((one) => one !== undefined) ? reaches.reduce(later) : undefined;
   const looksOutside =
-    query.groupBy !== undefined && clock === undefined && dialect.answers.fillsFromOutside === "always";
+    query.groupBy !== undefined &&
+    clock === undefined &&
+    !usesHeldValues(query) &&
+    dialect.answers.fillsFromOutside === "always";
   const fill = { reach, isBuiltIn: looksOutside && neighbours.length === 0 };
   return [{ select: selecting(judged, items), values: 1, fill }, ...neighbours];
 }
