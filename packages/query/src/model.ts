@@ -11,6 +11,7 @@ import type {
   RowPick,
   RowWindows,
   SelectItem,
+  SelectStatement,
 } from "@ringtide/sql";
 import type { ColumnBatch, EncoderVersion, LastNames, SeriesType, SeriesTypeName } from "@ringtide/tsfile";
 import type { AnswerStyle, ResultSet } from "./api.ts";
@@ -20,6 +21,7 @@ import type { HeldAggregation, TimelineSpec } from "./held-model.ts";
 import type { TakesPoints } from "./last-points.ts";
 import type { DeviceSeries, MergedRun, ResolvedSeries, RowsMessage, SetsOperation } from "./messages.ts";
 import type { Resumed } from "./resumed.ts";
+import type { TimeShift } from "./time-shift.ts";
 import type { PlannedWindows, WindowSpec } from "./window-spec.ts";
 
 export * from "./messages.ts";
@@ -232,7 +234,7 @@ export interface RowsPlan {
 }
 
 /** `time` yields one row per timestamp, `path` one row per series, and `device` a partition for each device. */
-export type Merge = { readonly by: "time" | "path" | "device" } | SetsMerge | SubqueriesMerge;
+export type Merge = { readonly by: "time" | "path" | "device" } | SetsMerge | SubqueriesMerge | ResultsMerge;
 
 /** Yields a partition for each tag set. */
 export interface SetsMerge {
@@ -253,6 +255,30 @@ export interface SubqueriesMerge {
   readonly joins: boolean;
   readonly keepsOrder: boolean;
   readonly reversesSets: boolean;
+}
+
+/** An inner query whose result an outer one reads. */
+export interface ResultInput {
+  readonly statement: SelectStatement;
+  readonly plan: Plan;
+  readonly shift?: TimeShift | undefined;
+}
+
+/** Reads the result of a subquery of SQL, or joins those of a split query by partition and time. */
+export interface ResultsMerge {
+  readonly by: "results";
+  readonly inputs: readonly ResultInput[];
+  /** Each `text` is the name of a column, or a key of `operands`. */
+  readonly items: readonly PlannedItem[];
+  readonly operands?: ReadonlyMap<string, { readonly input: number; readonly item: number }>;
+  /** The columns that form the partitions. The first `resultKeys` of them also partition the outer query's result. */
+  readonly keys: readonly string[];
+  readonly resultKeys: number;
+  readonly needsTimeOrder: boolean;
+  /** Later rows are dropped, because the step `hold` expects none after its range. */
+  readonly lastTime?: bigint | undefined;
+  /** The function or clause that needs each partition to be one series, if there is one. */
+  readonly perSeriesPart: string | undefined;
 }
 
 /** What the partitions of a result are: devices, or the tag sets of these keys. */
@@ -454,6 +480,8 @@ export type Step =
   | { readonly kind: "tags"; readonly keys: readonly string[]; readonly aliases: readonly (string | undefined)[] }
   /** Adds notes about paths that matched no series. */
   | { readonly kind: "notes" }
+  /** Adds the notes of ALIGN BY TAGS, before a sort dissolves the tag sets. */
+  | { readonly kind: "setNotes"; readonly statement: SelectStatement }
   /** Arranges the result columns in the order of the SELECT clause. */
   | { readonly kind: "columns"; readonly levels: readonly number[] | undefined }
   /** Like `columns`, but for ALIGN BY DEVICE: one column per measurement. */

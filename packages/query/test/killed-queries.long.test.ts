@@ -29,8 +29,12 @@ const STATEMENTS: Readonly<Record<Exclude<Step["kind"], "pick" | "rowTime">, rea
   level: [`SELECT sum(a) FROM root.g.* ${WINDOWS}, LEVEL = 1`],
   tags: [`SELECT sum(a) FROM root.g.* ${WINDOWS}, TAGS(unit)`],
   notes: ["SELECT a, c* FROM root.g.*"],
+  setNotes: ["SELECT a FROM root.g.* ORDER BY a ALIGN BY TAGS(unit)"],
   columns: ["SELECT a FROM root.g.*"],
-  measurements: ["SELECT a FROM root.g.* ALIGN BY DEVICE"],
+  measurements: [
+    "SELECT a FROM root.g.* ALIGN BY DEVICE",
+    "SELECT * FROM (SELECT a, time_shift(a, 5ms) FROM root.g.* ALIGN BY DEVICE)",
+  ],
   compute: ["SELECT a * 2 + b FROM root.g.d1", "SELECT difference(a), top_k(b, 'k'='5') FROM root.g.d1"],
   reverse: ["SELECT top_k(a, 'k'='50') FROM root.g.d1 ORDER BY TIME DESC"],
   aggregate: [

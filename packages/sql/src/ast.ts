@@ -213,6 +213,12 @@ export interface SelectStatement {
   readonly last: boolean;
   readonly items: readonly SelectItem[];
   readonly from: readonly PathText[];
+  /** `FROM (SELECT …)`. `from` is then empty, and series name the subquery's columns. */
+  readonly subquery?: {
+    readonly select: SelectStatement;
+    /** The columns by which the outer query is aligned. Set by the query package. */
+    readonly keys?: readonly string[];
+  };
   /** A call with a boolean result. */
   readonly where: Expression | undefined;
   /** The part of WHERE that chooses series: tests of tags against strings, joined by AND, OR and NOT. */

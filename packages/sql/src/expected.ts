@@ -229,6 +229,8 @@ function wordFor(type: TokenType, rules: readonly string[]): string | undefined 
   if (group !== undefined && (type.name === "Plus" || type.name === "Minus")) return group;
   // A parenthesis would turn any name into a function call, which is not a helpful suggestion after a series.
   if (type === OpenRound && rules.at(-1) === "functionCall") return undefined;
+  // Not every dialect has subqueries.
+  if (type === OpenRound && rules.at(-1) === "subquery") return undefined;
   const word = TYPE_WORDS.get(type.name);
   if (word !== undefined) return word;
   return isOfferedKeyword(type.name) ? type.name : undefined;

@@ -88,3 +88,11 @@ export function singleTime(condition: Expression | undefined): TimeExpression | 
   const limit = timeLimitOf(condition);
   return limit?.comparison === "=" ? limit.time : undefined;
 }
+
+/** Replaces the outermost expressions in a part of a syntax tree, whichever clauses they belong to. */
+export function mapExpressions<Tree>(tree: Tree, map: (expression: Expression) => Expression): Tree {
+  if (Array.isArray(tree)) return tree.map((part: unknown) => mapExpressions(part, map)) as Tree;
+  if (typeof tree !== "object" || tree === null || tree instanceof Set) return tree;
+  if ("kind" in tree && (tree.kind === "series" || tree.kind === "call")) return map(tree as Expression) as Tree;
+  return Object.fromEntries(Object.entries(tree).map(([key, part]) => [key, mapExpressions(part, map)])) as Tree;
+}

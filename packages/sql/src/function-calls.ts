@@ -6,6 +6,7 @@ import type { FunctionEntry, ParameterEntry } from "./catalogue/entry.ts";
 import { isSpan } from "./conditions.ts";
 import { DATA_TYPES } from "./data-types.ts";
 import { CALLED, entryOf, type FunctionName, functionCalled, isAggregate } from "./functions.ts";
+import { isAggregated } from "./items.ts";
 import { type Operand, pathOf, placeBetween, placeOf, unquote } from "./operand.ts";
 import { keepIn } from "./row-windows.ts";
 import { parseDuration, parseInt64 } from "./times.ts";
@@ -28,7 +29,13 @@ export interface Arguments {
 /** Looks up a function by name. If it is unknown, throws a Fault that suggests similar names. */
 export function functionAt(word: IToken): FunctionName {
   const name = functionCalled(word.image);
-  if (name !== undefined) return name;
+  return name ?? refuseUnknown(word);
+}
+
+/** Unknown in dialects without `hasSubqueries`. */
+const OWN_FUNCTIONS: ReadonlySet<string> = new Set(["first", "last", "lag", "time_shift"]);
+
+function refuseUnknown(word: IToken): never {
   const place = placeOf(word);
   const typed = word.image;
   const broken = { rule: "unknownFunction", quoted: excerpt(typed) } as const;
@@ -48,7 +55,9 @@ function similarFunctions(typed: string): readonly FunctionName[] {
     const isPart = name.length > 2 && (called.includes(name) || name.includes(called));
     return { called, distance: Math.min(editDistance(name, called), isPart ? 2 : Number.POSITIVE_INFINITY) };
   });
-  const near = distances.filter(({ called, distance }) => distance <= Math.min(2, called.length - 2));
+  const near = distances.filter(
+    ({ called, distance }) => called !== name && distance <= Math.min(2, called.length - 2),
+  );
   return near
     .toSorted((a, b) => a.distance - b.distance)
     .slice(0, 3)
@@ -65,6 +74,8 @@ export function functionCallOf(
   const name = functionAt(word);
   const entry = entryOf(name);
   const place = placeBetween(word, close);
+  if (options.syntax?.hasSubqueries === false && OWN_FUNCTIONS.has(word.image.toLowerCase())) refuseUnknown(word);
+  if (name === "time_shift") return timeShiftOf({ inputs, parameters, type }, place, options);
   checkCount(word, entry, inputs.length);
   const written = new Map<string, string>();
   const positional = entry.positional === undefined ? undefined : inputs[entry.takes.length];
@@ -88,12 +99,28 @@ export function functionCallOf(
   const computed = (kept ?? positional) === undefined ? inputs : inputs.slice(0, 1);
   const all = computed.map((input, at) => argumentOf(input, namesSeries(name, input, at), options));
   const shown = Array.from(written, ([key, value]) => (key === argument?.key ? argument.text : `"${key}"="${value}"`));
+  // Empty windows count, so that the seventh daily window before a Monday is always a Monday.
+  if (name === "lag" && !written.has("ignoreNull") && all.some(isAggregated)) written.set("ignoreNull", "false");
   // The default depends on the precision, which the functions do not know.
   if (name === "integral" && !written.has("unit")) written.set("unit", String(1000n * TICKS_PER_MS[options.precision]));
   return callWith(name, all, place, {
     typed: word.image,
     ...(written.size > 0 && { parameters: written }),
     ...(written.size > 0 && entry.positional !== undefined && { shownParameters: shown }),
+  });
+}
+
+/** `time_shift(x, 1w)`. The parts of the duration become parameters. */
+function timeShiftOf({ inputs, parameters, type }: Arguments, place: Place, options: ParseOptions): Operand {
+  const [input, distance, ...others] = inputs;
+  const hasMore = others.length > 0 || parameters.length > 0 || type !== undefined;
+  if (input === undefined || distance?.kind !== "series" || !isSpan(distance) || hasMore)
+    throw new Fault("SQL_SEMANTIC", place, "time_shift takes a value and a positive duration: time_shift(s, 1w)");
+  const { text } = distance.path;
+  const { months, days = 0, ticks } = locate(distance.place, () => parseDuration(text, options));
+  return callWith("time_shift", [argumentOf(input, true, options)], place, {
+    parameters: new Map(Object.entries({ months, days, ticks }).map(([key, value]) => [key, String(value)])),
+    shownParameters: [text],
   });
 }
 

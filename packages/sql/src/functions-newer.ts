@@ -9,6 +9,7 @@ export type NewerPart = readonly [string, Feature];
 
 /** Returns the function, synonym or parameter of a SELECT that needs the highest cluster version. */
 export function newerFunctionOf(select: SelectStatement): NewerPart | undefined {
+  if (select.subquery !== undefined) return ["a subquery", "heldValues"];
   let newest: NewerPart | undefined;
   for (const call of expressionsOf(select).flatMap(callsIn)) {
     const part = newerPartOfCall(call);
@@ -20,6 +21,7 @@ export function newerFunctionOf(select: SelectStatement): NewerPart | undefined 
 function newerPartOfCall({ function: name, typed, parameters }: Call): NewerPart | undefined {
   const entry = entryOf(name);
   const called = calledName(name, typed);
+  if (called === "first" || called === "last") return [`the function ${called}`, "heldValues"];
   if (entry.since !== undefined || called !== name) return [`the function ${called}`, entry.since ?? "tagSets"];
   for (const key of parameters?.keys() ?? []) {
     const since = entry.parameters?.[key]?.since;

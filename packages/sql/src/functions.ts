@@ -69,6 +69,8 @@ const SYNONYMS: ReadonlyMap<string, FunctionName> = new Map([
   ["min", "min_value"],
   ["max", "max_value"],
   ["mean", "avg"],
+  ["first", "first_value"],
+  ["last", "last_value"],
 ]);
 
 const CALLED_NAMES: ReadonlyMap<string, FunctionName> = new Map([

@@ -12,6 +12,7 @@ export {
   expressionsOf,
   isDevice,
   literalIn,
+  mapExpressions,
   mapSeries,
   selectedSeries,
   seriesIn,
@@ -53,6 +54,7 @@ export {
   resultTypeOf,
   type TypedInput,
 } from "./result-types.ts";
+export { isPlainTagQuery } from "./subqueries.ts";
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 export * from "./tag-sets.ts";
 export { filledNode, filledNodes, fixedTargets, hasPlaceholder, nodesOfTarget, SAME } from "./targets.ts";

@@ -1,11 +1,12 @@
 import { type IToken, type ParserMethod, type TokenType, tokenMatcher } from "chevrotain";
-import type { SelectIntoStatement, SelectItem, SelectStatement } from "./ast.ts";
+import type { PathText, Place, SelectIntoStatement, SelectItem, SelectStatement } from "./ast.ts";
 import { buildSelectInto, type WrittenInto, type WrittenTarget } from "./into.ts";
 import { selectedOf } from "./items.ts";
 import { checkNamedPaths } from "./named-paths.ts";
 import { placeBetween, placeOf, unquote } from "./operand.ts";
 import { ResultRules } from "./result-rules.ts";
 import { buildSelect, type Clause } from "./select.ts";
+import { checkOuterQuery, checkStorable, withColumnNames } from "./subqueries.ts";
 import { splitByTags } from "./tag-conditions.ts";
 import {
   CloseRound,
@@ -16,6 +17,7 @@ import {
   K,
   OpenRound,
   Operator,
+  refuse,
   SingleQuoted,
   Star,
   SuffixPath,
@@ -28,8 +30,23 @@ const BEHIND_SERIES: ReadonlySet<TokenType> = new Set([Comma, K.FROM, K.AS, K.IN
 const MIXED =
   "conditions on tags choose series, so only AND can join them to conditions on values or time: add parentheses, or use ALIGN BY TAGS, which allows OR";
 
+const MAX_SUBQUERY_DEPTH = 8;
+
+interface Subquery {
+  readonly select: SelectStatement;
+  readonly name: string | undefined;
+  readonly place: Place;
+}
+
+interface From {
+  readonly from: readonly PathText[];
+  readonly subquery?: Subquery;
+}
+
 /** Grammar rules for SELECT. */
 export class SelectRules extends ResultRules {
+  #subqueryDepth = 0;
+
   readonly select: ParserMethod<[], SelectStatement | SelectIntoStatement> = this.RULE("select", () => {
     const items: SelectItem[] = [];
     const clauses: Clause[] = [];
@@ -38,7 +55,10 @@ export class SelectRules extends ResultRules {
     this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => items.push(this.SUBRULE(this.selectItem)) });
     const into = this.OPTION1(() => this.SUBRULE(this.into));
     this.CONSUME(K.FROM);
-    const from = this.SUBRULE(this.pathsFromRoot);
+    const { from, subquery }: From = this.OR([
+      { ALT: () => ({ from: this.SUBRULE(this.pathsFromRoot) }) },
+      { ALT: () => ({ from: [], subquery: this.SUBRULE(this.subquery) }) },
+    ]);
     const condition = this.OPTION2(() => {
       this.CONSUME(K.WHERE);
       return this.SUBRULE(this.conditionWithTags);
@@ -47,10 +67,49 @@ export class SelectRules extends ResultRules {
     return this.ACTION(() => {
       const isByTags = clauses.some(({ kind }) => kind === "alignByTags");
       const { where, tagCondition } =
-        condition === undefined ? {} : splitByTags(condition, isByTags ? undefined : MIXED);
-      const rows = checkNamedPaths(buildSelect({ last: last !== undefined, items, from, where, clauses }));
+        condition === undefined || subquery !== undefined
+          ? { where: condition, tagCondition: undefined }
+          : splitByTags(condition, isByTags ? undefined : MIXED);
+      const parts = { last: last !== undefined, items, from, where, clauses, syntax: this.syntax };
+      const rows = checkNamedPaths(
+        buildSelect(
+          subquery === undefined ? parts : { ...withColumnNames(parts, subquery.name), subquery: subquery.select },
+        ),
+      );
+      if (subquery !== undefined) checkOuterQuery(rows, subquery.place);
+      if (into !== undefined) checkStorable(rows, into.place);
       const select = tagCondition === undefined ? rows : { ...rows, tagCondition };
       return into === undefined ? select : buildSelectInto(select, into, this.syntax);
+    });
+  });
+
+  private readonly subquery: ParserMethod<[], Subquery> = this.RULE("subquery", () => {
+    const open = this.CONSUME(OpenRound);
+    this.ACTION(() => {
+      if (!this.syntax.hasSubqueries)
+        throw new Fault("SQL_SYNTAX", placeOf(open), "expected a path from root but found '('", ["a path from root"]);
+      if (this.isContinuous)
+        refuse(placeOf(open), "a continuous query cannot have a subquery: create one continuous query for each step");
+      if (++this.#subqueryDepth > MAX_SUBQUERY_DEPTH)
+        refuse(placeOf(open), `subqueries are nested deeper than ${MAX_SUBQUERY_DEPTH} levels`);
+    });
+    const select = this.SUBRULE(this.select);
+    const close = this.CONSUME(CloseRound);
+    const name = this.OPTION(() =>
+      this.OR([
+        { ALT: () => this.CONSUME(Identifier).image },
+        {
+          ALT: () => {
+            this.CONSUME(K.AS);
+            return this.SUBRULE(this.alias);
+          },
+        },
+      ]),
+    );
+    return this.ACTION(() => {
+      this.#subqueryDepth--;
+      const place = placeBetween(open, close);
+      return select.kind === "select" ? { select, name, place } : refuse(place, "a subquery cannot have INTO");
     });
   });
 
@@ -120,6 +179,11 @@ export class SelectRules extends ResultRules {
     ]);
     return this.ACTION(() => ({ ...clause, place: placeBetween(first, this.LA(0)) }));
   });
+
+  protected override restart(): void {
+    super.restart();
+    this.#subqueryDepth = 0;
+  }
 
   /** False in `SELECT last FROM …`, `SELECT last, …` and `SELECT last + 1`: there, `last` is the name of a series. */
   #isLastKeyword(): boolean {

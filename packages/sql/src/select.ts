@@ -1,4 +1,4 @@
-import { hasWildcard } from "@ringtide/common";
+import { hasWildcard, nameOfNode } from "@ringtide/common";
 import type {
   Duration,
   Expression,
@@ -13,10 +13,12 @@ import type {
   SelectStatement,
   WithoutNull,
 } from "./ast.ts";
-import { isDevice, selectedSeries, seriesIn, withMeasurements } from "./expressions.ts";
+import { callsIn, isDevice, selectedSeries, seriesIn, withMeasurements } from "./expressions.ts";
+import { isAggregate } from "./functions.ts";
 import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { isSingleNode } from "./operand.ts";
 import { checkSetItems, checkSetRows, refuseTags } from "./set-checks.ts";
+import type { Syntax } from "./syntax.ts";
 import { checkTagItems } from "./tag-groups.ts";
 import { checkTimeItems } from "./time-items.ts";
 import { areComparable, ticksOf } from "./times.ts";
@@ -80,6 +82,8 @@ interface SelectParts {
   readonly last: boolean;
   readonly items: readonly SelectItem[];
   readonly from: readonly PathText[];
+  readonly subquery?: SelectStatement;
+  readonly syntax: Syntax;
   readonly where: Expression | undefined;
   readonly clauses: readonly Clause[];
 }
@@ -117,6 +121,7 @@ export function buildSelect(written: SelectParts): SelectStatement {
     last,
     items,
     from,
+    ...(written.subquery && { subquery: { select: written.subquery } }),
     where,
     groupBy: windows?.groupBy,
     groupByLevels: windows?.levels ?? clause("groupByLevel")?.levels,
@@ -222,10 +227,13 @@ function checkGrouping({ items, clauses }: SelectParts): void {
   }
 }
 
-/** Rows are grouped by tags in the last step, so no other clause can refer to the resulting columns. */
-function checkTags({ items, clauses }: SelectParts, { keys, place }: Extract<Clause, { kind: "groupByTags" }>): void {
+function checkTags(
+  { items, clauses, syntax, subquery }: SelectParts,
+  { keys, place }: Extract<Clause, { kind: "groupByTags" }>,
+): void {
   const fits = (clause: Clause) => {
     if (clause.kind === "groupByTime") return clause.levels === undefined;
+    if (syntax.hasSubqueries && (clause.kind === "orderBy" || clause.kind === "having")) return true;
     if (clause.kind === "orderBy") return clause.items.every(({ expression }) => expression.kind === "time");
     return ["groupByTags", "fill", "limit", "offset", "alignByTime"].includes(clause.kind);
   };
@@ -235,7 +243,16 @@ function checkTags({ items, clauses }: SelectParts, { keys, place }: Extract<Cla
     const message = `GROUP BY TAGS cannot be combined with ${name}${other.kind === "orderBy" ? " other than TIME" : ""}`;
     refuse(other.place, message, { rule: "tagsWithClause", clause: name });
   }
-  checkTagItems(items, keys, place);
+  if (subquery !== undefined) return;
+  const tested = clauses.flatMap((clause) => {
+    if (clause.kind === "having") return [clause.condition];
+    return clause.kind === "orderBy" ? clause.items.map(({ expression }) => expression) : [];
+  });
+  const aggregates = [...items, ...tested.map((expression) => ({ expression, alias: undefined }))].flatMap(
+    ({ expression, alias }) =>
+      callsIn(expression).flatMap((call) => (isAggregate(call.function) ? [{ expression: call, alias }] : [])),
+  );
+  checkTagItems(syntax.hasSubqueries ? aggregates : items, keys, place);
 }
 
 /** ORDER BY and WITHOUT NULL apply to result rows, so even their unselected columns must match the select list. */
@@ -245,8 +262,12 @@ function checkColumns({ items, clauses }: SelectParts): void {
     if (clause.kind === "orderBy") return clause.items.filter(({ expression }) => !isByDevice || !isDevice(expression));
     return clause.kind === "withoutNull" ? clause.columns : [];
   });
+  const keys = clauses.flatMap((clause) =>
+    clause.kind === "alignByTags" || clause.kind === "groupByTags" ? clause.keys : [],
+  );
   const isAlias = ({ expression }: { readonly expression: Expression }) =>
-    expression.kind === "series" && items.some(({ alias }) => alias === expression.path.text);
+    expression.kind === "series" &&
+    (items.some(({ alias }) => alias === expression.path.text) || keys.includes(nameOfNode(expression.path.text)));
   checkRows([...items, ...columns.filter((column) => !isAlias(column))]);
 }
 
@@ -324,11 +345,12 @@ function checkAlignByTags(parts: SelectParts, sets: Extract<Clause, { kind: "ali
       refuse(each.place, `ALIGN BY TAGS cannot be combined with ${CLAUSE_NAMES[kind]}: ${advice}`);
   }
   const order = clause("orderBy")?.items.find(({ expression }) => expression.kind !== "time");
-  if (order !== undefined)
+  if (order !== undefined && !parts.syntax.hasSubqueries)
     refuse(order.place, "ALIGN BY TAGS takes only ORDER BY TIME: the tag sets are ordered by the values of their keys");
   checkSetItems(items, sets.keys, sets.place);
-  checkSetRows(items, where, clause("having")?.condition, clause("fill")?.place);
-  checkMeasurements(parts, CLAUSE_NAMES.alignByTags);
+  const sortKeys = clause("orderBy")?.items.map(({ expression }) => ({ expression, alias: undefined })) ?? [];
+  checkSetRows([...items, ...sortKeys], where, clause("having")?.condition, clause("fill")?.place);
+  checkMeasurements({ ...parts, items: [...items, ...sortKeys] }, CLAUSE_NAMES.alignByTags);
 }
 
 /** Throws unless all series are named by their measurements. */

@@ -35,6 +35,8 @@ export interface Syntax {
   /** A new series may have unknown properties, which are stored but have no effect. */
   readonly takesAnySetting: boolean;
   readonly hasDisableAlign: boolean;
+  /** Subqueries, `first`, `last`, `lag`, `time_shift`, and sorting or filtering the rows of tag groups are accepted. */
+  readonly hasSubqueries: boolean;
   /** TRACING SELECT returns the rows plus execution statistics. If false, it means EXPLAIN ANALYZE SELECT. */
   readonly tracesRows: boolean;
   /** INTO has IoTDB's restrictions, such as no placeholders with aggregates. */
@@ -59,6 +61,7 @@ export const OWN_SYNTAX: Syntax = {
   ttlReach: "all",
   takesAnySetting: false,
   hasDisableAlign: false,
+  hasSubqueries: true,
   tracesRows: false,
   limitsInto: false,
   schedules: "own",

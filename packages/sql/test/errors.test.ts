@@ -69,7 +69,6 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
   [`${S}DISABLE ALIGN`, "UNSUPPORTED", "1:24", "DISABLE ALIGN"],
 
   ["SELECT unheard_of(s1) FROM root.sg", "SQL_SEMANTIC", "1:8", "SHOW FUNCTIONS lists all"],
-  ["SELECT last(s1) FROM root.sg", "SQL_SEMANTIC", "1:8", "SELECT LAST"],
   ["SELECT root.sg.s1 FROM root.sg", "SQL_SEMANTIC", "1:8", "relative to the paths in FROM"],
   ["SELECT count(s1), s2 FROM root.sg", "SQL_SEMANTIC", "1:19", "cannot be selected together"],
   ["SELECT s1 AS x, s2 AS x FROM root.sg", "SQL_SEMANTIC", "1:17", "alias 'x' is given twice"],

@@ -11,6 +11,7 @@ const PAGE = join(import.meta.dirname, "../../../docs/functions.md");
 const TABLES: Readonly<Record<string, FunctionEntry["kind"]>> = {
   "Scalar function": "row",
   "Preceding-row function": "neighbours",
+  "Shift function": "shift",
   "Whole-series function": "choice",
   "Held-value function": "held",
   Aggregate: "aggregate",

@@ -45,7 +45,7 @@ describe("ALIGN BY TAGS", () => {
     ["avg(s)", "^GROUP BY SESSION(1h) ", "use time windows"],
     ["s", "^WITHOUT NULL ANY ", "use IS NOT NULL"],
     ["s", "^ALIGN BY DEVICE ", "choose one of them"],
-    ["s", "ORDER BY TIME, ^s ", "only ORDER BY TIME"],
+    ["s", "ORDER BY TIME, ^d.s ", "takes measurement names"],
     ["s", "WHERE time = 5 ^FILL(previous) ", "FILL at a single timestamp"],
     ["s", "WHERE ^s* > 1 ", "single measurements"],
     ["s", "WHERE s > 1 OR ^TAGS(a) > 'x' ", "takes =, !=, IN"],

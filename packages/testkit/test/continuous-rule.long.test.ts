@@ -20,6 +20,7 @@ const OF_WINDOWS = [
   "change_points(max_value(v))",
   "sum(difference(v))",
   "moving_average(sum(v), 4)",
+  "lag(sum(v), 3)",
   "difference(sum(difference(v)))",
 ];
 const OF_ROWS = [
@@ -27,6 +28,7 @@ const OF_ROWS = [
   "difference(v)",
   "difference(difference(v))",
   "difference(moving_average(v, 4))",
+  "lag(v, 3)",
   "change_points(v)",
   "time_difference(change_points(v)) * 1",
   "diff(v, 'ignoreNull'='false')",

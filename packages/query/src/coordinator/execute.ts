@@ -5,7 +5,7 @@ import { type ColumnBatch, MIN_TIME, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet } from "../api.ts";
 import { throwIfAborted } from "../budget.ts";
 import { joinsRows } from "../expressions/operands.ts";
-import type { Plan, Rows, RowsPlan, Source, Step, SubqueriesMerge } from "../model.ts";
+import type { Plan, ResultsMerge, Rows, RowsPlan, Source, Step, SubqueriesMerge } from "../model.ts";
 import { aggregateRows, windowsOfRows } from "../operators/aggregate.ts";
 import {
   arrangeColumns,
@@ -29,6 +29,7 @@ import { limitCountedPartitions, limitEachPartition, limitPartitions, limitRows 
 import { alignMeasurements } from "../operators/measurements.ts";
 import { addKeyColumns, withRowTimes } from "../operators/partition-columns.ts";
 import { pickRows } from "../operators/picks.ts";
+import { readResults } from "../operators/results.ts";
 import { reverseRows } from "../operators/reverse.ts";
 import { sortRows } from "../operators/sort.ts";
 import { readSubqueries, regroupRows, type SubqueryRows } from "../operators/subqueries.ts";
@@ -99,7 +100,7 @@ async function runSelect(
     : runWithHints(run, query, plan, runPlan));
   if (query.kind === "explain") return await explain(run, query, steps, plan, planned);
   const { partitionKey, answer } = plan;
-  const hasSets = statement.alignByTags !== undefined;
+  const hasSets = hasTagSets(statement, plan);
   const returnsPartitions = hasSets && takesSets === true;
   let rows = addWindowEnds(planned, statement, plan.source);
   // Front ends that take sets have resolved the names themselves. SELECT INTO, which also lists devices, has not.
@@ -115,6 +116,11 @@ async function runSelect(
     batches: closingBatches(run, answer.hasTime || returnsPartitions ? batches : mapBatches(batches, withoutTimes)),
     sources: () => sourcesOf(statement, rows, planned.found),
   };
+}
+
+/** True if the plan yields the tag sets that it reads, neither sorted nor through an outer query. */
+function hasTagSets({ alignByTags }: SelectStatement, { merge, partitionKey }: Plan): boolean {
+  return alignByTags !== undefined && merge.by !== "results" && partitionKey !== undefined;
 }
 
 function withoutTimes({ rows, columns }: ColumnBatch): ColumnBatch {
@@ -145,6 +151,10 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
     await noteSelected(query, source, found);
     return rows;
   },
+  setNotes: async (rows, { statement }, { query }) => ({
+    ...rows,
+    batches: await notedBatches(query, statement, rows),
+  }),
   tags: async (rows, step, run) => {
     await noteGroupedKeys(run.query, run.source, run.found);
     return rowsOfTags(rows, step, run);
@@ -202,7 +212,9 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
   const steps = fleet === undefined ? plan.steps : plan.steps.slice(plan.steps.indexOf(fleet.lastStep) + 1);
   const { found, ...merged } = await (merge.by === "subquery"
     ? runSubqueries(query, plan, merge, watched)
-    : (fleet?.read(query, (inner) => runPlan(query, inner, watched)) ?? readGroups(query, plan)));
+    : merge.by === "results"
+      ? runInputs(query, merge, watched)
+      : (fleet?.read(query, (inner) => runPlan(query, inner, watched)) ?? readGroups(query, plan)));
   const inOrder: StepContext["inOrder"] = source.answers.order ?? ((series) => series);
   const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes };
   let rows: Rows = watched?.watch(merged, fleet?.lastStep ?? merge) ?? merged;
@@ -215,6 +227,17 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
     aligned = rows.aligned ?? aligned;
   }
   return { ...rows, aligned, found };
+}
+
+async function runInputs(query: QueryRun, merge: ResultsMerge, watched: WatchedSteps | undefined): Promise<PlanRows> {
+  const results: Rows[] = [];
+  for (const { statement, plan } of merge.inputs) {
+    const rows = addWindowEnds(await runPlan(query, plan, watched), statement, plan.source);
+    results.push(hasTagSets(statement, plan) ? { ...rows, batches: await notedBatches(query, statement, rows) } : rows);
+  }
+  // The inputs read the same paths, and so repeat each other's notes.
+  query.notes.push(...new Set(query.notes.splice(0)));
+  return { found: [], ...readResults(results, merge, query) };
 }
 
 async function runSubqueries(

@@ -34,7 +34,7 @@ export async function explain(
   const { groups, series, bytes, blocks } = run.received;
   await run.close();
   const where = groups === 1 ? "a replica of 1 group" : `replicas of ${groups} groups`;
-  const ofReplicas = plan.replicaSteps.map((step): Line => [describeStep(step), where]);
+  const ofReplicas = replicaStepsOf(plan).map((step): Line => [describeStep(step), where]);
   const ofCoordinator = steps.figures.map(
     ({ name, rows, ms }): Line => [name, "this node", undefined, undefined, undefined, BigInt(rows), undefined, ms],
   );
@@ -48,6 +48,10 @@ export async function explain(
     analyze ? [...PLAN, ...FIGURES] : PLAN,
     lines.filter(([name]) => name !== undefined),
   );
+}
+
+function replicaStepsOf({ merge, replicaSteps }: RowsPlan): readonly ReplicaStep[] {
+  return merge.by === "results" ? merge.inputs.flatMap(({ plan }) => replicaStepsOf(plan)) : replicaSteps;
 }
 
 function table(columns: readonly ResultColumn[], lines: readonly Line[]): ResultSet {
@@ -180,6 +184,7 @@ function describeStep(step: Step | ReplicaStep): string | undefined {
     case "rowTime":
     case "keyColumns":
     case "notes":
+    case "setNotes":
     case "columns":
     case "last":
     case "hide":
@@ -190,6 +195,7 @@ function describeStep(step: Step | ReplicaStep): string | undefined {
 /** Devices are merged by the step `measurements`, which has the name. */
 function describeMerge({ by }: Merge): string | undefined {
   if (by === "device") return undefined;
+  if (by === "results") return "read the rows of the inner queries";
   return by === "subquery" ? "merge subqueries" : `merge by ${by}`;
 }
 

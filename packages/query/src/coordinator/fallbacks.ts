@@ -3,6 +3,7 @@ import type { ExplainStatement, SelectStatement } from "@ringtide/sql";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement } from "../api.ts";
 import { planOf } from "../plan/plan.ts";
 import { readPaths } from "../plan/select.ts";
+import { needsSplit } from "../plan/split-query.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { isExact } from "../series.ts";
 import { executeQuery } from "./execute.ts";
@@ -30,7 +31,7 @@ export function executeWithFallbacks(
 }
 
 function executeSelect(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
-  if (statement.alignByTags !== undefined) return executeQuery(statement, cluster, options);
+  if (innermostOf(statement).alignByTags !== undefined) return executeQuery(statement, cluster, options);
   const selectsBelow = options.answers?.selectsBelow === true && !statement.alignByDevice;
   return selectsBelow ? withParentPaths(statement, cluster, options) : withAnyType(statement, cluster, options);
 }
@@ -54,16 +55,21 @@ function withFleetInput(
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<QueryResult> {
-  const select = statement.kind === "explain" ? statement.select : statement;
+  const select = innermostOf(statement.kind === "explain" ? statement.select : statement);
   const first = executeQuery(statement, cluster, options);
   if (select.groupByLevels === undefined && select.groupByTags === undefined) return first;
-  const canRerun = (): boolean => fleetInputOf(planOf(select, cluster, options), cluster) !== undefined;
+  const canRerun = (): boolean =>
+    needsSplit(select) || fleetInputOf(planOf(select, cluster, options), cluster) !== undefined;
   return first
     .then((result) => ((result.received?.().series ?? 0) > FEW_SERIES && canRerun() ? withFirstBatch(result) : result))
     .catch((error: unknown) => {
       if (!hasCode(error, "QUERY_TOO_LARGE") || !canRerun()) throw error;
       return executeQuery(statement, cluster, { ...options, streamsFleet: true, listsDevices: false });
     });
+}
+
+function innermostOf(select: SelectStatement): SelectStatement {
+  return select.subquery === undefined ? select : innermostOf(select.subquery.select);
 }
 
 /** A query with up to this many series does not run out of memory because of their number. */

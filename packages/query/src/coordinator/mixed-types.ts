@@ -63,7 +63,7 @@ export async function withMixedTypes(
   const excluded = statement.reportsExcluded === true ? await excludedSeries(statement, cluster, options) : [];
   const tried = new Set<string>();
   if (!reads.some(namesTypes)) {
-    const result = await attempt(filtersFleet(statement) ? { ...statement, skipped: new Set() } : statement);
+    const result = await attempt(reads.some(filtersFleet) ? withSkips(statement, new Map()) : statement);
     if (result !== undefined) return excluded.length === 0 ? result : withNotes(result, excluded);
     tried.add("");
   }
@@ -104,11 +104,13 @@ async function excludedSeries(
 
 /** Returns the SELECTs that read series, rather than the rows of subqueries. */
 function readsOf(select: SelectStatement): readonly SelectStatement[] {
+  if (select.subquery !== undefined) return readsOf(select.subquery.select);
   return select.alignByTags?.subqueries?.selects.flatMap(readsOf) ?? [select];
 }
 
 function withSkips(select: SelectStatement, skips: ReadonlyMap<SelectStatement, readonly Skip[]>): SelectStatement {
-  const { alignByTags } = select;
+  const { alignByTags, subquery } = select;
+  if (subquery !== undefined) return { ...select, subquery: { select: withSkips(subquery.select, skips) } };
   if (alignByTags?.subqueries === undefined)
     return { ...select, skipped: new Set(skips.get(select)?.flatMap(({ keys }) => keys)) };
   const selects = alignByTags.subqueries.selects.map((one) => withSkips(one, skips));

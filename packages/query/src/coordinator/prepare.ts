@@ -18,12 +18,15 @@ import type { Plan, ResolvedSeries, Rows } from "../model.ts";
 import { checkColumnOffset } from "../operators/columns.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
+import { partitioned } from "../partitions.ts";
 import { clockRange, clockWindows, minTimeItems } from "../plan/clock.ts";
 import { usesHeldValues } from "../plan/held.ts";
+import { checkWithoutTime, rangeOfResult, subqueryFor, subqueryPlan } from "../plan/outer-query.ts";
 import { planOf } from "../plan/plan.ts";
 import { withinRange } from "../plan/range.ts";
 import { sourceOf, timeRangeOf } from "../plan/select.ts";
 import { type SetWindows, setRows, setsPlan } from "../plan/sets.ts";
+import { needsSplit, SplitQuery } from "../plan/split-query.ts";
 import { windowsOf } from "../plan/windows.ts";
 import { ALL_TIMES, earlier, hullOf, isEmptyRange, NO_TIMES } from "../ranges.ts";
 import { checkFound, findSeries } from "../series.ts";
@@ -39,6 +42,18 @@ interface PreparedSelect {
 }
 
 export async function prepareSelect(run: QueryRun, asked: SelectStatement, runPlan: RunPlan): Promise<PreparedSelect> {
+  if (needsSplit(asked)) {
+    const split = new SplitQuery(asked, run.options);
+    const inputs: PreparedSelect[] = [];
+    for (const query of split.queries) inputs.push(await prepareSelect(run, query, runPlan));
+    return { statement: asked, plan: split.plan(inputs, run) };
+  }
+  if (asked.subquery !== undefined) {
+    const input = await prepareSelect(run, subqueryFor(asked, asked.subquery.select), runPlan);
+    if (!input.plan.answer.hasTime) checkWithoutTime(asked);
+    const statement = await withRangeOfInput(run, asked, input.plan, runPlan);
+    return { statement, plan: subqueryPlan(statement, input, run) };
+  }
   const select = hasOpenRate(asked, run.options.now) ? await withRateRange(run, asked, runPlan) : asked;
   const { alignByTags, columnLimit, columnOffset = 0, groupByClock } = select;
   if (alignByTags === undefined) {
@@ -273,4 +288,51 @@ async function withRateRange(run: QueryRun, select: SelectStatement, runPlan: Ru
     .map((expression) => ({ expression, alias: undefined }));
   const { from, to } = await queryTimes(run, { ...plain, items, keepsMissing: true }, runPlan);
   return { ...select, rateRange: { from, to: to - 1n } };
+}
+
+/**
+ * Limits windows and held values to the range of the subquery. If neither query has a lower bound, GROUP BY time() and
+ * `rate` run the subquery once more, to find the times of its rows.
+ */
+async function withRangeOfInput(
+  run: QueryRun,
+  asked: SelectStatement,
+  input: Plan,
+  runPlan: RunPlan,
+): Promise<SelectStatement> {
+  const { groupByClock: clock, groupByRows } = asked;
+  if ((clock ?? groupByRows) === undefined && !usesHeldValues(asked)) return asked;
+  const { now } = run.options;
+  const select = { ...asked, where: withinRange(asked.where, rangeOfResult(input)) };
+  if (clock === undefined && !hasOpenRate(select, now)) return select;
+  const range = clockRange(timeRangeOf(select.where, now), now);
+  const times = range.from === MIN_TIME ? await timesOfRows(run, input, range.to, runPlan) : range;
+  if (clock === undefined) return { ...select, rateRange: { from: times.from, to: times.to - 1n } };
+  return isEmptyRange(times)
+    ? { ...select, offset: 0, limit: 0 }
+    : { ...select, groupByClock: { ...clock, firstPoint: times.from } };
+}
+
+/** Returns the range of the times of a plan's rows, up to the time `last`. */
+async function timesOfRows(
+  { cluster, options, signal }: QueryRun,
+  plan: Plan,
+  last: bigint,
+  runPlan: RunPlan,
+): Promise<TimeRange> {
+  const run = new QueryRun(cluster, { ...options, signal });
+  try {
+    let range = NO_TIMES;
+    for await (const batch of (await runPlan(run, plan)).batches) {
+      const { base, offsets } = partitioned(batch).times;
+      const end = Number(last - base);
+      const sorted = offsets.filter((offset) => offset <= end).sort();
+      if (sorted.length > 0)
+        range = hullOf(range, { from: base + BigInt(sorted[0] as number), to: base + BigInt(sorted.at(-1) as number) });
+      if (run.pacer.isDue) await run.pacer.pace();
+    }
+    return range;
+  } finally {
+    await run.close();
+  }
 }

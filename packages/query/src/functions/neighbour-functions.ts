@@ -2,6 +2,7 @@ import { type Column, DataType, isPresent, rowsOf } from "@ringtide/tsfile";
 import { atOnce } from "../work.ts";
 import { inBoth } from "./kernel.ts";
 import { changesOf, differencesOf, doubleChangesOf } from "./neighbours/differences.ts";
+import { lag } from "./neighbours/lag.ts";
 import {
   type Alongside,
   cumulativeSum,
@@ -31,6 +32,7 @@ export const NEIGHBOUR_FUNCTIONS = {
   change_points: ofValues(changesOf),
   moving_average: movingAverage,
   cumulative_sum: cumulativeSum,
+  lag,
 } satisfies Record<string, NeighbourMaker>;
 
 export type NeighbourFunctionName = keyof typeof NEIGHBOUR_FUNCTIONS;

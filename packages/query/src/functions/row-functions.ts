@@ -95,7 +95,7 @@ export const ROW_FUNCTIONS = {
   date_trunc: times.dateTrunc,
   to_timestamp: (inputs) => cast(inputs, new Map([["type", "TIMESTAMP"]])),
 } satisfies Record<
-  Exclude<FunctionName, AggregateName | ChoiceFunctionName | "locf" | keyof typeof EXPANSIONS>,
+  Exclude<FunctionName, AggregateName | ChoiceFunctionName | "locf" | "time_shift" | keyof typeof EXPANSIONS>,
   Preparation
 >;
 

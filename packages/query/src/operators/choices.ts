@@ -20,7 +20,7 @@ import { runAll } from "../expressions/run.ts";
 import { CHOICE_FUNCTIONS } from "../functions/choice-functions.ts";
 import type { Chooser } from "../functions/choices/chooser.ts";
 import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../functions/neighbour-functions.ts";
-import type { Alongside } from "../functions/neighbours/neighbours.ts";
+import type { Alongside, NeighbourMaker } from "../functions/neighbours/neighbours.ts";
 import { AVERAGE_FEWER, DescendingNeighbours, heldBytesOf } from "../functions/neighbours/neighbours.ts";
 import { type Points, pointsIn, rowsOfPoints, timeColumn } from "../functions/points.ts";
 import type { ComputeStep } from "../model.ts";
@@ -145,6 +145,7 @@ class NeighbourCall {
   readonly #call: ChoiceCall;
   readonly #options: ChoiceOptions;
   readonly #firsts: FirstOfEachTime | undefined;
+  #reservedBytes = 0;
   #current: { readonly partition: string; readonly compute: Alongside } | undefined;
 
   constructor(call: ChoiceCall, options: ChoiceOptions) {
@@ -153,10 +154,17 @@ class NeighbourCall {
     this.#firsts = options.isInterleaved && ONE_ROW_PER_TIME.has(call.function) ? new FirstOfEachTime() : undefined;
   }
 
+  #reserve(bytes: number): void {
+    if (bytes <= this.#reservedBytes) return;
+    this.#options.budget.reserve(bytes - this.#reservedBytes);
+    this.#reservedBytes = bytes;
+  }
+
   /** The only column of the batch is the function's input. */
   async next(input: PartitionedBatch): Promise<Column> {
     const { function: name, parameters, type } = this.#call;
     const { descending, pacer } = this.#options;
+    const make: NeighbourMaker = NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName];
     const mask = this.#firsts?.maskOf(input);
     const batch = mask === undefined ? input : filterPartitions(input, mask);
     const results: ColumnBatch[] = [];
@@ -165,7 +173,7 @@ class NeighbourCall {
       const own = sliceBatch(batch, startOf(batch, at), batch.ends[at] as number);
       if (own.rows === 0) continue;
       if (this.#current?.partition !== partition)
-        this.#current = { partition, compute: NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters) };
+        this.#current = { partition, compute: make(parameters, (bytes) => this.#reserve(bytes)) };
       const values = this.#current.compute(columnAt(own, 0), () => timesInRowOrder(own, descending));
       results.push({ rows: own.rows, times: undefined, columns: [values] });
     }

@@ -99,7 +99,7 @@ export function regroupRows(rows: Rows, keys: number, run: StepResources): Rows 
   return { ...rows, batches: sortedByTime(batches, false, run) };
 }
 
-function sortedByTime(
+export function sortedByTime(
   batches: AsyncGenerator<ColumnBatch>,
   descending: boolean,
   { budget, pacer }: StepResources,
@@ -108,7 +108,7 @@ function sortedByTime(
   return mapPartitions(batches, (own) => sortRows(own, byTime));
 }
 
-function withFewerKeys(batch: PartitionedBatch, keys: number): PartitionedBatch {
+export function withFewerKeys(batch: PartitionedBatch, keys: number): PartitionedBatch {
   const list = new PartitionList();
   for (const [at, set] of batch.partitions.entries())
     list.add(keys === 0 ? "" : tagSetOf(valuesOfSet(set).slice(0, keys)), batch.ends[at] as number);
@@ -138,7 +138,7 @@ interface Cursor extends MergedSource {
 }
 
 /** Merges sources whose rows are all in the same order of sets and times. */
-async function* mergeSubqueries(
+export async function* mergeSubqueries(
   sources: readonly MergedSource[],
   options: MergeOptions,
   { pacer }: StepResources,

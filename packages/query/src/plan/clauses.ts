@@ -4,7 +4,6 @@ import {
   type Duration,
   type Expression,
   type FillItem,
-  isDevice,
   monthAdder,
   type OrderItem,
   type SelectStatement,
@@ -14,6 +13,7 @@ import type { QueryCluster, QueryOptions } from "../api.ts";
 import { type LimitStep, type PlannedColumn, type PlannedKey, type Source, type Step, WHOLE } from "../model.ts";
 import type { ColumnFill } from "../operators/fill.ts";
 import type { PlannedItems } from "./items.ts";
+import { keyNamedBy } from "./keys.ts";
 
 /** The columns that WITHOUT NULL and ORDER BY refer to. */
 interface RowClauses {
@@ -23,7 +23,7 @@ interface RowClauses {
 
 /** Resolves the items that the clauses refer to, and adds those that are not selected to `items` as hidden ones. */
 export function rowClauses(statement: SelectStatement, items: PlannedItems): RowClauses {
-  const { withoutNull, orderBy = [], alignByDevice } = statement;
+  const { withoutNull, orderBy = [] } = statement;
   const columnOf = (expression: Expression): PlannedColumn => {
     const text = expression.kind === "series" ? expression.path.text : "";
     const named = statement.items.findIndex(({ alias }) => alias !== undefined && alias === text);
@@ -31,7 +31,8 @@ export function rowClauses(statement: SelectStatement, items: PlannedItems): Row
   };
   const byOf = ({ expression }: OrderItem): PlannedKey["by"] => {
     if (expression.kind === "time") return "time";
-    return alignByDevice && isDevice(expression) ? { name: "device" } : columnOf(expression);
+    const name = keyNamedBy(expression, statement);
+    return name === undefined ? columnOf(expression) : { name };
   };
   const columns = withoutNull?.columns.map(({ expression }) => pathColumn(expression) ?? columnOf(expression)) ?? [];
   return {
@@ -65,7 +66,8 @@ export function clauseSteps(
 ): readonly Step[] {
   const { items, fill, descending, withoutNull, columnLimit, columnOffset = 0, offset, limit } = statement;
   const steps: Step[] = [];
-  const sorted = keysToSort(keys, rows);
+  // The rows of a subquery may arrive in any order.
+  const sorted = statement.subquery === undefined ? keysToSort(keys, rows) : keys;
   if (columnLimit !== undefined || columnOffset > 0) {
     const sortedBy = sorted.flatMap(({ by }) => (typeof by === "object" && "item" in by ? [by.item] : []));
     steps.push({ kind: "choose", offset: columnOffset, limit: columnLimit, needsValue: rows.isPlain, sortedBy });

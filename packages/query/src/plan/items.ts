@@ -181,7 +181,7 @@ class Distinct {
 }
 
 /** Returns a key that is equal for identical expressions, regardless of their position in the statement. */
-function keyOf(expression: Expression): string {
+export function keyOf(expression: Expression): string {
   return JSON.stringify(expression, (name, value: unknown) => {
     if (name === "place") return undefined;
     if (typeof value === "bigint") return `${value}n`;

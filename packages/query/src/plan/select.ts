@@ -14,7 +14,6 @@ import {
   type Expression,
   entryOf,
   isAggregate,
-  isDevice,
   nodesOfTarget,
   type SelectItem,
   type SelectStatement,
@@ -30,6 +29,7 @@ import type { AggregateItem, PathTags, Source } from "../model.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { filtersEachDevice } from "../series.ts";
 import { clockRange, clockWindows } from "./clock.ts";
+import { keyNamedBy } from "./keys.ts";
 import { isTest, leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./range.ts";
 import { type WindowOptions, windowsOf } from "./windows.ts";
 
@@ -56,15 +56,14 @@ function isFull(path: string): boolean {
 /** Returns the series patterns that a SELECT reads in any of its clauses. */
 export function readPaths(statement: SelectStatement): readonly string[] {
   const { items, from, where, groupByRows, having, withoutNull, orderBy = [] } = statement;
+  if (statement.subquery !== undefined) return readPaths(statement.subquery.select);
   const subqueries = statement.alignByTags?.subqueries?.selects;
   if (subqueries !== undefined) return [...new Set(subqueries.flatMap(readPaths))];
   const isAlias = (expression: Expression) =>
     expression.kind === "series" && items.some(({ alias }) => alias === expression.path.text);
   const named = [...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
   // With LAST, ORDER BY refers to result columns, not to series.
-  const others = statement.last
-    ? []
-    : named.filter((one) => !isAlias(one) && !(statement.alignByDevice && isDevice(one)));
+  const others = statement.last ? [] : named.filter((one) => !isAlias(one) && keyNamedBy(one, statement) === undefined);
   const read = [...items.map(({ expression }) => expression), where, groupByRows?.decider, having, ...others].flatMap(
     seriesIn,
   );

@@ -13,12 +13,12 @@ import {
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
 import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints } from "../functions/aggregates.ts";
-import type { ComputeStep, Plan, ReplicaStep, RowsPlan, SetsOperation, Source, Step } from "../model.ts";
+import type { ComputeStep, Plan, PlannedKey, ReplicaStep, RowsPlan, SetsOperation, Source, Step } from "../model.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { tagOperand } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
-import { isCount } from "./clauses.ts";
+import { isCount, limited, rowClauses } from "./clauses.ts";
 import { HeldPlanner } from "./held.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { predicateOf, splitByTime, withinRange } from "./range.ts";
@@ -31,7 +31,7 @@ export interface SetWindows {
   readonly range: TimeRange;
 }
 
-interface PlanContext {
+export interface PlanContext {
   readonly cluster: QueryCluster;
   readonly options: QueryOptions;
 }
@@ -57,6 +57,8 @@ class SetPlanner {
   readonly #isAggregated: boolean;
   /** The time of each set's row, or the item that has it. */
   readonly #rowTime: bigint | { readonly item: number } | undefined;
+  /** Empty unless ORDER BY has a key other than time, and so sorts the rows of all sets together. */
+  readonly #sortKeys: readonly PlannedKey[];
   readonly #steps: Step[] = [];
   /** The direction of the rows after the steps so far. */
   #descending = false;
@@ -76,9 +78,13 @@ class SetPlanner {
       rowTime?.kind === "constant" && isTime(rowTime.value)
         ? fixTime(rowTime.value, now)
         : rowTime && { item: items.numberOf(rowTime) };
-    const operands = [...statement.items.map(({ expression }) => expression), ...(having ? [having] : [])].flatMap(
-      operandsIn,
-    );
+    const { keys } = rowClauses(statement, items);
+    this.#sortKeys = keys.every(({ by }) => by === "time") ? [] : keys;
+    const sorted = statement.orderBy?.filter(({ expression }) => expression.kind === "call") ?? [];
+    const operands = [
+      ...[...statement.items, ...sorted].map(({ expression }) => expression),
+      ...(having ? [having] : []),
+    ].flatMap(operandsIn);
     const isPushedDown = subqueries === undefined && computesHere !== true && operands.every(canBePushedDown);
     this.#isAggregated = operands.some(({ kind }) => kind === "call");
     this.#stages = items.stages({
@@ -123,7 +129,9 @@ class SetPlanner {
     if (countsEmptySets !== true) this.#limitSets();
     if (fill.length > 0) this.#fill();
     if (descending !== this.#descending) steps.push({ kind: "reverse", maxRows: this.#maxRows });
-    if (offset > 0 || limit !== undefined)
+    const sorts = this.#sortKeys.length > 0;
+    if (sorts) this.#sort();
+    else if (offset > 0 || limit !== undefined)
       steps.push({ kind: "limitEach", offset, limit, isSingle: keys.length === 0 });
     if (this.#rowTime !== undefined && this.#rowTime !== 0n) steps.push({ kind: "rowTime", time: this.#rowTime });
     if (compute !== undefined) steps.push({ kind: "hide" });
@@ -133,7 +141,7 @@ class SetPlanner {
       ...input,
       source: { ...(this.#held?.completeSource(input.source, this.#stages.read) ?? input.source), windows },
       steps,
-      partitionKey: keys,
+      partitionKey: sorts ? undefined : keys,
       answer: { hasTime, descending, timesOrdered: false, operation },
     };
   }
@@ -156,7 +164,7 @@ class SetPlanner {
   /** The number of rows of each set that the result needs. */
   get #maxRows(): number | undefined {
     const { limit, offset } = this.#statement;
-    return limit === undefined ? undefined : offset + limit;
+    return limit === undefined || this.#sortKeys.length > 0 ? undefined : offset + limit;
   }
 
   /** `#maxRows`, if the steps from the computation of the result on neither drop rows nor need later ones. */
@@ -246,6 +254,17 @@ class SetPlanner {
     this.#steps.push({ kind: "zeroCounts" });
   }
 
+  #sort(): void {
+    const statement = this.#statement;
+    const { offset, limit } = statement;
+    this.#steps.push(
+      { kind: "setNotes", statement },
+      { kind: "keyColumns", key: this.#byTags.keys },
+      { kind: "sort", keys: this.#sortKeys, maxRows: limit === undefined ? undefined : offset + limit },
+      ...limited(offset, limit),
+    );
+  }
+
   #limitSets(): void {
     const { columnLimit: limit, columnOffset: offset = 0 } = this.#statement;
     const { keys, countsEmptySets, reversesSets = false } = this.#byTags;
@@ -258,8 +277,8 @@ class SetPlanner {
   #fill(): void {
     const { fill, items } = this.#statement;
     const unfilled = items.flatMap(({ expression }, item) => (isTag(expression) || isCount(expression) ? [item] : []));
-    // The only hidden item that reaches this step is the row's time.
-    unfilled.push(items.length);
+    // The first hidden item is the row's time.
+    if (this.#rowTime !== undefined) unfilled.push(items.length);
     this.#steps.push({
       kind: "fill",
       items: fill,

@@ -16,7 +16,7 @@ import type { Dialect } from "../dialects/dialect.ts";
 export interface Dependence {
   /** The query that computes these columns, without a time range. */
   readonly select: SelectStatement;
-  /** How many earlier values of each column are needed. Only moving_average needs more than one. */
+  /** How many earlier values of each column are needed. Only moving_average and lag need more than one. */
   readonly values: number;
   /** Set only for FILL(previous), which needs the value even if the column has none in the run's rows. */
   readonly fill?: {
@@ -55,7 +55,7 @@ export function dependencesOf(
         ...level.flatMap(({ inputs }) => inputs),
         ...(select.groupBy === undefined ? rowSources : []),
       ]),
-      values: level.reduce((most, { parameters }) => Math.max(most, Number(parameters?.get("points") ?? 0) - 1), 1),
+      values: level.reduce((most, call) => Math.max(most, earlierValuesOf(call)), 1),
     }));
   const aggregates = calls.filter((call) => isAggregate(call.function));
   const conditions = having === undefined ? [] : [having];
@@ -93,6 +93,10 @@ export function callsIn(expression: Expression): readonly Call[] {
 
 export function selecting(select: SelectStatement, expressions: readonly Expression[]): SelectStatement {
   return { ...select, items: expressions.map((expression) => ({ expression, alias: undefined })) };
+}
+
+function earlierValuesOf({ parameters }: Call): number {
+  return Number(parameters?.get("rows") ?? Number(parameters?.get("points") ?? 0) - 1);
 }
 
 function looksBack(call: Call): boolean {

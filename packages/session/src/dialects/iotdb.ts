@@ -12,6 +12,7 @@ export const IOTDB_SYNTAX: Syntax = {
   ttlReach: "storage groups",
   limitsInto: true,
   hasLocalTime: false,
+  hasSubqueries: false,
   schedules: "earlier",
 };
 

@@ -88,4 +88,27 @@ export const NEIGHBOUR_FUNCTIONS = {
     about: "sum of the values so far",
     example: "cumulative_sum(s)",
   },
+  lag: {
+    kind: "neighbours",
+    number: 9,
+    since: "heldValues",
+    takes: [ANYTHING],
+    parameters: {
+      rows: { kind: "whole number", least: 1, most: 100_000, default: "1" },
+      ignoreNull: { kind: "boolean", default: "true" },
+    },
+    positional: "rows",
+    result: "input",
+    about: "the value `rows` points or windows earlier",
+    example: "lag(s, 2)",
+  },
+  time_shift: {
+    kind: "shift",
+    number: 0,
+    since: "heldValues",
+    takes: [ANYTHING],
+    result: "input",
+    about: "the value that the series or aggregate had a duration earlier",
+    example: "time_shift(s, 1s)",
+  },
 } as const satisfies FunctionEntries;

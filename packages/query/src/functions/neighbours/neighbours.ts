@@ -20,8 +20,11 @@ import { type Points, pointsOf, rowsWithValue, timesOf, valuesOf } from "../poin
  */
 export type Alongside = (column: Column, times: () => Column) => Column;
 
-/** Creates the function with fresh state. The parameters include all defaults. */
-export type NeighbourMaker = (parameters: ReadonlyMap<string, string>) => Alongside;
+/** Creates the function with fresh state. The parameters include all defaults. `onBuffered` is told its size. */
+export type NeighbourMaker = (
+  parameters: ReadonlyMap<string, string>,
+  onBuffered?: (bytes: number) => void,
+) => Alongside;
 
 /** `compute` returns a column with one row per point, and may use each point's predecessor. */
 export function ofValues(compute: (values: Column) => Column): NeighbourMaker {

@@ -1,0 +1,287 @@
+import { nameOfNode } from "@ringtide/common";
+import type { TimeRange } from "@ringtide/engine";
+import {
+  type Call,
+  callsIn,
+  type Expression,
+  entryOf,
+  expressionsOf,
+  type FunctionName,
+  isAggregate,
+  isChoice,
+  mapExpressions,
+  type OrderItem,
+  PATH_TAG,
+  type SelectStatement,
+} from "@ringtide/sql";
+import { OWN_ANSWERS } from "../api.ts";
+import type { Plan, ResultInput, ResultsMerge, Step } from "../model.ts";
+import { ALL_COLUMNS, EVERY_ROW, isSameName } from "../operators/results.ts";
+import { windowGrid } from "../operators/window-grid.ts";
+import { intersectRanges, NO_TIMES } from "../ranges.ts";
+import { usesHeldValues } from "./held.ts";
+import { keyNamesOf } from "./keys.ts";
+import { planOf } from "./plan.ts";
+import { semantic } from "./select.ts";
+import type { PlanContext } from "./sets.ts";
+
+/*
+ * Plans a query over the results of other queries. It is planned like an ALIGN BY DEVICE for which replicas send only raw
+ * rows, and then gets those results as its input. Its partitions take the place of the devices.
+ */
+
+const NOWHERE = { offset: 0, length: 0 };
+
+export function columnNamed(text: string): Expression {
+  return { kind: "series", path: { text, place: NOWHERE } };
+}
+
+/** The aggregates that use neither the time nor the order of their rows. */
+const UNORDERED: ReadonlySet<FunctionName> = new Set([
+  "count",
+  "count_time",
+  "count_distinct",
+  "sum",
+  "avg",
+  "min_value",
+  "max_value",
+  "extreme",
+  "spread",
+  "median",
+  "percentile",
+  "stddev",
+  "stddev_pop",
+  "stddev_samp",
+  "variance",
+  "var_pop",
+  "var_samp",
+]);
+
+/** Besides the functions of held values and of whole series, these need rows with a time. */
+const NEEDS_TIME: ReadonlySet<FunctionName> = new Set([
+  "min_time",
+  "max_time",
+  "time_of_min",
+  "time_of_max",
+  "time_duration",
+  "integral",
+  "first_value",
+  "last_value",
+  "time_difference",
+  "derivative",
+  "non_negative_derivative",
+]);
+
+export function callsOf(select: SelectStatement): readonly Call[] {
+  return expressionsOf(select).flatMap(callsIn);
+}
+
+export function aggregatesOf(select: SelectStatement): readonly Call[] {
+  return callsOf(select).filter((call) => isAggregate(call.function));
+}
+
+function hasWindows({ groupBy, groupByClock, groupByRows }: SelectStatement): boolean {
+  return (groupBy ?? groupByClock ?? groupByRows) !== undefined;
+}
+
+/** Names the part of a query that relates consecutive input rows, and so must not mix the rows of several devices. */
+function perSeriesPartOf(select: SelectStatement): string | undefined {
+  if (select.groupByRows !== undefined) return `GROUP BY ${select.groupByRows.windows.kind.toUpperCase()}`;
+  const aggregates = aggregatesOf(select);
+  if (aggregates.some((call) => call.function === "integral")) return "integral";
+  const calls = aggregates.length > 0 ? aggregates.flatMap(callsIn) : callsOf(select);
+  const call = calls.find(({ function: name }) => isChoice(name) || entryOf(name).reads !== undefined);
+  if (call !== undefined) return call.function;
+  if (usesHeldValues(select)) return "locf";
+  return aggregates.length === 0 && select.fill.some(({ method }) => method !== "value") ? "FILL" : undefined;
+}
+
+/** Returns the columns that tell the series of a result apart, or undefined if it interleaves series without them. */
+function seriesKeysOf(select: SelectStatement): readonly string[] | undefined {
+  const { subquery, alignByTags, items } = select;
+  const keys = keyNamesOf(select);
+  if (select.last) return ["timeseries"];
+  if (aggregatesOf(select).length > 0) return keys;
+  if (subquery === undefined) return alignByTags === undefined || keys.includes(PATH_TAG) ? keys : undefined;
+  const names = items.flatMap(
+    ({ expression, alias }) => alias ?? (expression.kind === "series" ? nameOfNode(expression.path.text) : []),
+  );
+  const inner = seriesKeysOf(subquery.select);
+  return inner !== undefined && (names.includes("*") || missingKeys(inner, [...keys, ...names]).length === 0)
+    ? inner
+    : undefined;
+}
+
+function missingKeys(keys: readonly string[], names: readonly string[]): readonly string[] {
+  return keys.filter((key) => !names.some((name) => isSameName(name, key)));
+}
+
+/** Keeps the devices of a subquery's tag sets apart if the outer query needs that, and if the rows remain the same. */
+export function subqueryFor(outer: SelectStatement, inner: SelectStatement): SelectStatement {
+  const { alignByTags, limit, offset, columnLimit, columnOffset, orderBy } = inner;
+  if (alignByTags === undefined || inner.subquery !== undefined || perSeriesPartOf(outer) === undefined) return inner;
+  const isLimited = (limit ?? columnLimit ?? columnOffset ?? orderBy) !== undefined || offset > 0;
+  const combinesRows = callsOf(inner).some(({ function: name }) => isAggregate(name) || isChoice(name));
+  if (isLimited || combinesRows || inner.fill.length > 0) return inner;
+  return { ...inner, alignByTags: { keys: [...alignByTags.keys, PATH_TAG] } };
+}
+
+/** Returns the time range that the result of a plan covers. */
+export function rangeOfResult({ source: { range, windows } }: Plan): TimeRange {
+  if (windows === undefined) return range;
+  const grid = windowGrid(windows);
+  if (grid.count === 0) return NO_TIMES;
+  return { from: grid.label(0), to: grid.last(grid.count - 1) };
+}
+
+/** Throws if a query needs the times of its input. */
+export function checkWithoutTime(select: SelectStatement): void {
+  const calls = callsOf(select).filter(({ typed }) => typed !== "__key");
+  const call = calls.find(({ function: name }) => NEEDS_TIME.has(name) || entryOf(name).kind === "choice");
+  const expressions = [...expressionsOf(select), ...callsOf(select).flatMap(({ inputs }) => inputs)];
+  const usesTime =
+    expressions.some(({ kind }) => kind === "time") || select.fill.some(({ method }) => method === "linear");
+  if (call !== undefined || usesTime || hasWindows(select) || usesHeldValues(select))
+    throw semantic(
+      `${call?.typed ?? "the outer query"} needs rows with a time, but the subquery aggregates without windows: add GROUP BY time(…) to the subquery`,
+    );
+}
+
+/** Plans `SELECT … FROM (SELECT …)`. */
+export function subqueryPlan(select: SelectStatement, input: ResultInput, context: PlanContext): Plan {
+  const { hasTime } = input.plan.answer;
+  const keys = keyNamesOf(select);
+  const perSeriesPart = hasTime ? perSeriesPartOf(select) : undefined;
+  const seriesKeys = perSeriesPart === undefined ? [] : seriesKeysOf(input.statement);
+  if (seriesKeys === undefined)
+    throw semantic(
+      `${perSeriesPart} needs the rows of each device by themselves, but the subquery mixes them: add ALIGN BY DEVICE to the subquery`,
+    );
+  const otherKeys = missingKeys(seriesKeys, keys);
+  if ((select.groupByRows !== undefined || perSeriesPart === "integral") && otherKeys.length > 0)
+    throw semantic(`${perSeriesPart} needs the rows of each device by themselves: use ALIGN BY DEVICE in both queries`);
+  const ordersAggregates =
+    hasWindows(select) || aggregatesOf(select).some((call) => call.typed !== "__key" && !UNORDERED.has(call.function));
+  const items = select.items.map((item) =>
+    isStar(item.expression) ? { ...item, expression: columnNamed(ALL_COLUMNS) } : item,
+  );
+  const { subquery: _, ...outer } = select;
+  const read = {
+    inputs: [input],
+    keys: [...keys, ...otherKeys],
+    needsTimeOrder: hasTime && (perSeriesPart !== undefined || ordersAggregates),
+    perSeriesPart,
+  };
+  return outerPlan(mapExpressions({ ...outer, items }, withRowSemantics), read, context);
+}
+
+function isStar(expression: Expression | undefined): boolean {
+  return expression?.kind === "series" && expression.path.text === "*";
+}
+
+/** As in standard SQL, `count(*)` and `lag` count the rows of a subquery, whether or not they have values. */
+function withRowSemantics(expression: Expression): Expression {
+  if (expression.kind !== "call") return expression;
+  const { function: name, inputs, parameters = [], shownParameters = [] } = expression;
+  if (name === "count" && isStar(inputs[0])) return { ...expression, inputs: [columnNamed(EVERY_ROW)] };
+  const call = { ...expression, inputs: inputs.map(withRowSemantics) };
+  return name === "lag"
+    ? { ...call, parameters: new Map([["ignoreNull", "false"], ...parameters]), shownParameters }
+    : call;
+}
+
+/** Plans the clauses of a statement over the rows that `read` describes. */
+export function outerPlan(
+  select: SelectStatement,
+  read: Omit<ResultsMerge, "by" | "items" | "resultKeys">,
+  { cluster, options }: PlanContext,
+): Plan {
+  const { alignByTags, groupByTags: _, tagCondition: __, offset, limit, ...rest } = select;
+  const input = read.inputs[0] as ResultInput;
+  const keys = keyNamesOf(select);
+  const isAggregated = aggregatesOf(select).length > 0;
+  const hasTime = isAggregated ? hasWindows(select) : input.plan.answer.hasTime;
+  const isByTime = select.orderBy?.every(({ expression }) => expression.kind === "time") ?? true;
+  // ORDER BY TIME applies within each device or tag set, and so does the LIMIT of tag sets.
+  const staysPartitioned = isByTime && (select.alignByDevice || alignByTags !== undefined);
+  const limitsEach = staysPartitioned && alignByTags !== undefined && limit !== 0;
+  const statement: SelectStatement = {
+    ...rest,
+    from: [],
+    subquery: { select: input.statement, keys },
+    alignByDevice: true,
+    orderBy: staysPartitioned ? [] : orderOf(select, hasTime),
+    descending: false,
+    offset: 0,
+    limit: undefined,
+  };
+  const answers = { ...(options.answers ?? OWN_ANSWERS), fillsFromOutside: "never" } as const;
+  const plan = planOf(statement, cluster, { ...options, answers, computesHere: true });
+  const maxRows = limit === undefined ? undefined : offset + limit;
+  const steps = plan.steps.flatMap((step) => adaptStep(step, keys, read.keys.length > keys.length, maxRows));
+  const sortsEach = staysPartitioned && hasTime && select.orderBy !== undefined;
+  if (!isAggregated && read.keys.length > keys.length && (sortsEach || limitsEach))
+    steps.push({ kind: "regroup", keys: keys.length });
+  if (sortsEach && select.descending) steps.push({ kind: "reverse", maxRows });
+  if (offset > 0 || limit !== undefined)
+    steps.push(
+      limitsEach ? { kind: "limitEach", offset, limit, isSingle: keys.length === 0 } : { kind: "limit", offset, limit },
+    );
+  const range = intersectRanges(plan.source.range, rangeOfResult(input.plan));
+  return {
+    source: { ...plan.source, byDevice: keys.length > 0, ...(!isAggregated && { range }) },
+    replicaSteps: [],
+    merge: {
+      ...read,
+      by: "results",
+      items: plan.source.items,
+      resultKeys: keys.length,
+      lastTime: steps.find((step) => step.kind === "hold")?.timeline.range.to,
+      needsTimeOrder: read.needsTimeOrder || sortsEach,
+    },
+    descending: false,
+    steps,
+    partitionKey: steps.some(({ kind }) => kind === "keyColumns") ? undefined : keys,
+    answer: { ...plan.answer, hasTime, timesOrdered: false },
+  };
+}
+
+/** The rows of GROUP BY TAGS are ordered by time and tags, where ORDER BY does not decide. */
+function orderOf({ orderBy = [], groupByTags }: SelectStatement, hasTime: boolean): readonly OrderItem[] {
+  if (groupByTags === undefined) return orderBy;
+  const ties: Expression[] = [...(hasTime ? [{ kind: "time" } as const] : []), ...groupByTags.map(columnNamed)];
+  return [
+    ...orderBy,
+    ...ties.map((expression) => ({ expression, descending: false, nullsFirst: false, place: NOWHERE })),
+  ];
+}
+
+/** With `regroups`, the input has finer partitions than those of `keys`. */
+function adaptStep(
+  step: Step,
+  keys: readonly string[],
+  regroups: boolean,
+  maxRows: number | undefined,
+): readonly Step[] {
+  switch (step.kind) {
+    case "notes":
+    case "measurements":
+      return [];
+    case "compute": {
+      // Rows of nulls stay, unless a function such as top_k is there to choose rows.
+      const calls = step.items.flatMap(({ expression }) => callsIn(expression));
+      const choosesRows = calls.some((call) => entryOf(call.function).kind === "choice");
+      return [{ ...step, needsValue: step.needsValue && choosesRows, needsSelectedValue: false }];
+    }
+    case "aggregate":
+      return regroups ? [{ kind: "regroup", keys: keys.length }, step] : [step];
+    case "fill":
+      return [{ ...step, windowSteps: undefined }];
+    case "keyColumns":
+      return [{ ...step, key: keys }];
+    case "sort":
+      return [{ ...step, maxRows }];
+    default:
+      return [step];
+  }
+}
