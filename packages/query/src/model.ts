@@ -77,6 +77,11 @@ export interface PathTags {
    * its first message, while the coordinator can still restart the query. Requires the feature `skippedSeries`.
    */
   readonly skipped?: ReadonlySet<string> | undefined;
+  /**
+   * Selected measurements that are read with the other series of their device, whatever tags they store. Requires the
+   * feature `heldValues`.
+   */
+  readonly companions?: readonly string[];
 }
 
 /** An item of the SELECT clause. */

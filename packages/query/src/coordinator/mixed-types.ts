@@ -1,8 +1,9 @@
 import { hasCode, knows } from "@ringtide/common";
-import { type SelectStatement, seriesIn } from "@ringtide/sql";
+import { callsIn, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { typeName } from "@ringtide/tsfile";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
 import { QueryPacer } from "../budget.ts";
+import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import type { ResolvedSeries } from "../model.ts";
 import { choiceByTags, devicesOf, groupsOf, pathTagsOf, patternsOfPath, readPaths } from "../plan/select.ts";
 import {
@@ -159,9 +160,12 @@ async function countPaths(
   for (const [at, use] of uses.entries()) {
     if (pacer.isDue) await pacer.pace();
     const keys = new Map<ResolvedSeries, string[]>();
+    const names = isPerDevice(use) ? [use.text] : [];
+    // Replicas find the later series of such an argument by their measurements, like those of a filter.
+    if (use.expressions.values().flatMap(callsIn).some(isHeldAggregate)) names.push(splitLastNode(use.text).name);
     for (const pattern of new Set(patterns[at]))
       for (const series of found.get(pattern) ?? []) {
-        const known = keys.get(series) ?? (isPerDevice(use) ? [skipKey(use.text, series)] : []);
+        const known = keys.get(series) ?? names.map((name) => skipKey(name, series));
         keys.set(series, [...known, skipKey(pattern, series)]);
       }
     const unsuitable = Array.from(Map.groupBy(keys.keys(), ({ type }) => type)).flatMap(([type, series]) =>

@@ -3,6 +3,7 @@
 import { RingtideError } from "@ringtide/common";
 import {
   type Call,
+  callOf,
   callsIn,
   type Expression,
   entryOf,
@@ -36,7 +37,33 @@ export function withHeldSeries(expression: Expression): Expression {
     const maxAge = Math.min(own.maxAge, path.holding?.maxAge ?? own.maxAge);
     return { ...path, holding: { ...path.holding, ...own, maxAge, isPerDevice: true } };
   };
-  return { ...expression, inputs: inputs.map((input) => mapSeries(input, held)) };
+  return { ...expression, inputs: inputs.map((input) => fromFirstPoint(mapSeries(input, held))) };
+}
+
+/** The `typed` name of the CASE that `fromFirstPoint` adds. Column names show only its result. */
+export const FROM_FIRST_POINT = "from first point";
+
+/**
+ * Makes an argument such as `x IS NULL` null until one of its series has had a point. Otherwise it would count from the
+ * first point of any series that the query reads.
+ */
+function fromFirstPoint(argument: Expression): Expression {
+  if (!mayReplaceNull(argument) || (argument.kind === "call" && argument.typed === FROM_FIRST_POINT)) return argument;
+  const paths = new Map(seriesIn(argument).flatMap((path) => (path.isTag === true ? [] : [[path.text, path]])));
+  const tests = Array.from(paths.values(), (path) => {
+    const latest: Expression = { kind: "series", path: { ...path, holding: { ...LATEST_VALUE, isPerDevice: true } } };
+    return callOf("not", [callOf("is null", [latest])]);
+  });
+  const hasBegun = tests.length === 1 ? (tests[0] as Expression) : callOf("or", tests);
+  return { ...callOf("case", [hasBegun, argument]), typed: FROM_FIRST_POINT };
+}
+
+function mayReplaceNull(argument: Expression): boolean {
+  const hasNoSeries = (input: Expression): boolean => seriesIn(input).every(({ isTag }) => isTag === true);
+  return callsIn(argument).some(
+    ({ function: name, inputs }) =>
+      ["is null", "case", "case of"].includes(name) || (name === "or" && inputs.some(hasNoSeries)),
+  );
 }
 
 /** Lets the series that `locf` does not name hold too. Column names do not show that. */

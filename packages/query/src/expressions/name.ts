@@ -10,7 +10,7 @@ import {
 } from "@ringtide/sql";
 import type { AnswerStyle } from "../api.ts";
 import type { PlannedItem } from "../model.ts";
-import { splitLastNode } from "./held.ts";
+import { FROM_FIRST_POINT, splitLastNode } from "./held.ts";
 import { isOperand } from "./operands.ts";
 
 export type NameStyle = Pick<AnswerStyle, "namesAsTyped" | "namesInShort">;
@@ -42,6 +42,8 @@ function written(expression: Expression, naming: Naming): string {
   if (ofLocf !== undefined) return `locf(${[naming.left.next().value, ...ofLocf].join(", ")})`;
   if (isOperand(expression)) return naming.left.next().value ?? "";
   if (expression.kind === "time") return "Time";
+  if (expression.kind === "call" && expression.typed === FROM_FIRST_POINT)
+    return expression.inputs.map((input) => written(input, naming))[1] as string;
   return expression.kind === "constant" ? constantName(expression.value) : callName(expression, naming);
 }
 

@@ -10,6 +10,7 @@ import {
   typeName,
 } from "@ringtide/tsfile";
 import { spreadColumn } from "../columns.ts";
+import { splitLastNode } from "../expressions/held.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
 import { needsAllPoints, needsCoordinator, spansWindows } from "../functions/aggregates.ts";
@@ -301,7 +302,14 @@ export function aggregateLevels(
   const { answers } = run.source;
   const found = run.source.tagKeys === undefined ? [] : run.found.flat();
   const tagged = new Map(found.map((series) => [series.path, series]));
-  const taggedOf = ({ operands }: RowColumn) => tagged.get(operands?.[0]?.key ?? "");
+  const taggedOf = ({ item, operands = [] }: RowColumn): ResolvedSeries | undefined => {
+    const series = tagged.get(operands.find(({ key }) => tagged.has(key))?.key ?? "");
+    const expression = step.computed[item];
+    if (series === undefined || expression === undefined) return series;
+    // The argument of an aggregate over held values may be an expression, whose first series a device may lack.
+    const names = operands.map(({ key }) => splitLastNode(key).name);
+    return { ...series, measurement: nameOf(expression, names, answers) };
+  };
   const read = rows.columns.map((column) => {
     const series = taggedOf(column);
     return { ...column, key: series === undefined ? nameOfColumn(column, step, answers) : seriesKey(series, levels) };

@@ -18,7 +18,7 @@ import { addChoices, programInput } from "./choices.ts";
 import { checkAlias, noRows } from "./columns.ts";
 import type { StepContext } from "./context.ts";
 import { checkCondition, conditionsMask, mergeMask, rowsWithValues } from "./filter.ts";
-import { combinationsByDevice, type ReadColumn } from "./held/combinations.ts";
+import { combinationsByDevice, missingColumn, type ReadColumn } from "./held/combinations.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { Parts } from "./parts.ts";
 
@@ -30,7 +30,8 @@ import { Parts } from "./parts.ts";
  */
 export async function computeColumns(rows: Rows, step: ComputeStep, run: StepContext): Promise<Rows> {
   const { budget, pacer } = run;
-  const { computed, calls } = await columnsOfItems(rows.columns, step.items, run);
+  const heldFilter = rows.columns.at(-1)?.item === POINT_ITEM ? step.condition : undefined;
+  const { computed, calls } = await columnsOfItems(rows.columns, step.items, run, heldFilter);
   const results = computed.filter(({ column }) => column.item !== step.condition);
   if (results.length === 0 && step.allowsNoColumns !== true) return noRows();
   const conditions = computed.filter(({ column }) => column.item === step.condition);
@@ -143,13 +144,16 @@ async function columnsOfItems(
   columns: readonly RowColumn[],
   items: readonly ComputedItem[],
   { budget, pacer, source }: Pick<StepContext, "budget" | "pacer"> & { readonly source: Pick<Source, "answers"> },
+  heldFilter?: number,
 ): Promise<ComputedColumns> {
   const read = columns.map((column, at): ReadColumn => ({ ...column, at }));
   const ofItems = Map.groupBy(read, ({ item }) => item);
   const calls: ChoiceCall[] = [];
   const computed: ComputedColumn[] = [];
   for (const [number, item] of items.entries()) {
-    const lists = item.operands.map((operand) => ofItems.get(operand) ?? []);
+    // Without a column for a path that matches nothing, the condition would have no combinations, and pass every row.
+    const unmatched = number === heldFilter ? [missingColumn("")] : [];
+    const lists = item.operands.map((operand) => ofItems.get(operand) ?? unmatched);
     const ofDevices = deviceCombinations(item, lists, budget);
     const count = ofDevices?.length ?? countCombinations(lists);
     checkAlias(item.alias, count);

@@ -31,6 +31,7 @@ import { OWN_SERIES, type TimelineRules } from "../held-model.ts";
 import type { HoldStep, Source, Step } from "../model.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
+import { withCompanions } from "./companions.ts";
 import { isTimeTest, timelineRules } from "./cuts.ts";
 import { checkRowByRow, withinRange } from "./range.ts";
 import { semantic, timeRangeOf } from "./select.ts";
@@ -85,7 +86,7 @@ export class HeldPlanner {
 
   /** Adds what the replicas must do. `read` has the items of the source. */
   completeSource(source: Source, read: readonly SelectItem[]): Source {
-    if (!this.isOnReplicas) return source;
+    if (!this.isOnReplicas) return withCompanions(source, this.statement, read);
     const inputs = new Map<number, Expression>();
     for (const [item, { expression }] of read.entries())
       if (expression.kind === "call" && isHeldAggregate(expression))
@@ -116,7 +117,7 @@ export class HeldPlanner {
   /** The steps that directly follow the aggregates. */
   secondsSteps({ range, windows }: Pick<Source, "range" | "windows">): Step[] {
     if (!this.#aggregates.some((call) => ["rate", "duration", "duration_if"].includes(call.function))) return [];
-    const past = intersectRanges(this.statement.rateRange ?? range, { from: MIN_TIME, to: this.rules.now - 1n });
+    const past = this.statement.rateRange ?? intersectRanges(range, { from: MIN_TIME, to: this.rules.now - 1n });
     return [{ kind: "seconds", ticksPerSecond: this.#ticksPerSecond, range: past, windows }];
   }
 }

@@ -47,6 +47,7 @@ export class DeviceKinds {
   readonly #context: ReplicaContext;
   readonly #levels: readonly number[] | undefined;
   readonly #filtered: readonly string[];
+  readonly #companions: ReadonlySet<string>;
   /** For a resumed fragment, the measurements that have a column. */
   readonly #known: ReadonlySet<string> | undefined;
   /** Neighbors are usually of the same kind, and comparing with the last one needs no key. */
@@ -59,6 +60,7 @@ export class DeviceKinds {
     this.byKey = new Map(earlier);
     this.#known = resumed && new Set(resumed.series.map(measurementKey));
     this.#levels = operation.kind === "aggregate" && tagKeys === undefined ? operation.levels : undefined;
+    this.#companions = new Set(context.fragment.pathTags?.companions);
     this.#filtered =
       held !== undefined || filtersEachDevice(context.fragment) ? Array.from(neededMeasurements(context.fragment)) : [];
   }
@@ -79,6 +81,8 @@ export class DeviceKinds {
       const one = this.#context.reader.schema.find(device, name);
       if (one !== undefined) series.push(one);
     }
+    if (ids !== undefined)
+      for (const one of all) if (!ids.has(one.id) && this.#companions.has(one.measurement)) series.push(one);
     const level = this.#levels === undefined ? this.#tagGroup(device, nodes.length) : levelOfNodes(nodes, this.#levels);
     const signature = { patterns, series, candidates: count, level };
     if (this.#last === undefined || !this.#isSame(signature, this.#last.signature))
@@ -129,8 +133,11 @@ export class DeviceKinds {
     const { fragment, budget } = this.#context;
     const named = Map.groupBy(patterns, ({ measurement }) => measurement);
     const byName = new Map<string, ResolvedSeries>();
-    for (const one of found.slice(0, candidates)) {
-      const wild = one.storedPath === undefined && isForWildcards(one, fragment) ? (named.get(undefined) ?? []) : [];
+    for (const [place, one] of found.entries()) {
+      const isChosen = place < candidates;
+      if (!isChosen && (byName.size === 0 || !this.#companions.has(one.measurement))) continue;
+      const wild =
+        isChosen && one.storedPath === undefined && isForWildcards(one, fragment) ? (named.get(undefined) ?? []) : [];
       const matching = [
         ...(named.get(one.measurement) ?? []),
         ...wild.filter((w) => w.matchesMeasurement(one.measurement)),

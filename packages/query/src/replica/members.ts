@@ -1,4 +1,5 @@
 import type { Column } from "@ringtide/tsfile";
+import { splitLastNode } from "../expressions/held.ts";
 import type { Predicate, ResolvedSeries, SetsOperation } from "../model.ts";
 import { leafSeries } from "../plan/range.ts";
 import { isInPart, measurementKey } from "../resumed.ts";
@@ -100,10 +101,17 @@ function splitter(
 ): (device: string, kind: DeviceKind) => Pick<Member, "kind" | "tags" | "name">[] {
   const filtered = neededMeasurements(fragment);
   const known = new Map<string, DeviceKind>();
-  const partOf = (whole: DeviceKind, selected: readonly ResolvedSeries[]): DeviceKind => {
-    const key = JSON.stringify([whole.series[0]?.path, whole.selected, selected.map(({ measurement }) => measurement)]);
+  const companions = new Set(fragment.pathTags?.companions);
+  const isNamed = (pattern: number): boolean => companions.has(splitLastNode(fragment.patterns[pattern] ?? "").name);
+  const isCompanion = (one: ResolvedSeries): boolean => companions.has(one.measurement) && one.patterns.every(isNamed);
+  const partOf = (whole: DeviceKind, own: readonly ResolvedSeries[]): DeviceKind => {
+    const key = JSON.stringify([whole.series[0]?.path, whole.selected, own.map(({ measurement }) => measurement)]);
     let kind = known.get(key);
     if (kind !== undefined) return kind;
+    const selected = whole.series.slice(0, whole.selected).flatMap((one) => {
+      if (own.includes(one)) return [one];
+      return companions.has(one.measurement) ? [{ ...one, patterns: one.patterns.filter(isNamed) }] : [];
+    });
     const others = whole.series.filter((one) => filtered.has(one.measurement) && !selected.includes(one));
     const series = [...selected, ...others.map((one) => ({ ...one, patterns: [] }))];
     kind = { series, selected: selected.length, stored: series.map(storedSeries) };
@@ -113,11 +121,12 @@ function splitter(
   };
   return (device, kind) => {
     const tagsOf = (one: ResolvedSeries | undefined) => reader.schema.find(device, one?.measurement ?? "")?.tags;
-    const groups = Map.groupBy(kind.series.slice(0, kind.selected), (one) => {
+    const subjects = kind.series.slice(0, kind.selected).filter((one) => !isCompanion(one));
+    const groups = Map.groupBy(subjects, (one) => {
       const tagged = { device, tags: tagsOf(one) };
       return tagSetOf(used.map((key) => tagOf(tagged, key) ?? ""));
     });
-    if (groups.size === 1) return [{ kind, tags: tagsOf(kind.series[0]), name: device }];
+    if (groups.size <= 1) return [{ kind, tags: tagsOf(subjects[0] ?? kind.series[0]), name: device }];
     return Array.from(groups, ([values, series]) => {
       return { kind: partOf(kind, series), tags: tagsOf(series[0]), name: `${device}\0${values}` };
     });

@@ -366,8 +366,9 @@ const LOOKS_BACK = 16;
 /** The flags of `PathTags`. */
 const FILTERS_DEVICES = 1;
 const HAS_TYPES = 2;
-/** Requires cluster version 5. */
+/** These require cluster version 5. */
 const HAS_SKIPPED = 4;
+const HAS_COMPANIONS = 8;
 
 type Properties = AskedProperties & Pick<Fragment, "pathTags" | "resumed" | "held" | "onlyLastBefore">;
 
@@ -390,10 +391,11 @@ function writeProperties(out: ByteWriter, properties: Properties): void {
 function writePathTags(out: ByteWriter, pathTags: PathTags): void {
   writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
   writeList(out, pathTags.fullPatterns, (text) => out.text(text));
-  const { filtersDevices, wildcardTypes, skipped } = pathTags;
+  const { filtersDevices, wildcardTypes, skipped, companions } = pathTags;
   const lists = (wildcardTypes === undefined ? 0 : HAS_TYPES) + (skipped === undefined ? 0 : HAS_SKIPPED);
-  out.u8((filtersDevices ? FILTERS_DEVICES : 0) + lists);
+  out.u8((filtersDevices ? FILTERS_DEVICES : 0) + lists + (companions === undefined ? 0 : HAS_COMPANIONS));
   writeTypes(out, pathTags);
+  if (companions !== undefined) writeList(out, companions, (name) => out.text(name));
 }
 
 function writeTypes(out: ByteWriter, { wildcardTypes, skipped }: PathTags): void {
@@ -427,6 +429,7 @@ function readPathTags(input: ByteReader): PathTags {
     filtersDevices: (flags & FILTERS_DEVICES) !== 0,
     ...((flags & HAS_TYPES) !== 0 && { wildcardTypes: readList(input, 4, () => seriesTypeNamed(input.text())) }),
     ...((flags & HAS_SKIPPED) !== 0 && { skipped: new Set(readList(input, 4, () => input.text())) }),
+    ...((flags & HAS_COMPANIONS) !== 0 && { companions: readList(input, 4, () => input.text()) }),
   };
 }
 

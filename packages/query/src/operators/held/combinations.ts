@@ -62,17 +62,12 @@ function* choicesOf({ operands, devices }: Siblings, paths: readonly PathText[])
       const choice: ReadColumn[] = [];
       for (const operand of operands) {
         const key = device + splitLastNode(paths[operand]?.text ?? "").name;
-        const missing = {
-          name: key,
-          key,
-          type: DataType.DOUBLE,
-          aggregate: undefined,
-          item: -1,
-          at: -1,
-          isMissing: true,
-        };
-        choice[operand] = columns[operand] ?? matches.get("")?.[operand] ?? missing;
+        choice[operand] = columns[operand] ?? matches.get("")?.[operand] ?? missingColumn(key);
       }
       yield choice;
     }
+}
+
+export function missingColumn(key: string): ReadColumn {
+  return { name: key, key, type: DataType.DOUBLE, aggregate: undefined, item: -1, at: -1, isMissing: true };
 }

@@ -82,7 +82,9 @@ export class HeldSeries {
         } else {
           // Otherwise another series' point at the moment of expiry would decide whether a window has an increase.
           const until = time + (isCounter ? 1 : (lengths[row] as number));
-          found[row] = until - since <= maxAge && until <= now ? latest : none;
+          // An interval ends where its value expires, but that time is rounded if the maximum age exceeds an era.
+          const age = time - since + (until - time) / 2;
+          found[row] = age <= maxAge && until <= now ? latest : none;
         }
       }
       if (latest < none) this.#carry(slot, valueAt(input, latest) as Value, base, since);

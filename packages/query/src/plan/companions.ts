@@ -1,0 +1,28 @@
+/*
+ * To hold values itself, the coordinator selects all series that a statement names. Stored tags must still choose and
+ * group only the series that the results are about, as they do when replicas evaluate the condition.
+ */
+
+import { hasWildcard } from "@ringtide/common";
+import { type Expression, expressionsOf, type SelectItem, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
+import type { Source } from "../model.ts";
+
+/** Sets `PathTags.companions`. The WHERE of `statement` has only the time range, and `read` has the source's items. */
+export function withCompanions(source: Source, statement: SelectStatement, read: readonly SelectItem[]): Source {
+  if (source.pathTags === undefined) return source;
+  const subjects = new Set(expressionsOf(statement).flatMap(subjectsOf));
+  const names = new Set(read.flatMap(({ expression }) => measurementsIn(expression)));
+  const companions = Array.from(names).filter((name) => !subjects.has(name) && !hasWildcard(name));
+  if (subjects.size === 0 || companions.length === 0) return source;
+  return { ...source, pathTags: { ...source.pathTags, companions } };
+}
+
+function subjectsOf(expression: Expression): readonly string[] {
+  if (expression.kind !== "call") return measurementsIn(expression);
+  return isHeldAggregate(expression) ? measurementsIn(expression).slice(0, 1) : expression.inputs.flatMap(subjectsOf);
+}
+
+function measurementsIn(expression: Expression): readonly string[] {
+  return seriesIn(expression).flatMap(({ text, isTag }) => (isTag === true ? [] : [splitLastNode(text).name]));
+}
