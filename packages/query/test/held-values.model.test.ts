@@ -1,0 +1,124 @@
+/* Compares held values and counters on random plants with a point-by-point model. */
+import { asRingtideError } from "@ringtide/common";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import type { HeldQuery } from "@ringtide/testkit/sql-model/held/held-query";
+import { expectedRows, firstDifference, isClose } from "@ringtide/testkit/sql-model/held/held-results";
+import { PLANT, type Plant, randomPlant, randomTime, TIME_SCALES } from "@ringtide/testkit/sql-model/held/random-plant";
+import { heldSql, mayBeRefused, randomHeldQuery } from "@ringtide/testkit/sql-model/held/random-queries";
+import { amount, TimedSeeds } from "@ringtide/testkit/testing";
+import { DataType, ERA_SPAN } from "@ringtide/tsfile";
+import { expect, it } from "vitest";
+import { Engines } from "./support/engines.ts";
+import { FailingCluster } from "./support/failing-cluster.ts";
+import {
+  hasLittleMemory,
+  plantCluster,
+  queryPlant,
+  storePlant,
+  VARIANTS,
+  type Variant,
+} from "./support/stored-plant.ts";
+import { eagerThreads, TestCluster } from "./support/test-cluster.ts";
+
+/** HELD_TEST_RUNS sets the number of plants. */
+const SEED_COUNT = Number(process.env["HELD_TEST_RUNS"] ?? amount(TIME_SCALES.length, 1000));
+const QUERIES_PER_SEED = amount(12, 60);
+
+interface Counts {
+  compared: number;
+  refused: number;
+  failures: number;
+  tasks: number;
+}
+
+interface Trial {
+  readonly seed: number;
+  readonly dice: Dice;
+  readonly plant: Plant;
+  readonly engines: Engines;
+  readonly counts: Counts;
+}
+
+async function expectModelRows(
+  { seed, dice, plant, engines, counts }: Trial,
+  query: HeldQuery,
+  variants: readonly Variant[],
+): Promise<void> {
+  const sql = heldSql(plant, query);
+  const expected = expectedRows(plant, query);
+  for (const variant of variants) {
+    const cluster = plantCluster(dice, engines, plant, variant);
+    const threads = variant === "on threads" ? eagerThreads(dice.pick([8, 32, 200])) : undefined;
+    cluster.threads = threads;
+    const context = `SEED=${seed}, ${variant}, now = ${plant.now}: ${sql}`;
+    const outcome = await queryPlant(cluster, plant, sql, variant === "streamed").catch(asRingtideError);
+    if (Array.isArray(outcome)) {
+      expect(firstDifference(query, outcome, expected), context).toBeUndefined();
+      counts.compared++;
+    } else {
+      const isTooLarge = outcome.code === "QUERY_TOO_LARGE" && hasLittleMemory(variant);
+      const isRefused = outcome.code === "SQL_SEMANTIC" && mayBeRefused(query, cluster.computesHere);
+      if (!isTooLarge && !isRefused) throw new Error(context, { cause: outcome });
+      counts.refused++;
+    }
+    counts.tasks += threads?.tasks() ?? 0;
+    if (cluster instanceof FailingCluster) counts.failures += cluster.failures;
+    expect([cluster.openStreams, cluster.memory.usedBytes], context).toEqual([0, 0]);
+  }
+}
+
+/** Needs no model, and so does not share its reading of the manual. */
+async function expectWindowsAddUp({ seed, dice, plant, engines }: Trial): Promise<void> {
+  const cluster = plantCluster(dice, engines, plant, dice.pick(["as planned", "on the coordinator"]));
+  const length = (): string => `${BigInt(1 + dice.below(20)) * plant.unit}${plant.precision}`;
+  const age = dice.pick(["", `, ${length()}`]);
+  const range = `time >= ${randomTime(dice, plant, -5, 40)} AND time < ${randomTime(dice, plant, 50, 120)}`;
+  const items = `increase(kwh${age}), duration(power${age})${dice.pick(["", `, duration_if(ready${age})`])}`;
+  const select = `SELECT ${items} FROM ${PLANT}.*.* WHERE ${range}${dice.pick(["", " AND state != 'idle'"])}`;
+  const sql = `${select} GROUP BY time(${plant.midnights ? dice.pick(["1d", "8h, 6h"]) : length()}) ALIGN BY DEVICE`;
+  const windows = Map.groupBy(await queryPlant(cluster, plant, sql), ({ values }) => values[0]);
+  const totals = await queryPlant(cluster, plant, `${select} ALIGN BY DEVICE`);
+  expect(totals).toHaveLength(plant.machines.length);
+  for (const { values } of totals)
+    for (let at = 1; at < values.length; at++) {
+      const sum = (windows.get(values[0]) ?? []).reduce((total, row) => total + Number(row.values[at]), 0);
+      expect(sum, `SEED=${seed}: ${sql}`).toSatisfy(() => isClose(sum, Number(values[at])));
+    }
+}
+
+it("random plants give the model's results however a query runs, and windows add up to their range", async () => {
+  const counts: Counts = { compared: 0, refused: 0, failures: 0, tasks: 0 };
+  const seeds = new TimedSeeds(SEED_COUNT);
+  for (const seed of seeds) {
+    const dice = new Dice(seed);
+    const plant = randomPlant(dice, TIME_SCALES[seed % TIME_SCALES.length] ?? dice.pick(TIME_SCALES));
+    const trial = { seed, dice, plant, engines: await Engines.open(), counts };
+    try {
+      await storePlant(trial.engines, plant);
+      for (let number = 0; number < QUERIES_PER_SEED; number++) {
+        const query = randomHeldQuery(dice, plant);
+        const variants = new Set([VARIANTS[number % VARIANTS.length] as Variant, dice.pick(VARIANTS)]);
+        if (query.layout === "tag groups" || query.layout === "level") variants.add("streamed");
+        await expectModelRows(trial, query, [...variants]);
+        if (number % 12 === 0) await expectWindowsAddUp(trial);
+      }
+    } finally {
+      await trial.engines.close();
+    }
+  }
+  console.log(`held values: ${seeds.summary}, ${JSON.stringify(counts)}`);
+  expect(counts.refused).toBeLessThan(counts.compared / 5);
+  expect(counts.failures).toBeGreaterThan(0);
+  expect(counts.tasks).toBeGreaterThan(0);
+});
+
+it("a maximum age of more than an era does not lose its last interval to rounding", async () => {
+  const points = [{ time: ERA_SPAN - 1n, value: 1 }];
+  const cluster = TestCluster.naive(
+    [{ device: "root.a.d", measurement: "v", type: DataType.DOUBLE, points }],
+    ["root.a"],
+  );
+  const session = { now: 4n * ERA_SPAN, precision: "ns", zone: "UTC" } as const;
+  const [row] = await queryPlant(cluster, session, "SELECT duration(v, 60d) FROM root.a.d");
+  expect(row?.values[0]).toBeCloseTo(60 * 86_400, 6);
+});
