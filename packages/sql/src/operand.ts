@@ -270,7 +270,7 @@ export function pathOf(operand: Operand): PathText | undefined {
 }
 
 export function seriesOf(operand: Operand): PathText {
-  if (operand.kind === "series") return operand.path;
+  if (operand.kind === "series" && !operand.isInterval) return operand.path;
   if (fitnessAsSeries(operand) > 0) {
     if (operand.kind === "string") return suffixOf(operand.token);
     if (operand.kind === "decimal") return suffixAt(operand.place, operand.text);

@@ -1,5 +1,6 @@
 /* Builds the calls of date and time functions. Those of constants become times, so that they can narrow a range. */
 
+import { RingtideError } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { Call, ParseOptions, Place, TimeUnit } from "./ast.ts";
 import { callWith, type Input, inputOf } from "./calls.ts";
@@ -10,7 +11,7 @@ import { truncatedTime } from "./moved-time.ts";
 import { type Operand, placeOf, timeOf, unquote } from "./operand.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
 import { offsetsOf } from "./times.ts";
-import { DoubleQuoted, excerpt, Fault, locate, quote, refuse, SingleQuoted } from "./tokens.ts";
+import { DoubleQuoted, excerpt, Fault, quote, refuse, SingleQuoted } from "./tokens.ts";
 
 type TimeFunction = keyof typeof TIME_FUNCTIONS | "today";
 
@@ -94,7 +95,12 @@ function zoneOf(name: TimeFunction, { parameters: [first, second] }: Arguments):
   if (second !== undefined || unquote(first.key) !== "zone" || !isText)
     refuse(placeOf((second ?? first).key), `the only parameter of ${name} is a time zone: 'zone'='Europe/Berlin'`);
   const zone = unquote(first.value);
-  locate(placeOf(first.value), () => offsetsOf(zone));
+  try {
+    offsetsOf(zone);
+  } catch (error) {
+    if (!(error instanceof RingtideError)) throw error;
+    refuse(placeOf(first.value), error.message);
+  }
   return zone;
 }
 

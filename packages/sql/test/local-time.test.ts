@@ -59,6 +59,7 @@ it.each([
   ["WHERE time > now() - interval '1.5 days'", "whole numbers with units"],
   ["WHERE time > now() - interval '1'", "whole numbers with units"],
   ["WHERE time - interval '1 day' > 5", "only to a constant time"],
+  ["WHERE (interval '1 day' > 5)", "needs time or a series"],
   ["WHERE time > today(1)", "no arguments"],
   ["WHERE time > date_trunc('shift', now())", "must be one of"],
   ["WHERE hour(time, 'zone'='Mars') = 1", "not a time zone"],

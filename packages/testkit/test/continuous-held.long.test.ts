@@ -53,6 +53,7 @@ describe("held values in continuous queries", () => {
       ["locf(*)", "::(::)", "", "ALIGN BY DEVICE"],
       ["difference(locf(kwh)), state", "::(v, s)", "", "ALIGN BY DEVICE"],
       ["time_difference(locf(state)), kwh", "::(t, v)", "", "ALIGN BY DEVICE"],
+      ["hour(time), increase(kwh)", "all(h, m1, m2)", "", windows],
       ["minute(time), kwh", "::(m, v)", "", "ALIGN BY DEVICE"],
     ] as const;
     const text = ([items, target, filter, clauses]: (typeof queries)[number], name: string, range = "") => {

@@ -116,6 +116,8 @@ export class SourceExpiry {
   /** Columns with the same scope expire together. `device` is the rows' device or tag set, with ALIGN BY. */
   scopeOf(device: string | undefined, { series }: SourcedColumn): string {
     if (this.#ofSets !== undefined) return device ?? "";
+    // A column such as `hour(time)` has no series, and depends on the rows of all others.
+    if (device === undefined && series === "root") return "";
     return this.#isPerDevice ? (device ?? splitSeries(series).device) : "";
   }
 
