@@ -139,9 +139,9 @@ export class Session {
         attempt: (link, retry, isOpen) =>
           this.#statement(link, sql, options, sequence, READS.test(sql) ? isOpen : retry),
         hasEffect: !isRead,
-        // Two runs of SELECT INTO could read different rows and overwrite each other. The activation of a template is
-        // not deduplicated, so a late first attempt could undo the next statement.
-        mayOverlap: isRead || INSERTS.test(sql) || !(hasInto(sql) || /\btemplate\b/i.test(sql)),
+        // Two runs of SELECT INTO could read different rows and overwrite each other. The activation of a template and
+        // ALTER DEVICE are not deduplicated, so a late first attempt could undo the next statement.
+        mayOverlap: isRead || INSERTS.test(sql) || !(hasInto(sql) || /\b(?:template|alter\s+device)\b/i.test(sql)),
       });
       const { outcome } = hasFallenBack(first) ? await newestAnswer(first, { ...policy, ask, deadline }) : first;
       if (outcome instanceof RingtideError) throw outcome;

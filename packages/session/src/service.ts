@@ -24,6 +24,7 @@ import { type OpenRequest, Session } from "./session.ts";
 import { SharedSessions } from "./shared-sessions.ts";
 import { type Executors, execute } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
+import { TagChanges } from "./tags/tag-changes.ts";
 import { TemplateChanges } from "./templates/changes.ts";
 import { existingSeries } from "./templates/search.ts";
 import { Writes } from "./writes.ts";
@@ -77,6 +78,7 @@ export class SessionService {
       guard: this.#guard,
       queries,
       into,
+      tags: new TagChanges(options, queries, this.#guard),
       continuous: new ContinuousQueries(options, { guard: this.#guard, queries, into }, this.quotesKeywords),
       writes: new Writes(options.cluster),
       storageGroups: new StorageGroupStatements(options),

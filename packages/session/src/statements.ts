@@ -18,6 +18,9 @@ import { alterSeries, createSeries } from "./series.ts";
 import type { Session } from "./session.ts";
 import { showDataNodes, showReloaded, showVersion } from "./show-rows.ts";
 import type { StorageGroupStatements } from "./storage-groups.ts";
+import { alterDevice } from "./tags/alter-device.ts";
+import { copyWithTags } from "./tags/copy-tags.ts";
+import type { TagChanges } from "./tags/tag-changes.ts";
 import type { TemplateChanges } from "./templates/changes.ts";
 import { onlyPaths, requireListed, showTemplates } from "./templates/listings.ts";
 import { devicesUsing } from "./templates/search.ts";
@@ -32,6 +35,7 @@ export interface Executors {
   readonly guard: Guard;
   readonly queries: Queries;
   readonly into: SelectInto;
+  readonly tags: TagChanges;
   readonly continuous: ContinuousQueries;
   readonly writes: Writes;
   readonly storageGroups: StorageGroupStatements;
@@ -196,7 +200,10 @@ async function changeGroup(
 
 const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>> } = {
   select: query,
-  selectInto: (statement, { into, session, request, now }) => into.answer(session, statement, request, now),
+  selectInto: (statement, execution) => {
+    const { into, session, request, now } = execution;
+    return statement.copiesTags ? copyWithTags(statement, execution) : into.answer(session, statement, request, now);
+  },
   explain: query,
   showStorageGroup: async (statement, execution) => {
     const result = await query(statement, execution);
@@ -249,6 +256,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     ]);
     return alterSeries(cluster, request, statement, byAlias);
   }),
+  alterDevice: (statement, execution) => alterDevice(statement, execution.tags, execution),
   createTemplate: template,
   alterTemplate: template,
   dropTemplate: template,

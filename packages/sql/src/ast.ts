@@ -3,7 +3,7 @@ import type { AccessStatement } from "./access-statements.ts";
 import type { TypeName } from "./data-types.ts";
 import type { Comparison, FunctionName } from "./functions.ts";
 import type { SchemaSearch } from "./search.ts";
-import type { AlterTimeseriesStatement, CreateTimeseriesStatement } from "./series-statements.ts";
+import type { AlterDeviceStatement, AlterTimeseriesStatement, CreateTimeseriesStatement } from "./series-statements.ts";
 import type { Summary } from "./summary.ts";
 import type { Syntax } from "./syntax.ts";
 import type { AlignByTags } from "./tag-sets.ts";
@@ -278,6 +278,8 @@ export interface SelectIntoStatement {
   readonly kind: "selectInto";
   readonly select: SelectStatement;
   readonly into: Into;
+  /** WITH TAGS: the targets get the tags and attributes of their sources. */
+  readonly copiesTags?: true;
 }
 
 /** EXPLAIN shows the plan of a query. EXPLAIN ANALYZE runs it and shows statistics for each step. */
@@ -340,6 +342,7 @@ export type Statement =
   | InsertStatement
   | CreateTimeseriesStatement
   | AlterTimeseriesStatement
+  | AlterDeviceStatement
   | TemplateChange
   | TemplateListing
   | DeleteDataStatement

@@ -116,7 +116,10 @@ const MAX_TOKENS = 2_000;
 export function candidatesAfter(tokens: readonly IToken[]): readonly Candidate[] {
   const short = withoutEarlierRows(tokens);
   if (short.length > MAX_TOKENS) return [];
-  return follow(short).flatMap((candidate) => [candidate, ...keywordsOf(candidate)]);
+  const hasInto = short.some(({ tokenType }) => tokenType === K.INTO);
+  return follow(short)
+    .filter(({ rules }) => hasInto || !rules.includes("withTags"))
+    .flatMap((candidate) => [candidate, ...keywordsOf(candidate)]);
 }
 
 /** Expands a token category to the keywords in it. */

@@ -1,7 +1,7 @@
 import type { IToken, ParserMethod } from "chevrotain";
-import type { ParseOptions, Statement } from "./ast.ts";
+import type { ParseOptions, Place, Statement } from "./ast.ts";
 import { buildInsert, type Row, timeRangeOf } from "./create.ts";
-import { withoutInto } from "./into.ts";
+import { copyingTags, withoutInto } from "./into.ts";
 import { placeBetween } from "./operand.ts";
 import { TemplateRules } from "./template-rules.ts";
 import { CloseRound, Comma, K, OpenRound, RootPath, Semicolon } from "./tokens.ts";
@@ -20,7 +20,18 @@ export class Grammar extends TemplateRules {
     // DEBUG makes IoTDB log details of its reads. Ringtide ignores it.
     this.OPTION1(() => this.CONSUME(K.DEBUG));
     const statement = this.OR([
-      { ALT: (): Statement => this.SUBRULE(this.select) },
+      {
+        ALT: (): Statement => {
+          const select = this.SUBRULE(this.select);
+          const place = this.OPTION2({
+            GATE: () => select.kind === "selectInto",
+            DEF: () => this.SUBRULE(this.withTags),
+          });
+          return this.ACTION(() =>
+            place !== undefined && select.kind === "selectInto" ? copyingTags(select, place) : select,
+          );
+        },
+      },
       { ALT: () => this.SUBRULE(this.insert) },
       { ALT: () => this.SUBRULE(this.create) },
       { ALT: () => this.SUBRULE(this.set) },
@@ -36,6 +47,12 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.killQuery) },
       { ALT: () => this.SUBRULE(this.alterUser) },
       { ALT: () => this.SUBRULE(this.alterTimeseries) },
+      // ALTER DEVICE TEMPLATE begins with the same two words.
+      {
+        GATE: () => this.LA(3).tokenType === RootPath,
+        IGNORE_AMBIGUITIES: true,
+        ALT: () => this.SUBRULE(this.alterDevice),
+      },
       { ALT: () => this.SUBRULE(this.alterStorageGroup) },
       { ALT: () => this.SUBRULE(this.templateStatement) },
       { ALT: () => this.SUBRULE(this.grant) },
@@ -48,6 +65,12 @@ export class Grammar extends TemplateRules {
     ]);
     this.OPTION(() => this.CONSUME(Semicolon));
     return statement;
+  });
+
+  private readonly withTags: ParserMethod<[], Place> = this.RULE("withTags", () => {
+    const first = this.CONSUME(K.WITH);
+    const last = this.CONSUME(K.TAGS);
+    return this.ACTION(() => placeBetween(first, last));
   });
 
   private readonly explain: ParserMethod<[], Statement> = this.RULE("explain", (): Statement => {

@@ -40,6 +40,18 @@ export function buildSelectInto(select: SelectStatement, written: WrittenInto, s
   return { kind: "selectInto", select: select.alignByTags ? setsToWrite(select, into, place) : select, into };
 }
 
+/** Adds WITH TAGS to a statement. Each target must be a copy of one stored series. */
+export function copyingTags(statement: SelectIntoStatement, place: Place): SelectIntoStatement {
+  const { select } = statement;
+  const isCopy = select.items.every(({ expression }) => expression.kind === "series");
+  if (!isCopy || select.alignByTags !== undefined)
+    refuse(
+      place,
+      "WITH TAGS requires a copy of plain series, without expressions or ALIGN BY TAGS: tag other targets with ALTER DEVICE",
+    );
+  return { ...statement, copiesTags: true };
+}
+
 function adviceFor({ groupByTags }: SelectStatement, clause: string): string {
   if (groupByTags === undefined || clause !== "GROUP BY TAGS") return "";
   const keys = groupByTags.map((key) => (/^\w+$/.test(key) ? key : quote(key))).join(", ");

@@ -11,9 +11,9 @@ const NO_INDEXES = "there are no similarity indexes. top_k finds the largest val
 
 /** What to do instead of renaming a series. */
 export const NO_RENAMING =
-  "a series keeps its path. ALTER TIMESERIES … UPSERT ALIAS=name gives it a second name. To move it, copy its points with SELECT … INTO, then use DELETE TIMESERIES";
+  "a series keeps its path. ALTER TIMESERIES … UPSERT ALIAS=name gives it a second name. To move it, copy its points with SELECT … INTO … WITH TAGS, then use DELETE TIMESERIES";
 const NO_RENAMED_PATHS =
-  "devices and storage groups keep their paths. Copy the points with SELECT ** INTO root.new.::(::) FROM root.old, then delete the old series";
+  "devices and storage groups keep their paths. Copy the points with SELECT ** INTO root.new.::(::) FROM root.old WITH TAGS, then delete the old series";
 const NO_RENAMED_USERS = "users cannot be renamed or locked. Create a new user and drop the old one";
 const ABOVE_SERIES = "(?:DEVICES?|DATABASES?|STORAGE GROUP)";
 
@@ -100,6 +100,11 @@ const PATH = "\\S+ (?:(?:'|\\.\\S*) )*";
 const CLAUSES: readonly (readonly [before: string, ...Refusal])[] = [
   ["SELECT .* ", "(?:LIKE|CONTAIN)(?= ?\\()", NO_INDEXES],
   ["SELECT .* LIKE ' ", "ESCAPE", "use a backslash to escape % or _"],
+  [
+    "CREATE (?:CONTINUOUS QUERY|CQ) .* ",
+    "WITH TAGS",
+    "a continuous query does not copy tags. Tag its targets with ALTER DEVICE, or use ALIGN BY TAGS",
+  ],
   ["ALTER USER \\S+ ", "RENAME|ACCOUNT", NO_RENAMED_USERS],
   [`ALTER ${ABOVE_SERIES} ${PATH}`, "RENAME", NO_RENAMED_PATHS],
   // With two names, the statement was meant to rename a tag, so it gets an ordinary syntax error.

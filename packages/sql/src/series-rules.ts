@@ -1,5 +1,12 @@
 import type { IToken, ParserMethod } from "chevrotain";
-import type { CreateTimeseriesStatement, PairList, Statement, WrittenAlteration, WrittenProperties } from "./ast.ts";
+import type {
+  CreateTimeseriesStatement,
+  DeviceAlteration,
+  PairList,
+  Statement,
+  WrittenAlteration,
+  WrittenProperties,
+} from "./ast.ts";
 import { ClusterRules } from "./cluster-rules.ts";
 import {
   aliasOf,
@@ -20,6 +27,7 @@ import {
   DoubleQuoted,
   DurationText,
   Equal,
+  Fault,
   Identifier,
   Integer,
   K,
@@ -167,6 +175,43 @@ export class SeriesRules extends ClusterRules {
     ]);
     return this.ACTION((): Statement => ({ kind: "alterTimeseries", path, alteration }));
   });
+
+  protected readonly alterDevice: ParserMethod<[], Statement> = this.RULE("alterDevice", () => {
+    this.CONSUME(K.ALTER);
+    this.CONSUME(K.DEVICE);
+    const path = this.SUBRULE(this.pathFromRoot);
+    const alteration = this.OR([
+      { ALT: () => this.SUBRULE(this.upsertOnDevice) },
+      { ALT: () => this.SUBRULE(this.dropOnDevice) },
+    ]);
+    return this.ACTION((): Statement => ({ kind: "alterDevice", path: path.text, alteration }));
+  });
+
+  private readonly upsertOnDevice: ParserMethod<[], DeviceAlteration> = this.RULE("upsertOnDevice", () => {
+    const word = this.CONSUME(K.UPSERT);
+    const lists = this.SUBRULE(this.tagsAndAttributes);
+    return this.ACTION((): DeviceAlteration => {
+      if ((lists.tags ?? lists.attributes) !== undefined) return { kind: "upsert", ...lists };
+      throw new Fault(
+        "SQL_SYNTAX",
+        placeBetween(word, word),
+        "expected TAGS(key=value) or ATTRIBUTES(key=value) after UPSERT",
+      );
+    });
+  });
+
+  private readonly dropOnDevice: ParserMethod<[], DeviceAlteration> = this.RULE(
+    "dropOnDevice",
+    (): DeviceAlteration => {
+      const keys: string[] = [];
+      this.CONSUME(K.DROP);
+      const word = this.OR([{ ALT: () => this.CONSUME(K.TAGS) }, { ALT: () => this.CONSUME(K.ATTRIBUTES) }]);
+      this.CONSUME(OpenRound);
+      this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => keys.push(this.SUBRULE(this.propertyValue).text) });
+      this.CONSUME(CloseRound);
+      return { kind: "drop", of: word.tokenType === K.TAGS ? "tags" : "attributes", keys: [...new Set(keys)] };
+    },
+  );
 
   private readonly renameKey: ParserMethod<[], WrittenAlteration> = this.RULE("renameKey", (): WrittenAlteration => {
     this.CONSUME(K.RENAME);

@@ -32,3 +32,15 @@ export interface AlterTimeseriesStatement {
   readonly path: string;
   readonly alteration: WrittenAlteration;
 }
+
+/** A change to many series. It is not atomic, so it has only forms that can safely be repeated. */
+export type DeviceAlteration =
+  | ({ readonly kind: "upsert" } & Omit<WrittenProperties, "alias">)
+  | { readonly kind: "drop"; readonly of: "tags" | "attributes"; readonly keys: readonly string[] };
+
+export interface AlterDeviceStatement {
+  readonly kind: "alterDevice";
+  /** A path or pattern, as in SHOW DEVICES. */
+  readonly path: string;
+  readonly alteration: DeviceAlteration;
+}

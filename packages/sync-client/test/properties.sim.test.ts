@@ -47,6 +47,14 @@ it("sends what the source sets, changes, renames and removes, also through a rel
   expect(reports.map(({ conflicts }) => conflicts)).toEqual([undefined, undefined]);
 });
 
+it("sends the tags that ALTER DEVICE changes and drops", async () => {
+  await edge.run(create("m.s", "TAGS(line=a, old=1)"), create("m.t", "TAGS(line=a)"));
+  await edge.send(centre);
+  await edge.run("ALTER DEVICE root.p.m UPSERT TAGS(line=b)", "ALTER DEVICE root.p.m DROP TAGS(old)");
+  expect((await edge.send(centre)).conflicts).toBeUndefined();
+  for (const path of ["root.p.m.s", "root.p.m.t"]) expect((await centre.properties(path)).tags).toEqual({ line: "b" });
+});
+
 it("keeps the target's value where both have set one, and reports the conflict", async () => {
   await edge.run(create("c.s", "TAGS(a=1, b=1, c=1)"), create("c.t"));
   await edge.send(centre);

@@ -110,6 +110,7 @@ export const NEEDS: Needs = {
     ),
   alterTimeseries: ({ path, alteration }) =>
     on("ALTER_TIMESERIES", [reachOf(path, alteration.kind === "upsert" ? alteration.alias : undefined)]),
+  alterDevice: ({ path }) => on("ALTER_TIMESERIES", [path]),
   createTemplate: needs("UPDATE_TEMPLATE"),
   alterTemplate: needs("UPDATE_TEMPLATE"),
   dropTemplate: needs("UPDATE_TEMPLATE"),

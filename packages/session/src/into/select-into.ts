@@ -125,12 +125,13 @@ export class SelectInto {
     this.#guard = guard;
   }
 
-  /** Runs the statement, and returns the result that the session's dialect expects. */
+  /** Runs the statement, and returns the result that the session's dialect expects. `afterWrite` may add notes. */
   async answer(
     session: Session,
     statement: SelectIntoStatement,
     request: StatementRequest,
     now: bigint,
+    afterWrite?: (targets: Iterable<Target>) => Promise<readonly string[]>,
   ): Promise<StatementResult> {
     const numbers = this.#unusedNumbers.pop() ?? new WriteNumbers(randomId(this.#options.random));
     try {
@@ -151,6 +152,7 @@ export class SelectInto {
       );
       if (statement.select.alignByTags === undefined) notes.push(...skippedSources);
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
+      if (afterWrite !== undefined) notes.push(...(await afterWrite(targets)));
       const { writes, lists } = session.dialect;
       if (writes.separatesQueries)
         return {

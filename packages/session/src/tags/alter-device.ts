@@ -1,0 +1,61 @@
+import { RingtideError } from "@ringtide/common";
+import type { Alteration, Pairs } from "@ringtide/engine";
+import type { AlterDeviceStatement, DeviceAlteration, PairList } from "@ringtide/sql";
+import { needsOf } from "../access/needs.ts";
+import type { StatementResult } from "../requests.ts";
+import type { ListedSeries, SeriesChange, TagChanges, TagRequest } from "./tag-changes.ts";
+
+/** Executes ALTER DEVICE. `affected` includes series that needed no change, so that a retry returns the same count. */
+export function alterDevice(
+  statement: AlterDeviceStatement,
+  tags: TagChanges,
+  context: TagRequest,
+): Promise<StatementResult> {
+  const { path, alteration: wanted } = statement;
+  const { principal, dialect } = context.session;
+  return tags.run(context, needsOf(statement, principal.name), async (editor) => {
+    const unseenKeys = new Set(wanted.kind === "drop" ? wanted.keys : []);
+    let affected = 0;
+    for await (const listed of editor.list(dialect.answers.fixesDepth ? `${path}.*!` : `${path}.**`)) {
+      const changes: SeriesChange[] = [];
+      for (const series of listed) {
+        const alteration = alterationFor(series, wanted);
+        if (alteration === undefined) continue;
+        changes.push({ path: series.path, alteration });
+        if (alteration.kind === "drop") for (const key of alteration.keys) unseenKeys.delete(key);
+      }
+      await editor.apply(changes);
+      affected += listed.length;
+    }
+    if (affected === 0) {
+      const message = `no device matches ${path}. A device exists once it has a series; to change one series, use ALTER TIMESERIES`;
+      throw new RingtideError("PATH_NOT_FOUND", message, { details: { path } });
+    }
+    const notes = [`changed ${editor.changed} of ${affected} series`];
+    if (wanted.kind === "upsert") notes.push("series that are created later do not inherit tags or attributes");
+    else if (unseenKeys.size > 0)
+      notes.push(`none of the series has these stored ${wanted.of}: ${[...unseenKeys].join(", ")}`);
+    return { kind: "done", affected, redirect: undefined, notes };
+  });
+}
+
+/** Returns undefined if the series needs no change. A repeated statement therefore continues where it stopped. */
+function alterationFor(series: ListedSeries, wanted: DeviceAlteration): Alteration | undefined {
+  if (wanted.kind === "upsert") {
+    if (hasAll(series.tags, wanted.tags) && hasAll(series.attributes, wanted.attributes)) return undefined;
+    return { kind: "upsert", tags: new Map(wanted.tags), attributes: new Map(wanted.attributes) };
+  }
+  // The log command drops the tag with a key, or else the attribute.
+  const keys = wanted.keys.filter((key) => series[wanted.of].has(key));
+  const shared = wanted.of === "attributes" ? keys.find((key) => series.tags.has(key)) : undefined;
+  if (shared !== undefined)
+    throw new RingtideError(
+      "PROPERTY_INVALID",
+      `${series.path} has both a tag and an attribute '${shared}': drop or rename the tag first`,
+    );
+  return keys.length === 0 ? undefined : { kind: "drop", keys };
+}
+
+function hasAll(stored: Pairs, wanted: PairList = []): boolean {
+  return wanted.every(([key, value]) => stored.get(key) === value);
+}
