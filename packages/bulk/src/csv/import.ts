@@ -5,6 +5,7 @@ import { createDisk, diskError } from "@ringtide/common/node";
 import { type Progress, rateText } from "@ringtide/program";
 import { expiredRowsNote } from "../ttls.ts";
 import type { ResumeFile } from "../writing/resume-file.ts";
+import { importTags } from "./assets/import-tags.ts";
 import { checkRepeats } from "./checks/duplicate-advice.ts";
 import { type Repeats, repeatsOf } from "./checks/duplicates.ts";
 import { checkValues, mayBeInDoubt, valueNotices } from "./checks/value-advice.ts";
@@ -43,6 +44,7 @@ export async function importFile(path: string, parts: ImportParts): Promise<Impo
   const { session, options, progress, signal, directory } = parts;
   const { say } = progress;
   const sizeBytes = await sizeOf(path);
+  if (options.tags) return await importTags(path, parts);
   const precision = session.cluster.precision as Precision;
   const passed = (bytes: number) => progress.update(() => `checking: ${bytesText(bytes)} of ${bytesText(sizeBytes)}`);
   const plan = await planOf(path, { options, precision, signal, say, passed });

@@ -8,6 +8,8 @@ export type ValueKind = "boolean" | "int" | "long" | "double";
 
 /** The user's parsing options; omitted ones are detected. Keys and values are hashed into resume files: keep them. */
 export interface ReadOptions {
+  /** The file is an asset list: it has devices and their tags instead of points. */
+  readonly tags?: true;
   /** The device, for headers that are not paths. */
   readonly into?: string | undefined;
   readonly encoding?: string | undefined;

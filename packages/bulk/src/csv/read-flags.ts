@@ -9,6 +9,7 @@ import { timePattern } from "./times/time-pattern.ts";
 /** The parsing flags shared by import-csv.sh and `\import`. */
 export const READ_FLAGS = {
   into: { type: "string", describe: "target device if headers are not paths; with a device column, their parent path" },
+  tags: { type: "boolean", describe: "import an asset list: a Device column, and a column for each tag" },
   zone: { type: "string", describe: "also -tz: IANA time zone or offset for dates without one (default UTC)" },
   dates: {
     choices: ["dmy", "mdy", "ymd", "spreadsheet"],
@@ -43,6 +44,19 @@ export const READ_FLAGS = {
 export const READ_NAMES = { "-tp": "timestamp-precision", "-typeInfer": "type-infer", "-ti": "type-infer" };
 
 const SEPARATORS = new Map(Object.entries({ tab: "\t", "\\t": "\t", space: " " }));
+const POINT_FLAGS = [
+  "dates",
+  "timestamp-precision",
+  "start",
+  "year",
+  "time-column",
+  "time-format",
+  "measurement-column",
+  "type",
+  "name-columns",
+  "decimal",
+  "type-infer",
+] as const;
 const REPEATED = ["--null", "--type", "--skip-column"];
 /** A command-line argument cannot contain this character. */
 const BETWEEN = "\0";
@@ -87,6 +101,8 @@ export function readOptionsOf(flags: InferredOptionTypes<typeof READ_FLAGS>): Re
   const { zone, dates, decimal, quotes, encoding } = flags;
   const into = flags.into === undefined ? undefined : ownPath(flags.into);
   const separator = SEPARATORS.get(flags.separator ?? "") ?? flags.separator;
+  const unused = flags.tags === true ? POINT_FLAGS.find((name) => flags[name] !== undefined) : undefined;
+  if (unused !== undefined) throw new Error(`--${unused} cannot be combined with --tags, which imports no points`);
   if (into !== undefined) splitPath(into);
   if (zone !== undefined) offsetsOf(zone);
   if (separator !== undefined && !/^[^"\r\n]$/.test(separator))
@@ -106,7 +122,19 @@ export function readOptionsOf(flags: InferredOptionTypes<typeof READ_FLAGS>): Re
     columnTypes: listOf(flags.type)?.map(columnTypeOf),
   };
   const times = { unit, timeColumn, ...timeOptionsOf(flags) };
-  return { into, zone, dates, decimal, quotes, encoding, separator, types, ...columns, ...times };
+  return {
+    into,
+    zone,
+    dates,
+    decimal,
+    quotes,
+    encoding,
+    separator,
+    types,
+    ...columns,
+    ...times,
+    ...(flags.tags === true && { tags: true }),
+  };
 }
 
 function timeOptionsOf(flags: InferredOptionTypes<typeof READ_FLAGS>): ReadOptions {

@@ -44,6 +44,7 @@ export function parseFlags(argv: readonly string[]) {
       "$0 --into root.plant.d1 --measurement-column Tag --null Bad tags.csv",
       "import a file with one row per tag and time",
     )
+    .example("$0 --tags --into root.plant assets.csv", "tag existing devices from a file such as Device,line,vendor")
     .epilogue(EPILOGUE)
     .check((flags) => {
       if (flags._.length === 0) throw new Error("specify a CSV file or a directory");

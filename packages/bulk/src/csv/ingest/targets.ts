@@ -130,7 +130,7 @@ export class Targets {
 }
 
 /** `levels` holds the fields of the device columns. The first may be a full path. */
-function deviceOf(levels: readonly string[], into: string | undefined): string | Refusal {
+export function deviceOf(levels: readonly string[], into: string | undefined): string | Refusal {
   const [text = "", ...below] = levels;
   if (levels.includes("")) return new Refusal("the row has no device");
   const isPath = text.startsWith("root.");

@@ -10,7 +10,7 @@ import { type TextFile, textOf, unreadable } from "./text-file.ts";
 
 /* Detects the separator, the header and the time columns from the start of a file. */
 
-const SEPARATORS = [",", ";", "\t", "|"];
+export const SEPARATORS = [",", ";", "\t", "|"];
 const SAMPLE_RECORDS = 1000;
 const SAMPLE_CHARACTERS = 1024 * 1024;
 /** Enough for a header and its units rows, however long the lines are. */
@@ -120,11 +120,11 @@ export async function layoutOf(file: TextFile, options: ReadOptions): Promise<La
         : shown(options.timeColumn);
   throw unreadable(
     file.path,
-    `found no header with ${wanted} and another column; line ${first.line} is ${shown(first.text)}. If the file has no header, ${headerAdvice(data)}. Otherwise specify the time column with --time-column, and the column separator with --separator`,
+    `found no header with ${wanted} and another column; line ${first.line} is ${shown(first.text)}. If the file has no header, ${headerAdvice(data)}. Otherwise specify the time column with --time-column, and the column separator with --separator. For a list of devices and their tags, use --tags`,
   );
 }
 
-async function newlineOf(file: TextFile): Promise<Dialect["newline"]> {
+export async function newlineOf(file: TextFile): Promise<Dialect["newline"]> {
   for await (const text of textOf(file)) {
     const first = /\r*\n|\r(?!$)/.exec(text)?.[0];
     if (first !== undefined) return first === "\r" ? "\r" : "\n";
@@ -132,7 +132,7 @@ async function newlineOf(file: TextFile): Promise<Dialect["newline"]> {
   return "\n";
 }
 
-async function sampleOf(file: TextFile, dialect: Dialect): Promise<readonly CsvRecord[]> {
+export async function sampleOf(file: TextFile, dialect: Dialect): Promise<readonly CsvRecord[]> {
   const sample: CsvRecord[] = [];
   let characters = 0;
   for await (const records of recordsOf(file, dialect))
@@ -152,8 +152,8 @@ export function tooWide(path: string, { line, fields }: CsvRecord): Error {
   return unreadable(path, `line ${line} has ${count} columns, and the limit is ${limit}: split the file by columns`);
 }
 
-const trimmed = ({ fields }: CsvRecord) => fields.map((field) => field.trim());
-const filledIn = ({ fields }: CsvRecord) => fields.filter((field) => field.trim() !== "").length;
+export const trimmed = ({ fields }: CsvRecord) => fields.map((field) => field.trim());
+export const filledIn = ({ fields }: CsvRecord) => fields.filter((field) => field.trim() !== "").length;
 const isNumber = (text = "") => (plainNumber(text, "point") ?? plainNumber(text, "comma")) !== undefined;
 const hasDate = ({ fields }: CsvRecord) => fields.slice(0, 1000).some(isDate);
 
