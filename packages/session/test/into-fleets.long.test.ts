@@ -71,6 +71,18 @@ describe("SELECT INTO with more series than it can list", () => {
     expect(points.length).toBeGreaterThanOrEqual(HOSTS.length);
   });
 
+  it("copies the tags of each source with WITH TAGS", async () => {
+    const tagged = await sameOnBoth(async (node) => {
+      await node.sql(
+        `ALTER DEVICE root.raw.${LAST} UPSERT TAGS(rack=7)`,
+        "SELECT * INTO root.t.::(::) FROM root.raw.** WITH TAGS",
+        "ALTER DEVICE root.raw DROP TAGS(rack)",
+      );
+      return await node.rows("SHOW TIMESERIES WHERE rack = 7");
+    });
+    expect(tagged.map((row) => row.split(" ")[0])).toEqual(FIELDS.map((field) => `root.t.${LAST}.${field}`));
+  });
+
   it("writes a target by its alias, and skips a source of another type", async () => {
     const { series } = await sameOnBoth(async (node) => {
       await node.sql(
