@@ -6,6 +6,7 @@ import { isAggregated } from "./items.ts";
 import { placeOf } from "./operand.ts";
 import type { Syntax } from "./syntax.ts";
 import { hasPlaceholder, levelsIn, nodesOfTarget, SAME } from "./targets.ts";
+import { timeItemIn } from "./time-items.ts";
 import { Fault, locate, quote, refuse } from "./tokens.ts";
 
 /** `[ALIGNED] path[(name, …)]` as it was written. */
@@ -105,6 +106,12 @@ function intoDevices(select: SelectStatement, { place, targets }: WrittenInto, {
   const withPlaceholders = devices.filter(({ measurements }) => measurements.some(hasPlaceholder));
   const inMeasurements = withPlaceholders.length > 0;
   const { alignByDevice, items } = select;
+  const ofTime = timeItemIn(items);
+  if (ofTime !== undefined && (inMeasurements || (inDevices && !alignByDevice && select.alignByTags === undefined)))
+    refuse(
+      place,
+      `${ofTime.function} has no series to fill these placeholders: use ALIGN BY DEVICE, and name the measurements, as in root.b.::(h, s1)`,
+    );
   const isComputed = items.some(({ expression }) => expression.kind !== "series");
   if (limitsInto && isComputed && (inMeasurements || (inDevices && !alignByDevice)))
     refuse(place, "these placeholders require plain series in SELECT, not expressions", {

@@ -78,3 +78,8 @@ it("DELETE does not guess which of two calendar times is earlier", () => {
   const sql = "DELETE FROM root.a.d.s WHERE time < now() - 1mo AND time < now() - 1d";
   expect(errorOf(() => parse(sql, OPTIONS)).code).toBe("SQL_SEMANTIC");
 });
+
+it("INTO cannot derive a target from a column without a series", () => {
+  const sql = "SELECT hour(), s INTO root.b.::(::) FROM root.a.d";
+  expect(errorOf(() => parse(sql, OPTIONS)).message).toContain("name the measurements");
+});
