@@ -31,10 +31,7 @@ const STATEMENTS: Readonly<Record<Exclude<Step["kind"], "pick" | "rowTime">, rea
   notes: ["SELECT a, c* FROM root.g.*"],
   setNotes: ["SELECT a FROM root.g.* ORDER BY a ALIGN BY TAGS(unit)"],
   columns: ["SELECT a FROM root.g.*"],
-  measurements: [
-    "SELECT a FROM root.g.* ALIGN BY DEVICE",
-    "SELECT * FROM (SELECT a, time_shift(a, 5ms) FROM root.g.* ALIGN BY DEVICE)",
-  ],
+  measurements: ["SELECT a FROM root.g.* ALIGN BY DEVICE"],
   compute: ["SELECT a * 2 + b FROM root.g.d1", "SELECT difference(a), top_k(b, 'k'='5') FROM root.g.d1"],
   reverse: ["SELECT top_k(a, 'k'='50') FROM root.g.d1 ORDER BY TIME DESC"],
   aggregate: [
@@ -53,7 +50,10 @@ const STATEMENTS: Readonly<Record<Exclude<Step["kind"], "pick" | "rowTime">, rea
   withoutNull: ["SELECT a, b FROM root.g.* WITHOUT NULL ANY"],
   sort: ["SELECT a FROM root.g.d1 ORDER BY b DESC", "SELECT a FROM root.g.* ORDER BY b LIMIT 50 ALIGN BY DEVICE"],
   hide: [`SELECT sum(a) FROM root.g.* ${WINDOWS} HAVING count(b) > 4 ORDER BY max_value(b) ALIGN BY DEVICE`],
-  limit: ["SELECT a FROM root.g.* LIMIT 500 OFFSET 20"],
+  limit: [
+    "SELECT a FROM root.g.* LIMIT 500 OFFSET 20",
+    "SELECT * FROM (SELECT a, time_shift(a, 5ms) FROM root.g.* ALIGN BY DEVICE) OFFSET 1",
+  ],
   keyColumns: ["SELECT a FROM root.g.* ORDER BY device DESC ALIGN BY DEVICE"],
   emptyWindows: [`SELECT sum(a) FROM root.g.* ${WINDOWS} ALIGN BY TAGS(unit)`],
   zeroCounts: [`SELECT count(a + b) FROM root.g.* ${WINDOWS} ALIGN BY TAGS(unit)`],
