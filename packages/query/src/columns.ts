@@ -13,8 +13,10 @@ import {
   isDataType,
   isPresent,
   isSeriesType,
+  rowNumbers,
   type SeriesType,
   type TextVector,
+  takeColumn,
   takeRows,
 } from "@ringtide/tsfile";
 import { LastBatch } from "./last-points.ts";
@@ -86,6 +88,13 @@ export function projectColumns(batch: ColumnBatch, columns: readonly number[]): 
   return areAllColumns(columns, columnCountOf(batch))
     ? batch
     : { rows: batch.rows, times: batch.times, columns: columns.map((at) => columnAt(batch, at)) };
+}
+
+/** Sets the rows whose mask byte is 0 to null. */
+export function withNulls(column: Column, mask: Uint8Array): Column {
+  if (!mask.includes(0)) return column;
+  const kept = rowNumbers(0, mask.length).filter((row) => mask[row] === 1);
+  return spreadColumn(takeColumn(column, kept), new Int32Array(kept), mask.length);
 }
 
 /** Scatters row i of `column` to row `targets[i]` (ascending) of a new column. All other rows are null. */

@@ -431,6 +431,8 @@ export interface AggregateOfComputed {
   readonly name: AggregateName;
   /** The function name as it appears in column names. */
   readonly called: string;
+  /** Set if the call stands for a group key, or for `__endTime`. */
+  readonly role?: "key" | "end" | undefined;
   /** Items of the preceding compute step. */
   readonly inputs: readonly number[];
   readonly parameters: ReadonlyMap<string, string>;
@@ -440,6 +442,14 @@ export interface AggregateOfComputed {
   readonly text: string | undefined;
 }
 
+/** A key of GROUP BY or DISTINCT. The clause and the names of its series are for messages. */
+export interface GroupKey {
+  /** An item of the preceding compute step. */
+  readonly item: number;
+  readonly clause: string;
+  readonly names: readonly string[];
+}
+
 /** Aggregates computed columns into one row, or one per window. */
 export interface AggregateStep {
   readonly kind: "aggregate";
@@ -447,6 +457,8 @@ export interface AggregateStep {
   readonly windows: WindowSpec | RowWindows | undefined;
   /** The item of the preceding compute step that determines the boundaries of data-driven windows. */
   readonly decider: number | undefined;
+  /** If set, each combination of their values has its own rows. Except for episodes, the input may be in any order. */
+  readonly keys?: readonly GroupKey[] | undefined;
   /** If set, only windows with rows get a row, in ascending order. */
   readonly isSparse?: boolean;
   readonly descending: boolean;
@@ -500,8 +512,8 @@ export type Step =
     }
   | HoldStep
   | SecondsStep
-  /** Joins the tag sets that agree in their first `keys` values, and sorts the rows of each by time. */
-  | { readonly kind: "regroup"; readonly keys: number }
+  /** Joins the tag sets that agree in their first `keys` values, and may sort the rows of each by time. */
+  | { readonly kind: "regroup"; readonly keys: number; readonly sorts: boolean }
   | ComputeStep
   | ReverseStep
   | AggregateStep
@@ -586,7 +598,7 @@ export interface KeyedColumn {
   readonly type: SeriesType;
 }
 
-export type OperandColumn = Pick<RowColumn, "item" | "key" | "series" | "operands" | "source">;
+export type OperandColumn = Pick<RowColumn, "item" | "key" | "series" | "operands" | "source" | "isMissing">;
 
 export interface RowColumn extends KeyedColumn {
   readonly name: string;

@@ -49,7 +49,7 @@ it("each function returns values for its example in the manual", async () => {
 
 it("each query in the manual succeeds", async () => {
   const refused: string[] = [];
-  for (const sql of ["functions.md", "queries.md", "subqueries.md", "tags.md"].flatMap(queriesIn))
+  for (const sql of ["functions.md", "queries.md", "subqueries.md", "tags.md", "value-groups.md"].flatMap(queriesIn))
     await cluster()
       .rows(sql)
       .catch((error: unknown) => refused.push(`${sql}: ${String(error)}`));

@@ -169,12 +169,14 @@ export type RowWindows =
       readonly keep: { readonly comparison: Comparison; readonly rows: number };
       readonly ignoresNull: boolean;
     }
+  /** The periods in which the decider and all other group keys keep their values, or in which a condition is true. */
+  | { readonly kind: "episode"; readonly isCondition: boolean }
   /** Consecutive rows that are at most `gap` ticks apart. */
   | { readonly kind: "session"; readonly gap: bigint }
   /** A fixed number of rows per window. An incomplete last window is dropped. */
   | { readonly kind: "count"; readonly rows: number; readonly ignoresNull: boolean };
 
-/** GROUP BY VARIATION, CONDITION, SESSION or COUNT. */
+/** GROUP BY VARIATION, CONDITION, SESSION, COUNT or EPISODE. */
 export interface GroupByRows {
   readonly windows: RowWindows;
   /** The expression that determines where windows end. Undefined if only the time does. */
@@ -236,6 +238,8 @@ export interface SelectStatement {
   readonly groupBy: GroupByTime | undefined;
   /** GROUP BY LEVEL = n, m, in ascending order and without duplicates. Requires aggregates. */
   readonly groupByLevels: readonly number[] | undefined;
+  /** Names a form in the statement that nodes before cluster version 5 cannot parse. */
+  readonly newerSyntax?: string;
   readonly groupByRows?: GroupByRows;
   readonly groupByClock?: GroupByClock;
   /** The keys of GROUP BY TAGS. Requires aggregates of series. */

@@ -1,7 +1,7 @@
 import { PRIVILEGE_NAMES, SqlScanner, trimSql } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
 import type { Completion } from "./ast.ts";
-import { candidatesAfter } from "./expected.ts";
+import { candidatesAfter, contextualKeywordOf } from "./expected.ts";
 import { CALLED } from "./functions.ts";
 import { scan } from "./scan.ts";
 import { Fault, isOfferedKeyword, SingleValue, Word } from "./tokens.ts";
@@ -63,6 +63,8 @@ export function complete(text: string): Completion {
       words.add("TIME").add("today(");
       for (const name of CALLED) words.add(`${name}(`);
     }
+    const contextual = contextualKeywordOf({ type, rules });
+    if (contextual !== undefined) words.add(contextual);
     if (rule === "privilege" && type === Word) for (const name of PRIVILEGE_NAMES) words.add(name);
     if (isOfferedKeyword(type.name) && rule !== "grantOption") words.add(type.name);
   }

@@ -15,10 +15,12 @@ import {
   tokenMatcher,
 } from "chevrotain";
 import { grammar } from "./grammar.ts";
+import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 import {
   Arithmetic,
   Comma,
   DurationText,
+  Identifier,
   isOfferedKeyword,
   K,
   OpenRound,
@@ -53,13 +55,32 @@ interface Step extends Candidate {
 /** The maximum number of positions tracked at once. The grammar is nearly unambiguous, so there are few. */
 const MAX_POSITIONS = 32;
 
+/** Rules that begin with a word that is a keyword only there. The scanner reads it as an identifier. */
+const CONTEXTUAL_KEYWORDS: ReadonlyMap<string, string> = new Map([
+  ["distinct", "DISTINCT"],
+  ["episode", "EPISODE"],
+]);
+
+export function contextualKeywordOf({ type, rules }: Candidate): string | undefined {
+  return type === Identifier ? CONTEXTUAL_KEYWORDS.get(rules.at(-1) ?? "") : undefined;
+}
+
+/** The rules that need `Syntax.groupsByValues`. */
+const VALUE_GROUP_RULES: ReadonlySet<string> = new Set(["distinct", "episode", "groupByValue", "nextGrouping"]);
+
+function accepts(step: Step, token: IToken): boolean {
+  const keyword = contextualKeywordOf(step);
+  return keyword === undefined ? tokenMatcher(token, step.type) : keyword === token.image.toUpperCase();
+}
+
 /** Walks the grammar and returns the tokens that can follow `tokens`. */
-function follow(tokens: readonly IToken[]): readonly Candidate[] {
+function follow(tokens: readonly IToken[], syntax: Syntax): readonly Candidate[] {
   const start = grammar.getGAstProductions()["statement"]?.definition ?? [];
   let steps = stepsFrom({ sequence: start, index: 0, rules: [], outer: undefined, repeated: false });
   for (const token of tokens) {
-    const taken = steps.filter((step) => tokenMatcher(token, step.type));
+    const taken = steps.filter((step) => accepts(step, token));
     steps = taken.slice(0, MAX_POSITIONS).flatMap((step) => stepsFrom(step.next));
+    if (!syntax.groupsByValues) steps = steps.filter(({ rules }) => !rules.some((rule) => VALUE_GROUP_RULES.has(rule)));
   }
   return steps;
 }
@@ -113,11 +134,11 @@ function enter(sequence: readonly IProduction[], outer: Position, steps: Step[])
 const MAX_TOKENS = 2_000;
 
 /** Returns the tokens that can follow `tokens`, or none if no statement begins with them. */
-export function candidatesAfter(tokens: readonly IToken[]): readonly Candidate[] {
+export function candidatesAfter(tokens: readonly IToken[], syntax: Syntax = OWN_SYNTAX): readonly Candidate[] {
   const short = withoutEarlierRows(tokens);
   if (short.length > MAX_TOKENS) return [];
   const hasInto = short.some(({ tokenType }) => tokenType === K.INTO);
-  return follow(short)
+  return follow(short, syntax)
     .filter(({ rules }) => hasInto || !rules.includes("withTags"))
     .flatMap((candidate) => [candidate, ...keywordsOf(candidate)]);
 }

@@ -58,6 +58,13 @@ export function isDevice(expression: Expression): boolean {
   return expression.kind === "series" && expression.path.text.toLowerCase() === "device";
 }
 
+/** True for the select item `time`. It is parsed as a series, which may have that name. */
+export function isTimeName(expression: Expression): boolean {
+  return (
+    expression.kind === "series" && expression.path.isTag !== true && /^time(?:stamp)?$/i.test(expression.path.text)
+  );
+}
+
 /** Returns the constant that `time` is compared with. */
 export function timeIn(expression: Expression | undefined): TimeExpression {
   const value = expression?.kind === "constant" ? expression.value : undefined;

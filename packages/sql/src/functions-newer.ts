@@ -10,6 +10,7 @@ export type NewerPart = readonly [string, Feature];
 /** Returns the function, synonym or parameter of a SELECT that needs the highest cluster version. */
 export function newerFunctionOf(select: SelectStatement): NewerPart | undefined {
   if (select.subquery !== undefined) return ["a subquery", "heldValues"];
+  if (select.newerSyntax !== undefined) return [select.newerSyntax, "heldValues"];
   let newest: NewerPart | undefined;
   for (const call of expressionsOf(select).flatMap(callsIn)) {
     const part = newerPartOfCall(call);

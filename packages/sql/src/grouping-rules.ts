@@ -1,37 +1,143 @@
-import type { ParserMethod } from "chevrotain";
+import { type IOrAlt, type IToken, type ParserMethod, type TokenType, tokenMatcher } from "chevrotain";
+import type { Expression, Place } from "./ast.ts";
+import { inputOf } from "./calls.ts";
 import { clockOf } from "./clock.ts";
+import { isSpan } from "./conditions.ts";
 import { RANGE_OF_RUN } from "./continuous.ts";
 import { FillRules } from "./fill-rules.ts";
-import { type Operand, placeBetween, placeOf } from "./operand.ts";
+import { type Operand, pathOf, placeBetween, placeOf } from "./operand.ts";
 import { rowWindowsOf } from "./row-windows.ts";
 import type { Clause, ClauseBody } from "./select.ts";
 import { checkTagKeys } from "./tag-groups.ts";
-import { CloseRound, CloseSquare, Comma, Equal, Fault, K, OpenRound, OpenSquare, refuse } from "./tokens.ts";
+import {
+  CloseRound,
+  CloseSquare,
+  Comma,
+  Equal,
+  Fault,
+  Identifier,
+  Integer,
+  K,
+  Name,
+  OpenRound,
+  OpenSquare,
+  Operator,
+  refuse,
+  SingleValue,
+  SuffixPath,
+} from "./tokens.ts";
 
 /** The highest level in a list of several, because nodes send such a list as a bit mask. */
 const MAX_OF_SEVERAL = 30;
 
-/** Grammar rules for GROUP BY. */
+const WITH_ARGUMENTS: ReadonlySet<TokenType> = new Set([K.TIME, K.TAGS, K.VARIATION, K.CONDITION, K.SESSION, K.COUNT]);
+
+/** The functions with which the range of time windows can begin. */
+const TIME_FUNCTIONS = /^(?:now|today|date_trunc)$/i;
+
+/** Grammar rules for GROUP BY and DISTINCT. */
 export class GroupingRules extends FillRules {
   /** True while parsing the body of a continuous query, whose GROUP BY has no range. */
   protected isContinuous = false;
 
-  protected readonly groupBy: ParserMethod<[], ClauseBody> = this.RULE("groupBy", () => {
-    this.CONSUME(K.GROUP);
+  /** Returns a clause for each entry of the list. */
+  protected readonly groupBy: ParserMethod<[], Clause[]> = this.RULE("groupBy", () => {
+    const first = this.CONSUME(K.GROUP);
     this.CONSUME(K.BY);
-    return this.OR([
-      {
-        ALT: (): ClauseBody => {
-          this.CONSUME(K.DEVICE);
-          return { kind: "alignByDevice" };
-        },
-      },
-      { ALT: (): ClauseBody => ({ kind: "groupByLevel", levels: this.SUBRULE(this.levels) }) },
-      { ALT: () => this.SUBRULE(this.groupByTags) },
-      { ALT: () => this.SUBRULE(this.groupByTime) },
-      { ALT: () => this.SUBRULE(this.groupByRows) },
-    ]);
+    const clauses = [this.SUBRULE(this.grouping, { ARGS: [first] })];
+    this.MANY({ GATE: () => this.syntax.groupsByValues, DEF: () => clauses.push(this.SUBRULE(this.nextGrouping)) });
+    return clauses;
   });
+
+  private readonly nextGrouping: ParserMethod<[], Clause> = this.RULE("nextGrouping", () => {
+    this.CONSUME(Comma);
+    return this.SUBRULE(this.grouping, { ARGS: [this.LA(1)] });
+  });
+
+  private readonly grouping: ParserMethod<[IToken], Clause> = this.RULE("grouping", (first: IToken) => {
+    const isValue = this.ACTION(() => this.#isValueAt(1));
+    const GATE = (): boolean => !isValue;
+    const body = this.OR<IOrAlt<ClauseBody>[]>({
+      IGNORE_AMBIGUITIES: true,
+      MAX_LOOKAHEAD: 1,
+      DEF: [
+        {
+          GATE,
+          ALT: (): ClauseBody => {
+            this.CONSUME(K.DEVICE);
+            return { kind: "alignByDevice" };
+          },
+        },
+        { GATE, ALT: (): ClauseBody => ({ kind: "groupByLevel", levels: this.SUBRULE(this.levels) }) },
+        { GATE, ALT: () => this.SUBRULE(this.groupByTags) },
+        { GATE, ALT: () => this.SUBRULE(this.groupByTime) },
+        { GATE, ALT: () => this.SUBRULE(this.groupByRows) },
+        { GATE: () => isValue && this.#isEpisodeKeyword(), ALT: () => this.SUBRULE(this.episode) },
+        { GATE: () => isValue, ALT: () => this.SUBRULE(this.groupByValue, { ARGS: [false] }) },
+      ],
+    });
+    return this.ACTION(() => ({ ...body, place: placeBetween(first, this.LA(0)) }));
+  });
+
+  /** Tells an expression from the other forms, whose keywords are also valid series names. */
+  #isValueAt(at: number): boolean {
+    if (!this.syntax.groupsByValues) return false;
+    const { tokenType } = this.LA(at);
+    const next = this.LA(at + 1);
+    if (tokenType === K.DEVICE) return tokenMatcher(next, Operator);
+    if (tokenType === K.LEVEL) return next.tokenType !== Equal && next.tokenType !== Integer;
+    if (tokenType !== OpenRound) return !WITH_ARGUMENTS.has(tokenType) || next.tokenType !== OpenRound;
+    // `(a + b) / 2` is a value, but `(1h)` and `((now() - 1d, now()], 1h)` are windows.
+    let inner = at;
+    while (this.LA(inner).tokenType === OpenRound) inner++;
+    const first = this.LA(inner);
+    return first.tokenType === SuffixPath || (tokenMatcher(first, Name) && !TIME_FUNCTIONS.test(first.image));
+  }
+
+  /** False if the comma after time windows begins another entry of the list, rather than their LEVEL or TAGS. */
+  #continuesWindows(keyword: TokenType): boolean {
+    return !this.syntax.groupsByValues || (this.LA(2).tokenType === keyword && !this.#isValueAt(2));
+  }
+
+  #isEpisodeKeyword(): boolean {
+    return this.LA(2).tokenType === OpenRound && this.LA(1).image.toUpperCase() === "EPISODE";
+  }
+
+  private readonly episode: ParserMethod<[], ClauseBody> = this.RULE("episode", () => {
+    this.CONSUME(Identifier);
+    this.CONSUME(OpenRound);
+    const body = this.SUBRULE(this.groupByValue, { ARGS: [true] });
+    this.CONSUME(CloseRound);
+    return body;
+  });
+
+  private readonly groupByValue: ParserMethod<[boolean], ClauseBody> = this.RULE(
+    "groupByValue",
+    (isEpisode: boolean) => {
+      const operand = this.SUBRULE(this.expression);
+      return this.ACTION((): ClauseBody => {
+        if (isSpan(operand)) refuse(operand.place, "to group by windows of time, write GROUP BY time(1h)");
+        const path = pathOf(operand);
+        const expression: Expression =
+          path === undefined ? inputOf(operand, this.options).expression : { kind: "series", path };
+        return { kind: "groupByValue", expression, isEpisode };
+      });
+    },
+  );
+
+  protected readonly distinct: ParserMethod<[], Place> = this.RULE("distinct", () => {
+    const word = this.CONSUME(Identifier);
+    return this.ACTION(() => placeOf(word));
+  });
+
+  /** Unless a value follows it, `distinct` is a series name. */
+  protected isDistinctKeyword(): boolean {
+    if (!this.syntax.groupsByValues || !/^distinct$/i.test(this.LA(1).image)) return false;
+    const next = this.LA(2);
+    if (next.tokenType === OpenRound) return true;
+    if (tokenMatcher(next, Operator)) return this.LA(3).tokenType === K.FROM;
+    return tokenMatcher(next, SingleValue) && next.tokenType !== K.CONTAINS;
+  }
 
   /** GROUP BY VARIATION, CONDITION, SESSION or COUNT. Options such as `KEEP >= 3` are parsed as expressions. */
   private readonly groupByRows: ParserMethod<[], ClauseBody> = this.RULE("groupByRows", () => {
@@ -106,14 +212,20 @@ export class GroupingRules extends FillRules {
       return this.ACTION((): Clause => ({ ...body, place: placeBetween(first, this.LA(0)) }));
     });
     const close = this.CONSUME2(CloseRound);
-    const levels = this.OPTION1(() => {
-      this.CONSUME3(Comma);
-      return this.SUBRULE(this.levels);
+    const levels = this.OPTION1({
+      GATE: () => this.#continuesWindows(K.LEVEL),
+      DEF: () => {
+        this.CONSUME3(Comma);
+        return this.SUBRULE(this.levels);
+      },
     });
-    const tags = this.OPTION5(() => {
-      const comma = this.CONSUME4(Comma);
-      const body = this.SUBRULE(this.groupByTags);
-      return this.ACTION((): Clause => ({ ...body, place: placeBetween(comma, this.LA(0)) }));
+    const tags = this.OPTION5({
+      GATE: () => this.#continuesWindows(K.TAGS),
+      DEF: () => {
+        const comma = this.CONSUME4(Comma);
+        const body = this.SUBRULE(this.groupByTags);
+        return this.ACTION((): Clause => ({ ...body, place: placeBetween(comma, this.LA(0)) }));
+      },
     });
     return this.ACTION((): ClauseBody => {
       const clause = { kind: "groupByTime", levels, others: [fill, tags].filter((one) => one !== undefined) } as const;

@@ -11,6 +11,7 @@ export {
   callsIn,
   expressionsOf,
   isDevice,
+  isTimeName,
   literalIn,
   mapExpressions,
   mapSeries,
@@ -37,6 +38,7 @@ export {
   type RowFunctionName,
 } from "./functions.ts";
 export { type NewerPart, newerFunctionOf } from "./functions-newer.ts";
+export { hasEpisodes, hasValueGroups, isGroupKey } from "./group-keys.ts";
 export { type SetInto, setIntoOf } from "./into-sets.ts";
 export { pathsEmptiedBy, warningBefore } from "./large-deletions.ts";
 export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./local-clock.ts";

@@ -1,6 +1,7 @@
 import { PathPattern, type QueryRule, splitPath } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { Into, IntoDevice, Place, SelectIntoStatement, SelectStatement } from "./ast.ts";
+import { hasValueGroups } from "./group-keys.ts";
 import { SET_FORM, setsToWrite } from "./into-sets.ts";
 import { isAggregated } from "./items.ts";
 import { placeOf } from "./operand.ts";
@@ -26,6 +27,11 @@ const AGGREGATES = "aggregates without windows";
 /** Builds a SELECT INTO statement. Throws for errors that do not depend on which series exist. */
 export function buildSelectInto(select: SelectStatement, written: WrittenInto, syntax: Syntax): SelectIntoStatement {
   const { place, targets } = written;
+  if (hasValueGroups(select))
+    refuse(
+      place,
+      "INTO needs one row per time, but GROUP BY a value and DISTINCT return one per value: store a column per value with duration_if or CASE, or use GROUP BY EPISODE",
+    );
   const hasLists = targets[0]?.measurements.length !== 0;
   const other = targets.find(({ measurements }) => measurements.length > 0 !== hasLists);
   if (other !== undefined)

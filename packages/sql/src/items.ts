@@ -3,6 +3,7 @@ import type { Call, Expression, ParseOptions, PathText, Place, SelectItem } from
 import { inputOf } from "./calls.ts";
 import { seriesIn } from "./expressions.ts";
 import { isAggregate } from "./functions.ts";
+import { isGroupKey } from "./group-keys.ts";
 import { type Operand, pathOf, suffixAt, unquote } from "./operand.ts";
 import { timeCallIn } from "./time-items.ts";
 import { quote, refuse } from "./tokens.ts";
@@ -93,5 +94,6 @@ function placeOf(source: Source): Place {
 function nameOf(source: Source): string {
   if (!isCall(source)) return source.text;
   const [series] = seriesIn(source);
+  if (isGroupKey(source)) return source.typed;
   return `${source.function}(${series?.text ?? ""})`;
 }

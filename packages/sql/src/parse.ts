@@ -124,17 +124,17 @@ function parseTokens(tokens: IToken[], options: ParseOptions): Statement {
   const [error] = grammar.errors;
   if (error === undefined) return statement;
   const found = tokens.indexOf(error.token);
-  throw syntaxFault(tokens, found < 0 ? tokens.length : found);
+  throw syntaxFault(tokens, found < 0 ? tokens.length : found, options);
 }
 
 /** `index` is the token at which the parser failed. Because of lookahead, that may be one token too early. */
-function syntaxFault(tokens: readonly IToken[], index: number): Fault {
+function syntaxFault(tokens: readonly IToken[], index: number, { syntax }: ParseOptions): Fault {
   let at = index;
-  let candidates = candidatesAfter(tokens.slice(0, at));
+  let candidates = candidatesAfter(tokens.slice(0, at), syntax);
   for (let found = tokens[at]; found !== undefined; found = tokens[at]) {
     const token = found;
     if (!candidates.some(({ type }) => tokenMatcher(token, type))) break;
-    const next = candidatesAfter(tokens.slice(0, at + 1));
+    const next = candidatesAfter(tokens.slice(0, at + 1), syntax);
     if (next.length === 0) break;
     candidates = next;
     at++;

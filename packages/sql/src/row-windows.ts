@@ -44,7 +44,7 @@ export function rowWindowsOf(word: IToken, written: readonly Operand[], options:
   }
 }
 
-function kindOf({ tokenType }: IToken): RowWindows["kind"] {
+function kindOf({ tokenType }: IToken): keyof typeof EXAMPLES {
   if (tokenType === K.VARIATION) return "variation";
   if (tokenType === K.CONDITION) return "condition";
   return tokenType === K.SESSION ? "session" : "count";

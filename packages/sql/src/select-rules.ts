@@ -23,6 +23,7 @@ import {
   SuffixPath,
   Word,
 } from "./tokens.ts";
+import { withGroupKeys } from "./value-groups.ts";
 
 /** Tokens, besides operators, that can follow a series in the select list. */
 const BEHIND_SERIES: ReadonlySet<TokenType> = new Set([Comma, K.FROM, K.AS, K.INTO]);
@@ -51,6 +52,7 @@ export class SelectRules extends ResultRules {
     const items: SelectItem[] = [];
     const clauses: Clause[] = [];
     this.CONSUME(K.SELECT);
+    const distinct = this.OPTION9({ GATE: () => this.isDistinctKeyword(), DEF: () => this.SUBRULE(this.distinct) });
     const last = this.OPTION({ GATE: () => this.#isLastKeyword(), DEF: () => this.CONSUME(K.LAST) });
     this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => items.push(this.SUBRULE(this.selectItem)) });
     const into = this.OPTION1(() => this.SUBRULE(this.into));
@@ -63,19 +65,32 @@ export class SelectRules extends ResultRules {
       this.CONSUME(K.WHERE);
       return this.SUBRULE(this.conditionWithTags);
     });
-    this.MANY(() => clauses.push(this.SUBRULE(this.clause)));
+    let newerSyntax: string | undefined;
+    this.MANY(() =>
+      this.OR9([
+        {
+          ALT: () => {
+            const keys = this.SUBRULE(this.groupBy);
+            this.ACTION(() => {
+              if (keys.length > 1) newerSyntax = "this list in GROUP BY";
+              for (const key of keys) clauses.push(key, ...(key.kind === "groupByTime" ? key.others : []));
+            });
+          },
+        },
+        { ALT: () => void clauses.push(this.SUBRULE(this.clause)) },
+      ]),
+    );
     return this.ACTION(() => {
       const isByTags = clauses.some(({ kind }) => kind === "alignByTags");
       const { where, tagCondition } =
         condition === undefined || subquery !== undefined
           ? { where: condition, tagCondition: undefined }
           : splitByTags(condition, isByTags ? undefined : MIXED);
-      const parts = { last: last !== undefined, items, from, where, clauses, syntax: this.syntax };
-      const rows = checkNamedPaths(
-        buildSelect(
-          subquery === undefined ? parts : { ...withColumnNames(parts, subquery.name), subquery: subquery.select },
-        ),
-      );
+      const { syntax } = this;
+      const written = { last: last !== undefined, distinct, newerSyntax, items, from, where, clauses, syntax };
+      const parts =
+        subquery === undefined ? written : { ...withColumnNames(written, subquery.name), subquery: subquery.select };
+      const rows = checkNamedPaths(buildSelect(syntax.groupsByValues ? withGroupKeys(parts) : parts));
       if (subquery !== undefined) checkOuterQuery(rows, subquery.place);
       if (into !== undefined) checkStorable(rows, into.place);
       const select = tagCondition === undefined ? rows : { ...rows, tagCondition };
@@ -165,7 +180,6 @@ export class SelectRules extends ResultRules {
   private readonly clause: ParserMethod<[], Clause> = this.RULE("clause", () => {
     const first = this.LA(1);
     const clause = this.OR([
-      { ALT: () => this.SUBRULE(this.groupBy) },
       { ALT: () => this.SUBRULE(this.having) },
       { ALT: () => this.SUBRULE(this.fill) },
       { ALT: () => this.SUBRULE(this.orderBy) },

@@ -15,6 +15,7 @@ import type {
 } from "./ast.ts";
 import { callsIn, isDevice, selectedSeries, seriesIn, withMeasurements } from "./expressions.ts";
 import { isAggregate } from "./functions.ts";
+import { isGroupKey } from "./group-keys.ts";
 import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { isSingleNode } from "./operand.ts";
 import { checkSetItems, checkSetRows, refuseTags } from "./set-checks.ts";
@@ -43,6 +44,8 @@ export type ClauseBody =
   | { readonly kind: "groupByLevel"; readonly levels: readonly number[] }
   | { readonly kind: "groupByTags"; readonly keys: readonly string[] }
   | { readonly kind: "groupByRows"; readonly groupBy: GroupByRows }
+  /** `withGroupKeys` replaces it before the statement is built. */
+  | { readonly kind: "groupByValue"; readonly expression: Expression; readonly isEpisode: boolean }
   | { readonly kind: "having"; readonly condition: Expression }
   | { readonly kind: "fill"; readonly items: readonly { readonly item: FillItem; readonly place: Place }[] }
   | ({ readonly kind: "withoutNull" } & WithoutNull)
@@ -64,6 +67,7 @@ const CLAUSE_NAMES: Readonly<Record<Clause["kind"], string>> = {
   groupByLevel: "GROUP BY LEVEL",
   groupByTags: "GROUP BY TAGS",
   groupByRows: "GROUP BY of rows",
+  groupByValue: "GROUP BY a value",
   having: "HAVING",
   fill: "FILL",
   withoutNull: "WITHOUT NULL",
@@ -78,7 +82,10 @@ const CLAUSE_NAMES: Readonly<Record<Clause["kind"], string>> = {
   disableAlign: "DISABLE ALIGN",
 };
 
-interface SelectParts {
+export interface SelectParts {
+  /** The position of DISTINCT. */
+  readonly distinct?: Place | undefined;
+  readonly newerSyntax?: string | undefined;
   readonly last: boolean;
   readonly items: readonly SelectItem[];
   readonly from: readonly PathText[];
@@ -91,7 +98,7 @@ interface SelectParts {
 /** Builds a SELECT statement. Throws if its clauses are incompatible. */
 export function buildSelect(written: SelectParts): SelectStatement {
   const { last, from } = written;
-  const clauses = written.clauses.flatMap((each) => (each.kind === "groupByTime" ? [each, ...each.others] : [each]));
+  const { clauses, newerSyntax } = written;
   const clause = <Kind extends Clause["kind"]>(kind: Kind) =>
     clauses.find((each): each is Extract<Clause, { readonly kind: Kind }> => each.kind === kind);
   checkOnce(clauses);
@@ -129,6 +136,7 @@ export function buildSelect(written: SelectParts): SelectStatement {
     alignByDevice,
     // Spreading objects is comparatively slow, and most statements have no clauses.
     ...(clauses.length === 0 ? undefined : rareParts(parts, clause)),
+    ...(newerSyntax === undefined ? undefined : { newerSyntax }),
     descending: !last && orderBy !== undefined && isDescending(orderBy, alignByDevice),
     limit: clause("limit")?.count,
     offset: clause("offset")?.count ?? 0,
@@ -206,7 +214,7 @@ function checkGrouping({ items, clauses }: SelectParts): void {
     const { kind, place } = clause;
     if (!kind.startsWith("groupBy")) continue;
     const decider = clause.kind === "groupByRows" ? clause.groupBy.decider : undefined;
-    if (decider !== undefined && isAggregated({ expression: decider }))
+    if (decider !== undefined && !isGroupKey(decider) && isAggregated({ expression: decider }))
       refuse(place, "the expression that determines where windows end cannot contain an aggregate");
     const other =
       kind === "groupByRows"

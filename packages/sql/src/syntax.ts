@@ -37,6 +37,8 @@ export interface Syntax {
   readonly hasDisableAlign: boolean;
   /** Subqueries, `first`, `last`, `lag`, `time_shift`, and sorting or filtering the rows of tag groups are accepted. */
   readonly hasSubqueries: boolean;
+  /** GROUP BY takes values and episodes, and SELECT takes DISTINCT, and `time` and `device` beside aggregates. */
+  readonly groupsByValues: boolean;
   /** TRACING SELECT returns the rows plus execution statistics. If false, it means EXPLAIN ANALYZE SELECT. */
   readonly tracesRows: boolean;
   /** INTO has IoTDB's restrictions, such as no placeholders with aggregates. */
@@ -62,6 +64,7 @@ export const OWN_SYNTAX: Syntax = {
   takesAnySetting: false,
   hasDisableAlign: false,
   hasSubqueries: true,
+  groupsByValues: true,
   tracesRows: false,
   limitsInto: false,
   schedules: "own",

@@ -1,15 +1,16 @@
 import type { Expression, PathText, SelectItem } from "./ast.ts";
 import { callOf, seriesIn } from "./expressions.ts";
 import { isAggregate } from "./functions.ts";
+import { isGroupKey } from "./group-keys.ts";
 
-const END = "__endTime";
+export const WINDOW_END = "__endTime";
 
 /** Rewrites `__endTime`, the end of a window: the time of its last row, or the last time that it covers. */
 export function withWindowEnds(items: readonly SelectItem[]): readonly SelectItem[] {
   return items.map((item) => {
     const { expression, alias } = item;
-    if (expression.kind !== "series" || expression.path.text !== END || expression.path.isTag) return item;
-    return { expression: callOf("max_time", [{ kind: "time" }], END), alias: alias ?? END };
+    if (expression.kind !== "series" || expression.path.text !== WINDOW_END || expression.path.isTag) return item;
+    return { expression: callOf("max_time", [{ kind: "time" }], WINDOW_END), alias: alias ?? WINDOW_END };
   });
 }
 
@@ -25,7 +26,9 @@ export function withoutAliases(condition: Expression, items: readonly SelectItem
   const named = new Map(items.flatMap(({ alias, expression }) => (alias === undefined ? [] : [[alias, expression]])));
   const replaced = (expression: Expression): Expression => {
     if (expression.kind === "series") return named.get(expression.path.text) ?? expression;
-    return expression.kind === "call" ? { ...expression, inputs: expression.inputs.map(replaced) } : expression;
+    return expression.kind === "call" && !isGroupKey(expression)
+      ? { ...expression, inputs: expression.inputs.map(replaced) }
+      : expression;
   };
   return named.size === 0 || seriesIn(condition).length === 0 ? condition : replaced(condition);
 }

@@ -52,8 +52,8 @@ describe("ALIGN BY TAGS", () => {
     ["^d.s", "", "put devices in FROM"],
     ["1 + ^top_k(s, 'k'='1')", "", "does not support top_k"],
     ["^TAGS(a)", "", "needs a measurement"],
-    ["^TAGS(h), avg(s)", "", "has a column for each key"],
-    ["^h, avg(s)", "", "has a column for each key"],
+    ["length(^TAGS(h)), avg(s)", "", "has a column for each key"],
+    ["length(^h), avg(s)", "", "has a column for each key"],
     ["avg(s), ^TAGS(a)", "", "add the key to ALIGN BY TAGS"],
     ["^s AS h", "", "choose another alias"],
     ["^TAGS(a) + s", "", "TEXT"],
@@ -72,14 +72,12 @@ describe("ALIGN BY TAGS", () => {
   });
 
   it.each([
-    ["SELECT avg(s) FROM root.a GROUP BY ^host", "end the query with ALIGN BY TAGS(host)"],
-    ["SELECT avg(s) FROM root.a GROUP BY time(1h), ^host", "end the query with ALIGN BY TAGS(host)"],
     ["SELECT avg(s) FROM root.a ALIGN BY ^host", "end the query with ALIGN BY TAGS(host)"],
     ["SELECT avg(s) FROM root.a ALIGN BY ^tag(host)", "did you mean TAGS?"],
     ["SELECT avg(s) FROM root.a ALIGN BY TAGS(^*)", "use ALIGN BY DEVICE"],
     ["SELECT avg(s) FROM root.a GROUP BY time(1h) FILL(^none)", "use HAVING count(s1) > 0"],
     ["SELECT avg(s) FROM root.a GROUP BY time(1h) FILL(^null)", "missing values stay null"],
-    ["SELECT time, avg(^s) FROM root.a GROUP BY time(1h)", "windows have a Time column"],
+    ["SELECT time, avg(^s) FROM root.a", "windows have a Time column"],
   ])("has advice for the habits of InfluxQL: %s", (sql, advice) => {
     expect(refusal(sql)).toContain(advice);
   });

@@ -166,8 +166,8 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
     return holdValues(rows, step, run);
   },
   seconds: convertToSeconds,
-  regroup: (rows, { keys }, run) => regroupRows(rows, keys, run),
   compute: (rows, step, run) => computeColumns(run.query.decreases?.observe(rows, step) ?? rows, step, run),
+  regroup: regroupRows,
   reverse: (rows, step, run) => ({ ...rows, batches: reverseRows(rows.batches, step, run) }),
   emptyWindows: (rows, step, { pacer }) => ({ ...rows, batches: addEmptyWindows(rows.batches, step, pacer) }),
   zeroCounts: (rows, _, run) => zeroCounts(rows, run),

@@ -137,7 +137,10 @@ function describeStep(step: Step | ReplicaStep): string | undefined {
       return "filter, and mark the times for the other groups";
     case "windows":
     case "aggregate": {
-      const names = [...new Set(step.items.map(({ name }) => name))].join(", ");
+      const calls = step.kind === "aggregate" ? step.items.filter(({ role }) => role !== "key") : step.items;
+      const names = [...new Set(calls.map(({ name }) => name))].join(", ");
+      if (calls.length < step.items.length)
+        return `group by value${names === "" ? "" : ` and aggregate ${names}`}${inWindows(step.windows)}`;
       return `aggregate ${names}${"computed" in step ? " by level" : ""}${inWindows(step.windows)}`;
     }
     case "hold":

@@ -1,5 +1,6 @@
-import { hasCode, MAX_PATH_LENGTH, PathPattern } from "@ringtide/common";
+import { asRingtideError, hasCode, MAX_PATH_LENGTH, PathPattern } from "@ringtide/common";
 import type { ExplainStatement, SelectStatement } from "@ringtide/sql";
+import { callOf, isTimeName, seriesIn } from "@ringtide/sql";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement } from "../api.ts";
 import { planOf } from "../plan/plan.ts";
 import { readPaths } from "../plan/select.ts";
@@ -18,6 +19,38 @@ import { plainFragment, QueryRun } from "./reply.ts";
 
 /** Like `executeQuery`, but also implements `mixesTypes`, `selectsBelow` and `ranksAnyType` of the answer style. */
 export function executeWithFallbacks(
+  statement: QueryStatement,
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<QueryResult> {
+  const result = executeStatement(statement, cluster, options);
+  const select = statement.kind === "explain" ? statement.select : statement;
+  if (select.kind !== "select" || !select.items.some(({ expression }) => isTimeName(expression))) return result;
+  // In `SELECT time, s1`, a series of that name takes precedence over the time of the row.
+  return result.catch((error: unknown) => {
+    const rest = withoutTimeSeries(select);
+    const hasSeries = rest.items.some(({ expression }) => seriesIn(expression).length > 0);
+    if (!hasCode(error, "PATH_NOT_FOUND") || !hasSeries || !lacksTimeSeries(error)) throw error;
+    return executeStatement(statement.kind === "explain" ? { ...statement, select: rest } : rest, cluster, options);
+  });
+}
+
+function lacksTimeSeries(error: unknown): boolean {
+  return /\.time(?:stamp)?$/i.test(String(asRingtideError(error).details?.["paths"]));
+}
+
+/** The result has a Time column anyway, so only an item with an alias gets another. */
+function withoutTimeSeries(select: SelectStatement): SelectStatement {
+  const items = select.items.flatMap(({ expression, alias }) => {
+    if (!isTimeName(expression)) return [{ expression, alias }];
+    return alias === undefined || select.last
+      ? []
+      : [{ expression: callOf("to_timestamp", [{ kind: "time" }]), alias }];
+  });
+  return { ...select, items };
+}
+
+function executeStatement(
   statement: QueryStatement,
   cluster: QueryCluster,
   options: QueryOptions,

@@ -162,6 +162,11 @@ export function needsAllPoints(name: AggregateName): boolean {
   return "create" in AGGREGATES[name];
 }
 
+/** True if the result may depend on the order in which the rows arrive. */
+export function needsOrderedRows(name: AggregateName): boolean {
+  return needsAllPoints(name) && !["median", "percentile", "count_distinct"].includes(name);
+}
+
 /** Returns the partial aggregates that replicas send for a level or a tag set. */
 export function partsOf(name: AggregateName): readonly AggregateName[] {
   const aggregate = AGGREGATES[name];

@@ -1,15 +1,7 @@
 import { RingtideError, splitPath } from "@ringtide/common";
 import { entryOf, type RowWindows, resultTypeOf } from "@ringtide/sql";
-import {
-  type Column,
-  DataType,
-  rowNumbers,
-  type SeriesType,
-  seriesTypeNamed,
-  takeColumn,
-  typeName,
-} from "@ringtide/tsfile";
-import { spreadColumn } from "../columns.ts";
+import { DataType, SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
+import { withNulls } from "../columns.ts";
 import { splitLastNode } from "../expressions/held.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
@@ -41,6 +33,7 @@ import { mergeAggregates, nameAtLevel } from "./level.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { DataDrivenWindows, placeOfDecider } from "./row-windows.ts";
 import { type CompleteCells, TimeWindows, type Windowing, windowedBatches } from "./time-windows.ts";
+import { Episodes, keyPlaces, ValueGroups } from "./value-groups.ts";
 import { wholeRange, windowGrid } from "./window-grid.ts";
 
 /* The coordinator's aggregate operator, for whatever the replicas cannot aggregate. */
@@ -49,6 +42,8 @@ import { wholeRange, windowGrid } from "./window-grid.ts";
 export interface Output {
   readonly column: RowColumn;
   readonly call: AggregateCall;
+  /** If set, the end of each episode replaces the result of the call. */
+  readonly isEpisodeEnd?: true;
 }
 
 /** What one call aggregates: a column, or a combination of columns. */
@@ -57,7 +52,8 @@ interface Argument extends Pick<AggregateCall, "inputs" | "parameters"> {
   readonly column: RowColumn;
 }
 
-type Windows = Pick<AggregateStep, "windows" | "descending" | "isSparse"> & Partial<Pick<AggregateStep, "decider">>;
+type Windows = Pick<AggregateStep, "windows" | "descending" | "isSparse" | "keys"> &
+  Partial<Pick<AggregateStep, "decider">>;
 
 /** The maximum values (rows × columns) of a result batch, which take a few milliseconds to compute. */
 const MAX_BATCH_VALUES = 65_536;
@@ -66,7 +62,7 @@ const MAX_BATCH_VALUES = 65_536;
 export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsStep, run: StepContext): Rows {
   if ("levels" in step) return aggregateLevels(rows, step, run);
   const ofItems = step.items.map((aggregate) => argumentsOf(aggregate, rows.columns));
-  const outputs = step.items.flatMap(({ name, called, parameters }, item) =>
+  const outputs = step.items.flatMap(({ name, called, parameters, role }, item) =>
     (ofItems[item] ?? []).map(({ column: input, inputs }): Output => {
       const { key, prefix = 0, operands = [] } = input;
       const { takes, result } = entryOf(name);
@@ -81,10 +77,22 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
               run.source.answers.ranksAnyType && !isDataDriven(step.windows),
             );
       const isMissing = result === "input" && read.some((one) => one.isMissing === true);
-      const column = { name: `${called}(${key})`, type, aggregate: name, item, key, prefix, operands, isMissing };
+      const column = {
+        name: role === "key" ? key : `${called}(${key})`,
+        type,
+        aggregate: name,
+        item,
+        key,
+        prefix,
+        operands,
+        isMissing,
+      };
+      const call = { name, inputs, parameters, type };
+      if (role === "end" && step.windows?.kind === "episode")
+        return { column: { ...column, type: SeriesType.TIMESTAMP }, call, isEpisodeEnd: true };
       // count_time(*) counts the rows of all series together, so none of them is its source.
       const hasOwnSource = name === "count_time" && step.isSparse !== true;
-      return { column: hasOwnSource ? { ...column, source: key } : column, call: { name, inputs, parameters, type } };
+      return { column: hasOwnSource ? { ...column, source: key } : column, call };
     }),
   );
   return computeOutputs(rows, outputs, step, run);
@@ -105,6 +113,8 @@ function computeOutputs(rows: Rows, outputs: readonly Output[], windows: Windows
   const accumulators = new Accumulators(calls, types, (bytes, advice) => run.budget.reserve(bytes, advice));
   const finish = ({ batch, cells }: CompleteCells): readonly PartitionedBatch[] => {
     const all = { ...batch, columns: accumulators.finish(cells) };
+    if (windowing instanceof Episodes)
+      all.columns = all.columns.map((column, at) => (outputs[at]?.isEpisodeEnd ? windowing.endsOf(cells) : column));
     const result = batch.series === undefined ? all : withoutMissingSeries(all, columns, run.source);
     return result.rows === 0 ? [] : [result];
   };
@@ -120,15 +130,24 @@ function windowingOf(
   accumulators: Accumulators,
   calls: readonly AggregateCall[],
   inputs: readonly RowColumn[],
-  { windows, decider, descending, isSparse = false }: Windows,
+  { windows, decider, keys, descending, isSparse = false }: Windows,
   { budget, source }: StepContext,
 ): Windowing {
   const maxRows = rowsPerBatch(calls.length, MAX_BATCH_VALUES);
+  const maxRuns = Math.min(MAX_RUNS, maxRows, Math.ceil(budget.maxBytes / BYTES_PER_WINDOW / calls.length));
+  const places = keys === undefined ? [] : keyPlaces(inputs, keys, source.keepsMissing === true);
+  if (windows?.kind === "episode") {
+    const subject = places.findIndex((at) => inputs[at]?.item === decider);
+    return new Episodes(accumulators, { inputs, keys: places, maxRuns, subject, isCondition: windows.isCondition });
+  }
   if (isDataDriven(windows)) {
-    const maxRuns = Math.min(MAX_RUNS, maxRows, Math.ceil(budget.maxBytes / BYTES_PER_WINDOW / calls.length));
     return new DataDrivenWindows(accumulators, windows, placeOfDecider(inputs, windows, decider), maxRuns);
   }
   const grid = windows === undefined ? wholeRange(isSparse ? ALL_TIMES : source.range) : windowGrid(windows);
+  // Time in which nothing holds would otherwise become a group of only nulls.
+  const skipsEmptyRows = places.length > 0 && calls.some(({ name }) => entryOf(name).reads !== undefined);
+  if (keys !== undefined)
+    return new ValueGroups(accumulators, { inputs, keys: places, maxRuns, grid, descending, budget, skipsEmptyRows });
   const links = windows !== undefined && calls.some(({ name }) => spansWindows(name)) && grid.isAdjacent;
   const order = descending ? "descending" : "ascending";
   return new TimeWindows(accumulators, {
@@ -187,13 +206,6 @@ function withoutMissingSeries(
     { ...batch, columns: values, series: undefined },
     maskOf((hasSeries) => hasSeries.includes(true)),
   );
-}
-
-/** Sets the rows whose mask byte is 0 to null. */
-function withNulls(column: Column, mask: Uint8Array): Column {
-  if (!mask.includes(0)) return column;
-  const kept = rowNumbers(0, mask.length).filter((row) => mask[row] === 1);
-  return spreadColumn(takeColumn(column, kept), new Int32Array(kept), mask.length);
 }
 
 /** Lists the columns that an aggregate is applied to, or their combinations. */

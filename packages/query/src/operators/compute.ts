@@ -1,9 +1,10 @@
 import { RingtideError } from "@ringtide/common";
 import { seriesIn } from "@ringtide/sql";
-import { type ColumnBatch, emptyColumn, SeriesType } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, columnAt, emptyColumn, SeriesType } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
+import { withNulls } from "../columns.ts";
 import { compiledFor } from "../expressions/bind.ts";
-import type { BoundExpression, Program } from "../expressions/bound.ts";
+import type { Program } from "../expressions/bound.ts";
 import { type ChoiceCall, columnsIn, withoutChoices } from "../expressions/choice-calls.ts";
 import { combinationsOf, countCombinations } from "../expressions/combinations.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
@@ -14,6 +15,7 @@ import { POINT_ITEM } from "../held-model.ts";
 import type { ComputedItem, ComputeStep, RowColumn, Rows, Source } from "../model.ts";
 import { filterPartitions, type PartitionedBatch, partitioned, splitBatch } from "../partitions.ts";
 import { COLUMN_BYTES } from "../series.ts";
+import type { Work } from "../work.ts";
 import { addChoices, programInput } from "./choices.ts";
 import { checkAlias, noRows } from "./columns.ts";
 import type { StepContext } from "./context.ts";
@@ -234,11 +236,9 @@ function computedColumn(
     // A function of a missing series is missing too, and as a condition it must be BOOLEAN.
     const isCondition = bound.kind === "missing" && typeIfMissing === "BOOLEAN";
     const { rest, calls } = withoutChoices(isCondition ? { ...bound, type: SeriesType.BOOLEAN } : bound, firstPlace);
-    const whole: BoundExpression =
-      points === undefined
-        ? rest
-        : { kind: "call", function: "case", inputs: [{ kind: "column", ...points }, rest], parameters: new Map() };
-    return { program: programOf(whole), reads: columnsIn(whole), calls, isMissing: rest.kind === "missing" };
+    const program = points === undefined ? programOf(rest) : onlyAtPoints(programOf(rest), points.at);
+    const reads = points === undefined ? columnsIn(rest) : [...columnsIn(rest), points.at];
+    return { program, reads, calls, isMissing: rest.kind === "missing" };
   });
   const key = nameOf(
     expression,
@@ -249,4 +249,13 @@ function computedColumn(
   const { type } = computed.program;
   const named = { name: alias ?? key, key, item, prefix, type, aggregate: undefined };
   return { column: { ...named, isHidden, isMissing, operands }, ...computed };
+}
+
+/** CASE would do the same, but convert integers to DOUBLE. `flags` is the position of the column of POINT_ITEM. */
+function onlyAtPoints(program: Program, flags: number): Program {
+  return { type: program.type, begin: () => runAtPoints.bind(undefined, program.begin(), flags) };
+}
+
+function* runAtPoints(run: ReturnType<Program["begin"]>, flags: number, batch: ColumnBatch): Work<Column> {
+  return withNulls(yield* run(batch), columnAt(batch, flags).values as Uint8Array);
 }

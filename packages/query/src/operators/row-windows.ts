@@ -32,6 +32,8 @@ export function placeOfDecider(inputs: readonly RowColumn[], windows: RowWindows
   return place;
 }
 
+type WindowsOfPoints = Exclude<RowWindows, { readonly kind: "episode" }>;
+
 interface RowWindow {
   readonly partition: Partition;
   readonly cell: number;
@@ -54,7 +56,7 @@ export class DataDrivenWindows implements Windowing {
   #windowCount = 0;
 
   /** `decider` is the column that determines the boundaries. The store is updated after at most `maxRuns` runs. */
-  constructor(store: CellStore, windows: RowWindows, decider: number, maxRuns: number) {
+  constructor(store: CellStore, windows: WindowsOfPoints, decider: number, maxRuns: number) {
     this.#store = store;
     this.#boundary = boundaryOf(windows, decider);
     this.#maxRuns = maxRuns;
@@ -164,7 +166,7 @@ interface Boundary {
 }
 
 /** `input` is the index of the column that determines the boundaries. */
-function boundaryOf(windows: RowWindows, input: number): Boundary {
+function boundaryOf(windows: WindowsOfPoints, input: number): Boundary {
   switch (windows.kind) {
     case "variation":
       return variationBoundary(windows, input);

@@ -13,7 +13,7 @@ import {
   typeName,
 } from "@ringtide/tsfile";
 import { spreadColumn } from "../columns.ts";
-import type { RowColumn, Rows, RowsPlan, SubqueriesMerge } from "../model.ts";
+import type { RowColumn, Rows, RowsPlan, Step, SubqueriesMerge } from "../model.ts";
 import { mapBatches, mapPartitions, type PartitionedBatch, PartitionList, partitioned } from "../partitions.ts";
 import { type TagSet, tagSetOf, valuesOfSet } from "../set-batch.ts";
 import type { StepResources } from "./context.ts";
@@ -94,9 +94,9 @@ function sourceOf(
 }
 
 /** Implements the step `regroup`. */
-export function regroupRows(rows: Rows, keys: number, run: StepResources): Rows {
+export function regroupRows(rows: Rows, { keys, sorts }: Extract<Step, { kind: "regroup" }>, run: StepResources): Rows {
   const batches = mapBatches(rows.batches, (batch) => withFewerKeys(partitioned(batch), keys));
-  return { ...rows, batches: sortedByTime(batches, false, run) };
+  return { ...rows, batches: sorts ? sortedByTime(batches, false, run) : batches };
 }
 
 export function sortedByTime(

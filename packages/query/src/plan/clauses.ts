@@ -54,6 +54,8 @@ interface Rows {
   readonly hasTime: boolean;
   /** True for raw rows, each of which must have at least one non-null result column. */
   readonly isPlain: boolean;
+  /** True if a device may have several rows with one time. */
+  readonly repeatsTimes?: boolean;
   /** The steps that compute the window columns. Undefined if they cannot be rerun outside the range. */
   readonly ofWindows: readonly Step[] | undefined;
 }
@@ -107,10 +109,11 @@ export function limited(offset: number, limit: number | undefined): readonly Lim
 }
 
 /** Returns the sort keys, or none if the rows already arrive in that order. */
-function keysToSort(keys: readonly PlannedKey[], { source, hasTime }: Rows): readonly PlannedKey[] {
+function keysToSort(keys: readonly PlannedKey[], { source, hasTime, repeatsTimes }: Rows): readonly PlannedKey[] {
   const some = hasTime ? keys : keys.filter(({ by }) => by !== "time");
   const [first, second] = some;
   if (first === undefined) return [];
+  if (repeatsTimes === true && second !== undefined) return some;
   const { byDevice, answers, ordersByFrom } = source;
   // There is one row per timestamp, or one per timestamp and device.
   if (first.by === "time") return byDevice && (answers.mixesDevices || second !== undefined) ? some : [];

@@ -8,8 +8,10 @@ import {
   callsIn,
   type Expression,
   expressionsOf,
+  hasEpisodes,
   isAggregate,
   isChoice,
+  isGroupKey,
   mapSeries,
   type PathText,
   type SelectItem,
@@ -37,7 +39,20 @@ import { checkRowByRow, withinRange } from "./range.ts";
 import { semantic, timeRangeOf } from "./select.ts";
 
 export function usesHeldValues(statement: SelectStatement): boolean {
-  return expressionsOf(statement).some(hasHeldValues);
+  return expressionsOf(statement).some(hasHeldValues) || hasEpisodes(statement) || groupsByStoredSeries(statement);
+}
+
+/** The rows of a subquery are complete, so a null in them is a value of its own. DISTINCT compares rows as they are. */
+function groupsByStoredSeries({ items, subquery }: SelectStatement): boolean {
+  if (subquery !== undefined) return false;
+  return items.some(
+    ({ expression }) => isGroupKey(expression) && expression.typed === "GROUP BY" && seriesIn(expression).length > 0,
+  );
+}
+
+function withHeldKeys(expression: Expression): Expression {
+  if (isGroupKey(expression)) return withAllSeriesHeld(expression);
+  return expression.kind === "call" ? { ...expression, inputs: expression.inputs.map(withHeldKeys) } : expression;
 }
 
 function hasHeldValues(expression: Expression): boolean {
@@ -55,6 +70,7 @@ export class HeldPlanner {
   readonly rules: TimelineRules;
   readonly #aggregates: readonly Call[];
   readonly #ticksPerSecond: number;
+  readonly #holdsKeys: boolean;
 
   /** Returns undefined if the statement has no held values. */
   static of(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): HeldPlanner | undefined {
@@ -68,20 +84,27 @@ export class HeldPlanner {
 
   private constructor(statement: SelectStatement, { now, precision, computesHere }: QueryOptions) {
     const calls = expressionsOf(statement).map(withHeldSeries).flatMap(callsIn);
-    const aggregates = calls.filter((call) => isAggregate(call.function));
+    const aggregates = calls.filter((call) => isAggregate(call.function) && !isGroupKey(call));
+    const keys = calls.filter(isGroupKey);
     const held = aggregates.filter(isHeldAggregate);
     checkAggregates(statement, aggregates);
-    const hasIntervals = held.length > 0 && statement.groupByRows === undefined;
-    const where = conditionOf(statement.where, aggregates);
-    const tested = where === undefined ? held : [...held, where];
+    const hasIntervals = hasEpisodes(statement) || (held.length > 0 && statement.groupByRows === undefined);
+    this.#holdsKeys = hasIntervals || groupsByStoredSeries(statement);
+    const where = conditionOf(statement, aggregates, this.#holdsKeys ? keys : []);
+    const tested = [...held, ...keys, ...(where === undefined ? [] : [where])];
     this.statement = { ...statement, where: withinRange(undefined, timeRangeOf(statement.where, now)) };
     this.where = where && withFixedTimes(where, now);
-    this.isOnReplicas = computesHere !== true && suitsReplicas(statement, aggregates, where);
+    this.isOnReplicas = computesHere !== true && keys.length === 0 && suitsReplicas(statement, aggregates, where);
     this.rules = timelineRules(tested, hasIntervals, now);
     this.#aggregates = aggregates;
     this.#ticksPerSecond = 1000 * Number(TICKS_PER_MS[precision]);
     if (!this.isOnReplicas && statement.groupByTags !== undefined && seriesIn(where).length > 0)
       throw semantic("GROUP BY TAGS cannot filter these aggregates by held values: use ALIGN BY TAGS");
+  }
+
+  /** Marks the series that hold in an expression outside WHERE. */
+  rewrite(expression: Expression): Expression {
+    return withHeldSeries(this.#holdsKeys ? withHeldKeys(expression) : expression);
   }
 
   /** Adds what the replicas must do. `read` has the items of the source. */
@@ -131,7 +154,8 @@ export function coveredRange({ range, windows }: Pick<Source, "range" | "windows
 function checkAggregates({ groupByRows }: SelectStatement, aggregates: readonly Call[]): void {
   const held = aggregates.filter(isHeldAggregate);
   const ofTime = held.find((call) => call.function !== "increase");
-  if (groupByRows !== undefined && ofTime !== undefined) {
+  const isByEpisode = groupByRows?.windows.kind === "episode";
+  if (groupByRows !== undefined && !isByEpisode && ofTime !== undefined) {
     const clause = `GROUP BY ${groupByRows.windows.kind.toUpperCase()}`;
     throw semantic(`${ofTime.function} needs windows of time, but ${clause} groups rows: use GROUP BY EPISODE`);
   }
@@ -139,19 +163,25 @@ function checkAggregates({ groupByRows }: SelectStatement, aggregates: readonly 
   const ofRows = aggregates
     .flatMap(callsIn)
     .find((call) => isChoice(call.function) && (call.inputs[0]?.kind !== "series" || hasHeldValues(call)));
-  if (held[0] !== undefined && ofRows !== undefined)
-    throw semantic(`${ofRows.function} of an expression cannot be combined with ${held[0].function}: use two queries`);
+  const ofIntervals = isByEpisode ? "GROUP BY EPISODE" : held[0]?.function;
+  if (ofIntervals !== undefined && ofRows !== undefined)
+    throw semantic(`${ofRows.function} of an expression cannot be combined with ${ofIntervals}: use two queries`);
 }
 
 /** Returns the part of WHERE that the time range does not express, with its held series. */
-function conditionOf(where: Expression | undefined, aggregates: readonly Call[]): Expression | undefined {
+function conditionOf(
+  statement: SelectStatement,
+  aggregates: readonly Call[],
+  heldKeys: readonly Call[],
+): Expression | undefined {
+  const { where } = statement;
   const parts = where === undefined ? [] : conjunctsOf(where).filter((part) => !isTimeBound(part));
   if (parts[0] === undefined) return undefined;
   const condition = withHeldSeries(parts.length === 1 ? parts[0] : callOf("and", parts));
   checkRowByRow(condition);
   const held = aggregates.filter(isHeldAggregate);
   const ofPoints = seriesIn(condition).filter(({ holding, isTag }) => holding === undefined && isTag !== true);
-  if (held[0] === undefined || ofPoints[0] === undefined) return condition;
+  if (ofPoints.length === 0) return condition;
   const counters = new Set(
     held.flatMap(seriesIn).flatMap(({ text, holding }) => (holding?.kind === "step" ? text : [])),
   );
@@ -160,9 +190,22 @@ function conditionOf(where: Expression | undefined, aggregates: readonly Call[])
     throw semantic(
       `WHERE cannot remove points of the counter ${counter}, because its steps are computed first. Filter in a subquery: SELECT increase(${counter}) FROM (SELECT ${counter} FROM … WHERE …)`,
     );
+  // `WHERE state != 'off' GROUP BY state` means the same value in both places.
+  const holdings = new Map(
+    heldKeys
+      .map(withAllSeriesHeld)
+      .flatMap(seriesIn)
+      .map(({ text, holding }) => [text, holding]),
+  );
+  const withKeys = mapSeries(condition, (path) => {
+    const holding = holdings.get(path.text);
+    return holding === undefined ? path : { holding, ...path };
+  });
   // With other aggregates, this would silently change which points they count.
-  if (held.length === aggregates.length) return withAllSeriesHeld(condition);
-  const { text } = ofPoints[0];
+  if (hasEpisodes(statement) || (held.length > 0 && held.length === aggregates.length))
+    return withAllSeriesHeld(withKeys);
+  const text = ofPoints.find((path) => !holdings.has(path.text))?.text;
+  if (held[0] === undefined || text === undefined) return withKeys;
   throw semantic(
     `${held[0].function} needs a condition that holds between points: write locf(${text}) instead of ${text} in WHERE`,
   );

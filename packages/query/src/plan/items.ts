@@ -1,10 +1,18 @@
 import { assert } from "@ringtide/common";
-import { type AggregateName, type Expression, entryOf, isAggregate, type SelectItem, seriesIn } from "@ringtide/sql";
-import { isHeldAggregate, withHeldSeries } from "../expressions/held.ts";
+import {
+  type AggregateName,
+  type Expression,
+  entryOf,
+  isAggregate,
+  isGroupKey,
+  type SelectItem,
+  seriesIn,
+} from "@ringtide/sql";
+import { isHeldAggregate } from "../expressions/held.ts";
 import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
 import { needsCoordinator } from "../functions/aggregates.ts";
 import { LENGTH_ITEM } from "../held-model.ts";
-import type { AggregateOfComputed, ComputedItem, ComputeStep } from "../model.ts";
+import type { AggregateOfComputed, ComputedItem, ComputeStep, GroupKey } from "../model.ts";
 import type { HeldPlanner } from "./held.ts";
 
 /** The stages that turn the columns that are read into the result columns of a SELECT. */
@@ -17,6 +25,7 @@ export interface Stages {
     readonly aggregates: readonly AggregateOfComputed[];
     /** The item of `compute` that determines window boundaries. */
     readonly decider: number | undefined;
+    readonly keys: readonly GroupKey[] | undefined;
   };
   /** The expressions to compute per result row. If omitted, the columns pass through unchanged. */
   readonly compute?: ComputeStep;
@@ -68,13 +77,13 @@ export class PlannedItems {
   stages(options: StageOptions): Stages {
     const { held, having, decider } = options;
     if (held === undefined) return stagesOf(this.#items, options);
-    const items = this.#items.map((item) => ({ ...item, expression: withHeldSeries(item.expression) }));
+    const items = this.#items.map((item) => ({ ...item, expression: held.rewrite(item.expression) }));
     return stagesOf(items, {
       ...options,
       isReadable: () => held.isOnReplicas,
       where: held.isOnReplicas ? undefined : held.where,
-      having: having && withHeldSeries(having),
-      decider: decider && withHeldSeries(decider),
+      having: having && held.rewrite(having),
+      decider: decider && held.rewrite(decider),
     });
   }
 }
@@ -97,9 +106,12 @@ function stagesOf(
   const inputs = new Distinct();
   const aggregates = operands.all.map((operand) => aggregateOf(operand, inputs, calledAs));
   const deciding = decider === undefined ? undefined : inputs.numberOf(decider);
+  // The intervals tell where an episode ends.
+  if (decider !== undefined && isGroupKey(decider)) inputs.numberOf(INTERVAL_LENGTH);
   const series = new Distinct();
   const ofInputs = inputs.all.map((input, at): ComputedItem => {
     if (input === INTERVAL_LENGTH) return { ...hidden(input), operands: [LENGTH_ITEM] };
+    if (isGroupKey(input)) return computedItem(hidden(input.inputs[0] as Expression), series, now);
     const isCondition = aggregates.some(({ name, inputs: [first] }) => name.endsWith("_if") && first === at);
     return {
       ...computedItem(hidden(input), series, now),
@@ -108,11 +120,23 @@ function stagesOf(
     };
   });
   const rows = whereTrue({ kind: "compute", items: ofInputs, needsValue: false }, where, series, now);
-  return { read: unnamed(series), ofRows: { compute: rows, aggregates, decider: deciding }, compute };
+  return {
+    read: unnamed(series),
+    ofRows: { compute: rows, aggregates, decider: deciding, keys: keysAmong(inputs) },
+    compute,
+  };
+}
+
+function keysAmong({ all }: Distinct): readonly GroupKey[] | undefined {
+  const keys = all.flatMap((input, item) =>
+    isGroupKey(input) ? [{ item, clause: input.typed, names: seriesIn(input).map(({ text }) => text) }] : [],
+  );
+  return keys.length === 0 ? undefined : keys;
 }
 
 function isReadAsItIs(expression: Expression, isReadable: (name: AggregateName) => boolean): boolean {
   if (expression.kind !== "call") return expression.kind === "series";
+  if (isGroupKey(expression)) return false;
   const { function: name, inputs } = expression;
   const hasReadableInputs = isHeldAggregate(expression) || inputs.every(({ kind }) => kind === "series");
   return isAggregate(name) && !needsCoordinator(name) && isReadable(name) && hasReadableInputs;
@@ -149,11 +173,15 @@ const INTERVAL_LENGTH: Expression = { kind: "series", path: { text: "", place: {
 function aggregateOf(operand: Expression, inputs: Distinct, calledAs: StageOptions["calledAs"]): AggregateOfComputed {
   assert(operand.kind === "call" && isAggregate(operand.function), "series are not mixed with aggregates");
   const { function: name, typed, parameters = new Map() } = operand;
+  // Unlike the argument of an aggregate, a key has a value in inserted rows, so the two must not share a column.
+  if (isGroupKey(operand))
+    return { name, called: "", role: "key", inputs: [inputs.numberOf(operand)], parameters, text: undefined };
   const [input] = operand.inputs;
   const all = entryOf(name).reads === "intervals" ? [...operand.inputs, INTERVAL_LENGTH] : operand.inputs;
   return {
     name,
     called: calledAs(name, typed),
+    role: typed === "__endTime" ? "end" : undefined,
     inputs: all.map((one) => inputs.numberOf(one)),
     parameters,
     shownParameters: operand.shownParameters,

@@ -7,14 +7,17 @@ import {
   entryOf,
   expressionsOf,
   type FunctionName,
+  hasValueGroups,
   isAggregate,
   isChoice,
+  isGroupKey,
   mapExpressions,
   type OrderItem,
   PATH_TAG,
   type SelectStatement,
 } from "@ringtide/sql";
 import { OWN_ANSWERS } from "../api.ts";
+import { needsOrderedRows } from "../functions/aggregates.ts";
 import type { Plan, ResultInput, ResultsMerge, Step } from "../model.ts";
 import { ALL_COLUMNS, EVERY_ROW, isSameName } from "../operators/results.ts";
 import { windowGrid } from "../operators/window-grid.ts";
@@ -136,7 +139,7 @@ export function rangeOfResult({ source: { range, windows } }: Plan): TimeRange {
 
 /** Throws if a query needs the times of its input. */
 export function checkWithoutTime(select: SelectStatement): void {
-  const calls = callsOf(select).filter(({ typed }) => typed !== "__key");
+  const calls = callsOf(select).filter((call) => !isGroupKey(call));
   const call = calls.find(({ function: name }) => NEEDS_TIME.has(name) || entryOf(name).kind === "choice");
   const expressions = [...expressionsOf(select), ...callsOf(select).flatMap(({ inputs }) => inputs)];
   const usesTime =
@@ -161,7 +164,8 @@ export function subqueryPlan(select: SelectStatement, input: ResultInput, contex
   if ((select.groupByRows !== undefined || perSeriesPart === "integral") && otherKeys.length > 0)
     throw semantic(`${perSeriesPart} needs the rows of each device by themselves: use ALIGN BY DEVICE in both queries`);
   const ordersAggregates =
-    hasWindows(select) || aggregatesOf(select).some((call) => call.typed !== "__key" && !UNORDERED.has(call.function));
+    (hasWindows(select) && !hasValueGroups(select)) ||
+    aggregatesOf(select).some((call) => !isGroupKey(call) && !UNORDERED.has(call.function));
   const items = select.items.map((item) =>
     isStar(item.expression) ? { ...item, expression: columnNamed(ALL_COLUMNS) } : item,
   );
@@ -221,7 +225,7 @@ export function outerPlan(
   const steps = plan.steps.flatMap((step) => adaptStep(step, keys, read.keys.length > keys.length, maxRows));
   const sortsEach = staysPartitioned && hasTime && select.orderBy !== undefined;
   if (!isAggregated && read.keys.length > keys.length && (sortsEach || limitsEach))
-    steps.push({ kind: "regroup", keys: keys.length });
+    steps.push({ kind: "regroup", keys: keys.length, sorts: true });
   if (sortsEach && select.descending) steps.push({ kind: "reverse", maxRows });
   if (offset > 0 || limit !== undefined)
     steps.push(
@@ -273,8 +277,10 @@ function adaptStep(
       const choosesRows = calls.some((call) => entryOf(call.function).kind === "choice");
       return [{ ...step, needsValue: step.needsValue && choosesRows, needsSelectedValue: false }];
     }
-    case "aggregate":
-      return regroups ? [{ kind: "regroup", keys: keys.length }, step] : [step];
+    case "aggregate": {
+      const sorts = step.keys === undefined || step.items.some(({ name }) => needsOrderedRows(name));
+      return regroups ? [{ kind: "regroup", keys: keys.length, sorts }, step] : [step];
+    }
     case "fill":
       return [{ ...step, windowSteps: undefined }];
     case "keyColumns":

@@ -1,5 +1,5 @@
 import { knows, RingtideError } from "@ringtide/common";
-import { calledName, type SelectStatement, seriesIn, singleTime } from "@ringtide/sql";
+import { calledName, hasValueGroups, type SelectStatement, seriesIn, singleTime } from "@ringtide/sql";
 import { MAX_TIME } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import { needsSeries } from "../expressions/nulls.ts";
@@ -72,7 +72,13 @@ function plainPlan(written: SelectStatement, cluster: QueryCluster, options: Que
     ofRows === undefined ? computed : [ofRows.compute, aggregateStep(ofRows, statement, source), ...computed];
   // Functions over several rows would restart outside the range, and give different values.
   const isRepeatable = held === undefined && !ofWindows.some(joinsWindows);
-  const result = { source, hasTime, isPlain: !aggregates, ofWindows: isRepeatable ? ofWindows : undefined };
+  const result = {
+    source,
+    hasTime,
+    isPlain: !aggregates,
+    repeatsTimes: hasValueGroups(statement),
+    ofWindows: isRepeatable ? ofWindows : undefined,
+  };
   // LIMIT cannot be pushed down if input rows may be dropped or reordered.
   const limitsOnCoordinator = compute !== undefined || needsAllRows(statement, clauses, result);
   const cutsBack = descending && held === undefined && canCutBackwards(statement, source);
@@ -183,11 +189,11 @@ function aggregatedRows(
 }
 
 function aggregateStep(
-  { compute, aggregates, decider }: OfRows,
+  { compute, aggregates, decider, keys }: OfRows,
   { groupByRows, groupByLevels: levels, descending }: SelectStatement,
   { windows }: Source,
 ): AggregateStep | AggregateLevelsStep {
-  const step = { kind: "aggregate", items: aggregates, decider, descending } as const;
+  const step = { kind: "aggregate", items: aggregates, decider, keys, descending } as const;
   if (levels === undefined) return { ...step, windows: groupByRows?.windows ?? windows };
   return { ...step, windows, levels, computed: compute.items.map(({ expression }) => expression) };
 }
@@ -213,8 +219,16 @@ function finished(rows: RowsPlan, steps: readonly Step[], answer: Omit<Plan["ans
   );
   const all: readonly Step[] = [...rows.steps, ...steps, ...(hides ? [{ kind: "hide" } as const] : [])];
   const timesOrdered = steps.every(({ kind }) => kind !== "sort");
+  const repeatsTimes = rows.steps.some(
+    (step) => step.kind === "aggregate" && step.keys !== undefined && step.decider === undefined,
+  );
   const partitionKey = rows.source.byDevice && timesOrdered ? "device" : undefined;
-  return { ...rows, steps: all.map(reversedForLimit), partitionKey, answer: { ...answer, timesOrdered } };
+  return {
+    ...rows,
+    steps: all.map(reversedForLimit),
+    partitionKey,
+    answer: { ...answer, timesOrdered: timesOrdered && !repeatsTimes },
+  };
 }
 
 /** Lets a `reverse` step that is directly followed by a limit buffer only the rows that the limit needs. */

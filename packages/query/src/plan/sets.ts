@@ -12,7 +12,7 @@ import {
 } from "@ringtide/sql";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
 import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
-import { needsAllPoints } from "../functions/aggregates.ts";
+import { needsAllPoints, needsOrderedRows } from "../functions/aggregates.ts";
 import type { ComputeStep, Plan, PlannedKey, ReplicaStep, RowsPlan, SetsOperation, Source, Step } from "../model.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
@@ -117,6 +117,7 @@ class SetPlanner {
         decider: undefined,
         descending: false,
         isSparse: true,
+        keys: ofRows.keys ?? (this.#holdsHere && !this.#needsOrderedRows ? [] : undefined),
       });
     }
     if (this.#held !== undefined) steps.push(...this.#held.secondsSteps(this.#times));
@@ -184,12 +185,19 @@ class SetPlanner {
     return this.#held?.isOnReplicas === false;
   }
 
+  /** False if the devices of a set can be aggregated one after the other, which needs no memory for their rows. */
+  get #needsOrderedRows(): boolean {
+    const { ofRows } = this.#stages;
+    if (ofRows === undefined || ofRows.aggregates.some(({ name }) => needsOrderedRows(name))) return true;
+    return ofRows.compute.items.some(({ expression }) => joinsRows(expression));
+  }
+
   #hold({ merge }: RowsPlan): void {
     if (this.#held === undefined) return;
     const { length } = this.#byTags.keys;
     this.#steps.push(...this.#held.holdSteps(this.#stages.read, this.#times));
     if (this.#holdsHere && (merge.by !== "subquery" || merge.keys.length > length))
-      this.#steps.push({ kind: "regroup", keys: length });
+      this.#steps.push({ kind: "regroup", keys: length, sorts: this.#needsOrderedRows });
   }
 
   #read(plans: readonly Plan[]): RowsPlan {
@@ -247,7 +255,7 @@ class SetPlanner {
     const hasOneRow = windows === undefined && pick === undefined;
     if (descending !== this.#descending && !hasOneRow) this.#steps.push({ kind: "reverse", maxRows });
     this.#descending = hasOneRow ? this.#statement.descending : descending;
-    if (windows !== undefined && emptyWindows !== "none") {
+    if (windows !== undefined && emptyWindows !== "none" && this.#stages.ofRows?.keys === undefined) {
       const startsAtFirstPoint = emptyWindows === "after the first point";
       this.#steps.push({ kind: "emptyWindows", windows, from: range.from, startsAtFirstPoint, descending, maxRows });
     }

@@ -4,6 +4,7 @@ import {
   expressionsOf,
   fixTime,
   isAggregate,
+  isGroupKey,
   isPlainTagQuery,
   type SelectItem,
   type SelectStatement,
@@ -179,7 +180,7 @@ function checkShifts(select: SelectStatement): void {
     refuse("with FILL at a single timestamp", "write time_shift(locf(x), 1w)");
   if (hasShift(select.where)) refuse("in WHERE", "select it in a subquery, and filter outside");
   if (select.groupByTags !== undefined) refuse("with GROUP BY TAGS", "use ALIGN BY TAGS");
-  if (select.groupByRows !== undefined || calls.some(({ typed }) => typed === "__key"))
+  if (select.groupByRows !== undefined || calls.some(isGroupKey))
     refuse("with groups that depend on values", "use GROUP BY time(), or lag");
   if (select.alignByTags !== undefined && aggregatesOf(select).length === 0)
     refuse("on the points of a tag set", "shift an aggregate, or use ALIGN BY DEVICE");

@@ -6,6 +6,7 @@ import type { ListStyle, WriteStyle } from "./dialect.ts";
 
 export const IOTDB_SYNTAX: Syntax = {
   ...OWN_SYNTAX,
+  groupsByValues: false,
   takesAnySetting: true,
   followsCalendar: false,
   allowsDay31: true,

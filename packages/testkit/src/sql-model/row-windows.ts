@@ -11,6 +11,7 @@ export interface PlainRow {
 
 /** Splits rows into windows, one row at a time. Shares nothing with the code under test. */
 export function cutRows<Row extends PlainRow>(rows: readonly Row[], windows: RowWindows): Row[][] {
+  if (windows.kind === "episode") throw new Error("episodes have their own model");
   const ignoresNull = windows.kind !== "session" && windows.ignoresNull;
   const seen = rows.filter(({ decider }) => decider !== null || !ignoresNull);
   const cut: Row[][] = [];
@@ -35,7 +36,12 @@ export function isKept(length: number, { comparison, rows }: Keep): boolean {
   return (comparison.startsWith("<") ? length < rows : length > rows) || (comparison.endsWith("=") && length === rows);
 }
 
-function belongs(windows: RowWindows, row: PlainRow, window: readonly PlainRow[], before: PlainRow): boolean {
+function belongs(
+  windows: Exclude<RowWindows, { kind: "episode" }>,
+  row: PlainRow,
+  window: readonly PlainRow[],
+  before: PlainRow,
+): boolean {
   const first = window[0]?.decider ?? null;
   switch (windows.kind) {
     case "variation":
