@@ -1,6 +1,7 @@
 import type { Place, SelectStatement } from "./ast.ts";
 import { callsIn, expressionsOf, mapExpressions, mapSeries } from "./expressions.ts";
 import { isAggregate } from "./functions.ts";
+import { isAggregated } from "./items.ts";
 import { refuse } from "./tokens.ts";
 
 /* The rules for statements that read the results of other queries. */
@@ -31,10 +32,15 @@ export function checkStorable(select: SelectStatement, place: Place): void {
   const calls = expressionsOf(select).flatMap(callsIn);
   if (calls.some((call) => call.function === "time_shift"))
     refuse(place, "INTO cannot be combined with time_shift: store the unshifted values, and shift them when reading");
+  const rowLags = calls.filter(
+    (call) => call.function === "lag" && call.parameters?.get("ignoreNull")?.toLowerCase() === "false",
+  );
+  if (rowLags.some((expression) => !isAggregated({ expression })))
+    refuse(place, "with INTO, lag of a series counts its points: remove 'ignoreNull'");
   if (select.alignByTags === undefined) return;
   if (select.orderBy?.some(({ expression }) => expression.kind !== "time"))
     refuse(place, "INTO with ALIGN BY TAGS takes only ORDER BY TIME: use HAVING to choose the rows");
-  if (calls.some((call) => call.function === "lag" && call.parameters?.get("ignoreNull")?.toLowerCase() === "false"))
+  if (rowLags.length > 0)
     refuse(place, "INTO with ALIGN BY TAGS omits empty windows, which lag must count: apply lag to the stored series");
 }
 

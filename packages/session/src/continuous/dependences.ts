@@ -18,6 +18,8 @@ export interface Dependence {
   readonly select: SelectStatement;
   /** How many earlier values of each column are needed. Only moving_average and lag need more than one. */
   readonly values: number;
+  /** True for `lag` of windows, which also has a value where its input has none. */
+  readonly countsRows?: boolean;
   /** Set only for FILL(previous), which needs the value even if the column has none in the run's rows. */
   readonly fill?: {
     /** How many ticks earlier the value may be. Undefined means unlimited. */
@@ -56,6 +58,7 @@ export function dependencesOf(
         ...(select.groupBy === undefined ? rowSources : []),
       ]),
       values: level.reduce((most, call) => Math.max(most, earlierValuesOf(call)), 1),
+      countsRows: select.groupBy !== undefined && level.some((call) => call.function === "lag"),
     }));
   const aggregates = calls.filter((call) => isAggregate(call.function));
   const conditions = having === undefined ? [] : [having];

@@ -142,7 +142,7 @@ export class LookBack {
 
   /** Reads the columns of a dependence. Their values are correct from `from` on, and needed from `start` on. */
   async #scan(
-    { select, values, fill }: Dependence,
+    { select, values, fill, countsRows }: Dependence,
     beginning: Beginning,
     from: bigint,
     start: bigint,
@@ -178,7 +178,8 @@ export class LookBack {
         parts.set(scope, [whole, partial]);
         countValues(column, whole, place, values);
         column.isPartial ||= firstValueTime(partial, place) !== undefined;
-        column.isNeeded ||= fill === undefined ? firstValueTime(needing, place) !== undefined : needing.rows > 0;
+        column.isNeeded ||=
+          fill === undefined && countsRows !== true ? firstValueTime(needing, place) !== undefined : needing.rows > 0;
       }
     });
     finishCurrent();
