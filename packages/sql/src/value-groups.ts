@@ -1,7 +1,7 @@
 /* Rewrites GROUP BY with values or episodes, DISTINCT, and the items `time` and `device`, into the other clauses. */
 
 import { quotedNode } from "@ringtide/common";
-import type { Expression, OrderItem, Place, SelectItem } from "./ast.ts";
+import type { Expression, OrderItem, Place, SelectItem, SelectStatement } from "./ast.ts";
 import { callOf, callsIn, isDevice, isTimeName, seriesIn } from "./expressions.ts";
 import { entryOf, type FunctionName, isAggregate, isChoice } from "./functions.ts";
 import { groupKey, isGroupKey, type KeyClause } from "./group-keys.ts";
@@ -18,20 +18,30 @@ const MAX_KEYS = 64;
 /** Leaves every statement of release 0.4.0 as it is, and sets `newerSyntax` for the others. */
 export function withGroupKeys(written: SelectParts): SelectParts {
   if (written.distinct !== undefined) return withDistinct(written, written.distinct);
-  if (written.clauses.length === 0) return written;
+  const { subquery } = written;
+  if (written.clauses.length === 0 && subquery === undefined) return written;
   const hasKeys = written.clauses.some(({ kind }) => kind === "groupByValue");
-  if (!hasKeys && !written.items.some(isAggregated)) return written;
+  const isPlain = !hasKeys && !written.items.some(isAggregated);
+  if (isPlain && subquery === undefined) return written;
   const clauses = written.clauses.map((clause) => resolveReferences(clause, written.items));
   const isSame = clauses.every((clause, at) => clause === written.clauses[at]);
-  const parts = withoutBuiltInColumns(isSame ? written : { ...written, clauses, newerSyntax: "column positions" });
-  return withKeys(parts, "GROUP BY");
+  const resolved = isSame ? written : { ...written, clauses, newerSyntax: "column positions" };
+  const hasTime = isPlain && subquery !== undefined ? hasTimeColumn(subquery) : hasWindows(clauses);
+  return withKeys(withoutBuiltInColumns(resolved, hasTime), "GROUP BY");
+}
+
+/** True if the rows of a subquery have a time, and no alias takes its name. */
+function hasTimeColumn({ items, groupBy, groupByClock, groupByRows, subquery }: SelectStatement): boolean {
+  if (items.some(({ alias }) => /^time(?:stamp)?$/i.test(alias ?? ""))) return false;
+  if (items.some(isAggregated)) return (groupBy ?? groupByClock ?? groupByRows) !== undefined;
+  return subquery === undefined || hasTimeColumn(subquery.select);
 }
 
 function withDistinct(written: SelectParts, place: Place): SelectParts {
   if (written.items.some(isAggregated) || written.clauses.some(({ kind }) => kind.startsWith("groupBy")))
     refuse(place, "SELECT DISTINCT cannot be combined with aggregates or GROUP BY: compute those in a subquery");
   const clauses = written.clauses.map((clause) => resolveReferences(clause, written.items));
-  const parts = withoutBuiltInColumns({ ...written, clauses });
+  const parts = withoutBuiltInColumns({ ...written, clauses }, false);
   const keys = parts.items.map(
     ({ expression }): Key => ({ kind: "groupByValue", expression, isEpisode: false, place }),
   );
@@ -60,7 +70,9 @@ function resolveReferences(clause: Clause, items: readonly SelectItem[]): Clause
     const keys = clause.items.map((key): OrderItem => {
       const expression = itemAtPosition(key, items)?.expression;
       if (expression === undefined) return key;
-      return { ...key, expression: isTimeName(expression) ? { kind: "time" } : expression };
+      // Windows end in the order in which they begin.
+      const isTime = isTimeName(expression) || nameOf(expression) === WINDOW_END;
+      return { ...key, expression: isTime ? { kind: "time" } : expression };
     });
     return keys.every((key, at) => key === clause.items[at]) ? clause : { ...clause, items: keys };
   }
@@ -81,11 +93,11 @@ function hasWindows(clauses: readonly Clause[]): boolean {
 }
 
 /** Removes the items that name the time, the device or a tag, if the result has such a column anyway. */
-function withoutBuiltInColumns(parts: SelectParts): SelectParts {
+function withoutBuiltInColumns(parts: SelectParts, hasTime: boolean): SelectParts {
   const { clauses } = parts;
   const isBuiltIn = (expression: Expression): boolean => {
     if (expression.kind !== "series") return false;
-    if (isTimeName(expression)) return hasWindows(clauses);
+    if (isTimeName(expression)) return hasTime;
     return clauses.some((clause) =>
       clause.kind === "groupByTags" || clause.kind === "alignByTags"
         ? clause.keys.includes(expression.path.text)
@@ -102,7 +114,10 @@ function withoutBuiltInColumns(parts: SelectParts): SelectParts {
   });
   const [first] = parts.items.flatMap(({ expression }) => seriesIn(expression));
   if (items.length === 0 && first !== undefined)
-    refuse(first.place, "SELECT needs a series: to list devices or tags, use SHOW DEVICES or SHOW TAG VALUES");
+    refuse(
+      first.place,
+      "SELECT needs a series besides time, device and tags: to list devices or tags, use SHOW DEVICES or SHOW TAG VALUES",
+    );
   return { ...parts, items, newerSyntax: "time, device or a tag beside aggregates" };
 }
 
@@ -119,7 +134,11 @@ function withKeys(parts: SelectParts, name: KeyClause): SelectParts {
 
   const hasTime = hasWindows(parts.clauses);
   const replace = (expression: Expression, aliases: readonly SelectItem[]): Expression => {
-    if (itemWithAlias(expression, aliases) !== undefined) return expression;
+    const named = itemWithAlias(expression, aliases);
+    // The ends of time windows are added after HAVING and ORDER BY.
+    if (episode === undefined && aliases.length > 0 && nameOf(named?.expression ?? expression) === WINDOW_END)
+      refuse(place, `with ${subject}, HAVING and ORDER BY cannot use ${WINDOW_END}: use time`);
+    if (named !== undefined) return expression;
     const key = findKey(expression, keys);
     if (key !== undefined) return groupKey(key.expression, name);
     if (expression.kind === "time" && !hasTime)

@@ -24,11 +24,15 @@ export function seriesOutside(expression: Expression): readonly PathText[] {
 /** Replaces the aliases in a condition with their expressions. */
 export function withoutAliases(condition: Expression, items: readonly SelectItem[]): Expression {
   const named = new Map(items.flatMap(({ alias, expression }) => (alias === undefined ? [] : [[alias, expression]])));
-  const replaced = (expression: Expression): Expression => {
-    if (expression.kind === "series") return named.get(expression.path.text) ?? expression;
-    return expression.kind === "call" && !isGroupKey(expression)
-      ? { ...expression, inputs: expression.inputs.map(replaced) }
-      : expression;
+  const replaced = (expression: Expression, isInAggregate = false): Expression => {
+    if (expression.kind === "series") {
+      const item = named.get(expression.path.text) ?? expression;
+      // After `round(s) AS s … GROUP BY s`, `avg(s)` still means the series.
+      return isInAggregate && isGroupKey(item) ? expression : item;
+    }
+    if (expression.kind !== "call" || isGroupKey(expression)) return expression;
+    const isInside = isInAggregate || isAggregate(expression.function);
+    return { ...expression, inputs: expression.inputs.map((input) => replaced(input, isInside)) };
   };
   return named.size === 0 || seriesIn(condition).length === 0 ? condition : replaced(condition);
 }

@@ -15,6 +15,7 @@ it.each([
   ["avg(s)", "GROUP BY a, LEVEL = 1", "group by device or TAGS(key)"],
   ["avg(s)", "GROUP BY a ORDER BY time", "have no time"],
   ["__endTime, avg(s)", "GROUP BY a", "needs GROUP BY time() or EPISODE"],
+  ["__endTime, avg(s)", "GROUP BY a, time(1h) ORDER BY __endTime", "use time"],
   ["rate(s)", "GROUP BY EPISODE(a)", "increase(s1) / duration(s1)"],
   ["integral(s)", "GROUP BY a", "time_weighted_avg(s1) * duration(s1)"],
   ["difference(avg(s))", "GROUP BY a, time(1h)", "does not support difference"],
