@@ -151,12 +151,12 @@ describe("WITH LOCAL TIME", () => {
 
 it("SELECT INTO stores episodes, and takes time and device in the select list", async () => {
   const at = await plant();
-  const range = "FROM root.a.* WHERE time >= 0 AND time < 5000";
+  const range = "FROM root.m.* WHERE time >= 0 AND time < 5000";
   await at.sql(
-    "INSERT INTO root.a.d(time, s) VALUES (0, 'run'), (1000, 'stop'), (3000, 'run')",
+    "INSERT INTO root.m.d(time, s) VALUES (0, 'run'), (1000, 'stop'), (3000, 'run')",
     `SELECT s, __endTime, duration(s) INTO root.b.::(s, e, d) ${range} GROUP BY device, EPISODE(s)`,
     `SELECT time, device, count(s) INTO root.c.::(n) ${range} GROUP BY time(5s), device`,
-    "SELECT time, s INTO root.e.d(s) FROM root.a.d",
+    "SELECT time, s INTO root.e.d(s) FROM root.m.d",
   );
   expect(await at.rows("SELECT s, e, d FROM root.b.d")).toEqual([
     "0 run 1000 1",

@@ -43,8 +43,8 @@ export const QUERY_MUTATIONS: readonly Mutation[] = [
   {
     name: "having-before-windows-are-complete",
     file: `${QUERY}/plan/items.ts`,
-    pattern: "const isFiltered = where !== undefined || having !== undefined;",
-    replacement: "const isFiltered = where !== undefined;",
+    pattern: "const computes = where !== undefined || having !== undefined",
+    replacement: "const computes = where !== undefined",
     what: "HAVING is ignored when aggregation is pushed down to replicas",
   },
   {
