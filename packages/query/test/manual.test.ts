@@ -26,7 +26,12 @@ function cluster(): TestCluster {
 
 function examplesOfFunctions(): readonly string[] {
   const page = readFileSync(join(DOCS, "functions.md"), "utf8");
-  return Array.from(page.matchAll(/ `([^`]+)` \|$/gm), ([, example]) => `SELECT ${example} FROM root.sg.d1`);
+  return Array.from(
+    page.matchAll(/ `([^`]+)` \|$/gm),
+    ([, example = ""]) =>
+      // A function of the time alone needs a series for its rows.
+      `SELECT ${example}${example.endsWith("time)") ? ", s" : ""} FROM root.sg.d1`,
+  );
 }
 
 function queriesIn(name: string): readonly string[] {
@@ -41,7 +46,7 @@ it("each function returns values for its example in the manual", async () => {
   for (const sql of examples) {
     const { rows } = await cluster().rows(sql);
     expect(
-      rows.some(({ values }) => values.some((value) => value !== null)),
+      rows.some(({ values }) => (values[0] ?? null) !== null),
       sql,
     ).toBe(true);
   }
