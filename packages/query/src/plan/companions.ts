@@ -4,7 +4,14 @@
  */
 
 import { hasWildcard } from "@ringtide/common";
-import { type Expression, expressionsOf, type SelectItem, type SelectStatement, seriesIn } from "@ringtide/sql";
+import {
+  type Expression,
+  expressionsOf,
+  isGroupKey,
+  type SelectItem,
+  type SelectStatement,
+  seriesIn,
+} from "@ringtide/sql";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import type { Source } from "../model.ts";
 
@@ -20,6 +27,7 @@ export function withCompanions(source: Source, statement: SelectStatement, read:
 
 function subjectsOf(expression: Expression): readonly string[] {
   if (expression.kind !== "call") return measurementsIn(expression);
+  if (isGroupKey(expression)) return [];
   return isHeldAggregate(expression) ? measurementsIn(expression).slice(0, 1) : expression.inputs.flatMap(subjectsOf);
 }
 
