@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { refusal } from "../support/backing-up.ts";
 import { caughtUp } from "../support/cluster.ts";
+import { expectDeviceTagsWork, expectNewerSqlRefused, expectNewerSqlWorks } from "./support/newer-sql.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
 import type { UpgradableNode } from "./support/upgradable-node.ts";
 
@@ -16,7 +17,7 @@ const FIELDS = Array.from({ length: 12 }, (_, at) => `f${at}`);
 const BY_HOST = "SELECT sum(*) FROM root.fleet.** GROUP BY TAGS(host)";
 const BY_LEVEL = "SELECT sum(abs(*)) FROM root.fleet.** GROUP BY LEVEL = 1";
 
-it("a text among numbers fails a query as before, and is skipped after the last upgrade", async () => {
+it("a text among numbers is skipped, and newer SQL is accepted, only after the last upgrade", async () => {
   const { nodes } = await releasedNodes("24583581");
   const [first, ...others] = nodes as [UpgradableNode, ...UpgradableNode[]];
   await Promise.all(
@@ -44,6 +45,8 @@ it("a text among numbers fails a query as before, and is skipped after the last 
   );
   expect((await rows(BY_LEVEL)).map(({ values }) => values)).toEqual([FIELDS.map(() => HOSTS)]);
   expect(await refusal(rows(BY_HOST))).toMatch(/^QUERY_TOO_LARGE/);
+  await expectNewerSqlRefused(session);
+  await expectDeviceTagsWork(session);
 
   for (const node of others) {
     await node.stop();
@@ -52,5 +55,6 @@ it("a text among numbers fails a query as before, and is skipped after the last 
   }
   await expect.poll(() => rows()).toHaveLength(DEVICES);
   expect(await rows(BY_HOST)).toHaveLength(HOSTS);
+  await expectNewerSqlWorks(session);
   await session.close();
 });
