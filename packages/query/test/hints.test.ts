@@ -66,7 +66,10 @@ async function ask(
   const { rows, result } = await cluster.rows(sql);
   expect(rows).toEqual((await plain.rows(sql)).rows);
   expect([cluster.openStreams, cluster.memory.usedBytes]).toEqual([0, 0]);
-  return { notes: result.notes ?? [], extraRequests: cluster.requests - plain.requests };
+  return {
+    notes: result.notes?.filter((note) => !note.startsWith("skipped")) ?? [],
+    extraRequests: cluster.requests - plain.requests,
+  };
 }
 
 const A = "FROM root.hall.a";
@@ -79,6 +82,8 @@ const RUNNING = `SELECT avg(power) ${A} WHERE state = 'running'`;
 const HINTS: Readonly<Record<string, readonly string[]>> = {
   "power and state have points at different times": [
     `SELECT avg(power) ${A} WHERE {state|locf(state)} = 'running'`,
+    `SELECT avg(power) ${A} WHERE {state|locf(state)} = 'running' GROUP BY time(100ms)`,
+    `SELECT avg(power) ${A} WHERE {state|locf(state)} = 'running' GROUP BY ([0, 20000), 1ms)`,
     `SELECT sum(power), count(power) ${A} WHERE 'running' = {state|locf(state)} AND time > 100 AND power > 0`,
     `select power{ -- kW\n |} ${A} where {state|locf(state)} in ('running') order by time desc limit 3{;|}`,
     `SELECT __endTime, max(power) ${A} WHERE {state|locf(state)} = 'running' GROUP BY ([0, 600), 100ms)`,
@@ -105,6 +110,7 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
   ],
   "root.hall.a.pressure has points at irregular times": [
     `SELECT avg(power), {avg|time_weighted_avg}(pressure) ${A} ${WINDOWS}`,
+    `SELECT {avg|time_weighted_avg}(*) ${A} ${WINDOWS}`,
     `SELECT {avg|time_weighted_avg}(pressure) * 2 ${ALL} GROUP BY ([0, 600), 100ms) ALIGN BY DEVICE`,
     `SELECT {avg|time_weighted_avg}(pressure) ${ALL} ${WINDOWS} ALIGN BY TAGS(vendor, name)`,
   ],

@@ -14,7 +14,7 @@ import { QueryRun } from "./reply.ts";
 const MAX_PREVIEW_BYTES = 128 * 1024;
 const MAX_PREVIEW_BATCHES = 256;
 /** The time limit for all probes of one query. */
-const MAX_PROBE_MS = 500;
+const MAX_PROBE_MS = 1000;
 const SAMPLE_ROWS = 256;
 const TIMED_OUT = new RingtideError("QUERY_CANCELLED", "the check for a hint took too long");
 

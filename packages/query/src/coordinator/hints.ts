@@ -196,15 +196,15 @@ function itemsWithValues(
 
 /** Suggests ALIGN BY DEVICE, `locf` or both, if the statement then has the values that it lacks now. */
 async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<number>): Promise<string | undefined> {
-  const { run, select, suspects, plan, preview, probes } = inspection;
+  const { run, select, suspects, preview, probes } = inspection;
   const { filters, operands, filtersAllDevices, heldNames } = suspects;
   const unsure = run.notes.length > 0 ? [] : namesOf(heldNames).filter((name) => !name.startsWith("root."));
   if (unsure.length > 0 && (await probes.noteUnknown(namesOf(select.from), unsure))) return undefined;
-  if (select.offset > 0 || (!preview.isComplete && operands.length === 0)) return undefined;
+  if (select.offset > 0) return undefined;
   const hasValues = (suggestion: Suggestion): Promise<boolean> =>
     probes.some(suggestion.select, (batch, columns) => itemsWithValues(inspection, empty, batch, columns).size > 0);
   const clause = filtersAllDevices ? "ALIGN BY DEVICE" : "";
-  const aligned = suggest(run, select, [], clause);
+  const aligned = preview.isComplete ? suggest(run, select, [], clause) : undefined;
   if (aligned !== undefined && (await hasValues(aligned)))
     return `WHERE must be true for all devices at the same time. To test each device separately, write: ${aligned.text}`;
   const held = suggest(run, select, [...filters, ...operands].map(withLocf), clause);
@@ -217,7 +217,7 @@ async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<numbe
   const sample = sampleOf(
     { ...select, alignByDevice: isPerDevice(held.select) },
     names.map(seriesNamed),
-    withinRange(undefined, coveredRange(plan.source)),
+    timeConditionOf(inspection),
   );
   const hasNulls = await probes.some(sample, ({ rows, columns }) =>
     columns.some((column) => presentRows(column, 0, rows).length < rows),
@@ -227,10 +227,10 @@ async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<numbe
 }
 
 async function hintOnMixedCounters(inspection: Inspection): Promise<string | undefined> {
-  const { run, select, plan, probes } = inspection;
+  const { run, select, probes } = inspection;
   const call = run.decreases?.changes.find((one) => one.decreases > 0 && one.call.inputs[0]?.kind === "series")?.call;
   if (call === undefined || select.alignByTags === undefined) return undefined;
-  const counts = sampleOf(select, [callOf("count", call.inputs)], withinRange(undefined, coveredRange(plan.source)));
+  const counts = sampleOf(select, [callOf("count", call.inputs)], timeConditionOf(inspection));
   const alignByTags = { keys: [...select.alignByTags.keys, PATH_TAG] };
   let previous: string | undefined;
   const sharesSet = (partition: string): boolean => {
@@ -310,7 +310,7 @@ async function hintOnFill(inspection: Inspection): Promise<string | undefined> {
 }
 
 async function hintOnMean(inspection: Inspection): Promise<string | undefined> {
-  const { run, select, suspects, plan, probes } = inspection;
+  const { run, select, suspects, probes } = inspection;
   for (const { scope, name } of seriesWithNulls(inspection, (_, rows) => hasUnevenGaps(rows))) {
     const calls = suspects.means.filter((call) =>
       [name, "*"].includes(splitLastNode(seriesIn(call)[0]?.text ?? "").name),
@@ -324,17 +324,14 @@ async function hintOnMean(inspection: Inspection): Promise<string | undefined> {
     const times: bigint[] = [];
     const values: number[] = [];
     let device: string | undefined;
-    await probes.some(
-      sampleOf(scope, [seriesNamed(name)], withinRange(undefined, coveredRange(plan.source))),
-      (batch) => {
-        device ??= batch.partitions[0];
-        for (let row = 0; batch.partitions[0] === device && row < (batch.ends[0] as number); row++) {
-          times.push(timeAt(batch.times, row));
-          values.push(Number(valueAt(columnAt(batch, 0), row)));
-        }
-        return batch.partitions.at(-1) !== device;
-      },
-    );
+    await probes.some(sampleOf(scope, [seriesNamed(name)], timeConditionOf(inspection)), (batch) => {
+      device ??= batch.partitions[0];
+      for (let row = 0; batch.partitions[0] === device && row < (batch.ends[0] as number); row++) {
+        times.push(timeAt(batch.times, row));
+        values.push(Number(valueAt(columnAt(batch, 0), row)));
+      }
+      return batch.partitions.at(-1) !== device;
+    });
     if (needsWeights(times, values))
       return `${device}.${name} has points at irregular times, and avg gives each the same weight. If a value holds until the next one, write: ${suggestion.text}`;
   }
@@ -345,7 +342,7 @@ async function hintOnMean(inspection: Inspection): Promise<string | undefined> {
 function hasUnevenGaps(rows: readonly number[]): boolean {
   const gaps = rows.slice(1).map((row, at) => row - (rows[at] as number));
   const longest = Math.max(...gaps);
-  return longest > 1 && (gaps.length < 4 || longest - Math.min(...gaps) > 1);
+  return longest > 1 && (gaps.filter((gap) => gap > 1).length < 4 || longest - Math.min(...gaps) > 1);
 }
 
 /** True if the points are irregular, not just interrupted, and their values differ enough for weights to matter. */
@@ -411,6 +408,11 @@ function seriesOf(
     condition = condition === undefined ? test : callOf("and", [condition, test]);
   }
   return { name, scope: { from, alignByDevice: true, ...(condition && { tagCondition: condition }) } };
+}
+
+function timeConditionOf({ select, plan: { source } }: Inspection): Expression {
+  // If no row passes WHERE, GROUP BY time() may have only a placeholder window.
+  return withinRange(undefined, select.groupBy === undefined ? source.range : coveredRange(source));
 }
 
 function presentRows(column: Column, from: number, to: number): readonly number[] {
