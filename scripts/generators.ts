@@ -55,6 +55,10 @@ export const GENERATE: Script<Generator> = {
       ]),
       description: "the tables of privileges in docs/users.md and docs/sync.md; starts nodes",
     },
+    recipes: {
+      ...byTests(["test/e2e/sql/recipes.test.ts"]),
+      description: "the results in docs/recipes.md; starts nodes",
+    },
     openapi: {
       ...byTests(["packages/server/test/sql-route-openapi.test.ts"]),
       description: "docs/openapi.json",

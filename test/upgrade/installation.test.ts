@@ -173,6 +173,7 @@ describe("the installed command", () => {
       "nodetool",
       "local",
       "quickstart",
+      "demo-plant",
       "set-root-password",
       "setup",
       "sync",

@@ -1,4 +1,5 @@
 export { parseAddress as addressOf } from "@ringtide/client";
+export { MACHINES, simulate } from "./demo-plant/plant.ts";
 export { addNode, removeNode } from "./local-cluster/elastic.ts";
 export {
   commandOf,

@@ -50,10 +50,10 @@ async function install(machine: Machine): Promise<void> {
 
 async function createDatabases(machine: Machine): Promise<void> {
   const [shell = ""] = page.blocks("Create databases and users");
-  const statements = ["Create databases and users", "Keep hourly means forever"].flatMap((h) => page.blocks(h, "sql"));
+  const statements = ["Create databases and users", "Downsample (optional)"].flatMap((h) => page.blocks(h, "sql"));
   const { out } = await machine.type(shell, ROOT_PASSWORD, `${statements.join("")}exit`, "");
   check("statements that succeeded", out.match(/^ok, /gm)?.length, statements.join("").match(/;$/gm)?.length);
-  shows("a week for raw rows", await sql(ROOT, "SHOW ALL TTL"), /root\.mqtt,604800000/);
+  check("raw rows expire", /root\.mqtt,\d/.test(await sql(ROOT, "SHOW ALL TTL")), false);
 }
 
 async function sendValues(machine: Machine): Promise<void> {
@@ -69,7 +69,7 @@ async function sendValues(machine: Machine): Promise<void> {
 
 /** The test cannot wait for the full hour, so it runs the page's queries with seconds for hours. */
 async function checkMeans(): Promise<void> {
-  const queries = page.blocks("Keep hourly means forever", "sql").join("").split(";");
+  const queries = page.blocks("Downsample (optional)", "sql").join("").split(";");
   const fast = queries.filter((text) => text.includes("BEGIN")).map((text) => text.replace(/\b(\d)h\b/g, "$1s"));
   for (const text of fast) await sql(ROOT, text.replace("_hourly", "_fast"));
   const means = () => asViewer("SELECT temperature FROM root.mqtt/hourly.hall1.oven");
@@ -78,7 +78,7 @@ async function checkMeans(): Promise<void> {
     await letTimePass(500);
     return (await means()).includes("181.5");
   });
-  for (const name of ["mqtt", "telegraf"]) await sql(ROOT, `DROP CONTINUOUS QUERY ${name}_fast`);
+  await sql(ROOT, "DROP CONTINUOUS QUERY mqtt_fast");
   const [raw = "", hourly = ""] = await askAsGrafana(page);
   shows("Grafana's first panel", raw, /"device":"root\.mqtt\.hall1\.oven".*181\.5/);
   shows("Grafana's second panel", hourly, /"device":"root\.mqtt\/hourly\.hall1\.oven".*?181\.5/);

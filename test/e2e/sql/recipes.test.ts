@@ -1,0 +1,69 @@
+import { readFileSync } from "node:fs";
+import { connect, type Session } from "@ringtide/client";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { NO_TIMEOUTS, rpcAddresses } from "../../support/cluster.ts";
+import { formatted, readRecipes, type Table, writeResult } from "../../support/recipes.ts";
+import { runScript } from "../../support/scripts.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
+
+const ZONE = "Europe/Berlin";
+
+let session: Session;
+let flags: readonly string[];
+
+beforeAll(async () => {
+  const addresses = rpcAddresses(await sharedCluster());
+  flags = ["-h", addresses.join()];
+  session = await connect({ addresses, zone: ZONE, ...NO_TIMEOUTS });
+  expect(await runScript("demo-plant.sh", flags)).toMatchObject({ code: 0, err: "" });
+});
+afterAll(() => session.close());
+
+const pageOf = (name: string): string => readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), "utf8");
+const localTime = (ms: unknown): string => new Date(Number(ms)).toLocaleString("sv-SE", { timeZone: ZONE });
+
+async function tableOf(sql: string): Promise<Table> {
+  const result = await session.execute(sql);
+  const rows = (await result.toArray()).map(({ time, values }) => [
+    localTime(time),
+    ...values.map((value, at) => {
+      if (result.columns[at]?.type === "TIMESTAMP") return localTime(value);
+      return value === null || typeof value === "string" ? value : Number(value);
+    }),
+  ]);
+  expect(result.notes).toEqual([]);
+  return [["Time", ...result.columns.map(({ name }) => name)], ...rows].map((row) => row.slice(result.hasTime ? 0 : 1));
+}
+
+it.each(readRecipes())("$question", async (recipe) => {
+  const table = await tableOf(recipe.sql);
+  if (process.env["UPDATE_GENERATED"] === "1") writeResult(recipe, table);
+  else expect(formatted(table, recipe.table)).toEqual(recipe.table);
+});
+
+it("the demo plant is not loaded into an existing database", async () => {
+  const err = expect.stringContaining("root.demo already exists, so nothing was loaded");
+  expect(await runScript("demo-plant.sh", flags)).toMatchObject({ code: 1, err });
+});
+
+// This hint needs no further request, so it does not depend on the speed of the machine.
+it("a client gets a hint with a statement that it can run", async () => {
+  const result = await session.execute("SELECT sum(non_negative_difference(kwh)) AS e FROM root.demo.press1");
+  await result.toArray();
+  const [reason, meant = ""] = result.notes.join().split(", write: ");
+  expect(reason).toMatch(/^hint: root.demo.press1.kwh falls from/);
+  expect(await tableOf(meant)).toEqual(await tableOf("SELECT increase(kwh) AS e FROM root.demo.press1"));
+});
+
+it("the hourly values of the plant guide combine to those of the raw rows", async () => {
+  const [, select = ""] = /^BEGIN$(.*?)^END;/ms.exec(pageOf("plant")) ?? [];
+  const day = "WHERE time >= 2025-03-25 AND time < 2025-03-26";
+  await (
+    await session.execute(select.replaceAll("root.mqtt", "root.demo").replace("GROUP BY", `${day} GROUP BY`))
+  ).toArray();
+  const [, ...hourly] = await tableOf(
+    "SELECT avg(temperature), avg(pressure), sum(kwh), sum(running_seconds) FROM root.demo/hourly.press1",
+  );
+  const [, ...raw] = await tableOf(`${select.split("INTO")[0]} FROM root.demo.press1 ${day}`);
+  expect(hourly.flat()).toEqual(raw.flat().map((value) => expect.closeTo(Number(value), 6)));
+});
