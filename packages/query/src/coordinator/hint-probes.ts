@@ -1,6 +1,6 @@
 /* What hints are built from: the first rows of a result, further queries, and edits of the statement's text. */
 import { abortWith, RingtideError } from "@ringtide/common";
-import { type Expression, oneLine, type Place, parse, type SelectStatement } from "@ringtide/sql";
+import { type Expression, isTimeName, oneLine, type Place, parse, type SelectStatement } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { RowColumn, Rows } from "../model.ts";
@@ -175,10 +175,20 @@ export function suggest(
   }
   try {
     const text = `${oneLine(edited + sql.slice(end)).replace(/ ?;$/, "")} ${clause}`.trim();
-    const select = parse(text, { precision, zone });
+    const parsed = parse(text, { precision, zone });
+    if (parsed.kind !== "select") return undefined;
+    // The original may be a second attempt, in which the `time` of `SELECT time, x` is no longer a series.
+    const items = parsed.items.flatMap((item) =>
+      isTimeName(item.expression)
+        ? original.items.filter(
+            ({ alias, expression }) => alias === item.alias && (alias !== undefined || isTimeName(expression)),
+          )
+        : [item],
+    );
+    const select = { ...parsed, items };
     // Privileges were checked only for the paths of the original.
     const allowed = new Set(readPaths(original));
-    if (select.kind !== "select" || !readPaths(select).every((path) => allowed.has(path))) return undefined;
+    if (!readPaths(select).every((path) => allowed.has(path))) return undefined;
     return { text, select: { ...select, ...(original.skipped && { skipped: original.skipped }) } };
   } catch (error) {
     if (error instanceof RingtideError) return undefined;

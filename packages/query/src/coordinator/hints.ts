@@ -10,6 +10,8 @@ import {
   type Expression,
   expressionsOf,
   isAggregate,
+  isGroupKey,
+  isTimeName,
   PATH_TAG,
   type PathText,
   type SelectStatement,
@@ -26,7 +28,7 @@ import {
   typeName,
   valueAt,
 } from "@ringtide/tsfile";
-import { splitLastNode } from "../expressions/held.ts";
+import { isHeldAggregate, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { joinsRows, operandsIn } from "../expressions/operands.ts";
 import { type Plan, type RowColumn, type Rows, type RowsPlan, WHOLE } from "../model.ts";
 import { partitioned, startOf } from "../partitions.ts";
@@ -109,17 +111,23 @@ const NO_SUSPECTS: Suspects = {
 
 function suspectsOf(select: SelectStatement): Suspects | undefined {
   const { from, fill, groupBy, groupByClock } = select;
-  const items = select.items.map(({ expression }) => expression);
+  const items = valueItemsOf(select);
   const tested = measurementsIn(select.where);
   const hasWindows = (groupBy ?? groupByClock) !== undefined;
   const operands = items.flatMap(combinedSeries);
   const filtersAllDevices =
     tested.length > 0 && !isPerDevice(select) && (from.length > 1 || hasWildcard(from[0]?.text ?? ""));
+  const filters = measurementsIn(select.where && withHeldSeries(select.where)).filter(
+    ({ text, holding }) => holding === undefined && text !== measurementsIn(items[0])[0]?.text,
+  );
   if (usesHeldValues(select)) {
+    // With such an aggregate, the series of WHERE hold without `locf`.
+    const holdsAll = items.flatMap(callsIn).some(isHeldAggregate);
     const heldNames = [...tested, ...operands];
-    return heldNames.length === 0 ? undefined : { ...NO_SUSPECTS, filtersAllDevices, heldNames };
+    return heldNames.length === 0
+      ? undefined
+      : { ...NO_SUSPECTS, filters: holdsAll ? [] : filters, filtersAllDevices, heldNames };
   }
-  const filters = tested.filter(({ text }) => text !== items.flatMap(measurementsIn)[0]?.text);
   const hasCounters = items.some((item) => counterCallsIn(item).length > 0);
   // With a filter, an empty window does not show that points are missing.
   const means = hasWindows && tested.length === 0 ? expressionsOf(select).flatMap(callsIn).filter(isMean) : [];
@@ -127,6 +135,10 @@ function suspectsOf(select: SelectStatement): Suspects | undefined {
   if (filters.length + operands.length + means.length === 0 && !filtersAllDevices && !hasCounters && !fillsPrevious)
     return undefined;
   return { filters, operands, filtersAllDevices, hasCounters, means, fillsPrevious, heldNames: [] };
+}
+
+function valueItemsOf({ items }: SelectStatement): readonly Expression[] {
+  return items.map(({ expression }) => expression).filter((item) => !isTimeName(item) && !isGroupKey(item));
 }
 
 function measurementsIn(expression: Expression | undefined): readonly PathText[] {
@@ -211,7 +223,7 @@ async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<numbe
   if (held === undefined) return undefined;
   // The suggestion may read the whole range, so a sample first rules out series that are written together.
   const names = namesOf([
-    ...(operands.length > 0 ? operands : select.items.flatMap(({ expression }) => measurementsIn(expression))),
+    ...(operands.length > 0 ? operands : valueItemsOf(select).flatMap(measurementsIn)),
     ...filters,
   ]);
   const sample = sampleOf(
@@ -295,7 +307,7 @@ async function hintOnFill(inspection: Inspection): Promise<string | undefined> {
       withinRange(undefined, { from: from - 1n, to: from - 1n }),
     );
     if (!(await probes.some(earlier, ({ rows }) => rows > 0))) continue;
-    const operands = select.items.flatMap(({ expression }) => operandsIn(expression));
+    const operands = valueItemsOf(select).flatMap(operandsIn);
     const edits = operands.every(({ kind }) => kind === "series")
       ? operands.flatMap(measurementsIn).map(withLocf)
       : suspects.means.flatMap((call) => replaced(call, "time_weighted_avg"));
