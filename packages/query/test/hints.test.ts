@@ -84,6 +84,7 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
     `SELECT avg(power) ${A} WHERE {state|locf(state)} = 'running'`,
     `SELECT avg(power) ${A} WHERE {state|locf(state)} = 'running' GROUP BY time(100ms)`,
     `SELECT avg(power) ${A} WHERE {state|locf(state)} = 'running' GROUP BY ([0, 20000), 1ms)`,
+    `SELECT time AS t, power ${A} WHERE {state|locf(state)} = 'running'`,
     `SELECT time, power ${A} WHERE {state|locf(state)} = 'running' AND hour(time) = 0`,
     `SELECT device, avg(power) ${ALL} WHERE {state|locf(state)} = 'running' GROUP BY device`,
     `SELECT amps, avg(power) ${A} WHERE {state|locf(state)} = 'running' GROUP BY amps`,
@@ -118,7 +119,6 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
     `SELECT {avg|time_weighted_avg}(pressure) ${ALL} ${WINDOWS} ALIGN BY TAGS(vendor, name)`,
   ],
   "WHERE must be true for all devices": [
-    `SELECT time AS t, temperature ${A}, root.hall.b WHERE temperature > 95{| ALIGN BY DEVICE}`,
     `SELECT temperature ${ALL} WHERE temperature > 95{| ALIGN BY DEVICE}`,
     `SELECT count(temperature) ${A}, root.hall.b WHERE temperature > 95{ ; -- hot| ALIGN BY DEVICE}`,
     `SELECT avg(power) ${ALL} WHERE locf(state) = 'running'{| ALIGN BY DEVICE}`,
