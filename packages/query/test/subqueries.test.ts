@@ -118,6 +118,8 @@ const QUERIES = [
   "avg(v) AS v FROM # WHERE time < 40 GROUP BY time(5ms) FILL(previous)",
   "max(v) AS v FROM # GROUP BY ([0, 200), 50ms, 20ms) HAVING v > 50 ORDER BY TIME DESC",
   "count(v) AS v FROM # GROUP BY VARIATION(v, 25)",
+  "duration(v) AS d FROM # GROUP BY EPISODE(v > 50)",
+  "v % 20 AS r, count(v) FROM # GROUP BY r, time(50ms)",
 ];
 
 it.each(QUERIES)("gives the same rows over series and over a subquery of their points: %s", async (query) => {

@@ -16,9 +16,10 @@ import {
   PATH_TAG,
   type SelectStatement,
 } from "@ringtide/sql";
+import { MIN_TIME } from "@ringtide/tsfile";
 import { OWN_ANSWERS } from "../api.ts";
 import { needsOrderedRows } from "../functions/aggregates.ts";
-import type { Plan, ResultInput, ResultsMerge, Step } from "../model.ts";
+import type { AggregateStep, Plan, ResultInput, ResultsMerge, Step } from "../model.ts";
 import { ALL_COLUMNS, EVERY_ROW, isSameName } from "../operators/results.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
@@ -163,8 +164,9 @@ export function subqueryPlan(select: SelectStatement, input: ResultInput, contex
   const otherKeys = missingKeys(seriesKeys, keys);
   if ((select.groupByRows !== undefined || perSeriesPart === "integral") && otherKeys.length > 0)
     throw semantic(`${perSeriesPart} needs the rows of each device by themselves: use ALIGN BY DEVICE in both queries`);
+  const joinsSeries = missingKeys(seriesKeysOf(input.statement) ?? [], keys).length > 0;
   const ordersAggregates =
-    (hasWindows(select) && !hasValueGroups(select)) ||
+    (hasWindows(select) && !hasValueGroups(select) && !joinsSeries) ||
     aggregatesOf(select).some((call) => !isGroupKey(call) && !UNORDERED.has(call.function));
   const items = select.items.map((item) =>
     isStar(item.expression) ? { ...item, expression: columnNamed(ALL_COLUMNS) } : item,
@@ -222,7 +224,9 @@ export function outerPlan(
   const answers = { ...(options.answers ?? OWN_ANSWERS), fillsFromOutside: "never" } as const;
   const plan = planOf(statement, cluster, { ...options, answers, computesHere: true });
   const maxRows = limit === undefined ? undefined : offset + limit;
-  const steps = plan.steps.flatMap((step) => adaptStep(step, keys, read.keys.length > keys.length, maxRows));
+  const steps = plan.steps.flatMap((step) =>
+    step.kind === "aggregate" ? aggregateSteps(step, keys.length, read) : adaptStep(step, keys, maxRows),
+  );
   const sortsEach = staysPartitioned && hasTime && select.orderBy !== undefined;
   if (!isAggregated && read.keys.length > keys.length && (sortsEach || limitsEach))
     steps.push({ kind: "regroup", keys: keys.length, sorts: true });
@@ -260,13 +264,31 @@ function orderOf({ orderBy = [], groupByTags }: SelectStatement, hasTime: boolea
   ];
 }
 
-/** With `regroups`, the input has finer partitions than those of `keys`. */
-function adaptStep(
-  step: Step,
-  keys: readonly string[],
-  regroups: boolean,
-  maxRows: number | undefined,
+/** Aggregates the series of a partition one after the other if possible, which needs no memory for their rows. */
+function aggregateSteps(
+  step: AggregateStep,
+  keys: number,
+  read: Pick<ResultsMerge, "keys" | "needsTimeOrder">,
 ): readonly Step[] {
+  const { items, windows } = step;
+  const regroups = read.keys.length > keys;
+  const sorts = items.some(({ name }) =>
+    step.keys === undefined ? !UNORDERED.has(name) && entryOf(name).reads === undefined : needsOrderedRows(name),
+  );
+  const regroup: Step[] = regroups ? [{ kind: "regroup", keys, sorts }] : [];
+  const isOrdered = regroups ? sorts : read.needsTimeOrder;
+  if (isOrdered || step.keys !== undefined || (windows?.kind !== "regular" && windows?.kind !== "listed"))
+    return [...regroup, step];
+  // Groups of values accept rows in any order, but omit empty windows.
+  return [
+    ...regroup,
+    { ...step, keys: [] },
+    { kind: "emptyWindows", windows, from: MIN_TIME, startsAtFirstPoint: false, descending: false, maxRows: undefined },
+    { kind: "zeroCounts" },
+  ];
+}
+
+function adaptStep(step: Step, keys: readonly string[], maxRows: number | undefined): readonly Step[] {
   switch (step.kind) {
     case "notes":
     case "measurements":
@@ -276,10 +298,6 @@ function adaptStep(
       const calls = step.items.flatMap(({ expression }) => callsIn(expression));
       const choosesRows = calls.some((call) => entryOf(call.function).kind === "choice");
       return [{ ...step, needsValue: step.needsValue && choosesRows, needsSelectedValue: false }];
-    }
-    case "aggregate": {
-      const sorts = step.keys === undefined || step.items.some(({ name }) => needsOrderedRows(name));
-      return regroups ? [{ kind: "regroup", keys: keys.length, sorts }, step] : [step];
     }
     case "fill":
       return [{ ...step, windowSteps: undefined }];
