@@ -31,7 +31,7 @@ type Case = readonly [name: FunctionName, type: TypeName, position: Position, di
 
 /** Describes what is wrong with the result, or returns undefined if it is correct. */
 async function faultOf([name, type, position, dialect]: Case): Promise<string | undefined> {
-  const { sql, question, hasTags } = placedCall(name, type, position);
+  const { sql, question, hasTags } = placedCall(name, type, position, dialect === "ringtide");
   const ask = async (): Promise<Answer> => {
     const { names, rows, result } = await cluster.rows(sql, "UTC", dialect);
     const shown = <T>(list: readonly T[]) => list.slice(hasTags ? 1 : 0);

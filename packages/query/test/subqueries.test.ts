@@ -41,6 +41,7 @@ it.each([
   ["SELECT avg(time_shift(v, 1s)) FROM root.a.d1", "write time_shift(avg(x), 1w)"],
   ["SELECT lag(v, 'ignoreNull'='false') INTO root.b.d(v) FROM root.a.d1", "counts its points"],
   ["SELECT lag(sum(v)) INTO root.b.d(v) FROM root.a.* GROUP BY time(1s) ALIGN BY TAGS(k)", "omits empty windows"],
+  ["SELECT locf(last(v)) FROM root.a.* GROUP BY TAGS(k)", "use FILL(previous)"],
   ["SELECT time_shift(v, 5) FROM root.a.d1", "a positive duration"],
   ["SELECT v FROM root.a.d1 WHERE v > time_shift(v, 1s)", "filter outside"],
   ["SELECT time_shift(v, 1s) INTO root.b.d(v) FROM root.a.d1", "store the unshifted values"],

@@ -15,6 +15,7 @@ import {
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { QueryOptions } from "../api.ts";
+import { withHeldSeries } from "../expressions/held.ts";
 import type { Plan, ResultInput } from "../model.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { firstWhere, windowGrid } from "../operators/window-grid.ts";
@@ -63,6 +64,8 @@ export class SplitQuery {
 
   constructor(written: SelectStatement, options: QueryOptions) {
     if (expressionsOf(written).some(hasShift)) checkShifts(written);
+    // Rejects locf of an aggregate, which as an operand would be split again without end.
+    for (const expression of expressionsOf(written)) withHeldSeries(expression);
     const select = withoutWindowEnds(written);
     const { groupByClock: _, items, having, orderBy, withoutNull, ...rest } = select;
     this.#select = select;

@@ -1,6 +1,7 @@
 import { hasCode } from "@ringtide/common";
 import {
   CALLED,
+  callsIn,
   type Expression,
   entryOf,
   type FunctionName,
@@ -221,7 +222,13 @@ export interface PlacedCall {
   readonly hasTags: boolean;
 }
 
-export function placedCall(name: FunctionName, type: TypeName, { place, nesting }: Position): PlacedCall {
+/** `isOwnDialect` allows what only Ringtide's SQL has. */
+export function placedCall(
+  name: FunctionName,
+  type: TypeName,
+  { place, nesting }: Position,
+  isOwnDialect = false,
+): PlacedCall {
   const value = nesting(name, type);
   const result = typeOfText(value);
   const isNumber = result !== undefined && entryOf("sum").takes[0]?.types.includes(result) === true;
@@ -240,7 +247,7 @@ export function placedCall(name: FunctionName, type: TypeName, { place, nesting 
     clausesText(clauses),
   ].join(" ");
   const hasTags = groupBy?.includes(BY_TAGS) === true;
-  if (result === undefined || !isAllowed(pieces, expressionOf(value), place))
+  if (result === undefined || !isAllowed(pieces, expressionOf(value), place, isOwnDialect))
     return { sql, question: undefined, hasTags };
   const expressions = items.map(expressionOf);
   const grouping = `GROUP BY ${groupBy?.replace(BY_TAGS, "LEVEL = 0")}`;
@@ -259,13 +266,28 @@ export function placedCall(name: FunctionName, type: TypeName, { place, nesting 
 }
 
 /** Implements the manual's rules for where functions are allowed. */
-function isAllowed({ items, where, groupBy = "" }: Pieces, value: Expression, place: Place): boolean {
+function isAllowed(
+  { items, where, groupBy = "" }: Pieces,
+  value: Expression,
+  place: Place,
+  isOwnDialect: boolean,
+): boolean {
   const names = functionsIn(value);
   if (Object.values(IN_ROWS).includes(place)) {
     const isFilter = where !== undefined && functionsIn(expressionOf(where)).some(isChoice);
     // Alone in SELECT, an aggregate gives one row.
     const takesAggregates = place === IN_ROWS["SELECT"] || place === IN_ROWS["SELECT by device"];
     return !isFilter && (takesAggregates || !names.some(isAggregate));
+  }
+  if (groupBy.includes(BY_TAGS) && isOwnDialect) {
+    const aggregates = callsIn(value).filter((call) => isAggregate(call.function));
+    return (
+      aggregates.length > 0 &&
+      aggregates.every(
+        (call) =>
+          !/^(?:count_if|count_time|m.._by)$/.test(call.function) && call.inputs.every(({ kind }) => kind === "series"),
+      )
+    );
   }
   if (groupBy.includes(BY_TAGS))
     return (
