@@ -62,7 +62,7 @@ async function* scanSome(
     textBytes += bytes;
     budget.reserve(bytes);
   };
-  const ofShapes = new Map<Shape | undefined, HeldDevices | HeldSums>();
+  const ofShapes = new Map<Shape | undefined, HeldExpressions | HeldSums>();
   const slots = new Uint32Array(end - first);
   for (const [shape, devices] of Map.groupBy(rowNumbers(first, end), (device) => shapes[device] as Shape)) {
     for (let slot = 0; slot < devices.length; slot++) slots[(devices[slot] as number) - first] = slot;
@@ -70,7 +70,7 @@ async function* scanSome(
     ofShapes.set(
       shape,
       plain === undefined
-        ? new HeldDevices(context, shape, devices, timeline, charge)
+        ? new HeldExpressions(context, shape, devices, timeline, charge)
         : new HeldSums(plain, devices, timeline),
     );
   }
@@ -92,8 +92,8 @@ async function* scanSome(
   budget.release(textBytes);
 }
 
-/** The devices of one shape. */
-class HeldDevices {
+/** Computes the filter and the arguments row by row, for the devices of one shape. */
+class HeldExpressions {
   readonly #rows: HeldRows;
   readonly #deviceOfSlot: readonly number[];
   readonly #filter: ComputedMask | undefined;
