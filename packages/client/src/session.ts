@@ -177,6 +177,7 @@ export class Session {
       encoderVersion: NEWEST_ENCODER_VERSION,
       knowsLaterTypes: true,
       takesDeviceRuns: true,
+      takesHints: true,
       ...last.request,
     });
     const late = new AbortController();

@@ -266,9 +266,8 @@ export class Queries {
     now: bigint,
     watch: QueryWatch,
   ): Promise<StatementResult> {
-    const { takesPoints = false, mixesDevices = false, takesSets = false } = request;
-    // Front ends that take sets have another language, in which hints would not be valid.
-    const forms = { takesPoints, mixesDevices, takesSets, sql: takesSets ? undefined : request.sql };
+    const { takesPoints = false, mixesDevices = false, takesSets = false, takesHints = false } = request;
+    const forms = { takesPoints, mixesDevices, takesSets, sql: takesHints ? request.sql : undefined };
     return this.#begin({ session, statement, request, now, watch }, async ({ open, places, turns }) => {
       const rows = await open(statement, forms);
       const { served, fallback } = places;

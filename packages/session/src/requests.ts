@@ -43,6 +43,8 @@ export interface StatementRequest {
   readonly mixesDevices?: boolean;
   /** See `QueryOptions`. */
   readonly takesSets?: boolean;
+  /** Hints are optional, because they may vary, and the client of 0.4.0 needs a repeated query to have the same notes. */
+  readonly takesHints?: boolean;
   /** Set if the query is listed as part of this statement. */
   readonly partOf?: ListedStatement;
   /** For a query without a client: what the list of running queries shows instead of an address. */

@@ -84,6 +84,20 @@ it("answers all inserts of a stock client that sends them and half-closes the st
   expect(answers.map(({ affected }) => affected)).toEqual(answers.map(() => rows));
 });
 
+// The client of 0.4.0 fails if a query that it repeats after a failover has other notes, and hints may vary.
+it("sends hints only to a client that asks for them", async () => {
+  const session = await openSession({ addresses: [address] });
+  onTestFinished(() => session.close());
+  await session.execute("INSERT INTO root.meters.m(time, kwh) VALUES (1, 90), (2, 91), (3, 92), (4, 1), (5, 2)");
+  const sql = "SELECT sum(non_negative_difference(kwh)) FROM root.meters.m";
+  const result = await session.execute(sql);
+  await result.toArray();
+  expect(result.notes).toEqual([expect.stringMatching(/^hint: /)]);
+  const call = stock.makeServerStreamRequest(`/${CLIENT_SERVICE}/Execute`, bytesOf, bytesOf, executeOf(sql));
+  const [first] = await call.toArray();
+  expect(decodeMessage(ExecuteResponse, first as Buffer, "response").header?.notes).toEqual([]);
+});
+
 it("rejects malformed single rows, and accepts the other requests in the same message", async () => {
   const { plainRow } = tabletFromArrays({
     device: "root.grpc.plain",

@@ -750,6 +750,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteRequest.prototype.takesLastPoints = false;
             ExecuteRequest.prototype.lastNamesDigest = "";
             ExecuteRequest.prototype.takesDeviceRuns = false;
+            ExecuteRequest.prototype.takesHints = false;
 
             ExecuteRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -784,6 +785,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(98).string(message.lastNamesDigest);
                 if (message.takesDeviceRuns != null && $Object.hasOwnProperty.call(message, "takesDeviceRuns") && message.takesDeviceRuns !== false)
                     writer.uint32(104).bool(message.takesDeviceRuns);
+                if (message.takesHints != null && $Object.hasOwnProperty.call(message, "takesHints") && message.takesHints !== false)
+                    writer.uint32(112).bool(message.takesHints);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -932,6 +935,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.takesDeviceRuns = value;
                             else
                                 delete message.takesDeviceRuns;
+                            continue;
+                        }
+                    case 14: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.takesHints = value;
+                            else
+                                delete message.takesHints;
                             continue;
                         }
                     }

@@ -87,6 +87,8 @@ export interface ExecuteRequest {
   readonly lastNamesDigest: string;
   /** The client accepts the Device column of ALIGN BY DEVICE as `device_runs` (see ExecuteResponse). */
   readonly takesDeviceRuns: boolean;
+  /** The client accepts notes that start with "hint: ". Two runs of a query on the same data may differ in these. */
+  readonly takesHints: boolean;
 }
 export const ExecuteRequest: MessageType<ExecuteRequest> = messageType("ExecuteRequest", ringtide.v1["ExecuteRequest"] as never);
 

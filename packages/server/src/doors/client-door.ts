@@ -204,6 +204,7 @@ async function* execute(
       consistency: consistencyOf(request.consistency),
       takesPoints: request.takesLastPoints && request.knowsLaterTypes,
       mixesDevices: request.takesDeviceRuns,
+      takesHints: request.takesHints,
       signal,
     });
     if (result.kind === "rows") {

@@ -51,7 +51,16 @@ export class SqlRoute implements UserRoute<Caller> {
       if (request.method === "GET" && !changesNothing(statement)) return this.#needsPost(request);
       const sequence = ++numbers.sequence;
       const numbering = { sequence, acknowledged: sequence - 1, retry: false };
-      const how = { sql, statementId: 1, numbering, timeoutMs, consistency, mixesDevices: true, signal };
+      const how = {
+        sql,
+        statementId: 1,
+        numbering,
+        timeoutMs,
+        consistency,
+        mixesDevices: true,
+        takesHints: true,
+        signal,
+      };
       const result = await sessions.perform(session, statement, how);
       this.#countWritten(statement, result);
       const response = await responseOf(result, {
