@@ -3,7 +3,8 @@ export function withTable(page: string, table: string): string {
   const [columns = ""] = table.split("\n", 1);
   const lines = page.split("\n");
   const from = lines.indexOf(columns);
+  if (from < 0) throw new Error(`the page has no table with the header ${columns}`);
   let to = from;
   while (lines[to]?.startsWith("|")) to++;
-  return from < 0 ? `no table ${columns}` : [...lines.slice(0, from), table, ...lines.slice(to)].join("\n");
+  return [...lines.slice(0, from), table, ...lines.slice(to)].join("\n");
 }

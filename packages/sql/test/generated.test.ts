@@ -51,6 +51,10 @@ function parameterText([name, { kind, default: fallback = "", least, most, oneOf
   return `\`${name}\`${allowed === undefined ? "" : `: ${allowed}`}${fallback === "" || isLimit ? "" : ` (${fallback})`}`;
 }
 
+it("fails, instead of replacing the page, if a table is missing", () => {
+  expect(() => withTable("# Functions", "| Aggregate |")).toThrow("| Aggregate |");
+});
+
 /** `npm run generate -- functions` writes the tables. */
 it("has every function in the manual", () => {
   const page = readFileSync(PAGE, "utf8");
