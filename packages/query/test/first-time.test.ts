@@ -41,3 +41,20 @@ it("finds the first time of a fleet without reading its later rows", async () =>
   }
   expect(await select("min_time(s)", "GROUP BY ([0, 300), 150ms) ALIGN BY TAGS()")).toEqual([99n, 200n]);
 });
+
+it("ignores the first rows of a device if only its other series have values in them", async () => {
+  const engines = await openEngines();
+  for (const [at, device] of devicesOfGroup(1001).entries())
+    write(
+      engines,
+      device,
+      100n,
+      ["other", DOUBLE, [1, 2, 3]],
+      ["s", DOUBLE, [undefined, at === 500 ? 2 : undefined, 3]],
+    );
+  const cluster = new TestCluster(engines.engines, ["root.g"]);
+  const sql = "SELECT min_time(s) FROM root.g.* ALIGN BY TAGS()";
+  expect((await cluster.rows(sql)).rows[0]?.values).toEqual([101n]);
+  await engines.flush();
+  expect((await cluster.rows(sql)).rows[0]?.values).toEqual([101n]);
+});
