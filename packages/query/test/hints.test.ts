@@ -22,6 +22,12 @@ function regular(count: number, start = 0): Record<number, number> {
   return Object.fromEntries(Array.from({ length: count }, (_, at) => [start + at * 10, 40 + (at % 7) * 5]));
 }
 
+/** Six days before 1970, because nothing holds beyond the test cluster's current time. */
+function changesInDayShifts(): Record<number, number> {
+  const hours = [1, 2, 3, 4, 5, 6].flatMap((day) => [7, 8, 15, 19].map((hour) => (day - 7) * 24 + hour));
+  return Object.fromEntries(hours.map((hour, at) => [hour * 3_600_000, at % 2]));
+}
+
 const PLANT = [
   series("a.power", regular(60)),
   series("a.amps", regular(60)),
@@ -36,6 +42,11 @@ const PLANT = [
   series("b.power", regular(60, 1)),
   series("b.state", { 7: "idle" }),
   series("b.kwh", { 1: 100, 11: 110, 21: 120, 31: 130 }),
+  series("c.time", { 1: 7 }),
+  series("c.level", { 1: 1 }),
+  series("d.time", { 1: 8 }),
+  series("d.level", { 1: 2 }),
+  series("d.flow", changesInDayShifts()),
 ];
 
 class CountingCluster extends TestCluster {
@@ -115,10 +126,17 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
   "root.hall.a.pressure has points at irregular times": [
     `SELECT avg(power), {avg|time_weighted_avg}(pressure) ${A} ${WINDOWS}`,
     `SELECT {avg|time_weighted_avg}(*) ${A} ${WINDOWS}`,
+    `SELECT {avg|time_weighted_avg}(pressure) ${A} ${WINDOWS} FILL(previous)`,
     `SELECT {avg|time_weighted_avg}(pressure) * 2 ${ALL} GROUP BY ([0, 600), 100ms) ALIGN BY DEVICE`,
     `SELECT {avg|time_weighted_avg}(pressure) ${ALL} ${WINDOWS} ALIGN BY TAGS(vendor, name)`,
   ],
+  "root.hall.d.flow has points at irregular times": [
+    "SELECT {avg|time_weighted_avg}(flow) FROM root.hall.d GROUP BY time(8h, 6h)",
+  ],
   "WHERE must be true for all devices": [
+    `SELECT {time|to_timestamp(time)} AS t, temperature ${A}, root.hall.b WHERE temperature > 95{| ALIGN BY DEVICE}`,
+    `SELECT temperature, {timestamp|to_timestamp(timestamp)} ${A}, root.hall.b WHERE temperature > 95{| ALIGN BY DEVICE}`,
+    "SELECT time, level FROM root.hall.c, root.hall.d WHERE level > 1{| ALIGN BY DEVICE}",
     `SELECT temperature ${ALL} WHERE temperature > 95{| ALIGN BY DEVICE}`,
     `SELECT count(temperature) ${A}, root.hall.b WHERE temperature > 95{ ; -- hot| ALIGN BY DEVICE}`,
     `SELECT avg(power) ${ALL} WHERE locf(state) = 'running'{| ALIGN BY DEVICE}`,
@@ -157,6 +175,7 @@ it.each([
   `SELECT temperature ${ALL} WHERE temperature > 100 ALIGN BY DEVICE`,
   `SELECT avg(power) ${ALL} ${WINDOWS} ALIGN BY DEVICE`,
   `SELECT avg(power) ${A} GROUP BY ([0, 900), 3ms)`,
+  `SELECT avg(power) ${A} GROUP BY ([0, 600), 3ms) FILL(previous)`,
   "SELECT sum(non_negative_difference(kwh)) FROM root.hall.b ALIGN BY TAGS(vendor)",
   `SELECT sum(non_negative_difference(power)), sum(non_negative_difference(valve)) ${A}`,
   `SELECT sum(non_negative_difference(kwh, 'ignoreDecreases'='true')) ${A}`,
@@ -200,6 +219,12 @@ describe.each([A, ALL])("a misspelled held series %s", (from) => {
       }
     },
   );
+});
+
+it("a suggestion does not select time as a series if no device of a pattern has one", async () => {
+  const { notes } = await ask("SELECT time AS t, temperature FROM root.*.a, root.*.b WHERE temperature > 95");
+  const { rows, result } = await new CountingCluster().rows(notes.at(-1)?.split(", write: ")[1] ?? "");
+  expect([rows.map(({ values }) => values), result.notes]).toEqual([[["root.hall.b", 20n, 99]], []]);
 });
 
 it("a hint reveals nothing about series that the user may not read", async () => {

@@ -1,6 +1,6 @@
 /* What hints are built from: the first rows of a result, further queries, and edits of the statement's text. */
 import { abortWith, RingtideError } from "@ringtide/common";
-import { type Expression, isTimeName, oneLine, type Place, parse, type SelectStatement } from "@ringtide/sql";
+import { type Expression, isTimeName, oneLine, type Place, parse, type SelectStatement, seriesIn } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { RowColumn, Rows } from "../model.ts";
@@ -16,6 +16,7 @@ const MAX_PREVIEW_BATCHES = 256;
 /** The time limit for all probes of one query. */
 const MAX_PROBE_MS = 1000;
 const SAMPLE_ROWS = 256;
+const NO_TIME_SERIES = /^no series (?:match )?\S+\.time(?:stamp)?(?:$|[,:])/i;
 const TIMED_OUT = new RingtideError("QUERY_CANCELLED", "the check for a hint took too long");
 
 /** The first batches of a result. They are read ahead, because notes are sent before the rows. */
@@ -159,22 +160,14 @@ export interface Suggestion {
 
 /** Edits the user's text, and appends `clause`. Returns undefined if nothing changes, or the outcome is invalid. */
 export function suggest(
-  { options: { sql = "", precision, zone } }: QueryRun,
+  { options: { sql = "", precision, zone }, notes }: QueryRun,
   original: SelectStatement,
   edits: readonly Edit[],
   clause = "",
 ): Suggestion | undefined {
   if (edits.length === 0 && clause === "") return undefined;
-  let edited = "";
-  let end = 0;
-  for (const { place, name, argument } of edits.toSorted((a, b) => a.place.offset - b.place.offset)) {
-    // Aliases and BETWEEN put the same text into the tree twice.
-    if (place.offset < end) continue;
-    edited += `${sql.slice(end, place.offset)}${name}(${sql.slice(argument.offset, argument.offset + argument.length)})`;
-    end = place.offset + place.length;
-  }
   try {
-    const text = `${oneLine(edited + sql.slice(end)).replace(/ ?;$/, "")} ${clause}`.trim();
+    const text = `${oneLine(applyEdits(sql, edits)).replace(/ ?;$/, "")} ${clause}`.trim();
     const parsed = parse(text, { precision, zone });
     if (parsed.kind !== "select") return undefined;
     // The original may be a second attempt, in which the `time` of `SELECT time, x` is no longer a series.
@@ -189,9 +182,31 @@ export function suggest(
     // Privileges were checked only for the paths of the original.
     const allowed = new Set(readPaths(original));
     if (!readPaths(select).every((path) => allowed.has(path))) return undefined;
-    return { text, select: { ...select, ...(original.skipped && { skipped: original.skipped }) } };
+    // With ALIGN BY DEVICE, the item `time` always names a series, and is a column of nulls if there is none.
+    const hasTimeSeries =
+      original.items.some(({ expression }) => isTimeName(expression)) &&
+      !notes.some((note) => NO_TIME_SERIES.test(note));
+    const times =
+      clause === "" || hasTimeSeries ? [] : parsed.items.map(({ expression }) => expression).filter(isTimeName);
+    const timeEdits = times.flatMap(seriesIn).map(({ place }) => ({ place, name: "to_timestamp", argument: place }));
+    return {
+      text: applyEdits(text, timeEdits),
+      select: { ...select, ...(original.skipped && { skipped: original.skipped }) },
+    };
   } catch (error) {
     if (error instanceof RingtideError) return undefined;
     throw error;
   }
+}
+
+function applyEdits(sql: string, edits: readonly Edit[]): string {
+  let edited = "";
+  let end = 0;
+  for (const { place, name, argument } of edits.toSorted((a, b) => a.place.offset - b.place.offset)) {
+    // Aliases and BETWEEN put the same text into the tree twice.
+    if (place.offset < end) continue;
+    edited += `${sql.slice(end, place.offset)}${name}(${sql.slice(argument.offset, argument.offset + argument.length)})`;
+    end = place.offset + place.length;
+  }
+  return edited + sql.slice(end);
 }

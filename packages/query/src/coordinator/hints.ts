@@ -2,7 +2,7 @@
  * A hint is a note on a result that is correct, but probably answers another question than the user's. The statement must
  * have a known form, and its first rows a symptom. Only then do further queries check the cause.
  */
-import { hasWildcard, knows } from "@ringtide/common";
+import { hasWildcard, knows, ticksOf } from "@ringtide/common";
 import {
   type Call,
   callOf,
@@ -47,6 +47,8 @@ const MAX_INSPECTED_VALUES = 4096;
 const MAX_PROBED_SERIES = 3;
 /** If the values differ by less than this fraction, any mean of them is close enough. */
 const MIN_SPREAD = 0.1;
+/** Few series are sampled less often, so even regular gaps between such windows are checked: they may be nights. */
+const LONG_WINDOW_MS = 3_600_000;
 
 /** The merges of plans that read series, rather than last points or the rows of subqueries. */
 const READS_SERIES: readonly Plan["merge"]["by"][] = ["time", "device", "tag set"];
@@ -323,7 +325,13 @@ async function hintOnFill(inspection: Inspection): Promise<string | undefined> {
 
 async function hintOnMean(inspection: Inspection): Promise<string | undefined> {
   const { run, select, suspects, probes } = inspection;
-  for (const { scope, name } of seriesWithNulls(inspection, (_, rows) => hasUnevenGaps(rows))) {
+  const windowTicks = (select.groupBy ?? select.groupByClock)?.interval.ticks ?? 0n;
+  const hasLongWindows = windowTicks >= ticksOf(LONG_WINDOW_MS, run.options.precision);
+  for (const { scope, name } of seriesWithNulls(
+    inspection,
+    (_, rows) => hasGaps(rows, hasLongWindows),
+    suspects.fillsPrevious,
+  )) {
     const calls = suspects.means.filter((call) =>
       [name, "*"].includes(splitLastNode(seriesIn(call)[0]?.text ?? "").name),
     );
@@ -351,10 +359,10 @@ async function hintOnMean(inspection: Inspection): Promise<string | undefined> {
 }
 
 /** False for a series that starts late or ends early, and for windows that are shorter than a regular interval. */
-function hasUnevenGaps(rows: readonly number[]): boolean {
+function hasGaps(rows: readonly number[], hasLongWindows: boolean): boolean {
   const gaps = rows.slice(1).map((row, at) => row - (rows[at] as number));
   const longest = Math.max(...gaps);
-  return longest > 1 && (gaps.filter((gap) => gap > 1).length < 4 || longest - Math.min(...gaps) > 1);
+  return longest > 1 && (hasLongWindows || gaps.filter((gap) => gap > 1).length < 4 || longest - Math.min(...gaps) > 1);
 }
 
 /** True if the points are irregular, not just interrupted, and their values differ enough for weights to matter. */
@@ -371,10 +379,14 @@ interface ScopedSeries {
   readonly name: string;
 }
 
-/** Returns a few series that have nulls in the first batch. `accepts` gets the rows that have a value. */
+/**
+ * Returns a few series that have nulls in the first batch. `accepts` gets the rows that have a value. With
+ * `skipsRepeats`, a repeated value counts as a null that FILL has replaced.
+ */
 function seriesWithNulls(
   { select, plan, preview }: Inspection,
   accepts: (column: RowColumn, rows: readonly number[]) => boolean,
+  skipsRepeats = false,
 ): readonly ScopedSeries[] {
   const [first] = preview.batches;
   // These results do not show which series a value comes from.
@@ -389,12 +401,15 @@ function seriesWithNulls(
   let remaining = MAX_INSPECTED_VALUES;
   for (const [position, column] of preview.columns.entries()) {
     const values = columnAt(batch, position);
-    if (values.present === undefined || !isValueColumn(column) || (column.operands?.length ?? 1) > 1) continue;
+    if (values.present === undefined && !skipsRepeats) continue;
+    if (!isValueColumn(column) || (column.operands?.length ?? 1) > 1) continue;
     for (const [at, partition] of batch.partitions.entries()) {
       if (remaining === 0 || found.length === MAX_PROBED_SERIES) return found;
       const start = startOf(batch, at);
       const count = Math.min((batch.ends[at] as number) - start, remaining);
-      const rows = presentRows(values, start, start + count);
+      const rows = presentRows(values, start, start + count).filter(
+        (row) => !skipsRepeats || row === start || valueAt(values, row) !== valueAt(values, row - 1),
+      );
       remaining -= count;
       if (rows.length < count && accepts(column, rows)) found.push(seriesOf(select, column, partition));
     }
