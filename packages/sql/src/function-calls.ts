@@ -10,7 +10,7 @@ import { isAggregated } from "./items.ts";
 import { type Operand, pathOf, placeBetween, placeOf, unquote } from "./operand.ts";
 import { keepIn } from "./row-windows.ts";
 import { parseDuration, parseInt64 } from "./times.ts";
-import { DoubleQuoted, excerpt, Fault, locate, quote, SingleQuoted } from "./tokens.ts";
+import { DoubleQuoted, excerpt, Fault, locate, quote, refuse, SingleQuoted } from "./tokens.ts";
 
 /** `'k'='2'` in a call. */
 export interface WrittenParameter {
@@ -43,6 +43,7 @@ function refuseUnknown(word: IToken): never {
     const hint = "for the last point of a series, use SELECT LAST s1 FROM …";
     throw new Fault("SQL_SEMANTIC", place, `unknown function ${quote(typed)}; ${hint}`, [], broken);
   }
+  if (/[-+*/%]/.test(typed)) refuse(place, `unknown function ${quote(typed)}: put spaces around operators`, broken);
   const similar = similarFunctions(typed);
   const hint = similar.length === 0 ? "SHOW FUNCTIONS lists all functions" : `did you mean ${similar.join(" or ")}?`;
   throw new Fault("SQL_SEMANTIC", place, `unknown function ${quote(typed)}: ${hint}`, similar, broken);

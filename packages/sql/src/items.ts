@@ -59,14 +59,18 @@ export function isAggregated({ expression }: Pick<SelectItem, "expression">): bo
 }
 
 /** Throws if the items mix raw series with aggregates, or nest aggregates. */
-export function checkRows(items: readonly Pick<SelectItem, "expression">[]): void {
+export function checkRows(
+  items: readonly { readonly expression: Expression; readonly alias?: string | undefined }[],
+): void {
   let first: Source | undefined;
   const see = (source: Source) => {
     if (isCall(source)) checkAggregate(source);
     first ??= source;
     if (isCall(first) === isCall(source)) return;
     const [aggregate, series] = isCall(source) ? [source, first] : [first, source];
-    const advice = nameOf(series).toLowerCase() === "time" ? "; remove it, since windows have a Time column" : "";
+    let advice = nameOf(series).toLowerCase() === "time" ? "; remove it, since windows have a Time column" : "";
+    if (items.some((item) => item.alias === nameOf(series) && isAggregated(item)))
+      advice = "; to compute with the alias, repeat its expression or define it in a subquery";
     refuse(
       placeOf(source),
       `series and aggregates cannot be selected together: ${nameOf(series)} returns a row per point, but ${nameOf(aggregate)} combines many rows${advice}`,

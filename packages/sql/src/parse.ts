@@ -161,8 +161,18 @@ function syntaxFault(tokens: readonly IToken[], index: number, { syntax }: Parse
   const isWord = found !== undefined && tokenMatcher(found, Word);
   const nearest = isWord ? nearestKeyword(found.image, candidates) : undefined;
   const habit = isWord ? adviceOnHabit(found.image, candidates, nearest) : undefined;
-  const advice = habit ?? (nearest && `did you mean ${nearest}?`);
+  const advice =
+    adviceOnStandardSql(`${before?.image} ${found?.image}`.toUpperCase()) ??
+    habit ??
+    (nearest && `did you mean ${nearest}?`);
   return new Fault("SQL_SYNTAX", place, advice === undefined ? wanted : `${wanted}; ${advice}`, expected);
+}
+
+/** `pair` is the last accepted token and the rejected one, in upper case. */
+function adviceOnStandardSql(pair: string): string | undefined {
+  if (pair === ") OVER") return "OVER is not supported: use GROUP BY, lag, moving_average or cumulative_sum";
+  if (pair === "( SELECT") return "a subquery is allowed only in FROM";
+  return /[-+*/%]CASE WHEN$/.test(pair) ? "put spaces around operators" : undefined;
 }
 
 /** Returns advice for a word that InfluxQL allows in this position. */
