@@ -215,4 +215,31 @@ def fault_counts():
     return total_by("line", lambda m: (m.state == "fault").sum()).items()
 
 
+@answers("What did the energy cost with a day and a night tariff?")
+def cost():
+    energy = between(steps(PRESS.kwh), *WEEK)
+    return [[sum(kwh * (0.30 if 6 <= time.hour < 22 else 0.18) for time, kwh in energy.items())]]
+
+
+@answers("What are the mean time between failures and the mean time to repair?")
+def reliability():
+    seconds = each_second(PRESS.state, *WEEK).value_counts()
+    faults = (between(PRESS.state, *WEEK) == "fault").sum()
+    return [[seconds["running"] / 3600 / faults, seconds["fault"] / 60 / faults]]
+
+
+@answers("What was the overall equipment effectiveness (OEE)?")
+def effectiveness():
+    seconds = each_second(PRESS.state, *WEEK).value_counts()
+    planned = seconds.drop("off").sum()
+    ideal = between(PRESS.parts.diff() % 65536, *WEEK).sum() * 60 / 14
+    return [[seconds["running"] / planned, ideal / seconds["running"], ideal / planned]]
+
+
+@answers("When did a machine first start and last stop each day?")
+def working_day():
+    runs = pd.DataFrame(episodes(each_second(PRESS.state == "running", "03-24", "03-26")), columns=["start", "end"])
+    return [[day, rows.start.min(), rows.end.max()] for day, rows in runs.groupby(runs.start.dt.normalize())]
+
+
 json.dump(ANSWERS, sys.stdout)
