@@ -46,6 +46,13 @@ it.each([
   ["SELECT v FROM root.a.d1 WHERE v > time_shift(v, 1s)", "filter outside"],
   ["SELECT time_shift(v, 1s) INTO root.b.d(v) FROM root.a.d1", "store the unshifted values"],
   ["SELECT time_shift(avg(v), 15ms) FROM root.a.d1 GROUP BY time(10ms)", "does not move the windows onto each other"],
+  ["SELECT v - time_shift(locf(v), 5ms) FROM root.a.d1", "apply locf outside"],
+  ["SELECT sum(v - lag(v)) FROM root.a.* ALIGN BY TAGS(k)", "would mix the devices"],
+  [`SELECT DISTINCT * FROM ${BY_DEVICE}`, "name the columns"],
+  [`SELECT *, -v FROM ${BY_DEVICE} ORDER BY 2`, "name the column"],
+  ["SELECT d FROM (SELECT device AS d, v FROM root.a.* ALIGN BY DEVICE)", "rename it in the outer query"],
+  [`SELECT min(time) FROM ${BY_DEVICE}`, "select time AS t"],
+  [`SELECT v*v FROM ${BY_DEVICE}`, "write v * v"],
 ])("explains why it refuses %s", async (sql, message) => {
   await expect(async () => await clusterWith(0, 10, 20).rows(sql)).rejects.toThrow(message);
 });
@@ -64,6 +71,11 @@ it.each([
   "SELECT avg(v) FROM root.a.d1 ORDER BY line, time_shift(max(w), 1d) ALIGN BY TAGS(line)",
 ])("needs privileges for the series, and not the columns, of %s", (sql) => {
   expect(readPaths(parse(sql, OPTIONS) as SelectStatement)).toEqual(["root.a.d1.v", "root.a.d1.w"]);
+});
+
+it("sorts once by a repeated position, which would otherwise multiply the size of a statement", () => {
+  const { orderBy } = parse("SELECT sum(v) FROM root.a.d1 ORDER BY 1 DESC, 1, 01", OPTIONS) as SelectStatement;
+  expect(orderBy).toMatchObject([{ descending: true }]);
 });
 
 it("lag reaches across batches", async () => {

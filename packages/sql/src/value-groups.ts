@@ -40,6 +40,8 @@ function hasTimeColumn({ items, groupBy, groupByClock, groupByRows, subquery }: 
 function withDistinct(written: SelectParts, place: Place): SelectParts {
   if (written.items.some(isAggregated) || written.clauses.some(({ kind }) => kind.startsWith("groupBy")))
     refuse(place, "SELECT DISTINCT cannot be combined with aggregates or GROUP BY: compute those in a subquery");
+  if (written.subquery !== undefined && written.items.some(isStar))
+    refuse(place, "SELECT DISTINCT cannot take * from a subquery: name the columns");
   const clauses = written.clauses.map((clause) => resolveReferences(clause, written.items));
   const parts = withoutBuiltInColumns({ ...written, clauses }, false);
   const keys = parts.items.map(
@@ -52,6 +54,10 @@ function nameOf(expression: Expression): string | undefined {
   return expression.kind === "series" && expression.path.isTag !== true ? expression.path.text : undefined;
 }
 
+function isStar({ expression }: SelectItem): boolean {
+  return nameOf(expression) === "*";
+}
+
 function itemWithAlias(expression: Expression, items: readonly SelectItem[]): SelectItem | undefined {
   const name = nameOf(expression);
   return name === undefined ? undefined : items.find(({ alias }) => alias === name);
@@ -61,6 +67,7 @@ function itemWithAlias(expression: Expression, items: readonly SelectItem[]): Se
 function itemAtPosition({ expression, place }: Key | OrderItem, items: readonly SelectItem[]): SelectItem | undefined {
   const name = nameOf(expression) ?? "";
   if (!/^\d+$/.test(name) || itemWithAlias(expression, items) !== undefined) return undefined;
+  if (items.slice(0, Number(name)).some(isStar)) refuse(place, "a position cannot count through *: name the column");
   return items[Number(name) - 1] ?? refuse(place, `SELECT has no item at position ${quote(name)}`);
 }
 
@@ -74,7 +81,10 @@ function resolveReferences(clause: Clause, items: readonly SelectItem[]): Clause
       const isTime = isTimeName(expression) || nameOf(expression) === WINDOW_END;
       return { ...key, expression: isTime ? { kind: "time" } : expression };
     });
-    return keys.every((key, at) => key === clause.items[at]) ? clause : { ...clause, items: keys };
+    if (keys.every((key, at) => key === clause.items[at])) return clause;
+    // A repeated position does not affect the order, but would have its expression planned again.
+    const repeats = Map.groupBy(keys, ({ expression }) => expression);
+    return { ...clause, items: Array.from(repeats.values(), ([first]) => first as OrderItem) };
   }
   if (clause.kind !== "groupByValue") return clause;
   const named = itemWithAlias(clause.expression, items);

@@ -220,7 +220,7 @@ function seriesAround(run: QueryRun, exact: readonly string[]): Promise<string[]
 }
 
 /** Returns up to `limit` matching series of each group, split into nodes. */
-async function someSeries(
+export async function someSeries(
   run: QueryRun,
   patterns: readonly string[],
   limit: number,

@@ -21,7 +21,7 @@ import { windowGrid } from "../operators/window-grid.ts";
 import { partitioned } from "../partitions.ts";
 import { clockRange, clockWindows, minTimeItems } from "../plan/clock.ts";
 import { usesHeldValues } from "../plan/held.ts";
-import { checkWithoutTime, rangeOfResult, subqueryFor, subqueryPlan } from "../plan/outer-query.ts";
+import { checkLagOfSets, checkWithoutTime, rangeOfResult, subqueryFor, subqueryPlan } from "../plan/outer-query.ts";
 import { planOf } from "../plan/plan.ts";
 import { withinRange } from "../plan/range.ts";
 import { sourceOf, timeRangeOf } from "../plan/select.ts";
@@ -30,6 +30,7 @@ import { needsSplit, SplitQuery } from "../plan/split-query.ts";
 import { windowsOf } from "../plan/windows.ts";
 import { ALL_TIMES, earlier, hullOf, isEmptyRange, NO_TIMES } from "../ranges.ts";
 import { checkFound, findSeries } from "../series.ts";
+import { resolveBuiltInColumns } from "./built-in-columns.ts";
 import type { RunPlan } from "./fill.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
@@ -49,11 +50,13 @@ export async function prepareSelect(run: QueryRun, asked: SelectStatement, runPl
     return { statement: asked, plan: split.plan(inputs, run) };
   }
   if (asked.subquery !== undefined) {
-    const input = await prepareSelect(run, subqueryFor(asked, asked.subquery.select), runPlan);
+    const inner = await resolveBuiltInColumns(run, asked.subquery.select);
+    const input = await prepareSelect(run, subqueryFor(asked, inner), runPlan);
     if (!input.plan.answer.hasTime) checkWithoutTime(asked);
     const statement = await withRangeOfInput(run, asked, input.plan, runPlan);
     return { statement, plan: subqueryPlan(statement, input, run) };
   }
+  checkLagOfSets(asked);
   const select = hasOpenRate(asked, run.options.now) ? await withRateRange(run, asked, runPlan) : asked;
   const { alignByTags, columnLimit, columnOffset = 0, groupByClock } = select;
   if (alignByTags === undefined) {

@@ -1,5 +1,5 @@
 import { nameOfNode, RingtideError } from "@ringtide/common";
-import { PATH_TAG } from "@ringtide/sql";
+import { isAggregate, PATH_TAG } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, DataType, ERA_SPAN, eraOf, valueAt } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
 import type { Plan, ResultInput, ResultsMerge, RowColumn, Rows } from "../model.ts";
@@ -12,10 +12,12 @@ import {
   slicePartitions,
   withColumns,
 } from "../partitions.ts";
+import { computationIn } from "../series.ts";
 import { tagSetOf } from "../set-batch.ts";
 import type { TimeShift } from "../time-shift.ts";
 import { checkAlias, noRows } from "./columns.ts";
 import type { StepResources } from "./context.ts";
+import { zeroCounts } from "./fill.ts";
 import { withKeyColumns } from "./partition-columns.ts";
 import { sortRows } from "./sort.ts";
 import { mergeSubqueries, sortedByTime, withFewerKeys } from "./subqueries.ts";
@@ -46,10 +48,18 @@ interface InnerColumn extends Pick<RowColumn, "name" | "type" | "isMissing" | "p
 export function readResults(results: readonly Rows[], merge: ResultsMerge, run: StepResources): Rows {
   if (results.every(({ foundNothing }) => foundNothing === true)) return noRows();
   const shifted = results.map((rows, at) => withShift(rows, merge.inputs[at] as ResultInput, run.pacer));
-  const { plan } = merge.inputs[0] as ResultInput;
-  const rows = shifted.length === 1 ? (shifted[0] as Rows) : joinResults(shifted, run);
+  const { plan, statement } = merge.inputs[0] as ResultInput;
+  let rows = shifted.length === 1 ? (shifted[0] as Rows) : joinResults(shifted, run);
+  if (shifted.length > 1 && statement.alignByTags !== undefined) {
+    // A tag set that has only shifted points is missing from the unshifted result, whose columns come first.
+    const columns = rows.columns.map((column, at) => {
+      const item = statement.items[shifted[0]?.columns[at]?.item ?? -1]?.expression;
+      return { ...column, aggregate: item?.kind === "call" && isAggregate(item.function) ? item.function : undefined };
+    });
+    rows = { ...rows, batches: zeroCounts({ ...rows, columns }, run).batches };
+  }
   const innerKeys = plan.partitionKey === "device" ? ["Device"] : (plan.partitionKey ?? []);
-  const tags = merge.inputs[0]?.statement.groupByTags ?? [];
+  const tags = statement.groupByTags ?? [];
   const values = rows.columns.map(
     (column, at): InnerColumn => ({
       ...column,
@@ -119,15 +129,21 @@ function findColumn(columns: readonly InnerColumn[], text: string): InnerColumn 
   if (found.length === 1) return found[0] as InnerColumn;
   const names = (found.length === 0 ? columns : found).map(({ name }) => name).filter((name) => name !== PATH_TAG);
   const list = names.slice(0, MAX_LISTED_COLUMNS).join(", ") + (names.length > MAX_LISTED_COLUMNS ? ", …" : "");
-  const advice = isSameName(wanted, "device")
-    ? "Add ALIGN BY DEVICE to the subquery"
-    : "Select it in the subquery, or name a column with AS";
   throw new RingtideError(
     "SQL_SEMANTIC",
     found.length === 0
-      ? `the subquery has no column ${wanted}: its columns are ${list}. ${advice}`
+      ? `the subquery has no column ${wanted}: its columns are ${list}. ${adviceOnMissing(wanted)}`
       : `${wanted} matches several columns of the subquery: ${list}. Name them with AS, or add ALIGN BY DEVICE to the subquery`,
   );
+}
+
+function adviceOnMissing(name: string): string {
+  if (isSameName(name, "device")) return "Add ALIGN BY DEVICE to the subquery";
+  if (name.toLowerCase() === "time") return "To aggregate the time, select time AS t in the subquery";
+  const computed = computationIn(`.${name}`);
+  return computed === undefined
+    ? "Select it in the subquery, or name a column with AS"
+    : `To compute, write ${computed}`;
 }
 
 /** Yields the columns of `read` in the partitions of `keys`. It sorts only if the rows do not arrive in a suitable order. */

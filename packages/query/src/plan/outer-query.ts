@@ -151,6 +151,16 @@ export function checkWithoutTime(select: SelectStatement): void {
     );
 }
 
+/** Throws for `lag` of the points of tag sets, whose devices only an outer query keeps apart. */
+export function checkLagOfSets(select: SelectStatement): void {
+  if (select.alignByTags === undefined) return;
+  const lags = callsOf(select).filter((call) => call.function === "lag");
+  if (lags.some((lag) => !callsIn(lag).some((call) => isAggregate(call.function))))
+    throw semantic(
+      "lag of a series would mix the devices of a tag set: use ALIGN BY DEVICE, or SELECT lag(x) FROM (SELECT x FROM … ALIGN BY TAGS(…))",
+    );
+}
+
 /** Plans `SELECT … FROM (SELECT …)`. */
 export function subqueryPlan(select: SelectStatement, input: ResultInput, context: PlanContext): Plan {
   const { hasTime } = input.plan.answer;

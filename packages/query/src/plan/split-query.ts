@@ -22,6 +22,7 @@ import { firstWhere, windowGrid } from "../operators/window-grid.ts";
 import { later } from "../ranges.ts";
 import { TimeShift } from "../time-shift.ts";
 import { isCount } from "./clauses.ts";
+import { usesHeldValues } from "./held.ts";
 import { keyOf } from "./items.ts";
 import { keyNamedBy, keyNamesOf } from "./keys.ts";
 import { aggregatesOf, callsOf, columnNamed, outerPlan } from "./outer-query.ts";
@@ -71,8 +72,9 @@ export class SplitQuery {
     this.#select = select;
     this.#options = options;
     // The unshifted query determines the windows, even if none of its values is selected.
-    const [aggregate] = aggregatesOf(select);
-    if (aggregate !== undefined) this.#replaceOperands(aggregate);
+    // Without a lower bound, they begin at the first point of any of the series.
+    const isOpen = select.groupByClock !== undefined && timeRangeOf(select.where, options.now).from === MIN_TIME;
+    for (const aggregate of aggregatesOf(select).slice(0, isOpen ? undefined : 1)) this.#replaceOperands(aggregate);
     const replace = <Column extends Pick<SelectItem, "expression">>(column: Column): Column => ({
       ...column,
       expression: this.#replaceOperands(column.expression),
@@ -194,6 +196,10 @@ function checkShifts(select: SelectStatement): void {
   const outer = calls.find((call) => (isAggregate(call.function) || call.function === "locf") && hasShift(call));
   if (outer !== undefined)
     refuse(`inside ${outer.typed}`, `write time_shift(${outer.typed}(x), 1w), or use a subquery`);
+  // Each period is read by itself, so its values would not hold in the rows of the others.
+  const hasPoints = aggregatesOf(select).length === 0 && singleTime(select.where) === undefined;
+  if (hasPoints && callsOf({ ...select, where: undefined }).some((call) => call.function === "locf"))
+    refuse("with locf of points", "shift the series in a subquery and apply locf outside, or compare windows");
   if (new Set(shifts.map(({ shownParameters }) => shownParameters?.[0])).size > MAX_SHIFTS)
     refuse(`with more than ${MAX_SHIFTS} different durations`, "use lag, or several queries");
 }
@@ -218,7 +224,9 @@ function shiftedBack(select: SelectStatement, shift: TimeShift, now: bigint): Se
     return { ...expression, inputs: [subject, ...times] };
   };
   const { from, to } = timeRangeOf(where, now);
-  const shifted = moved(withinRange(where, { from, to: to === MAX_TIME && groupBy === undefined ? now : to }));
+  // Values hold until just before now, and the shifted period must have the same length.
+  const end = usesHeldValues(select) ? now - 1n : now;
+  const shifted = moved(withinRange(where, { from, to: to === MAX_TIME && groupBy === undefined ? end : to }));
   if (groupBy === undefined) return { ...select, where: shifted };
   if (groupBy.bounds === "(]" && shift.months > 0)
     throw semantic("time_shift by months needs windows that include their start: use GROUP BY ([start, end), …)");
