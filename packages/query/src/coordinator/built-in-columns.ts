@@ -21,7 +21,7 @@ export async function resolveBuiltInColumns(run: QueryRun, select: SelectStateme
 }
 
 /** The result has these columns anyway, so only a time with an alias gets another. Undefined if no series remains. */
-function withoutBuiltInItems(
+export function withoutBuiltInItems(
   select: SelectStatement,
   isBuiltIn: (item: Expression) => boolean,
 ): SelectStatement | undefined {

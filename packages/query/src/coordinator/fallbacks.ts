@@ -1,12 +1,13 @@
 import { asRingtideError, hasCode, MAX_PATH_LENGTH, PathPattern } from "@ringtide/common";
 import type { ExplainStatement, SelectStatement } from "@ringtide/sql";
-import { callOf, isTimeName, seriesIn } from "@ringtide/sql";
+import { isTimeName } from "@ringtide/sql";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement } from "../api.ts";
 import { planOf } from "../plan/plan.ts";
 import { readPaths } from "../plan/select.ts";
 import { needsSplit } from "../plan/split-query.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { isExact } from "../series.ts";
+import { withoutBuiltInItems } from "./built-in-columns.ts";
 import { executeQuery } from "./execute.ts";
 import { fleetInputOf } from "./fleet-aggregates.ts";
 import { withMixedTypes } from "./mixed-types.ts";
@@ -28,26 +29,14 @@ export function executeWithFallbacks(
   if (select.kind !== "select" || !select.items.some(({ expression }) => isTimeName(expression))) return result;
   // In `SELECT time, s1`, a series of that name takes precedence over the time of the row.
   return result.catch((error: unknown) => {
-    const rest = withoutTimeSeries(select);
-    const hasSeries = rest.items.some(({ expression }) => seriesIn(expression).length > 0);
-    if (!hasCode(error, "PATH_NOT_FOUND") || !hasSeries || !lacksTimeSeries(error)) throw error;
+    const rest = withoutBuiltInItems(select, isTimeName);
+    if (!hasCode(error, "PATH_NOT_FOUND") || rest === undefined || !lacksTimeSeries(error)) throw error;
     return executeStatement(statement.kind === "explain" ? { ...statement, select: rest } : rest, cluster, options);
   });
 }
 
 function lacksTimeSeries(error: unknown): boolean {
   return /\.time(?:stamp)?$/i.test(String(asRingtideError(error).details?.["paths"]));
-}
-
-/** The result has a Time column anyway, so only an item with an alias gets another. */
-function withoutTimeSeries(select: SelectStatement): SelectStatement {
-  const items = select.items.flatMap(({ expression, alias }) => {
-    if (!isTimeName(expression)) return [{ expression, alias }];
-    return alias === undefined || select.last
-      ? []
-      : [{ expression: callOf("to_timestamp", [{ kind: "time" }]), alias }];
-  });
-  return { ...select, items };
 }
 
 function executeStatement(
