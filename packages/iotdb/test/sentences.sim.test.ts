@@ -89,7 +89,7 @@ const SEMANTIC: readonly (readonly [sql: string, sentence: string, dialect?: Dia
   [
     "SELECT 1 + last(s) FROM root.a.d",
     "Failed to reflect UDF instance, because UDF LAST has not been registered.",
-    "ringtide",
+    "iotdb-0.13",
   ],
   [`SELECT ${"f".repeat(41)}(s) FROM root.a.d`, ""],
   ["SELECT * AS x FROM root.a.d", "alias 'x' can only be matched with one time series."],

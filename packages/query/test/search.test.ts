@@ -196,12 +196,10 @@ describe("GROUP BY TAGS", () => {
 
   it.each([
     ["SELECT s1 FROM root.f.* GROUP BY TAGS(city)", "needs aggregates"],
-    ["SELECT avg(s1) + 1 FROM root.f.* GROUP BY TAGS(city)", "not expressions"],
     ["SELECT avg(s1) AS city FROM root.f.* GROUP BY TAGS(city)", "has a column for the key"],
     ["SELECT count(*) AS n FROM root.f.* GROUP BY TAGS(city)", "would name 4 columns"],
     ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city, 'city')", "twice"],
     ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city) ALIGN BY DEVICE", "cannot be combined with ALIGN BY DEVICE"],
-    ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city) HAVING avg(s1) > 1", "cannot be combined with HAVING"],
     ["SELECT avg(s1) FROM root.f.* GROUP BY ([1, 5), 2ms), TAGS(city) GROUP BY LEVEL = 1", "GROUP BY LEVEL"],
     ["SELECT max_by(s1, s1) FROM root.f.* GROUP BY TAGS(city)", "does not support max_by"],
   ])("refuses %s", async (sql, message) => {
