@@ -227,6 +227,15 @@ it("a suggestion does not select time as a series if no device of a pattern has 
   expect([rows.map(({ values }) => values), result.notes]).toEqual([[["root.hall.b", 20n, 99]], []]);
 });
 
+it.each([
+  [0.95, [expect.stringContaining("percentile(x, 95)")]],
+  [0.1, []],
+  [95, []],
+])("percentile %d has a hint only if it looks like a fraction", async (percent, notes) => {
+  const sql = `SELECT percentile(temperature, ${percent}) ${ALL}`;
+  expect(await ask(sql, new CountingCluster())).toEqual({ notes, extraRequests: 0 });
+});
+
 it("a hint reveals nothing about series that the user may not read", async () => {
   const cluster = new CountingCluster();
   cluster.visible = ["root.hall.a"];

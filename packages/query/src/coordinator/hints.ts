@@ -89,7 +89,10 @@ export function runWithHints<R extends Rows>(
     sql.length <= MAX_STATEMENT_LENGTH &&
     run.answers.hasNotes &&
     READS_SERIES.includes(plan.merge.by);
-  const suspects = isEligible && knows(run.cluster, "heldValues") ? suspectsOf(select) : undefined;
+  if (!isEligible || !knows(run.cluster, "heldValues")) return runPlan(run, plan);
+  const isFraction = select.items.some(({ expression }) => callsIn(expression).some(isPercentileOfFraction));
+  if (isFraction) run.notes.push("hint: percentile takes a percentage, so the 95th percentile is percentile(x, 95)");
+  const suspects = isFraction ? undefined : suspectsOf(select);
   if (suspects === undefined) return runPlan(run, plan);
   if (suspects.hasCounters) run.decreases = new DecreaseObserver();
   return runPlan(run, plan).then(async (rows) => {
@@ -152,6 +155,12 @@ function combinedSeries(item: Expression): readonly PathText[] {
   return (aggregates.length > 0 ? aggregates : [item])
     .map(measurementsIn)
     .flatMap((paths) => (paths.some(({ text }) => text !== paths[0]?.text) ? paths : []));
+}
+
+/** Other databases write 0.95 for the 95th percentile. */
+function isPercentileOfFraction({ function: name, parameters }: Call): boolean {
+  const percent = name === "percentile" ? Number(parameters?.get("percent")) : 0;
+  return percent >= 0.5 && percent < 1;
 }
 
 function isMean(call: Call): boolean {
