@@ -89,6 +89,7 @@ export class HeldPlanner {
     const held = aggregates.filter(isHeldAggregate);
     checkAggregates(statement, aggregates);
     const hasIntervals = hasEpisodes(statement) || (held.length > 0 && statement.groupByRows === undefined);
+    if (statement.subquery !== undefined && !hasEpisodes(statement)) checkKeysOfSubquery(keys, aggregates);
     this.#holdsKeys = hasIntervals || groupsByStoredSeries(statement);
     const where = conditionOf(statement, aggregates, this.#holdsKeys ? keys : []);
     const tested = [...held, ...keys, ...(where === undefined ? [] : [where])];
@@ -149,6 +150,14 @@ export function coveredRange({ range, windows }: Pick<Source, "range" | "windows
   if (windows === undefined) return range;
   const grid = windowGrid(windows);
   return grid.count === 0 ? NO_TIMES : intersectRanges(range, { from: grid.first(0), to: grid.last(grid.count - 1) });
+}
+
+/** The keys must hold for an aggregate of held values, which would silently move the rows of others to other groups. */
+function checkKeysOfSubquery(keys: readonly Call[], aggregates: readonly Call[]): void {
+  const held = aggregates.find(isHeldAggregate);
+  const key = keys.flatMap(seriesIn).find(({ holding }) => holding === undefined)?.text;
+  if (held === undefined || key === undefined || aggregates.every(isHeldAggregate)) return;
+  throw semantic(`${held.function} needs a key that holds between rows: write locf(${key}) instead of ${key}`);
 }
 
 function checkAggregates({ groupByRows }: SelectStatement, aggregates: readonly Call[]): void {
