@@ -9,7 +9,7 @@ import { ANY_STATISTICS, lastOf, scanned } from "./scan-results.ts";
 import { block, range } from "./support/blocks.ts";
 import { HastyClock } from "./support/clocks.ts";
 import { flipByte, regionsOf } from "./support/damage.ts";
-import { ALWAYS, expectedRows, insert, rowsFrom, useHosts } from "./support/fixtures.ts";
+import { ALWAYS, expectedRows, insert, noise, rowsFrom, useHosts } from "./support/fixtures.ts";
 import type { Host, HostOptions } from "./support/host.ts";
 import { overriding } from "./support/overriding.ts";
 
@@ -41,19 +41,20 @@ async function fleet(devices: readonly string[], files: number, options: HostOpt
 }
 
 describe("disk reads", () => {
+  let reads = 0;
+  const real = unsyncedDisk();
+  const disk = wrapDisk(real, {
+    open: async (path, mode) => {
+      const file = await real.open(path, mode);
+      const read: typeof file.read = (into, offset) => {
+        reads++;
+        return file.read(into, offset);
+      };
+      return wrapFile(file, { read });
+    },
+  });
+
   async function readsOf(count: number, options: HostOptions): Promise<Record<string, number>> {
-    let reads = 0;
-    const real = unsyncedDisk();
-    const disk = wrapDisk(real, {
-      open: async (path, mode) => {
-        const file = await real.open(path, mode);
-        const read: typeof file.read = (into, offset) => {
-          reads++;
-          return file.read(into, offset);
-        };
-        return wrapFile(file, { read });
-      },
-    });
     const devices = devicesOf(count);
     const { engine } = await fleet(devices, 3, { ...options, disk });
     const counted = async (read: () => Promise<unknown>, isCold = true) => {
@@ -84,6 +85,24 @@ describe("disk reads", () => {
       recent: 2,
       last: 1,
     });
+  });
+
+  it("stay few if a scan needs only a small column of each device", async () => {
+    const devices = devicesOf(1100);
+    const times = range(0, 800);
+    const host = await start({ ...OWN_BLOCKS, disk });
+    const rows = block(
+      "",
+      times.map(BigInt),
+      ["s", DataType.DOUBLE, times.map(() => 1)],
+      ["large", DataType.DOUBLE, times.map(noise())],
+    );
+    for (const device of devices) insert(host, { ...rows, device });
+    await host.flushMemtable();
+    reads = 0;
+    await scanned(host.engine, requestOf(devices, { range: { from: 0n, to: 1n } }));
+    expect(reads).toBeGreaterThan(0);
+    expect(reads).toBeLessThan(20);
   });
 
   it.each([20, 300])("are two per needed pack for %i devices, and none when repeated", async (count) => {

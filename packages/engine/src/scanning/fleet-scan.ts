@@ -273,7 +273,8 @@ export class FleetScan {
     for (let next = 0; next < all.length; ) {
       const some: OwnBlocksPlan[] = [];
       bodies.clear();
-      for (; next < all.length && bodies.wantedBytes < BODY_BYTES; next++) {
+      // The gaps count too: once they reach their limit, each further device would take a read of its own.
+      for (; next < all.length && bodies.sizeBytes < BODY_BYTES; next++) {
         const own = all[next] as OwnBlocksPlan;
         if (!isNeeded(own.plan)) continue;
         some.push(own);

@@ -35,6 +35,11 @@ export class RangeReads {
     this.#isCached = devices.length <= MAX_CACHED_DEVICES;
   }
 
+  /** What `load` would read, including the gaps. */
+  get sizeBytes(): number {
+    return this.wantedBytes + this.#gapBytes;
+  }
+
   /** Returns the number of the range. Add the ranges of each file in ascending order, so that they can be combined. */
   add(file: ScannedFile, start: number, length: number): number {
     let span = this.#lastSpans.get(file);
