@@ -1,8 +1,9 @@
 import { RingtideError } from "@ringtide/common";
 import type { Expression } from "@ringtide/sql";
+import { callsIn, isAggregate, OF_ROWS } from "@ringtide/sql";
 import { type ColumnBatch, DataType, valueAt } from "@ringtide/tsfile";
 import { programFor } from "../expressions/bind.ts";
-import { joinsRows, operandsIn, withFixedTimes } from "../expressions/operands.ts";
+import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
 import { atOnce } from "../work.ts";
 
 /** Rows that do not come from series, such as those of SHOW QUERIES. */
@@ -13,7 +14,7 @@ interface ListedRows {
 
 /** Evaluates an expression for each row. Column names are case-insensitive. */
 export function valuesOfListed(expression: Expression, { names, batch }: ListedRows, now: bigint) {
-  if (joinsRows(expression))
+  if (callsIn(expression).some((call) => !OF_ROWS.includes(call.function) && !isAggregate(call.function)))
     throw new RingtideError("SQL_SEMANTIC", "the rows of this list are not a time series: use only scalar functions");
   const columns = operandsIn(expression).map((operand) => {
     const name = operand.kind === "series" ? operand.path.text : operand.typed;
