@@ -108,8 +108,12 @@ const MIXED_NUMBERS = new RegExp(
 
 const isTypeError = ({ error }: Outcome): boolean => ["SQL_SEMANTIC", "TYPE_MISMATCH"].includes(error?.code ?? "");
 
-/** The permitted differences. The first three are changes that CHANGELOG.md lists. */
+/** The permitted differences. The first four are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
+  "GROUP BY TAGS accepts expressions of aggregates": ({ coordinator, expected, actual }) =>
+    coordinator !== "released" &&
+    expected.error?.message.includes("GROUP BY TAGS takes aggregates of series, not expressions") === true &&
+    actual.error?.code !== "INTERNAL",
   "series of unsuitable types are skipped": ({ coordinator, expected, actual }) =>
     coordinator === "current" && isTypeError(expected) && actual.notes.some((note) => note.startsWith("skipped ")),
   "numbers of different types share a column": ({ coordinator, expected, actual }) =>
