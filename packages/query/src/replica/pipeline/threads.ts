@@ -127,7 +127,8 @@ async function runParts(
       if (resultBytes === 0) continue;
       const earlier = context.fragment.held && (await Array.fromAsync(rowsBefore(context, requestOf(context, scan))));
       const earlierBytes = earlier?.reduce((sum, batch) => sum + batchBytes(batch), 0) ?? 0;
-      const bytes = READ_BYTES + task.sizeBytes + earlierBytes + resultBytes;
+      // The size is an estimate. Fractions would leave a rounding error in the memory that all queries share.
+      const bytes = READ_BYTES + Math.ceil(task.sizeBytes) + earlierBytes + resultBytes;
       const mayStart = (): boolean => running.length < TASKS_PER_THREAD * threads.count && budget.hasRoomForTask(bytes);
       while (running.length > 0 && !mayStart()) await mergeFirst();
       throwIfAborted(signal);
