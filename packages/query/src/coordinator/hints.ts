@@ -2,6 +2,7 @@
  * A hint is a note on a result that is correct, but probably answers another question than the user's. The statement must
  * have a known form, and its first rows a symptom. Only then do further queries check the cause.
  */
+
 import { hasWildcard, knows, ticksOf } from "@ringtide/common";
 import {
   type Call,
@@ -32,7 +33,7 @@ import { isHeldAggregate, splitLastNode, withHeldSeries } from "../expressions/h
 import { joinsRows, operandsIn } from "../expressions/operands.ts";
 import { type Plan, type RowColumn, type Rows, type RowsPlan, WHOLE } from "../model.ts";
 import { partitioned, startOf } from "../partitions.ts";
-import { coveredRange, usesHeldValues } from "../plan/held.ts";
+import { coveredRange, filtersDevices, usesHeldValues } from "../plan/held.ts";
 import { withinRange } from "../plan/range.ts";
 import { sourceOfColumn } from "../series.ts";
 import { valuesOfSet } from "../set-batch.ts";
@@ -121,7 +122,7 @@ function suspectsOf(select: SelectStatement): Suspects | undefined {
   const hasWindows = (groupBy ?? groupByClock) !== undefined;
   const operands = items.flatMap(combinedSeries);
   const filtersAllDevices =
-    tested.length > 0 && !isPerDevice(select) && (from.length > 1 || hasWildcard(from[0]?.text ?? ""));
+    tested.length > 0 && !filtersDevices(select) && (from.length > 1 || hasWildcard(from[0]?.text ?? ""));
   const filters = measurementsIn(select.where && withHeldSeries(select.where)).filter(
     ({ text, holding }) => holding === undefined && text !== measurementsIn(items[0])[0]?.text,
   );
@@ -165,10 +166,6 @@ function isPercentileOfFraction({ function: name, parameters }: Call): boolean {
 
 function isMean(call: Call): boolean {
   return call.function === "avg" && call.inputs[0]?.kind === "series";
-}
-
-function isPerDevice({ alignByDevice, alignByTags, groupByTags }: SelectStatement): boolean {
-  return alignByDevice || alignByTags !== undefined || groupByTags !== undefined;
 }
 
 async function findHint(inspection: Inspection): Promise<string | undefined> {
@@ -238,7 +235,7 @@ async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<numbe
     ...filters,
   ]);
   const sample = sampleOf(
-    { ...select, alignByDevice: isPerDevice(held.select) },
+    { ...select, alignByDevice: filtersDevices(held.select) },
     names.map(seriesNamed),
     timeConditionOf(inspection),
   );

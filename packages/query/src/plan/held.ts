@@ -265,7 +265,7 @@ function isOneDevice({ from }: SelectStatement): boolean {
   return from.length === 1 && !hasWildcard(from[0]?.text ?? "");
 }
 
-function filtersDevices({ alignByDevice, alignByTags, groupByTags }: SelectStatement): boolean {
+export function filtersDevices({ alignByDevice, alignByTags, groupByTags }: SelectStatement): boolean {
   return alignByDevice || alignByTags !== undefined || groupByTags !== undefined;
 }
 

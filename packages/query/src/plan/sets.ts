@@ -14,12 +14,11 @@ import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type ResultSet } fro
 import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints, needsOrderedRows } from "../functions/aggregates.ts";
 import type { ComputeStep, Plan, PlannedKey, ReplicaStep, RowsPlan, SetsOperation, Source, Step } from "../model.ts";
-import { windowGrid } from "../operators/window-grid.ts";
-import { intersectRanges, NO_TIMES } from "../ranges.ts";
+import { intersectRanges } from "../ranges.ts";
 import { tagOperand } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { isCount, limited, rowClauses } from "./clauses.ts";
-import { HeldPlanner } from "./held.ts";
+import { coveredRange, HeldPlanner } from "./held.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { predicateOf, splitByTime, withinRange } from "./range.ts";
 import { aggregateItems, choiceByTags, semantic, sourceOfDevices, timeRangeOf } from "./select.ts";
@@ -229,9 +228,7 @@ class SetPlanner {
     const looksBack = this.#stages.ofRows?.compute.items.some(({ expression }) => joinsRows(expression));
     const { windows, range } = this.#windows;
     if (windows === undefined || looksBack === true) return where;
-    const grid = windowGrid(windows);
-    const all = grid.count === 0 ? NO_TIMES : { from: grid.first(0), to: grid.last(grid.count - 1) };
-    return withinRange(where, intersectRanges(all, range));
+    return withinRange(where, coveredRange({ range, windows }));
   }
 
   #compute(step: ComputeStep): void {
