@@ -4,7 +4,15 @@ import type { Border, Feed, FeedUpdate, KnownBorder } from "./feeds/feed.ts";
 import type { PieceRequest, ReplicaUsage, SeriesPiece, TimeRange } from "./reads.ts";
 import type { DevicesRequest, LastVisitor, ScanCosts, ScanOutput, ScanPart, ScanRequest } from "./scans.ts";
 import type { EmptyDevices, EmptyDevicesRequest, OwnSchema, SchemaView } from "./series.ts";
-import type { FileContentIdentity, ImportCommand, ImportItem, NumberRules, WriteRules, WrittenRow } from "./writes.ts";
+import type {
+  DeletionMark,
+  FileContentIdentity,
+  ImportCommand,
+  ImportItem,
+  NumberRules,
+  WriteRules,
+  WrittenRow,
+} from "./writes.ts";
 
 export type { Border, Feed, FeedNews, FeedUpdate } from "./feeds/feed.ts";
 export type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
@@ -137,6 +145,37 @@ export interface SnapshotManifest {
   readonly files: readonly FileIdentity[];
   /** The names of the data files that are damaged at the source. They are installed unverified. Absent if none. */
   readonly damaged?: readonly string[];
+}
+
+/** An undoable deletion that a replica has applied at log position `index`. */
+export interface AppliedMark extends DeletionMark {
+  readonly index: number;
+  readonly dropsSeries: boolean;
+  /** The number of devices that it matched. */
+  readonly devices: number;
+}
+
+/** The undoable deletions between the checkpoint at `index` and the previous one. All replicas agree on it. */
+export interface TrashHeader {
+  readonly group: GroupNumber;
+  readonly index: number;
+  /** See `ReplicaStorage.slots`. */
+  readonly slots: readonly SlotRun[] | undefined;
+  /** In log order. */
+  readonly marks: readonly AppliedMark[];
+}
+
+export interface TrashFile {
+  readonly name: string;
+  readonly index: number;
+  readonly sizeBytes: number;
+}
+
+/** The files of a trash folder. They depend on the compactions that the replica had finished. */
+export interface TrashContent {
+  /** Hard links to data files, oldest first. */
+  readonly files: readonly TrashFile[];
+  readonly stateBytes: number;
 }
 
 /** The state digest version. FLUSH carries it so that all releases compute the same digest. 0 means no digest. */
@@ -301,6 +340,8 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
    * entry appears with its checkpoint and is removed if the digest cannot be computed.
    */
   readonly contentDigests: readonly ContentDigest[];
+  /** The undoable deletions that no checkpoint has saved to the trash yet. */
+  unsavedMarks(): readonly AppliedMark[];
   /** The group's change feeds, one for each sync target or export. */
   feeds(): readonly Feed[];
   /** The ids of other clusters' feeds from which the group has imported rows. */

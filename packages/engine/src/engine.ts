@@ -9,6 +9,7 @@ import {
 } from "@ringtide/common";
 import { DIGEST_WHOLE_FILE } from "@ringtide/tsfile";
 import type {
+  AppliedMark,
   ApplyOutcome,
   CheckedWrite,
   ContentDigest,
@@ -48,6 +49,7 @@ import { exportRange } from "./snapshot/range.ts";
 import { type SplitOptions, splitReplica } from "./snapshot/split.ts";
 import { decodeCompaction, MAX_GROUP_STATE_BYTES, type Ownership } from "./store/records.ts";
 import { Store, type StoredState } from "./store/store.ts";
+import { writeTrash } from "./trash/write-trash.ts";
 import { Activities } from "./writing/background.ts";
 import { CleaningTurns } from "./writing/cleaning-turns.ts";
 import { Compactor } from "./writing/compactor.ts";
@@ -118,6 +120,7 @@ export class Engine implements ReplicaStorage {
       compactions: () => this.#compactor.uncommitted,
       openBytes: () => this.#state.memtable.sizeBytes,
       onDone: (flushing, file) => this.#flushed(flushing, file),
+      saveTrash: (flushing) => this.#saveTrash(flushing),
       stored: stored.checkpoint,
     });
     this.#compactor = new Compactor({
@@ -337,6 +340,17 @@ export class Engine implements ReplicaStorage {
   #advance(index: number): void {
     assert(index > this.#appliedIndex, `entry ${index} comes after the last one, ${this.#appliedIndex}`);
     this.#appliedIndex = index;
+  }
+
+  unsavedMarks(): readonly AppliedMark[] {
+    return [...this.#flusher.queue.flatMap(({ captured }) => captured.marked.marks), ...this.#state.marked.marks];
+  }
+
+  async #saveTrash({ index, captured }: PendingFlush): Promise<void> {
+    const { group, disk, clock, saveTrash } = this.#options;
+    const source = { disk, clock, group, index, captured, deletions: this.#state.deletions, files: this.#files.list };
+    const header = { group, index, slots: this.slots, marks: captured.marked.marks };
+    await saveTrash?.(header, (directory) => writeTrash(source, directory));
   }
 
   #flushed(flushing: PendingFlush, file: DataFile | undefined): void {

@@ -50,6 +50,16 @@ export { checkManifest, dataFilesOf, STATE_FILE, stateFileOf } from "./snapshot/
 export { type Extent, RangeReader } from "./snapshot/range-reader.ts";
 export type { SplitPart } from "./snapshot/split.ts";
 export { encodeCompaction, ownsSlot } from "./store/records.ts";
+export { BlockSieve } from "./trash/block-sieve.ts";
+export {
+  type DeletedPart,
+  decodeParts,
+  encodePart,
+  loggedBytes,
+  partsWithin,
+  timeRangeOf,
+} from "./trash/deleted-parts.ts";
+export { readTrash } from "./trash/read-trash.ts";
 export { CleaningTurns } from "./writing/cleaning-turns.ts";
 export { COMPACT_FILES, compactFiles } from "./writing/compact-task.ts";
 export { ENCODE_MEMTABLE, encodeMemtable, FlushThread } from "./writing/flush-task.ts";

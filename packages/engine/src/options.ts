@@ -10,6 +10,7 @@ import type {
   RingtideError,
   SlotStrategy,
 } from "@ringtide/common";
+import type { TrashContent, TrashHeader } from "./api.ts";
 
 import type { IndexCache } from "./files/index-cache.ts";
 import type { CleaningTurns } from "./writing/cleaning-turns.ts";
@@ -52,6 +53,11 @@ export interface EngineOptions {
   readonly compactionTurn?: number;
   /** Disk space that compactions leave free. */
   readonly keepFreeBytes?: number;
+  /**
+   * Called before a checkpoint that follows undoable deletions, and again if that is retried or replayed. `write` fills
+   * an empty directory on the replica's file system. The host reports failures itself, and must not reject.
+   */
+  readonly saveTrash?: (header: TrashHeader, write: (directory: string) => Promise<TrashContent>) => Promise<void>;
   /**
    * Called when writing a file or a checkpoint failed. The engine writes nothing more, and the host should stop the
    * replica.

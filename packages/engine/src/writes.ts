@@ -85,8 +85,19 @@ export interface AlterSeriesCommand {
   readonly alteration: Alteration;
 }
 
+/** Identifies a deletion in the meta group's list. Requires the feature `deletions`. */
+export interface DeletionMark {
+  readonly number: number;
+  readonly name: number;
+}
+
+interface Undoable {
+  /** If set, the next checkpoint saves what the command removes to the trash. */
+  readonly mark?: DeletionMark | undefined;
+}
+
 /** Deletes the series that came from a template, with their points. Its outcome counts devices. */
-export interface DeactivateTemplateCommand {
+export interface DeactivateTemplateCommand extends Undoable {
   readonly kind: "deactivateTemplate";
   /** Device patterns, as for `SchemaView.matchDevices`. */
   readonly patterns: readonly string[];
@@ -249,15 +260,20 @@ export type Command =
   /**
    * A pattern also matches all series below it. Only the coordinator, which sees all groups, reports PATH_NOT_FOUND.
    */
-  | { readonly kind: "deleteSeries"; readonly patterns: readonly string[] }
+  | (Undoable & { readonly kind: "deleteSeries"; readonly patterns: readonly string[] })
   /** Times are inclusive. */
-  | { readonly kind: "deleteData"; readonly patterns: readonly string[]; readonly from: bigint; readonly to: bigint }
+  | (Undoable & {
+      readonly kind: "deleteData";
+      readonly patterns: readonly string[];
+      readonly from: bigint;
+      readonly to: bigint;
+    })
   | ExpireCommand
   | ExpireDevicesCommand
   | ImportCommand
   | ReplaceFileCommand
   /** Deletes all series below the storage group. */
-  | { readonly kind: "dropStorageGroup"; readonly storageGroup: string };
+  | (Undoable & { readonly kind: "dropStorageGroup"; readonly storageGroup: string });
 
 /** The decoded payload of a log entry: see `encodeCommand` and `decodeCommand`. */
 export interface DecodedCommand {

@@ -5,6 +5,7 @@ import type {
   BatchInsert,
   Command,
   DeactivateTemplateCommand,
+  DeletionMark,
   ExpireDevicesCommand,
   ImportCommand,
   ImportItem,
@@ -29,6 +30,7 @@ interface EntryRules extends CreationRules {
 /** The log entry that contains a deletion. */
 interface Deleter extends Pick<EntryRules, "visible"> {
   readonly index: number;
+  readonly mark?: DeletionMark | undefined;
 }
 
 /** The errors with which `apply` may refuse a command. Any other error stops the group. */
@@ -108,13 +110,18 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
       return alterSeries(state, command, visible !== undefined);
     case "deactivateTemplate": {
       const matched = matchTemplate(state.schema, command);
-      deleteSeries(state, { index, visible }, matched);
+      deleteSeries(state, { index, visible, mark: command.mark }, matched);
       return matched.length;
     }
     case "deleteSeries":
-      return deleteSeries(state, { index, visible }, matchAll(state.schema, command.patterns));
+      return deleteSeries(state, { index, visible, mark: command.mark }, matchAll(state.schema, command.patterns));
     case "deleteData":
-      return deleteData(state, { index, visible }, matchAll(state.schema, command.patterns), command);
+      return deleteData(
+        state,
+        { index, visible, mark: command.mark },
+        matchAll(state.schema, command.patterns),
+        command,
+      );
     case "import":
       return importItems(state, index, command, rules);
     case "expireData":
@@ -126,7 +133,11 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
       state.replaceFile({ index, file: command.file, by: command.by });
       return 0;
     case "dropStorageGroup":
-      return deleteSeries(state, { index, visible }, matchAll(state.schema, [command.storageGroup]));
+      return deleteSeries(
+        state,
+        { index, visible, mark: command.mark },
+        matchAll(state.schema, [command.storageGroup]),
+      );
   }
 }
 
@@ -175,6 +186,7 @@ function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplat
 
 /** Drops series. A deletion over all time hides their data from reads, and compaction later removes it. */
 function deleteSeries(state: ReplicaState, entry: Deleter, matched: Matched): number {
+  if (entry.mark !== undefined) state.marked.add(entry.mark, entry.index, matched, true);
   keepForFeeds(state, entry, matched, { from: MIN_TIME, to: MAX_TIME, dropsSeries: true });
   return removeSeries(state, entry.index, matched);
 }
@@ -201,6 +213,7 @@ function removeSeries(state: ReplicaState, index: number, matched: Matched): num
 /** Returns the number of series that the deletion applies to. */
 function deleteData(state: ReplicaState, entry: Deleter, matched: Matched, { from, to }: TimeRange): number {
   if (from > to) return 0;
+  if (entry.mark !== undefined) state.marked.add(entry.mark, entry.index, matched, false);
   keepForFeeds(state, entry, matched, { from, to, dropsSeries: false });
   return deletePoints(state, entry.index, matched, from, to);
 }

@@ -73,6 +73,8 @@ const CREATE_EXTENDED = 13;
 const BLOCKS_WITH_MEANINGS = 20;
 /** `insertBatch` as a list of plain rows, for cluster version 4. */
 const BATCH_AS_PLAIN_ROWS = 23;
+/** The number and the name of a `DeletionMark`, followed by the kind and the body of a deletion. */
+const MARKED_DELETION = 26;
 /** The kinds of rows that are sent to a leader, by number rules. These kinds never appear in the log. */
 const WRITTEN_ROWS = { exact: 7, float: 8, double: 9 } as const satisfies Record<NumberRules, number>;
 
@@ -86,6 +88,8 @@ const ITEM_OVERHEAD_BYTES = 32;
 export function encodeCommand(request: RequestId | undefined, command: Command, epoch = 0): Uint8Array {
   const writer = new ByteWriter(estimateBytes(command));
   writeHead(writer, request, epoch, "isAligned" in command && command.isAligned === true);
+  if ("mark" in command && command.mark !== undefined)
+    writer.u8(MARKED_DELETION).u53(command.mark.number).u53(command.mark.name);
   if (command.kind === "insertBatch" && command.plainRows !== undefined)
     writer.u8(BATCH_AS_PLAIN_ROWS).raw(encodePlainRows(command.plainRows));
   else if (command.kind === "createSeries" && command.series.some(isExtended))
@@ -400,6 +404,8 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
       return { kind: "alterSeries", path: reader.text(), alteration: readAlteration(reader) };
     case KIND_CODES.deactivateTemplate:
       return { kind: "deactivateTemplate", template: reader.text() || undefined, patterns: readTexts(reader) };
+    case MARKED_DELETION:
+      return readMarkedDeletion(reader);
     case KIND_CODES.deleteSeries:
       return { kind: "deleteSeries", patterns: readTexts(reader) };
     case KIND_CODES.deleteData:
@@ -424,6 +430,15 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
     default:
       return reader.fail(`unknown command kind ${kind}`);
   }
+}
+
+function readMarkedDeletion(reader: ByteReader): Command & Write {
+  const mark = { number: reader.u53(), name: reader.u53() };
+  const kind = reader.u8();
+  const command = kind === MARKED_DELETION ? undefined : readBody(reader, kind);
+  if (command !== undefined && ("patterns" in command || command.kind === "dropStorageGroup"))
+    return { ...command, mark };
+  return reader.fail("only a deletion can have a number");
 }
 
 function readList<T>(reader: ByteReader, minBytesEach: number, readItem: (reader: ByteReader) => T): T[] {

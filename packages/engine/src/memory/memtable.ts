@@ -177,6 +177,15 @@ export class Memtable {
     return buffer === undefined ? [] : this.#sources(buffer, this.#buffers.rowsOf(buffer)?.copy());
   }
 
+  /** The wanted blocks of a device, oldest first. Encodes its buffered rows. The memtable must be frozen. */
+  blocksOf(deviceId: number, isWanted: (source: Source) => boolean): readonly BlockSource[] {
+    const buffer = this.#buffers.find(deviceId);
+    if (buffer === undefined) return NO_BLOCKS;
+    const blocks = (this.#blocks.get(buffer) ?? NO_BLOCKS).filter(isWanted);
+    const rows = this.#buffers.rowsOf(buffer);
+    return rows !== undefined && isWanted(rows) ? [...blocks, this.#blockOf(rows)] : blocks;
+  }
+
   #sources(buffer: number, rows: Source | undefined): Source[] {
     const blocks = this.#blocks.get(buffer) ?? NO_BLOCKS;
     if (rows === undefined) return blocks.slice();

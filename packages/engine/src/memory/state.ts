@@ -10,6 +10,7 @@ import { type Device, Schema } from "../schema/schema.ts";
 import { type Deletion, Deletions, type SeriesIds } from "../sources/source.ts";
 import type { Compaction, DeviceChange, StoredDevice } from "../store/records.ts";
 import type { StoredState } from "../store/store.ts";
+import { MarkedDeletions } from "./marked-deletions.ts";
 import { Memtable } from "./memtable.ts";
 
 export interface RequestTableLimits {
@@ -209,6 +210,7 @@ export interface Captured {
   readonly nextIds: { readonly device: number; readonly series: number };
   readonly devices: readonly DeviceChange[];
   readonly addedDeletions: readonly Deletion[];
+  readonly marked: MarkedDeletions;
   readonly compactions: readonly Compaction[];
   readonly replacements: readonly FileReplacement[];
   readonly requests: EncodedRequests;
@@ -251,6 +253,7 @@ export class ReplicaState {
   /** The devices whose schema changed since the last FLUSH. */
   #changedDevices: Device[] = [];
   #addedDeletions: Deletion[] = [];
+  #marked = new MarkedDeletions();
   #compactions: Compaction[] = [];
   #replacements: FileReplacement[] = [];
 
@@ -280,6 +283,10 @@ export class ReplicaState {
 
   get memtable(): Memtable {
     return this.#memtable;
+  }
+
+  get marked(): MarkedDeletions {
+    return this.#marked;
   }
 
   /** The log index of the last FLUSH that was applied, or 0. Its file may not be written yet. */
@@ -374,6 +381,7 @@ export class ReplicaState {
       nextIds: this.schema.nextIds,
       devices: this.#changedDevices.map((device) => this.#changeOf(device)),
       addedDeletions: this.#addedDeletions,
+      marked: this.#marked,
       compactions: this.#compactions,
       replacements: this.#replacements,
       requests: this.requests.encodeWithTexts(),
@@ -384,6 +392,7 @@ export class ReplicaState {
     this.#flushIndex = index;
     this.#changedDevices = [];
     this.#addedDeletions = [];
+    this.#marked = new MarkedDeletions();
     this.#compactions = [];
     this.#replacements = [];
     return captured;

@@ -123,6 +123,8 @@ export interface FlusherOptions extends WritingOptions {
    * read sees either the memtable or the file.
    */
   readonly onDone: (flushing: PendingFlush, file: DataFile | undefined) => void;
+  /** Called under the lock before a checkpoint. Until that is written, a crash would replay the deletions. */
+  readonly saveTrash: (flushing: PendingFlush) => Promise<void>;
   /** The checkpoint that the replica was opened with. */
   readonly stored: Checkpoint;
 }
@@ -281,6 +283,7 @@ export class Flusher {
     file: DataFile | undefined,
     logDigest: string | undefined,
   ): Promise<() => Promise<void>> {
+    if (flushing.captured.marked.marks.length > 0) await this.#options.saveTrash(flushing);
     const replacer = this.#replacer;
     const replaced = await replacer.begin(flushing.captured.replacements);
     let stateDigest = replaced.lacksFile && logDigest !== undefined ? await digestWithout(logDigest) : logDigest;

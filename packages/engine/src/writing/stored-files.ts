@@ -8,7 +8,7 @@ import { StoredFile } from "./stored-file.ts";
 import { PackMemory } from "./stored-packs.ts";
 
 const NO_DELETIONS: readonly Deletion[] = [];
-const SLOT_STEP = 2 ** 32;
+export const SLOT_STEP = 2 ** 32;
 
 /** Returns a device's sort key. Files store their devices in this order: by slot, then by id. */
 export function orderOf({ slot, id }: Pick<DevicePlace, "slot" | "id">): number {
@@ -55,6 +55,11 @@ export class StoredFiles {
       yield { id, slot, blocks, deletions: deletions?.of(id) ?? NO_DELETIONS };
       onDevice?.();
     }
+  }
+
+  /** The blocks of one device, oldest first. Ask for devices in the order of the files. */
+  async blocksOf(id: number): Promise<readonly StoredBlock[]> {
+    return (await Promise.all(this.#files.map(async (file) => file.blocksOf(id)))).flat();
   }
 
   /** The total bytes of the files that precede the device last yielded by `devices`. */

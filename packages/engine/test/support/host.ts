@@ -55,6 +55,7 @@ export interface HostOptions extends HostPorts {
   readonly keepFreeBytes?: number;
   readonly cleaningTurns?: EngineOptions["cleaningTurns"];
   readonly flushThread?: EngineOptions["flushThread"];
+  readonly saveTrash?: EngineOptions["saveTrash"];
   readonly clock?: Clock;
   /** Runs the compactions. */
   readonly compute?: Compute;
@@ -132,6 +133,7 @@ export class Host {
       indexCache: new IndexCache(this.#options.cacheBytes ?? 1 << 20),
       ...(this.#options.cleaningTurns && { cleaningTurns: this.#options.cleaningTurns }),
       flushThread: this.#options.flushThread,
+      ...(this.#options.saveTrash && { saveTrash: this.#options.saveTrash }),
       slotStrategy: SLOT_STRATEGY,
       autoCreateSeries: this.#options.autoCreateSeries ?? true,
       maxEntryBytes: 16 * 1024 * 1024,
