@@ -14,6 +14,7 @@ import type { MetaState } from "./meta/state.ts";
 import type { StorageGroupChange } from "./meta/storage-groups.ts";
 import type { LeaderTask } from "./tasks/leader-tasks.ts";
 import type { ProgressNotes } from "./tasks/progress-notes.ts";
+import type { ClusterDeletions } from "./undo/cluster-deletions.ts";
 
 /** The data of the whole cluster. Callers name devices and patterns, and know no groups. */
 export interface ClusterData {
@@ -39,6 +40,7 @@ export interface ClusterData {
 /** The interface through which sessions and listeners use the cluster. */
 export interface ClusterFront {
   readonly data: ClusterData;
+  readonly deletions: Omit<ClusterDeletions, "calls">;
   /** This node's copy of the state that all nodes share. */
   readonly metaState: MetaState;
   /** Changes that state, or brings this node's copy up to date. */

@@ -171,6 +171,16 @@ export const ERRORS = {
     303,
     "A node has reached max_series, so new series are rejected. Existing series still accept writes. Delete series or raise the limit. See docs/series-limit.md.",
   ),
+  DELETION_NOT_FOUND: spec(
+    2060,
+    700,
+    "No listed deletion has this number: it has expired, was purged, or never existed. SHOW DELETIONS lists the others.",
+  ),
+  UNDO_INCOMPLETE: spec(
+    2061,
+    700,
+    "UNDO DELETION restored only part of the points. If nodes were unavailable, run it again when they are back.",
+  ),
 
   NOT_LEADER: spec(3001, 702, "This replica is not the group's leader. The error names the leader, if known.", {
     retryable: true,

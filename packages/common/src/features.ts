@@ -146,6 +146,8 @@ export const FEATURES = {
   heldValues: 5,
   /** Date and time functions, and continuous queries with WITH LOCAL TIME, INTERVAL or calendar arithmetic. */
   localTime: 5,
+  /** The meta group lists deletions, replicas keep a trash, and leaders restore rows from it. */
+  deletions: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -77,6 +77,7 @@ export function clusterOptions(
     indexCacheBytes: memoryShares(config).indexCacheBytes,
     compactionBytesPerSecond: config.compactionBytesPerSecond,
     expiryIntervalMs: config.expiryIntervalMs,
+    undoMs: config.undoHours * 3_600_000,
     scrubRoundMs: config.scrubDays * DAY_MS,
     catchUpTimeoutMs: config.catchUpTimeoutMs,
     snapshotBytesPerSecond: config.snapshotBytesPerSecond,

@@ -121,6 +121,8 @@ export interface ClusterOptions {
   readonly compactionBytesPerSecond: number;
   /** How often expired points are deleted from the disk. */
   readonly expiryIntervalMs: number;
+  /** How long the deletions that this node coordinates can be undone. */
+  readonly undoMs: number;
   /** The scrub reads every data file once in this period. 0 disables it. */
   readonly scrubRoundMs: number;
   readonly logRetainBytes: number;

@@ -16,6 +16,8 @@ export const RequestKind = {
   COMPARE: 8,
   /** Flush the memtable unless all acknowledged writes are in files. The result has the log index of those files. */
   FLUSH_IF_CHANGED: 9,
+  /** Write deleted rows back. The payload is a `RestoreRequest`. */
+  RESTORE: 10,
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
 
@@ -49,6 +51,8 @@ export interface Applied {
   readonly affected: number;
   /** The positions, within a shared entry, of the inserts that were declined. */
   readonly declined?: readonly number[] | undefined;
+  /** The `RestoreReport` of RESTORE, as JSON. */
+  readonly report?: string;
 }
 
 /** How long MERGE waits for its flushes and for running compactions, which take far longer than a commit. */

@@ -250,7 +250,11 @@ export class Coordinator {
   }
 
   /** Commits a command of the meta group, and waits until this node has applied it. */
-  async writeMeta(request: RequestId | undefined, command: MetaCommand): Promise<Applied> {
+  async writeMeta(
+    request: RequestId | undefined,
+    command: MetaCommand,
+    deadline = this.writeDeadline(),
+  ): Promise<Applied> {
     // A leader of an earlier version would not recognize these commands.
     if (isOfCopies(command)) this.#requireFeeds();
     const paths = "path" in command ? [command.path] : "paths" in command ? command.paths : [];
@@ -258,7 +262,7 @@ export class Coordinator {
     const payload = (retry: boolean) =>
       encodeMetaCommand(request === undefined ? undefined : { ...request, retry }, command);
     // Retry after OVERLOADED: a name that is being deleted becomes available shortly.
-    const applied = await this.write(META_GROUP, request, payload, { waitsForRoom: true });
+    const applied = await this.write(META_GROUP, request, payload, { waitsForRoom: true, deadline });
     await this.#metaReader.appliedHere(applied.index, META_LAG_LIMIT_MS);
     return applied;
   }

@@ -461,9 +461,10 @@ function withNames<T extends { readonly path: string }>(series: T): T & OfDevice
 }
 
 function deletionCommand(what: PatternDeletion, patterns: readonly string[]): Command {
-  if (what.kind === "template") return { kind: "deactivateTemplate", patterns, template: what.template };
-  if (what.kind === "series") return { kind: "deleteSeries", patterns };
-  return { kind: "deleteData", patterns, from: what.from, to: what.to };
+  const { mark } = what;
+  if (what.kind === "template") return { kind: "deactivateTemplate", patterns, mark, template: what.template };
+  if (what.kind === "series") return { kind: "deleteSeries", patterns, mark };
+  return { kind: "deleteData", patterns, mark, from: what.from, to: what.to };
 }
 
 function commandEncoder(command: Command): Encode {

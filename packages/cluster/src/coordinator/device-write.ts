@@ -1,6 +1,7 @@
 import type { NodeId, PathPattern } from "@ringtide/common";
 import type {
   AlterSeriesCommand,
+  DeletionMark,
   DeviceBlock,
   EnsureSeriesCommand,
   ImportCommand,
@@ -33,8 +34,7 @@ export type DeviceWrite =
   | ImportCommand;
 
 /** A deletion of everything that the patterns match. Times are inclusive. */
-export type PatternDeletion = ByAlias &
-  (
+export type PatternDeletion = ByAlias & { readonly mark?: DeletionMark | undefined } & (
     | { readonly kind: "series"; readonly patterns: readonly PathPattern[] }
     /** The series that devices got from the template, or from any template. The result counts devices. */
     | { readonly kind: "template"; readonly patterns: readonly PathPattern[]; readonly template: string | undefined }

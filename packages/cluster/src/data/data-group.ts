@@ -51,6 +51,7 @@ import { FeedRanges } from "./feed-ranges.ts";
 import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep.ts";
 import type { KnownTemplates } from "./first-use.ts";
 import { LeaderWrites, type LeaderWritesParts } from "./leader-writes.ts";
+import { decodeRestore } from "./restore-request.ts";
 import { SeriesExpiry, type SeriesExpiryParts } from "./series-expiry.ts";
 import { readShared } from "./shared-inserts.ts";
 import { SplitProposer } from "./split-proposer.ts";
@@ -107,6 +108,7 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly metrics: SeriesExpiryParts["metrics"];
   readonly options: SyncedWritesParts["options"];
   readonly createsSeries: boolean;
+  readonly confirmMeta: LeaderWritesParts["confirmMeta"];
   readonly catchUpMeta: () => Promise<unknown>;
   readonly metaFreshness: { pending(): Promise<void> | undefined };
   readonly ensureSeries: LeaderWritesParts["ensureSeries"];
@@ -229,6 +231,7 @@ export class DataGroup implements GroupReplica {
         return this.#files.merge(request.payload[0] === 1);
       case RequestKind.NEXT_RANGE:
         return this.#feeds.next(request.payload, timeoutMs);
+      case RequestKind.RESTORE:
       case RequestKind.WRITE:
         return this.#write(request, timeoutMs);
     }
@@ -246,6 +249,7 @@ export class DataGroup implements GroupReplica {
         `${groupName(this.group)}: memory for writes is used up until a flush finishes`,
       );
     }
+    if (request.kind === RequestKind.RESTORE) return this.#restore(request, timeoutMs);
     const aliasesCount = request.aliasesCount === true;
     if (aliasesCount && !this.#requireLeader().leaderReady) await this.#untilReady(timeoutMs);
     // A new leader first has to apply what earlier leaders acknowledged.
@@ -265,6 +269,18 @@ export class DataGroup implements GroupReplica {
     return this.#checkAndPropose({ ...request, payload: named }, leaderReady, timeoutMs).catch((error: unknown) => {
       throw withAliases(error, request.payload, schema);
     });
+  }
+
+  async #restore({ payload }: GroupRequest, timeoutMs: number): Promise<Applied> {
+    this.#requireLeader();
+    requireWritable(this.#parts.agreed);
+    this.#requireRoom(true);
+    const request = decodeRestore(payload);
+    this.#requireSlots(request);
+    const applied = await this.#writes.restore(request, timeoutMs);
+    // After a split, the series of the other parts look missing, and their points would count as rejected.
+    this.#requireSlots(request);
+    return applied;
   }
 
   async #writeShared(request: GroupRequest, timeoutMs: number): Promise<Applied> {

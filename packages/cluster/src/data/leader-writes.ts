@@ -34,8 +34,11 @@ import type { Applied, GroupRequest } from "../base/request.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { NodeSeries } from "../health/node-series.ts";
-import { growingDevices, type KnownTemplates, missingSeries, seriesElsewhere, templatesOf } from "./first-use.ts";
+import { growingDevices, missingSeries, seriesElsewhere, templatesOf } from "./first-use.ts";
 import { FreeTimes } from "./free-times.ts";
+import type { LeaderLog, Watcher } from "./log-watch.ts";
+import type { RestoreRequest } from "./restore-request.ts";
+import { type RestoreHost, RestoringWrite } from "./restoring-write.ts";
 import { type Effects, type LogPlace, SchemaChanges } from "./schema-changes.ts";
 import { fullNodeReason, MAX_SERIES_ID, newSeriesOf, seriesLimitError, usedUpIdsReason } from "./series-limit.ts";
 import { siftInserts } from "./shared-inserts.ts";
@@ -44,11 +47,11 @@ import { SyncedWrites, type SyncedWritesParts } from "./synced-writes.ts";
 export interface LeaderWritesParts extends SyncedWritesParts {
   readonly raft: RaftGroup;
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
-  readonly agreed: SyncedWritesParts["agreed"] & {
-    readonly writeRules: WriteRules;
-    readonly templates: KnownTemplates;
-    storageGroupOf(path: string): string | undefined;
-  };
+  readonly agreed: SyncedWritesParts["agreed"] &
+    RestoreHost["agreed"] & {
+      readonly writeRules: WriteRules;
+    };
+  readonly confirmMeta: RestoreHost["confirmMeta"];
   readonly series: Pick<NodeSeries, "firstFull" | "mostValues">;
   /** Creates the missing series, in whichever groups they belong to. */
   readonly ensureSeries: (series: readonly SeriesDefinition[]) => Promise<unknown>;
@@ -77,6 +80,7 @@ export class LeaderWrites {
   readonly #synced: SyncedWrites;
   readonly #changes = new SchemaChanges();
   readonly #times = new FreeTimes();
+  readonly #watchers = new Set<Watcher>();
   readonly #searches = new Map<string, Promise<void>>();
   /** The term for which the fields above are valid. Other leaders may write before this replica's next term. */
   #term = 0;
@@ -97,14 +101,8 @@ export class LeaderWrites {
       isFull = this.#isFull(this.#requireLeader());
     }
     const synced = this.#synced.commandOf(request.payload, checked);
-    if (synced !== undefined && !this.#isRepeat(checked)) {
-      const drain = (deadline: Deadline) => this.#drain(term, deadline);
-      const append = (payload: Uint8Array, deadline: Deadline) => {
-        if (deadline.isOver || this.#requireLeader().term !== term) throw this.#tooLate();
-        return this.#append({ ...request, payload }, checked, deadline.leftMs);
-      };
-      return this.#synced.propose(request.payload, synced, { drain, append }, timeoutMs);
-    }
+    if (synced !== undefined && !this.#isRepeat(checked))
+      return this.#synced.propose(request.payload, synced, checked, this.#logOf(term, request), timeoutMs);
     // An import from another cluster carries its own series. In a full group, a later insert activates the template.
     const heedsTemplates =
       !isFull && !agreed.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
@@ -132,6 +130,36 @@ export class LeaderWrites {
           storage().check(request.payload, true, agreed.writeRules, maxPathLengthOf(agreed)),
         );
     }
+  }
+
+  /** Writes the deleted points that are still missing. */
+  async restore(request: RestoreRequest, timeoutMs: number): Promise<Applied> {
+    const { clock, agreed, storage, confirmMeta } = this.#parts;
+    const deadline = new Deadline(clock, timeoutMs);
+    const log = this.#logOf(this.#requireLeader().term, { session: 0, sequence: 0 });
+    const check = async (payload: Uint8Array): Promise<CheckedWrite> => {
+      const write = await inTurns(clock, storage().check(payload, false, agreed.writeRules, maxPathLengthOf(agreed)));
+      if (write.creates.size > 0 && this.#isFull(this.#requireLeader()))
+        await this.#refuseNewSeries(payload, write, deadline);
+      return write;
+    };
+    const host = { storage, clock, log, agreed, confirmMeta, check, visibleFrom: this.#synced.visibleFrom() };
+    const report = await new RestoringWrite(host, request, deadline).run();
+    return { index: storage().appliedIndex, affected: 0, report: JSON.stringify(report) };
+  }
+
+  #logOf(term: number, { session, sequence }: Omit<Sent, "payload">): LeaderLog {
+    return {
+      watch: (watcher) => {
+        this.#watchers.add(watcher);
+        return () => void this.#watchers.delete(watcher);
+      },
+      drain: (deadline) => this.#drain(term, deadline),
+      append: (payload, effects, deadline) => {
+        if (deadline.isOver || this.#requireLeader().term !== term) throw this.#tooLate();
+        return this.#append({ session, sequence, payload }, effects, deadline.leftMs);
+      },
+    };
   }
 
   /** True if the group may get no new series. */
@@ -306,6 +334,12 @@ export class LeaderWrites {
       batch === undefined ? ({ kind: "insertRows", rows } as const) : ({ kind: "insertBatch", batch } as const);
     const payload = encodeCommand(write.request, { ...command, isAligned }, write.epoch);
     const written = this.#append({ ...request, payload }, { ...write, creates }, timeoutMs);
+    // The spans of the check lack the timestamps that this leader has assigned.
+    for (const watcher of this.#watchers)
+      watcher(
+        rows.map(({ device, time }) => ({ device, from: time, to: time })),
+        payload,
+      );
     return made === undefined ? written : Promise.all([written, made]).then(([applied]) => applied);
   }
 
@@ -362,7 +396,7 @@ export class LeaderWrites {
       const soon = time.nowTicks(SOON_MS);
       for (const span of write.spans) this.#times.wrote(span, present, soon);
     }
-    this.#synced.wrote(write.spans);
+    for (const watcher of this.#watchers) watcher(write.spans, payload);
     return applied;
   }
 

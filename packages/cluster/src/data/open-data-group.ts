@@ -36,6 +36,7 @@ export interface DataGroupHost
       | "expired"
       | "knownFeeds"
       | "catchUpMeta"
+      | "confirmMeta"
       | "metaFreshness"
       | "ensureSeries"
       | "requestRepair"
@@ -45,6 +46,7 @@ export interface DataGroupHost
   /** By data directory, because only compactions on the same disk compete for space. */
   readonly cleaningTurns: ReadonlyMap<string, CleaningTurns>;
   readonly flushThread: EngineOptions["flushThread"];
+  readonly saveTrash: NonNullable<EngineOptions["saveTrash"]>;
   /** True when this node has a replica of the group. */
   readonly holds: (group: GroupNumber) => boolean;
   readonly onSplit: SplitHost["onSplit"];
@@ -155,7 +157,7 @@ export async function createEmptyState(host: DataGroupHost, { group, epoch, slot
 }
 
 function engineOptions(
-  { options, kv, disks, indexCache, cleaningTurns, flushThread, self, agreed }: DataGroupHost,
+  { options, kv, disks, indexCache, cleaningTurns, flushThread, saveTrash, self, agreed }: DataGroupHost,
   group: GroupNumber,
 ): EngineOptions {
   const { ports } = options;
@@ -166,6 +168,7 @@ function engineOptions(
     indexCache,
     cleaningTurns: cleaningTurns.get(disks.directoryOf(group)) as CleaningTurns,
     flushThread,
+    saveTrash,
     slotStrategy: options.slotStrategy,
     autoCreateSeries: options.autoCreateSchema,
     maxEntryBytes: options.maxEntryBytes,

@@ -7,7 +7,6 @@ import {
   knows,
   type Logger,
   Pacer,
-  PathPattern,
   type Precision,
   TICKS_PER_MS,
   type Ttl,
@@ -33,7 +32,9 @@ import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import { conflictError, findConflicts } from "./import-checks.ts";
+import { type LeaderLog, patternsOf, prefixesOf } from "./log-watch.ts";
 import { readBeforeWrite, rowSpans } from "./row-spans.ts";
+import type { Effects } from "./schema-changes.ts";
 
 export interface SyncedWritesParts {
   readonly storage: () => ReplicaStorage;
@@ -51,14 +52,6 @@ export interface SyncedWritesParts {
   readonly catchUpMeta: () => Promise<unknown>;
 }
 
-/** The leader's log, as one write uses it. */
-interface Log {
-  /** Resolves when all entries that are in the log or already proposed have been applied. */
-  readonly drain: (deadline: Deadline) => Promise<void>;
-  /** Fails when another leader may have written since `drain`. */
-  readonly append: (payload: Uint8Array, deadline: Deadline) => Promise<Applied>;
-}
-
 /** A shorter gap between two rows does not end a span. */
 const MIN_GAP_MS = 3_600_000n;
 const ALL_TIME: TimeRange = { from: MIN_TIME, to: MAX_TIME };
@@ -69,16 +62,9 @@ const ALL_TIME: TimeRange = { from: MIN_TIME, to: MAX_TIME };
  */
 export class SyncedWrites {
   readonly #parts: SyncedWritesParts;
-  /** One per write that is being prepared. */
-  readonly #watchers = new Set<(span: DeviceSpan) => void>();
 
   constructor(parts: SyncedWritesParts) {
     this.#parts = parts;
-  }
-
-  /** Call this for each write that is appended to the log. */
-  wrote(spans: Iterable<DeviceSpan>): void {
-    if (this.#watchers.size > 0) for (const watch of this.#watchers) for (const span of spans) watch(span);
   }
 
   /** Returns the write's command if it must go through `propose`, and otherwise undefined. */
@@ -106,35 +92,42 @@ export class SyncedWrites {
     return own.some(({ id }) => agreed.feeds.every((feed) => feed.id !== id));
   }
 
-  async propose(payload: Uint8Array, command: Command, log: Log, timeoutMs: number): Promise<Applied> {
+  async propose(
+    payload: Uint8Array,
+    command: Command,
+    effects: Effects,
+    log: LeaderLog,
+    timeoutMs: number,
+  ): Promise<Applied> {
     const { clock, storage, options, catchUpMeta } = this.#parts;
     const deadline = new Deadline(clock, timeoutMs);
     const prefixes = prefixesOf(command);
     // A TTL may have been set just now.
     if (prefixes.length > 0 || !this.#isKnown) await catchUpMeta();
-    const visibleFrom = this.#visibleFrom();
+    const visibleFrom = this.visibleFrom();
     const written = new Map<string, TimeRange>();
-    const watch = (span: DeviceSpan) => noteWritten(written, span, prefixes, visibleFrom);
-    this.#watchers.add(watch);
+    const stopWatching = log.watch((spans) => {
+      for (const span of spans) noteWritten(written, span, prefixes, visibleFrom);
+    });
     try {
       await log.drain(deadline);
       // Skip items that a retry repeats. Otherwise rows written after a deletion would look like conflicts with it.
       const items = command.kind === "import" ? storage().missingOf(command) : [];
       const conflicts = await findConflicts(items, { storage: storage(), deadline, visibleFrom });
       if (conflicts.length > 0) throw conflictError(conflicts);
-      if (!this.#isKnown || !this.#hasTarget) return await log.append(payload, deadline);
+      if (!this.#isKnown || !this.#hasTarget) return await log.append(payload, effects, deadline);
       const room = { bytes: options.maxEntryBytes - payload.length - BYTES.head };
       const missing = command.kind === "import" ? { ...command, items } : command;
       const bySeries = await this.#spansOf(missing, visibleFrom, room, deadline);
       const byDevice = new Map(written.entries().filter(([path]) => fits(room, BYTES.device + utf8Bytes(path).length)));
-      return await log.append(withVisibleRows(payload, { bySeries, byDevice }), deadline);
+      return await log.append(withVisibleRows(payload, { bySeries, byDevice }), effects, deadline);
     } finally {
-      this.#watchers.delete(watch);
+      stopWatching();
     }
   }
 
   /** Finds each device's first visible timestamp. A storage group that is being deleted keeps its former TTLs. */
-  #visibleFrom(): (device: string) => bigint {
+  visibleFrom(): (device: string) => bigint {
     const { agreed, time, options } = this.#parts;
     const ttlMsOf = ttlFinder([...agreed.ttls, ...agreed.drops.flatMap(({ ttls = [] }) => ttls)]);
     const nowMs = time.agreedMs;
@@ -221,24 +214,6 @@ function noteWritten(
     from: known !== undefined && known.from < first ? known.from : first,
     to: known !== undefined && known.to > to ? known.to : to,
   });
-}
-
-/** More prefixes than this are replaced with `root`, so that each write is compared with few. */
-const MAX_PREFIXES = 16;
-
-/** Returns the paths at or below which the command deletes, if any. */
-function prefixesOf(command: Command): readonly string[] {
-  const paths =
-    command.kind === "import"
-      ? command.items.flatMap(({ kind, device }) => (kind === "deletion" ? [device] : []))
-      : patternsOf(command).map(({ exactPrefix }) => exactPrefix.join(".") || "root");
-  return paths.length > MAX_PREFIXES ? ["root"] : paths;
-}
-
-function patternsOf(command: Command): readonly PathPattern[] {
-  const texts =
-    command.kind === "dropStorageGroup" ? [command.storageGroup] : "patterns" in command ? command.patterns : [];
-  return texts.map((text) => new PathPattern(text));
 }
 
 /** Returns the series and time ranges that the command deletes. Each list is a copy, because the schema may change. */

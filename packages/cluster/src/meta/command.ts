@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter, type RequestId } from "@ringtide/common";
 import { type AccessCommand, readAccessCommand } from "./access-command.ts";
 import { type BackupNote, readBackupNote } from "./backups.ts";
 import { type ContinuousCommand, readContinuousCommand } from "./continuous-command.ts";
+import { type DeletionCommand, readDeletionCommand } from "./deletions.ts";
 import { type ExportCommand, readExportCommand } from "./exports.ts";
 import { type FeedCommand, readFeedCommand } from "./feeds.ts";
 import { type ModeCommand, readModeCommand } from "./mode.ts";
@@ -27,6 +28,7 @@ export interface CommandsByPart {
   readonly templates: TemplateCommand;
   readonly continuousQueries: ContinuousCommand;
   readonly mqttRules: MqttRuleCommand;
+  readonly deletions: DeletionCommand;
 }
 
 export type PartName = keyof CommandsByPart;
@@ -65,6 +67,7 @@ const READERS: { readonly [Part in PartName]: ReadCommand<CommandsByPart[Part]> 
   templates: readTemplateCommand,
   continuousQueries: readContinuousCommand,
   mqttRules: readMqttRuleCommand,
+  deletions: readDeletionCommand,
 };
 
 /** A command and the part of the state that executes it. */

@@ -27,6 +27,7 @@ const NEWER_PARTS = {
   templates: "does not support templates",
   continuousQueries: "does not support continuous queries",
   mqttRules: "does not support MQTT rules",
+  deletions: "cannot undo deletions",
 } as const;
 
 function isNewer(part: string): part is keyof typeof NEWER_PARTS {
@@ -113,6 +114,7 @@ export class MetaGroup implements GroupReplica {
       case RequestKind.FLUSH:
       case RequestKind.COMPACT:
       case RequestKind.NEXT_RANGE:
+      case RequestKind.RESTORE:
       case RequestKind.COMPARE:
       case RequestKind.FLUSH_IF_CHANGED:
         throw new RingtideError(

@@ -19,8 +19,10 @@ const ANY_CLUSTER: FormationRecord = {
 };
 
 /**
- * A backup's meta state, as a new cluster inherits it: everything except the plan, feeds, export tasks, backup records
- * and read-only mode. Counters must continue rather than restart. A drop with a reused number would look like a retry
+ * A backup's meta state, as a new cluster inherits it: everything except the plan, feeds, export tasks, backup records,
+ * listed deletions and read-only mode.
+ *
+ * Counters must continue rather than restart. A drop with a reused number would look like a retry
  * to the data groups, and a part with a reused number would create files whose names exist.
  */
 export class RestoredMeta {
@@ -36,7 +38,13 @@ export class RestoredMeta {
   constructor(json: string, { withoutTtl = false } = {}) {
     try {
       const { plan, feeds: _feeds, exports: _exports, backups: _backups, ...kept } = JSON.parse(json) as Stored;
-      this.#fields = { ...kept, isReadOnly: undefined, ...(withoutTtl && { ttls: [] }), index: 1 };
+      this.#fields = {
+        ...kept,
+        isReadOnly: undefined,
+        deletions: undefined,
+        ...(withoutTtl && { ttls: [] }),
+        index: 1,
+      };
       const state = new MetaState(ANY_CLUSTER, this.encode(new Uint8Array(0)));
       this.storageGroups = state.storageGroups;
       this.ttls = state.ttls;

@@ -15,6 +15,7 @@ import type { ApplyOutcome, SplitPart, WriteRules } from "@ringtide/engine";
 import type { CopyFeed, MqttRule } from "@ringtide/proto";
 import { type Entry, EntryKind } from "@ringtide/raft";
 import type { EncoderVersion } from "@ringtide/tsfile";
+import type { ListedDeletions } from "../base/deletion-record.ts";
 import type { FormationRecord, NodeRecord } from "../base/members.ts";
 import type { ClusterVersion } from "../base/version.ts";
 import { Access } from "./access.ts";
@@ -28,6 +29,7 @@ import {
   type PartName,
 } from "./command.ts";
 import { ContinuousQueries, type ContinuousQuery } from "./continuous-queries.ts";
+import { Deletions } from "./deletions.ts";
 import { Exports } from "./exports.ts";
 import { Feeds } from "./feeds.ts";
 import { Mode } from "./mode.ts";
@@ -48,6 +50,7 @@ function makeParts(formation: FormationRecord) {
   const access = new Access();
   const versions = new Versions();
   const storageGroups = new StorageGroups(() => versions.cluster);
+  const templates = new Templates(storageGroups);
   return {
     storageGroups,
     versions,
@@ -60,8 +63,9 @@ function makeParts(formation: FormationRecord) {
     backups: new Backups(),
     mode: new Mode(),
     continuousQueries: new ContinuousQueries(access),
-    templates: new Templates(storageGroups),
+    templates,
     mqttRules: new MqttRules(),
+    deletions: new Deletions(storageGroups, templates),
   } satisfies AnyParts;
 }
 
@@ -145,6 +149,10 @@ export class MetaState {
   /** Returns the same array until a rule changes. */
   get mqttRules(): readonly MqttRule[] {
     return this.#parts.mqttRules.list;
+  }
+
+  get deletions(): ListedDeletions {
+    return this.#parts.deletions;
   }
 
   /** Users and roles. */
@@ -277,6 +285,7 @@ export class MetaState {
 
   /** Applies the effects that a command of one part has on other parts. */
   #follow(command: MetaCommand): void {
+    if (command.kind === "changeUndoably") this.#follow(command.command);
     if (command.kind === "deleteStorageGroups") this.#parts.templates.unsetWithin(command.paths);
     if (command.kind === "dropUser") this.#parts.continuousQueries.userDropped(command.user);
   }

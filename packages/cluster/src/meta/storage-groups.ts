@@ -134,6 +134,12 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     return this.#ttls.list;
   }
 
+  /** Gives one entry of `ttls` a former value. */
+  restoreTtl(path: string, ttlMs: number | undefined): void {
+    if (ttlMs === undefined) this.#ttls.remove(path);
+    else this.#ttls.add(path, ttlMs);
+  }
+
   settingsOf(storageGroup: string): StorageGroupSettings {
     return this.#settings.get(storageGroup) ?? {};
   }

@@ -32,6 +32,11 @@ export class Ttls {
     this.#byPath.set(path, ttlMs);
   }
 
+  remove(path: string): void {
+    this.#list = undefined;
+    this.#byPath.delete(path);
+  }
+
   /** Replaces all TTLs that were set for exactly this path. Returns how many there were. */
   replace(path: string, ttlMs: number | undefined): number {
     this.#list = undefined;

@@ -283,20 +283,26 @@ export class InternalDoors {
           return encodeMessage(JsonText, { json });
         },
       },
-      serverStream: {
-        FilePart: (bytes, caller, signal) => {
-          const { cluster } = this.#member(caller);
-          const request = decodeMessage(FilePartRequest, bytes, "request for a file");
-          const source = request.snapshotIndex === 0 ? cluster.dataFiles : cluster.snapshots;
-          return source.part(request, AbortSignal.any([signal, this.#stopping.signal]));
-        },
-        BlockDigests: (bytes, caller, signal) => {
-          const { cluster } = this.#member(caller);
-          const request = decodeMessage(BlockDigestsRequest, bytes, "request for the digests of a file");
-          return cluster.dataFiles.blockDigests(request, AbortSignal.any([signal, this.#stopping.signal]));
-        },
-        Read: (bytes, caller, signal) => this.#read(bytes, caller, signal),
+      serverStream: this.#streamHandlers(),
+    };
+  }
+
+  #streamHandlers(): NonNullable<ServiceHandlers["serverStream"]> {
+    return {
+      FilePart: (bytes, caller, signal) => {
+        const { cluster } = this.#member(caller);
+        const request = decodeMessage(FilePartRequest, bytes, "request for a file");
+        const source = request.snapshotIndex === 0 ? cluster.dataFiles : cluster.snapshots;
+        return source.part(request, AbortSignal.any([signal, this.#stopping.signal]));
       },
+      BlockDigests: (bytes, caller, signal) => {
+        const { cluster } = this.#member(caller);
+        const request = decodeMessage(BlockDigestsRequest, bytes, "request for the digests of a file");
+        return cluster.dataFiles.blockDigests(request, AbortSignal.any([signal, this.#stopping.signal]));
+      },
+      Trash: (bytes, caller, signal) =>
+        this.#member(caller).cluster.deletions.calls.serve(bytes, AbortSignal.any([signal, this.#stopping.signal])),
+      Read: (bytes, caller, signal) => this.#read(bytes, caller, signal),
     };
   }
 

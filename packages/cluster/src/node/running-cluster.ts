@@ -19,6 +19,7 @@ import { committedMembers } from "../group/read-barrier.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { BackupLinks } from "../hard-links/backup-links.ts";
 import type { RangeLinks } from "../hard-links/range-links.ts";
+import { Trash } from "../hard-links/trash.ts";
 import type { Absences } from "../health/absences.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { ExportPrograms } from "../health/export-programs.ts";
@@ -43,6 +44,7 @@ import { type LeaderTask, leaderTasks } from "../tasks/leader-tasks.ts";
 import { MembersTask } from "../tasks/members-task.ts";
 import { ProgressNotes } from "../tasks/progress-notes.ts";
 import type { Transport } from "../transport/transport.ts";
+import { ClusterDeletions } from "../undo/cluster-deletions.ts";
 import { AddressBook } from "./address-book.ts";
 import { Fence } from "./fence.ts";
 import { GroupTicker } from "./group-ticker.ts";
@@ -73,6 +75,8 @@ export class RunningCluster implements ClusterFront {
   readonly coordinator: Coordinator;
   readonly metaFreshness: MetaFreshness;
   readonly data: ClusterData;
+  readonly deletions: ClusterDeletions;
+  readonly trash: Trash;
   readonly expiry: Expiry;
   readonly queries: NodeQueries;
   readonly addressBook: AddressBook;
@@ -137,6 +141,8 @@ export class RunningCluster implements ClusterFront {
       reader: this.coordinator.reader,
       expiry: this.expiry,
     });
+    this.trash = new Trash({ disk, disks: start.disks, clock, logger, deletions: state.deletions });
+    this.deletions = new ClusterDeletions({ ...common, time, replicas, transport, trash: this.trash, data: this.data });
     this.addressBook = new AddressBook({ ...common, ...services, nodeUuid: identity.now.nodeUuid });
     this.fence = new Fence({ ...common, identity, membership, peers, transport });
     const host = this.#dataGroupHost(start, services, suspects);
@@ -214,6 +220,8 @@ export class RunningCluster implements ClusterFront {
         await coordinator.confirmMeta();
         return metaState.feeds.map(({ id }) => id);
       },
+      confirmMeta: () => coordinator.confirmMeta(),
+      saveTrash: (header, write) => this.trash.save(header, write),
       catchUpMeta: () => coordinator.catchUpMetaForWrite(CATCH_UP_MS),
       ensureSeries: (series) => this.data.write({ kind: "ensureSeries", series, existing: "keep" }, undefined),
       indexCache: new IndexCache(options.indexCacheBytes),
@@ -259,6 +267,7 @@ export class RunningCluster implements ClusterFront {
       path: `${start.options.dataDirectory}/doubts.json`,
     });
     const cluster: RunningCluster = new RunningCluster(start, services, meta, suspects);
+    await cluster.trash.start();
     for (const group of cluster.#follower.held) await cluster.openReplica(group);
     await cluster.jobs.load();
     return cluster;
@@ -343,6 +352,7 @@ export class RunningCluster implements ClusterFront {
     this.expiry.tick();
     this.#services.series.tick((device) => this.metaState.storageGroupOf(device));
     this.#services.files.tick();
+    this.trash.tick();
     this.#follower.tick();
     this.membersTask.tick();
     this.#states.tick();
@@ -472,6 +482,7 @@ export class RunningCluster implements ClusterFront {
     await this.#start.ages.close();
     this.transport.close();
     for (const replica of this.#replicas.all()) await replica.close();
+    await this.trash.close();
     await log.close();
   }
 }

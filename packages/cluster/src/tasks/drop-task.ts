@@ -84,8 +84,11 @@ export class DropTask {
   async #drop({ path, number }: Drop, acknowledged: number): Promise<void> {
     const { state, coordinator } = this.#parts;
     const request = { session: CLUSTER_SESSION, sequence: number, acknowledged, retry: false };
+    const mark = state.deletions.list.findLast(
+      ({ target, keepMs }) => target.kind === "database" && target.drop === number && keepMs > 0,
+    );
     const writes = state.table.groups.map(({ group, epoch }) => {
-      const payload = encodeCommand(request, { kind: "dropStorageGroup", storageGroup: path }, epoch);
+      const payload = encodeCommand(request, { kind: "dropStorageGroup", storageGroup: path, mark }, epoch);
       return coordinator.write(group, request, () => payload);
     });
     await allEnded(writes);

@@ -5,7 +5,8 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { MetaState } from "../meta/state.ts";
-import { RecentTtls } from "./recent-ttls.ts";
+import { longestAfterUndo } from "../meta/ttl-changes.ts";
+import { longestOf, RecentTtls } from "./recent-ttls.ts";
 
 /** The smallest expiry bound. It leaves one tick before it, so that "before the bound" is a valid range. */
 const MIN_FLOOR = MIN_TIME + 1n;
@@ -77,7 +78,18 @@ export class Expiry {
     const nowMs = time.isSure ? time.agreedMs : undefined;
     if (nowMs === undefined || (await this.#isFirstDay(nowMs))) return [];
     this.tick();
-    return this.#at(nowMs - options.expiryIntervalMs, hasRoom ? this.#recent.longest : metaState.ttls);
+    return this.#at(nowMs - options.expiryIntervalMs, hasRoom ? this.#longestTtls() : metaState.ttls);
+  }
+
+  /** Keeps the points that UNDO DELETION, or correcting a recent TTL, could make visible again. */
+  #longestTtls(): readonly Ttl[] {
+    const { deletions, ttls } = this.#parts.metaState;
+    const changes = deletions.list.flatMap(({ target, isUndone }) =>
+      target.kind === "ttl" && !isUndone ? target.changes : [],
+    );
+    return changes.length === 0
+      ? this.#recent.longest
+      : longestOf(this.#recent.longest, longestAfterUndo(ttls, changes));
   }
 
   /** Old rows of a restored backup expire immediately. Deletion waits a day, so that the operator can notice it. */

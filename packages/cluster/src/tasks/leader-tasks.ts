@@ -10,6 +10,7 @@ import type { MetaState } from "../meta/state.ts";
 import { AssignQueriesTask } from "./assign-queries-task.ts";
 import { DeadNodeTask } from "./dead-node-task.ts";
 import { DropTask } from "./drop-task.ts";
+import { ExpireDeletionsTask } from "./expire-deletions-task.ts";
 import { ForgetExportsTask } from "./forget-exports-task.ts";
 import { PlacementTask } from "./placement-task.ts";
 import { SizeSplitTask } from "./size-split-task.ts";
@@ -41,6 +42,7 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
     new AssignQueriesTask(parts),
     new DeadNodeTask(parts),
     new DropTask(parts),
+    new ExpireDeletionsTask(parts),
     new ForgetExportsTask(parts),
     new PlacementTask({
       ...parts,

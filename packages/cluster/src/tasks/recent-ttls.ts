@@ -1,4 +1,5 @@
-import { FOREVER_MS, type Ttl, ttlFinder, ttlTopOf } from "@ringtide/common";
+import { FOREVER_MS, type Ttl, ttlFinder } from "@ringtide/common";
+import { ttlsByDevice } from "../meta/ttl-changes.ts";
 
 /** Lists that are replaced within the same eighth of the period are merged, which bounds their number. */
 const STEPS = 8;
@@ -34,16 +35,11 @@ export class RecentTtls {
   }
 }
 
-function longestOf(one: readonly Ttl[], other: readonly Ttl[]): readonly Ttl[] {
+export function longestOf(one: readonly Ttl[], other: readonly Ttl[]): readonly Ttl[] {
   const finders = [ttlFinder(one), ttlFinder(other)];
   const longestMs = (device: string) => Math.max(...finders.map((ttlMsOf) => ttlMsOf(device) ?? FOREVER_MS));
-  const tops = new Set([...one, ...other].map(({ path }) => ttlTopOf(path)));
-  return [...tops].flatMap((top) => {
-    const [own, below] = [longestMs(top), longestMs(`${top}.*`)];
-    if (own === below) return [{ path: top, ttlMs: own }];
-    return [
-      { path: `${top}!`, ttlMs: own },
-      { path: `${top}.**`, ttlMs: below },
-    ];
-  });
+  return ttlsByDevice(
+    [...one, ...other].map(({ path }) => path),
+    longestMs,
+  );
 }

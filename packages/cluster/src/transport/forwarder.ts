@@ -75,10 +75,10 @@ export class Forwarder {
     if (pending === undefined) return; // already timed out
     this.#pending.delete(response.id);
     pending.timer.cancel();
-    const { index, affected, declined } = response;
-    if (response.errorCode === "")
-      pending.resolve(declined.length > 0 ? { index, affected, declined } : { index, affected });
-    else pending.reject(errorFromWire(response));
+    const { index, affected, declined, report } = response;
+    if (response.errorCode !== "") pending.reject(errorFromWire(response));
+    else if (report !== "") pending.resolve({ index, affected, report });
+    else pending.resolve(declined.length > 0 ? { index, affected, declined } : { index, affected });
   }
 
   #failAll(error: Error): void {

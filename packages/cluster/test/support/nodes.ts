@@ -60,6 +60,7 @@ export function nodeOptions(
     compactionMaxBytes: 1024 * 1024 * 1024,
     indexCacheBytes: 1024 * 1024,
     compactionBytesPerSecond: 64 * 1024 * 1024,
+    undoMs: 24 * 3_600_000,
     expiryIntervalMs: 1000,
     scrubRoundMs: 0,
     logRetainBytes: 320 * 1024 * 1024,

@@ -78,6 +78,14 @@ const FILES = {
     unit: "ms",
     help: "Interval at which points that expired at least this long ago are deleted from disk. Reads ignore expired points immediately. With EXPIRE_SERIES, devices without points are removed at the same interval.",
   }),
+  undo_hours: integer(
+    24,
+    { min: 0, max: 8760 },
+    {
+      unit: "hours",
+      help: "How long a deletion or a shortened TTL can be undone. Deleted data stays on disk for this long, unless space is low. The node that receives the statement decides. 0: no undo.",
+    },
+  ),
   scrub_days: integer(
     14,
     { min: 0, max: 3650 },

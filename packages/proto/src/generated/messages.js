@@ -5161,6 +5161,7 @@ export const ringtide = $root.ringtide = (() => {
             ForwardResponse.prototype.affected = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             ForwardResponse.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             ForwardResponse.prototype.declined = $util.emptyArray;
+            ForwardResponse.prototype.report = "";
 
             ForwardResponse.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -5183,6 +5184,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(48).uint64(message.index);
                 if (message.declined != null && message.declined.length)
                     writer.uint32(58).uint32s(message.declined);
+                if (message.report != null && $Object.hasOwnProperty.call(message, "report") && message.report !== "")
+                    writer.uint32(66).string(message.report);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -5282,6 +5285,15 @@ export const ringtide = $root.ringtide = (() => {
                             if (!(message.declined && message.declined.length))
                                 message.declined = [];
                             message.declined.push(reader.uint32());
+                            continue;
+                        }
+                    case 8: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.report = value;
+                            else
+                                delete message.report;
                             continue;
                         }
                     }

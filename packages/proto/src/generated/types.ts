@@ -479,6 +479,8 @@ export interface ForwardResponse {
   readonly index: number;
   /** The indexes of the single-row inserts that were declined. */
   readonly declined: readonly number[];
+  /** For a request that restores deleted rows: a RestoreReport as JSON. */
+  readonly report: string;
 }
 export const ForwardResponse: MessageType<ForwardResponse> = messageType("ForwardResponse", ringtide.v1["ForwardResponse"] as never);
 

@@ -1,0 +1,65 @@
+import type { Ttl } from "@ringtide/common";
+
+/** Who deleted, when and how. The coordinator adds it to the meta command that lists a deletion. */
+export interface DeletionStamp {
+  /** Random. It tells deletions apart whose numbers repeat, as they can after a forced quorum. */
+  readonly name: number;
+  readonly user: string;
+  readonly statement: string;
+  readonly atMs: number;
+  /** How long the deletion stays listed. 0 if it cannot be undone, and is listed only so that UNDO respects it. */
+  readonly keepMs: number;
+  /** Absent until the nodes agree on the time. */
+  readonly untilMs?: number;
+}
+
+/** A deletion that data groups apply by pattern. */
+export type PatternTarget = {
+  readonly patterns: readonly string[];
+  readonly aliasesCount: boolean;
+} & (
+  | { readonly kind: "series" }
+  | { readonly kind: "template"; readonly template?: string | undefined }
+  /** The times are inclusive, in ticks. */
+  | { readonly kind: "points"; readonly from: string; readonly to: string }
+);
+
+export interface DatabaseTarget {
+  readonly kind: "database";
+  readonly path: string;
+  /** See `Drop.number`. */
+  readonly drop: number;
+  readonly ttls: readonly Ttl[];
+  readonly settings: Readonly<Record<string, number>>;
+  readonly templates: readonly { readonly name: string; readonly path: string }[];
+}
+
+/** The TTL of one path before and after a statement. A missing value means that the path had none. */
+export interface ChangedTtl {
+  readonly path: string;
+  readonly beforeMs?: number | undefined;
+  readonly afterMs?: number | undefined;
+}
+
+export type DeletionTarget =
+  | PatternTarget
+  | DatabaseTarget
+  | { readonly kind: "ttl"; readonly path: string; readonly changes: readonly ChangedTtl[] };
+
+/** An entry of the meta group's list of deletions. */
+export interface DeletionRecord extends DeletionStamp {
+  readonly number: number;
+  readonly target: DeletionTarget;
+  /** True once nothing of its effect remains. It then no longer limits the undoing of earlier deletions. */
+  readonly isUndone?: true;
+}
+
+export interface ListedDeletions {
+  /** Oldest first, with consecutive numbers. */
+  readonly list: readonly DeletionRecord[];
+  /** All deletions with a lower number have left the list. */
+  readonly firstNumber: number;
+  /** When the newest record that left early, because the list was full, would have expired. */
+  readonly evictedUntilMs: number | undefined;
+  find(number: number): DeletionRecord | undefined;
+}

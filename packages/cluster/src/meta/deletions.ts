@@ -1,0 +1,252 @@
+import { PathPattern, ttlTopOf, utf8Bytes } from "@ringtide/common";
+import type { ApplyOutcome } from "@ringtide/engine";
+import type {
+  DatabaseTarget,
+  DeletionRecord,
+  DeletionStamp,
+  DeletionTarget,
+  ListedDeletions,
+  PatternTarget,
+} from "../base/deletion-record.ts";
+import type { CommandFields, MetaPart } from "./part.ts";
+import { readStorageGroupCommand, type StorageGroupCommand, type StorageGroups } from "./storage-groups.ts";
+import type { Templates } from "./templates.ts";
+import { shorteningChanges } from "./ttl-changes.ts";
+
+/** These limits decide the state, so all nodes must agree on them. */
+const MAX_RECORDS = 10_000;
+const MAX_BYTES = 4 * 1024 * 1024;
+
+/** Requires the feature `deletions`. */
+export type DeletionCommand =
+  /** Its outcome is the deletion's number. */
+  | { readonly kind: "listDeletion"; readonly stamp: DeletionStamp; readonly target: PatternTarget }
+  /** Executes a command, and lists the databases that it drops or the TTLs that it shortens. */
+  | { readonly kind: "changeUndoably"; readonly stamp: DeletionStamp; readonly command: StorageGroupCommand }
+  /** Undoes the meta group's share of a dropped database or a TTL change. Its outcome counts databases or TTLs. */
+  | { readonly kind: "restoreSettings"; readonly number: number }
+  | { readonly kind: "markUndone"; readonly numbers: readonly number[] }
+  | { readonly kind: "renewDeletion"; readonly number: number; readonly untilMs: number }
+  | { readonly kind: "expireDeletions"; readonly nowMs: number }
+  /** Its outcome counts the records. */
+  | { readonly kind: "purgeDeletions" };
+
+export function readDeletionCommand(fields: CommandFields): DeletionCommand | undefined {
+  const { kind, number, numbers, untilMs, nowMs } = fields;
+  switch (kind) {
+    case "listDeletion": {
+      const stamp = readStamp(Object(fields["stamp"]));
+      const target = readTarget(Object(fields["target"]));
+      return stamp && target && { kind, stamp, target };
+    }
+    case "changeUndoably": {
+      const stamp = readStamp(Object(fields["stamp"]));
+      const command = readStorageGroupCommand(Object(fields["command"]));
+      return stamp && command && { kind, stamp, command };
+    }
+    case "restoreSettings":
+      return isInteger(number) ? { kind, number } : undefined;
+    case "markUndone":
+      return Array.isArray(numbers) && numbers.every(isInteger) ? { kind, numbers } : undefined;
+    case "renewDeletion":
+      return isInteger(number) && isInteger(untilMs) ? { kind, number, untilMs } : undefined;
+    case "expireDeletions":
+      return isInteger(nowMs) ? { kind, nowMs } : undefined;
+    case "purgeDeletions":
+      return { kind };
+    default:
+      return undefined;
+  }
+}
+
+function isInteger(value: unknown): value is number {
+  return Number.isSafeInteger(value);
+}
+
+function readStamp({ name, user, statement, atMs, keepMs, untilMs }: CommandFields): DeletionStamp | undefined {
+  if (!isInteger(name) || !isInteger(atMs) || !isInteger(keepMs)) return undefined;
+  if (typeof user !== "string" || typeof statement !== "string") return undefined;
+  return { name, user, statement, atMs, keepMs, ...(isInteger(untilMs) && { untilMs }) };
+}
+
+/** Throws PATH_INVALID for an invalid pattern. */
+function readTarget({ kind, patterns, aliasesCount, template, from, to }: CommandFields): PatternTarget | undefined {
+  if (!Array.isArray(patterns) || !patterns.every((text) => typeof text === "string")) return undefined;
+  for (const text of patterns) new PathPattern(text);
+  const common = { patterns, aliasesCount: aliasesCount === true };
+  if (kind === "series") return { kind, ...common };
+  if (kind === "template") return { kind, ...common, ...(typeof template === "string" && { template }) };
+  return kind === "points" && isTime(from) && isTime(to) ? { kind, ...common, from, to } : undefined;
+}
+
+function isTime(value: unknown): value is string {
+  return typeof value === "string" && /^-?\d{1,19}$/.test(value);
+}
+
+interface StoredDeletions {
+  /** Absent until a deletion has been listed. */
+  readonly deletions?: Pick<ListedDeletions, "list" | "firstNumber" | "evictedUntilMs">;
+}
+
+/** Omits the fields that change while a record is listed. */
+function sizeOf({ user, statement, target }: DeletionRecord): number {
+  return 100 + utf8Bytes(JSON.stringify([user, statement, target])).length;
+}
+
+/**
+ * The recent deletions. Records leave only from the oldest end: undoing a deletion needs all later ones, and a node can
+ * tell from any past state of the list which of its trash is obsolete.
+ */
+export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, ListedDeletions {
+  readonly #storageGroups: StorageGroups;
+  readonly #templates: Templates;
+  #list: DeletionRecord[] = [];
+  #firstNumber = 1;
+  #evictedUntilMs: number | undefined;
+  #sizeBytes = 0;
+
+  constructor(storageGroups: StorageGroups, templates: Templates) {
+    this.#storageGroups = storageGroups;
+    this.#templates = templates;
+  }
+
+  /** Later commands change the array. */
+  get list(): readonly DeletionRecord[] {
+    return this.#list;
+  }
+
+  get firstNumber(): number {
+    return this.#firstNumber;
+  }
+
+  get evictedUntilMs(): number | undefined {
+    return this.#evictedUntilMs;
+  }
+
+  find(number: number): DeletionRecord | undefined {
+    return this.#list[number - this.#firstNumber];
+  }
+
+  execute(command: DeletionCommand): ApplyOutcome {
+    switch (command.kind) {
+      case "listDeletion":
+        return { ok: true, affected: this.#add(command.stamp, command.target) };
+      case "changeUndoably":
+        return this.#change(command.stamp, command.command);
+      case "restoreSettings":
+        return this.#restoreSettings(command.number);
+      case "markUndone":
+        for (const number of command.numbers) this.#update(number, () => ({ isUndone: true }));
+        return { ok: true, affected: 0 };
+      case "renewDeletion":
+        this.#update(command.number, ({ untilMs }) =>
+          untilMs !== undefined && untilMs < command.untilMs ? { untilMs: command.untilMs } : {},
+        );
+        return { ok: true, affected: 0 };
+      case "expireDeletions":
+        return { ok: true, affected: this.#expire(command.nowMs) };
+      case "purgeDeletions":
+        this.#evictedUntilMs = undefined;
+        return { ok: true, affected: this.#removeOldest(this.#list.length) };
+    }
+  }
+
+  #add(stamp: DeletionStamp, target: DeletionTarget): number {
+    const record = { ...stamp, number: this.#firstNumber + this.#list.length, target };
+    this.#list.push(record);
+    this.#sizeBytes += sizeOf(record);
+    while (this.#list.length > MAX_RECORDS || this.#sizeBytes > MAX_BYTES) {
+      const { atMs, keepMs } = this.#list[0] as DeletionRecord;
+      this.#evictedUntilMs = atMs + keepMs;
+      this.#removeOldest(1);
+    }
+    return record.number;
+  }
+
+  #update(number: number, change: (record: DeletionRecord) => Partial<DeletionRecord>): void {
+    const record = this.find(number);
+    if (record !== undefined) this.#list[number - this.#firstNumber] = { ...record, ...change(record) };
+  }
+
+  #removeOldest(count: number): number {
+    for (const record of this.#list.splice(0, count)) this.#sizeBytes -= sizeOf(record);
+    this.#firstNumber += count;
+    return count;
+  }
+
+  #expire(nowMs: number): number {
+    for (const { number, untilMs, keepMs } of this.#list)
+      if (untilMs === undefined) this.#update(number, () => ({ untilMs: nowMs + keepMs }));
+    const firstKept = this.#list.findIndex(({ untilMs = 0 }) => untilMs > nowMs);
+    return this.#removeOldest(firstKept < 0 ? this.#list.length : firstKept);
+  }
+
+  #change(stamp: DeletionStamp, command: StorageGroupCommand): ApplyOutcome {
+    if (command.kind === "deleteStorageGroups") return this.#dropDatabases(stamp, command.paths);
+    const before = this.#storageGroups.ttls;
+    const outcome = this.#storageGroups.execute(command);
+    const changes = shorteningChanges(before, this.#storageGroups.ttls);
+    if (changes.length > 0 && stamp.keepMs > 0) this.#add(stamp, { kind: "ttl", path: command.path, changes });
+    return outcome;
+  }
+
+  #dropDatabases(stamp: DeletionStamp, paths: readonly string[]): ApplyOutcome {
+    const groups = this.#storageGroups;
+    const uses = this.#templates.pathsOf(undefined).flatMap((path) => {
+      const name = this.#templates.setOn(path)?.whole.name;
+      return name === undefined ? [] : [{ name, path }];
+    });
+    const templates = Map.groupBy(uses, ({ path }) => groups.groupOf(path));
+    const settingsByPath = new Map(paths.map((path) => [path, groups.settingsOf(path)]));
+    const outcome = groups.execute({ kind: "deleteStorageGroups", paths });
+    if (!outcome.ok) return outcome;
+    for (const { path, number: drop, ttls = [] } of groups.drops) {
+      const settings = settingsByPath.get(path);
+      if (settings === undefined) continue;
+      this.#add(stamp, { kind: "database", path, drop, ttls, settings, templates: templates.get(path) ?? [] });
+    }
+    return outcome;
+  }
+
+  #restoreSettings(number: number): ApplyOutcome {
+    const record = this.find(number);
+    if (record === undefined)
+      return { ok: false, code: "DELETION_NOT_FOUND", message: `deletion ${number} has expired or was purged` };
+    const { target } = record;
+    if (target.kind === "database") return this.#restoreDatabase(target);
+    if (target.kind !== "ttl" || record.isUndone) return { ok: true, affected: 0 };
+    const current = new Map(this.#storageGroups.ttls.map(({ path, ttlMs }) => [path, ttlMs]));
+    // One statement can replace the TTL of `a.**` by one of `a`. Restoring only the former would override a newer TTL.
+    const changedAgain = target.changes.filter(({ path, afterMs }) => current.get(path) !== afterMs);
+    const skipped = new Set(changedAgain.map(({ path }) => ttlTopOf(path)));
+    const restored = target.changes.filter(({ path }) => !skipped.has(ttlTopOf(path)));
+    for (const { path, beforeMs } of restored) this.#storageGroups.restoreTtl(path, beforeMs);
+    if (skipped.size === 0) this.#update(number, () => ({ isUndone: true }));
+    return { ok: true, affected: restored.length };
+  }
+
+  /** A database that exists again keeps its own settings. */
+  #restoreDatabase({ path, ttls, settings, templates }: DatabaseTarget): ApplyOutcome {
+    const groups = this.#storageGroups;
+    const create = { kind: "createStorageGroup", path, ...(Object.keys(settings).length > 0 && { settings }) } as const;
+    const busy = groups.whileDropping(create);
+    if (busy !== undefined) return busy;
+    if (!groups.execute(create).ok) return { ok: true, affected: 0 };
+    for (const ttl of ttls) groups.restoreTtl(ttl.path, ttl.ttlMs);
+    // This fails only for a template that was dropped since. The caller compares the record with the state.
+    for (const use of templates) this.#templates.execute({ kind: "setTemplate", ...use });
+    return { ok: true, affected: 1 };
+  }
+
+  store(): StoredDeletions {
+    const { list, firstNumber, evictedUntilMs } = this;
+    return firstNumber === 1 && list.length === 0 ? {} : { deletions: { list, firstNumber, evictedUntilMs } };
+  }
+
+  restore({ deletions }: StoredDeletions): void {
+    this.#list = [...(deletions?.list ?? [])];
+    this.#firstNumber = deletions?.firstNumber ?? 1;
+    this.#evictedUntilMs = deletions?.evictedUntilMs;
+    this.#sizeBytes = this.#list.reduce((sum, record) => sum + sizeOf(record), 0);
+  }
+}

@@ -1,0 +1,159 @@
+import { asRingtideError, Deadline, knows, type RequestId, utf8Bytes } from "@ringtide/common";
+import type { DeletionMark } from "@ringtide/engine";
+import type { DeletionRecord, DeletionStamp, PatternTarget } from "../base/deletion-record.ts";
+import type { DataRouter } from "../coordinator/data-router.ts";
+import type { PatternDeletion } from "../coordinator/device-write.ts";
+import type { StorageGroupCommand } from "../meta/storage-groups.ts";
+import { countSlots, Inventory } from "./inventory.ts";
+import { TrashCalls, type TrashCallsParts } from "./trash-calls.ts";
+import { type UndoRequest, type UndoResult, UndoRun, type UndoRunParts } from "./undo-run.ts";
+
+interface ClusterDeletionsParts extends TrashCallsParts, UndoRunParts {
+  readonly data: Pick<DataRouter, "delete">;
+}
+
+/** The user's statement that deletes. Its request id makes it take effect once, in the list and in each group. */
+export interface DeletionOrigin {
+  readonly request: RequestId;
+  readonly user: string;
+  readonly statement: string;
+}
+
+export interface Deleted {
+  readonly affected: number;
+  /** The statement's entries in the list: one per database for a drop, and none for a TTL that shortens nothing. */
+  readonly numbers: readonly number[];
+  /** Why it cannot be undone, if so. */
+  readonly obstacle: string | undefined;
+}
+
+export interface DeletionState {
+  readonly record: DeletionRecord;
+  readonly state: "available" | "partial" | "gone" | "undone";
+  readonly reason: string | undefined;
+}
+
+const MAX_STATEMENT_LENGTH = 200;
+const MAX_PATTERN_BYTES = 1024 * 1024;
+
+/** Executes the deletions of users so that they can be undone, and undoes them. */
+export class ClusterDeletions {
+  readonly calls: TrashCalls;
+  readonly #parts: ClusterDeletionsParts;
+
+  constructor(parts: ClusterDeletionsParts) {
+    this.#parts = parts;
+    this.calls = new TrashCalls(parts);
+  }
+
+  /** Lists a deletion, and then applies it. It is applied even if the meta group cannot list it. */
+  async delete(what: PatternDeletion, origin: DeletionOrigin): Promise<Deleted> {
+    const { coordinator, data, options } = this.#parts;
+    const stamp = await this.#stampOf(origin);
+    let obstacle = this.#obstacle;
+    let mark: DeletionMark | undefined;
+    if (stamp !== undefined) {
+      const target = targetOf(what, Math.min(MAX_PATTERN_BYTES, options.maxEntryBytes / 2));
+      // The rest of the client's patience is for the data groups.
+      const deadline = new Deadline(options.ports.clock, options.writeTimeoutMs / 2);
+      try {
+        const { affected } = await coordinator.writeMeta(
+          origin.request,
+          { kind: "listDeletion", stamp, target },
+          deadline,
+        );
+        mark = { number: affected, name: stamp.name };
+      } catch (error) {
+        const { message } = asRingtideError(error);
+        obstacle = `the meta group could not list it (${message}). Undoing an earlier deletion may restore points that this one covers`;
+      }
+    }
+    const { affected } = await data.delete(
+      { ...what, mark: obstacle === undefined ? mark : undefined },
+      origin.request,
+    );
+    return { affected, numbers: mark === undefined ? [] : [mark.number], obstacle };
+  }
+
+  /** Executes a command that drops databases or may shorten TTLs. */
+  async change(command: StorageGroupCommand, origin: DeletionOrigin): Promise<Deleted> {
+    const { coordinator, metaState } = this.#parts;
+    const stamp = await this.#stampOf(origin);
+    const obstacle = this.#obstacle;
+    const { affected } = await coordinator.writeMeta(
+      origin.request,
+      stamp ? { kind: "changeUndoably", stamp, command } : command,
+    );
+    const numbers = metaState.deletions.list.flatMap(({ name, number }) => (name === stamp?.name ? [number] : []));
+    return { affected, numbers, obstacle };
+  }
+
+  get #obstacle(): string | undefined {
+    const { metaState, options } = this.#parts;
+    if (!knows(metaState, "deletions")) return "not all nodes have been upgraded";
+    return options.undoMs === 0 ? "undo_hours is 0" : undefined;
+  }
+
+  /** Returns undefined if the deletion is not to be listed. */
+  async #stampOf({ request, user, statement }: DeletionOrigin): Promise<DeletionStamp | undefined> {
+    const { metaState, coordinator, options, time } = this.#parts;
+    // After a restart, this node may not know the cluster's version or its listed deletions yet.
+    if (this.#obstacle !== undefined) await coordinator.catchUpMetaForWrite();
+    const keepMs = options.undoMs;
+    if (!knows(metaState, "deletions") || (keepMs === 0 && metaState.deletions.list.length === 0)) return undefined;
+    const atMs = Math.floor(time.agreedMs ?? options.ports.clock.wallMs());
+    return {
+      name: nameOf(request),
+      user,
+      statement:
+        statement.length > MAX_STATEMENT_LENGTH
+          ? `${statement.slice(0, MAX_STATEMENT_LENGTH).toWellFormed()}…`
+          : statement,
+      atMs,
+      keepMs,
+      ...(time.isSure && { untilMs: atMs + keepMs }),
+    };
+  }
+
+  /** Asks all nodes how much of each deletion they can restore. */
+  async states(records: readonly DeletionRecord[], signal: AbortSignal): Promise<readonly DeletionState[]> {
+    const { metaState } = this.#parts;
+    if (records.length === 0) return [];
+    const inventory = await Inventory.collect(metaState, this.calls, signal);
+    const { slotCount } = metaState.formation.slotStrategy;
+    return records.map((record): DeletionState => {
+      if (record.isUndone) return { record, state: "undone", reason: undefined };
+      if (record.keepMs === 0) return { record, state: "gone", reason: "undo_hours was 0" };
+      const missing = record.target.kind === "ttl" ? 0 : countSlots(inventory.missingSlots(record.number, () => true));
+      if (missing === 0) return { record, state: "available", reason: undefined };
+      if (missing === slotCount) return { record, state: "gone", reason: inventory.reason };
+      return { record, state: "partial", reason: `${missing} of ${slotCount} slots are missing: ${inventory.reason}` };
+    });
+  }
+
+  undo(request: UndoRequest): Promise<UndoResult> {
+    return new UndoRun(this.#parts, this.calls, request).run();
+  }
+}
+
+/** Session ids are random, and a retry through another node must get the same name. */
+function nameOf({ session, sequence }: RequestId): number {
+  return Number(BigInt.asUintN(53, BigInt(session) * 0x9e3779b97f4a7c15n + BigInt(sequence)));
+}
+
+/** Patterns beyond `maxBytes` are listed as their common prefix, so that undoing earlier deletions errs on the safe side. */
+function targetOf(what: PatternDeletion, maxBytes: number): PatternTarget {
+  const texts = what.patterns.map(({ text }) => text);
+  const patterns = utf8Bytes(JSON.stringify(texts)).length > maxBytes ? [commonPrefix(what)] : texts;
+  const common = { patterns, aliasesCount: what.aliasesCount === true };
+  if (what.kind === "points") return { kind: "points", ...common, from: String(what.from), to: String(what.to) };
+  return what.kind === "series"
+    ? { kind: "series", ...common }
+    : { kind: "template", ...common, template: what.template };
+}
+
+function commonPrefix({ patterns }: PatternDeletion): string {
+  const first = patterns[0]?.exactPrefix ?? [];
+  const end = first.findIndex((node, i) => patterns.some(({ exactPrefix }) => exactPrefix[i] !== node));
+  return (end < 0 ? first : first.slice(0, end)).join(".") || "root";
+}

@@ -1,0 +1,276 @@
+import { asRingtideError, hasCode, isPrefixPath, type NodeId, RingtideError, sleep } from "@ringtide/common";
+import type { AppliedMark, DeletedPart, SlotRun } from "@ringtide/engine";
+import type { DeletionRecord } from "../base/deletion-record.ts";
+import { addReport, emptyReport, type RestoreReport, type RestoreRules } from "../data/restore-request.ts";
+import type { ClusterTime } from "../health/cluster-time.ts";
+import { countSlots, Inventory, type KnownFolder, shareSlots } from "./inventory.ts";
+import { RestoreWriter } from "./restore-writer.ts";
+import type { TrashCalls, TrashCallsParts } from "./trash-calls.ts";
+
+export interface UndoRunParts extends Pick<TrashCallsParts, "self" | "options" | "metaState" | "coordinator"> {
+  readonly time: ClusterTime;
+}
+
+export interface UndoRequest {
+  /** At least one. */
+  readonly records: readonly DeletionRecord[];
+  /** Replaces `root` in the restored paths. It must be in a database. Later deletions and settings are ignored. */
+  readonly into: string | undefined;
+  readonly signal: AbortSignal;
+  /** Called before each write with the totals so far, which keep changing, and a share from 0 to 1. May throw. */
+  readonly onProgress: (report: RestoreReport, share: number) => void;
+}
+
+export interface UndoResult extends RestoreReport {
+  /** The deletions of which some slots could not be restored. */
+  readonly incomplete: readonly { readonly number: number; readonly slots: number; readonly reason: string }[];
+}
+
+const SAVE_POLL_MS = 100;
+/** A running undo keeps its oldest deletion, and so all later ones, listed for at least half of this time. */
+const RENEWAL_MS = 3_600_000;
+/** A restored byte is in the log, in a data file, and in the output of a compaction. */
+const COPIES = 3;
+/** The nodes are asked for their free space after this many bytes at the latest, because others write too. */
+const ROOM_CHECK_BYTES = 16 * 1024 * 1024;
+
+/** One execution of UNDO DELETION. It restores the newest deletion first, so that the newest value of a point wins. */
+export class UndoRun {
+  readonly #parts: UndoRunParts;
+  readonly #calls: TrashCalls;
+  readonly #request: UndoRequest;
+  readonly #report = emptyReport();
+  /** The deletions that have removed points, newest first. */
+  readonly #numbers: ReadonlySet<number>;
+  /** Fixed at the start. If a deletion stopped covering a point midway, an older value would win. */
+  readonly #undone: readonly number[];
+  /** What could not be restored, by deletion. */
+  readonly #gaps = new Map<number, { readonly slots: readonly SlotRun[]; readonly reason: string }>();
+  #holders: readonly NodeId[] = [];
+  #roomBytes = 0;
+  #share = 0;
+
+  constructor(parts: UndoRunParts, calls: TrashCalls, request: UndoRequest) {
+    const records = request.records.toSorted((a, b) => b.number - a.number);
+    this.#parts = parts;
+    this.#calls = calls;
+    this.#undone = parts.metaState.deletions.list.flatMap(({ number, isUndone }) => (isUndone ? [number] : []));
+    this.#request = { ...request, records };
+    this.#numbers = new Set(records.flatMap(({ number, target }) => (target.kind === "ttl" ? [] : [number])));
+  }
+
+  async run(): Promise<UndoResult> {
+    const isInPlace = this.#request.into === undefined;
+    await this.#renew();
+    if (isInPlace) await this.#restoreSettings();
+    if (this.#numbers.size > 0) await this.#restorePoints(await this.#savedTrash());
+    const unfinished = new Set([...this.#report.unfinished, ...this.#gaps.keys()]);
+    const numbers = Array.from(this.#numbers).filter((number) => !unfinished.has(number));
+    if (isInPlace && numbers.length > 0)
+      await this.#parts.coordinator.writeMeta(undefined, { kind: "markUndone", numbers });
+    const incomplete = Array.from(this.#gaps, ([number, gap]) => ({ ...gap, number, slots: countSlots(gap.slots) }));
+    return { ...this.#report, incomplete };
+  }
+
+  get #oldestNumber(): number {
+    return (this.#request.records.at(-1) as DeletionRecord).number;
+  }
+
+  async #renew(): Promise<void> {
+    const { metaState, coordinator, time } = this.#parts;
+    const number = this.#oldestNumber;
+    const untilMs = metaState.deletions.find(number)?.untilMs;
+    const nowMs = time.agreedMs;
+    if (nowMs === undefined || untilMs === undefined || untilMs > nowMs + RENEWAL_MS / 2) return;
+    await coordinator.writeMeta(undefined, { kind: "renewDeletion", number, untilMs: Math.floor(nowMs) + RENEWAL_MS });
+  }
+
+  async #restoreSettings(): Promise<void> {
+    const { metaState, coordinator } = this.#parts;
+    const otherDrops = metaState.deletions.list.flatMap(({ number, target, isUndone }) =>
+      target.kind !== "database" || isUndone || this.#numbers.has(number) ? [] : [{ number, path: target.path }],
+    );
+    for (const { number, target } of this.#request.records) {
+      this.#request.signal.throwIfAborted();
+      if (target.kind !== "database" && target.kind !== "ttl") continue;
+      const later = otherDrops.filter((drop) => drop.number > number && isPrefixPath(drop.path, target.path));
+      if (later.length === 0) await coordinator.writeMeta(undefined, { kind: "restoreSettings", number });
+      else addReport(this.#report, { coveredBy: later.map((drop) => drop.number), unfinished: [number] });
+    }
+  }
+
+  /** Flushes the groups that have not saved the deletions yet, and waits for their checkpoints. */
+  async #savedTrash(): Promise<Inventory> {
+    const { metaState, coordinator, options } = this.#parts;
+    const { clock, logger } = options.ports;
+    const { signal } = this.#request;
+    const deadline = coordinator.writeDeadline();
+    const flushed = new Set<number>();
+    for (let pauseMs = SAVE_POLL_MS; ; pauseMs *= 1.5) {
+      const inventory = await Inventory.collect(metaState, this.#calls, signal);
+      const missing = new Map(
+        Array.from(this.#numbers, (number) => [number, inventory.missingSlots(number, ({ isPending }) => !isPending)]),
+      );
+      const lacking = Array.from(missing.values()).flat();
+      // This includes groups that know nothing of a deletion: after a restart, they may still be replaying their logs.
+      const groups = metaState.table
+        .store()
+        .filter(({ group, slots }) => !flushed.has(group) && shareSlots(slots, lacking));
+      const isSaving = inventory.folders.some(
+        ({ isPending, marks, slots }) =>
+          isPending && marks.some(({ number }) => shareSlots(slots, missing.get(number) ?? [])),
+      );
+      if (deadline.isOver || (groups.length === 0 && !isSaving)) {
+        const reason = isSaving ? "a group could not flush in time" : inventory.reason;
+        for (const [number, slots] of missing) if (slots.length > 0) this.#addGap(number, slots, reason);
+        return inventory;
+      }
+      const flushes = groups.map(async ({ group }) => {
+        try {
+          await coordinator.flushIfChanged(group);
+          flushed.add(group);
+        } catch (error) {
+          logger.warn("failed to flush a group for UNDO DELETION", { group, reason: asRingtideError(error).message });
+        }
+      });
+      await Promise.all(flushes);
+      await sleep(clock, Math.min(pauseMs, deadline.leftMs), signal);
+    }
+  }
+
+  #addGap(number: number, slots: readonly SlotRun[], reason: string): void {
+    const known = this.#gaps.get(number);
+    this.#gaps.set(number, { slots: [...(known?.slots ?? []), ...slots], reason: known?.reason ?? reason });
+  }
+
+  async #restorePoints(inventory: Inventory): Promise<void> {
+    const work = inventory.folders
+      .map((folder) => {
+        const marks = folder.marks.filter(({ number, devices }) => devices > 0 && this.#numbers.has(number));
+        return { folder, marks, devices: marks.reduce((most, { devices }) => Math.max(most, devices), 0) };
+      })
+      .filter(({ folder, marks }) => !folder.isPending && marks.length > 0)
+      .sort((a, b) => b.folder.index - a.folder.index);
+    this.#holders = Array.from(new Set(work.flatMap(({ folder }) => folder.nodes)));
+    const allDevices = work.reduce((sum, { devices }) => sum + devices, 0);
+    /** Older folders of these slots are skipped, because each would wait for the write timeout again. */
+    const unwritable: { readonly slots: readonly SlotRun[]; readonly reason: string }[] = [];
+    let doneDevices = 0;
+    for (const { folder, marks, devices } of work) {
+      let reason = unwritable.find(({ slots }) => shareSlots(slots, folder.slots))?.reason;
+      try {
+        reason ??= await this.#restoreFolder(folder, marks, this.#rulesFor(folder, marks, inventory), (position) => {
+          this.#share = (doneDevices + Math.min(position, devices)) / allDevices;
+        });
+      } catch (error) {
+        this.#request.signal.throwIfAborted();
+        if (!isGroupFailure(error)) throw error;
+        reason = asRingtideError(error).message;
+        unwritable.push({ slots: folder.slots, reason });
+      }
+      if (reason !== undefined) for (const { number } of marks) this.#addGap(number, folder.slots, reason);
+      doneDevices += devices;
+    }
+  }
+
+  /** A deletion with a gap still applies in those slots. Otherwise an older value would take the place of its own. */
+  #rulesFor(folder: KnownFolder, marks: readonly AppliedMark[], inventory: Inventory): RestoreRules {
+    if (this.#request.into !== undefined) return { ignored: "all", indexes: [] };
+    const ignored = new Set(
+      Array.from(this.#numbers).filter((number) => !shareSlots(this.#gaps.get(number)?.slots ?? [], folder.slots)),
+    );
+    for (const number of this.#undone) ignored.add(number);
+    const numbers = marks.map(({ number }) => number);
+    const first = { number: Math.min(...numbers), index: (marks[0] as AppliedMark).index };
+    const last = { number: Math.max(...numbers), index: (marks.at(-1) as AppliedMark).index };
+    const mayBeReordered = ({ number, index }: AppliedMark): boolean =>
+      (number < last.number && index > first.index) || (number > first.number && index < last.index);
+    const others = inventory.folders
+      .filter(({ slots }) => shareSlots(slots, folder.slots))
+      .flatMap((other) => other.marks.filter((mark) => !ignored.has(mark.number) && mayBeReordered(mark)));
+    return { ignored: Array.from(ignored), indexes: others.map(({ number, index }) => [number, index]) };
+  }
+
+  /** Returns the reason if no copy of the folder could be read to its end. */
+  async #restoreFolder(
+    folder: KnownFolder,
+    marks: readonly AppliedMark[],
+    rules: RestoreRules,
+    onDevice: (position: number) => void,
+  ): Promise<string | undefined> {
+    const { self, options, metaState, coordinator } = this.#parts;
+    const { signal, into } = this.#request;
+    const writer = new RestoreWriter({
+      options,
+      metaState,
+      coordinator,
+      rules,
+      signal,
+      beforeWrite: (bytes) => this.#beforeWrite(bytes),
+      onReport: (report) => addReport(this.#report, report),
+    });
+    const read = { folder: folder.name, indexes: marks.map(({ index }) => index), skippedDevices: 0 };
+    let reason: string | undefined;
+    for (const node of folder.nodes.toSorted((a, b) => Number(b === self) - Number(a === self))) {
+      let isWriting = false;
+      try {
+        for await (const parts of this.#calls.read(node, { ...read }, signal)) {
+          isWriting = true;
+          await writer.add(into === undefined ? parts : parts.map((part) => movedInto(part, into)));
+          isWriting = false;
+          // Copies may divide a device into different blocks, so the next one repeats the device.
+          read.skippedDevices = parts.at(-1)?.position ?? read.skippedDevices;
+          onDevice(read.skippedDevices);
+        }
+        reason = undefined;
+      } catch (error) {
+        if (isWriting || signal.aborted) throw error;
+        reason = `the trash of node ${node} cannot be read: ${asRingtideError(error).message}`;
+        options.ports.logger.warn("UNDO DELETION failed to read a copy of the trash", { reason });
+      }
+      await writer.flush();
+      if (reason === undefined) break;
+    }
+    return reason;
+  }
+
+  async #beforeWrite(bytes: number): Promise<void> {
+    const { signal, onProgress } = this.#request;
+    signal.throwIfAborted();
+    onProgress(this.#report, this.#share);
+    await this.#renew();
+    if (this.#roomBytes < bytes) this.#roomBytes = await this.#requireRoom(bytes);
+    this.#roomBytes -= bytes;
+  }
+
+  /** Returns how many bytes can be restored before the nodes must be asked again. */
+  async #requireRoom(bytes: number): Promise<number> {
+    const answers = await Promise.allSettled(
+      this.#holders.map((node) => this.#calls.roomBytes(node, this.#oldestNumber, this.#request.signal)),
+    );
+    let roomBytes = ROOM_CHECK_BYTES;
+    for (const [i, answer] of answers.entries()) {
+      // A node that does not answer cannot serve its trash either, which reading it reports.
+      if (answer.status === "rejected") continue;
+      if (answer.value < bytes * COPIES)
+        throw new RingtideError(
+          "DISK_FULL",
+          `node ${this.#holders[i]} has no room for a second copy of the deleted rows, and would release its trash. Free disk space, and run the statement again`,
+        );
+      roomBytes = Math.min(roomBytes, answer.value / COPIES);
+    }
+    return roomBytes;
+  }
+}
+
+/** True for errors that concern one group, so that the others can still be restored. */
+function isGroupFailure(error: unknown): boolean {
+  if (hasCode(error, "DISK_FULL")) return false;
+  const { spec, code } = asRingtideError(error);
+  return spec.retryable || code === "WRITE_TIMEOUT" || code === "DISK_CORRUPT";
+}
+
+/** The series get their new device when the part is encoded. */
+function movedInto(part: DeletedPart, into: string): DeletedPart {
+  return { ...part, device: into + part.device.slice("root".length) };
+}
