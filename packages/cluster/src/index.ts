@@ -1,3 +1,4 @@
+export type { DatabaseTarget, DeletionRecord, DeletionTarget } from "./base/deletion-record.ts";
 export { isFencedError } from "./base/fenced.ts";
 export { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "./base/group-port.ts";
 export {
@@ -38,9 +39,10 @@ export { type ClusterVersion, NEWEST_CLUSTER_VERSION } from "./base/version.ts";
 export { requireWritable } from "./base/writable.ts";
 export { asClientError } from "./coordinator/client-error.ts";
 export type { Coordinator } from "./coordinator/coordinator.ts";
-export type { ExpiredRows, Written } from "./coordinator/device-write.ts";
+export type { ExpiredRows, PatternDeletion, Written } from "./coordinator/device-write.ts";
 export type { Consistency, OnServed, Served } from "./coordinator/group-reader.ts";
 export type { ListedQuery, OwnQueries, QueriesQuestion } from "./coordinator/node-queries.ts";
+export type { RestoreReport } from "./data/restore-request.ts";
 export type { NewSeries } from "./data/series-limit.ts";
 export type { RestorePlan } from "./formation/restored.ts";
 export type { ClusterFront } from "./front.ts";
@@ -64,6 +66,8 @@ export { type ContinuousQuery, isNews, withEarlierProgress } from "./meta/contin
 export { MAX_MQTT_RULE_LENGTH } from "./meta/mqtt-rules.ts";
 export { RestoredMeta } from "./meta/restored-meta.ts";
 export type { SourcePlan } from "./meta/sources.ts";
+export type { StorageGroupCommand } from "./meta/storage-groups.ts";
+export { shorteningChanges } from "./meta/ttl-changes.ts";
 export { ClusterNode } from "./node/cluster-node.ts";
 export { type ForceOptions, forceQuorum } from "./node/force-quorum.ts";
 export { GroupTicker } from "./node/group-ticker.ts";
@@ -82,3 +86,5 @@ export { partsNeeded } from "./tasks/placement-task.ts";
 export { hasMajority, MOVES_PER_NODE } from "./tasks/schedule-moves.ts";
 export { Forwarder, serveForward } from "./transport/forwarder.ts";
 export { Transport } from "./transport/transport.ts";
+export type { Deleted, DeletionOrigin } from "./undo/cluster-deletions.ts";
+export type { UndoResult } from "./undo/undo-run.ts";

@@ -145,6 +145,7 @@ export class ClientSession {
     const result = await this.#notingExpired(performing);
     // The note on expired rows is built once for the whole call.
     if (result.kind === "done" && result.expired === undefined) this.notes.add(result.notes ?? []);
+    if (result.kind === "rows" && statement.kind === "undoDeletion") this.notes.add(result.rows.notes ?? []);
     return result;
   }
 

@@ -132,8 +132,12 @@ function countsOfPoints(statement: Statement): PointCounts | undefined {
   return { offset: statement.offset, limit: statement.limit ?? Number.POSITIVE_INFINITY };
 }
 
+export function writesAndReturnsRows(kind: Statement["kind"]): boolean {
+  return kind === "selectInto" || kind === "undoDeletion";
+}
+
 /** True for statements that return rows. */
 export function isQuery({ kind }: Statement, { writes }: Dialect): boolean {
-  if (kind === "selectInto") return !writes.separatesQueries;
+  if (writesAndReturnsRows(kind)) return !writes.separatesQueries;
   return ["select", "explain", "show", "count", "list"].some((word) => kind.startsWith(word));
 }

@@ -78,10 +78,10 @@ function pathTexts(session: ClientSession, paths: readonly string[]): readonly P
   return paths.map((path) => ({ text: session.ownPath(path), place: { offset: 0, length: path.length } }));
 }
 
-async function perform(session: ClientSession, statement: Statement): Promise<Status> {
+async function perform(session: ClientSession, statement: Statement, suffix = ""): Promise<Status> {
   const paths = "paths" in statement ? (statement.paths ?? []) : "path" in statement ? [statement.path] : [];
   const texts = paths.map((path) => (typeof path === "string" ? path : path?.text));
-  await session.perform(statement, `${statement.kind} ${texts.join(", ")}`);
+  await session.perform(statement, `${statement.kind} ${texts.join(", ")}${suffix}`);
   return SUCCESS;
 }
 
@@ -126,10 +126,14 @@ export const schemaCalls = {
   deleteTimeseries: ({ paths }, client) =>
     perform(client.session, { kind: "deleteTimeseries", paths: pathTexts(client.session, paths) }),
   deleteData: ({ request: { paths, from, to } }, client) =>
-    perform(client.session, {
-      kind: "deleteData",
-      paths: pathTexts(client.session, paths),
-      from: { kind: "ticks", value: from },
-      to: { kind: "ticks", value: to },
-    }),
+    perform(
+      client.session,
+      {
+        kind: "deleteData",
+        paths: pathTexts(client.session, paths),
+        from: { kind: "ticks", value: from },
+        to: { kind: "ticks", value: to },
+      },
+      ` from ${from} to ${to}`,
+    ),
 } satisfies Partial<Calls>;

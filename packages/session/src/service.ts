@@ -27,6 +27,7 @@ import { StorageGroupStatements } from "./storage-groups.ts";
 import { TagChanges } from "./tags/tag-changes.ts";
 import { TemplateChanges } from "./templates/changes.ts";
 import { existingSeries } from "./templates/search.ts";
+import { UndoStatements } from "./undo/undo-statements.ts";
 import { Writes } from "./writes.ts";
 
 const SWEEP_MS = 10_000;
@@ -81,6 +82,7 @@ export class SessionService {
       tags: new TagChanges(options, queries, this.#guard),
       continuous: new ContinuousQueries(options, { guard: this.#guard, queries, into }, this.quotesKeywords),
       writes: new Writes(options.cluster),
+      undo: new UndoStatements(options, this.#guard, queries.running),
       storageGroups: new StorageGroupStatements(options),
       templates: new TemplateChanges(options, this.#guard),
       schemaExport: new SchemaExport(options),

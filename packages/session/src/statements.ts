@@ -1,12 +1,13 @@
-import { type ClusterFront, type Consistency, requireWritable, type Written } from "@ringtide/cluster";
-import { PathPattern, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
+import { type ClusterFront, type Consistency, requireFeature, requireWritable, type Written } from "@ringtide/cluster";
+import { asRingtideError, PathPattern, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { QueryStatement, ResultSet } from "@ringtide/query";
-import type { AccessStatement, PathText, Statement, TemplateChange, TemplateListing } from "@ringtide/sql";
+import type { AccessStatement, PathText, Statement, TemplateListing } from "@ringtide/sql";
 import type { Guard } from "./access/guard.ts";
 import type { StatementOf } from "./access/needs.ts";
 import type { AccessChange, AccessStatements } from "./access/statements.ts";
 import { notesOn } from "./access/view.ts";
 import type { ContinuousQueries } from "./continuous/continuous-queries.ts";
+import { Deleter } from "./deleter.ts";
 import { expiredNote } from "./expired-rows.ts";
 import { type Extension, showExtensions } from "./extensions.ts";
 import type { SelectInto } from "./into/select-into.ts";
@@ -21,9 +22,10 @@ import type { StorageGroupStatements } from "./storage-groups.ts";
 import { alterDevice } from "./tags/alter-device.ts";
 import { copyWithTags } from "./tags/copy-tags.ts";
 import type { TagChanges } from "./tags/tag-changes.ts";
-import type { TemplateChanges } from "./templates/changes.ts";
+import type { SchemaChange, TemplateChanges } from "./templates/changes.ts";
 import { onlyPaths, requireListed, showTemplates } from "./templates/listings.ts";
 import { devicesUsing } from "./templates/search.ts";
+import type { UndoStatements } from "./undo/undo-statements.ts";
 import { killQueries, showAllQueries } from "./upkeep/all-queries.ts";
 import { showCluster, showRegions, showSession, withExpiry, withSettings } from "./upkeep/cluster-shows.ts";
 import { setMode } from "./upkeep/mode.ts";
@@ -38,6 +40,7 @@ export interface Executors {
   readonly tags: TagChanges;
   readonly continuous: ContinuousQueries;
   readonly writes: Writes;
+  readonly undo: UndoStatements;
   readonly storageGroups: StorageGroupStatements;
   readonly templates: TemplateChanges;
   readonly schemaExport: SchemaExport;
@@ -130,6 +133,31 @@ function numbered<Asked extends Statement>(
   );
 }
 
+/** Like `numbered`, for statements that UNDO DELETION can undo. */
+function undoable<Asked extends Statement>(
+  act: (statement: Asked, deleter: Deleter, execution: Execution) => Promise<Changed>,
+): Execute<Asked> {
+  return numbered((statement, clientId, execution) =>
+    execution.undo.withRequestId(clientId, async (id) => {
+      const { cluster, session, request } = execution;
+      const deleter = new Deleter(cluster, {
+        request: id,
+        mayBeRetried: clientId !== undefined && session.principal.door === "client",
+        user: session.principal.name,
+        statement: request.sql.trim(),
+      });
+      try {
+        const changed = await act(statement, deleter, execution);
+        return { ...changed, notes: [...(changed.notes ?? []), ...deleter.notes] };
+      } catch (cause) {
+        if (deleter.notes.length === 0) throw cause;
+        const { code, message, details } = asRingtideError(cause);
+        throw new RingtideError(code, [message, ...deleter.notes].join("; "), { details, cause });
+      }
+    }),
+  );
+}
+
 function requestOf({ session, request }: Execution): RequestId | undefined {
   return session.dialect.writes.repeatsRequests ? session.request(request.numbering) : session.nextRequest();
 }
@@ -152,7 +180,7 @@ const access = numbered<AccessChange>(
   IN_ANY_MODE,
 );
 
-const template = numbered<TemplateChange>(async (statement, request, { session, templates }) => ({
+const template = numbered<SchemaChange>(async (statement, request, { session, templates }) => ({
   affected: await templates.change(statement, { session, request }),
 }));
 
@@ -263,25 +291,37 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   setTemplate: template,
   unsetTemplate: template,
   activateTemplate: template,
-  deactivateTemplate: template,
-  deleteTimeseries: numbered((statement, request, execution) =>
-    execution.writes.deleteTimeseries(request, deletionOf(statement, execution), execution.session.dialect),
+  deactivateTemplate: undoable(async (statement, deleter, { templates, session }) => ({
+    affected: await templates.deactivate(deleter, statement, session.dialect),
+  })),
+  deleteTimeseries: undoable((statement, deleter, execution) =>
+    execution.writes.deleteTimeseries(deleter, deletionOf(statement, execution), execution.session.dialect),
   ),
-  deleteData: numbered((statement, request, execution) =>
-    execution.writes.deleteData(request, deletionOf(statement, execution), execution.now, execution.session.dialect),
+  deleteData: undoable((statement, deleter, execution) =>
+    execution.writes.deleteData(deleter, deletionOf(statement, execution), execution.now, execution.session.dialect),
   ),
   createStorageGroup: numbered((statement, request, execution) =>
     changeGroup(statement, execution, () => execution.storageGroups.create(request, statement)),
   ),
-  alterStorageGroup: numbered((statement, request, execution) =>
-    changeGroup(statement, execution, () => execution.storageGroups.alter(request, statement)),
+  alterStorageGroup: undoable((statement, deleter, execution) =>
+    changeGroup(statement, execution, () => execution.storageGroups.alter(deleter, statement)),
   ),
-  setTtl: numbered((statement, request, execution) =>
-    changeTtl(statement, execution, () => execution.storageGroups.setTtl(request, statement)),
+  setTtl: undoable((statement, deleter, execution) =>
+    changeTtl(statement, execution, () => execution.storageGroups.setTtl(deleter, statement)),
   ),
-  deleteStorageGroup: numbered(async ({ paths }, request, { session, storageGroups }) => ({
-    affected: await storageGroups.delete(request, paths, session.dialect),
+  deleteStorageGroup: undoable(async ({ paths }, deleter, { session, storageGroups }) => ({
+    affected: await storageGroups.delete(deleter, paths, session.dialect),
   })),
+  showDeletions: (_, execution) => fromMeta(execution, () => execution.undo.show(execution)),
+  undoDeletion: async (statement, execution) => {
+    const { session, request, guard, undo } = execution;
+    const run = () => undo.undo(statement, execution).finally(() => session.noteChange());
+    return shown(await guard.limited(session, 0, () => guard.audited(session, statement, request.sql, run)));
+  },
+  purgeDeletions: numbered(async (_, request, { cluster }) => {
+    await requireFeature(cluster, "deletions", "deletions can be purged");
+    return { affected: (await cluster.coordinator.writeMeta(request, { kind: "purgeDeletions" })).affected };
+  }, IN_ANY_MODE),
 
   showCluster: async (statement, execution) => shown(await showCluster(statement, execution)),
   showRegions: async (statement, { cluster }) => shown(await showRegions(statement, cluster)),

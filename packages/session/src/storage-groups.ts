@@ -18,6 +18,7 @@ import type { PathText } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { StatementOf } from "./access/needs.ts";
 import type { View } from "./access/view.ts";
+import type { Deleter } from "./deleter.ts";
 import type { Dialect } from "./dialects/dialect.ts";
 import { showRows } from "./show-rows.ts";
 import type { SearchOptions } from "./templates/search.ts";
@@ -50,10 +51,10 @@ export class StorageGroupStatements {
     return this.#cluster.data.createStorageGroup(path, request, { ...change, ...(isTtlChosen && { isTtlChosen }) });
   }
 
-  async alter(request: RequestId | undefined, statement: StatementOf<"alterStorageGroup">): Promise<number> {
+  async alter(deleter: Deleter, statement: StatementOf<"alterStorageGroup">): Promise<number> {
     await this.#requireSeriesExpiry(statement);
     await requireFeature(this.#cluster, "ttlOfPaths", "databases can be altered");
-    return (await this.#cluster.coordinator.writeMeta(request, { ...statement, kind: "alterStorageGroup" })).affected;
+    return deleter.change({ ...statement, kind: "alterStorageGroup" });
   }
 
   async #requireSeriesExpiry({ settings }: Pick<StatementOf<"alterStorageGroup">, "settings">): Promise<void> {
@@ -69,10 +70,10 @@ export class StorageGroupStatements {
     return `EXPIRE_SERIES has no effect until ${path} has a TTL, such as: SET TTL TO ${path} 30d`;
   }
 
-  async setTtl(request: RequestId | undefined, statement: StatementOf<"setTtl">): Promise<number> {
+  async setTtl(deleter: Deleter, statement: StatementOf<"setTtl">): Promise<number> {
     const { path, reach, ttlMs } = statement;
     try {
-      return await this.#writeTtl(request, statement);
+      return await this.#writeTtl(deleter, statement);
     } catch (error) {
       // Users often set a TTL before the first write. IoTDB clients have another reach, and get no advice.
       if (reach !== "all" || ttlMs === undefined || !hasCode(error, "STORAGE_GROUP_NOT_FOUND")) throw error;
@@ -83,13 +84,13 @@ export class StorageGroupStatements {
     }
   }
 
-  async #writeTtl(request: RequestId | undefined, { path, reach, ttlMs }: StatementOf<"setTtl">): Promise<number> {
-    const { metaState, coordinator } = this.#cluster;
+  async #writeTtl(deleter: Deleter, { path, reach, ttlMs }: StatementOf<"setTtl">): Promise<number> {
+    const { metaState } = this.#cluster;
     const ttl = ttlMs === undefined ? {} : { ttlMs };
     if (reach !== "storage groups" && (await this.#takesAnyPath(path, reach === "all")))
-      return (await coordinator.writeMeta(request, { kind: "setTtlOfPath", path, reach, ...ttl })).affected;
+      return deleter.change({ kind: "setTtlOfPath", path, reach, ...ttl });
     const below = knows(metaState, "ttlBelow") && { reachesBelow: true };
-    return (await coordinator.writeMeta(request, { kind: "setTtl", path, ...ttl, ...below })).affected;
+    return deleter.change({ kind: "setTtl", path, ...ttl, ...below });
   }
 
   /** Runs a statement that changes a TTL, and adds notes on which rows now expire or why the TTL has no effect. */
@@ -168,21 +169,21 @@ export class StorageGroupStatements {
   }
 
   /** Deletes the storage groups that match the paths. Returns when the data groups have dropped their series. */
-  async delete(request: RequestId | undefined, paths: readonly PathText[], dialect: Dialect): Promise<number> {
+  async delete(deleter: Deleter, paths: readonly PathText[], dialect: Dialect): Promise<number> {
     const { metaState, coordinator } = this.#cluster;
     const patterns = patternsOf(paths, dialect);
     await coordinator.catchUpMetaForWrite(); // or a group just created through another node would be missed
     const matched = new Set<string>();
     for (const pattern of patterns) {
       const found = metaState.storageGroups.filter((name) => pattern.matches(splitPath(name)));
-      if (found.length === 0 && request?.retry !== true)
+      if (found.length === 0 && !deleter.origin.request.retry)
         throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${pattern.path} is not a storage group`);
       for (const name of found.length === 0 ? [pattern.path] : found) matched.add(name);
     }
     const names = [...matched].sort();
-    const applied = await coordinator.writeMeta(request, { kind: "deleteStorageGroups", paths: names });
+    const affected = await deleter.change({ kind: "deleteStorageGroups", paths: names });
     await this.#dropsDone(names);
-    return applied.affected;
+    return affected;
   }
 
   /** Waits until all data groups have dropped the series. Fails if that makes no progress for a while. */

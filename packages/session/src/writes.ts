@@ -3,6 +3,7 @@ import { PathPattern, type RequestId, RingtideError } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
 import { type DeleteDataStatement, fixTime, type InsertStatement, type PathText } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import type { Deleter } from "./deleter.ts";
 import type { Dialect, NeededPaths } from "./dialects/dialect.ts";
 import { partlyRefused, withoutRefused, writePartially } from "./partial-writes.ts";
 import type { Session } from "./session.ts";
@@ -43,18 +44,19 @@ export class Writes {
   }
 
   async deleteTimeseries(
-    request: RequestId | undefined,
+    deleter: Deleter,
     { paths, aliasesCount }: { readonly paths: readonly PathText[]; readonly aliasesCount: boolean },
     dialect: Dialect,
   ): Promise<Written> {
     const patterns = patternsOf(paths, dialect);
-    const result = await this.#cluster.data.delete({ kind: "series", patterns, aliasesCount }, request);
-    refuseMissing(result, patterns, dialect.writes.deletionNeeds.series);
-    return result;
+    const affected = await deleter.delete({ kind: "series", patterns, aliasesCount }, () =>
+      refuseMissing(patterns, dialect.writes.deletionNeeds.series),
+    );
+    return { affected, redirect: undefined };
   }
 
   async deleteData(
-    request: RequestId | undefined,
+    deleter: Deleter,
     statement: DeleteDataStatement & { readonly aliasesCount: boolean },
     now: bigint,
     dialect: Dialect,
@@ -64,9 +66,10 @@ export class Writes {
     if (from > to) return { affected: 0, redirect: undefined };
     const patterns = patternsOf(statement.paths, dialect);
     const { aliasesCount } = statement;
-    const result = await this.#cluster.data.delete({ kind: "points", patterns, from, to, aliasesCount }, request);
-    refuseMissing(result, patterns, dialect.writes.deletionNeeds.data);
-    return result;
+    const affected = await deleter.delete({ kind: "points", patterns, from, to, aliasesCount }, () =>
+      refuseMissing(patterns, dialect.writes.deletionNeeds.data),
+    );
+    return { affected, redirect: undefined };
   }
 
   /** Flushes every data group. Any group may hold devices of any storage group, so the names are only validated. */
@@ -89,10 +92,10 @@ export function patternsOf(paths: readonly Pick<PathText, "text">[], { answers }
   throw new RingtideError("PATH_NOT_FOUND", `${partial.path} does not exist`, { details: { path: partial.path } });
 }
 
-/** Throws PATH_NOT_FOUND if nothing was deleted although one of the paths must exist. */
-function refuseMissing({ affected }: Written, patterns: readonly PathPattern[], needed: NeededPaths): void {
+/** For a deletion that matched nothing: throws PATH_NOT_FOUND if one of the paths must exist. */
+function refuseMissing(patterns: readonly PathPattern[], needed: NeededPaths): void {
   const missing = patterns.find(({ isExact }) => needed === "all paths" || (needed === "exact paths" && isExact));
-  if (affected > 0 || missing === undefined) return;
+  if (missing === undefined) return;
   throw new RingtideError("PATH_NOT_FOUND", `no series ${missing.path} exists`, { details: { path: missing.path } });
 }
 

@@ -454,6 +454,14 @@ export type Statement =
       readonly paths: readonly PathText[];
       readonly nodes: readonly number[];
     }
+  | { readonly kind: "showDeletions" }
+  | { readonly kind: "purgeDeletions" }
+  | {
+      readonly kind: "undoDeletion";
+      /** The numbers of the deletions. Ranges are inclusive, and may overlap. */
+      readonly ranges: readonly { readonly first: number; readonly last: number }[];
+      readonly into: string | undefined;
+    }
   | { readonly kind: "showUsage"; readonly path: PathText | undefined }
   | { readonly kind: "showSession"; readonly what: "time" | "model" | "user" | "addresses" }
   /** The connected node logs its queries with their execution statistics. */

@@ -62,6 +62,8 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.tracing) },
       { ALT: () => this.SUBRULE(this.settle) },
       { ALT: () => this.SUBRULE(this.exportSchema) },
+      { ALT: () => this.SUBRULE(this.undoDeletion) },
+      { ALT: () => this.SUBRULE(this.purgeDeletions) },
     ]);
     this.OPTION(() => this.CONSUME(Semicolon));
     return statement;

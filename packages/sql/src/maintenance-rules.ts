@@ -1,8 +1,8 @@
 import type { ParserMethod, TokenType } from "chevrotain";
 import type { Statement } from "./ast.ts";
-import { exactPathOf, unquote } from "./operand.ts";
+import { exactPathOf, placeOf, unquote } from "./operand.ts";
 import { SeriesRules } from "./series-rules.ts";
-import { Comma, DoubleQuoted, Equal, K, RootPath, SingleQuoted } from "./tokens.ts";
+import { Comma, DoubleQuoted, Equal, K, RootPath, refuse, SingleQuoted } from "./tokens.ts";
 
 /** Grammar rules for the maintenance statements. */
 export class MaintenanceRules extends SeriesRules {
@@ -77,6 +77,39 @@ export class MaintenanceRules extends SeriesRules {
         },
       },
     ]);
+  });
+
+  protected readonly undoDeletion: ParserMethod<[], Statement> = this.RULE("undoDeletion", (): Statement => {
+    const ranges: { readonly first: number; readonly last: number }[] = [];
+    this.CONSUME(K.UNDO);
+    this.CONSUME(K.DELETION);
+    this.AT_LEAST_ONE_SEP({
+      SEP: Comma,
+      DEF: () => {
+        const first = this.SUBRULE(this.count, { ARGS: ["UNDO DELETION", 1] });
+        const last = this.OPTION(() => {
+          this.CONSUME(K.TO);
+          return this.SUBRULE1(this.count, { ARGS: ["TO", first] });
+        });
+        ranges.push({ first, last: last ?? first });
+      },
+    });
+    const into = this.OPTION1(() => {
+      const word = this.CONSUME(K.INTO);
+      const path = this.CONSUME(RootPath);
+      return this.ACTION(() => {
+        if (ranges.length > 1 || ranges.some(({ first, last }) => first < last))
+          refuse(placeOf(word), "INTO takes one deletion: use a statement for each, starting with the newest");
+        return exactPathOf(path, "database");
+      });
+    });
+    return { kind: "undoDeletion", ranges, into };
+  });
+
+  protected readonly purgeDeletions: ParserMethod<[], Statement> = this.RULE("purgeDeletions", (): Statement => {
+    this.CONSUME(K.PURGE);
+    this.CONSUME(K.DELETIONS);
+    return { kind: "purgeDeletions" };
   });
 
   /** In IoTDB, SETTLE rewrites files without their deleted rows. Here it starts compaction, for all storage groups. */

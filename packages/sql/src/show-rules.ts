@@ -32,6 +32,12 @@ export class ShowRules extends SearchRules {
       },
       {
         ALT: (): Statement => {
+          this.CONSUME(K.DELETIONS);
+          return { kind: "showDeletions" };
+        },
+      },
+      {
+        ALT: (): Statement => {
           this.CONSUME(K.VERSION);
           return { kind: "showVersion" };
         },

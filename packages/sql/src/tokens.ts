@@ -275,6 +275,10 @@ const MAINTENANCE = [
   "TEMPLATES",
   "USING",
   "DEACTIVATE",
+  "UNDO",
+  "PURGE",
+  "DELETION",
+  "DELETIONS",
 ] as const;
 
 type KeywordName =

@@ -1,4 +1,4 @@
-import { asRingtideError, Deadline, knows, type RequestId, utf8Bytes } from "@ringtide/common";
+import { asRingtideError, Deadline, knows, type RequestId, RingtideError, utf8Bytes } from "@ringtide/common";
 import type { DeletionMark } from "@ringtide/engine";
 import type { DeletionRecord, DeletionStamp, PatternTarget } from "../base/deletion-record.ts";
 import type { DataRouter } from "../coordinator/data-router.ts";
@@ -15,6 +15,8 @@ interface ClusterDeletionsParts extends TrashCallsParts, UndoRunParts {
 /** The user's statement that deletes. Its request id makes it take effect once, in the list and in each group. */
 export interface DeletionOrigin {
   readonly request: RequestId;
+  /** False if the client never sends this request id again. */
+  readonly mayBeRetried?: boolean;
   readonly user: string;
   readonly statement: string;
 }
@@ -68,11 +70,44 @@ export class ClusterDeletions {
         obstacle = `the meta group could not list it (${message}). Undoing an earlier deletion may restore points that this one covers`;
       }
     }
-    const { affected } = await data.delete(
-      { ...what, mark: obstacle === undefined ? mark : undefined },
-      origin.request,
-    );
-    return { affected, numbers: mark === undefined ? [] : [mark.number], obstacle };
+    const numbers = mark === undefined ? [] : [mark.number];
+    try {
+      const { affected } = await data.delete(
+        { ...what, mark: obstacle === undefined ? mark : undefined },
+        origin.request,
+      );
+      return { affected, numbers, obstacle };
+    } catch (error) {
+      const { outcomeKnown, retryable } = asRingtideError(error).spec;
+      // An earlier or later attempt of the client has the same number, and may succeed.
+      const mayHaveEffect = !outcomeKnown || origin.request.retry || (retryable && origin.mayBeRetried !== false);
+      throw await this.failed(error, numbers, { mayHaveEffect });
+    }
+  }
+
+  /**
+   * Returns the error for a deletion that failed after it was listed. One without effect is marked as undone, so that it
+   * does not cover the points of earlier deletions. Otherwise the error names its number.
+   */
+  async failed(
+    cause: unknown,
+    numbers: readonly number[],
+    how: { readonly mayHaveEffect: boolean },
+  ): Promise<RingtideError> {
+    const { coordinator, options } = this.#parts;
+    const error = asRingtideError(cause);
+    if (numbers.length === 0) return error;
+    if (!how.mayHaveEffect)
+      try {
+        await coordinator.writeMeta(undefined, { kind: "markUndone", numbers });
+        return error;
+      } catch (other) {
+        options.ports.logger.warn("failed to mark a failed deletion as undone", {
+          reason: asRingtideError(other).message,
+        });
+      }
+    const message = `${error.message}. The statement is listed as deletion ${numbers.join(", ")}`;
+    return new RingtideError(error.code, message, { details: error.details, cause });
   }
 
   /** Executes a command that drops databases or may shorten TTLs. */

@@ -1,7 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import type { HttpResponse } from "@ringtide/http";
 import { ownPath, type Statement } from "@ringtide/sql";
-import { isQuery } from "../queries.ts";
+import { isQuery, writesAndReturnsRows } from "../queries.ts";
 import { selectOf, seriesItem } from "../selects.ts";
 import type { Call } from "./call.ts";
 import type { Fields } from "./fields.ts";
@@ -48,12 +48,13 @@ export async function nonQuery(call: Call): Promise<HttpResponse> {
   const sql = (await call.fields()).string("sql");
   const statement = await call.parse(sql);
   if (statement.kind === "insert") return insertStatement(call, statement, sql);
-  if (statement.kind !== "selectInto" && isQuery(statement, call.session.dialect))
+  if (!writesAndReturnsRows(statement.kind) && isQuery(statement, call.session.dialect))
     throw new RingtideError("SQL_SEMANTIC", "the statement returns rows: send it to query");
   const { calls } = call.host;
   const sinceMs = calls.nowMs;
   const result = await call.perform(statement, sql);
   if (result.kind === "rows") await result.rows.batches[Symbol.asyncIterator]().return?.();
   calls.done("write", sinceMs);
-  return success(result.kind === "done" ? result.notes : []);
+  if (result.kind === "done") return success(result.notes);
+  return success(statement.kind === "undoDeletion" ? result.rows.notes : []);
 }

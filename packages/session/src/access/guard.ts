@@ -17,6 +17,8 @@ const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed" | "
   deleteStorageGroup: "deletes",
   setTtl: "deletes",
   alterStorageGroup: "deletes",
+  undoDeletion: "order",
+  purgeDeletions: "deletes",
   setMode: "order",
   exportSchema: "order",
   createUser: "users changed",

@@ -38,7 +38,7 @@ export type Needs = {
 
 const EVERYTHING = "root";
 
-function on(privilege: PathPrivilege, paths: readonly string[]): readonly Need[] {
+export function on(privilege: PathPrivilege, paths: readonly string[]): readonly Need[] {
   return paths.map((path) => ({ privilege, path }));
 }
 
@@ -124,6 +124,11 @@ export const NEEDS: Needs = {
   alterStorageGroup: ({ path }) => on("SET_STORAGE_GROUP", [path]),
   setTtl: ({ path }) => on("SET_STORAGE_GROUP", [path]),
   deleteStorageGroup: ({ paths }) => on("DELETE_STORAGE_GROUP", textsOf(paths)),
+  // Without MONITOR, users see their own deletions.
+  showDeletions: () => [],
+  // The other privileges depend on the listed deletions; see `needsToUndo`.
+  undoDeletion: ({ into }) => on("INSERT_TIMESERIES", into === undefined ? [] : [into]),
+  purgeDeletions: needs("MAINTAIN"),
 
   showQueries: needs("MONITOR"),
   showAllQueries: needs("MONITOR"),

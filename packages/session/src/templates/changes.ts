@@ -26,6 +26,7 @@ import type { TemplateChange, TemplateColumn } from "@ringtide/sql";
 import { SeriesType, storedType } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import type { Need, StatementOf } from "../access/needs.ts";
+import type { Deleter } from "../deleter.ts";
 import type { Dialect } from "../dialects/dialect.ts";
 import { checkEncoding } from "../series.ts";
 import type { Session } from "../session.ts";
@@ -35,6 +36,9 @@ import { devicesUsing, firstFound, ownersIn, pathsFound, type SearchOptions, ser
 
 /** The maximum number of series per write, unless one device has more. */
 const SERIES_A_WRITE = 2000;
+
+/** The template statements that delete no points. */
+export type SchemaChange = Exclude<TemplateChange, { readonly kind: "deactivateTemplate" }>;
 
 interface Asked {
   readonly session: Session;
@@ -51,7 +55,7 @@ export class TemplateChanges {
     this.#guard = guard;
   }
 
-  async change(statement: TemplateChange, asked: Asked): Promise<number> {
+  async change(statement: SchemaChange, asked: Asked): Promise<number> {
     const { cluster } = this.#options;
     const { coordinator } = cluster;
     await coordinator.catchUpMetaForWrite();
@@ -78,8 +82,6 @@ export class TemplateChanges {
         return this.#unset(statement, asked);
       case "activateTemplate":
         return this.#activate(statement.devices, asked.session);
-      case "deactivateTemplate":
-        return this.#deactivate(statement, asked);
     }
   }
 
@@ -232,17 +234,22 @@ export class TemplateChanges {
   }
 
   /** Deletes before checking: a device may have series of a template that is not set, such as synced ones. */
-  async #deactivate({ template, devices }: StatementOf<"deactivateTemplate">, asked: Asked): Promise<number> {
-    const { data, metaState } = this.#options.cluster;
+  async deactivate(deleter: Deleter, statement: StatementOf<"deactivateTemplate">, dialect: Dialect): Promise<number> {
+    const { template, devices } = statement;
+    const { cluster } = this.#options;
+    await cluster.coordinator.catchUpMetaForWrite();
+    await requireFeature(cluster, "templates", "templates can be used");
     const patterns = patternsOf(
       devices.map((text) => ({ text })),
-      asked.session.dialect,
+      dialect,
     );
-    const { affected } = await data.delete(
-      { kind: "template", template, patterns: this.#withNested(patterns, template) },
-      asked.request,
+    return deleter.delete({ kind: "template", template, patterns: this.#withNested(patterns, template) }, () =>
+      this.#refuseInactive(statement, patterns),
     );
-    if (affected > 0) return affected;
+  }
+
+  #refuseInactive({ template, devices }: StatementOf<"deactivateTemplate">, patterns: readonly PathPattern[]): never {
+    const { metaState } = this.#options.cluster;
     const named = devices.join(", ");
     if (template !== undefined) {
       const paths = metaState.templates.pathsOf(requireTemplate(metaState.templates.named(template), template).name);

@@ -23,6 +23,7 @@ interface RunningQuery {
   readonly origin: string | undefined;
   readonly abort: AbortController;
   readonly parts: Set<QueryFigures>;
+  readonly progress: (() => string) | undefined;
 }
 
 type SlowQuery = Omit<OwnQueries["slow"][number], "endedAgoMs"> & { readonly endedMs: number };
@@ -49,12 +50,13 @@ export class RunningQueries {
     this.#options = options;
   }
 
-  /** Lists a statement until its `end`. KILL QUERY aborts `abort`. */
+  /** Lists a statement until its `end`. KILL QUERY aborts `abort`. `progress` is shown after its text. */
   begin(
     { principal, dialect }: Pick<Session, "principal" | "dialect">,
     { sql, origin }: Pick<StatementRequest, "sql" | "origin">,
     since: bigint,
     abort: AbortController,
+    progress?: () => string,
   ): ListedStatement {
     const id = ++this.#ids;
     const parts = new Set<QueryFigures>();
@@ -68,6 +70,7 @@ export class RunningQueries {
       origin,
       abort,
       parts,
+      progress,
     };
     this.#queries.set(id, query);
     const total = { workedMs: 0, rows: 0, error: undefined as unknown };
@@ -106,7 +109,7 @@ export class RunningQueries {
   #described(query: RunningQuery) {
     const { name: user, from, door } = query.principal;
     const client = from === "" ? { from: query.origin ?? "internal" } : { port: DOORS[door].port, from };
-    return { node: this.#node, sql: shownSql(query), user, ...client };
+    return { node: this.#node, sql: shownSql(query) + progressOf(query), user, ...client };
   }
 
   report(maxSlow: number): OwnQueries {
@@ -148,7 +151,7 @@ export class RunningQueries {
     return meant.map((query) => ({
       id: this.#nameOf(query),
       since: String(query.since),
-      sql: query.sql.slice(0, MAX_TOLD_LENGTH),
+      sql: query.sql.slice(0, MAX_TOLD_LENGTH) + progressOf(query),
     }));
   }
 
@@ -166,7 +169,7 @@ export class RunningQueries {
     return showRows(
       { base, offsets: Float64Array.from(queries, ({ since }) => Number(since - base)) },
       ["queryId", DataType.INT64, queries.map(({ id }) => BigInt(id))],
-      ["statement", DataType.TEXT, queries.map(({ sql }) => sql)],
+      ["statement", DataType.TEXT, queries.map((query) => query.sql + progressOf(query))],
       ...(hasMemory ? [["bytes", DataType.INT64, bytes] as const] : []),
     );
   }
@@ -178,6 +181,10 @@ function end({ id, abort }: RunningQuery): void {
 
 function heldBytesOf({ parts }: RunningQuery): number {
   return Math.ceil(parts.values().reduce((sum, { heldBytes }) => sum + heldBytes(), 0));
+}
+
+function progressOf({ progress }: RunningQuery): string {
+  return progress === undefined ? "" : ` /* ${progress()} */`;
 }
 
 function shownSql({ sql, dialect }: RunningQuery): string {

@@ -1,0 +1,82 @@
+import type { ClusterFront, DatabaseTarget, DeletionRecord, RestoreReport } from "@ringtide/cluster";
+import { counted, isPrefixPath, listed, ttlText, ttlTopOf } from "@ringtide/common";
+import { undoStatement } from "../deleter.ts";
+
+/* The notes with which UNDO DELETION reports what it has not restored. */
+
+type MetaState = ClusterFront["metaState"];
+
+const MAX_LISTED = 10;
+
+export function summaryOf({ restored, series, superseded, covered, expired, rejected }: RestoreReport): string {
+  return `restored ${counted(restored, "point")} and ${series} series (${superseded} superseded, ${covered} covered, ${expired} expired, ${rejected} rejected)`;
+}
+
+export function notesOnPoints(records: readonly DeletionRecord[], report: RestoreReport): readonly string[] {
+  const notes = [...report.problems];
+  if (report.rejected > 0) {
+    const number = report.unfinished.length === 1 ? report.unfinished[0] : "<number>";
+    notes.push(`to restore the rejected points under an unused path, run UNDO DELETION ${number} INTO root.<name>`);
+  }
+  if (report.coveredBy.length > 0) {
+    const all = [...records.map(({ number }) => number), ...report.coveredBy];
+    notes.push(`later deletions still apply. To undo them too, run ${undoStatement(all)}`);
+  }
+  if (report.expired > 0)
+    notes.push(
+      "the expired points are older than their TTL. To read them, set a longer TTL and run the statement again",
+    );
+  return notes;
+}
+
+/** For an undo without INTO: settings that differ from the former ones, and data derived from the restored points. */
+export function notesOnCluster(records: readonly DeletionRecord[], metaState: MetaState): readonly string[] {
+  const ttls = new Map(metaState.ttls.map(({ path, ttlMs }) => [path, ttlMs]));
+  const all = records.flatMap(({ number, target }) => {
+    if (target.kind === "database") return notesOnDatabase(target, ttls, metaState);
+    if (target.kind !== "ttl") return [];
+    if (metaState.deletions.find(number)?.isUndone) return [`the TTL change ${number} on ${target.path} is undone`];
+    const statements = target.changes
+      .filter(({ path, beforeMs }) => ttls.get(path) !== beforeMs)
+      .map(({ path, beforeMs }) => ttlStatement(path, beforeMs));
+    return advice(`TTLs that were changed again after deletion ${number} keep their values`, statements);
+  });
+  const notes = all.slice(0, MAX_LISTED);
+  if (all.length > MAX_LISTED) notes.push(`${all.length - MAX_LISTED} more notes on TTLs and settings are omitted`);
+  if (metaState.feeds.length > 0 && records.some(({ target }) => target.kind !== "ttl"))
+    notes.push(
+      "sync targets and exports receive the restored points. Deleted rows that only they had, such as expired ones, do not return",
+    );
+  if (metaState.continuousQueries.length > 0)
+    notes.push(
+      "continuous queries do not recompute past windows. If they missed these points, run their SELECT INTO for that time range",
+    );
+  return notes;
+}
+
+function notesOnDatabase(target: DatabaseTarget, ttls: ReadonlyMap<string, number>, metaState: MetaState): string[] {
+  const { path: database } = target;
+  if (metaState.storageGroupOf(database) !== database)
+    return [`${database} was not created again, because it was dropped later or overlaps another database`];
+  const statements: string[] = [];
+  const former = new Set(target.ttls.map(({ path }) => path));
+  for (const path of ttls.keys())
+    if (!former.has(path) && isPrefixPath(database, ttlTopOf(path))) statements.push(ttlStatement(path, undefined));
+  for (const { path, ttlMs } of target.ttls) if (ttls.get(path) !== ttlMs) statements.push(ttlStatement(path, ttlMs));
+  const settings = { EXPIRE_SERIES: 0, ...target.settings };
+  for (const [key, value] of Object.entries(settings))
+    if ((metaState.settingsOf(database)[key] ?? 0) !== value)
+      statements.push(`ALTER DATABASE ${database} WITH ${key}=${key === "EXPIRE_SERIES" ? value === 1 : value}`);
+  for (const { name, path } of target.templates)
+    if (metaState.templates.setOn(path)?.whole.name !== name) statements.push(`SET DEVICE TEMPLATE ${name} TO ${path}`);
+  return advice(`${database} keeps its current TTLs, settings and templates`, statements);
+}
+
+function ttlStatement(storedPath: string, ttlMs: number | undefined): string {
+  const path = storedPath.replace(/!$/, "");
+  return ttlMs === undefined ? `UNSET TTL TO ${path}` : `SET TTL TO ${path} ${ttlText(ttlMs)}`;
+}
+
+function advice(fact: string, statements: readonly string[]): string[] {
+  return statements.length === 0 ? [] : [`${fact}. For the former ones, run ${listed(statements, MAX_LISTED)}`];
+}
