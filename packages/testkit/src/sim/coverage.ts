@@ -238,6 +238,31 @@ export const SCANS_FLOORS: Floors = {
   "damage found by a task": 30,
 };
 
+/** The minimums for `--undo`. */
+export const UNDO_FLOORS: Floors = {
+  "UNDO succeeded": 500,
+  "UNDO repeated": 300,
+  "UNDO failed: UNDO_INCOMPLETE": 50,
+  "INTO compared": 100,
+  "statement beside an UNDO": 1500,
+  "point restored": 5000,
+  "point superseded": 5000,
+  "point covered": 1000,
+  "point with one allowed result": 400_000,
+  "deletion: points": 500,
+  "deletion: series": 100,
+  "deletion: database": 40,
+  "deletion: template": 60,
+  "deletion: TTL": 50,
+  "crash around a checkpoint": 50,
+  "copy of the trash unreadable": 100,
+  "group that has split": 40,
+  "disk full": 5,
+  "wrong clock": 8,
+  "sync target compared": 15,
+  "export compared": 15,
+};
+
 /** With fewer seeds, the counts depend too much on chance. */
 const SEEDS_FOR_FLOORS = 100;
 

@@ -19,6 +19,7 @@ import {
   SCANS_FLOORS,
   SERIES_FLOORS,
   SYNC_FLOORS,
+  UNDO_FLOORS,
 } from "./coverage.ts";
 import type { SeedFailure, SeedResult } from "./run-seed.ts";
 import { MODES, type Mode } from "./scenarios.ts";
@@ -49,6 +50,7 @@ const FLOORS_BY_FLAG = {
   batches: BATCHES_FLOORS,
   growth: GROWTH_FLOORS,
   scans: SCANS_FLOORS,
+  undo: UNDO_FLOORS,
   compare: undefined,
 };
 

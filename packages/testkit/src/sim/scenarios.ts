@@ -16,6 +16,7 @@ export const MODES = {
   growth: "simulate groups that split by size",
   batches: "simulate row batches among deletions, expiry, splits and elections",
   scans: "simulate aggregates on worker threads",
+  undo: "simulate deletions and UNDO DELETION",
 } as const;
 
 export type Mode = keyof typeof MODES;

@@ -19,6 +19,7 @@ import { runScansSeed } from "./scans/run-scans-seed.ts";
 import type { Scenario } from "./scenarios.ts";
 import { runSeriesSeed } from "./series/run-series-seed.ts";
 import { runSyncSeed } from "./sync/run-sync-seed.ts";
+import { runUndoSeed } from "./undo/run-undo-seed.ts";
 
 const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) => Promise<SeedResult>>> = {
   cluster: runSeed,
@@ -38,6 +39,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   batches: runBatchesSeed,
   growth: runGrowthSeed,
   scans: runScansSeed,
+  undo: runUndoSeed,
 };
 
 const isTraced = process.argv.includes("--trace");
