@@ -181,6 +181,11 @@ export const ERRORS = {
     700,
     "UNDO DELETION restored only part of the points. If nodes were unavailable, run it again when they are back.",
   ),
+  PURGE_INCOMPLETE: spec(
+    2065,
+    700,
+    "PURGE DELETIONS emptied the list, but deleted points may remain on disk. The error names the nodes and the reasons.",
+  ),
 
   NOT_LEADER: spec(3001, 702, "This replica is not the group's leader. The error names the leader, if known.", {
     retryable: true,

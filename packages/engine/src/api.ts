@@ -361,6 +361,8 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
   readonly needsFlush: boolean;
   /** Counts what the replica has of each storage group. Pass all of them, because the results for files are cached. */
   usage(storageGroups: readonly string[]): Promise<ReplicaUsage>;
+  /** Returns those of these files that may have any deleted point, or any point of a group that has split off. */
+  findAffectedFiles(indexes: readonly number[]): Promise<readonly number[]>;
   /** Returns the files that are worth rewriting because of deleted points. Like the next two, it reads only samples. */
   findGarbage(): Promise<readonly DeadFile[]>;
   /** Returns the files that are worth rewriting because of expired and deleted points. */

@@ -365,6 +365,7 @@ export class Engine implements ReplicaStorage {
     await this.#flusher.settled();
   }
 
+  readonly findAffectedFiles = (indexes: readonly number[]) => this.#searches.findAffectedFiles(indexes, this.epoch);
   readonly findGarbage: FileSearches["findGarbage"] = () => this.#searches.findGarbage();
   readonly findExpired: FileSearches["findExpired"] = (expired) => this.#searches.findExpired(expired);
   readonly findSlowFiles: FileSearches["findSlowFiles"] = (...request) => this.#searches.findSlowFiles(...request);

@@ -289,6 +289,25 @@ export class RaftLog {
     if (hasRotated && this.#closed === undefined) await this.#truncator.unlinkUnneeded();
   }
 
+  /** Begins a new segment. Returns a position that all earlier appends precede. Rejects if the disk is full. */
+  async rotate(): Promise<number> {
+    this.#committer.checkOpen();
+    this.#committer.checkRoom();
+    const position = this.#segments.last.end;
+    await this.#committer.rotateAbove(0);
+    return position;
+  }
+
+  /** Unlinks the segments that no group needs. Returns true if none is left before a position from `rotate`. */
+  async unlinkBefore(position: number): Promise<boolean> {
+    this.#committer.checkOpen();
+    await this.#truncator.unlinkUnneeded();
+    const isFree = this.#segments.first.base >= position;
+    // A concurrent truncation takes segments off the list before it unlinks them.
+    await this.#truncator.settled();
+    return isFree;
+  }
+
   /**
    * Durably replaces the group's log with an empty one that begins at `firstIndex`, after an entry with `termBefore`.
    * The group may be new. Its hard state and `damaged` flag are kept.

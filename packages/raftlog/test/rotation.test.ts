@@ -75,3 +75,20 @@ it("a rotation loses no entry and leaves no damage, wherever the power fails", a
   }
   expect([...outcomes].sort()).toEqual(["DISK_IO", "finished"]);
 });
+
+it("rotate ends a segment of any size, which goes once every group is truncated or forgotten", async () => {
+  const disk = new MemoryDisk(new Seeded(1));
+  const log = await openLog(DIRECTORY, { disk, ...SIZES });
+  await log.append(OTHER, { entries: entries(1, 1) });
+  await appendEach(log, 1, 2);
+  const position = await log.rotate();
+  await appendEach(log, 3, 3);
+  await log.truncatePrefix(GROUP, 3);
+  expect(await log.unlinkBefore(position)).toBe(false);
+  await log.forget(OTHER);
+  expect(await log.unlinkBefore(position)).toBe(true);
+  await log.close();
+  expect(segmentSizes(disk)).toHaveLength(1);
+  const again = await openLog(DIRECTORY, { disk, ...SIZES });
+  expect(again.group(GROUP)).toMatchObject({ firstIndex: 3, lastIndex: 3 });
+});

@@ -1,4 +1,4 @@
-import { type ClusterFront, type Consistency, requireFeature, requireWritable, type Written } from "@ringtide/cluster";
+import { type ClusterFront, type Consistency, requireWritable, type Written } from "@ringtide/cluster";
 import { asRingtideError, PathPattern, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { QueryStatement, ResultSet } from "@ringtide/query";
 import type { AccessStatement, PathText, Statement, TemplateListing } from "@ringtide/sql";
@@ -318,10 +318,10 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     const run = () => undo.undo(statement, execution).finally(() => session.noteChange());
     return shown(await guard.limited(session, 0, () => guard.audited(session, statement, request.sql, run)));
   },
-  purgeDeletions: numbered(async (_, request, { cluster }) => {
-    await requireFeature(cluster, "deletions", "deletions can be purged");
-    return { affected: (await cluster.coordinator.writeMeta(request, { kind: "purgeDeletions" })).affected };
-  }, IN_ANY_MODE),
+  purgeDeletions: numbered(
+    async (_, request, execution) => ({ affected: await execution.undo.purge(request, execution) }),
+    IN_ANY_MODE,
+  ),
 
   showCluster: async (statement, execution) => shown(await showCluster(statement, execution)),
   showRegions: async (statement, { cluster }) => shown(await showRegions(statement, cluster)),

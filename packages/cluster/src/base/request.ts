@@ -18,6 +18,8 @@ export const RequestKind = {
   FLUSH_IF_CHANGED: 9,
   /** Write deleted rows back. The payload is a `RestoreRequest`. */
   RESTORE: 10,
+  /** Rewrite data files for a purge. The payload comes from `encodeRewrite`. */
+  REWRITE: 12,
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
 

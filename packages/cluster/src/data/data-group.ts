@@ -52,6 +52,7 @@ import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep
 import type { KnownTemplates } from "./first-use.ts";
 import { LeaderWrites, type LeaderWritesParts } from "./leader-writes.ts";
 import { decodeRestore } from "./restore-request.ts";
+import { rewriteFiles } from "./rewrite-files.ts";
 import { SeriesExpiry, type SeriesExpiryParts } from "./series-expiry.ts";
 import { readShared } from "./shared-inserts.ts";
 import { SplitProposer } from "./split-proposer.ts";
@@ -229,6 +230,9 @@ export class DataGroup implements GroupReplica {
       case RequestKind.COMPACT:
         this.#requireLeader();
         return this.#files.merge(request.payload[0] === 1);
+      case RequestKind.REWRITE:
+        this.#requireLeader();
+        return rewriteFiles(this.#parts, this.storage, request.payload);
       case RequestKind.NEXT_RANGE:
         return this.#feeds.next(request.payload, timeoutMs);
       case RequestKind.RESTORE:

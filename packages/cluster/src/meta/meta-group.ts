@@ -115,6 +115,7 @@ export class MetaGroup implements GroupReplica {
       case RequestKind.COMPACT:
       case RequestKind.NEXT_RANGE:
       case RequestKind.RESTORE:
+      case RequestKind.REWRITE:
       case RequestKind.COMPARE:
       case RequestKind.FLUSH_IF_CHANGED:
         throw new RingtideError(
@@ -151,6 +152,11 @@ export class MetaGroup implements GroupReplica {
     if (!this.raft.isQuiet) this.raft.tick();
     this.#upkeep();
     this.#leadership.tick();
+  }
+
+  /** Starts a checkpoint before it is due. */
+  checkpoint(): void {
+    this.#store.checkpoint();
   }
 
   /** Writes a checkpoint when one is due, and truncates the log before it. */

@@ -142,7 +142,7 @@ export class RunningCluster implements ClusterFront {
       expiry: this.expiry,
     });
     this.trash = new Trash({ disk, disks: start.disks, clock, logger, deletions: state.deletions });
-    this.deletions = new ClusterDeletions({ ...common, time, replicas, transport, trash: this.trash, data: this.data });
+    this.deletions = this.#createDeletions();
     this.addressBook = new AddressBook({ ...common, ...services, nodeUuid: identity.now.nodeUuid });
     this.fence = new Fence({ ...common, identity, membership, peers, transport });
     const host = this.#dataGroupHost(start, services, suspects);
@@ -173,6 +173,26 @@ export class RunningCluster implements ClusterFront {
       ...leaderTasks({ ...common, peers, absences, time, proofOf: (id) => this.#versionsOf(id), statuses }),
     );
     this.#ticker = this.#createTicker();
+  }
+
+  #createDeletions(): ClusterDeletions {
+    const { options, log, disks } = this.#start;
+    const { self, metaState, coordinator, time, transport, trash, data, snapshots } = this;
+    return new ClusterDeletions({
+      self,
+      options,
+      log,
+      disks,
+      metaState,
+      coordinator,
+      time,
+      transport,
+      trash,
+      data,
+      snapshots,
+      replicas: this.#replicas,
+      meta: this.#meta,
+    });
   }
 
   #createTicker(): GroupTicker {

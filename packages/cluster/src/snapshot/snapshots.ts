@@ -162,6 +162,10 @@ export class Snapshots {
     this.#source.renew(group, snapshotIndex);
   }
 
+  releaseUnused(): void {
+    this.#source.releaseUnused();
+  }
+
   /** Serves FilePart for a file of a held snapshot. */
   part({ group, snapshotIndex, name, offset }: FilePartRequest, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     return this.#source.part(group, snapshotIndex, name, offset, signal);

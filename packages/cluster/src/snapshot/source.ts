@@ -222,6 +222,13 @@ export class SnapshotSource {
     for (const held of this.#held.all) if (held.readers === 0 && this.#held.isExpired(held)) this.letGo(held.group);
   }
 
+  /** Releases the snapshots that no receiver is using, before they expire. */
+  releaseUnused(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const { group, readers, touchedMs } of this.#held.all)
+      if (readers === 0 && nowMs - touchedMs >= IN_USE_MS) this.letGo(group);
+  }
+
   /** Releases the group's snapshot, if there is one, which unpins the log after it. */
   letGo(group: GroupNumber): void {
     const held = this.#heldOf(group);

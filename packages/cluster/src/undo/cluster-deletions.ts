@@ -5,6 +5,7 @@ import type { DataRouter } from "../coordinator/data-router.ts";
 import type { PatternDeletion } from "../coordinator/device-write.ts";
 import type { StorageGroupCommand } from "../meta/storage-groups.ts";
 import { countSlots, Inventory } from "./inventory.ts";
+import { purgeDeletions } from "./purge.ts";
 import { TrashCalls, type TrashCallsParts } from "./trash-calls.ts";
 import { type UndoRequest, type UndoResult, UndoRun, type UndoRunParts } from "./undo-run.ts";
 
@@ -164,6 +165,10 @@ export class ClusterDeletions {
       if (missing === slotCount) return { record, state: "gone", reason: inventory.reason };
       return { record, state: "partial", reason: `${missing} of ${slotCount} slots are missing: ${inventory.reason}` };
     });
+  }
+
+  purge(request: RequestId | undefined, signal: AbortSignal): Promise<number> {
+    return purgeDeletions(this.#parts, this.calls, request, signal);
   }
 
   undo(request: UndoRequest): Promise<UndoResult> {

@@ -1,21 +1,12 @@
-import { concatBytes, eachWithin, type NodeId, RingtideError, utf8Bytes, utf8Text } from "@ringtide/common";
+import { concatBytes, eachWithin, type NodeId, RingtideError, sleep, utf8Bytes, utf8Text } from "@ringtide/common";
 import { type DeletedPart, decodeParts, encodePart, partsWithin, readTrash, type TrashHeader } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, JsonText } from "@ringtide/proto";
-import type { ClusterOptions } from "../base/options.ts";
-import type { Coordinator } from "../coordinator/coordinator.ts";
-import type { Replicas } from "../group/replicas.ts";
-import { folderName, type Trash } from "../hard-links/trash.ts";
-import type { MetaState } from "../meta/state.ts";
+import { folderName } from "../hard-links/trash.ts";
 import type { Transport } from "../transport/transport.ts";
+import { NodePurge, type NodePurgeParts } from "./purge-node.ts";
 
-export interface TrashCallsParts {
-  readonly self: NodeId;
-  readonly options: ClusterOptions;
-  readonly metaState: MetaState;
-  readonly coordinator: Coordinator;
-  readonly replicas: Replicas;
+export interface TrashCallsParts extends NodePurgeParts {
   readonly transport: Transport;
-  readonly trash: Trash;
 }
 
 export interface FolderRead {
@@ -28,6 +19,7 @@ export interface FolderRead {
 
 type Question =
   | { readonly kind: "list" }
+  | { readonly kind: "purge" }
   | { readonly kind: "room"; readonly number: number }
   | ({ readonly kind: "read" } & FolderRead);
 
@@ -41,6 +33,8 @@ const MAX_PART_BYTES = 2 * 1024 * 1024;
 /** The limit for reading one folder. A node that falls silent is given up much sooner. */
 const CALL_MS = 24 * 3_600_000;
 const ANSWER_MS = 5000;
+const KEEPALIVE_MS = 1000;
+const PURGE_SILENCE_MS = 30_000;
 
 /** Both sides of the call with which a node uses the trash of any node, including its own. */
 export class TrashCalls {
@@ -66,6 +60,13 @@ export class TrashCalls {
       yield decodeParts(bytes);
   }
 
+  /** Resolves when the node has finished its `NodePurge`. */
+  async purge(node: NodeId, signal: AbortSignal): Promise<void> {
+    for await (const bytes of this.#ask(node, { kind: "purge" }, PURGE_SILENCE_MS, signal))
+      if (utf8Text(bytes) === "done") return;
+    throw new RingtideError("NET_CLOSED", "the call ended before the purge had finished");
+  }
+
   #ask(node: NodeId, question: Question, waitMs: number, signal: AbortSignal): AsyncIterable<Uint8Array> {
     const { self, options, coordinator, transport } = this.#parts;
     if (node === self) return this.#answer(question, signal);
@@ -89,10 +90,20 @@ export class TrashCalls {
       case "room":
         yield utf8Bytes(String(this.#parts.trash.roomBytes(question.number)));
         break;
+      case "purge":
+        yield* this.#purgeOwn(signal);
+        break;
       case "read":
         yield* this.#readOwn(question, signal);
         break;
     }
+  }
+
+  async *#purgeOwn(signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const { clock } = this.#parts.options.ports;
+    const done = new NodePurge(this.#parts, signal).run().then(() => true);
+    while (!(await Promise.race([done, sleep(clock, KEEPALIVE_MS, signal)]))) yield utf8Bytes("running");
+    yield utf8Bytes("done");
   }
 
   #ownFolders(): readonly ListedFolder[] {

@@ -23,6 +23,20 @@ export class FileSearches {
     this.#options = options;
   }
 
+  findAffectedFiles(indexes: readonly number[], epoch: number): Promise<readonly number[]> {
+    return this.#run(async (files, { pacer }) => {
+      const unaffected = new Set(files.filter(({ record }) => record.index > epoch && indexes.includes(record.index)));
+      for (const one of this.#options.state.deletions.all()) {
+        if (unaffected.size === 0) break;
+        for (const file of unaffected)
+          if (file.record.index < one.index && file.mayHaveTimes(one) && file.mayHave(one.deviceId))
+            unaffected.delete(file);
+        if (pacer.isDue) await pacer.pace();
+      }
+      return indexes.filter((index) => !unaffected.values().some(({ record }) => record.index === index));
+    });
+  }
+
   findGarbage(): Promise<readonly DeadFile[]> {
     return this.#run((files, search) => findGarbage(files, this.#options.state.deletions, search));
   }

@@ -49,7 +49,7 @@ interface RunningUndo {
   share: number;
 }
 
-/** Executes SHOW DELETIONS and UNDO DELETION. */
+/** Executes SHOW DELETIONS, UNDO DELETION and PURGE DELETIONS. */
 export class UndoStatements {
   readonly #options: SessionServiceOptions;
   readonly #guard: Guard;
@@ -57,6 +57,7 @@ export class UndoStatements {
   readonly #running = new Set<RunningUndo>();
   /** Reused, because each takes a place in the request table of every group. */
   readonly #unusedNumbers: WriteNumbers[] = [];
+  #purges = 0;
 
   constructor(options: SessionServiceOptions, guard: Guard, queries: RunningQueries) {
     this.#options = options;
@@ -134,6 +135,27 @@ export class UndoStatements {
     );
     // Some calls of IoTDB clients return only a status.
     return { ...rows, notes: session.dialect.name === "ringtide" ? notes : [summaryOf(result), ...notes] };
+  }
+
+  /** Like UNDO, it runs as a listed query without a deadline. Returns the number of deletions that were listed. */
+  async purge(id: RequestId | undefined, { session, request, now }: UndoContext): Promise<number> {
+    const { cluster } = this.#options;
+    await requireFeature(cluster, "deletions", "deletions can be purged");
+    if (this.#purges >= MAX_RUNNING)
+      throw new RingtideError("OVERLOADED", `this node already runs ${MAX_RUNNING} PURGE statements: retry later`);
+    const abort = new AbortController();
+    session.begin(request.statementId, abort);
+    const query = this.#queries.begin(session, request, now, abort);
+    this.#purges++;
+    try {
+      return await cluster.deletions.purge(id, AbortSignal.any([abort.signal, request.signal]));
+    } catch (error) {
+      throw request.signal.aborted ? new RingtideError("QUERY_CANCELLED", "the client disconnected") : error;
+    } finally {
+      this.#purges--;
+      query.end();
+      session.end(request.statementId);
+    }
   }
 
   #recordsOf({ ranges }: UndoStatement): readonly DeletionRecord[] {
