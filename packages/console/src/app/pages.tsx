@@ -7,6 +7,7 @@ import { querySql } from "../api/sql.ts";
 import { ExplorerPage } from "../explorer/page.tsx";
 import { ClusterPage } from "../pages/cluster.tsx";
 import { ConnectPage } from "../pages/connect.tsx";
+import { DeletionsPage } from "../pages/deletions.tsx";
 import { OverviewPage } from "../pages/overview.tsx";
 import { QueriesPage } from "../pages/queries.tsx";
 import { TasksPage } from "../pages/tasks.tsx";
@@ -29,6 +30,7 @@ export const PAGES: readonly Page[] = [
   { name: "sql", title: "SQL", View: LazySqlPage },
   { name: "queries", title: "Queries", View: QueriesPage, needs: "listQueries" },
   { name: "tasks", title: "Tasks", View: TasksPage, needs: "monitor" },
+  { name: "deletions", title: "Deletions", View: DeletionsPage },
   { name: "connect", title: "Connect", View: ConnectPage },
 ];
 
