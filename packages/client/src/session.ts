@@ -1,4 +1,13 @@
-import { assert, type Clock, Deadline, hasInto, msText, type Random, RingtideError } from "@ringtide/common";
+import {
+  assert,
+  type Clock,
+  Deadline,
+  firstWordOf,
+  hasInto,
+  msText,
+  type Random,
+  RingtideError,
+} from "@ringtide/common";
 import { CancelRequest, ExecuteRequest, encodeMessage, type OpenSessionResponse } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { type Insertable, type Inserted, Inserts } from "./inserts.ts";
@@ -55,12 +64,19 @@ interface SentStatement {
  * time that it waits for the application to read rows.
  */
 const LONGEST_CALL_MS = 24 * 60 * 60 * 1000;
+/** The longest delay of a timer, about 25 days. */
+const NO_TIME_LIMIT_MS = 2 ** 31 - 1;
 /** Added to the query timeout, so that the node's more informative timeout error arrives first. */
 const TIMEOUT_MARGIN_MS = 1000;
 
 /** Matches read-only statements. All others carry a sequence number, so that they take effect at most once. */
 const READS = /^[\s(]*(select|show|list|count|describe|explain)\b/i;
 const INSERTS = /^\s*insert\b/i;
+
+function hasNoTimeLimit(sql: string): boolean {
+  const word = firstWordOf(sql);
+  return word === "UNDO" || word === "PURGE";
+}
 
 function onlyReads(sql: string): boolean {
   return READS.test(sql) && !hasInto(sql);
@@ -139,9 +155,12 @@ export class Session {
         attempt: (link, retry, isOpen) =>
           this.#statement(link, sql, options, sequence, READS.test(sql) ? isOpen : retry),
         hasEffect: !isRead,
-        // Two runs of SELECT INTO could read different rows and overwrite each other. The activation of a template and
-        // ALTER DEVICE are not deduplicated, so a late first attempt could undo the next statement.
-        mayOverlap: isRead || INSERTS.test(sql) || !(hasInto(sql) || /\b(?:template|alter\s+device)\b/i.test(sql)),
+        // Two runs of SELECT INTO could read different rows and overwrite each other. The activation of a template,
+        // ALTER DEVICE, UNDO and PURGE are not deduplicated, so a late first attempt could undo the next statement.
+        mayOverlap:
+          isRead ||
+          INSERTS.test(sql) ||
+          !(hasInto(sql) || hasNoTimeLimit(sql) || /\b(?:template|alter\s+device)\b/i.test(sql)),
       });
       const { outcome } = hasFallenBack(first) ? await newestAnswer(first, { ...policy, ask, deadline }) : first;
       if (outcome instanceof RingtideError) throw outcome;
@@ -162,7 +181,8 @@ export class Session {
 
   #statement(link: NodeLink, sql: string, options: ExecuteOptions, sequence: number, retry: boolean): Attempt<Answer> {
     const statementId = ++this.#lastStatement;
-    const timeoutMs = options.timeoutMs ?? 0;
+    const isUnlimited = hasNoTimeLimit(sql);
+    const timeoutMs = isUnlimited ? 0 : (options.timeoutMs ?? 0);
     const { session, clock } = this.#settings;
     const last = this.#lastNames.ask(sql);
     const request = encodeMessage(ExecuteRequest, {
@@ -182,7 +202,7 @@ export class Session {
     });
     const late = new AbortController();
     const signals = [late.signal, ...(options.signal === undefined ? [] : [options.signal])];
-    const call = { timeoutMs: LONGEST_CALL_MS, signal: AbortSignal.any(signals) };
+    const call = { timeoutMs: isUnlimited ? NO_TIME_LIMIT_MS : LONGEST_CALL_MS, signal: AbortSignal.any(signals) };
     const reader = new ResultReader(link.calls.serverStream("Execute", request, call), options.signal);
     const beginMs = timeoutMs + TIMEOUT_MARGIN_MS;
     const giveUp = () =>

@@ -137,3 +137,9 @@ export function hasInto(sql: string): boolean {
       if (scanner.kind === "word" && /(?:^|\*)into$/i.test(scanner.text)) return true;
   return false;
 }
+
+/** Returns the first token of a statement in upper case, skipping comments. */
+export function firstWordOf(sql: string): string {
+  const scanner = new SqlScanner(sql);
+  return scanner.next() ? scanner.text.toUpperCase() : "";
+}

@@ -1,9 +1,10 @@
 import type { ResultRows } from "@ringtide/bulk";
 import type { Result, Session } from "@ringtide/client";
-import { printable, printableMessage, type RingtideError } from "@ringtide/common";
+import { firstWordOf, printable, printableMessage, type RingtideError } from "@ringtide/common";
 import type { Answer } from "./answer.ts";
 import type { Write } from "./format.ts";
 import type { RowStyle } from "./printer.ts";
+import { showUndoProgress } from "./undo-progress.ts";
 
 export interface ShellOptions {
   readonly style: RowStyle;
@@ -62,6 +63,7 @@ export async function runStatement(
   const answer = options.answer();
   const reading = AbortSignal.any([signal, answer.left]);
   const endWait = options.whileWaiting();
+  const endProgress = firstWordOf(sql) === "UNDO" ? showUndoProgress(session, say) : undefined;
   try {
     const result = await session
       .execute(sql, {
@@ -69,7 +71,8 @@ export async function runStatement(
         ...(timeoutMs === 0 ? {} : { timeoutMs }),
         ...(consistency === undefined ? {} : { consistency }),
       })
-      .finally(endWait);
+      .finally(endWait)
+      .finally(endProgress);
     const rows = await print(result, options.style, answer.write.bind(answer), reading);
     const time = elapsed(startedMs);
     const wasRead = await answer.end();
