@@ -4,6 +4,7 @@ export { acceptsGzip } from "./compression.ts";
 export { credentialsOf, isFromConsole } from "./credentials.ts";
 export { INFLUX_HEADERS, INFLUX_VERSION, influxResponse } from "./influx.ts";
 export { JsonShape, whyNotJson } from "./json.ts";
+export { notesHeader } from "./notes-header.ts";
 export { checksWrites } from "./probes.ts";
 export { textResponse } from "./response.ts";
 export type { HttpRequest, HttpResponse, LoggedIn, Method, PublicRoute, Route, UserRoute } from "./route.ts";

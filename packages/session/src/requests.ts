@@ -76,4 +76,6 @@ export type StatementResult =
       readonly redirect: NodeId | undefined;
       readonly expired?: ExpiredRows | undefined;
       readonly notes?: readonly string[];
+      /** Those of `notes` that say whether and how the statement can be undone. */
+      readonly undoNotes?: readonly string[];
     };

@@ -95,7 +95,7 @@ function list(
   return fromMeta(execution, () => execution.access.list(statement, execution.session.dialect.lists));
 }
 
-type Changed = Partial<Written> & { readonly notes?: readonly string[] };
+type Changed = Partial<Written> & { readonly notes?: readonly string[]; readonly undoNotes?: readonly string[] };
 
 /** Marks statements that change neither rows nor series, and so are allowed in read-only mode. */
 const IN_ANY_MODE = { inAnyMode: true };
@@ -148,7 +148,7 @@ function undoable<Asked extends Statement>(
       });
       try {
         const changed = await act(statement, deleter, execution);
-        return { ...changed, notes: [...(changed.notes ?? []), ...deleter.notes] };
+        return { ...changed, notes: [...(changed.notes ?? []), ...deleter.notes], undoNotes: deleter.notes };
       } catch (cause) {
         if (deleter.notes.length === 0) throw cause;
         const { code, message, details } = asRingtideError(cause);

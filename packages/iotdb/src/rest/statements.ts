@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import type { HttpResponse } from "@ringtide/http";
+import { type HttpResponse, notesHeader } from "@ringtide/http";
 import { ownPath, type Statement } from "@ringtide/sql";
 import { isQuery, writesAndReturnsRows } from "../queries.ts";
 import { selectOf, seriesItem } from "../selects.ts";
@@ -55,6 +55,9 @@ export async function nonQuery(call: Call): Promise<HttpResponse> {
   const result = await call.perform(statement, sql);
   if (result.kind === "rows") await result.rows.batches[Symbol.asyncIterator]().return?.();
   calls.done("write", sinceMs);
-  if (result.kind === "done") return success(result.notes);
-  return success(statement.kind === "undoDeletion" ? result.rows.notes : []);
+  if (result.kind === "rows") return success(statement.kind === "undoDeletion" ? result.rows.notes : []);
+  // Existing programs may compare the message of a deletion with SUCCESS_STATUS.
+  const { notes = [], undoNotes = [] } = result;
+  const response = success(notes.filter((note) => !undoNotes.includes(note)));
+  return { ...response, headers: { ...response.headers, ...notesHeader(undoNotes) } };
 }

@@ -1,15 +1,13 @@
 /* Streams the result of a statement as an HTTP response. */
 
 import { asRingtideError, type Clock, Pacer, type RingtideError } from "@ringtide/common";
-import type { HttpResponse } from "@ringtide/http";
+import { type HttpResponse, notesHeader } from "@ringtide/http";
 import type { StatementResult } from "@ringtide/session";
 import { type ColumnBatch, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { formatOf, type ResultFormat, type ResultStyle } from "./formats.ts";
 
 /** The size of a piece of the body. The status waits for the first piece, so a short result never fails after it. */
 const PIECE_CHARACTERS = 64 * 1024;
-/** Proxies limit all headers together to as little as 4 KiB. */
-const MAX_NOTES_CHARACTERS = 2000;
 
 const FALLBACK_NOTE = "served by a replica that may be behind the leader";
 
@@ -101,24 +99,4 @@ function bodyOf(
     },
   };
   return { [Symbol.asyncIterator]: () => iterator };
-}
-
-/** Returns the notes as a JSON array in ASCII, or no header if there are none. */
-function notesHeader(notes: readonly string[]): Readonly<Record<string, string>> {
-  if (notes.length === 0) return {};
-  const texts: string[] = [];
-  let room = MAX_NOTES_CHARACTERS;
-  for (const note of notes) {
-    const text = JSON.stringify(note).replaceAll(/[^ -~]/g, escaped);
-    if (text.length > room) continue;
-    room -= text.length + 1;
-    texts.push(text);
-  }
-  const left = notes.length - texts.length;
-  if (left > 0) texts.push(`"notes that do not fit in this header: ${left}; format=json returns all"`);
-  return { "ringtide-notes": `[${texts.join(",")}]` };
-}
-
-function escaped(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }
