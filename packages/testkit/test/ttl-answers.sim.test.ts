@@ -18,7 +18,9 @@ async function oneNode(flags: SimClusterOptions["flags"] = {}) {
     await at.during(result.toArray());
     return result;
   };
-  const notes = async (sql: string, as?: Session) => (await answer(sql, as)).notes.join("\n");
+  // The tests of UNDO DELETION cover its note.
+  const notes = async (sql: string, as?: Session) =>
+    (await answer(sql, as)).notes.filter((note) => !note.startsWith("to undo this")).join("\n");
   const metric = async () => {
     const text = (await at.cluster.node(0).machine.process?.metrics.render()) ?? "";
     return Number(new RegExp(`^${METRIC} (\\d+)$`, "m").exec(text)?.[1]);

@@ -5,6 +5,9 @@ import type { Statement } from "@ringtide/sql";
  * `NEEDS`, the table of required privileges. `summary` has no syntax, and is tested with InfluxQL.
  */
 export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "summary">, string>> = {
+  showDeletions: "SHOW DELETIONS",
+  undoDeletion: "UNDO DELETION 1",
+  purgeDeletions: "PURGE DELETIONS",
   select: "SELECT s FROM root.a.d WHERE s > 0",
   selectInto: "SELECT s INTO root.a.d(copy) FROM root.a.d",
   explain: "EXPLAIN SELECT s FROM root.a.d WHERE s > 0",

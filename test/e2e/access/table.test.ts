@@ -40,6 +40,7 @@ const WITH_SEVERAL = new Map([
   ["copier", ["READ_TIMESERIES", "INSERT_TIMESERIES"]],
   ["scheduler", ["READ_TIMESERIES", "INSERT_TIMESERIES", "CREATE_CONTINUOUS_QUERY"]],
   ["tester", ["MONITOR", "READ_TIMESERIES"]],
+  ["restorer", ["DELETE_TIMESERIES", "INSERT_TIMESERIES"]],
   ["exporter", ["MAINTAIN", "READ_TIMESERIES"]],
 ]);
 
@@ -48,6 +49,7 @@ beforeAll(async () => {
   const root = await connect({ addresses: [node().rpc], user: "root", password: "root" });
   await root.execute("INSERT INTO root.a.d(time, s) VALUES (1, 1)");
   await root.execute(`CREATE USER other '${PASSWORD}'`);
+  await root.execute("DELETE FROM root.a.d.s WHERE time < 0");
   await root.execute("CREATE ROLE staff");
   for (const user of users) {
     await root.execute(`CREATE USER ${user} '${PASSWORD}'`);

@@ -7,6 +7,16 @@ import type { Cluster } from "../support/cluster.ts";
 export function storageScenarios(cluster: Cluster): void {
   const dataFiles = () => globSync("node-*/*/groups/*/*.tsfile", { cwd: cluster.directory });
 
+  it("undoes the drop of a database, and keeps a newer write", async () => {
+    const db = await cluster.connect();
+    await db.run("INSERT INTO root.mistake.d(time, v) VALUES (1, 1), (2, 2)");
+    const { notes } = await db.session.execute("DROP DATABASE root.mistake");
+    await db.run("INSERT INTO root.mistake.d(time, v) VALUES (2, 20)");
+    const [undo = ""] = /UNDO DELETION \d+/.exec(notes.join()) ?? [];
+    expect(await db.rows(undo)).toEqual([[1n, 1n, 0n, 0n, 0n, 0n]]);
+    expect(await db.rows("SELECT sum(v) FROM root.mistake.d")).toEqual([[21]]);
+  });
+
   it("keeps overwrites and deletions through flushes and a compaction, in every replica", async () => {
     const db = await cluster.connect();
     const expected = new Map<number, number>();

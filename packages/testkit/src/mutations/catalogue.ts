@@ -26,6 +26,7 @@ import { SCAN_MUTATIONS } from "./catalogue/scans.ts";
 import { SERIES_MUTATIONS } from "./catalogue/series.ts";
 import { STRANGER_MUTATIONS } from "./catalogue/strangers.ts";
 import { SYNC_MUTATIONS } from "./catalogue/sync.ts";
+import { UNDO_ACCESS_MUTATIONS } from "./catalogue/undo-access.ts";
 import type { Mutation } from "./mutation.ts";
 
 /** The injected bugs that the simulator must catch. A test fails when a pattern no longer matches the source. */
@@ -66,6 +67,7 @@ export const ALL_MUTATIONS: readonly Mutation[] = [
   ...MUTATIONS,
   ...QUERY_MUTATIONS,
   ...ONE_NODE_MUTATIONS,
+  ...UNDO_ACCESS_MUTATIONS,
   ...ROW_MUTATIONS,
   ...FOOTPRINT_TEST_MUTATIONS,
 ];

@@ -81,7 +81,8 @@ export function statementCases(shared: () => Shared): void {
       for (const device of ["a", "b"]) await session.execute(`INSERT INTO root.old.${device}(time, x) VALUES (1, 1)`);
       // The input has a byte order mark and CRLF line endings.
       const input = `\ufeff-- three;\r\nDELETE FROM root.old;\r\n${COUNT};\r\n${COUNT}`;
-      expect(await csv(input)).toEqual({ code: 0, out: COUNTED + COUNTED, err: "" });
+      const err = expect.stringMatching(/^note: to undo this, run UNDO DELETION \d+\n$/);
+      expect(await csv(input)).toEqual({ code: 0, out: COUNTED + COUNTED, err });
       expect(await pointsBelow(shared(), "root.old")).toBe(0);
     });
 

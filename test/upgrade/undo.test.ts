@@ -1,0 +1,46 @@
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { expect, it } from "vitest";
+import { connectPinned } from "../robustness/support/pinned-session.ts";
+import { refusal } from "../support/backing-up.ts";
+import { caughtUp } from "../support/cluster.ts";
+import { releasedNodes } from "./support/released-nodes.ts";
+import type { UpgradableNode } from "./support/upgradable-node.ts";
+
+/** Enough devices that every group has some. */
+const DEVICES = 12;
+
+it("deletions work beside nodes of 0.4.0, and can be undone only after the last upgrade", async () => {
+  const { nodes } = await releasedNodes("24583581");
+  const [first, ...others] = nodes as [UpgradableNode, ...UpgradableNode[]];
+  await Promise.all(nodes.map((node) => node.start("released")));
+  const upgrade = async (node: UpgradableNode) => {
+    await node.stop();
+    await node.start("today");
+    await caughtUp(nodes.map(({ address }) => address));
+  };
+  await upgrade(first);
+  const session = await connectPinned(first.address, HANG_LIMIT_MS);
+  const rows = async (sql = "SELECT s FROM root.a.* ALIGN BY DEVICE") => (await session.execute(sql)).toArray();
+  const notes = async (sql: string) => (await session.execute(sql)).notes.join();
+  const fill = async () => {
+    for (let i = 0; i < DEVICES; i++) await session.execute(`INSERT INTO root.a.d${i}(time, s) VALUES (1, 1)`);
+  };
+  for (const sql of ["DELETE FROM root.a", "DELETE TIMESERIES root.a.**", "DROP DATABASE root.a"]) {
+    await fill();
+    expect(await notes(sql)).toBe("this statement cannot be undone: not all nodes have been upgraded");
+    expect(await rows()).toEqual([]);
+  }
+  await session.execute("CREATE DATABASE root.b");
+  expect(await notes("SET TTL TO root.b 1d")).toContain("cannot be undone");
+  expect(await notes("SET TTL TO root.b 2d")).not.toContain("undo");
+  expect(await rows("SHOW DELETIONS")).toEqual([]);
+  for (const sql of ["UNDO DELETION 1", "PURGE DELETIONS"]) expect(await refusal(rows(sql))).toMatch(/^UNSUPPORTED/);
+
+  await fill();
+  for (const node of others) await upgrade(node);
+  await expect.poll(() => refusal(rows("UNDO DELETION 1"))).toMatch(/^DELETION_NOT_FOUND/);
+  expect(await notes("DROP DATABASE root.a")).toContain("UNDO DELETION 1");
+  await rows("UNDO DELETION 1");
+  expect(await rows()).toHaveLength(DEVICES);
+  await session.close();
+});
