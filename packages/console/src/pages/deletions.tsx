@@ -26,7 +26,7 @@ const COLUMNS: readonly TableColumn<Deletion>[] = [
       </>
     ),
   },
-  { title: "User", cell: ({ user }) => <span class="text">{user}</span> },
+  { title: "User", cell: ({ user }) => user },
   { title: "Time", cell: ({ time }) => timeText(time) },
   { title: "Kept until", cell: ({ keptUntil }) => timeText(keptUntil) },
   { title: "State", cell: ({ state }) => <Badge tone={TONES[state] ?? "neutral"}>{state}</Badge> },
