@@ -130,6 +130,7 @@ export class Engine implements ReplicaStorage {
       turn: options.compactionTurn ?? 0,
       bytesPerSecond: options.compactionBytesPerSecond ?? DEFAULT_COMPACTION_BYTES_PER_SECOND,
       keepFreeBytes: options.keepFreeBytes ?? 0,
+      makeRoom: options.makeRoom,
       checkpointIndex: () => this.#checkpoint.index,
       slots: stored.ownership?.slots,
       cleaningTurns: options.cleaningTurns ?? new CleaningTurns(),

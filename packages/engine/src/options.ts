@@ -53,6 +53,8 @@ export interface EngineOptions {
   readonly compactionTurn?: number;
   /** Disk space that compactions leave free. */
   readonly keepFreeBytes?: number;
+  /** Called when a compaction has to wait until the disk has `wantedBytes` free. */
+  readonly makeRoom?: (wantedBytes: number) => Promise<unknown>;
   /**
    * Called before a checkpoint that follows undoable deletions, and again if that is retried or replayed. `write` fills
    * an empty directory on the replica's file system. The host reports failures itself, and must not reject.

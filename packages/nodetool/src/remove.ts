@@ -8,7 +8,7 @@ import {
 } from "@ringtide/client";
 import { asRingtideError, bytesText, durationText } from "@ringtide/common";
 import type { Answer, Arguments, Call, Command } from "./command.ts";
-import { countText } from "./text.ts";
+import { countText, wrapped } from "./text.ts";
 import { numberIn, textIn } from "./values.ts";
 
 export const remove: Command = {
@@ -73,8 +73,9 @@ async function removeNode({ address, access, args, note }: Call): Promise<Answer
   return { json: { answer: "removed", ...report }, text: `removed: node ${node} is no longer a member of the cluster` };
 }
 
-export function planText({ node, moves, bytes, ms }: RemovalReport): string {
+export function planText({ node, moves, bytes, ms, warning }: RemovalReport): string {
   const lines = moves.map(moveText);
+  if (warning !== undefined) lines.push(wrapped(`warning: ${warning}`, ""));
   const copied = `${bytesText(bytes)} to copy, about ${durationText(ms)}`;
   return [`removal of node ${node}: ${countText(moves.length, "group")} to move, ${copied}`, ...lines].join("\n");
 }

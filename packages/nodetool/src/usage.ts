@@ -9,12 +9,21 @@ export const usage: Command = {
   describe: "show the devices, series, points and size of each storage group",
   run: async ({ address, access }) => {
     const report = await operate<UsageReport>(address, { do: "usage" }, access);
-    return { json: report, text: usageText(report) };
+    return { json: report, text: [usageText(report), ...trashLines(report)].join("\n") };
   },
 };
 
 const ESTIMATES =
   "Size is that of one replica's data files. Points and size are estimates: overwritten, deleted and expired points count until a compaction removes them.";
+
+function trashLines({ trash = [] }: UsageReport): readonly string[] {
+  return trash.map(({ node, directory, bytes, sharedBytes }) =>
+    wrapped(
+      `trash of node ${node} in ${directory}: ${bytesText(bytes)}, and ${bytesText(sharedBytes)} shared with data files`,
+      "",
+    ),
+  );
+}
 
 function usageText({ storageGroups, notes }: UsageReport): string {
   if (storageGroups.length === 0) return "the cluster has no storage groups";

@@ -191,6 +191,8 @@ export interface RemovalReport extends Changed {
   readonly bytes: number;
   /** An estimate. */
   readonly ms: number;
+  /** Present if the node has the last copy of rows that UNDO DELETION could restore. */
+  readonly warning?: string;
   /** If true, the removal waits until moves are resumed. */
   readonly isPaused: boolean;
 }

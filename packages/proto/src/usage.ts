@@ -4,6 +4,17 @@ export interface UsageReport {
   readonly storageGroups: readonly StorageGroupUsage[];
   /** What the numbers leave out, such as a data group without a replica that responds. */
   readonly notes: readonly string[];
+  /** The data directories of responding nodes that keep deleted rows for UNDO DELETION. Absent if there are none. */
+  readonly trash?: readonly TrashUsage[];
+}
+
+interface TrashUsage {
+  readonly node: number;
+  readonly directory: string;
+  /** The space that only the trash uses. */
+  readonly bytes: number;
+  /** The size of the trash's hard links to data files that are still in use. */
+  readonly sharedBytes: number;
 }
 
 export interface StorageGroupUsage {

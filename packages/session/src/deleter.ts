@@ -45,9 +45,10 @@ export class Deleter {
   /** The statement that undoes this one, or why there is none. */
   get notes(): readonly string[] {
     if (this.#deleted === undefined) return [];
-    const { numbers, obstacle } = this.#deleted;
+    const { numbers, obstacle, warning } = this.#deleted;
     if (obstacle !== undefined) return [`this statement cannot be undone: ${obstacle}`];
-    return numbers.length === 0 ? [] : [`to undo this, run ${undoStatement(numbers)}`];
+    if (numbers.length === 0) return [];
+    return [`to undo this, run ${undoStatement(numbers)}`, ...(warning === undefined ? [] : [warning])];
   }
 }
 

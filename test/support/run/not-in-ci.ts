@@ -39,5 +39,5 @@ export const NOT_IN_CI: readonly string[] = [
   "packages/cluster/test/repair/{comparison,jobs,replacing,scrub,state-repair}.long.test.ts",
   "packages/export/test/{export-faults,export-reports,export-tasks}.long.test.ts",
   "packages/sync-client/test/{deletions,faults}.long.test.ts",
-  "packages/testkit/test/{continuous-cases,continuous-queries,series-expiry,size-splits}.long.test.ts",
+  "packages/testkit/test/{continuous-cases,continuous-queries,series-expiry,size-splits,trash-space}.long.test.ts",
 ];

@@ -8,6 +8,9 @@ export interface GroupDisks {
   directoryOf(group: GroupNumber): string;
 }
 
+/** The folder of each data directory that has the rows of recent deletions. */
+export const TRASH_FOLDER = "trash";
+
 export type DataDirectories = Pick<ClusterOptions, "dataDirectory" | "otherDataDirectories">;
 
 export function directoriesOf({ dataDirectory, otherDataDirectories = [] }: DataDirectories): readonly string[] {

@@ -198,6 +198,18 @@ export interface DiskStatus {
   readonly replicas: readonly { readonly group: GroupNumber; readonly bytes: number }[];
 }
 
+export interface TrashStatus {
+  /** The data directories that have trash. Releasing it frees `bytes`. Replicas still use files of `sharedBytes`. */
+  readonly trash?: readonly { readonly directory: string; readonly bytes: number; readonly sharedBytes: number }[];
+  /** The newest listed deletion whose trash was released early or not saved since the node started. */
+  readonly trashLoss?: { readonly number: number; readonly reason: string };
+}
+
+/** The space that a node can free by releasing the trash of a data directory. */
+export function trashBytesIn({ trash }: TrashStatus, directory: string): number {
+  return trash?.find((one) => one.directory === directory)?.bytes ?? 0;
+}
+
 /** A running move of a replica between two data directories of a node. */
 export interface DiskMove {
   readonly group: GroupNumber;
@@ -240,7 +252,7 @@ export interface Slowness {
 }
 
 /** A node's report on itself. Older nodes may omit the optional fields. */
-export interface NodeStatus extends DoorsStatus, DisksStatus {
+export interface NodeStatus extends DoorsStatus, DisksStatus, TrashStatus {
   readonly node: NodeId;
   /** The node's release. Nodes before 0.2 do not send it. */
   readonly version?: string;

@@ -17,6 +17,7 @@ export interface PlannedCompaction {
 export interface PlannerPolicy extends CompactionPolicy {
   readonly compactionQuietMs: number;
   readonly diskLowWaterBytes: number;
+  readonly undoMs: number;
 }
 
 export interface CompactionPlannerParts {
@@ -31,6 +32,8 @@ export interface CompactionPlannerParts {
   readonly diskWatch: Pick<DiskWatch, "level" | "freeBytes">;
   /** True while all replicas have plenty of disk space. */
   readonly hasRoom: () => boolean;
+  /** See `Trash.linkedFiles`. */
+  readonly filesInTrash: (storage: ReplicaStorage) => ReadonlySet<number>;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called when files with expired points have been rewritten. Other files may be due then. */
@@ -49,6 +52,8 @@ export class CompactionPlanner {
   readonly #slow: SlowFileQueue;
   /** The results of the last searches. They stay here until their files are gone. */
   readonly #dead: Record<"expired" | "deleted", readonly DeadFile[]> = { expired: [], deleted: [] };
+  /** Until when each file with deleted points is left alone, by index. */
+  #postponedUntilMs: ReadonlyMap<number, number> = new Map();
   #nextGarbageMs = 0;
   #nextSlowMs: number;
   #isSearching = false;
@@ -76,6 +81,7 @@ export class CompactionPlanner {
       this.#nextGarbageMs = nowMs + GARBAGE_INTERVAL_MS;
       this.#search(async () => {
         this.#dead.deleted = await storage().findGarbage();
+        this.#postpone(this.#dead.deleted);
       });
     } else if (nowMs >= this.#nextSlowMs) {
       this.#nextSlowMs = nowMs + policy.compactionQuietMs;
@@ -83,6 +89,25 @@ export class CompactionPlanner {
       const groupBytes = sizeOf(storage().files());
       this.#search(async () => this.#slow.found(await storage().findSlowFiles(stretches, this.#limit()), groupBytes));
     }
+  }
+
+  /** Rewriting a file that the trash links frees nothing. The wait is limited, because new deletions may link it again. */
+  #postpone(dead: readonly DeadFile[]): void {
+    const { clock, policy, storage, filesInTrash } = this.#parts;
+    if (dead.length === 0) return;
+    const linked = filesInTrash(storage());
+    const untilMs = clock.monotonicMs() + policy.undoMs;
+    const postponed = dead.filter(({ index }) => linked.has(index));
+    this.#postponedUntilMs = new Map(
+      postponed.map(({ index }) => [index, this.#postponedUntilMs.get(index) ?? untilMs]),
+    );
+  }
+
+  #dueOf(reason: "expired" | "deleted"): readonly DeadFile[] {
+    const { clock, hasRoom } = this.#parts;
+    const dead = this.#existing(this.#dead[reason]);
+    if (reason === "expired" || dead.length === 0 || !hasRoom()) return dead;
+    return dead.filter(({ index }) => (this.#postponedUntilMs.get(index) ?? 0) <= clock.monotonicMs());
   }
 
   /** Returns true once, when the last of the files that a search found has been replaced. */
@@ -94,8 +119,10 @@ export class CompactionPlanner {
   }
 
   #existing(found: readonly DeadFile[]): readonly DeadFile[] {
+    if (found.length === 0) return found;
     const files = this.#parts.storage().files();
-    return found.filter(({ index }) => files.some((file) => file.index === index));
+    const indexes = new Set(files.map(({ index }) => index));
+    return found.filter(({ index }) => indexes.has(index));
   }
 
   #search(search: () => Promise<void>): void {
@@ -132,7 +159,7 @@ export class CompactionPlanner {
   #rewrites(): readonly PlannedCompaction[] {
     const { storage, hasRoom } = this.#parts;
     for (const reason of ["expired", "deleted"] as const) {
-      const dead = this.#oneRound(this.#existing(this.#dead[reason]));
+      const dead = this.#oneRound(this.#dueOf(reason));
       if (dead.length > 0) return dead.map(({ index }) => ({ reason, inputs: [index] }));
     }
     const slow = this.#slow.next(storage().files());

@@ -32,7 +32,12 @@ import type { RaftGroup } from "../group/raft-group.ts";
 import { confirmHere } from "../group/read-barrier.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Peers } from "../health/peers.ts";
-import { CompactionPlanner, type PlannedCompaction, type PlannerPolicy } from "./compaction-planner.ts";
+import {
+  CompactionPlanner,
+  type CompactionPlannerParts,
+  type PlannedCompaction,
+  type PlannerPolicy,
+} from "./compaction-planner.ts";
 import { type AgreedExports, ExpiryTask } from "./expiry-task.ts";
 import { sizeOf } from "./files-to-compact.ts";
 import { agreedDigestVersion, encodeFlush } from "./flush-entry.ts";
@@ -48,6 +53,7 @@ export interface FileUpkeepParts {
   readonly raft: RaftGroup;
   /** Returns the current storage, which a snapshot may replace. */
   readonly storage: () => ReplicaStorage;
+  readonly filesInTrash: CompactionPlannerParts["filesInTrash"];
   readonly log: RaftLog;
   readonly policy: FilePolicy;
   readonly shares: Pick<GroupShares, "memtableCloseBytes">;
@@ -80,7 +86,7 @@ const COMPARE_STEP_MS = 100;
  * Disk space is plentiful above this multiple of disk_low_water_bytes. Deleting must start well before rows are
  * rejected, because it rewrites files.
  */
-const PLENTY = 4;
+export const PLENTY = 4;
 /** A group is idle after this long without a new entry. Groups with shorter pauses should not write small files. */
 const IDLE_MS = 60_000;
 

@@ -34,6 +34,7 @@ export interface DataGroupHost
       | "series"
       | "time"
       | "expired"
+      | "filesInTrash"
       | "knownFeeds"
       | "catchUpMeta"
       | "confirmMeta"
@@ -47,6 +48,8 @@ export interface DataGroupHost
   readonly cleaningTurns: ReadonlyMap<string, CleaningTurns>;
   readonly flushThread: EngineOptions["flushThread"];
   readonly saveTrash: NonNullable<EngineOptions["saveTrash"]>;
+  /** See `Trash.makeRoom`. */
+  readonly makeRoom: (directory: string, wantedBytes: number) => Promise<number>;
   /** True when this node has a replica of the group. */
   readonly holds: (group: GroupNumber) => boolean;
   readonly onSplit: SplitHost["onSplit"];
@@ -157,7 +160,7 @@ export async function createEmptyState(host: DataGroupHost, { group, epoch, slot
 }
 
 function engineOptions(
-  { options, kv, disks, indexCache, cleaningTurns, flushThread, saveTrash, self, agreed }: DataGroupHost,
+  { options, kv, disks, indexCache, cleaningTurns, flushThread, saveTrash, makeRoom, self, agreed }: DataGroupHost,
   group: GroupNumber,
 ): EngineOptions {
   const { ports } = options;
@@ -169,6 +172,7 @@ function engineOptions(
     cleaningTurns: cleaningTurns.get(disks.directoryOf(group)) as CleaningTurns,
     flushThread,
     saveTrash,
+    makeRoom: (wantedBytes) => makeRoom(disks.directoryOf(group), wantedBytes),
     slotStrategy: options.slotStrategy,
     autoCreateSeries: options.autoCreateSchema,
     maxEntryBytes: options.maxEntryBytes,

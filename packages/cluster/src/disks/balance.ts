@@ -37,7 +37,7 @@ export interface PlannedMove {
 /** After a move, the target's load must be below this share of the source's load before it. */
 const WORTHWHILE = 0.8;
 /** A move leaves the target this far above the low water mark, which is more than a low disk needs to recover. */
-const LOW_WATER_MARGIN = 1.25;
+export const LOW_WATER_MARGIN = 1.25;
 
 export function hasRoomFor(freeBytes: number, bytes: number, lowWaterBytes: number): boolean {
   return freeBytes - bytes > lowWaterBytes * LOW_WATER_MARGIN;

@@ -9,13 +9,13 @@ import {
 } from "@ringtide/common";
 import type { FileIdentity, ReplicaStorage } from "@ringtide/engine";
 import type { ClusterOptions } from "../base/options.ts";
-import type { DiskMove, DisksStatus } from "../base/status.ts";
+import { type DiskMove, type DisksStatus, type TrashStatus, trashBytesIn } from "../base/status.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import { leaveLeadership } from "../group/leadership.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Peers } from "../health/peers.ts";
-import { hasRoomFor, nextMove } from "./balance.ts";
+import { hasRoomFor, LOW_WATER_MARGIN, nextMove } from "./balance.ts";
 import { type DataDisks, removeOldFolder } from "./data-disks.ts";
 import type { DiskGuard } from "./disk-guard.ts";
 import { ReplicaCopy } from "./replica-copy.ts";
@@ -27,6 +27,7 @@ interface DiskMovesParts {
   readonly guard: Pick<DiskGuard, "requireMounted">;
   readonly replicas: Replicas;
   readonly peers: Peers;
+  readonly trash: { status(): TrashStatus; makeRoom(directory: string, wantedBytes: number): Promise<number> };
   readonly metaState: { readonly clusterVersion: number };
   readonly health: { readonly drains: boolean };
   /** True while the replica's state is being replaced or examined. Those tasks rely on its storage staying the same. */
@@ -128,7 +129,7 @@ export class DiskMoves {
     if (disks.directoryOf(group) === to) return Promise.resolve();
     this.#requireIdle(replica);
     const bytes = bytesOf(replica.storage.files());
-    const freeBytes = diskWatch.freeBytesOf(to);
+    const freeBytes = diskWatch.freeBytesOf(to) + trashBytesIn(this.#parts.trash.status(), to);
     if (!hasRoomFor(freeBytes, bytes, options.diskLowWaterBytes))
       throw new RingtideError(
         "DISK_FULL",
@@ -153,7 +154,9 @@ export class DiskMoves {
         bytes: bytesOf(replica.storage.files()),
         mayMove: replica.raft.stopped === undefined && !this.#isBusy(replica) && (isLow || this.#isSettled(replica)),
       }));
-      return { directory, freeBytes: diskWatch.freeBytesOf(directory), isLow, replicas };
+      // Relieving a low disk is worth another disk's trash, but balancing is not.
+      const trashBytes = diskWatch.level > 0 ? trashBytesIn(this.#parts.trash.status(), directory) : 0;
+      return { directory, freeBytes: diskWatch.freeBytesOf(directory) + trashBytes, isLow, replicas };
     });
     const due = nextMove(loads, {
       failed: this.#failure?.group,
@@ -231,6 +234,7 @@ export class DiskMoves {
     const bytesPerSecond = options.snapshotBytesPerSecond;
     const copy = new ReplicaCopy({ ...progress, disk, clock, bytesPerSecond, signal, onCopied });
     try {
+      await this.#parts.trash.makeRoom(to, progress.totalBytes + LOW_WATER_MARGIN * options.diskLowWaterBytes);
       await copy.begin();
       for (let pass = 0; pass < MAX_PASSES; pass++) {
         await copy.catchUp(replica.storage);

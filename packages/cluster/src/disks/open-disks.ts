@@ -1,5 +1,5 @@
 import { type Disk, groupName, makeDirectory, RingtideError, randomUuid, within } from "@ringtide/common";
-import { type DataDirectories, directoriesOf, isInside } from "../base/group-disks.ts";
+import { type DataDirectories, directoriesOf, isInside, TRASH_FOLDER } from "../base/group-disks.ts";
 import type { ClusterOptions, Ports } from "../base/options.ts";
 import { replacedIn } from "../base/replaced.ts";
 import { IDENTITY_FILE, type Identity, type IdentityFile, type NotedDisk } from "../formation/identity.ts";
@@ -133,8 +133,18 @@ async function recognize(options: DiskOptions, identity: Identity): Promise<Read
 
 /** A mistake in `data_dirs` must not cost the files of a disk that works. */
 async function requireGone({ ports }: DiskOptions, { id, directory, groups }: NotedDisk): Promise<void> {
-  if (groups.length === 0) return;
   const late = () => new RingtideError("DISK_IO", `no answer within ${DROPPED_ANSWER_MS} ms`);
+  if (groups.length === 0) {
+    const trash = `${directory}/${TRASH_FOLDER}`;
+    // The directory is expected to be missing or unreadable.
+    const names = await within(ports.disk.list(trash), ports.clock, DROPPED_ANSWER_MS, late).catch(() => []);
+    if (names.length > 0)
+      ports.logger.warn(
+        "a removed data directory has deleted rows; if UNDO DELETION needs them, copy its trash to another data directory and restart the node",
+        { trash },
+      );
+    return;
+  }
   const marker = await within(readMarker(ports.disk, directory), ports.clock, DROPPED_ANSWER_MS, late).catch(
     (error: unknown) => {
       ports.logger.warn("a former data directory cannot be read", { directory, reason: String(error) });

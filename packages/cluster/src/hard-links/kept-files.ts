@@ -27,7 +27,7 @@ export interface LinksOptions {
 }
 
 /** The share of free space for files that only links keep. More would make the group delete rows to free space. */
-const KEPT_SHARE = 1 / 8;
+export const KEPT_SHARE = 1 / 8;
 
 /** Returns the links to release, largest first, because they keep more obsolete files than the disk has space for. */
 export function linksWithoutRoom<T extends Links>(all: Iterable<T>, room: LinksOptions): readonly T[] {

@@ -30,7 +30,7 @@ type Space = Awaited<ReturnType<Disk["space"]>>;
 
 const INTERVAL_MS = 1000;
 /** A level ends only when free space is 10% above its threshold, so that it does not flap. */
-const HYSTERESIS = 1.1;
+export const HYSTERESIS = 1.1;
 /**
  * After a write fails for lack of space, the disk counts as full for this long, even if the file system reports free
  * space: a quota may be the cause.

@@ -2,6 +2,7 @@ import { asRingtideError, type NodeId, VERSION } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import type { NodeHistory, NodeSettings, NodeStatus } from "../base/status.ts";
 import type { DiskMoves } from "../disks/disk-moves.ts";
+import type { Trash } from "../hard-links/trash.ts";
 import type { Scrub } from "../repair/scrub.ts";
 import type { SuspectReplicas } from "../repair/suspect-replicas.ts";
 import type { ProgressNotes } from "../tasks/progress-notes.ts";
@@ -20,6 +21,7 @@ export class NodeStatuses {
   readonly #suspects: Pick<SuspectReplicas, "gaveUncompared" | "since">;
   readonly #progress: Pick<ProgressNotes, "unsaved">;
   readonly #moves: Pick<DiskMoves, "status">;
+  readonly #trash: Pick<Trash, "status">;
 
   constructor(
     start: ClusterStart,
@@ -28,6 +30,7 @@ export class NodeStatuses {
     suspects: Pick<SuspectReplicas, "gaveUncompared" | "since">,
     progress: Pick<ProgressNotes, "unsaved">,
     moves: Pick<DiskMoves, "status">,
+    trash: Pick<Trash, "status">,
   ) {
     this.#start = start;
     this.#services = services;
@@ -35,6 +38,7 @@ export class NodeStatuses {
     this.#suspects = suspects;
     this.#progress = progress;
     this.#moves = moves;
+    this.#trash = trash;
   }
 
   own(): NodeStatus {
@@ -56,6 +60,7 @@ export class NodeStatuses {
       ...health.proof(),
       diskFreeBytes: Number.isFinite(freeBytes) ? freeBytes : null,
       ...this.#moves.status(),
+      ...this.#trash.status(),
       logBytes: log.sizeBytes(),
       wallMs: options.ports.clock.wallMs(),
       ...(unheard.length > 0 && { unheard }),

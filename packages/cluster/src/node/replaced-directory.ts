@@ -1,4 +1,5 @@
 import { asRingtideError, type Clock, type Disk, type Logger, makeDirectory } from "@ringtide/common";
+import { TRASH_FOLDER } from "../base/group-disks.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { replacedIn } from "../base/replaced.ts";
 import { MARKER_FILE, readMarker } from "../disks/marker.ts";
@@ -14,6 +15,7 @@ const NEEDLESS = [
   "repair",
   "aside",
   "moving",
+  TRASH_FOLDER,
   "scrub.json",
   "job.json",
   "doubts.json",

@@ -15,8 +15,10 @@ import { SetAside } from "../repair/set-aside.ts";
 import { Snapshots } from "../snapshot/snapshots.ts";
 import type { Transport } from "../transport/transport.ts";
 
-/** Compares a replica with the others before its files leave the node. */
+/** Calls into the parts of a node that are created later. */
 export interface StateGuard {
+  /** See `Trash.makeRoom`. */
+  readonly makeRoom: (directory: string, wantedBytes: number) => Promise<number>;
   /** Called before a backup, sync or export gets the files of a replica; see `StateWatch.confirm`. */
   readonly confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean>;
   /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
@@ -52,12 +54,14 @@ export class ReplicaFiles {
   readonly #closed = new AbortController();
   #nextMaintenanceMs = 0;
 
-  constructor(parts: ReplicaFilesParts, { confirmState, beforeGiving, allowsDamaged, withoutDiffering }: StateGuard) {
+  constructor(parts: ReplicaFilesParts, guard: StateGuard) {
+    const { confirmState, beforeGiving, allowsDamaged, withoutDiffering } = guard;
     this.#parts = parts;
     const { options, self, replicas, fitness, transport, disks, diskWatch } = parts;
     const { dataDirectory, catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond, diskReserveBytes } = options;
     const { disk, clock, compute, logger, metrics } = options.ports;
-    const roomBytes = (group: GroupNumber) => diskWatch.freeBytesOf(disks.directoryOf(group)) - diskReserveBytes;
+    const makeRoom = async (group: GroupNumber, bytes: number) =>
+      (await guard.makeRoom(disks.directoryOf(group), bytes + diskReserveBytes)) - diskReserveBytes;
     const diskLevel = () => diskWatch.level;
     const connectionTo = (peer: NodeId) => transport.bulkConnection(peer);
     const passed = (bytes: number, signal: AbortSignal) => this.repairRate.passed(bytes, signal);
@@ -68,7 +72,7 @@ export class ReplicaFiles {
     this.backupLinks = new BackupLinks({ ...links, snapshotBytesPerSecond, onRotten });
     this.aside = new SetAside({ disk, disks, clock, logger, diskLevel, dataDirectory });
     this.repairRate = new RepairRate(clock);
-    const transfer = { disk, disks, clock, logger, replicas, connectionTo, roomBytes, passed };
+    const transfer = { disk, disks, clock, logger, replicas, connectionTo, makeRoom, passed };
     const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };
     const snapshots = new Snapshots({
       ...transfer,

@@ -141,7 +141,8 @@ export class RunningCluster implements ClusterFront {
       reader: this.coordinator.reader,
       expiry: this.expiry,
     });
-    this.trash = new Trash({ disk, disks: start.disks, clock, logger, deletions: state.deletions });
+    const trash = this.#createTrash();
+    this.trash = trash;
     this.deletions = this.#createDeletions();
     this.addressBook = new AddressBook({ ...common, ...services, nodeUuid: identity.now.nodeUuid });
     this.fence = new Fence({ ...common, identity, membership, peers, transport });
@@ -155,10 +156,8 @@ export class RunningCluster implements ClusterFront {
     this.#scrub = new Scrub({ disk, clock, logger, metrics, dataDirectory, scrubRoundMs, replicas, health });
     this.progressNotes = new ProgressNotes(common);
     this.#guard = new DiskGuard(options, start.syncs);
-    const isBeingRepaired = (group: GroupNumber) =>
-      this.jobs.isRunningHere || fitness.differs(group) || files.snapshots.isReplacing(group);
-    this.#moves = new DiskMoves({ ...start, ...services, metaState: state, guard: this.#guard, isBeingRepaired });
-    this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes, this.#moves);
+    this.#moves = this.#createMoves();
+    this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes, this.#moves, trash);
     const { snapshots, aside, fileRepair, repairRate, lostFiles } = files;
     const repair = { ...common, disk, replicas, membership, transport, peers, fitness, suspects, snapshots, aside };
     this.examination = new Examination(repair);
@@ -176,8 +175,8 @@ export class RunningCluster implements ClusterFront {
   }
 
   #createDeletions(): ClusterDeletions {
-    const { options, log, disks } = this.#start;
-    const { self, metaState, coordinator, time, transport, trash, data, snapshots } = this;
+    const { options, log, disks, diskWatch } = this.#start;
+    const { self, metaState, coordinator, time, transport, trash, data, snapshots, peers } = this;
     return new ClusterDeletions({
       self,
       options,
@@ -190,9 +189,26 @@ export class RunningCluster implements ClusterFront {
       trash,
       data,
       snapshots,
-      replicas: this.#replicas,
       meta: this.#meta,
+      replicas: this.#replicas,
+      diskLevelOf: (node) => (node === self ? diskWatch.level : peers.diskLevelOf(node)),
     });
+  }
+
+  #createMoves(): DiskMoves {
+    const { metaState, trash } = this;
+    const isBeingRepaired = (group: GroupNumber) =>
+      this.jobs.isRunningHere || this.#services.fitness.differs(group) || this.snapshots.isReplacing(group);
+    return new DiskMoves({ ...this.#start, ...this.#services, metaState, trash, guard: this.#guard, isBeingRepaired });
+  }
+
+  #createTrash(): Trash {
+    const { options, disks, diskWatch } = this.#start;
+    const { disk, clock, logger } = options.ports;
+    const { replicas, fitness } = this.#services;
+    const { deletions } = this.metaState;
+    const confirmMeta = () => this.coordinator.confirmMeta();
+    return new Trash({ disk, disks, clock, logger, deletions, options, diskWatch, replicas, fitness, confirmMeta });
   }
 
   #createTicker(): GroupTicker {
@@ -242,6 +258,8 @@ export class RunningCluster implements ClusterFront {
       },
       confirmMeta: () => coordinator.confirmMeta(),
       saveTrash: (header, write) => this.trash.save(header, write),
+      makeRoom: (directory, wantedBytes) => this.trash.makeRoom(directory, wantedBytes),
+      filesInTrash: (storage) => this.trash.linkedFiles(storage),
       catchUpMeta: () => coordinator.catchUpMetaForWrite(CATCH_UP_MS),
       ensureSeries: (series) => this.data.write({ kind: "ensureSeries", series, existing: "keep" }, undefined),
       indexCache: new IndexCache(options.indexCacheBytes),
@@ -276,6 +294,7 @@ export class RunningCluster implements ClusterFront {
       confirmState: (group, timeoutMs) => cluster.confirmState(group, timeoutMs),
       beforeGiving: (group) => cluster.#beforeGiving(group),
       withoutDiffering: (group, nodes) => cluster.#states.withoutDiffering(group, nodes),
+      makeRoom: (directory, wantedBytes) => cluster.trash.makeRoom(directory, wantedBytes),
       allowsDamaged: (group) => cluster.jobs.allowsDamaged(group),
     });
     await start.diskWatch.start();

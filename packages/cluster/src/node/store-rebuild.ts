@@ -12,7 +12,7 @@ import {
 } from "@ringtide/common";
 import type { FileIdentity, SnapshotManifest } from "@ringtide/engine";
 import type { RaftLog } from "@ringtide/raftlog";
-import type { GroupDisks } from "../base/group-disks.ts";
+import { type GroupDisks, TRASH_FOLDER } from "../base/group-disks.ts";
 import { DATA_SERVICE } from "../base/group-port.ts";
 import type { FormationRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
@@ -68,7 +68,6 @@ class StoreRebuild {
   readonly #parts: StoreRebuildOptions;
   readonly #missing = new Map<GroupNumber, MissingGroup>();
   readonly #puller: SnapshotPuller;
-  #roomBytes = 0;
 
   /** Throws DISK_CORRUPT if no other node has a replica of a lost group. */
   constructor(parts: StoreRebuildOptions) {
@@ -99,7 +98,7 @@ class StoreRebuild {
       partTimeoutMs: options.readTimeoutMs,
       renewMs: RENEW_MS,
       connectionTo,
-      roomBytes: () => this.#roomBytes,
+      makeRoom: (group, bytes) => this.#makeRoom(disks.directoryOf(group), bytes),
       checkpointOf: wanted,
       isNeeded: (group, index) => index >= wanted(group),
       isUseless: () => false,
@@ -146,14 +145,23 @@ class StoreRebuild {
     }
   }
 
+  /** Releases a disk's whole trash if necessary. Without the store, nothing tells which of its files replicas use. */
+  async #makeRoom(directory: string, bytes: number): Promise<number> {
+    const { ports, diskReserveBytes } = this.#parts.options;
+    const roomBytes = async () => (await ports.disk.space(directory)).freeBytes - diskReserveBytes;
+    const trash = `${directory}/${TRASH_FOLDER}`;
+    if ((await roomBytes()) < bytes && (await ports.disk.stat(trash)) !== undefined) {
+      ports.logger.warn("trash released early, because rebuilding the store needs the space", { directory: trash });
+      await ports.disk.removeDir(trash);
+    }
+    return roomBytes();
+  }
+
   /** Tries to fetch each group. Returns the reasons why groups are still missing. */
   async #fetchAll(): Promise<string[]> {
-    const { ports, diskReserveBytes } = this.#parts.options;
     const reasons: string[] = [];
     for (const missing of [...this.#missing.values()]) {
       for (const peer of missing.others) {
-        const directory = this.#parts.disks.directoryOf(missing.group);
-        this.#roomBytes = (await ports.disk.space(directory)).freeBytes - diskReserveBytes;
         const reason = await this.#fetch(missing, peer);
         if (!this.#missing.has(missing.group)) break;
         reasons.push(`${groupName(missing.group)} from node ${peer}: ${reason}`);

@@ -33,8 +33,8 @@ export interface FileRepairOptions {
   readonly replicas: Replicas;
   /** Resolves when the rate limit allows more bytes from other nodes. */
   readonly passed: (bytes: number, signal: AbortSignal) => Promise<void>;
-  /** Free space that repaired files may use. */
-  readonly roomBytes: (group: GroupNumber) => number;
+  /** Releases trash if `bytes` do not fit. Returns the free space that repaired files may use. */
+  readonly makeRoom: (group: GroupNumber, bytes: number) => Promise<number>;
   /** Called when other replicas have compacted the damaged file, so that only a snapshot from `by` can replace it. */
   readonly onMerged: (group: GroupNumber, by: NodeId) => void;
   /** See `StateWatch.withoutDiffering`. */
@@ -181,10 +181,10 @@ export class FileRepair {
   ): Promise<{ readonly repaired?: Repaired; readonly mergedBy?: NodeId[]; readonly trouble?: RingtideError }> {
     const { logger, disks } = this.#options;
     const directory = disks.directoryOf(group);
-    const roomBytes = this.#options.roomBytes(group);
     const { name, sizeBytes } = identity;
     if (storage === undefined || peers.length === 0)
       return { trouble: new RingtideError("DISK_CORRUPT", `no other node has a replica${WAY_OUT}`) };
+    const roomBytes = await this.#options.makeRoom(group, sizeBytes);
     if (sizeBytes > roomBytes)
       return {
         trouble: new RingtideError(

@@ -37,8 +37,8 @@ export interface LostFilesParts extends BlockRepairOptions {
   readonly self: NodeId;
   readonly replicas: Replicas;
   readonly disks: GroupDisks;
-  /** Free space that new files may use. */
-  readonly roomBytes: (group: GroupNumber) => number;
+  /** Releases trash if `bytes` do not fit. Returns the free space that new files may use. */
+  readonly makeRoom: (group: GroupNumber, bytes: number) => Promise<number>;
   /** Makes another node fetch the salvaged file from this one. */
   readonly give: (to: NodeId, file: SalvagedFile) => Promise<void>;
 }
@@ -139,7 +139,7 @@ export class LostFiles {
   async #repair({ replica, storage, identity, directory }: Found, peers: readonly NodeId[]): Promise<void> {
     const { logger } = this.#parts;
     const { name } = identity;
-    this.#requireRoom(storage.group, identity);
+    await this.#requireRoom(storage.group, identity);
     const repaired = await this.#blockRepair.repair({
       ...{ group: storage.group, storage, identity, peers, signal: this.#abort.signal },
       path: `${replica.snapshot.directory}/${name}`,
@@ -163,7 +163,7 @@ export class LostFiles {
     const { name } = identity;
     const newPath = `${directory}/${name}.of-${peer}`;
     const damaged = { group: storage.group, identity, path: `${replica.snapshot.directory}/${name}`, newPath, signal };
-    this.#requireRoom(storage.group, identity);
+    await this.#requireRoom(storage.group, identity);
     try {
       if (await this.#blockRepair.copy(damaged, peer)) return [newPath];
     } catch (error) {
@@ -187,8 +187,8 @@ export class LostFiles {
     return [];
   }
 
-  #requireRoom(group: GroupNumber, { name, sizeBytes }: FileIdentity): void {
-    const roomBytes = this.#parts.roomBytes(group);
+  async #requireRoom(group: GroupNumber, { name, sizeBytes }: FileIdentity): Promise<void> {
+    const roomBytes = await this.#parts.makeRoom(group, sizeBytes);
     if (sizeBytes > roomBytes)
       throw new RingtideError(
         "DISK_FULL",
@@ -247,7 +247,7 @@ export class LostFiles {
   async take({ group, name, from, sizeBytes, digest }: SalvagedFile): Promise<void> {
     const { disk, clock, partTimeoutMs: waitMs, connectionTo } = this.#parts;
     const { storage, identity, directory } = this.#find(group, name);
-    this.#requireRoom(group, { ...identity, sizeBytes });
+    await this.#requireRoom(group, { ...identity, sizeBytes });
     const newName = salvagedName(name, digest);
     const path = `${directory}/${newName}`;
     const { signal } = this.#abort;

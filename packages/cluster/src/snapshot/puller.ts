@@ -43,8 +43,8 @@ export interface SnapshotPullerOptions {
   /** How often the sender is told that its snapshot is still needed. */
   readonly renewMs: number;
   readonly connectionTo: (peer: NodeId) => Connection;
-  /** Free space that incoming snapshots may use. */
-  readonly roomBytes: (group: GroupNumber) => number;
+  /** Releases trash if `bytes` do not fit. Returns the free space that incoming snapshots may use. */
+  readonly makeRoom: (group: GroupNumber, bytes: number) => Promise<number>;
   /** The checkpoint index of this node's replica, or 0 before the first checkpoint. */
   readonly checkpointOf: (group: GroupNumber) => number;
   /** Whether the replica still needs a snapshot at this index. */
@@ -261,15 +261,16 @@ export class SnapshotPuller {
     { group, files }: SnapshotManifest,
     present: ReadonlySet<string>,
   ): Promise<number> {
-    const { disk, roomBytes } = this.#options;
+    const { disk, makeRoom } = this.#options;
     let missingBytes = 0;
     for (const { name, sizeBytes } of files)
       if (!present.has(name))
         missingBytes += Math.max(0, sizeBytes - ((await disk.stat(`${directory}/${name}`))?.sizeBytes ?? 0));
-    if (missingBytes <= roomBytes(group)) return missingBytes;
+    const roomBytes = await makeRoom(group, missingBytes);
+    if (missingBytes <= roomBytes) return missingBytes;
     throw new RingtideError(
       "DISK_FULL",
-      `the snapshot needs ${missingBytes} more bytes, but ${directory} has ${roomBytes(group)} above disk_reserve_bytes: free some space, and the transfer resumes automatically`,
+      `the snapshot needs ${missingBytes} more bytes, but ${directory} has ${roomBytes} above disk_reserve_bytes: free some space, and the transfer resumes automatically`,
     );
   }
 

@@ -30,8 +30,8 @@ export interface SnapshotsOptions {
   readonly snapshotBytesPerSecond: number;
   readonly replicas: Replicas;
   readonly connectionTo: (peer: NodeId) => Connection;
-  /** Free space that incoming snapshots may use. */
-  readonly roomBytes: (group: GroupNumber) => number;
+  /** Releases trash if `bytes` do not fit. Returns the free space that incoming snapshots may use. */
+  readonly makeRoom: (group: GroupNumber, bytes: number) => Promise<number>;
   /** Applies the rate limit of repairs to the bytes of a replica that is replaced from scratch. */
   readonly passed: (bytes: number, signal: AbortSignal) => Promise<void>;
   /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
@@ -99,7 +99,7 @@ export class Snapshots {
         if (this.#pending(group)?.isAnew === true) await options.passed(bytes, signal);
       },
       connectionTo: options.connectionTo,
-      roomBytes: options.roomBytes,
+      makeRoom: options.makeRoom,
       checkpointOf: (group) => replicas.get(group)?.snapshot.exporter.checkpointIndex ?? 0,
       isNeeded: (group, index) => this.#isNeeded(group, index),
       isUseless: (group, index) => this.#isUseless(group, index),

@@ -1,3 +1,4 @@
+import { trashBytesIn } from "../base/status.ts";
 /* Derives the planner's input from the cluster plan and the nodes' statuses: the size of each group, and each node's room. */
 
 import { knows, type NodeId } from "@ringtide/common";
@@ -152,10 +153,10 @@ function roomsOf(
   areGroupsYoung: boolean,
 ): { readonly room: Room; readonly recoveryRoom: Room } {
   const lowWaterBytes = status.settings?.diskLowWaterBytes ?? 0;
-  const disks = status.disks ?? [{ freeBytes: status.diskFreeBytes, totalBytes: null, replicas: [] }];
+  const disks = status.disks ?? [{ directory: "", freeBytes: status.diskFreeBytes, totalBytes: null, replicas: [] }];
   const { roomBytes, belowLimitBytes } = roomiest(
     disks.map((disk) => {
-      const freeBytes = disk.freeBytes ?? Number.POSITIVE_INFINITY;
+      const freeBytes = (disk.freeBytes ?? Number.POSITIVE_INFINITY) + trashBytesIn(status, disk.directory);
       const reserveBytes = Math.max(lowWaterBytes, (1 - MAX_DISK_USE) * (disk.totalBytes ?? 0));
       return {
         replicas: disk.replicas.length,

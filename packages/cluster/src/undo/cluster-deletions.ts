@@ -1,15 +1,24 @@
-import { asRingtideError, Deadline, knows, type RequestId, RingtideError, utf8Bytes } from "@ringtide/common";
+import {
+  asRingtideError,
+  Deadline,
+  knows,
+  type NodeId,
+  type RequestId,
+  RingtideError,
+  utf8Bytes,
+} from "@ringtide/common";
 import type { DeletionMark } from "@ringtide/engine";
 import type { DeletionRecord, DeletionStamp, PatternTarget } from "../base/deletion-record.ts";
 import type { DataRouter } from "../coordinator/data-router.ts";
 import type { PatternDeletion } from "../coordinator/device-write.ts";
 import type { StorageGroupCommand } from "../meta/storage-groups.ts";
 import { countSlots, Inventory } from "./inventory.ts";
+import { type LowSpaceParts, lowSpaceNotes, requireMetaRoom } from "./low-space.ts";
 import { purgeDeletions } from "./purge.ts";
 import { TrashCalls, type TrashCallsParts } from "./trash-calls.ts";
 import { type UndoRequest, type UndoResult, UndoRun, type UndoRunParts } from "./undo-run.ts";
 
-interface ClusterDeletionsParts extends TrashCallsParts, UndoRunParts {
+interface ClusterDeletionsParts extends TrashCallsParts, LowSpaceParts, UndoRunParts {
   readonly data: Pick<DataRouter, "delete">;
 }
 
@@ -28,6 +37,8 @@ export interface Deleted {
   readonly numbers: readonly number[];
   /** Why it cannot be undone, if so. */
   readonly obstacle: string | undefined;
+  /** Present if it may not stay undoable for the usual time. */
+  readonly warning?: string;
 }
 
 export interface DeletionState {
@@ -60,6 +71,7 @@ export class ClusterDeletions {
       // The rest of the client's patience is for the data groups.
       const deadline = new Deadline(options.ports.clock, options.writeTimeoutMs / 2);
       try {
+        requireMetaRoom(this.#parts);
         const { affected } = await coordinator.writeMeta(
           origin.request,
           { kind: "listDeletion", stamp, target },
@@ -77,7 +89,7 @@ export class ClusterDeletions {
         { ...what, mark: obstacle === undefined ? mark : undefined },
         origin.request,
       );
-      return { affected, numbers, obstacle };
+      return this.#withSpaceNotes({ affected, numbers, obstacle });
     } catch (error) {
       const { outcomeKnown, retryable } = asRingtideError(error).spec;
       // An earlier or later attempt of the client has the same number, and may succeed.
@@ -121,7 +133,12 @@ export class ClusterDeletions {
       stamp ? { kind: "changeUndoably", stamp, command } : command,
     );
     const numbers = metaState.deletions.list.flatMap(({ name, number }) => (name === stamp?.name ? [number] : []));
-    return { affected, numbers, obstacle };
+    return this.#withSpaceNotes({ affected, numbers, obstacle });
+  }
+
+  #withSpaceNotes(deleted: Deleted): Deleted {
+    const isUndoable = deleted.obstacle === undefined && deleted.numbers.length > 0;
+    return isUndoable ? { ...deleted, ...lowSpaceNotes(this.#parts) } : deleted;
   }
 
   get #obstacle(): string | undefined {
@@ -169,6 +186,18 @@ export class ClusterDeletions {
 
   purge(request: RequestId | undefined, signal: AbortSignal): Promise<number> {
     return purgeDeletions(this.#parts, this.calls, request, signal);
+  }
+
+  /** Returns the deletions of which less could be restored without this node and those that are already leaving. */
+  async lastCopiesOn(node: NodeId): Promise<readonly number[]> {
+    const { metaState } = this.#parts;
+    const numbers = metaState.deletions.list.flatMap(({ number, isUndone }) => (isUndone ? [] : [number]));
+    if (numbers.length === 0) return [];
+    const inventory = await Inventory.collect(metaState, this.calls, new AbortController().signal);
+    const staying = metaState.members.flatMap(({ id, isLeaving }) => (isLeaving || id === node ? [] : [id]));
+    const missing = (number: number, holders: readonly NodeId[]): number =>
+      countSlots(inventory.missingSlots(number, ({ nodes }) => nodes.some((id) => holders.includes(id))));
+    return numbers.filter((number) => missing(number, staying) > missing(number, [...staying, node]));
   }
 
   undo(request: UndoRequest): Promise<UndoResult> {

@@ -88,7 +88,7 @@ export class TrashCalls {
         for (const folder of this.#ownFolders()) yield utf8Bytes(JSON.stringify(folder));
         break;
       case "room":
-        yield utf8Bytes(String(this.#parts.trash.roomBytes(question.number)));
+        yield utf8Bytes(String(await this.#parts.trash.roomBytes(question.number)));
         break;
       case "purge":
         yield* this.#purgeOwn(signal);

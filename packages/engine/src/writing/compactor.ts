@@ -32,6 +32,8 @@ export interface CompactorOptions extends WritingOptions {
   readonly turn: number;
   /** The disk space that must stay free after the new file is written. */
   readonly keepFreeBytes: number;
+  /** See `EngineOptions.makeRoom`. */
+  readonly makeRoom: ((wantedBytes: number) => Promise<unknown>) | undefined;
   readonly checkpointIndex: () => number;
   /** The slots of the group. Undefined while it has never split. */
   readonly slots: readonly SlotRun[] | undefined;
@@ -217,7 +219,7 @@ export class Compactor {
    * reserve. A splitting group may use half of the reserve, because its replicas can then move to other disks.
    */
   async #claimRoomFor(inputs: readonly DataFile[], signal: AbortSignal): Promise<boolean> {
-    const { disk, directory, keepFreeBytes, deletions, clock, slots, cleaningTurns } = this.#options;
+    const { disk, directory, keepFreeBytes, deletions, clock, slots, cleaningTurns, makeRoom } = this.#options;
     const sizeBytes = sizeOf(inputs);
     const claimedBefore = cleaningTurns.claimedBytes;
     const { freeBytes } = await disk.space(directory);
@@ -233,13 +235,22 @@ export class Compactor {
         leftBytes() - keepFreeBytes / 2,
         clock.monotonicMs(),
       );
+      if (!hasTurn) await makeRoom?.(sizeBytes + keepFreeBytes / 2);
       return hasTurn && this.#claim(ownBytes(file, slots));
     }
-    if (this.#reserveUsers > 0 && leftBytes() >= sizeBytes + keepFreeBytes / 2) return this.#claim(sizeBytes);
-    if (!isSingle || leftBytes() < keepFreeBytes / 2) return false;
-    const share = await deletedShare(file, deletions, { pacer: new Pacer(clock), signal });
-    const liveBytes = (1 - share) * sizeBytes;
-    return share >= WORTH_REWRITING && leftBytes() >= liveBytes + keepFreeBytes / 2 && this.#claim(liveBytes);
+    let wantedBytes = sizeBytes + (this.#reserveUsers > 0 ? keepFreeBytes / 2 : keepFreeBytes);
+    if (leftBytes() >= wantedBytes) return this.#claim(sizeBytes);
+    if (isSingle && leftBytes() >= keepFreeBytes / 2) {
+      const share = await deletedShare(file, deletions, { pacer: new Pacer(clock), signal });
+      const liveBytes = (1 - share) * sizeBytes;
+      if (share >= WORTH_REWRITING) {
+        wantedBytes = liveBytes + keepFreeBytes / 2;
+        if (leftBytes() >= wantedBytes) return this.#claim(liveBytes);
+      }
+    }
+    // The claims of other compactions do not count here, because they end soon.
+    await makeRoom?.(wantedBytes);
+    return false;
   }
 
   /** Replaces this group's claim on disk space. */

@@ -9,7 +9,7 @@ export class DiskMetrics {
     this.#gauges = gaugesIn(metrics);
   }
 
-  read({ disks = [], diskMove }: NodeStatus): void {
+  read({ disks = [], diskMove, trash = [] }: NodeStatus): void {
     const gauges = this.#gauges;
     // Clear the gauges, or they would keep a value that has become unknown.
     for (const gauge of Object.values(gauges)) gauge.clear();
@@ -21,6 +21,7 @@ export class DiskMetrics {
       gauges.replicas.set(replicas.length, labels);
       const fileBytes = replicas.reduce((sum, { bytes }) => sum + bytes, 0);
       gauges.fileBytes.set(fileBytes, labels);
+      gauges.trashBytes.set(trash.find((one) => one.directory === directory)?.bytes ?? 0, labels);
       const incomingBytes = diskMove?.to === directory ? diskMove.totalBytes - diskMove.copiedBytes : 0;
       gauges.incomingBytes.set(Math.max(0, incomingBytes), labels);
     }
@@ -36,6 +37,7 @@ function gaugesIn(metrics: Metrics) {
     level: gauge("level", "Like ringtide_disk_level, for this data directory"),
     replicas: gauge("replicas", "Replicas in this data directory"),
     fileBytes: gauge("files_bytes", "Size of the data files of the replicas in this data directory"),
+    trashBytes: gauge("trash_bytes", "Space that only the trash of deleted rows uses in this data directory"),
     incomingBytes: gauge("incoming_bytes", "Bytes that a running move has yet to copy to this data directory"),
   };
 }

@@ -122,13 +122,13 @@ function moveRemarks({ node, diskMove, diskMoveFailure }: NodeStatus): readonly 
   ];
 }
 
-function emptyDisks({ node, disks = [], diskMove }: NodeStatus): readonly Remark[] {
+function emptyDisks({ node, disks = [], trash = [], diskMove }: NodeStatus): readonly Remark[] {
   if (disks.length < 2) return [];
   return disks
     .filter(({ directory, replicas, level }) => replicas.length === 0 && level === 0 && directory !== diskMove?.to)
     .map(({ directory }) => ({
       remark: "disk-empty",
-      text: `the disk ${directory} of node ${node} holds no replicas`,
+      text: `the disk ${directory} of node ${node} holds no replicas${trash.some((one) => one.directory === directory) ? ", but has deleted rows that UNDO DELETION may need" : ""}`,
       advice: `no action is needed: the node moves replicas there when that evens out its disks. To move one now, run: ${moveCommand(node, "GROUP", directory)}`,
     }));
 }

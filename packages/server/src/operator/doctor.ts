@@ -22,6 +22,7 @@ import { replicationProblems } from "./replication-problems.ts";
 import { settingProblems, settingRemarks } from "./setting-problems.ts";
 import { siteRemarks } from "./site-problems.ts";
 import { syncProblems } from "./sync-problems.ts";
+import { trashRemarks } from "./trash-problems.ts";
 
 /** The least time between the two samples. */
 export const PAUSE_MS = 1000;
@@ -58,6 +59,7 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
     installation: await installationOf(cluster.self, config),
     lastBackup: cluster.metaState.backups.last,
     backupMaxAgeHours: config.backupMaxAgeHours,
+    evictedUntilMs: cluster.metaState.deletions.evictedUntilMs,
     mqttRules: cluster.metaState.mqttRules,
     clusterVersion: cluster.metaState.clusterVersion,
     isReadOnly: cluster.metaState.isReadOnly,
@@ -96,6 +98,7 @@ export function remarksOf(evidence: Evidence): readonly Remark[] {
     noticeRemarks,
     siteRemarks,
     diskRemarks,
+    trashRemarks,
     continuousRemarks,
     protocolRemarks,
     mqttRemarks,

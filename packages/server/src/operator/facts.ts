@@ -50,6 +50,8 @@ export interface Evidence extends ClusterFacts {
   readonly lastBackup?: LastBackup | undefined;
   /** The setting of the queried node. */
   readonly backupMaxAgeHours?: number;
+  /** See `ListedDeletions`. */
+  readonly evictedUntilMs?: number | undefined;
   readonly mqttRules?: readonly MqttRule[];
   readonly clusterVersion?: number;
   readonly isReadOnly?: boolean;

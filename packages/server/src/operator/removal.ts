@@ -10,7 +10,7 @@ export async function removeNode(cluster: RunningCluster, node: NodeId, isTrial:
   const facts = await collectFacts(cluster);
   const isConcurrent = knows(cluster.metaState, "deadNodes");
   if (!isConcurrent) requireNoOtherRemoval(facts, node);
-  const report = removalReport(facts, node);
+  const report = { ...removalReport(facts, node), ...(await trashWarning(cluster, node)) };
   if (isTrial) return { ...report, changed: false };
   const { affected } = await cluster.coordinator.writeMeta(undefined, {
     kind: "removeNode",
@@ -18,6 +18,19 @@ export async function removeNode(cluster: RunningCluster, node: NodeId, isTrial:
     ...(isConcurrent && { isConcurrent }),
   });
   return { ...report, changed: affected > 0 };
+}
+
+/** A refusal would break scripts that remove nodes. The removal leaves the trash on disk, so nothing is lost yet. */
+async function trashWarning(cluster: RunningCluster, node: NodeId): Promise<Pick<RemovalReport, "warning">> {
+  const numbers = await cluster.deletions.lastCopiesOn(node);
+  if (numbers.length === 0) return {};
+  const which =
+    numbers.length === 1
+      ? `deletion ${numbers[0]}`
+      : `${numbers.length} deletions from ${numbers[0]} to ${numbers.at(-1)}`;
+  return {
+    warning: `UNDO DELETION needs the trash of node ${node} for ${which}, and no remaining node that responds has a copy. To keep it, copy the folder trash of its data directories to another node, and restart that node`,
+  };
 }
 
 function requireNoOtherRemoval({ nodes }: ClusterFacts, node: NodeId): void {
@@ -101,7 +114,9 @@ function requireRoom(facts: ClusterFacts, moves: readonly PlannedMove[]): void {
   for (const [id, status] of facts.statuses) {
     if (status === undefined || status.diskFreeBytes === null) continue;
     const bytes = moves.filter(({ to }) => to.includes(id)).reduce((sum, move) => sum + move.bytes, 0);
-    const room = status.diskFreeBytes - (status.settings?.diskLowWaterBytes ?? 0);
+    // The free space is that of the fullest disk, which is known only if there is one.
+    const trashBytes = status.disks?.length === 1 ? (status.trash?.[0]?.bytes ?? 0) : 0;
+    const room = status.diskFreeBytes + trashBytes - (status.settings?.diskLowWaterBytes ?? 0);
     if (bytes > 0 && bytes > room)
       throw new RingtideError(
         "DISK_FULL",
