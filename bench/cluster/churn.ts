@@ -71,7 +71,7 @@ async function liveBytes(cluster: WatchedCluster): Promise<number> {
 async function measure(cluster: WatchedCluster, directory: string): Promise<string[][]> {
   await cluster.start();
   await cluster.stop();
-  cluster.configure({ expiry_interval_ms: String(INTERVAL_MS) });
+  cluster.configure({ undo_hours: "0", expiry_interval_ms: String(INTERVAL_MS) });
   await cluster.start();
   await arrive(cluster, 0, WARM_UP_HOSTS);
   await expire(cluster, directory);

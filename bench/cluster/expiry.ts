@@ -55,7 +55,7 @@ async function measure(cluster: WatchedCluster, directory: string, { settings, d
   const history = new History(countOf("points", flags.points));
   await cluster.start();
   await cluster.stop();
-  cluster.configure({ ...settings, expiry_interval_ms: String(INTERVAL_MS) });
+  cluster.configure({ ...settings, undo_hours: "0", expiry_interval_ms: String(INTERVAL_MS) });
   await cluster.start();
   await history.load(cluster.session);
   await settle(cluster);

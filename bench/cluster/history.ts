@@ -28,7 +28,7 @@ interface Case {
 }
 
 /** Shortens the wait for more late rows and deletions, after which their files are compacted. */
-const SOON_COMPACTED = { expiry_interval_ms: "1000" };
+const SOON_COMPACTED = { undo_hours: "0", expiry_interval_ms: "1000" };
 
 const PLAIN: Case = { name: "plain" };
 const CASES: readonly Case[] = [

@@ -248,7 +248,7 @@ describe("a task continues", () => {
 
   it("after rows have expired unexported: the doctor warns at half their TTL, and the status lists them", async () => {
     const { cluster, store, sql, create, task, follows, problems, ask, tasks } = await exporting({
-      flags: { expiry_interval_ms: "2000" },
+      flags: { undo_hours: "0", expiry_interval_ms: "2000" },
     });
     const now = () => Math.floor(EPOCH_MS + cluster.world.nowMs);
     await sql(insert("root.a.d", now(), 1), "SET TTL TO root.a 40000");
@@ -269,7 +269,9 @@ describe("a task continues", () => {
   });
 
   it("without reporting rows that expired outside its path or before its start time", async () => {
-    const { cluster, store, sql, create, tasks, problems } = await exporting({ flags: { expiry_interval_ms: "2000" } });
+    const { cluster, store, sql, create, tasks, problems } = await exporting({
+      flags: { undo_hours: "0", expiry_interval_ms: "2000" },
+    });
     store.refusal = "NET_UNREACHABLE";
     await create();
     await create({ path: "root.b", mode: "INCREMENTAL_BY_TIMESTAMP", from: "2100-01-01" });

@@ -83,7 +83,9 @@ describe("a table that follows", () => {
   });
 
   it("follows DELETE FROM, and keeps what is dropped or has expired", async () => {
-    const { cluster, sql, create, table, follows, until } = await exporting({ flags: { expiry_interval_ms: "2000" } });
+    const { cluster, sql, create, table, follows, until } = await exporting({
+      flags: { undo_hours: "0", expiry_interval_ms: "2000" },
+    });
     await sql(...["gone", "dropped", "expired"].map((name) => insert(`root.a.${name}`, 1, 7)));
     await create();
     await follows();

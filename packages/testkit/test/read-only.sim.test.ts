@@ -58,7 +58,7 @@ it("the mode does not wait for a node that is away, and outlasts a loss of power
 });
 
 it("expired points leave the disk of a read-only cluster", async () => {
-  const at = await backingUp({ nodes: 1, flags: { expiry_interval_ms: "1000" } });
+  const at = await backingUp({ nodes: 1, flags: { undo_hours: "0", expiry_interval_ms: "1000" } });
   await at.sql(`INSERT INTO root.a.fresh(time, s) VALUES (${EPOCH_MS}, 1)`, "FLUSH");
   await at.sql("SET TTL TO root.a 86400000", "SET SYSTEM TO READONLY");
   await at.cluster.run(30_000);

@@ -8,7 +8,7 @@ const DAY_MS = 86_400_000;
 
 /** A cluster in which each of `DEVICES` has a point of 1970. */
 async function started(nodes: number, flags: Readonly<Record<string, string>> = {}) {
-  const at = await backingUp({ nodes, flags: { expiry_interval_ms: String(INTERVAL_MS), ...flags } });
+  const at = await backingUp({ nodes, flags: { undo_hours: "0", expiry_interval_ms: String(INTERVAL_MS), ...flags } });
   const devicesLater = async () => {
     await at.cluster.run(ROUNDS_MS);
     return (await at.rows("SHOW DEVICES root.a")).map((row) => row.split(" ")[0]?.slice("root.a.".length));

@@ -43,7 +43,7 @@ it("a template creates no series at the limit, and its devices still accept rows
 });
 
 it("expired series make room", async () => {
-  const flags = { max_series: String(DEVICES.length), expiry_interval_ms: "1000" };
+  const flags = { max_series: String(DEVICES.length), undo_hours: "0", expiry_interval_ms: "1000" };
   const { cluster, sql } = await backingUp({ nodes: 1, flags });
   expect(await refusal(sql(insert("root.a.new", "s")))).toMatch(/^SERIES_LIMIT/);
   await sql("ALTER DATABASE root.a WITH TTL=1d, EXPIRE_SERIES=true");

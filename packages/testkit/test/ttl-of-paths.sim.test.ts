@@ -6,7 +6,7 @@ const HALL = ["root.a.hall", "root.a.hall.m1", "root.a.hall.m2", "root.a.hall.m2
 
 /** A cluster whose devices have a point of 1970 each. */
 async function withHall(nodes: number) {
-  const at = await backingUp({ nodes, flags: { expiry_interval_ms: "60000" } });
+  const at = await backingUp({ nodes, flags: { undo_hours: "0", expiry_interval_ms: "60000" } });
   await at.sql(...DEVICES.map((device) => `DELETE TIMESERIES ${device}.s`));
   await at.sql(...HALL.map((device) => `INSERT INTO ${device}(time, s) VALUES (1, 1)`));
   const living = async (of: Pick<typeof at, "rows"> = at) =>

@@ -14,6 +14,7 @@ type Precision = keyof typeof TICKS;
 async function formed(nodes: number, precision: Precision = "ms"): Promise<{ cluster: SimCluster; session: Session }> {
   const flags = {
     timestamp_precision: precision,
+    undo_hours: "0",
     expiry_interval_ms: String(EXPIRY_INTERVAL_MS),
     default_replica_num: String(nodes),
   };

@@ -18,7 +18,10 @@ let session: Session;
 let address: string;
 beforeAll(async () => {
   // Without compaction, a data file disappears only when it expires.
-  state = await startTestCluster({ nodes: 1, flags: { expiry_interval_ms: "200", compaction_files: "64" } });
+  state = await startTestCluster({
+    nodes: 1,
+    flags: { undo_hours: "0", expiry_interval_ms: "200", compaction_files: "64" },
+  });
   session = await connect({ addresses: rpcAddresses(state) });
   address = rpcAddresses(state).join();
 });
