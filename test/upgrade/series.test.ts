@@ -59,6 +59,8 @@ it("only upgraded leaders apply max_series, and series expire only after the las
   await upgrade(second);
   await upgrade(third);
   await expect.poll(() => refusal(run(third, expire))).toBe("no error");
+  // Nothing expires under a new TTL while that can be undone.
+  await expect.poll(() => refusal(run(third, "PURGE DELETIONS"))).toBe("no error");
   await expect.poll(() => run(third, "COUNT TIMESERIES root.mixed")).toEqual(["0"]);
   await expect.poll(() => write(third, "upgraded", ["m s=1"])).toBe(204);
   expect(await run(first, "SHOW DATABASES SETTINGS")).toEqual(["root.mixed 1d true", "root.upgraded INF true"]);

@@ -58,7 +58,7 @@ it("keeps the rows that a TTL hides on the source, and reports them", async () =
 it("keeps the rows that expired on the source, also after its TTL was removed", async () => {
   await edge.write("root.gone.d.s", YEARS);
   await edge.send(centre);
-  await edge.run(`SET TTL TO root.gone ${DAY}`, "FLUSH");
+  await edge.run(`SET TTL TO root.gone ${DAY}`, "FLUSH", "PURGE DELETIONS");
   await edge.cluster.run(3000);
   await edge.run("UNSET TTL TO root.gone");
   await edge.write("root.gone.d.s", TODAY);

@@ -115,6 +115,26 @@ it("a compaction that lacks room releases trash", async () => {
   expect(diskOf(0).files("/data/groups")).toHaveLength(1);
 });
 
+it("a repair that lacks room releases trash, and UNDO uses another node's copy", async () => {
+  const { cluster, sql, fill, leaveFree, bytesIn, diskOf, count, remarks } = await withRows(2);
+  await sql("DROP DATABASE root.big", "FULL MERGE");
+  await fill("root.live", 2 * ROWS);
+  await leaveFree(5.2 * LOW_WATER_BYTES, 1);
+  expect(bytesIn("trash", 1)).toBeGreaterThan(600 * KIB);
+  cluster.node(1).kill();
+  const disk = diskOf(1);
+  for (const { path } of disk.files("/data/groups")) disk.flipBit(path, disk.content(path).length - 1, 0);
+  cluster.node(1).start();
+  await cluster.run(15_000);
+  expect(bytesIn("trash", 1)).toBeLessThan(20 * KIB);
+  expect(await remarks()).toContainEqual(expect.objectContaining({ remark: "trash-lost" }));
+  for (const { path } of disk.files("/data/groups"))
+    expect(Buffer.compare(disk.content(path), diskOf(0).content(path))).toBe(0);
+  await leaveFree(100 * LOW_WATER_BYTES, 1);
+  await sql("UNDO DELETION 1");
+  expect(await count()).toBe(ROWS);
+});
+
 it("a TTL can be undone after 23 hours and a restart, and frees its space after 24", async () => {
   const { cluster, sql, count, bytesIn } = await withRows();
   const restartAfter = async (ms: number) => {

@@ -87,7 +87,7 @@ describe("the answer to a change of a TTL", () => {
 });
 
 it("UNSET TTL brings back flushed rows for expiry_interval_ms after a TTL was set too short", async () => {
-  const { sql, rows, cluster } = await oneNode({ expiry_interval_ms: "10000" });
+  const { sql, rows, cluster } = await oneNode({ undo_hours: "0", expiry_interval_ms: "10000" });
   await sql("FLUSH");
   // However the expiry rounds are timed, one of these periods contains one.
   for (let period = 0; period < 2; period++) {

@@ -82,10 +82,6 @@ export class Trash {
     return Array.from(this.#folders.values());
   }
 
-  get unremoved(): readonly string[] {
-    return Array.from(this.#unremoved.keys());
-  }
-
   /** True if a disk of this node is too full to keep trash of any size. */
   get isLimited(): boolean {
     return this.#parts.diskWatch.freeBytes < this.#ampleBytes;
@@ -255,14 +251,14 @@ export class Trash {
     if (isSlowDue) {
       this.#nextSlowMs = nowMs + SLOW_INTERVAL_MS;
       this.#usage = undefined;
-      void this.removeUnlisted();
+      void this.#removeUnlisted();
     }
     if (isSlowDue || this.#unremoved.size === 0) await this.removeObsolete();
     for (const directory of disks.directories) await this.makeRoom(directory, 0);
   }
 
   /** Removes the folders of deletions that a forced quorum has lost. The list may never reach their numbers. */
-  async removeUnlisted(): Promise<void> {
+  async #removeUnlisted(): Promise<void> {
     const isUnlisted = (folder: TrashFolder): boolean => this.#listedNumbers(folder).length === 0;
     const unknown = this.folders.filter((folder) => !this.#isObsolete(folder) && isUnlisted(folder));
     if (unknown.length === 0) return;

@@ -39,6 +39,8 @@ export async function runExpirySeed(seed: number, options: SeedOptions = {}): Pr
     flags: { expiry_interval_ms: String(random.pick([1000, 1000, 5000])) },
     changes: {
       minGroupsPerNode: 1,
+      // A shortened TTL deletes nothing while it can be undone.
+      undoHours: seed % 4 === 0 ? 0.001 : 0,
       compactionFiles: random.pick([3, 8]),
       compactionMaxBytes: random.pick([3 * KIB, 8 * KIB, 1024 * KIB]),
     },

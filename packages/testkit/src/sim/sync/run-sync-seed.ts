@@ -41,7 +41,8 @@ export async function runSyncSeed(seed: number, options: SeedOptions = {}): Prom
     coverage.add("row sent", rows);
   };
   // A log entry must be large enough for any block of a file.
-  const changes = { ...drawSizes(random), raftLogBufferSize: SMALL_SIZES.raftLogBufferSize ?? 0 };
+  // The TTL of `KeptRows` deletes nothing while it can be undone.
+  const changes = { ...drawSizes(random), undoHours: 0.001, raftLogBufferSize: SMALL_SIZES.raftLogBufferSize ?? 0 };
   const isElastic = seed % ELASTIC_EVERY === 1;
   const clusters = new TwoClusters({ seed, random, isElastic, flags: drawFlags(random), changes, onRound });
   const { scheduler } = clusters.world;
