@@ -8,6 +8,7 @@ export {
   decodeWrite,
   encodeCommand,
   encodeWrittenRows,
+  hasFilter,
   isImport,
   isShared,
   markPathsNest,
@@ -15,6 +16,7 @@ export {
 } from "./commands/commands.ts";
 export { isExtended } from "./commands/definitions.ts";
 export { divideItem, withOnlyColumns } from "./commands/divide.ts";
+export { idRunsOf, isInRuns } from "./commands/id-runs.ts";
 export {
   beginRange,
   decodeItems,

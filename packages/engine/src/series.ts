@@ -111,3 +111,6 @@ export interface EmptyDevices {
   /** The last FLUSH that the replica has applied. */
   readonly flushIndex: number;
 }
+
+/** Returns the series whose tags satisfy a condition. */
+export type TagTest = (series: readonly Series[]) => Promise<ReadonlySet<Series>>;

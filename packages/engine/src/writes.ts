@@ -91,6 +91,23 @@ export interface DeletionMark {
   readonly name: number;
 }
 
+/** Restricts a deletion to some of the series that its patterns match. The list of deletions stores it as JSON. */
+export interface SeriesFilter {
+  /** A condition on tags, which the query package encodes and evaluates. */
+  readonly condition: string;
+  /** If set, only series at and below these paths pass. The user may read no others. */
+  readonly scope?: readonly string[] | undefined;
+}
+
+/** Ascending series ids, two for each run: its first id, and the id after its last. */
+export type IdRuns = readonly number[];
+
+/** The leader replaces `filter` with `chosen`, so the log has only the latter. Both require cluster version 5. */
+interface Restrictable extends Undoable {
+  readonly filter?: SeriesFilter | undefined;
+  readonly chosen?: IdRuns | undefined;
+}
+
 interface Undoable {
   /** If set, the next checkpoint saves what the command removes to the trash. */
   readonly mark?: DeletionMark | undefined;
@@ -260,9 +277,9 @@ export type Command =
   /**
    * A pattern also matches all series below it. Only the coordinator, which sees all groups, reports PATH_NOT_FOUND.
    */
-  | (Undoable & { readonly kind: "deleteSeries"; readonly patterns: readonly string[] })
+  | (Restrictable & { readonly kind: "deleteSeries"; readonly patterns: readonly string[] })
   /** Times are inclusive. */
-  | (Undoable & {
+  | (Restrictable & {
       readonly kind: "deleteData";
       readonly patterns: readonly string[];
       readonly from: bigint;

@@ -72,6 +72,7 @@ function summaryOf(command: Command | MetaCommand): string {
       return `${command.kind} ${listText(command.series.map(({ path }) => path))}`;
     case "deleteSeries":
     case "deleteData":
+      return `${command.kind} ${listText(command.patterns)}${command.chosen === undefined ? "" : " by tag"}`;
     case "deactivateTemplate":
       return `${command.kind} ${listText(command.patterns)}`;
     case "import":

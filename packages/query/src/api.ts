@@ -181,6 +181,7 @@ export type QueryStatement = Extract<
     kind:
       | "select"
       | "explain"
+      | "explainDeletion"
       | "showStorageGroup"
       | "showTimeseries"
       | "showDevices"

@@ -28,6 +28,7 @@ export { usesHeldValues } from "./plan/held.ts";
 export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";
 export { earlier, floorDivide, later } from "./ranges.ts";
+export { compileTagTest, encodeTagCondition } from "./replica/deletions.ts";
 export { AGGREGATE_TASK, aggregateTask } from "./replica/pipeline/aggregate-task.ts";
 export type { ScanThreads } from "./replica/resolve.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";

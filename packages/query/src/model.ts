@@ -209,6 +209,8 @@ export type Operation =
   | { readonly kind: "listChildren" }
   /** Names the first series of each measurement and type, with the count of such series as its `number`. */
   | { readonly kind: "countTypes" }
+  /** Counts what a deletion of the patterns would remove. */
+  | { readonly kind: "countDeleted"; readonly maxDevices: number }
   /** Lists the values of a tag, or without `key` the keys. */
   | { readonly kind: "listTags"; readonly key: string | undefined; readonly limit: number | undefined }
   /** See `SummaryStatement`. */

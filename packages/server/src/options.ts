@@ -8,7 +8,7 @@ import {
 } from "@ringtide/cluster";
 import type { Config } from "@ringtide/common";
 import { agreementKeys, bindHostOf, foundingConfig, memoryShares } from "@ringtide/common";
-import { type FragmentMemory, runFragment } from "@ringtide/query";
+import { compileTagTest, type FragmentMemory, runFragment } from "@ringtide/query";
 import type { SessionServiceOptions } from "@ringtide/session";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import type { NodeOptions } from "./node-options.ts";
@@ -87,6 +87,7 @@ export function clusterOptions(
     clusterVersion,
     blockRows: others.blockRows,
     shutdownGraceMs: config.shutdownGraceMs,
+    compileTagTest: (condition) => compileTagTest(condition, host.clock),
     runFragment: (fragment, reader, signal, progress) => runFragment(fragment, reader, signal, host, progress),
     onFatal,
     ...membershipOptions(others),

@@ -194,6 +194,7 @@ const READS_STORAGE_GROUPS: ReadonlySet<QueryStatement["kind"]> = new Set([
   "showChildPaths",
   "showChildNodes",
   "countStorageGroups",
+  "explainDeletion",
 ]);
 
 interface AskedQuery {
@@ -230,6 +231,7 @@ export interface WorkingQuery extends Pick<BegunQuery, "open" | "options"> {
 export function newerPartOf(statement: QueryStatement): NewerPart | undefined {
   if (statement.kind === "explain") return newerPartOf(statement.select);
   if (statement.kind === "summary") return statement.of === "databases" ? undefined : ["InfluxQL", "tagSets"];
+  if (statement.kind === "explainDeletion") return ["EXPLAIN DELETE", "deletions"];
   if (statement.kind === "showTags") return ["SHOW TAG", "pathTags"];
   const newerFunction = statement.kind === "select" ? newerFunctionOf(statement) : undefined;
   if (newerFunction !== undefined && newerFunction[1] !== "tagSets") return newerFunction;

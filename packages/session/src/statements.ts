@@ -1,7 +1,7 @@
 import { type ClusterFront, type Consistency, requireWritable, type Written } from "@ringtide/cluster";
-import { asRingtideError, PathPattern, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
+import { asRingtideError, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { QueryStatement, ResultSet } from "@ringtide/query";
-import type { AccessStatement, PathText, Statement, TemplateListing } from "@ringtide/sql";
+import type { AccessStatement, Statement, TemplateListing } from "@ringtide/sql";
 import type { Guard } from "./access/guard.ts";
 import type { StatementOf } from "./access/needs.ts";
 import type { AccessChange, AccessStatements } from "./access/statements.ts";
@@ -22,6 +22,7 @@ import type { StorageGroupStatements } from "./storage-groups.ts";
 import { alterDevice } from "./tags/alter-device.ts";
 import { copyWithTags } from "./tags/copy-tags.ts";
 import type { TagChanges } from "./tags/tag-changes.ts";
+import { withReach } from "./tags/tag-deletions.ts";
 import type { SchemaChange, TemplateChanges } from "./templates/changes.ts";
 import { onlyPaths, requireListed, showTemplates } from "./templates/listings.ts";
 import { devicesUsing } from "./templates/search.ts";
@@ -162,19 +163,6 @@ function requestOf({ session, request }: Execution): RequestId | undefined {
   return session.dialect.writes.repeatsRequests ? session.request(request.numbering) : session.nextRequest();
 }
 
-/** Adds to a deletion whether its paths may end in aliases. */
-function deletionOf<Deletion extends { readonly paths: readonly PathText[] }>(
-  statement: Deletion,
-  { session, guard }: Execution,
-) {
-  const nodes = statement.paths.map(({ text }) => new PathPattern(text).nodes).filter(({ length }) => length > 2);
-  const devices = nodes.map((path) => ({ device: path.slice(0, -1).join(".") }));
-  return {
-    ...statement,
-    aliasesCount: guard.rights.aliasesCount(session.principal.name, "DELETE_TIMESERIES", devices),
-  };
-}
-
 const access = numbered<AccessChange>(
   (statement, request, { session, access: users }) => users.change(session, request, statement),
   IN_ANY_MODE,
@@ -233,6 +221,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     return statement.copiesTags ? copyWithTags(statement, execution) : into.answer(session, statement, request, now);
   },
   explain: query,
+  explainDeletion: query,
   showStorageGroup: async (statement, execution) => {
     const result = await query(statement, execution);
     if (result.kind === "rows" && statement.hasSettings)
@@ -295,10 +284,14 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     affected: await templates.deactivate(deleter, statement, session.dialect),
   })),
   deleteTimeseries: undoable((statement, deleter, execution) =>
-    execution.writes.deleteTimeseries(deleter, deletionOf(statement, execution), execution.session.dialect),
+    withReach(statement, execution, (reach) =>
+      execution.writes.deleteTimeseries(deleter, { ...statement, ...reach }, execution.session.dialect),
+    ),
   ),
   deleteData: undoable((statement, deleter, execution) =>
-    execution.writes.deleteData(deleter, deletionOf(statement, execution), execution.now, execution.session.dialect),
+    withReach(statement, execution, (reach) =>
+      execution.writes.deleteData(deleter, { ...statement, ...reach }, execution.now, execution.session.dialect),
+    ),
   ),
   createStorageGroup: numbered((statement, request, execution) =>
     changeGroup(statement, execution, () => execution.storageGroups.create(request, statement)),

@@ -1,6 +1,6 @@
 import type { ClusterFront, Written } from "@ringtide/cluster";
 import { PathPattern, type RequestId, RingtideError } from "@ringtide/common";
-import type { WrittenRow } from "@ringtide/engine";
+import type { SeriesFilter, WrittenRow } from "@ringtide/engine";
 import { type DeleteDataStatement, fixTime, type InsertStatement, type PathText } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Deleter } from "./deleter.ts";
@@ -11,6 +11,13 @@ import type { Session } from "./session.ts";
 interface HowInserted {
   readonly isAligned: boolean;
   readonly aliasesCount: boolean;
+}
+
+/** Says which series a deletion reaches through its paths. */
+export interface DeletionReach {
+  /** True if a path may end in an alias. */
+  readonly aliasesCount: boolean;
+  readonly filter?: SeriesFilter;
 }
 
 /** Executes the statements that write points, and those that delete series and points. */
@@ -45,19 +52,19 @@ export class Writes {
 
   async deleteTimeseries(
     deleter: Deleter,
-    { paths, aliasesCount }: { readonly paths: readonly PathText[]; readonly aliasesCount: boolean },
+    { paths, aliasesCount, filter }: DeletionReach & { readonly paths: readonly PathText[] },
     dialect: Dialect,
   ): Promise<Written> {
     const patterns = patternsOf(paths, dialect);
-    const affected = await deleter.delete({ kind: "series", patterns, aliasesCount }, () =>
-      refuseMissing(patterns, dialect.writes.deletionNeeds.series),
+    const affected = await deleter.delete({ kind: "series", patterns, aliasesCount, filter }, () =>
+      refuseMissing(patterns, dialect.writes.deletionNeeds.series, filter),
     );
     return { affected, redirect: undefined };
   }
 
   async deleteData(
     deleter: Deleter,
-    statement: DeleteDataStatement & { readonly aliasesCount: boolean },
+    statement: DeleteDataStatement & DeletionReach,
     now: bigint,
     dialect: Dialect,
   ): Promise<Written> {
@@ -65,9 +72,9 @@ export class Writes {
     const to = statement.to === undefined ? MAX_TIME : fixTime(statement.to, now);
     if (from > to) return { affected: 0, redirect: undefined };
     const patterns = patternsOf(statement.paths, dialect);
-    const { aliasesCount } = statement;
-    const affected = await deleter.delete({ kind: "points", patterns, from, to, aliasesCount }, () =>
-      refuseMissing(patterns, dialect.writes.deletionNeeds.data),
+    const { aliasesCount, filter } = statement;
+    const affected = await deleter.delete({ kind: "points", patterns, from, to, aliasesCount, filter }, () =>
+      refuseMissing(patterns, dialect.writes.deletionNeeds.data, filter),
     );
     return { affected, redirect: undefined };
   }
@@ -93,10 +100,16 @@ export function patternsOf(paths: readonly Pick<PathText, "text">[], { answers }
 }
 
 /** For a deletion that matched nothing: throws PATH_NOT_FOUND if one of the paths must exist. */
-function refuseMissing(patterns: readonly PathPattern[], needed: NeededPaths): void {
+function refuseMissing(patterns: readonly PathPattern[], needed: NeededPaths, filter: SeriesFilter | undefined): void {
+  // Like a wildcard, a condition on tags may match nothing.
+  if (filter !== undefined && needed !== "all paths") return;
   const missing = patterns.find(({ isExact }) => needed === "all paths" || (needed === "exact paths" && isExact));
   if (missing === undefined) return;
-  throw new RingtideError("PATH_NOT_FOUND", `no series ${missing.path} exists`, { details: { path: missing.path } });
+  throw new RingtideError(
+    "PATH_NOT_FOUND",
+    `no series ${missing.path} exists${filter === undefined ? "" : " with these tags"}`,
+    { details: { path: missing.path } },
+  );
 }
 
 export function writtenRows({ device, measurements, rows }: InsertStatement, now: bigint): readonly WrittenRow[] {

@@ -1,6 +1,6 @@
 import type { Session } from "@ringtide/client";
+import { printable } from "@ringtide/common";
 import { type ParseOptions, parse, type Statement, warningBefore } from "@ringtide/sql";
-import { valueAt } from "@ringtide/tsfile";
 
 const TIMEOUT_MS = 5000;
 
@@ -17,17 +17,11 @@ export async function questionBefore(
   } catch {
     return undefined; // the node reports the error
   }
-  const warning = await warningBefore(statement, (query) => firstColumn(session, query, signal));
+  const warning = await warningBefore(statement, sql, async (query) => {
+    const result = await session.execute(query, { signal, timeoutMs: TIMEOUT_MS });
+    return { rows: (await result.toArray()).map(({ values }) => values), notes: result.notes };
+  });
   if (warning === undefined) return undefined;
   signal.throwIfAborted();
-  return `${warning} Continue? [y/N] `;
-}
-
-async function firstColumn(session: Session, sql: string, signal: AbortSignal): Promise<string[]> {
-  const texts: string[] = [];
-  for await (const { rows, columns } of (await session.execute(sql, { signal, timeoutMs: TIMEOUT_MS })).batches()) {
-    const [column] = columns;
-    for (let row = 0; column !== undefined && row < rows; row++) texts.push(String(valueAt(column, row)));
-  }
-  return texts;
+  return `${printable(warning)} Continue? [y/N] `;
 }

@@ -306,9 +306,24 @@ export interface InsertStatement {
   }[];
 }
 
+export type DeletionStatement =
+  | DeleteDataStatement
+  | { readonly kind: "deleteTimeseries"; readonly paths: readonly PathText[]; readonly tagCondition?: Expression }
+  | { readonly kind: "deleteStorageGroup"; readonly paths: readonly PathText[] };
+
+/** Counts what a deletion would remove. */
+export interface ExplainDeletionStatement {
+  readonly kind: "explainDeletion";
+  readonly deletion: DeletionStatement;
+  /** Returns the notes without counting. It has no syntax: a deletion by tag uses it to check its keys. */
+  readonly onlyNotes?: true;
+}
+
 export interface DeleteDataStatement {
   readonly kind: "deleteData";
   readonly paths: readonly PathText[];
+  /** Chooses among the series of the paths, as in SELECT. */
+  readonly tagCondition?: Expression;
   /** Both bounds are inclusive. Undefined means unbounded. */
   readonly from: TimeExpression | undefined;
   readonly to: TimeExpression | undefined;
@@ -349,7 +364,8 @@ export type Statement =
   | AlterDeviceStatement
   | TemplateChange
   | TemplateListing
-  | DeleteDataStatement
+  | DeletionStatement
+  | ExplainDeletionStatement
   | CreateContinuousQueryStatement
   | { readonly kind: "dropContinuousQuery"; readonly name: string }
   | { readonly kind: "showContinuousQueries" }
@@ -362,8 +378,6 @@ export type Statement =
       /** The other settings after WITH, by upper-case name. True and false are 1 and 0. */
       readonly settings?: Readonly<Record<string, number>>;
     }
-  | { readonly kind: "deleteStorageGroup"; readonly paths: readonly PathText[] }
-  | { readonly kind: "deleteTimeseries"; readonly paths: readonly PathText[] }
   | {
       readonly kind: "showStorageGroup";
       readonly path: PathText | undefined;

@@ -1,6 +1,6 @@
 import type { IToken } from "chevrotain";
-import type { Expression, InsertStatement, ParseOptions, PathText, Place, TimeExpression } from "./ast.ts";
-import { seriesIn, timeLimitOf } from "./expressions.ts";
+import type { Expression, InsertStatement, ParseOptions, Place, TimeExpression } from "./ast.ts";
+import { timeLimitOf } from "./expressions.ts";
 import { exactPathOf, measurementOf, type Operand, placeOf, timeOf, typedLiteralOf } from "./operand.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
 import { areComparable, shiftTime, ticksOf } from "./times.ts";
@@ -98,8 +98,6 @@ interface TimeRange {
 export function timeRangeOf(condition: Expression | undefined, place: Place): Readonly<TimeRange> {
   const range: TimeRange = { from: undefined, to: undefined };
   if (condition === undefined) return range;
-  const series: PathText | undefined = seriesIn(condition)[0];
-  if (series !== undefined) throw new Fault("SQL_SEMANTIC", series.place, "DELETE can only filter by time");
   narrow(range, condition, place);
   const { from, to } = range;
   if (from !== undefined && to !== undefined && areComparable(from, to) && ticksOf(from) > ticksOf(to))

@@ -168,7 +168,7 @@ export class ExpressionRules extends ValueRules {
       if (!this.takesTags)
         refuse(
           place,
-          "TAGS(key) is allowed only in the WHERE of SELECT and SHOW TAG, and in the items of ALIGN BY TAGS",
+          "TAGS(key) is allowed only in the WHERE of SELECT, DELETE and SHOW TAG, and in the items of ALIGN BY TAGS",
         );
       return { kind: "series", path: { text, place, isTag: true }, isTime: false, place };
     });

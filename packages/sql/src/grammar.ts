@@ -1,6 +1,7 @@
 import type { IToken, ParserMethod } from "chevrotain";
 import type { ParseOptions, Place, Statement } from "./ast.ts";
-import { buildInsert, type Row, timeRangeOf } from "./create.ts";
+import { buildInsert, type Row } from "./create.ts";
+import { buildDeletion, explainedDeletion } from "./deletions.ts";
 import { copyingTags, withoutInto } from "./into.ts";
 import { placeBetween } from "./operand.ts";
 import { TemplateRules } from "./template-rules.ts";
@@ -79,8 +80,16 @@ export class Grammar extends TemplateRules {
     const word = this.CONSUME(K.EXPLAIN);
     const analyze = this.OPTION(() => this.CONSUME(K.ANALYZE));
     this.OPTION1(() => this.CONSUME(K.VERBOSE));
-    const select = this.SUBRULE(this.select);
-    return this.ACTION(() => ({ kind: "explain", analyze: analyze !== undefined, select: withoutInto(select, word) }));
+    const inner: Statement = this.OR([
+      { ALT: () => this.SUBRULE(this.select) },
+      { ALT: () => this.SUBRULE(this.delete) },
+      { ALT: () => this.SUBRULE(this.drop) },
+    ]);
+    return this.ACTION(() =>
+      inner.kind === "select" || inner.kind === "selectInto"
+        ? { kind: "explain", analyze: analyze !== undefined, select: withoutInto(inner, word) }
+        : explainedDeletion(inner, word, analyze),
+    );
   });
 
   private readonly tracing: ParserMethod<[], Statement> = this.RULE("tracing", () => {
@@ -190,21 +199,22 @@ export class Grammar extends TemplateRules {
 
   private readonly oldTimeseries: ParserMethod<[], Statement> = this.RULE("oldTimeseries", (): Statement => {
     this.CONSUME(K.TIMESERIES);
-    return { kind: "deleteTimeseries", paths: this.SUBRULE(this.pathsFromRoot) };
+    return this.SUBRULE(this.deleted, { ARGS: ["deleteTimeseries"] });
   });
 
   private readonly deleteData: ParserMethod<[], Statement> = this.RULE("deleteData", () => {
     this.CONSUME(K.FROM);
+    return this.SUBRULE(this.deleted, { ARGS: ["deleteData"] });
+  });
+
+  private readonly deleted = this.RULE("deleted", (kind: "deleteData" | "deleteTimeseries"): Statement => {
     const paths = this.SUBRULE(this.pathsFromRoot);
     const first = this.LA(2);
     const where = this.OPTION(() => {
       this.CONSUME(K.WHERE);
-      return this.SUBRULE(this.condition);
+      return this.SUBRULE(this.conditionWithTags);
     });
-    return this.ACTION((): Statement => {
-      const range = timeRangeOf(where, placeBetween(first, this.LA(0)));
-      return { kind: "deleteData", paths, ...range };
-    });
+    return this.ACTION(() => buildDeletion(kind, paths, where, placeBetween(first, this.LA(0))));
   });
 
   /** Prepares the parser for the tokens of another statement. */

@@ -5,6 +5,7 @@ export { complete, findStatements, splitStatements } from "./complete.ts";
 export { roughTicks } from "./continuous.ts";
 export { DATA_TYPES, type TypeName } from "./data-types.ts";
 export { isKnownSetting } from "./definitions.ts";
+export { notesOnTagNodes, tagConditionOf } from "./deletions.ts";
 export { COMPRESSIONS, ENCODINGS, encodingsFor, OLD_DICTIONARY } from "./encodings.ts";
 export {
   callOf,
@@ -40,7 +41,7 @@ export {
 export { type NewerPart, newerFunctionOf } from "./functions-newer.ts";
 export { hasEpisodes, hasValueGroups, isGroupKey } from "./group-keys.ts";
 export { type SetInto, setIntoOf } from "./into-sets.ts";
-export { pathsEmptiedBy, warningBefore } from "./large-deletions.ts";
+export { mayNeedConfirmation, warningBefore } from "./large-deletions.ts";
 export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./local-clock.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
 export { fixTime } from "./moved-time.ts";

@@ -1,50 +1,73 @@
 import { asRingtideError, splitSeries, withQuotedEnd } from "@ringtide/common";
-import type { Statement } from "./ast.ts";
+import type { DeletionStatement, Statement } from "./ast.ts";
+import { isDeletion, tagConditionOf } from "./deletions.ts";
 
 /* Decides which deletions the shell and the console confirm first. A path includes everything below it. */
 
-/** How many series are checked for a second device. */
-const SERIES_LOOKED_AT = 1000;
+/** The most series of one device that are deleted without confirmation. */
+const MAX_SERIES = 1000;
 
-/** Runs a query, and returns the values of its first column. */
-type FirstColumn = (sql: string) => Promise<readonly string[]>;
+/** Runs a query, and returns the values of its rows. */
+type Query = (
+  sql: string,
+) => Promise<{ readonly rows: readonly (readonly unknown[])[]; readonly notes: readonly string[] }>;
 
-/** Returns the paths of which a statement deletes every point. */
-export function pathsEmptiedBy(statement: Statement): readonly string[] {
-  const deletesAll =
-    statement.kind === "deleteTimeseries" ||
-    statement.kind === "deleteStorageGroup" ||
-    (statement.kind === "deleteData" && statement.from === undefined && statement.to === undefined);
-  return deletesAll ? statement.paths.map(({ text }) => text) : [];
+interface Size {
+  readonly devices: number;
+  readonly series: number;
+  /** Follows the description of the series. */
+  readonly details: string;
 }
 
-/** Describes a statement that deletes all data of several devices or of many series. Returns undefined for any other. */
-export async function warningBefore(statement: Statement, firstColumn: FirstColumn): Promise<string | undefined> {
-  const paths = pathsEmptiedBy(statement);
-  const below = paths.join(", ");
+/** True if the statement deletes by tag, or deletes every point of its paths. */
+export function mayNeedConfirmation(statement: Statement): statement is DeletionStatement {
+  return isDeletion(statement) && (!hasRange(statement) || tagConditionOf(statement) !== undefined);
+}
+
+function hasRange(deletion: DeletionStatement): boolean {
+  return deletion.kind === "deleteData" && (deletion.from ?? deletion.to) !== undefined;
+}
+
+/** Describes such a statement if it affects several devices or many series. Returns undefined for any other. */
+export async function warningBefore(statement: Statement, sql: string, query: Query): Promise<string | undefined> {
+  if (!mayNeedConfirmation(statement)) return undefined;
+  const paths = statement.paths.map(({ text }) => text);
+  const isByTag = tagConditionOf(statement) !== undefined;
+  const place = `${isByTag ? "with these tags " : ""}at and below ${paths.join(", ")}`;
   try {
-    const { series, devices } = await sizeOf(paths, firstColumn);
-    if (devices < 2 && series <= SERIES_LOOKED_AT) return undefined;
-    const count = `${series.toLocaleString("en-US")} series at and below ${below}`;
-    return `This deletes ${statement.kind === "deleteData" ? `every point of ${count}` : `${count} and all their points`}.`;
+    const { series, devices, details } = await explainedSize(sql, query).catch((error: unknown) => {
+      if (isByTag) throw error;
+      return listedSize(paths, query);
+    });
+    if (devices < 2 && series <= MAX_SERIES) return undefined;
+    const count = `${series.toLocaleString("en-US")} series ${place}`;
+    if (statement.kind !== "deleteData") return `This deletes ${count} and all their points${details}`;
+    return `This deletes ${hasRange(statement) ? "a time range" : "every point"} of ${count}${details}`;
   } catch (error) {
-    return `This deletes everything at and below ${below}; the series could not be counted (${asRingtideError(error).code}).`;
+    const what = hasRange(statement) ? "a time range of everything" : "everything";
+    return `This deletes ${what} ${place}; the series could not be counted (${asRingtideError(error).code}).`;
   }
 }
 
-async function sizeOf(
-  paths: readonly string[],
-  firstColumn: FirstColumn,
-): Promise<{ series: number; devices: number }> {
+async function explainedSize(sql: string, query: Query): Promise<Size> {
+  const { rows, notes } = await query(`EXPLAIN ${sql}`);
+  const [devices = 0, series = 0, points = 0] = rows.flat().map(Number);
+  const counted = (count: number, noun: string) => `${count.toLocaleString("en-US")} ${noun}${count === 1 ? "" : "s"}`;
+  const sentences = notes.map((note) => ` Note: ${note}${note.endsWith("?") ? "" : "."}`).join("");
+  return { devices, series, details: ` (${counted(devices, "device")}, ${counted(points, "point")}).${sentences}` };
+}
+
+/** For a cluster of an earlier release, which has no EXPLAIN DELETE, and for points that take too long to count. */
+async function listedSize(paths: readonly string[], query: Query): Promise<Size> {
   let series = 0;
   const devices = new Set<string>();
   for (const path of paths) {
-    const [names, [count]] = await Promise.all([
-      firstColumn(`SHOW TIMESERIES ${withQuotedEnd(path)} LIMIT ${SERIES_LOOKED_AT}`),
-      firstColumn(`COUNT TIMESERIES ${path}`),
+    const [names, count] = await Promise.all([
+      query(`SHOW TIMESERIES ${withQuotedEnd(path)} LIMIT ${MAX_SERIES}`),
+      query(`COUNT TIMESERIES ${path}`),
     ]);
-    series += Number(count ?? 0);
-    for (const name of names) devices.add(splitSeries(name).device);
+    series += Number(count.rows[0]?.[0] ?? 0);
+    for (const [name] of names.rows) devices.add(splitSeries(String(name)).device);
   }
-  return { series, devices: devices.size };
+  return { series, devices: devices.size, details: "." };
 }

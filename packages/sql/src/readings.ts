@@ -16,7 +16,11 @@ const ATTACHED_COMMENT = /[^\S\0-\x7f]*(--[^\n]*|\/\*.*?\*\/)/sy;
 const LIKE_SQL = /[<>=]|\broot\.|\b(?:where|limit)\b/i;
 
 /** True for a statement that can remove data or properties, or change who has access to them. */
-export function removes([first, second]: readonly IToken[]): boolean {
+export function removes(tokens: readonly IToken[]): boolean {
+  // A preview must read its paths as the deletion does.
+  const [first, second] = tokens
+    .slice(0, 4)
+    .filter(({ tokenType }) => tokenType !== K.EXPLAIN && tokenType !== K.VERBOSE);
   return (
     /^(?:delete|drop|deactivate|unset|revoke|alter|grant)$/i.test(first?.image ?? "") || second?.tokenType === K.TTL
   );

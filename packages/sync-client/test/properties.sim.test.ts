@@ -55,6 +55,19 @@ it("sends the tags that ALTER DEVICE changes and drops", async () => {
   for (const path of ["root.p.m.s", "root.p.m.t"]) expect((await centre.properties(path)).tags).toEqual({ line: "b" });
 });
 
+it("sends a deletion by tag for the series that have the tag at the source", async () => {
+  const series = ["a", "b", "c"].map((host) => `root.p.fleet.host:${host}.s`);
+  for (const path of series) await edge.write(path, [1, 2]);
+  await edge.send(centre);
+  await centre.run(alter("fleet.host:c.s", "ADD TAGS host=a"));
+  await edge.run("DELETE FROM root.p.fleet WHERE TAGS(host) = 'a' AND time < 2");
+  await edge.run("DELETE TIMESERIES root.p.fleet WHERE TAGS(host) = 'b'");
+  await edge.send(centre);
+  const left = [];
+  for (const path of series) left.push(await centre.times(path));
+  expect(left).toEqual([[2], undefined, [1, 2]]);
+});
+
 it("keeps the target's value where both have set one, and reports the conflict", async () => {
   await edge.run(create("c.s", "TAGS(a=1, b=1, c=1)"), create("c.t"));
   await edge.send(centre);

@@ -18,7 +18,9 @@ it.skipIf(!hasChromium)("the console asks before it deletes all data of several 
   await run(page, script, "Run all");
   await dialog.or(output(page).getByRole("status").getByText("Done")).waitFor();
   expect(await counts()).toBe("1,1,1,1");
-  expect(await dialog.textContent()).toContain("every point of 2 series at and below root.mqtt.hall3");
+  expect(await dialog.textContent()).toContain(
+    "every point of 2 series at and below root.mqtt.hall3 (2 devices, 2 points)",
+  );
   await button(page, "Cancel").click();
   await output(page).getByText("Nothing was run").waitFor();
 

@@ -163,6 +163,16 @@ it.each([
   expect(readdirSync(cwd)).toEqual(before);
 });
 
+it("removes the rows of a deletion by tag", async () => {
+  await session.execute("INSERT INTO root.fleet.m.host:a(time, s) VALUES (1, 1), (2, 2)");
+  await session.execute("INSERT INTO root.fleet.m.host:b(time, s) VALUES (1, 3)");
+  await exportTo("tagged");
+  expect(await valuesOf("tagged", "root.fleet")).toEqual([1, 2, 3]);
+  await session.execute("DELETE FROM root.fleet WHERE TAGS(host) = 'a' AND time < 2");
+  await exportTo("tagged");
+  expect(await valuesOf("tagged", "root.fleet")).toEqual([2, 3]);
+});
+
 it("names the permanent SyncTool that keeps it from running", async () => {
   const programs = await ExportPrograms.of(state);
   onTestFinished(() => programs.end());

@@ -1,4 +1,5 @@
 import type { Ttl } from "@ringtide/common";
+import type { SeriesFilter } from "@ringtide/engine";
 
 /** Who deleted, when and how. The coordinator adds it to the meta command that lists a deletion. */
 export interface DeletionStamp {
@@ -17,6 +18,7 @@ export interface DeletionStamp {
 export type PatternTarget = {
   readonly patterns: readonly string[];
   readonly aliasesCount: boolean;
+  readonly filter?: SeriesFilter | undefined;
 } & (
   | { readonly kind: "series" }
   | { readonly kind: "template"; readonly template?: string | undefined }

@@ -11,7 +11,7 @@ import type {
   SlotStrategy,
   ThreadPool,
 } from "@ringtide/common";
-import type { EngineReader } from "@ringtide/engine";
+import type { EngineReader, TagTest } from "@ringtide/engine";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { NodeAddresses } from "./members.ts";
 import type { DoorAddresses, DoorsStatus, NodeHistory, NodeSettings } from "./status.ts";
@@ -154,6 +154,8 @@ export interface ClusterOptions {
     signal: AbortSignal,
     progress: { heldBytes: () => number },
   ) => AsyncIterable<Uint8Array>;
+  /** Compiles the condition of a `SeriesFilter`. The query package implements this function too. */
+  readonly compileTagTest: (condition: string) => TagTest;
   /** Called repeatedly, and awaited, while the node waits for other seeds. */
   readonly onWait?: (wait: SeedWait) => Promise<void>;
   /** Returns the seed host names that do not resolve yet. A joining node waits for them until this function throws. */

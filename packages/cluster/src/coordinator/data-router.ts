@@ -285,7 +285,8 @@ export class DataRouter {
         const again = (retry: RequestId | undefined) => send(metaState.table.heirsOf(group, table), retry);
         return this.#write({ group, request: as, encode, isOnce: false, aliasesCount, table, deadline, again });
       });
-      return sumOf(writes);
+      // The chosen series may be too many for one group only. The deletion must then stay undoable.
+      return sumOf(writes, { reportsAnyPart: what.filter !== undefined });
     };
     const all = metaState.table.groups.map(({ group }) => group);
     return { affected: await send(all, request), redirect: undefined };
@@ -461,10 +462,10 @@ function withNames<T extends { readonly path: string }>(series: T): T & OfDevice
 }
 
 function deletionCommand(what: PatternDeletion, patterns: readonly string[]): Command {
-  const { mark } = what;
+  const { mark, filter } = what;
   if (what.kind === "template") return { kind: "deactivateTemplate", patterns, mark, template: what.template };
-  if (what.kind === "series") return { kind: "deleteSeries", patterns, mark };
-  return { kind: "deleteData", patterns, mark, from: what.from, to: what.to };
+  if (what.kind === "series") return { kind: "deleteSeries", patterns, mark, filter };
+  return { kind: "deleteData", patterns, mark, filter, from: what.from, to: what.to };
 }
 
 function commandEncoder(command: Command): Encode {

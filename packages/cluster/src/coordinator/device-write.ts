@@ -7,6 +7,7 @@ import type {
   ImportCommand,
   NumberRules,
   SeriesDefinition,
+  SeriesFilter,
   WrittenRow,
 } from "@ringtide/engine";
 import type { RowBatch } from "@ringtide/tsfile";
@@ -34,7 +35,11 @@ export type DeviceWrite =
   | ImportCommand;
 
 /** A deletion of everything that the patterns match. Times are inclusive. */
-export type PatternDeletion = ByAlias & { readonly mark?: DeletionMark | undefined } & (
+export type PatternDeletion = ByAlias & {
+  readonly mark?: DeletionMark | undefined;
+  /** Not for templates. Requires the feature `deletions`. */
+  readonly filter?: SeriesFilter | undefined;
+} & (
     | { readonly kind: "series"; readonly patterns: readonly PathPattern[] }
     /** The series that devices got from the template, or from any template. The result counts devices. */
     | { readonly kind: "template"; readonly patterns: readonly PathPattern[]; readonly template: string | undefined }

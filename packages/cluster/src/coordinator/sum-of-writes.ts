@@ -1,8 +1,11 @@
 import { asRingtideError, RingtideError } from "@ringtide/common";
 
-/** Adds up the rows or series that the parts of a write affected in their groups. */
-export async function sumOf(writes: readonly Promise<number>[]): Promise<number> {
-  return (await all(writes)).reduce((sum, count) => sum + count, 0);
+/**
+ * Adds up the rows or series that the parts of a write affected in their groups. With `reportsAnyPart`, the outcome is
+ * also unknown if only some groups rejected the write as invalid.
+ */
+export async function sumOf(writes: readonly Promise<number>[], { reportsAnyPart = false } = {}): Promise<number> {
+  return (await all(writes, reportsAnyPart)).reduce((sum, count) => sum + count, 0);
 }
 
 /**
@@ -10,11 +13,11 @@ export async function sumOf(writes: readonly Promise<number>[]): Promise<number>
  * the overall outcome. The same holds if one took effect and a group could not accept another (no leader, full disk),
  * because "nothing was written" would be wrong.
  */
-async function all(writes: readonly Promise<number>[]): Promise<number[]> {
+async function all(writes: readonly Promise<number>[], reportsAnyPart: boolean): Promise<number[]> {
   const settled = await Promise.allSettled(writes);
   const failures = settled.flatMap((result) => (result.status === "rejected" ? [asRingtideError(result.reason)] : []));
   const failure = failures.find(({ spec }) => !spec.outcomeKnown) ?? failures[0];
-  const isPartial = failures.length < settled.length && failure?.spec.judges === undefined;
+  const isPartial = failures.length < settled.length && (reportsAnyPart || failure?.spec.judges === undefined);
   if (failure !== undefined && isPartial && failure.spec.outcomeKnown)
     throw new RingtideError("OUTCOME_UNKNOWN", `only a part of the write took effect: ${failure.message}`, {
       cause: failure,

@@ -49,6 +49,7 @@ import { dataSnapshot } from "./data-snapshot.ts";
 import type { AgreedExports } from "./expiry-task.ts";
 import { FeedRanges } from "./feed-ranges.ts";
 import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep.ts";
+import type { FilterOptions } from "./filtered-deletions.ts";
 import type { KnownTemplates } from "./first-use.ts";
 import { LeaderWrites, type LeaderWritesParts } from "./leader-writes.ts";
 import { decodeRestore } from "./restore-request.ts";
@@ -107,7 +108,7 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly agreed: Agreed & LeaderWritesParts["agreed"] & SeriesExpiryParts["agreed"];
   readonly series: LeaderWritesParts["series"];
   readonly metrics: SeriesExpiryParts["metrics"];
-  readonly options: SyncedWritesParts["options"];
+  readonly options: SyncedWritesParts["options"] & FilterOptions;
   readonly createsSeries: boolean;
   readonly confirmMeta: LeaderWritesParts["confirmMeta"];
   readonly catchUpMeta: () => Promise<unknown>;

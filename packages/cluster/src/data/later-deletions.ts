@@ -1,7 +1,16 @@
 import { PathPattern, splitPath } from "@ringtide/common";
-import type { DeletedPart, SchemaView, Series, TimeRange } from "@ringtide/engine";
+import type {
+  DeletedPart,
+  ReplicaStorage,
+  SchemaView,
+  Series,
+  SeriesFilter,
+  TagTest,
+  TimeRange,
+} from "@ringtide/engine";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import type { DeletionRecord } from "../base/deletion-record.ts";
+import type { DeletionRecord, ListedDeletions } from "../base/deletion-record.ts";
+import { type FilterOptions, scopeTestOf } from "./filtered-deletions.ts";
 import type { RestoreRules } from "./restore-request.ts";
 
 /** One pattern of a listed deletion. */
@@ -9,6 +18,14 @@ export interface Cover extends TimeRange {
   readonly record: DeletionRecord;
   readonly pattern: PathPattern;
   readonly dropsSeries: boolean;
+  readonly filter: SeriesFilter | undefined;
+  readonly isInScope: (series: Series) => boolean;
+}
+
+export interface CoverHost {
+  readonly storage: () => ReplicaStorage;
+  readonly options: FilterOptions;
+  readonly agreed: { readonly deletions: ListedDeletions; expiresSeries(device: string): boolean };
 }
 
 /** Saves parsing up to 10,000 records for each request. */
@@ -23,7 +40,9 @@ function coversOf(record: DeletionRecord): readonly Cover[] {
   const from = dropsSeries ? MIN_TIME : BigInt(target.from);
   const to = dropsSeries ? MAX_TIME : BigInt(target.to);
   const texts = target.kind === "database" ? [target.path] : target.patterns;
-  covers = texts.map((text) => ({ record, pattern: new PathPattern(text), dropsSeries, from, to }));
+  const filter = target.kind === "database" ? undefined : target.filter;
+  const isInScope = scopeTestOf(filter);
+  covers = texts.map((text) => ({ record, pattern: new PathPattern(text), dropsSeries, from, to, filter, isInScope }));
   COVERS.set(record, covers);
   return covers;
 }
@@ -34,15 +53,20 @@ export class LaterDeletions {
   readonly #byPrefix = new Map<string, Cover[]>();
   readonly #indexes: ReadonlyMap<number, number>;
   readonly #schema: SchemaView;
+  readonly #host: CoverHost;
+  readonly #ignored: ReadonlySet<number>;
+  readonly #tests = new Map<string, TagTest>();
 
-  constructor(list: readonly DeletionRecord[], { ignored, indexes }: RestoreRules, schema: SchemaView) {
+  constructor(host: CoverHost, { ignored, indexes }: RestoreRules) {
     this.#indexes = new Map(indexes);
-    this.#schema = schema;
+    this.#schema = host.storage().schema;
+    this.#host = host;
+    this.#ignored = new Set(ignored === "all" ? [] : ignored);
     if (ignored === "all") return;
-    const named = new Set(ignored);
-    for (const record of list) {
-      if (named.has(record.number)) continue;
+    for (const record of host.agreed.deletions.list) {
       for (const cover of coversOf(record)) {
+        // An ignored drop covers nothing, but it can explain why a series has lost its id.
+        if (this.#ignored.has(record.number) && !cover.dropsSeries) continue;
         const { exactPrefix, isExact } = cover.pattern;
         const prefix = (isExact ? exactPrefix.slice(0, -1) : exactPrefix).join(".");
         const known = this.#byPrefix.get(prefix);
@@ -53,13 +77,49 @@ export class LaterDeletions {
   }
 
   /** Returns the later deletions of each series of the part. */
-  of(part: DeletedPart): readonly (readonly Cover[])[] {
+  async of(part: DeletedPart): Promise<readonly (readonly Cover[])[]> {
     const device = splitPath(part.device);
     const near: Cover[] = [];
     for (let length = 0; length <= device.length; length++)
       for (const cover of this.#byPrefix.get(device.slice(0, length).join(".")) ?? [])
         if (this.#isLater(cover.record, part)) near.push(cover);
-    return part.series.map((series) => near.filter((cover) => this.#matches(cover, device, series)));
+    const tagged = part.series.map((series) => this.#withCurrentTags(series));
+    const passing = new Map<SeriesFilter, ReadonlySet<Series>>();
+    for (const { filter } of near)
+      if (filter !== undefined && !passing.has(filter)) passing.set(filter, await this.#testOf(filter)(tagged));
+    return tagged.map((series) => {
+      // A series that still has its id has survived every drop by tag, whatever its tags are now.
+      const hasSurvived = this.#schema.find(series.device, series.measurement)?.id === series.id;
+      const possible = near
+        .filter((cover) => this.#matches(cover, device, series) && cover.isInScope(series))
+        .filter(({ filter, dropsSeries }) => !(hasSurvived && dropsSeries && filter !== undefined));
+      const covers = possible.filter(({ filter }) => filter === undefined || passing.get(filter)?.has(series));
+      // If nothing else explains that the series was dropped, it had other tags at the time of a drop by tag.
+      if (!covers.some(({ dropsSeries }) => dropsSeries) && this.#needsLaterDrop(part, series))
+        covers.push(...possible.filter(({ dropsSeries }) => dropsSeries));
+      return covers.filter(({ record }) => !this.#ignored.has(record.number));
+    });
+  }
+
+  #testOf({ condition }: SeriesFilter): TagTest {
+    const test = this.#tests.get(condition) ?? this.#host.options.compileTagTest(condition);
+    this.#tests.set(condition, test);
+    return test;
+  }
+
+  /** Writers create a dropped series again without its stored tags, so the former ones then count too. */
+  #withCurrentTags(series: Series): Series {
+    const current = this.#schema.find(series.device, series.measurement);
+    if (current === undefined || current.tags === series.tags) return series;
+    const former = current.id === series.id ? undefined : series.tags;
+    return { ...series, tags: new Map([...(former ?? []), ...(current.tags ?? [])]) };
+  }
+
+  /** True if neither the part's own deletion nor expiry can have removed the series. */
+  #needsLaterDrop({ number }: DeletedPart, { device, tags }: Series): boolean {
+    const { agreed } = this.#host;
+    if (agreed.deletions.find(number)?.target.kind !== "points") return false;
+    return (tags?.size ?? 0) > 0 || !agreed.expiresSeries(device);
   }
 
   #isLater({ number }: DeletionRecord, part: DeletedPart): boolean {

@@ -16,6 +16,7 @@ import {
   type CheckedWrite,
   encodeCommand,
   fitRows,
+  hasFilter,
   isImport,
   type LooseRow,
   type LooseValue,
@@ -34,6 +35,7 @@ import type { Applied, GroupRequest } from "../base/request.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { NodeSeries } from "../health/node-series.ts";
+import { type FilterOptions, withChosenSeries } from "./filtered-deletions.ts";
 import { growingDevices, missingSeries, seriesElsewhere, templatesOf } from "./first-use.ts";
 import { FreeTimes } from "./free-times.ts";
 import type { LeaderLog, Watcher } from "./log-watch.ts";
@@ -46,6 +48,7 @@ import { SyncedWrites, type SyncedWritesParts } from "./synced-writes.ts";
 
 export interface LeaderWritesParts extends SyncedWritesParts {
   readonly raft: RaftGroup;
+  readonly options: SyncedWritesParts["options"] & FilterOptions;
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
   readonly agreed: SyncedWritesParts["agreed"] &
     RestoreHost["agreed"] & {
@@ -92,6 +95,7 @@ export class LeaderWrites {
   }
 
   async propose(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
+    if (hasFilter(request.payload)) return this.#proposeFiltered(request, checked, timeoutMs);
     const { clock, agreed, storage } = this.#parts;
     const status = this.#requireLeader();
     const { term } = status;
@@ -132,9 +136,19 @@ export class LeaderWrites {
     }
   }
 
+  /** Series ids are never reused, so the chosen ones stay valid whatever is appended in the meantime. */
+  async #proposeFiltered(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
+    const { clock, storage, options } = this.#parts;
+    const deadline = new Deadline(clock, timeoutMs);
+    // A new leader may not have applied all acknowledged series and tags yet.
+    await this.#drain(this.#requireLeader().term, deadline);
+    const payload = await withChosenSeries(request.payload, storage(), options, deadline);
+    return this.propose({ ...request, payload }, checked, deadline.leftMs);
+  }
+
   /** Writes the deleted points that are still missing. */
   async restore(request: RestoreRequest, timeoutMs: number): Promise<Applied> {
-    const { clock, agreed, storage, confirmMeta } = this.#parts;
+    const { clock, agreed, storage, confirmMeta, options } = this.#parts;
     const deadline = new Deadline(clock, timeoutMs);
     const log = this.#logOf(this.#requireLeader().term, { session: 0, sequence: 0 });
     const check = async (payload: Uint8Array): Promise<CheckedWrite> => {
@@ -143,7 +157,7 @@ export class LeaderWrites {
         await this.#refuseNewSeries(payload, write, deadline);
       return write;
     };
-    const host = { storage, clock, log, agreed, confirmMeta, check, visibleFrom: this.#synced.visibleFrom() };
+    const host = { storage, clock, options, log, agreed, confirmMeta, check, visibleFrom: this.#synced.visibleFrom() };
     const report = await new RestoringWrite(host, request, deadline).run();
     return { index: storage().appliedIndex, affected: 0, report: JSON.stringify(report) };
   }

@@ -9,26 +9,22 @@ import {
   decodeCommand,
   encodeCommand,
   isImport,
-  type ReplicaStorage,
   type Series,
   type TimeRange,
   timeRangeOf,
   withVisibleRows,
 } from "@ringtide/engine";
 import { MAX_TIME, MIN_TIME, seriesTypeOf, typeName } from "@ringtide/tsfile";
-import type { ListedDeletions } from "../base/deletion-record.ts";
 import type { KnownTemplates } from "./first-use.ts";
-import { type Cover, LaterDeletions } from "./later-deletions.ts";
+import { type Cover, type CoverHost, LaterDeletions } from "./later-deletions.ts";
 import { type LeaderLog, prefixesOf, type Watcher } from "./log-watch.ts";
 import { addReport, emptyReport, type RestoreReport, type RestoreRequest } from "./restore-request.ts";
 import { RestoredSeries } from "./restored-series.ts";
 
-export interface RestoreHost {
-  readonly storage: () => ReplicaStorage;
+export interface RestoreHost extends CoverHost {
   readonly clock: Clock;
   readonly log: LeaderLog;
-  readonly agreed: {
-    readonly deletions: ListedDeletions;
+  readonly agreed: CoverHost["agreed"] & {
     readonly templates: KnownTemplates;
     storageGroupOf(path: string): string | undefined;
   };
@@ -124,13 +120,13 @@ export class RestoringWrite {
   }
 
   async #findCovers(candidates: readonly Candidate[]): Promise<void> {
-    const { agreed, storage } = this.#host;
+    const { agreed } = this.#host;
     const unlisted = candidates.find(({ part }) => agreed.deletions.find(part.number) === undefined);
     if (unlisted !== undefined)
       throw new RingtideError("DELETION_NOT_FOUND", `deletion ${unlisted.part.number} has expired or was purged`);
-    const later = new LaterDeletions(agreed.deletions.list, this.#request, storage().schema);
+    const later = new LaterDeletions(this.#host, this.#request);
     for (const candidate of candidates) {
-      candidate.covers = later.of(candidate.part);
+      candidate.covers = await later.of(candidate.part);
       if (this.#pacer.isDue) await this.#pacer.pace();
     }
   }

@@ -21,6 +21,7 @@ import {
   type DeviceSpan,
   decodeCommand,
   isChecked,
+  isInRuns,
   type ReplicaStorage,
   type SchemaView,
   type Series,
@@ -224,13 +225,14 @@ async function deletedBy(command: Command, schema: SchemaView, pacer: Pacer) {
       if (item.kind === "deletion" && item.isGuarded !== true)
         deleted.push([item.measurements.flatMap((name) => schema.find(item.device, name) ?? []), item]);
   const matched = new Set<Series>();
+  const chosen = "chosen" in command ? command.chosen : undefined;
   for (const pattern of patternsOf(command)) {
     const found =
       command.kind === "deactivateTemplate"
         ? Iterator.from(schema.matchDevices(pattern)).flatMap((path) => schema.ofDevice(path))
         : schema.match(pattern, { prefix: true });
     for (const series of found) {
-      matched.add(series);
+      if (chosen === undefined || isInRuns(chosen, series.id)) matched.add(series);
       if (pacer.isDue) await pacer.pace();
     }
   }

@@ -1,5 +1,5 @@
 import { PathPattern, ttlTopOf, utf8Bytes } from "@ringtide/common";
-import type { ApplyOutcome } from "@ringtide/engine";
+import type { ApplyOutcome, SeriesFilter } from "@ringtide/engine";
 import type {
   DatabaseTarget,
   DeletionRecord,
@@ -70,10 +70,24 @@ function readStamp({ name, user, statement, atMs, keepMs, untilMs }: CommandFiel
 }
 
 /** Throws PATH_INVALID for an invalid pattern. */
-function readTarget({ kind, patterns, aliasesCount, template, from, to }: CommandFields): PatternTarget | undefined {
+function isFilter(value: unknown): value is SeriesFilter {
+  const { condition, scope = [] }: CommandFields = Object(value);
+  return typeof condition === "string" && Array.isArray(scope) && scope.every((path) => typeof path === "string");
+}
+
+function readTarget({
+  kind,
+  patterns,
+  aliasesCount,
+  filter,
+  template,
+  from,
+  to,
+}: CommandFields): PatternTarget | undefined {
   if (!Array.isArray(patterns) || !patterns.every((text) => typeof text === "string")) return undefined;
   for (const text of patterns) new PathPattern(text);
-  const common = { patterns, aliasesCount: aliasesCount === true };
+  if (filter !== undefined && !isFilter(filter)) return undefined;
+  const common = { patterns, aliasesCount: aliasesCount === true, ...(filter && { filter }) };
   if (kind === "series") return { kind, ...common };
   if (kind === "template") return { kind, ...common, ...(typeof template === "string" && { template }) };
   return kind === "points" && isTime(from) && isTime(to) ? { kind, ...common, from, to } : undefined;

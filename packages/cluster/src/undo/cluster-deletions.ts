@@ -214,7 +214,7 @@ function nameOf({ session, sequence }: RequestId): number {
 function targetOf(what: PatternDeletion, maxBytes: number): PatternTarget {
   const texts = what.patterns.map(({ text }) => text);
   const patterns = utf8Bytes(JSON.stringify(texts)).length > maxBytes ? [commonPrefix(what)] : texts;
-  const common = { patterns, aliasesCount: what.aliasesCount === true };
+  const common = { patterns, aliasesCount: what.aliasesCount === true, ...(what.filter && { filter: what.filter }) };
   if (what.kind === "points") return { kind: "points", ...common, from: String(what.from), to: String(what.to) };
   return what.kind === "series"
     ? { kind: "series", ...common }

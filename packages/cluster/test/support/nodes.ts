@@ -73,6 +73,9 @@ export function nodeOptions(
     encoderVersion: 2,
     clusterVersion: NEWEST_CLUSTER_VERSION,
     shutdownGraceMs: 200,
+    compileTagTest: () => {
+      throw new Error("these nodes have no query package");
+    },
     runFragment: async function* () {
       yield new Uint8Array(0);
     },

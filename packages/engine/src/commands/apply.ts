@@ -1,4 +1,4 @@
-import { asRingtideError, concatBytes, type ErrorCode, PathPattern } from "@ringtide/common";
+import { asRingtideError, assert, concatBytes, type ErrorCode, PathPattern } from "@ringtide/common";
 import { MAX_TIME, MIN_TIME, RowBuilder } from "@ringtide/tsfile";
 import type {
   ApplyOutcome,
@@ -18,6 +18,7 @@ import { type Match, matchByDevice } from "../schema/matched-series.ts";
 import type { Schema } from "../schema/schema.ts";
 import { seriesIdsOf } from "../sources/series-ids.ts";
 import { alterSeries, createSeries, ensureSeries } from "./apply-schema.ts";
+import { isInRuns } from "./id-runs.ts";
 import { missingOf } from "./import.ts";
 import { type CreationRules, insertBlocks, insertRows, planBatch } from "./inserts.ts";
 import { mergeSeries } from "./merge-series.ts";
@@ -114,14 +115,9 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
       return matched.length;
     }
     case "deleteSeries":
-      return deleteSeries(state, { index, visible, mark: command.mark }, matchAll(state.schema, command.patterns));
+      return deleteSeries(state, { index, visible, mark: command.mark }, matchChosen(state.schema, command));
     case "deleteData":
-      return deleteData(
-        state,
-        { index, visible, mark: command.mark },
-        matchAll(state.schema, command.patterns),
-        command,
-      );
+      return deleteData(state, { index, visible, mark: command.mark }, matchChosen(state.schema, command), command);
     case "import":
       return importItems(state, index, command, rules);
     case "expireData":
@@ -245,6 +241,18 @@ type Matched = readonly Match[];
 function matchDevices(schema: Schema, devices: readonly string[]): Matched {
   const named = new Set(devices);
   return matchAll(schema, devices).filter(({ device }) => named.has(device.path));
+}
+
+function matchChosen(schema: Schema, command: Extract<Command, { kind: "deleteSeries" | "deleteData" }>): Matched {
+  const { patterns, filter, chosen } = command;
+  assert(filter === undefined, "the leader has evaluated the filter of a deletion");
+  const matched = matchAll(schema, patterns);
+  if (chosen === undefined) return matched;
+  return matched.flatMap((match): Matched => {
+    const ids = Array.from(match.ids).filter((id) => isInRuns(chosen, id));
+    if (ids.length === 0) return [];
+    return [ids.length === match.ids.size ? match : { device: match.device, ids: seriesIdsOf(ids) }];
+  });
 }
 
 function matchAll(schema: Schema, patterns: readonly string[]): Matched {

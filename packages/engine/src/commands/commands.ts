@@ -22,6 +22,7 @@ import type {
 import { readVisibleRows, type VisibleRows, writeVisibleRows } from "../feeds/visible-rows.ts";
 import { readExtras, writeExtras } from "../store/extras.ts";
 import { isExtended, readAlteration, readDefinition, writeAlteration, writeDefinition } from "./definitions.ts";
+import { readIdRuns, writeIdRuns } from "./id-runs.ts";
 import { readImport, writeImport } from "./import.ts";
 import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from "./row-bytes.ts";
 
@@ -75,6 +76,10 @@ const BLOCKS_WITH_MEANINGS = 20;
 const BATCH_AS_PLAIN_ROWS = 23;
 /** The number and the name of a `DeletionMark`, followed by the kind and the body of a deletion. */
 const MARKED_DELETION = 26;
+/** A `SeriesFilter`, followed by a deletion, which may be marked. This kind never appears in the log. */
+const FILTERED_DELETION = 27;
+/** The same with `IdRuns` in place of the filter. */
+const CHOSEN_DELETION = 28;
 /** The kinds of rows that are sent to a leader, by number rules. These kinds never appear in the log. */
 const WRITTEN_ROWS = { exact: 7, float: 8, double: 9 } as const satisfies Record<NumberRules, number>;
 
@@ -88,6 +93,13 @@ const ITEM_OVERHEAD_BYTES = 32;
 export function encodeCommand(request: RequestId | undefined, command: Command, epoch = 0): Uint8Array {
   const writer = new ByteWriter(estimateBytes(command));
   writeHead(writer, request, epoch, "isAligned" in command && command.isAligned === true);
+  if ("filter" in command && command.filter !== undefined) {
+    const { condition, scope } = command.filter;
+    writer.u8(FILTERED_DELETION).text(condition);
+    if (scope === undefined) writer.u8(0);
+    else writeTexts(writer.u8(1), scope);
+  } else if ("chosen" in command && command.chosen !== undefined)
+    writeIdRuns(writer.u8(CHOSEN_DELETION), command.chosen);
   if ("mark" in command && command.mark !== undefined)
     writer.u8(MARKED_DELETION).u53(command.mark.number).u53(command.mark.name);
   if (command.kind === "insertBatch" && command.plainRows !== undefined)
@@ -282,6 +294,11 @@ export function isShared(payload: Uint8Array): boolean {
   return kind === KIND_CODES.insertBatches || kind === KIND_CODES.insertPlain;
 }
 
+/** True when the payload is a deletion with a `SeriesFilter`. Does not validate the payload. */
+export function hasFilter(payload: Uint8Array): boolean {
+  return kindCodeOf(payload) === FILTERED_DELETION;
+}
+
 function kindCodeOf(payload: Uint8Array): number | undefined {
   const flags = payload[1] ?? 0;
   return payload[2 + (flags & HAS_REQUEST ? REQUEST_BYTES : 0) + (flags & HAS_EPOCH ? EPOCH_BYTES : 0)];
@@ -404,6 +421,9 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
       return { kind: "alterSeries", path: reader.text(), alteration: readAlteration(reader) };
     case KIND_CODES.deactivateTemplate:
       return { kind: "deactivateTemplate", template: reader.text() || undefined, patterns: readTexts(reader) };
+    case FILTERED_DELETION:
+    case CHOSEN_DELETION:
+      return readRestrictedDeletion(reader, kind);
     case MARKED_DELETION:
       return readMarkedDeletion(reader);
     case KIND_CODES.deleteSeries:
@@ -432,10 +452,21 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
   }
 }
 
+function readRestrictedDeletion(reader: ByteReader, outerKind: number): Command & Write {
+  const restriction =
+    outerKind === CHOSEN_DELETION
+      ? { chosen: readIdRuns(reader) }
+      : { filter: { condition: reader.text(), scope: reader.u8() === 0 ? undefined : readTexts(reader) } };
+  const kind = reader.u8();
+  const command = kind > MARKED_DELETION ? undefined : readBody(reader, kind);
+  if (command?.kind === "deleteSeries" || command?.kind === "deleteData") return { ...command, ...restriction };
+  return reader.fail("only a deletion of series or points can be restricted");
+}
+
 function readMarkedDeletion(reader: ByteReader): Command & Write {
   const mark = { number: reader.u53(), name: reader.u53() };
   const kind = reader.u8();
-  const command = kind === MARKED_DELETION ? undefined : readBody(reader, kind);
+  const command = kind >= MARKED_DELETION ? undefined : readBody(reader, kind);
   if (command !== undefined && ("patterns" in command || command.kind === "dropStorageGroup"))
     return { ...command, mark };
   return reader.fail("only a deletion can have a number");

@@ -8,7 +8,7 @@ export const NO_FLUX = "Flux is not supported: use InfluxQL with /query, or SQL 
 
 const sql = (statement: string): string => `send ${statement} to POST /sql`;
 const POLICY = "a policy is the storage group root.<database>/<policy>, and autogen is root.<database>";
-/** SQL deletes by path and has no conditions on tags, so any wildcard in the advice could cover other tag values. */
+/** The advice lists the series, because a wildcard could cover other tag values. */
 const LIST_SERIES = `to list the series, ${sql("SELECT LAST * FROM root.<database>.<measurement>")}, with WHERE TAGS(<key>) = '<value>' for a condition on tags`;
 const FULL_PATHS = "with the full paths of those to delete. A path includes everything below it";
 

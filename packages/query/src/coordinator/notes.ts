@@ -174,7 +174,7 @@ export async function noteUnknownKey(run: QueryRun, path: string, keys: readonly
 }
 
 /** Names the first of the keys that is not among the path's `known` keys, and suggests a correction. */
-function hintOnKeys(known: ReadonlySet<string>, keys: readonly string[]): string | undefined {
+export function hintOnKeys(known: ReadonlySet<string>, keys: readonly string[]): string | undefined {
   if (known.size === 0) return "the path has no series with tags";
   const unknown = known.size < MAX_NOTED_KEYS ? keys.find((key) => !known.has(key)) : undefined;
   const meant = closest(unknown, known);

@@ -1,5 +1,5 @@
 import { findPrefix, knows, PathPattern, splitPath } from "@ringtide/common";
-import { type SummaryStatement, seriesIn } from "@ringtide/sql";
+import { type ExplainDeletionStatement, type SummaryStatement, seriesIn } from "@ringtide/sql";
 import {
   type Column,
   type ColumnBatch,
@@ -20,6 +20,7 @@ import { childPath, devicesBelow, semantic } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { comparePaths, isExact } from "../series.ts";
 import { browse, hasRows } from "./browse.ts";
+import { explainDeletion } from "./explain-deletion.ts";
 import { batchRows, type KeyedRow, limitKeys, mergeByKey, rowsOf } from "./keyed-rows.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { noteUnknownKey } from "./notes.ts";
@@ -27,7 +28,7 @@ import { closingBatches, type GroupReply, plainFragment, type QueryRun, showResu
 import { summary } from "./summary.ts";
 import { openTagLists } from "./tag-lists.ts";
 
-type ShowStatement = Exclude<QueryStatement, { kind: "select" | "explain" | "summary" }>;
+type ShowStatement = Exclude<QueryStatement, { kind: "select" | "explain" | "explainDeletion" | "summary" }>;
 
 const { TEXT, INT32 } = DataType;
 type Row = readonly (Value | null)[];
@@ -36,7 +37,11 @@ type Batches = AsyncIterable<ColumnBatch>;
 type KeyedRows = AsyncIterable<readonly KeyedRow[]>;
 
 /** Runs SHOW or COUNT. A path also covers its subtree, unless the answer style has `fixesDepth`. */
-export async function show(run: QueryRun, statement: ShowStatement | SummaryStatement): Promise<ResultSet> {
+export async function show(
+  run: QueryRun,
+  statement: ShowStatement | SummaryStatement | ExplainDeletionStatement,
+): Promise<ResultSet> {
+  if (statement.kind === "explainDeletion") return explainDeletion(run, statement);
   if (statement.kind === "summary") return summary(run, statement);
   const { show: dressed } = run.answers;
   const fixesDepth = run.answers.fixesDepth || "hasFixedDepth" in statement;

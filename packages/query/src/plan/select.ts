@@ -25,7 +25,7 @@ import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } f
 import { isHeldAggregate } from "../expressions/held.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
-import type { AggregateItem, PathTags, Source } from "../model.ts";
+import type { AggregateItem, PathTags, Predicate, Source } from "../model.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { filtersEachDevice } from "../series.ts";
 import { clockRange, clockWindows } from "./clock.ts";
@@ -284,6 +284,10 @@ export function semantic(message: string, broken?: BrokenRule): RingtideError {
   return new RingtideError("SQL_SEMANTIC", message, { details: { ...broken } });
 }
 
+export function tagPredicateOf(condition: Expression): Predicate {
+  return predicateOf(condition, { now: 0n, expand: (key) => [key] });
+}
+
 /** Describes how replicas choose series by a condition on tags, or by none. Throws if some nodes cannot. */
 export function choiceByTags(
   condition: Expression | undefined,
@@ -293,7 +297,7 @@ export function choiceByTags(
   if (!knows(cluster, "pathTags"))
     throw new RingtideError("UNSUPPORTED", "queries by tag are not supported until all nodes have this version");
   return {
-    condition: condition && predicateOf(condition, { now: 0n, expand: (key) => [key] }),
+    condition: condition && tagPredicateOf(condition),
     fullPatterns: [],
     filtersDevices: false,
     ...(wildcardTypes && { wildcardTypes: wildcardTypes.map(seriesTypeNamed) }),

@@ -6,6 +6,7 @@ import { decodeFragment } from "../wire/fragment.ts";
 import { encodeCounts } from "../wire/message.ts";
 import { AliasSchema } from "./alias-schema.ts";
 import { countSeries, listChildren, listDevices, listSeries } from "./browse.ts";
+import { countDeleted } from "./deletions.ts";
 import { runLast } from "./last.ts";
 import { runFill } from "./nearest-point.ts";
 import { runSelect } from "./pipeline/run-select.ts";
@@ -143,6 +144,8 @@ function messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> {
       return summarize(context, operation);
     case "count":
       return countSeries(context, operation.level);
+    case "countDeleted":
+      return countDeleted(context, operation.maxDevices);
     case "countTypes":
       return countTypes(withAliases(context));
     case "last":

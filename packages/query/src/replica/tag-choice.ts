@@ -1,10 +1,11 @@
-import type { Series } from "@ringtide/engine";
+import type { SchemaView } from "@ringtide/engine";
 import { DataType } from "@ringtide/tsfile";
+import type { QueryPacer } from "../budget.ts";
 import { textColumn } from "../columns.ts";
 import type { Predicate } from "../model.ts";
 import { compilePacedPredicate, type PacedMask } from "../operators/filter.ts";
 import { leafSeries } from "../plan/range.ts";
-import type { ReplicaContext } from "./resolve.ts";
+import type { Tagged } from "./series-tags.ts";
 import { differentlyTagged, tagOf } from "./series-tags.ts";
 
 /** The limit of a batch of tag values, in characters plus one for each value. A stored value may take 64 KiB. */
@@ -25,24 +26,23 @@ export interface ChosenDevices {
  * condition runs like one on values. A device has a single row, unless its series store different tags.
  */
 export class TagChoice {
-  readonly #context: ReplicaContext;
+  readonly #pacer: QueryPacer;
   readonly #keys: readonly string[];
   readonly #judge: PacedMask;
   /** By the values of the keys. Many devices have the same values, and a pattern is slow to test. */
   readonly #outcomes = new Map<string, boolean>();
 
-  constructor(context: ReplicaContext, condition: Predicate) {
-    this.#context = context;
+  constructor(condition: Predicate, pacer: QueryPacer) {
+    this.#pacer = pacer;
     this.#keys = Array.from(new Set(leafSeries(condition).flat()));
     const columns = new Map(this.#keys.map((key, index) => [key, [{ index, type: DataType.TEXT, name: key }]]));
-    this.#judge = compilePacedPredicate(condition, (key) => columns.get(key) ?? [], context.pacer);
+    this.#judge = compilePacedPredicate(condition, (key) => columns.get(key) ?? [], pacer);
   }
 
-  async choose(candidates: readonly string[]): Promise<ChosenDevices> {
-    const { schema } = this.#context.reader;
+  async choose(schema: SchemaView, candidates: readonly string[]): Promise<ChosenDevices> {
     const series = candidates.map((device) => schema.ofDevice(device));
     const rows = series.map(differentlyTagged);
-    const passing = await this.#passing(rows.flat());
+    const passing = await this.passing(rows.flat());
     const devices: string[] = [];
     const partly = new Map<string, ReadonlySet<number>>();
     for (const [at, own] of rows.entries()) {
@@ -56,12 +56,12 @@ export class TagChoice {
     return { devices, partly };
   }
 
-  async #passing(rows: readonly Series[]): Promise<ReadonlySet<Series>> {
-    const passing = new Set<Series>();
+  async passing<Row extends Tagged>(rows: readonly Row[]): Promise<ReadonlySet<Row>> {
+    const passing = new Set<Row>();
     for (let next = 0; next < rows.length; ) {
-      const open: { readonly row: Series; readonly values: readonly string[]; readonly key: string }[] = [];
+      const open: { readonly row: Row; readonly values: readonly string[]; readonly key: string }[] = [];
       for (let size = 0; next < rows.length && size < BATCH_SIZE; next++) {
-        const row = rows[next] as Series;
+        const row = rows[next] as Row;
         const values = this.#keys.map((key) => tagOf(row, key) ?? "");
         const key = values.length === 1 ? (values[0] as string) : JSON.stringify(values);
         const outcome = this.#outcomes.get(key);
@@ -76,7 +76,7 @@ export class TagChoice {
         if (this.#outcomes.size < MAX_OUTCOMES && key.length <= MAX_OUTCOME_LENGTH)
           this.#outcomes.set(key, mask[at] === 1);
       }
-      if (this.#context.pacer.isDue) await this.#context.pacer.pace();
+      if (this.#pacer.isDue) await this.#pacer.pace();
     }
     return passing;
   }

@@ -71,14 +71,14 @@ export function chosenAtOnce(context: ReplicaContext, paths: DevicePaths): Itera
 export async function* chosenAmong(context: ReplicaContext, devices: Iterable<string>): AsyncGenerator<ChosenDevices> {
   const condition = context.fragment.pathTags?.condition;
   if (condition === undefined) return yield { devices };
-  const choice = new TagChoice(context, condition);
+  const choice = new TagChoice(condition, context.pacer);
   let some: string[] = [];
   for (const device of devices) {
     if (some.push(device) < FEW_DEVICES) continue;
-    yield await choice.choose(some);
+    yield await choice.choose(context.reader.schema, some);
     some = [];
   }
-  yield await choice.choose(some);
+  yield await choice.choose(context.reader.schema, some);
 }
 
 function allCandidates({ fragment, reader }: ReplicaContext, paths: DevicePaths): Iterable<string> {

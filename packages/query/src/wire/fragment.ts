@@ -63,7 +63,7 @@ const HAS_PROPERTIES = 16;
 const TAKES_POINTS = 32;
 /** Asks for the rows of many devices per message. Supported from cluster version 4. */
 const STREAMS_DEVICES = 64;
-/** `listTags` and the kinds after it require cluster version 4, and `countTypes` version 5. */
+/** `listTags` and the kinds after it require cluster version 4, and those from `countTypes` on version 5. */
 const KINDS = [
   "raw",
   "aggregate",
@@ -77,6 +77,7 @@ const KINDS = [
   "summary",
   "sets",
   "countTypes",
+  "countDeleted",
 ] as const;
 const SUMMARIES = ["names", "tag values", "series"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
@@ -222,6 +223,9 @@ function writeOperation(out: ByteWriter, operation: Operation): void {
       writeList(out, operation.keys, (key) => out.text(key));
       writeOptional(out, operation.limit, (limit) => out.u53(limit));
       return;
+    case "countDeleted":
+      out.u32(operation.maxDevices);
+      return;
     case "count":
       writeOptional(out, operation.level, (level) => out.u32(level));
       return;
@@ -269,6 +273,8 @@ function readOperation(input: ByteReader): Operation {
         keys: readList(input, 4, () => input.text()),
         limit: readOptional(input, () => input.u53()),
       };
+    case "countDeleted":
+      return { kind, maxDevices: input.u32() };
     case "count":
       return { kind, level: readOptional(input, () => input.u32()) };
     case "last":

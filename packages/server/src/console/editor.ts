@@ -2,8 +2,8 @@
 
 import { endOfQuoted, Pacer, RingtideError, SHORT_PATH_LENGTH, trimSql } from "@ringtide/common";
 import type { EditorCompletions, EditorDeletion, EditorStatement, EditorStatements } from "@ringtide/proto";
-import { complete, findStatements, pathsEmptiedBy, warningBefore, withoutPasswords } from "@ringtide/sql";
-import { valueAt, valuesIn } from "@ringtide/tsfile";
+import { complete, findStatements, mayNeedConfirmation, warningBefore, withoutPasswords } from "@ringtide/sql";
+import { valueAt } from "@ringtide/tsfile";
 import { READS_ONLY } from "../sql-route/sql-route.ts";
 import type { ConsoleCall, ConsoleRequest } from "./call.ts";
 
@@ -80,7 +80,7 @@ async function statementsOf(request: ConsoleRequest): Promise<EditorStatements> 
         ...range,
         kind: use,
         ...("password" in statement && { masked: withoutPasswords(sql) }),
-        ...(pathsEmptiedBy(statement).length > 0 && { deletesAll: true }),
+        ...(mayNeedConfirmation(statement) && { deletesAll: true }),
       });
     } catch (error) {
       if (!(error instanceof RingtideError) || typeof error.details["offset"] !== "number") throw error;
@@ -107,13 +107,13 @@ async function deletionOf(request: ConsoleRequest): Promise<EditorDeletion> {
   const session = sessions.requestSession({ session: 0, principal, zone });
   const how = { numbering: undefined, timeoutMs: COUNT_TIMEOUT_MS, consistency: undefined, signal };
   let statementId = 0;
-  const warning = await warningBefore(await sessions.parse(session, text), async (sql) => {
+  const warning = await warningBefore(await sessions.parse(session, text), text, async (sql) => {
     const result = await sessions.execute(session, { ...how, sql, statementId: ++statementId });
-    const texts: string[] = [];
-    if (result.kind === "rows")
-      for await (const { columns } of result.rows.batches)
-        texts.push(...columns.slice(0, 1).flatMap((column) => valuesIn(column).map(String)));
-    return texts;
+    const rows: unknown[][] = [];
+    if (result.kind !== "rows") return { rows, notes: [] };
+    for await (const batch of result.rows.batches)
+      for (let row = 0; row < batch.rows; row++) rows.push(batch.columns.map((column) => valueAt(column, row)));
+    return { rows, notes: result.rows.notes ?? [] };
   });
   return warning === undefined ? {} : { warning };
 }

@@ -7,7 +7,7 @@ import { readRequest, type SqlRequest } from "./request.ts";
 import { responseOf } from "./response.ts";
 
 /** The kinds of statement that GET may run. EXPLAIN cannot have INTO, and SELECT INTO is a kind of its own. */
-export const READS_ONLY = /^(select|explain|(show|count|list)[A-Z]\w*)$/;
+export const READS_ONLY = /^(select|explain|explainDeletion|(show|count|list)[A-Z]\w*)$/;
 
 export function changesNothing({ kind }: Statement): boolean {
   return READS_ONLY.test(kind);

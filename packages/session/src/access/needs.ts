@@ -69,11 +69,17 @@ const copies = ({ select, into }: SelectIntoStatement) => [
   ...on("INSERT_TIMESERIES", select.alignByTags ? [setIntoOf({ select, into }).parent.join(".")] : fixedTargets(into)),
 ];
 
+/** A deletion by tag also needs DELETE_TIMESERIES, on the part that the user may read; see `tags/tag-deletions.ts`. */
+function deletes({ paths, tagCondition }: StatementOf<"deleteData" | "deleteTimeseries">): readonly Need[] {
+  return tagCondition === undefined ? on("DELETE_TIMESERIES", textsOf(paths)) : lists(textsOf(paths));
+}
+
 export const NEEDS: Needs = {
   select: reads,
   // Targets with placeholders are checked once the query has found its series.
   selectInto: copies,
   explain: ({ select }) => reads(select),
+  explainDeletion: ({ deletion }) => lists(textsOf(deletion.paths)),
   showStorageGroup: listsPath,
   showTimeseries: listsPath,
   showDevices: listsPath,
@@ -118,8 +124,8 @@ export const NEEDS: Needs = {
   unsetTemplate: ({ path }) => on("APPLY_TEMPLATE", [path]),
   activateTemplate: ({ devices }) => on("CREATE_TIMESERIES", devices),
   deactivateTemplate: ({ devices }) => on("DELETE_TIMESERIES", devices),
-  deleteTimeseries: ({ paths }) => on("DELETE_TIMESERIES", textsOf(paths)),
-  deleteData: ({ paths }) => on("DELETE_TIMESERIES", textsOf(paths)),
+  deleteTimeseries: deletes,
+  deleteData: deletes,
   createStorageGroup: ({ path }) => on("SET_STORAGE_GROUP", [path]),
   alterStorageGroup: ({ path }) => on("SET_STORAGE_GROUP", [path]),
   setTtl: ({ path }) => on("SET_STORAGE_GROUP", [path]),

@@ -6,11 +6,12 @@ import { type Need, on } from "../access/needs.ts";
 export function needsToUndo(target: DeletionTarget, into: string | undefined): readonly Need[] {
   if (target.kind === "ttl") return on("SET_STORAGE_GROUP", [target.path]);
   const isDatabase = target.kind === "database";
-  const paths = isDatabase ? [target.path] : target.patterns;
+  const paths = isDatabase ? [target.path] : (target.filter?.scope ?? target.patterns);
   const deletes = on(isDatabase ? "DELETE_STORAGE_GROUP" : "DELETE_TIMESERIES", paths);
   if (into === undefined)
     return [...deletes, ...on("INSERT_TIMESERIES", paths), ...(isDatabase ? on("SET_STORAGE_GROUP", paths) : [])];
-  const sources = !isDatabase && target.aliasesCount ? paths.map(reachOfAlias) : paths;
+  const sources =
+    !isDatabase && target.aliasesCount && target.filter?.scope === undefined ? paths.map(reachOfAlias) : paths;
   return [...deletes, ...on("READ_TIMESERIES", sources), ...on("INSERT_TIMESERIES", [into])];
 }
 

@@ -182,9 +182,10 @@ export function terminalCases(shared: () => Shared): void {
       for (const device of ["a", "b"])
         await session.execute(`INSERT INTO root.del.${device}.m(time, x, y) VALUES (1, 1, 1)`);
       for (const path of ["root.del", "root.del.**.x", "root.*.*.m"]) {
+        const count = path.endsWith("x") ? 2 : 4;
         terminal.type(`delete from ${path};\r`);
         await terminal.sees(
-          `This deletes every point of ${path.endsWith("x") ? 2 : 4} series at and below ${path}. Continue? [y/N] `,
+          `This deletes every point of ${count} series at and below ${path} (2 devices, ${count} points). Continue? [y/N] `,
         );
         terminal.type("\r");
         await terminal.sees("nothing was deleted");
@@ -196,7 +197,9 @@ export function terminalCases(shared: () => Shared): void {
       expect(await terminal.sees("ok, 4 affected")).not.toContain("Continue?");
       await session.execute("INSERT INTO root.del.a.m(time, x) VALUES (1, 1)");
       terminal.type("delete timeseries root.del.*;\r");
-      await terminal.sees("4 series at and below root.del.* and all their points. Continue? [y/N] ");
+      await terminal.sees(
+        "4 series at and below root.del.* and all their points (2 devices, 3 points). Continue? [y/N] ",
+      );
       terminal.type(CTRL_C);
       await terminal.sees("nothing was deleted");
       await terminal.sees(PROMPT);

@@ -1,0 +1,91 @@
+import { PathPattern, RingtideError, splitPath } from "@ringtide/common";
+import {
+  type DeletionStatement,
+  type ExplainDeletionStatement,
+  fixTime,
+  notesOnTagNodes,
+  seriesIn,
+  tagConditionOf,
+} from "@ringtide/sql";
+import { DataType, type Value, valuesIn } from "@ringtide/tsfile";
+import type { ResultSet } from "../api.ts";
+import { choiceByTags, devicesBelow } from "../plan/select.ts";
+import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
+import { batchRows } from "./keyed-rows.ts";
+import { hintOnKeys } from "./notes.ts";
+import { closingBatches, plainFragment, type QueryRun, showResult } from "./reply.ts";
+import { tagKeysBelow } from "./tag-lists.ts";
+
+/** Each group counts an equal share of this many devices. */
+const MAX_DEVICES = 100_000;
+
+const COLUMNS = [
+  { name: "Devices", type: DataType.INT64 },
+  { name: "Series", type: DataType.INT64 },
+  { name: "Points", type: DataType.INT64 },
+  { name: "Complete", type: DataType.BOOLEAN },
+];
+
+/** Counts what a deletion would remove. */
+export async function explainDeletion(
+  run: QueryRun,
+  { deletion, onlyNotes }: ExplainDeletionStatement,
+): Promise<ResultSet> {
+  run.notes.push(...notesOnTagNodes(deletion));
+  await noteUnknownKey(run, deletion);
+  const rows = onlyNotes ? [] : [await countsOf(run, deletion)];
+  const all = async function* (): AsyncGenerator<readonly Value[][]> {
+    yield rows;
+  };
+  const types = COLUMNS.map(({ type }) => type);
+  return { ...showResult(COLUMNS), batches: closingBatches(run, batchRows(all(), types)) };
+}
+
+/** A misspelled key makes a condition such as `TAGS(hots) != 'a'` true for every series. */
+async function noteUnknownKey(run: QueryRun, deletion: DeletionStatement): Promise<void> {
+  const keys = seriesIn(tagConditionOf(deletion)).map(({ text }) => text);
+  const known = new Set<string>();
+  for (const { text } of deletion.paths) {
+    if (keys.every((key) => known.has(key))) return;
+    for (const key of await run.followUp((own) => tagKeysBelow(own, text))) known.add(key);
+  }
+  const hint = hintOnKeys(known, keys);
+  if (hint !== undefined)
+    run.notes.push(
+      `a missing tag equals the empty string. Of the series in the path, ${known.size === 0 ? "none has tags" : hint}`,
+    );
+}
+
+async function countsOf(run: QueryRun, deletion: DeletionStatement): Promise<Value[]> {
+  const { cluster, options } = run;
+  const range = { ...ALL_TIMES };
+  if (deletion.kind === "deleteData") {
+    if (deletion.from !== undefined) range.from = fixTime(deletion.from, options.now);
+    if (deletion.to !== undefined) range.to = fixTime(deletion.to, options.now);
+  }
+  const patterns = patternsOf(run, deletion);
+  const groups = isEmptyRange(range) ? [] : Array.from(new Set(cluster.groupsOf(patterns.flatMap(devicesBelow))));
+  const operation = { kind: "countDeleted", maxDevices: Math.ceil(MAX_DEVICES / groups.length) } as const;
+  const pathTags = choiceByTags(tagConditionOf(deletion), cluster);
+  let sums = [0n, 0n, 0n, 0n];
+  for (const reply of run.openAll(groups, { ...plainFragment(run, { patterns, range }, operation), pathTags }))
+    for await (const { columns } of reply.batches()) {
+      const counts = columns.slice(1).flatMap((column) => valuesIn(column));
+      sums = sums.map((sum, at) => sum + (counts[at] as bigint));
+    }
+  const isComplete = sums.pop() === 0n;
+  if (!isComplete) run.notes.push(`counting stopped after ${sums[0]} devices: the statement deletes more`);
+  return [...sums, isComplete];
+}
+
+function patternsOf({ cluster, answers }: QueryRun, { kind, paths }: DeletionStatement): readonly string[] {
+  return paths.flatMap(({ text }) => {
+    const pattern = new PathPattern(answers.fixesDepth ? `${text}!` : text);
+    if (answers.partialNamesInSelectOnly && pattern.hasPartialNames)
+      throw new RingtideError("PATH_NOT_FOUND", `${text} does not exist`, { details: { path: text } });
+    if (kind !== "deleteStorageGroup") return pattern.text;
+    const databases = cluster.storageGroups().filter((name) => pattern.matches(splitPath(name)));
+    if (databases.length === 0) throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${text} is not a storage group`);
+    return databases;
+  });
+}

@@ -1,0 +1,111 @@
+/* The replica's part of deletion by tag, and of EXPLAIN DELETE. */
+
+import { ByteReader, ByteWriter, type Clock, hexBytes, hexText, PathPattern } from "@ringtide/common";
+import { matchAliases, type ScannedSeries, type Series, type TagTest } from "@ringtide/engine";
+import type { Expression } from "@ringtide/sql";
+import { columnFromValues, DataType, isPresent, seriesTypeOf } from "@ringtide/tsfile";
+import { QueryPacer } from "../budget.ts";
+import { textColumn } from "../columns.ts";
+import { tagPredicateOf } from "../plan/select.ts";
+import { readPredicate, writePredicate } from "../wire/predicate.ts";
+import { encodeRows } from "../wire/rows.ts";
+import { ANY_STATISTICS } from "./activity.ts";
+import type { ReplicaContext } from "./resolve.ts";
+import { TagChoice } from "./tag-choice.ts";
+
+const SERIES_PER_STEP = 4096;
+/** The memory of an entry in a set of ids or paths. */
+const ENTRY_BYTES = 32;
+const NEVER = new AbortController().signal;
+
+/** Encodes the condition of a `SeriesFilter`. The list of deletions stores it, so later releases must read it. */
+export async function encodeTagCondition(condition: Expression, clock: Clock): Promise<string> {
+  const predicate = tagPredicateOf(condition);
+  // An invalid pattern must fail before the deletion is listed, because UNDO evaluates the listed conditions.
+  await new TagChoice(predicate, new QueryPacer(clock, NEVER)).passing([{ device: "root" }]);
+  const out = new ByteWriter();
+  writePredicate(out, predicate);
+  return hexText(out.view());
+}
+
+/** Compiles the output of `encodeTagCondition`. */
+export function compileTagTest(condition: string, clock: Clock): TagTest {
+  const predicate = readPredicate(new ByteReader(hexBytes(condition), "condition on tags"));
+  const choice = new TagChoice(predicate, new QueryPacer(clock, NEVER));
+  return (series) => choice.passing(series);
+}
+
+/** Sends one row: an empty key, the numbers of devices, series and points, and 1 if there are more devices. */
+export async function* countDeleted(context: ReplicaContext, maxDevices: number): AsyncGenerator<Uint8Array> {
+  const { fragment, pacer, budget } = context;
+  const condition = fragment.pathTags?.condition;
+  const choice = condition && new TagChoice(condition, pacer);
+  const devices = new Set<string>();
+  let series = 0;
+  let points = 0;
+  let hasMore = false;
+  for (const candidates of matchedSeries(context)) {
+    const chosen = Array.from((await choice?.passing(candidates)) ?? candidates);
+    const known = devices.size;
+    for (const { device } of chosen) if (devices.size < maxDevices) devices.add(device);
+    budget.reserve((devices.size - known) * ENTRY_BYTES);
+    const counted = chosen.filter(({ device }) => devices.has(device));
+    series += counted.length;
+    if (counted.length > 0) points += await countPoints(context, counted);
+    hasMore = counted.length < chosen.length;
+    if (hasMore) break;
+    await pacer.pace();
+  }
+  const counts = [devices.size, series, points, Number(hasMore)].map((count) =>
+    columnFromValues(DataType.INT64, [count]),
+  );
+  yield* encodeRows(0, { rows: 1, times: undefined, columns: [textColumn([""]), ...counts] });
+}
+
+/** Yields each series once that is at or below a match of a pattern, or whose alias matches. */
+function* matchedSeries({ fragment, reader: { schema }, budget }: ReplicaContext): Generator<readonly Series[]> {
+  const seen = fragment.patterns.length > 1 || schema.hasAliases ? new Set<number>() : undefined;
+  const batch: Series[] = [];
+  for (const pattern of fragment.patterns.map((text) => new PathPattern(text))) {
+    const aliased = schema.hasAliases ? matchAliases(schema, pattern) : [];
+    for (const matches of [schema.match(pattern, { prefix: true }), aliased])
+      for (const series of matches) {
+        if (seen !== undefined) {
+          if (seen.has(series.id)) continue;
+          budget.reserve(ENTRY_BYTES);
+          seen.add(series.id);
+        }
+        if (batch.push(series) === SERIES_PER_STEP) yield batch.splice(0);
+      }
+    yield batch.splice(0);
+  }
+}
+
+async function countPoints(
+  { fragment, reader, signal, pacer }: ReplicaContext,
+  series: readonly Series[],
+): Promise<number> {
+  const byDevice = Map.groupBy(series, ({ device }) => device);
+  // Devices that share a list of series also share batches.
+  const shared = new Map<string, readonly ScannedSeries[]>();
+  const lists = Array.from(byDevice.values(), (own) => {
+    const list = own.map((one) => ({ measurement: one.measurement, type: seriesTypeOf(one) }));
+    const key = JSON.stringify(list);
+    if (!shared.has(key)) shared.set(key, list);
+    return shared.get(key);
+  });
+  const request = { devices: Array.from(byDevice.keys()), range: fragment.range, statistics: ANY_STATISTICS, signal };
+  let points = 0;
+  for await (const batch of reader.scan({ ...request, seriesOf: (at) => lists[at] ?? [] })) {
+    if (pacer.isDue) await pacer.pace();
+    if (batch.kind === "statistics") {
+      for (const { statistics } of batch.entries) points += statistics.count;
+      continue;
+    }
+    const { count, from, to } = batch.runs;
+    for (const column of batch.columns)
+      for (let run = 0; run < count; run++)
+        for (let row = from[run] as number; row < (to[run] as number); row++) if (isPresent(column, row)) points++;
+  }
+  return points;
+}

@@ -1,0 +1,59 @@
+import { isWildcard, PathPattern, tagOfNode } from "@ringtide/common";
+import type { IToken } from "chevrotain";
+import type { DeletionStatement, Expression, PathText, Place, Statement } from "./ast.ts";
+import { timeRangeOf } from "./create.ts";
+import { seriesIn } from "./expressions.ts";
+import { placeOf } from "./operand.ts";
+import { splitByTags } from "./tag-conditions.ts";
+import { refuse } from "./tokens.ts";
+
+const MIXED =
+  "DELETE can join conditions on tags and on time only with AND: add parentheses, or use several statements";
+
+/** Builds DELETE FROM or DELETE TIMESERIES. `place` is the position of the condition. */
+export function buildDeletion(
+  kind: "deleteData" | "deleteTimeseries",
+  paths: readonly PathText[],
+  condition: Expression | undefined,
+  place: Place,
+): DeletionStatement {
+  const series = seriesIn(condition).find(({ isTag }) => isTag !== true);
+  if (series !== undefined)
+    refuse(series.place, "DELETE can only filter by time and tags, not by values. A tag is written TAGS(key)");
+  const { where, ...tags } = condition === undefined ? { where: undefined } : splitByTags(condition, MIXED);
+  if (kind === "deleteData") return { kind, paths, ...tags, ...timeRangeOf(where, place) };
+  if (where !== undefined)
+    refuse(place, "DELETE TIMESERIES can only filter by tags. Use DELETE FROM to delete a time range");
+  return { kind, paths, ...tags };
+}
+
+export function isDeletion(statement: Statement): statement is DeletionStatement {
+  return ["deleteData", "deleteTimeseries", "deleteStorageGroup"].includes(statement.kind);
+}
+
+export function explainedDeletion(deletion: Statement, explain: IToken, analyze: IToken | undefined): Statement {
+  if (!isDeletion(deletion))
+    return refuse(placeOf(explain), "EXPLAIN takes SELECT, DELETE FROM, DELETE TIMESERIES or DROP DATABASE");
+  if (analyze !== undefined) refuse(placeOf(analyze), "EXPLAIN never runs a deletion: remove ANALYZE");
+  return { kind: "explainDeletion", deletion };
+}
+
+export function tagConditionOf(deletion: DeletionStatement): Expression | undefined {
+  return deletion.kind === "deleteStorageGroup" ? undefined : deletion.tagCondition;
+}
+
+/** Warns of a path such as `root.db.m.**.app:a`, which misses the devices whose first tag is `app`. */
+export function notesOnTagNodes({ paths }: DeletionStatement): readonly string[] {
+  for (const { text } of paths) {
+    const { nodes, exactPrefix } = new PathPattern(text);
+    for (const node of nodes.slice(exactPrefix.length)) {
+      const tag = isWildcard(node) ? undefined : tagOfNode(node);
+      if (tag === undefined) continue;
+      const [key, value] = tag.map((part) => `'${part.replaceAll("'", "''")}'`);
+      return [
+        `a wildcard matches at least one node, so the path can miss devices with the tag ${node}. To match all of them, remove that node and add WHERE TAGS(${key}) = ${value}`,
+      ];
+    }
+  }
+  return [];
+}

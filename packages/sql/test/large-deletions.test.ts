@@ -1,0 +1,24 @@
+import { RingtideError } from "@ringtide/common";
+import { expect, it } from "vitest";
+import { parse, warningBefore } from "../src/index.ts";
+
+function warning(sql: string, query: Parameters<typeof warningBefore>[2]): Promise<string | undefined> {
+  return warningBefore(parse(sql, { precision: "ms", zone: "UTC" }), sql, query);
+}
+
+it("a confirmation has the counts and notes of EXPLAIN", async () => {
+  const explained = async () => ({ rows: [[2n, 4n, 1200n, true]], notes: ["none has a tag k"] });
+  expect(await warning("DELETE FROM root.a WHERE TAGS(k) != 'a' AND time < 5", explained)).toBe(
+    "This deletes a time range of 4 series with these tags at and below root.a (2 devices, 1,200 points). Note: none has a tag k.",
+  );
+});
+
+it("a confirmation counts only series if the node has no EXPLAIN DELETE", async () => {
+  const olderNode = async (sql: string) => {
+    if (sql.startsWith("EXPLAIN")) throw new RingtideError("SQL_SYNTAX", "expected SELECT");
+    return { rows: sql.startsWith("COUNT") ? [[2]] : [["root.a.d.s"], ["root.a.e.s"]], notes: [] };
+  };
+  expect(await warning("DELETE FROM root.a", olderNode)).toBe(
+    "This deletes every point of 2 series at and below root.a.",
+  );
+});

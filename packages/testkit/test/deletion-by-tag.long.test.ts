@@ -1,0 +1,186 @@
+import { type DialectName, SessionService, type SessionServiceOptions } from "@ringtide/session";
+import { amount, SEED } from "@ringtide/testkit/testing";
+import { timeAt, valueAt } from "@ringtide/tsfile";
+import { beforeAll, expect, it } from "vitest";
+import { SeededRandom, SimCluster } from "../src/index.ts";
+import { splitGroups, untilNewestVersion } from "../src/sim/plain-cluster.ts";
+
+const cluster = new SimCluster({ seed: SEED, nodes: 3 });
+let sessions: SessionService;
+let sessionId = 0;
+
+interface Caller {
+  readonly user?: string;
+  readonly dialect?: DialectName;
+}
+
+/** `points` names each value by its column and time. */
+async function execute(sql: string, { user = "root", dialect = "ringtide" }: Caller = {}) {
+  const credential = cluster.node(0).node?.cluster.metaState.access.credentialOf(user);
+  const principal = { ...sessions.ownSession().principal, name: user, ...(credential !== undefined && { credential }) };
+  const session = sessions.open({ session: ++sessionId, principal, zone: "UTC", dialect });
+  const { signal } = new AbortController();
+  const request = { sql, statementId: 1, numbering: undefined, timeoutMs: 0, consistency: undefined, signal };
+  const result = await cluster.runFor(sessions.execute(session, request), 60_000);
+  const values: number[] = [];
+  const points: string[] = [];
+  if (result.kind === "done") return { affected: result.affected, notes: String(result.notes), values, points };
+  for (const { rows, times, columns } of await cluster.runFor(Array.fromAsync(result.rows.batches), 60_000))
+    for (const [at, column] of columns.entries())
+      for (let row = 0; row < rows; row++) {
+        if ((valueAt(column, row) ?? null) === null) continue;
+        values.push(Number(valueAt(column, row)));
+        points.push(`${result.rows.columns[at]?.name} ${times && timeAt(times, row)}`);
+      }
+  return { notes: String(result.rows.notes), values, points: points.sort() };
+}
+
+async function run(...statements: readonly string[]): Promise<void> {
+  for (const sql of statements) await execute(sql);
+}
+
+const pointsOf = async (path: string) => (await execute(`SELECT ** FROM ${path}`)).points;
+const undoOf = ({ notes }: { readonly notes: string }) => /UNDO DELETION \d+/.exec(notes)?.[0] ?? notes;
+
+beforeAll(async () => {
+  await cluster.form();
+  await untilNewestVersion(cluster, 60_000);
+  const { node, machine, config } = cluster.node(0);
+  // The client library cannot choose a dialect.
+  sessions = new SessionService({
+    ...config,
+    ...machine.process,
+    cluster: node?.cluster,
+    precision: "ms",
+    defaultZone: "UTC",
+    defaultConsistency: "strong",
+    allQueriesMemoryBytes: 4 * config.queryMemoryBytes,
+    writesInFlightBytes: 2 ** 28,
+    maxSessions: 10_000,
+    perUser: { sessions: 0, statements: 0, bytes: 0 },
+    passwords: { credentialOf: async (password: string) => password },
+    audit: () => undefined,
+  } as unknown as SessionServiceOptions);
+  for (const name of ["m", "n"])
+    for (const tags of ["", ".app:a", ".app:a.host:b", ".app:b.host:a", ".host:a", ".host:ab.rack:b"])
+      await run(`INSERT INTO root.db.${name}${tags}(time, v, w) VALUES (1, 1, 1), (2, 2, null), (3, 3, 3)`);
+  await run(
+    "ALTER TIMESERIES root.db.m.host:a.w UPSERT ALIAS=nick TAGS(host=b)",
+    "ALTER TIMESERIES root.db.n.v ADD TAGS rack=a",
+    "CREATE USER part 'secret'",
+    "CREATE USER reader 'secret'",
+    "GRANT USER reader PRIVILEGES READ_TIMESERIES ON root.db",
+    "GRANT USER reader PRIVILEGES DELETE_TIMESERIES ON root.db.m",
+  );
+  for (const path of ["root.db.m", "root.db.n.host:a.v"])
+    await run(`GRANT USER part PRIVILEGES READ_TIMESERIES, DELETE_TIMESERIES, INSERT_TIMESERIES ON ${path}`);
+});
+
+function drawCondition(random: SeededRandom, depth: number): string {
+  const tests = ["= 'a'", "= 'b'", "!= 'a'", "IN ('a', 'ab')", "LIKE 'a%'", "REGEXP '.*b'", "IS NULL"];
+  if (depth === 0 || random.chance(0.3)) return `TAGS(${random.pick(["app", "host", "rack"])}) ${random.pick(tests)}`;
+  const operands = [drawCondition(random, depth - 1), drawCondition(random, depth - 1)];
+  return `${random.pick(["", "NOT "])}(${operands.join(random.pick([" AND ", " OR "]))})`;
+}
+
+it("deletes the points that SELECT returns and EXPLAIN counts, also during splits, and undoes that", async () => {
+  const random = new SeededRandom(SEED);
+  const all = await pointsOf("root.db");
+  let removed = 0;
+  for (let round = 0; round < amount(24, 200); round++) {
+    const dialect = random.pick(["ringtide", "iotdb-0.12", "iotdb-0.13", "iotdb-1"] as const);
+    const caller = { user: random.pick(["root", "part"]), dialect };
+    const verb = random.pick(["FROM", "FROM", "TIMESERIES"]);
+    const item = random.pick(["**", "**", "**.v", "m.*", "*.*.w", "**.nick"]);
+    const times = verb === "FROM" ? random.pick(["", " AND time < 3", " AND time = 2"]) : "";
+    const where = `WHERE ${drawCondition(random, 2)}${times}`;
+    const sql = `DELETE ${verb} root.db.${item} ${where}`;
+    const label = `seed ${SEED}, ${JSON.stringify(caller)}: ${sql}`;
+    const { points } = await execute(`SELECT ${item} FROM root.db ${where}`, caller);
+    const selected = points.map((point) => point.replace("nick", "w"));
+    const [, series, count] = (await execute(`EXPLAIN ${sql}`, caller)).values;
+    expect(count, label).toBe(selected.length);
+    if (series === 0 && verb === "TIMESERIES" && dialect !== "ringtide") {
+      await expect(execute(sql, caller), label).rejects.toMatchObject({ code: "PATH_NOT_FOUND" });
+      continue;
+    }
+    if (round >= 12 && selected.length > 0 && splitGroups(cluster) === 0) await beginSplit();
+    const deleted = await execute(sql, caller);
+    expect(deleted.affected, label).toBe(series);
+    expect(await pointsOf("root.db"), label).toEqual(all.filter((point) => !selected.includes(point)));
+    await execute(undoOf(deleted), caller);
+    expect(await pointsOf("root.db"), label).toEqual(all);
+    removed += selected.length;
+  }
+  expect(removed).toBeGreaterThan(0);
+  expect(splitGroups(cluster)).toBeGreaterThan(0);
+});
+
+/** Returns when a replica has split, but the partition table does not show it yet. */
+async function beginSplit(): Promise<void> {
+  const nodes = cluster.nodes.flatMap(({ node }) => node?.cluster ?? []);
+  const [first] = nodes;
+  if (first === undefined) throw new Error("no node runs");
+  await cluster.runFor(first.coordinator.writeMeta(undefined, { kind: "splitGroups", parts: 2 }), 10_000);
+  const { groups } = first.metaState.table;
+  const hasSplit = () => nodes.some((node) => groups.some(({ group }) => node.replica(group)?.storage?.epoch));
+  await cluster.runUntil(hasSplit, 60_000, "a replica splits");
+  expect(splitGroups(cluster)).toBe(0);
+}
+
+it("needs the privilege to delete all that the user can read, and says if that is only a part", async () => {
+  const sql = "DELETE FROM root.db WHERE TAGS(host) = 'z'";
+  await expect(execute(sql, { user: "reader" })).rejects.toThrow("DELETE_TIMESERIES on root.db");
+  await expect(execute("DELETE FROM root.db", { user: "part" })).rejects.toThrow("DELETE_TIMESERIES on root.db");
+  await expect(execute(sql.replace("db", "other"), { user: "part" })).rejects.toThrow("READ_TIMESERIES");
+  expect((await execute(sql, { user: "part" })).notes).toMatch(/nothing was deleted.*limited to what user part/);
+});
+
+it.each(["", "EXPLAIN "])("%sDELETE points out unknown keys, and tags after a wildcard", async (prefix) => {
+  const notesOf = async (rest: string) => (await execute(`${prefix}DELETE FROM ${rest}`)).notes;
+  expect(await notesOf("root.db WHERE TAGS(hots) != 'a' AND time < 0")).toContain("tag hots, did you mean host?");
+  expect(await notesOf("root.db WHERE TAGS('app') = 'a' AND time < 0")).not.toContain("tag");
+  expect(await notesOf("root.db.m.**.app:a WHERE time < 0")).toContain("WHERE TAGS('app') = 'a'");
+});
+
+it("does not list a deletion whose pattern is invalid", async () => {
+  const before = (await execute("SHOW DELETIONS")).values.length;
+  await expect(execute("DELETE TIMESERIES root.db WHERE TAGS(host) REGEXP '('")).rejects.toMatchObject({
+    code: "SQL_SEMANTIC",
+  });
+  expect((await execute("SHOW DELETIONS")).values).toHaveLength(before);
+});
+
+it("EXPLAIN counts each series once, and deletes nothing", async () => {
+  for (const sql of ["DROP DATABASE root.db", "DELETE TIMESERIES root.db.m, root.db, root.db.**.nick"])
+    expect((await execute(`EXPLAIN ${sql}`)).values).toEqual([12, 24, 60, 1]);
+  await expect(execute("EXPLAIN DROP DATABASE root.db.m")).rejects.toMatchObject({ code: "STORAGE_GROUP_NOT_FOUND" });
+});
+
+it.each([
+  ["points", ["DELETE FROM $ WHERE TAGS(k) = 'a' AND time = 1"], ["a 2", "b 1", "b 2"]],
+  ["dropped", ["DELETE TIMESERIES $ WHERE TAGS(k) = 'a'"], ["b 1", "b 2"]],
+  ["retagged", ["ALTER TIMESERIES $.a SET k=c", "DELETE TIMESERIES $ WHERE TAGS(k) = 'c'"], ["b 1", "b 2"]],
+  [
+    "recreated",
+    ["DELETE TIMESERIES $ WHERE TAGS(k) = 'a'", "INSERT INTO $(time, a) VALUES (3, 3)"],
+    ["a 3", "b 1", "b 2"],
+  ],
+  ["survived", ["DELETE TIMESERIES $ WHERE TAGS(k) = 'a'", "ALTER TIMESERIES $.b SET k=a"], ["b 1", "b 2"]],
+])("UNDO respects a later deletion by tag: %s", async (name, later, expected) => {
+  const device = `root.later.${name}`;
+  await run(`INSERT INTO ${device}(time, a, b) VALUES (1, 1, 1), (2, 2, 2)`);
+  await run(`ALTER TIMESERIES ${device}.a ADD TAGS k=a`, `ALTER TIMESERIES ${device}.b ADD TAGS k=b`);
+  const undo = undoOf(await execute(`DELETE FROM ${device}`));
+  await run("FLUSH", ...later.map((sql) => sql.replace("$", device)), undo);
+  expect(await pointsOf(device)).toEqual(expected.map((point) => `${device}.${point}`));
+});
+
+it("is refused until all nodes are upgraded", async () => {
+  const mixed = new SimCluster({ seed: 1 });
+  mixed.node(2).release = "0.3.0";
+  await mixed.form();
+  const { session } = await mixed.runFor(mixed.connect(), 60_000);
+  for (const sql of ["DELETE FROM root.a WHERE TAGS(k) = 'a'", "EXPLAIN DELETE FROM root.a"])
+    await expect(mixed.runFor(session.execute(sql), 60_000)).rejects.toMatchObject({ code: "UNSUPPORTED" });
+});
