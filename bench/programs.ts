@@ -44,6 +44,10 @@ export const BENCH: Script = {
       description: "queries over 100 and 1000 million points, with late rows, deletions and a TTL",
     },
     expiry: { file: "bench/cluster/expiry.ts", description: "disk space and rewritten bytes as a history expires" },
+    undo: {
+      file: "bench/cluster/undo.ts",
+      description: "cost of undoable deletions, and of undoing 100 million points",
+    },
     churn: { file: "bench/cluster/churn.ts", description: "memory of a node while series arrive and expire" },
     continuous: { file: "bench/cluster/continuous.ts", description: "cost of 1,000 idle continuous queries" },
     catchup: {
