@@ -34,7 +34,13 @@ it("deletions work beside nodes of 0.4.0, and can be undone only after the last 
   expect(await notes("SET TTL TO root.b 1d")).toContain("cannot be undone");
   expect(await notes("SET TTL TO root.b 2d")).not.toContain("undo");
   expect(await rows("SHOW DELETIONS")).toEqual([]);
-  for (const sql of ["UNDO DELETION 1", "PURGE DELETIONS"]) expect(await refusal(rows(sql))).toMatch(/^UNSUPPORTED/);
+  for (const sql of [
+    "UNDO DELETION 1",
+    "PURGE DELETIONS",
+    "DELETE FROM root.a WHERE TAGS(k) = ''",
+    "EXPLAIN DELETE FROM root.a",
+  ])
+    expect(await refusal(rows(sql))).toMatch(/^UNSUPPORTED/);
 
   await fill();
   for (const node of others) await upgrade(node);

@@ -10,7 +10,7 @@ export function ConfirmDeletion({ question }: { readonly question: Question }): 
     <dialog ref={dialog} class="card" aria-label="Delete this data?" onClose={() => question.answer(false)}>
       <h2>Delete this data?</h2>
       <p class="statement">{question.sql}</p>
-      <p class="text">{question.warning} This cannot be undone.</p>
+      <p class="text">{question.warning}</p>
       <form method="dialog" class="row">
         <button type="submit" class="button">
           Cancel
