@@ -148,6 +148,8 @@ export const FEATURES = {
   localTime: 5,
   /** The meta group lists deletions, replicas keep a trash, and leaders restore rows from it. */
   deletions: 5,
+  /** Export tasks that delay expiry, and whose tables lose only visible rows to a deletion. */
+  archives: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -49,7 +49,7 @@ export type CopyCommand =
   /** Announces the address of the node's collector. It is repeated every few seconds. Returns `Collecting`. */
   | { readonly do: "collect"; readonly endpoint: string }
   /** Returns `ExportTask`, if a SyncTool with this token is running and the task's creator is still authorized. */
-  | { readonly do: "ticket"; readonly token: string; readonly task: number }
+  | { readonly do: "ticket"; readonly token: string; readonly task: number; readonly supportsArchives?: true }
   /** Releases the hard links. Returns `Changed`. */
   | { readonly do: "unlink"; readonly group: number; readonly centre: string };
 

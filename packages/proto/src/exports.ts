@@ -1,3 +1,4 @@
+import { RingtideError } from "@ringtide/common";
 import type { CopyBorder } from "./copies.ts";
 
 /* The JSON messages of exports, which keep Delta Lake tables up to date with the cluster. See docs/export.md. */
@@ -17,9 +18,12 @@ export function exportScope(path: string): string {
 /** The export requests that a cluster accepts. */
 export type ExportCommand =
   /** Creates a task. `from` is a timestamp or a date, and `destination` is a complete URL. Returns `CreatedExport`. */
-  | ({ readonly do: "createExport" } & Pick<ExportOrder, "path" | "mode" | "from" | "destination">)
-  /** Ends a task and keeps its tables. `refusal` is the reason if the SyncTool rejected it. Returns `ExportOrder`. */
-  | ({ readonly do: "deleteExport"; readonly refusal?: string } & NamedExport)
+  | ({ readonly do: "createExport" } & Pick<ExportOrder, "path" | "mode" | "from" | "destination" | "isArchive">)
+  /**
+   * Ends a task and keeps its tables. `refusal` is the reason if the SyncTool rejected it. For `isPaused`, see
+   * `DeletedExport`. Returns `ExportOrder`.
+   */
+  | ({ readonly do: "deleteExport"; readonly refusal?: string; readonly isPaused?: boolean } & NamedExport)
   /** Resumes failed subtasks, and clears the reported losses. Returns `ExportOrder`. */
   | ({ readonly do: "retryExport" } & NamedExport)
   /** Returns `ExportsReport`. */
@@ -45,6 +49,8 @@ export interface ExportOrder {
   /** The earliest time to export, in ticks. Absent to export all rows. */
   readonly from?: string;
   readonly destination: string;
+  /** Expiry waits for the task, and a deletion removes from its tables only the rows that were visible. */
+  readonly isArchive?: true;
   /** The task runs with this user's privileges. */
   readonly user: string;
   readonly createdMs: number;
@@ -61,6 +67,13 @@ export interface ExportTask extends ExportOrder {
   readonly retries: number;
 }
 
+/** A deleted task whose feed still exists. */
+export interface DeletedExport extends ExportTask {
+  readonly endedMs: number;
+  /** An archive between two runs of export-parquet. It keeps its feed and delays expiry until it is deleted again. */
+  readonly isPaused?: true;
+}
+
 export interface EndedExport extends ExportOrder {
   readonly outcome: "SUCCESS" | "DELETED" | "REFUSED";
   readonly endedMs: number;
@@ -71,6 +84,8 @@ export interface CreatedExport {
   readonly task: ExportTask;
   /** A warning that no series matches the path, or that this could not be checked. */
   readonly note?: string;
+  /** Set if the task has turned an ordinary export into an archive. */
+  readonly archiveNote?: string;
 }
 
 export interface ExportHistory {
@@ -191,8 +206,17 @@ export function exportDifferences({
   ];
 }
 
+export interface PausedArchive extends DeletedExport, Pick<TaskReport, "lagSeconds" | "lost" | "missesDeletions"> {}
+
+/** Throws UNSUPPORTED if the report is from release 0.4.0 or earlier, which would create an ordinary task instead. */
+export function requireArchives({ pausedArchives }: ExportsReport): void {
+  if (pausedArchives === undefined)
+    throw new RingtideError("UNSUPPORTED", "the node runs an earlier release: upgrade all nodes to use --archive");
+}
+
 export interface ExportsReport {
   readonly tasks: readonly TaskReport[];
+  readonly pausedArchives?: readonly PausedArchive[];
   readonly tools: readonly (Omit<ToolProgress, "tasks"> & { readonly tasks: number })[];
   readonly collectors: readonly { readonly endpoint: string; readonly nodes: readonly number[] }[];
 }

@@ -88,6 +88,27 @@ it("exports all rows, then only the changes, and starts over if the directory is
   expect((await report()).tasks).toEqual([]);
 });
 
+it("with --archive, keeps expired rows through a DELETE FROM, and refuses a run without the flag", async () => {
+  const words = ["archive", "-t", "root.kept"];
+  await session.execute("CREATE DATABASE root.kept WITH TTL=86400000");
+  expect(await exportTo(...words, "--archive")).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^exported nothing.*keeps expired rows for the next run/s),
+  });
+  await session.execute("INSERT INTO root.kept.a(time, s) VALUES (1, 1), (now(), 2)");
+  expect((await exportTo(...words, "--archive")).out).toMatch(/^exported 2 /);
+  await session.execute("DELETE FROM root.kept.a.s");
+  expect(await exportTo(...words)).toMatchObject({ code: 1, err: expect.stringContaining("add --archive") });
+  expect((await exportTo(...words, "--archive")).out).toContain("removed 1 value");
+  expect(await valuesOf("archive", "root.kept")).toEqual([1]);
+
+  const programs = await ExportPrograms.of(state);
+  expect((await programs.helper("status")).out).toContain("is waiting for export-parquet");
+  expect(await programs.helper("delete", "-t", "root.kept")).toMatchObject({ code: 0 });
+  expect(await report()).toMatchObject({ tasks: [], pausedArchives: [] });
+  await session.execute("DROP DATABASE root.kept");
+});
+
 it("takes over a task of mode 0, such as a killed run leaves, and does not touch other tasks", async () => {
   await session.execute("INSERT INTO root.left.a(time, s) VALUES (1, 1)");
   const programs = await ExportPrograms.of(state);

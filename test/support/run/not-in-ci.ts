@@ -10,7 +10,7 @@ export const NOT_IN_CI: readonly string[] = [
   // This needs six nodes. CI compares the same kinds of queries with the model instead.
   "test/upgrade/same-results.test.ts",
   // These cover single features during an upgrade.
-  "test/upgrade/{compression,disks,encodings,into-fleets,into-wildcards,large-last,replica-marks}.test.ts",
+  "test/upgrade/{archives,compression,disks,encodings,into-fleets,into-wildcards,large-last,replica-marks}.test.ts",
   "test/upgrade/{resumed-reads,series,size-splits,sync-changes}.test.ts",
 
   // These start many programs, several clusters or a browser, or write much data.
@@ -37,7 +37,7 @@ export const NOT_IN_CI: readonly string[] = [
   // These are long examples on simulated nodes. CI runs a simulator mode for each of their subjects.
   "packages/backup/test/backup-faults.long.test.ts",
   "packages/cluster/test/repair/{comparison,jobs,replacing,scrub,state-repair}.long.test.ts",
-  "packages/export/test/{export-faults,export-reports,export-tasks}.long.test.ts",
+  "packages/export/test/{archive,export-faults,export-reports,export-tasks}.long.test.ts",
   "packages/sync-client/test/{deletions,faults}.long.test.ts",
   "packages/testkit/test/{continuous-cases,continuous-queries,series-expiry,size-splits,trash-space}.long.test.ts",
 ];

@@ -35,6 +35,10 @@ export async function parseFlags(argv: readonly string[]) {
       requiresArg: true,
       describe: "path of the series to export",
     })
+    .option("archive", {
+      type: "boolean",
+      describe: "keep expired rows until they are exported, and apply DELETE FROM only to visible rows",
+    })
     .options(SESSION_FLAGS)
     .option("keep-removed-days", {
       type: "number",

@@ -3,8 +3,17 @@ import { join, resolve } from "node:path";
 import { bytesText, counted, RingtideError } from "@ringtide/common";
 import { asDiskError, explainRefusal, readCredentials } from "@ringtide/common/node";
 import type { SingleResult } from "@ringtide/export";
-import { abortOnInterrupt, EXIT_INTERRUPTED, giveWay, Progress, print, runProgram, takeLock } from "@ringtide/program";
-import { destinationUrl, type ExportsReport, withStore } from "@ringtide/proto";
+import {
+  abortOnInterrupt,
+  EXIT_INTERRUPTED,
+  giveWay,
+  Progress,
+  print,
+  quoted,
+  runProgram,
+  takeLock,
+} from "@ringtide/program";
+import { destinationUrl, type ExportsReport, requireArchives, withStore } from "@ringtide/proto";
 import { type Cluster, localDirectories, logIn } from "./cluster.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import { ExportRun } from "./run.ts";
@@ -34,6 +43,7 @@ function createDirectory(given: string): string {
 async function exportRows(flags: Flags, cluster: Cluster): Promise<SingleResult> {
   const report = await cluster.ask<ExportsReport>({ do: "exports" });
   requireNoSyncTool(report, flags);
+  if (flags.archive) requireArchives(report);
   const directories = await localDirectories(cluster, report);
   const directory = createDirectory(flags.directory);
   const workDirectory = join(directory, OWN_DIRECTORY, "work");
@@ -46,7 +56,7 @@ async function exportRows(flags: Flags, cluster: Cluster): Promise<SingleResult>
   giveWay();
   const run = new ExportRun({
     ...{ cluster, directories, workDirectory, progress, signal: stop.signal },
-    order: { path: flags.path, destination: urlOf(directory) },
+    order: { path: flags.path, destination: urlOf(directory), ...(flags.archive && { isArchive: true }) },
     keepRemovedMs: flags.keepRemovedDays * DAY_MS,
     retryTimeoutMs: flags.retrySeconds * 1000,
   });
@@ -71,16 +81,26 @@ function printResult({ directory, path }: Flags, { rows, deletedValues, wasCompa
     const counts = [...(table.rows === undefined ? [] : [counted(table.rows, "row")]), counted(table.files, "file")];
     print(`  ${join(directory, table.folder)}: ${counts.join(" in ")}, ${bytesText(table.bytes)}`);
   }
-  print(
-    "The cluster keeps the position of this export for 7 days. Until then, the same command exports only the changes.",
-  );
+}
+
+function printRetention({ path, archive }: Flags, { tables }: SingleResult): void {
+  if (archive)
+    print(
+      `The cluster keeps expired rows for the next run. To end this archive: synctool-helper.sh delete -t ${quoted(path)}`,
+    );
+  else if (tables.length > 0)
+    print(
+      "The cluster keeps the position of this export for 7 days. Until then, the same command exports only the changes.",
+    );
 }
 
 async function run(argv: readonly string[]): Promise<void> {
   const flags = await parseFlags(argv);
   const credentials = await readCredentials(flags);
   try {
-    printResult(flags, await exportRows(flags, await logIn(flags, credentials)));
+    const result = await exportRows(flags, await logIn(flags, credentials));
+    printResult(flags, result);
+    printRetention(flags, result);
   } catch (error) {
     throw explainRefusal(error, credentials);
   }

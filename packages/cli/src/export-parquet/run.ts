@@ -45,7 +45,7 @@ export class ExportRun {
   };
 
   async run(): Promise<SingleResult> {
-    const { cluster, order } = this.#options;
+    const { cluster, order, progress } = this.#options;
     const { collector, tool } = this.#programs;
     try {
       this.#start(tool);
@@ -53,6 +53,7 @@ export class ExportRun {
       await this.#until(() => tool.progress.role === "active");
       this.#start(collector);
       this.#created = await beginTask(cluster, order);
+      if (this.#created.archiveNote !== undefined) progress.say(`note: ${this.#created.archiveNote}`);
       await this.#until(() => this.#outcome !== undefined);
       const result = this.#outcome as SingleResult;
       await this.#finish(this.#created, result);
@@ -103,10 +104,10 @@ export class ExportRun {
 
   async #finish({ task, note }: CreatedExport, result: SingleResult): Promise<void> {
     const { cluster, order, progress } = this.#options;
-    if (result.tables.length === 0) {
+    if (result.tables.length === 0 && note !== undefined) progress.say(`note: ${note}`);
+    if (result.tables.length === 0 && !order.isArchive) {
       // There is nothing to resume, so the cluster need not keep a position.
       await cluster.ask({ do: "finishExport", id: task.id, isEmpty: true });
-      if (note !== undefined) progress.say(`note: ${note}`);
       return;
     }
     const { tasks } = await cluster.ask<ExportsReport>({ do: "exports" });
@@ -120,7 +121,7 @@ export class ExportRun {
     // Acknowledge the losses only now that they are printed, because no later run reports them.
     if (report?.lost !== undefined || report?.missesDeletions === true)
       await cluster.ask({ do: "retryExport", ...order });
-    await cluster.ask({ do: "deleteExport", ...order });
+    await cluster.ask({ do: "deleteExport", ...order, isPaused: true });
   }
 
   /** Deletes the task after an error or an interrupt. The cluster keeps its position, unless it has exported nothing. */
@@ -129,7 +130,7 @@ export class ExportRun {
     const { cluster, order, progress } = this.#options;
     const isRefused = this.#programs.tool.progress.tasks.some(({ isAccepted }) => isAccepted === false);
     try {
-      await cluster.ask({ do: "deleteExport", ...order, ...(isRefused && { refusal: message }) });
+      await cluster.ask({ do: "deleteExport", ...order, isPaused: true, ...(isRefused && { refusal: message }) });
     } catch (error) {
       if (hasCode(error, "EXPORT_NOT_FOUND")) return;
       progress.say(

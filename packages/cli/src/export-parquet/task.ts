@@ -2,19 +2,20 @@ import { RingtideError } from "@ringtide/common";
 import { quoted } from "@ringtide/program";
 import { type CreatedExport, type ExportOrder, type ExportsReport, exportScope } from "@ringtide/proto";
 import type { Cluster } from "./cluster.ts";
+import type { Flags } from "./flags.ts";
 import { TOOL_PREFIX } from "./programs.ts";
 
-/* The export task of one run. It exists only while the program runs. */
+/* The export task of one run. It exists only while the program runs; an archive is paused between runs. */
 
-export type Order = Pick<ExportOrder, "path" | "destination">;
+export type Order = Pick<ExportOrder, "path" | "destination" | "isArchive">;
 
 /** A cluster has one active SyncTool, and a permanent one would never give way to this program's. */
-export function requireNoSyncTool({ tools }: ExportsReport, { path }: Pick<Order, "path">): void {
+export function requireNoSyncTool({ tools }: ExportsReport, { path, archive }: Pick<Flags, "path" | "archive">): void {
   const permanent = tools.find(({ address }) => !address.startsWith(TOOL_PREFIX));
   if (permanent === undefined) return;
   throw new RingtideError(
     "EXPORT_REFUSED",
-    `the SyncTool at ${permanent.address} runs all exports of this cluster. Stop it first, or give it the task: synctool-helper.sh create -t ${quoted(path)} -m 0 -d DESTINATION`,
+    `the SyncTool at ${permanent.address} runs all exports of this cluster. Stop it first, or give it the task: synctool-helper.sh create -t ${quoted(path)} ${archive ? "-m 2 --archive" : "-m 0"} -d DESTINATION`,
   );
 }
 
@@ -24,8 +25,14 @@ export async function beginTask({ ask }: Cluster, order: Order): Promise<Created
   const task = tasks.find(
     ({ path, destination }) => exportScope(path) === exportScope(order.path) && destination === order.destination,
   );
-  if (task === undefined) return ask<CreatedExport>({ do: "createExport", mode: "FULL", ...order });
-  if (task.mode === "FULL") return { task };
+  const create = () => ask<CreatedExport>({ do: "createExport", mode: "FULL", ...order });
+  if (task === undefined) return create();
+  if (task.mode === "FULL") {
+    if (task.isArchive === order.isArchive) return { task };
+    // The cluster then converts the export to an archive, or refuses the opposite.
+    await ask({ do: "deleteExport", ...order, isPaused: true });
+    return create();
+  }
   throw new RingtideError(
     "EXPORT_REFUSED",
     `a continuous task already exports ${task.path} to ${task.destination}. Start its SyncTool, or choose another directory`,

@@ -105,7 +105,7 @@ export class OwnNode {
   }
 
   ticket(token: string, task: number): Promise<ExportTask> {
-    return this.#ask({ do: "ticket", token, task });
+    return this.#ask({ do: "ticket", token, task, supportsArchives: true });
   }
 
   /** Streams the checksums of all series at and below `path`. */

@@ -7,6 +7,7 @@ import {
   knows,
   type Logger,
   PathPattern,
+  ttlTopOf,
 } from "@ringtide/common";
 import {
   type Command,
@@ -17,11 +18,17 @@ import {
   encodeCommand,
   type ReplicaStorage,
 } from "@ringtide/engine";
-import type { CopyFeed, ExportTask } from "@ringtide/proto";
+import type { CopyFeed, DeletedExport, ExportTask } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
 
 /** The export tasks that have a change feed. */
-export type AgreedExports = Readonly<Record<"tasks" | "deleted", readonly ExportTask[]>>;
+export interface AgreedExports {
+  readonly tasks: readonly ExportTask[];
+  readonly deleted: readonly DeletedExport[];
+}
+
+/** A feed that delays expiry: that of a sync target or an archive. */
+type AwaitedFeed = Pick<ExportTask, "feed" | "path" | "from">;
 
 interface ExpiryTaskParts {
   readonly group: GroupNumber;
@@ -34,7 +41,7 @@ interface ExpiryTaskParts {
     readonly feeds: readonly Pick<CopyFeed, "id" | "settings">[];
     readonly exports: AgreedExports;
   };
-  /** True while there is plenty of disk space. Expired points then stay until all sync targets have them. */
+  /** True while there is plenty of disk space. Expired points then stay until sync targets and archives have them. */
   readonly hasRoom: () => boolean;
   /**
    * Returns the expiry cutoffs from a meta state that a majority has confirmed, because a deletion cannot be undone.
@@ -49,7 +56,7 @@ interface ExpiryTaskParts {
 /** One deletion names at most this many devices, because applying it cannot yield. */
 const DEVICES_A_COMMAND = 1024;
 /**
- * When disk space is low, expired points are deleted even if sync targets are missing them: first the oldest eighth of
+ * When disk space is low, expired points are deleted even if awaited feeds are missing them: first the oldest eighth of
  * their time range, and larger fractions only if that is too little to justify rewriting a file.
  */
 const PARTS_OF_LACKED = [8n, 4n, 2n, 1n];
@@ -71,7 +78,7 @@ export class ExpiryTask {
     this.#lastMs = parts.clock.monotonicMs();
   }
 
-  /** Starts another round soon. It spares the points that sync targets lack: the last round may have freed enough. */
+  /** Starts another round soon. It spares the points that awaited feeds lack: the last round may have freed enough. */
   lookAgain(): void {
     this.#looksAgain = true;
   }
@@ -96,18 +103,39 @@ export class ExpiryTask {
       });
   }
 
-  /** True when disk space is low, and points kept for sync targets may be using some of it. */
+  /** True when disk space is low, and points kept for sync targets or archives may be using some of it. */
   #isHurried(): boolean {
-    const { agreed, hasRoom } = this.#parts;
-    return agreed.feeds.some(isSync) && !hasRoom();
+    return this.#awaitedFeeds().length > 0 && !this.#parts.hasRoom();
+  }
+
+  #awaitedFeeds(): readonly AwaitedFeed[] {
+    const { feeds, exports } = this.#parts.agreed;
+    return [
+      ...feeds.filter(isSync).map(({ id }) => ({ feed: id, path: "root" })),
+      ...exports.tasks.filter(({ isArchive }) => isArchive),
+      ...exports.deleted.filter(({ isPaused }) => isPaused),
+    ];
   }
 
   async #round(mayLose: boolean): Promise<void> {
-    const { storage, expired, write, rewrite, agreed, hasRoom } = this.#parts;
+    const { storage, expired, write, rewrite, agreed, hasRoom, group, logger } = this.#parts;
     const { files, toDelete } = await this.#find(await expired(hasRoom()), mayLose);
     for (const { devices, to } of toDelete) {
-      const lacked = this.#lackedBefore({ devices, to });
+      let hasWarned = false;
       for (const some of batchesByPath(devices, DEVICES_A_COMMAND, (device) => device)) {
+        const lacked = this.#lackedBefore({ devices: some, to });
+        // Old points may have been written since the search, for example by UNDO DELETION.
+        const isAwaited = this.#awaitedFeeds().some(({ feed }) => lacked.lackedBy.includes(feed));
+        if (isAwaited && (hasRoom() || !mayLose)) return;
+        if (lacked.lackedBy.length > 0 && !hasWarned) {
+          hasWarned = true;
+          logger.warn("deleting expired points that a sync target or export has not received", {
+            group: groupName(group),
+            feeds: lacked.lackedBy.join(),
+            from: String(lacked.from),
+            to: String(to),
+          });
+        }
         const command: Command = knows(agreed, "feeds")
           ? { kind: "expireData", devices: some, to, ...lacked }
           : { kind: "deleteData", patterns: some, from: MIN_TIME, to };
@@ -117,15 +145,22 @@ export class ExpiryTask {
     rewrite(files);
   }
 
-  /** Chooses what to delete. With `mayLose`, that can be points that a sync target lacks, if disk space is low. */
+  /** Chooses what to delete. With `mayLose`, that can be points that an awaited feed lacks, if disk space is low. */
   async #find(expired: readonly Expired[], mayLose: boolean): Promise<ExpiredFiles> {
-    const { storage, agreed, hasRoom } = this.#parts;
-    const waiting = agreed.feeds.filter(isSync);
-    const oldest = earliest(waiting.map(({ id }) => lackedFrom(storage(), id)));
-    if (oldest === undefined) return storage().findExpired(expired);
-    /** Limits the cutoffs to the oldest point that a target is missing, plus `share` of the time after it. */
+    const { storage, hasRoom } = this.#parts;
+    const lagging = this.#awaitedFeeds().flatMap(({ feed, path, from }) => {
+      const lacked = lackedFrom(storage(), feed);
+      if (lacked === undefined) return [];
+      const start = BigInt(from ?? MIN_TIME);
+      return [{ overlaps: overlapWith(path), from: lacked > start ? lacked : start }];
+    });
+    if (lagging.length === 0) return storage().findExpired(expired);
+    /** Limits each cutoff to the oldest point that a feed of its path is missing, plus `share` of the time after it. */
     const upTo = (share: (time: bigint) => bigint) =>
-      expired.map((one) => (one.from <= oldest ? one : { ...one, from: oldest + share(one.from - oldest) }));
+      expired.map((one) => {
+        const oldest = earliest(lagging.filter(({ overlaps }) => overlaps(ttlTopOf(one.path))).map(({ from }) => from));
+        return oldest === undefined || one.from <= oldest ? one : { ...one, from: oldest + share(one.from - oldest) };
+      });
     const found = await storage().findExpired(upTo(() => 0n));
     if (found.files.length > 0 || hasRoom() || !mayLose) return found;
     // Earlier deletions may not have freed their space yet.
@@ -139,7 +174,7 @@ export class ExpiryTask {
 
   /** Returns the feeds that have not delivered some of these points, and the time of the oldest such point. */
   #lackedBefore(expired: ExpiredDevices): { readonly lackedBy: readonly number[]; readonly from: bigint } {
-    const { storage, agreed, group, logger } = this.#parts;
+    const { storage, agreed } = this.#parts;
     const { to } = expired;
     const tasks = [...agreed.exports.tasks, ...agreed.exports.deleted];
     const lacking = agreed.feeds.flatMap(({ id, settings }) => {
@@ -150,18 +185,19 @@ export class ExpiryTask {
     });
     const lackedBy = lacking.map(({ id }) => id);
     const from = earliest(lacking.map((one) => one.from)) ?? to;
-    if (lackedBy.length > 0)
-      logger.warn("deleting expired points that a sync target or export has not received", {
-        ...{ group: groupName(group), feeds: lackedBy.join(), from: String(from), to: String(to) },
-      });
     return { lackedBy, from };
   }
 }
 
 function mayWant({ path, from }: ExportTask, { devices, to }: ExpiredDevices): boolean {
   if (from !== undefined && BigInt(from) > to) return false;
-  const prefix = new PathPattern(path).exactPrefix.join(".") || "root";
-  return devices.some((device) => isPrefixPath(prefix, device) || isPrefixPath(device, prefix));
+  return devices.some(overlapWith(path));
+}
+
+/** Returns a test for whether an exported pattern may match series at or below a path. */
+export function overlapWith(pattern: string): (path: string) => boolean {
+  const prefix = new PathPattern(pattern).exactPrefix.join(".") || "root";
+  return (path) => isPrefixPath(prefix, path) || isPrefixPath(path, prefix);
 }
 
 function isSync({ settings }: Pick<CopyFeed, "settings">): boolean {

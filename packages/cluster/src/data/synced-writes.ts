@@ -32,6 +32,7 @@ import type { CopyFeed } from "@ringtide/proto";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
+import { type AgreedExports, overlapWith } from "./expiry-task.ts";
 import { conflictError, findConflicts } from "./import-checks.ts";
 import { type LeaderLog, patternsOf, prefixesOf } from "./log-watch.ts";
 import { readBeforeWrite, rowSpans } from "./row-spans.ts";
@@ -46,6 +47,7 @@ export interface SyncedWritesParts {
   readonly agreed: {
     readonly clusterVersion: number;
     readonly feeds: readonly Pick<CopyFeed, "id" | "settings">[];
+    readonly exports: AgreedExports;
     readonly ttls: readonly Ttl[];
     readonly drops: readonly { readonly ttls?: readonly Ttl[] }[];
   };
@@ -60,6 +62,7 @@ const ALL_TIME: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 /**
  * Prepares deletions and series changes for sync, on the leader of a data group. In a source cluster, it adds the time
  * spans of the currently visible rows to the entry. In a target cluster, it checks imports against the local state.
+ * An archive needs the same spans as a sync target.
  */
 export class SyncedWrites {
   readonly #parts: SyncedWritesParts;
@@ -75,18 +78,30 @@ export class SyncedWrites {
     if (!this.#isKnown && !this.#hasUnknownFeed) return undefined;
     const { command } = decodeCommand(payload);
     if (command.kind === "import" && command.items.some(isChecked)) return command;
-    return (command.kind === "alterSeries" || prefixesOf(command).length > 0) && this.#hasTarget ? command : undefined;
+    return (command.kind === "alterSeries" || prefixesOf(command).length > 0) && this.#needsSpans(command)
+      ? command
+      : undefined;
   }
 
   get #isKnown(): boolean {
     return knows(this.#parts.agreed, "syncedChanges");
   }
 
+  #needsSpans(command: Command): boolean {
+    if (this.#hasTarget) return true;
+    // Dropping series removes nothing from an archive.
+    if (command.kind !== "deleteData" && command.kind !== "import") return false;
+    const { tasks, deleted } = this.#parts.agreed.exports;
+    return [...tasks, ...deleted].some(
+      ({ isArchive, path }) => isArchive && prefixesOf(command).some(overlapWith(path)),
+    );
+  }
+
   get #hasTarget(): boolean {
     return this.#parts.agreed.feeds.some(({ settings }) => settings.kind === "sync") || this.#hasUnknownFeed;
   }
 
-  /** A feed that is not in the meta state yet may be a sync feed. */
+  /** A feed that is not in the meta state yet may belong to a sync target or an archive. */
   get #hasUnknownFeed(): boolean {
     const { agreed, storage } = this.#parts;
     const own = storage().feeds();
@@ -116,7 +131,7 @@ export class SyncedWrites {
       const items = command.kind === "import" ? storage().missingOf(command) : [];
       const conflicts = await findConflicts(items, { storage: storage(), deadline, visibleFrom });
       if (conflicts.length > 0) throw conflictError(conflicts);
-      if (!this.#isKnown || !this.#hasTarget) return await log.append(payload, effects, deadline);
+      if (!this.#isKnown || !this.#needsSpans(command)) return await log.append(payload, effects, deadline);
       const room = { bytes: options.maxEntryBytes - payload.length - BYTES.head };
       const missing = command.kind === "import" ? { ...command, items } : command;
       const bySeries = await this.#spansOf(missing, visibleFrom, room, deadline);
@@ -175,9 +190,12 @@ export class SyncedWrites {
         }
     });
     if (skipped > 0)
-      logger.warn("deletion is too large, too slow to read, or hits a damaged file; sync targets keep some rows", {
-        ...{ group: groupName(storage.group), series: skipped },
-      });
+      logger.warn(
+        "deletion is too large, too slow to read, or hits a damaged file; archives and sync targets keep some rows",
+        {
+          ...{ group: groupName(storage.group), series: skipped },
+        },
+      );
     return bySeries;
   }
 }

@@ -1,24 +1,26 @@
 import { PathPattern, requireShortPath } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
-import { type EndedExport, EXPORT_MODES, type ExportOrder, type ExportTask, exportScope } from "@ringtide/proto";
+import {
+  type DeletedExport,
+  type EndedExport,
+  EXPORT_MODES,
+  type ExportOrder,
+  type ExportTask,
+  exportScope,
+} from "@ringtide/proto";
 import type { Feeds } from "./feeds.ts";
 import type { CommandFields, MetaPart } from "./part.ts";
 
 /** The commands that change export tasks. All are idempotent. `id` identifies the task. */
 export type ExportCommand = { readonly id: number } & (
   | { readonly kind: "createExport"; readonly order: ExportOrder }
-  | ({ readonly kind: "endExport" } & Pick<EndedExport, "outcome" | "endedMs" | "reason">)
+  | ({ readonly kind: "endExport"; readonly isPaused?: true } & Pick<EndedExport, "outcome" | "endedMs" | "reason">)
   | { readonly kind: "retryExport"; readonly retries: number }
   /** Replaces the task's feed `feed` with the new feed `by`. */
   | { readonly kind: "renewExport"; readonly feed: number; readonly by: number }
   /** Drops the feed of a deleted task, after which it can no longer resume exactly. */
   | { readonly kind: "forgetExport" }
 );
-
-/** A deleted task whose feed still exists. */
-interface DeletedExport extends ExportTask {
-  readonly endedMs: number;
-}
 
 const MAX_TEXT_LENGTH = 2048;
 const MAX_HISTORY = 1000;
@@ -38,7 +40,8 @@ export function readExportCommand(fields: CommandFields): ExportCommand | undefi
     case "endExport": {
       const outcome = OUTCOMES.find((one) => one === fields["outcome"]);
       if (outcome === undefined || !isNumber(endedMs)) return undefined;
-      return { kind, id, outcome, endedMs, ...(isText(reason) && { reason }) };
+      const isPaused = fields["isPaused"] === true;
+      return { kind, id, outcome, endedMs, ...(isText(reason) && { reason }), ...(isPaused && { isPaused }) };
     }
     case "retryExport":
       return isNumber(retries) ? { kind, id, retries } : undefined;
@@ -57,7 +60,16 @@ function readOrder({ path, from, destination, user, createdMs, ...others }: Comm
   if (mode === undefined || !isText(path) || !isText(destination) || !isText(user) || !isNumber(createdMs))
     return undefined;
   if (from !== undefined && !(isText(from) && /^-?\d{1,19}$/.test(from))) return undefined;
-  return { path: new PathPattern(path).text, mode, ...(from !== undefined && { from }), destination, user, createdMs };
+  const isArchive = others["isArchive"] === true;
+  return {
+    path: new PathPattern(path).text,
+    mode,
+    ...(from !== undefined && { from }),
+    destination,
+    user,
+    createdMs,
+    ...(isArchive && { isArchive }),
+  };
 }
 
 interface Lists {
@@ -93,7 +105,7 @@ export class Exports implements MetaPart<ExportCommand, StoredExports> {
     if (command.kind === "forgetExport") return this.#forget(deleted.find(({ id }) => id === command.id));
     const task = tasks.find(({ id }) => id === command.id);
     if (command.kind === "createExport") return task === undefined ? this.#create(command) : UNCHANGED;
-    if (task === undefined) return UNCHANGED;
+    if (task === undefined) return command.kind === "endExport" ? this.#endPaused(command) : UNCHANGED;
     switch (command.kind) {
       case "endExport":
         return this.#end(task, command);
@@ -117,13 +129,19 @@ export class Exports implements MetaPart<ExportCommand, StoredExports> {
         message: `a task already exports ${order.path} to ${order.destination}: delete it first`,
       };
     const before = this.#lists.deleted.find(isSame);
+    if (before?.isArchive && !order.isArchive)
+      return {
+        ok: false,
+        code: "EXPORT_REFUSED",
+        message: `${order.destination} is an archive of ${order.path}: add --archive, or use another destination`,
+      };
     const goesOn = before?.mode === order.mode && before.from === order.from;
     if (!goesOn) {
       this.#forget(before);
       let created = this.#createFeed(id, order);
       if (!created.ok && this.#lists.deleted.length > 0) {
         // Free a feed here, because no user command can drop the feed of a deleted task.
-        this.#forget(this.#lists.deleted[0]);
+        this.#forget(this.#lists.deleted.find(({ isPaused }) => !isPaused));
         created = this.#createFeed(id, order);
       }
       if (!created.ok) return created;
@@ -135,7 +153,10 @@ export class Exports implements MetaPart<ExportCommand, StoredExports> {
     return this.#change({ tasks: [...tasks, task], deleted: deleted.filter((one) => one !== before) });
   }
 
-  #end(task: ExportTask, { outcome, endedMs, reason }: Extract<ExportCommand, { kind: "endExport" }>): ApplyOutcome {
+  #end(
+    task: ExportTask,
+    { outcome, endedMs, reason, isPaused }: Extract<ExportCommand, { kind: "endExport" }>,
+  ): ApplyOutcome {
     const { tasks, deleted, history } = this.#lists;
     const { id: _id, feed, start, retries: _retries, ...order } = task;
     const mayGoOn = outcome === "DELETED" || (outcome === "REFUSED" && start === "exact");
@@ -143,9 +164,18 @@ export class Exports implements MetaPart<ExportCommand, StoredExports> {
     const ended = { ...order, outcome, endedMs, ...(reason !== undefined && { reason }) };
     return this.#change({
       tasks: tasks.filter((one) => one !== task),
-      deleted: mayGoOn ? [...deleted, { ...task, endedMs }] : deleted,
+      deleted: mayGoOn ? [...deleted, { ...task, endedMs, ...(isPaused && { isPaused }) }] : deleted,
       history: [ended, ...history.slice(0, MAX_HISTORY - 1)],
     });
+  }
+
+  /** Turns a paused archive into an ordinary deleted task. */
+  #endPaused({ id, outcome, endedMs, isPaused }: Extract<ExportCommand, { kind: "endExport" }>): ApplyOutcome {
+    const { deleted } = this.#lists;
+    const paused = deleted.find((task) => task.id === id && task.isPaused);
+    if (paused === undefined || isPaused || outcome !== "DELETED") return UNCHANGED;
+    const { isPaused: _isPaused, ...task } = paused;
+    return this.#change({ deleted: [...deleted.filter((one) => one !== paused), { ...task, endedMs }] });
   }
 
   #forget(task: DeletedExport | undefined): ApplyOutcome {

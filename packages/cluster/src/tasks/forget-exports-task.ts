@@ -29,8 +29,8 @@ export class ForgetExportsTask {
     if (state.exports.deleted.length === 0 || clock.monotonicMs() < this.#nextMs) return;
     this.#nextMs = clock.monotonicMs() + LOOK_EVERY_MS;
     const { agreedMs = 0, isSure } = time;
-    for (const { id, endedMs } of state.exports.deleted)
-      if (isSure && agreedMs - endedMs >= KEEP_MS)
+    for (const { id, endedMs, isPaused } of state.exports.deleted)
+      if (isSure && !isPaused && agreedMs - endedMs >= KEEP_MS)
         coordinator.writeMeta(undefined, { kind: "forgetExport", id }).catch((error: unknown) => {
           logger.warn("failed to drop a deleted export's feed; retrying", { reason: asRingtideError(error).message });
         });

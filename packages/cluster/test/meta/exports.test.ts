@@ -68,3 +68,22 @@ it("drops the feed of the oldest deleted task when a new task would exceed the f
   expect([feeds.list.length, exports.lists.deleted]).toMatchObject([64, [{ id: 2 }]]);
   expect([create(66), create(67)]).toMatchObject([{ ok: true }, { ok: false, code: "UNSUPPORTED" }]);
 });
+
+it("keeps the feed of a paused archive beyond a week and at the feed limit", () => {
+  const exports = new Exports(new Feeds());
+  exports.execute({ kind: "createExport", id: 1, order: { ...order, isArchive: true } });
+  const pause = { kind: "endExport", id: 1, outcome: "DELETED", endedMs: 10, isPaused: true } as const;
+  expect([exports.execute(pause), exports.execute(pause)]).toMatchObject([{ affected: 1 }, { affected: 0 }]);
+  const writeMeta = async (_: unknown, command: unknown) => {
+    exports.execute(command as ExportCommand);
+    return { index: 1, affected: 1 };
+  };
+  const state = { exports: exports.lists };
+  const time = { agreedMs: 9 * WEEK_MS, isSure: true };
+  new ForgetExportsTask({ state, coordinator: { writeMeta }, time, clock: systemClock, logger: nullLogger }).tick();
+  for (let id = 2; id <= 65; id++)
+    expect(exports.execute({ kind: "createExport", id, order: { ...order, destination: `s3://${id}` } }).ok).toBe(
+      id < 65,
+    );
+  expect(exports.lists.deleted).toMatchObject([{ id: 1, isPaused: true }]);
+});

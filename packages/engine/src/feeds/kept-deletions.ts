@@ -127,6 +127,17 @@ export function decodeKeptDeletions(index: number, bytes: Uint8Array): readonly 
   return all;
 }
 
+/** Decodes only the `visible` records of deletions that keep their series. They precede the deletion as issued. */
+export function decodeVisibleDeletions(index: number, bytes: Uint8Array): readonly KeptDeletion[] {
+  const visible: KeptDeletion[] = [];
+  let isOfDrop = false;
+  for (const record of decodeKeptDeletions(index, bytes).toReversed()) {
+    if (record.role !== "visible") isOfDrop = record.dropsSeries;
+    else if (!isOfDrop) visible.push(record);
+  }
+  return visible;
+}
+
 function readKeptDeletion(index: number, reader: ByteReader): KeptDeletion {
   const version = reader.u8();
   const role = ROLES[version - 1] ?? reader.fail(`unknown version ${version}`);

@@ -13,7 +13,7 @@ import type { DeletionItem, ImportItem, RangePlace, SeriesItem, SlotRun } from "
 import { ITEM_ROOM } from "../commands/divide.ts";
 import { guardedIfOpen } from "../commands/import.ts";
 import { decodeFeed } from "../feeds/feed.ts";
-import { decodeKeptDeletions, type KeptDeletion } from "../feeds/kept-deletions.ts";
+import { decodeKeptDeletions, decodeVisibleDeletions, type KeptDeletion } from "../feeds/kept-deletions.ts";
 import { WHOLE_DEVICE } from "../feeds/origins.ts";
 import { nameOf } from "../files/directory.ts";
 import { DEFAULT_BLOCK_ROWS } from "../options.ts";
@@ -200,6 +200,11 @@ export class RangeReader {
     for await (const [role, item] of this.#keptDeletions(() => 0)) if (role !== "visible") yield item;
   }
 
+  /** Yields the deletions for an archive: the spans of visible rows that were deleted without their series. */
+  async *visibleDeletions(): AsyncGenerator<DeletionItem> {
+    for await (const [, item] of this.#keptDeletions(() => 0, decodeVisibleDeletions)) yield item;
+  }
+
   /**
    * Yields the deletions for a sync target: first the spans of rows that were visible here, then the deletions as
    * issued, guarded. Their order among themselves does not matter, because all rows of the range come later.
@@ -220,11 +225,14 @@ export class RangeReader {
    * All parts of a split inherit the retained deletions, but each yields only those of its own devices. Otherwise a
    * slow part would delete rows that another part has sent since.
    */
-  async *#keptDeletions(sentUpTo: Filter["sentUpTo"]): AsyncGenerator<readonly [KeptDeletion["role"], DeletionItem]> {
+  async *#keptDeletions(
+    sentUpTo: Filter["sentUpTo"],
+    decode = decodeKeptDeletions,
+  ): AsyncGenerator<readonly [KeptDeletion["role"], DeletionItem]> {
     const { slotStrategy } = this.#options;
     let minor = 0;
     for await (const [index, value] of this.#records.all(KeyTag.keptDeletion))
-      for (const { devices, dropsSeries, from, to, role } of decodeKeptDeletions(index, value))
+      for (const { devices, dropsSeries, from, to, role } of decode(index, value))
         for (const { path: device, measurements } of devices) {
           minor += ITEM_ROOM;
           if (index <= sentUpTo(device)) continue;

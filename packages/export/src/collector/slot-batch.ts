@@ -63,8 +63,9 @@ export async function* slotBatchOf(
   }
   // The table of a dropped storage group still receives the deletions from before the drop.
   const tables = new Set([...has.keys(), ...storageGroups]);
+  const deletions = task.isArchive ? reader.visibleDeletions() : reader.deletions();
   if (!call.isFirst)
-    for await (const { device, measurements: all, dropsSeries, from, to } of reader.deletions()) {
+    for await (const { device, measurements: all, dropsSeries, from, to } of deletions) {
       if (dropsSeries || !isWithin(device) || !selection.takes(device)) continue;
       const measurements = all.filter((name) => pattern.matchesPrefixOf(splitPath(`${device}.${name}`)));
       for (const table of pathsOf(device)) {

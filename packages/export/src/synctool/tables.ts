@@ -19,7 +19,7 @@ export interface TablesOptions extends Omit<TableExportOptions, "folder" | "owne
   readonly store: BrowsableStore;
   readonly precision: Precision;
   readonly clusterUuid: string;
-  readonly task: Pick<ExportTask, "path" | "feed">;
+  readonly task: Pick<ExportTask, "path" | "feed" | "isArchive">;
 }
 
 /** The version of each table, by storage group, when it last completed a range of a group. The group stores it. */
@@ -165,7 +165,7 @@ export class Tables {
         "EXPORT_REFUSED",
         `${task.path} has more than ${MAX_STORAGE_GROUPS} storage groups: split it into several tasks with narrower paths`,
       );
-    const owner = { cluster: clusterUuid, path: exportScope(task.path), storageGroup: name };
+    const owner = { cluster: clusterUuid, path: exportScope(task.path), storageGroup: name, isArchive: task.isArchive };
     const table = await TableExport.open({ ...this.#options, folder: folderOf(name), owner });
     const had = this.#had.get(name);
     if (had !== undefined && !hasKept(table, had)) throw lost(table);

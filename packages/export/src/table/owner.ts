@@ -9,8 +9,10 @@ export interface TableOwner {
   /** The path that the task exports. */
   readonly path: string;
   readonly storageGroup: string;
+  readonly isArchive?: boolean | undefined;
 }
 
+const ARCHIVE = "ringtide.archive";
 const DATA_FILE = /^month=[\d-]+\/ringtide-(\d+)-\w+\.parquet(?:\.\w+\.part)?$/;
 const UNFINISHED_COMMIT = /\/_delta_log\/[^/]+\.part$/;
 
@@ -57,8 +59,17 @@ export function storageGroupIn(
   return cluster === owner.cluster && path === owner.path ? of : undefined;
 }
 
-export function propertiesOf({ cluster, path, storageGroup }: TableOwner): Readonly<Record<string, string>> {
-  return { "ringtide.cluster": cluster, "ringtide.path": path, "ringtide.storageGroup": storageGroup };
+export function propertiesOf({ cluster, path, storageGroup, isArchive }: TableOwner): Readonly<Record<string, string>> {
+  return {
+    "ringtide.cluster": cluster,
+    "ringtide.path": path,
+    "ringtide.storageGroup": storageGroup,
+    ...(isArchive && { [ARCHIVE]: "true" }),
+  };
+}
+
+export function isArchiveTable({ configuration }: MetaData): boolean {
+  return configuration[ARCHIVE] === "true";
 }
 
 /** Throws EXPORT_REFUSED unless the directory holds this owner's table, or only files of a failed first commit. */
@@ -79,6 +90,11 @@ export async function requireOwn(
   if (cluster !== owner.cluster) throw refused(`has the table of another cluster, ${cluster}`);
   if (path !== owner.path) throw refused(`has the table of another task, which exports ${path}`);
   if (of !== owner.storageGroup) throw refused(`has the table of ${of}, not of ${owner.storageGroup}`);
+  if (isArchiveTable(metaData) && !owner.isArchive)
+    throw new RingtideError(
+      "EXPORT_REFUSED",
+      `${store.url}/${folder} is an archive: add --archive, or use another destination`,
+    );
 }
 
 /** Throws EXPORT_REFUSED if the destination is itself a table: vacuuming it would delete the tables inside. */

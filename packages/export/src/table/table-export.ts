@@ -16,7 +16,16 @@ import type { Deletion } from "./deletions.ts";
 import { rowCountOf, withRepairedBounds } from "./file-stats.ts";
 import { MonthWriter } from "./file-writer.ts";
 import { isConcerned, joinFiles, writeMonth } from "./month.ts";
-import { foreignChange, isOwnFile, objectOf, propertiesOf, requireOwn, type TableOwner, writerOf } from "./owner.ts";
+import {
+  foreignChange,
+  isArchiveTable,
+  isOwnFile,
+  objectOf,
+  propertiesOf,
+  requireOwn,
+  type TableOwner,
+  writerOf,
+} from "./owner.ts";
 import { sortFile } from "./sort-file.ts";
 import { Spool } from "./spool.ts";
 import { UnsortedFile } from "./table-file.ts";
@@ -188,7 +197,7 @@ export class TableExport {
     const own = this.#hasCommitted ? [] : [{ txn: { appId: WRITER, version: this.#writer } }];
     const id = randomUuid(this.#options.random);
     const { count } = this.#columns;
-    if (!(await this.#table.commit([...this.#newColumns(), ...own, ...actions], { id, operation })))
+    if (!(await this.#table.commit([...this.#newMetaData(), ...own, ...actions], { id, operation })))
       throw new RingtideError("NOT_LEADER", `commit failed: another writer changed or removed table ${this.url}`);
     this.#committedColumns = count;
   }
@@ -197,13 +206,22 @@ export class TableExport {
     return this.transactions.get(WRITER) === this.#writer;
   }
 
-  /** Returns the schema change, if any. It must be in the same commit as the new files, which have all columns. */
-  #newColumns(): readonly Action[] {
+  /** True if an ordinary export has become an archive, and the table's properties do not say so yet. */
+  get #becomesArchive(): boolean {
+    const { metaData } = this.#table.state;
+    return this.#options.owner.isArchive === true && metaData !== undefined && !isArchiveTable(metaData);
+  }
+
+  /** Returns the change of schema or properties, if any. New columns must be in the same commit as their files. */
+  #newMetaData(): readonly Action[] {
     const { clock, random, owner } = this.#options;
     const { schemaString } = this.#columns;
     const { metaData } = this.#table.state;
-    if (metaData !== undefined)
-      return this.#columns.count === this.#committedColumns ? [] : [{ metaData: { ...metaData, schemaString } }];
+    if (metaData !== undefined) {
+      const changed = { ...metaData, configuration: { ...metaData.configuration, ...propertiesOf(owner) } };
+      if (this.#columns.count !== this.#committedColumns) return [{ metaData: { ...changed, schemaString } }];
+      return this.#becomesArchive ? [{ metaData: changed }] : [];
+    }
     const format = { provider: "parquet", options: {} };
     const first = { id: randomUuid(random), format, schemaString, configuration: propertiesOf(owner) };
     return [{ metaData: { ...first, partitionColumns: [MONTH], createdTime: Math.floor(clock.wallMs()) } }];
@@ -214,6 +232,7 @@ export class TableExport {
    * Returns false if there was nothing to do. Without `isTimeSure`, nothing is deleted based on its age.
    */
   async tidy(isTimeSure = true): Promise<boolean> {
+    if (this.#becomesArchive) await this.#commit([], "SET TBLPROPERTIES");
     if (await this.#repairBounds()) return true;
     if (!this.#hasCommitted) return this.#removeFiles(isTimeSure);
     const hasJoined = await this.#joinFiles();

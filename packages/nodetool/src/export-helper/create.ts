@@ -8,6 +8,7 @@ import {
   EXPORT_MODES,
   type ExportsReport,
   type ExportTask,
+  requireArchives,
   type TaskReport,
   withStore,
 } from "@ringtide/proto";
@@ -63,6 +64,10 @@ export const create: Command = {
       demandOption: true,
       describe: "destination: /DIR, file:///DIR, s3://… or hdfs://…",
     },
+    archive: {
+      type: "boolean",
+      describe: "keep expired rows until they are exported, and apply DELETE FROM only to visible rows",
+    },
     synctool: { alias: "s", type: "string", describe: "HOST:PORT of a SyncTool; optional, as the cluster tracks them" },
   },
   run: async (call) => {
@@ -71,12 +76,20 @@ export const create: Command = {
     const mode = EXPORT_MODES.find((name, i) => [name, String(i)].includes(String(args["mode"]).toUpperCase()));
     if (mode === undefined) throw new RingtideError("CONFIG_INVALID_VALUE", "-m must be 0, 1 or 2: see --help");
     const before = await exportsOf(call);
+    const isArchive = args["archive"] === true;
+    if (isArchive) requireArchives(before);
     if (typeof synctool === "string" && before.tools.every((tool) => tool.address !== synctool))
       note(`no SyncTool is registered at ${synctool}; the active SyncTool will run the task`);
     const order = { path: String(path), mode, destination: await wholeUrl(String(dest), before) };
-    const command = { do: "createExport", ...order, ...(typeof ts === "string" && { from: ts }) } as const;
-    const { task, note: pathNote } = await operate<CreatedExport>(address, command, access);
+    const command = {
+      do: "createExport",
+      ...order,
+      ...(typeof ts === "string" && { from: ts }),
+      ...(isArchive && { isArchive }),
+    } as const;
+    const { task, note: pathNote, archiveNote } = await operate<CreatedExport>(address, command, access);
     if (pathNote !== undefined) note(printable(`note: ${pathNote}`));
+    if (archiveNote !== undefined) note(printable(`note: ${archiveNote}`));
     const report = await verdictOn(task, call);
     if (report?.isAccepted === false) {
       const refusal = report.failure?.text ?? "the SyncTool cannot write to the destination";

@@ -28,8 +28,9 @@ const status: Command = {
   describe: "show subtasks and tasks; exits with 1 if a task has failed",
   run: async (call) => {
     const report = await exportsOf(call);
-    const { tasks } = report;
-    return { json: { tasks }, text: statusText(report), isBad: tasks.some(({ state }) => state === "FAILED") };
+    const { tasks, pausedArchives = [] } = report;
+    const json = { tasks, ...(pausedArchives.length > 0 && { pausedArchives }) };
+    return { json, text: statusText(report), isBad: tasks.some(({ state }) => state === "FAILED") };
   },
 };
 

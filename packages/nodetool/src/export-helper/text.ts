@@ -21,8 +21,8 @@ const secondsText = (seconds: number | undefined) =>
   seconds === undefined ? "" : seconds === 0 ? "0 s" : durationText(seconds * 1000);
 const dateText = (ms: number) => new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
 
-export function modeText({ mode, from }: ExportOrder): string {
-  return `${EXPORT_MODES.indexOf(mode)} ${mode}${from === undefined ? "" : ` from ${from}`}`;
+export function modeText({ mode, from, isArchive }: ExportOrder): string {
+  return `${EXPORT_MODES.indexOf(mode)} ${mode}${from === undefined ? "" : ` from ${from}`}${isArchive ? ", archive" : ""}`;
 }
 
 function progressText({ rows, doneBytes = 0, totalBytes }: SubtaskProgress): string {
@@ -30,8 +30,14 @@ function progressText({ rows, doneBytes = 0, totalBytes }: SubtaskProgress): str
   return `${rows.toLocaleString("en")} ${rows === 1 ? "row" : "rows"}${range}`;
 }
 
-export function statusText({ tasks }: ExportsReport): string {
-  if (tasks.length === 0) return "there are no tasks";
+export function statusText({ tasks, pausedArchives = [] }: ExportsReport): string {
+  const paused = pausedArchives.flatMap((task) =>
+    [
+      `the archive ${task.destination} is waiting for export-parquet, which last ran at ${dateText(task.endedMs)}`,
+      ...exportDifferences({ ...task, tables: [] }),
+    ].map((line) => printable(`${task.path}: ${line}`)),
+  );
+  if (tasks.length === 0) return paused.join("\n") || "there are no tasks";
   const subtasks = tasks.flatMap(({ path, subtasks, isAccepted }) =>
     subtasks.map((one) => [
       path,
@@ -52,6 +58,7 @@ export function statusText({ tasks }: ExportsReport): string {
     "table scope",
     tableOf(["Path", "Mode", "Destination", "State", "Failed", "Lag"], scope),
     ...tasks.flatMap((task) => remarksOf(task).map((line) => printable(`${task.path}: ${line}`))),
+    ...paused,
   ].join("\n");
 }
 

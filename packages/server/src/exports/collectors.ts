@@ -30,5 +30,8 @@ export async function ticket({ cluster }: Serving, fields: Fields): Promise<Expo
   if (task === undefined) throw new RingtideError("EXPORT_NOT_FOUND", "the export task has ended");
   const denial = denialOf(cluster, task);
   if (denial !== undefined) throw new RingtideError("NO_PERMISSION", denial);
+  // An older collector would send deletions with their entire time range.
+  if (task.isArchive && fields["supportsArchives"] !== true)
+    throw new RingtideError("UNSUPPORTED", "the task is an archive, and this collector is too old for it: upgrade it");
   return task;
 }

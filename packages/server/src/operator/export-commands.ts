@@ -42,7 +42,7 @@ function ofSyncTool(act: (serving: Serving, fields: Fields) => Promise<unknown>)
 async function status(serving: Serving, _fields: Fields, principal: Principal): Promise<ExportsReport> {
   const isShown = await shownTo(serving, principal);
   const report = exportsReport(await collectFacts(serving.cluster));
-  return { ...report, tasks: report.tasks.filter(isShown) };
+  return { ...report, tasks: report.tasks.filter(isShown), pausedArchives: report.pausedArchives.filter(isShown) };
 }
 
 async function history(serving: Serving, _fields: Fields, principal: Principal): Promise<ExportHistory> {

@@ -21,6 +21,7 @@ import { copyReport, forgetLosses } from "./sync.ts";
 /* Creates, deletes and retries export tasks. The caller has checked the privileges on the path. */
 
 const MAX_REASON_LENGTH = 1000;
+const CONVERSION_NOTE = "the export is now an archive. Rows that were deleted since it last ran may stay in the tables";
 
 export async function createExport(serving: Serving, fields: Fields, principal: Principal): Promise<CreatedExport> {
   const { cluster, random } = serving;
@@ -29,18 +30,22 @@ export async function createExport(serving: Serving, fields: Fields, principal: 
   const order = { path: textOf(fields, "path"), ...modeOf(serving, fields), destination, user: principal.name };
   const [statuses] = await Promise.all([cluster.clusterStatus(), coordinator.catchUpMetaForWrite()]);
   await requireFeature(cluster, "exports", "rows can be exported");
+  const isArchive = fields["isArchive"] === true;
+  if (isArchive) await requireFeature(cluster, "archives", "an export can be an archive");
+  const { deleted } = metaState.exports;
   const [tool] = runningTools(statuses);
   if (tool !== undefined) requireAllowedDestination(destination, tool.destinations);
   const id = randomId(random);
   await coordinator.writeMeta(undefined, {
     ...{ kind: "createExport", id },
-    order: { ...order, createdMs: Math.floor(time.nowMs) },
+    order: { ...order, createdMs: Math.floor(time.nowMs), ...(isArchive && { isArchive }) },
   });
   const task = metaState.exports.tasks.find((one) => one.id === id);
   if (task === undefined)
     throw new RingtideError("OUTCOME_UNKNOWN", "the task was created, but this node does not show it yet: see status");
   const note = await noteOnPath(serving, principal, task.path);
-  return { task, ...(note !== undefined && { note }) };
+  const isConverted = isArchive && deleted.some((before) => before.feed === task.feed && !before.isArchive);
+  return { task, ...(note !== undefined && { note }), ...(isConverted && { archiveNote: CONVERSION_NOTE }) };
 }
 
 function modeOf({ cluster, config }: Serving, fields: Fields): Pick<ExportOrder, "mode" | "from"> {
@@ -65,6 +70,7 @@ export async function deleteExport({ cluster }: Serving, fields: Fields): Promis
   await cluster.coordinator.writeMeta(undefined, {
     ...{ kind: "endExport", id: task.id, endedMs: Math.floor(cluster.time.nowMs) },
     ...(reason === undefined ? { outcome: "DELETED" } : { outcome: "REFUSED", reason }),
+    ...(task.isArchive && fields["isPaused"] === true && { isPaused: true }),
   });
   return task;
 }
@@ -83,7 +89,9 @@ async function taskNamed({ coordinator, metaState }: RunningCluster, fields: Fie
   const [path, given] = [textOf(fields, "path"), optionalText(fields, "destination")];
   const destination = given === undefined ? undefined : destinationUrl(given);
   await coordinator.catchUpMetaForWrite();
-  const ofPath = metaState.exports.tasks.filter((task) => exportScope(task.path) === exportScope(path));
+  const { tasks, deleted } = metaState.exports;
+  const paused = deleted.filter(({ isPaused }) => isPaused);
+  const ofPath = [...tasks, ...paused].filter((task) => exportScope(task.path) === exportScope(path));
   const [task, second] = ofPath.filter((one) => destination === undefined || one.destination === destination);
   const known = ofPath.map((one) => one.destination).join(", ");
   if (task === undefined)

@@ -1,6 +1,6 @@
 import { durationText, ttlsFor } from "@ringtide/common";
 import { quoted } from "@ringtide/program";
-import type { Problem, TaskReport } from "@ringtide/proto";
+import type { ExportOrder, PausedArchive, Problem, TaskReport } from "@ringtide/proto";
 import { readPathOf } from "../exports/rights.ts";
 import { exportTool } from "./commands.ts";
 import { exportsReport } from "./exports.ts";
@@ -10,15 +10,17 @@ import type { Evidence } from "./facts.ts";
 const MAX_WAITING_SECONDS = 300;
 
 export function exportProblems(evidence: Evidence): readonly Problem[] {
-  return exportsReport(evidence).tasks.flatMap((task) => [
+  const { tasks, pausedArchives } = exportsReport(evidence);
+  const ofTasks = tasks.flatMap((task) => [
     ...standstill(task, evidence),
     ...emptiness(task, evidence),
     ...expiring(task, evidence),
     ...losses(task, evidence),
   ]);
+  return [...ofTasks, ...pausedArchives.flatMap((task) => [...expiring(task, evidence), ...losses(task, evidence)])];
 }
 
-function nameOf({ path, destination }: TaskReport): string {
+function nameOf({ path, destination }: ExportOrder): string {
   return `the export of ${path} to ${destination}`;
 }
 
@@ -58,12 +60,13 @@ function emptiness(task: TaskReport, evidence: Evidence): readonly Problem[] {
   ];
 }
 
-/** Rows expire even if they are not exported yet. Otherwise a forgotten task would fill the disk. */
-function expiring(task: TaskReport, evidence: Evidence): readonly Problem[] {
+/** Expiry waits only for archives. Otherwise a forgotten task would fill the disk. */
+function expiring(task: TaskReport | PausedArchive, evidence: Evidence): readonly Problem[] {
   const { ttls, nowMs } = evidence;
   const path = readPathOf(task.path);
   const ttlMs = Math.min(...ttlsFor(ttls, path).map((ttl) => ttl.ttlMs));
   const lagMs = task.lagSeconds === undefined ? nowMs - task.createdMs : task.lagSeconds * 1000;
+  if (task.isArchive) return lagMs < ttlMs ? [] : [delayedExpiry(task, lagMs, evidence)];
   if (lagMs < ttlMs / 2) return [];
   return [
     {
@@ -75,7 +78,20 @@ function expiring(task: TaskReport, evidence: Evidence): readonly Problem[] {
   ];
 }
 
-function losses(task: TaskReport, evidence: Evidence): readonly Problem[] {
+function delayedExpiry(task: TaskReport | PausedArchive, lagMs: number, evidence: Evidence): Problem {
+  const remedy =
+    "isPaused" in task
+      ? "run export-parquet.sh --archive again"
+      : "synctool-helper.sh status shows what it is waiting for";
+  return {
+    problem: "export-behind",
+    text: `${nameOf(task)} is an archive and ${durationText(lagMs)} behind. Expired rows stay on disk for it, and are lost if disk space runs low or a statement deletes them`,
+    advice: `${remedy}. If the archive is no longer needed, run: synctool-helper.sh delete -t ${quoted(task.path)}`,
+    commands: [exportTool(evidence, "status")],
+  };
+}
+
+function losses(task: TaskReport | PausedArchive, evidence: Evidence): readonly Problem[] {
   const { lost, missesDeletions, path } = task;
   const texts = [
     ...(lost === undefined

@@ -1,16 +1,24 @@
 import { groupName } from "@ringtide/common";
-import type { ExportsReport, ExportTask, SubtaskProgress, SubtaskState, TaskReport } from "@ringtide/proto";
+import type {
+  DeletedExport,
+  ExportsReport,
+  ExportTask,
+  PausedArchive,
+  SubtaskProgress,
+  SubtaskState,
+  TaskReport,
+} from "@ringtide/proto";
 import { collectorOf, type HeardTool, heardTools, runningTools } from "../exports/programs.ts";
 import type { ClusterFacts } from "./facts.ts";
 import { copyReport, type SyncFacts } from "./sync.ts";
 
-export type ExportFacts = SyncFacts & Pick<ClusterFacts, "exports" | "exportFeeds" | "nowMs">;
+export type ExportFacts = SyncFacts & Pick<ClusterFacts, "exports" | "pausedArchives" | "exportFeeds" | "nowMs">;
 
 /** A task has the first of these states that one of its subtasks has. */
 const WORST_FIRST: readonly SubtaskState[] = ["FAILED", "REASSIGNING", "RUNNING", "INIT", "SUCCESS"];
 
 /** Reports the export tasks and the programs that work on them. */
-export function exportsReport(facts: ExportFacts): ExportsReport {
+export function exportsReport(facts: ExportFacts): Required<ExportsReport> {
   const tools = runningTools(facts.statuses);
   const beside = Array.from(facts.statuses).flatMap(([node, status]) => {
     const endpoint = collectorOf(status);
@@ -18,6 +26,7 @@ export function exportsReport(facts: ExportFacts): ExportsReport {
   });
   return {
     tasks: facts.exports.map((task) => taskReport(task, tools[0], facts)),
+    pausedArchives: (facts.pausedArchives ?? []).map((task) => pausedReport(task, facts)),
     tools: tools.map(({ tokenDigest: _digest, silentMs: _silentMs, tasks, ...tool }) => ({
       ...tool,
       tasks: tasks.length,
@@ -26,6 +35,17 @@ export function exportsReport(facts: ExportFacts): ExportsReport {
       Map.groupBy(beside, ({ endpoint }) => endpoint),
       ([endpoint, some]) => ({ endpoint, nodes: some.map(({ node }) => node) }),
     ),
+  };
+}
+
+function pausedReport(task: DeletedExport, facts: ExportFacts): PausedArchive {
+  const feed = facts.exportFeeds.find(({ id }) => id === task.feed);
+  const { lost, missesDeletions = false, secondsBehind } = feed === undefined ? {} : copyReport(feed, facts);
+  return {
+    ...task,
+    ...(lost !== undefined && { lost }),
+    ...(secondsBehind !== undefined && { lagSeconds: secondsBehind }),
+    missesDeletions,
   };
 }
 

@@ -8,7 +8,7 @@ import {
   type SourcePlan,
 } from "@ringtide/cluster";
 import { type GroupNumber, groupName, META_GROUP, type NodeId, type Precision, RingtideError } from "@ringtide/common";
-import type { CopyFeed, ExportTask, LastBackup, MqttRule, NodeNotice } from "@ringtide/proto";
+import type { CopyFeed, DeletedExport, ExportTask, LastBackup, MqttRule, NodeNotice } from "@ringtide/proto";
 import type { ContinuousState } from "@ringtide/session";
 import { nodeNotices } from "../health/node-notices.ts";
 import { wantedMetaVoters } from "../health/replication.ts";
@@ -29,6 +29,7 @@ export interface ClusterFacts extends PlannedCluster {
   /** The source clusters that sync their rows to this one. */
   readonly sources: readonly SourcePlan[];
   readonly exports: readonly ExportTask[];
+  readonly pausedArchives?: readonly DeletedExport[];
   /** The change feeds of exports. They are not included in `copies`. */
   readonly exportFeeds: readonly CopyFeed[];
   readonly ttls: readonly { readonly path: string; readonly ttlMs: number }[];
@@ -72,6 +73,7 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
     // An "ahead" feed, which sends the newest rows first, belongs to another feed and is not listed.
     copies: feeds.filter(({ settings }) => settings.kind !== "ahead" && settings.kind !== "table"),
     exports: exports.tasks,
+    pausedArchives: exports.deleted.filter(({ isPaused }) => isPaused),
     exportFeeds: feeds.filter(({ settings }) => settings.kind === "table"),
     ttls,
     nowMs: cluster.time.nowMs,

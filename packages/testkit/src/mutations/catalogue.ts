@@ -8,7 +8,7 @@ import { DISK_MUTATIONS } from "./catalogue/disks.ts";
 import { ELASTIC_MUTATIONS } from "./catalogue/elastic.ts";
 import { APPLY_MUTATIONS, FLUSH_MUTATIONS } from "./catalogue/engine.ts";
 import { EXPIRY_MUTATIONS } from "./catalogue/expiry.ts";
-import { EXPORT_MUTATIONS } from "./catalogue/export.ts";
+import { ARCHIVE_MUTATIONS, EXPORT_MUTATIONS } from "./catalogue/export.ts";
 import { FENCE_MUTATIONS } from "./catalogue/fence.ts";
 import { FOOTPRINT_MUTATIONS, FOOTPRINT_TEST_MUTATIONS } from "./catalogue/footprint.ts";
 import { GROWTH_MUTATIONS } from "./catalogue/growth.ts";
@@ -68,6 +68,7 @@ export const ALL_MUTATIONS: readonly Mutation[] = [
   ...QUERY_MUTATIONS,
   ...ONE_NODE_MUTATIONS,
   ...UNDO_ACCESS_MUTATIONS,
+  ...ARCHIVE_MUTATIONS,
   ...ROW_MUTATIONS,
   ...FOOTPRINT_TEST_MUTATIONS,
 ];

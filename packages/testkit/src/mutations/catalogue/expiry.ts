@@ -29,8 +29,8 @@ const ALL: readonly Mutation[] = [
   {
     name: "expiry-ignores-sync-targets",
     file: `${DATA}/expiry-task.ts`,
-    pattern: "if (oldest === undefined) return storage()",
-    replacement: "if (oldest === undefined || hasRoom()) return storage()",
+    pattern: "...feeds.filter(isSync).map(",
+    replacement: "...feeds.filter((feed) => isSync(feed) && !this.#parts.hasRoom()).map(",
     what: "expiry deletes points that a sync target lacks, although there is disk space",
     scenario: "sync",
   },

@@ -46,3 +46,37 @@ const ALL: readonly Mutation[] = [
 
 /** Bugs in the export to Parquet tables. */
 export const EXPORT_MUTATIONS = ALL.map((mutation): Mutation => ({ ...mutation, scenario: "export" }));
+
+const EXPIRY = "packages/cluster/src/data/expiry-task.ts";
+
+/** Bugs in archives, which packages/export/test/archive.long.test.ts catches. */
+export const ARCHIVE_MUTATIONS: readonly Mutation[] = [
+  {
+    name: "expiry-ignores-archives",
+    file: EXPIRY,
+    pattern: "...exports.tasks.filter(({ isArchive }) => isArchive),",
+    replacement: "",
+    what: "expiry deletes rows that a stopped exporter has not archived",
+  },
+  {
+    name: "expiry-ignores-paused-archives",
+    file: EXPIRY,
+    pattern: "...exports.deleted.filter(({ isPaused }) => isPaused),",
+    replacement: "",
+    what: "rows expire between two runs of export-parquet --archive",
+  },
+  {
+    name: "archive-gets-whole-deletions",
+    file: "packages/export/src/collector/slot-batch.ts",
+    pattern: "reader.visibleDeletions()",
+    replacement: "reader.deletions()",
+    what: "DELETE FROM removes expired rows from an archive",
+  },
+  {
+    name: "archive-loses-dropped-series",
+    file: "packages/engine/src/feeds/kept-deletions.ts",
+    pattern: "else if (!isOfDrop) visible",
+    replacement: "else visible",
+    what: "in a cluster that syncs, DELETE TIMESERIES removes rows from an archive",
+  },
+];

@@ -1,0 +1,210 @@
+import { assert } from "@ringtide/common";
+import type { CreatedExport, ExportsReport } from "@ringtide/proto";
+import { EPOCH_MS, LAKE, rowsOfCluster, Troubles } from "@ringtide/testkit";
+import { describe, expect, it } from "vitest";
+import { exporting, insert } from "./support/exporting.ts";
+
+const TTL_MS = 30_000;
+/** After this long, a new row has expired, and is deleted unless something delays that. */
+const EXPIRY_MS = TTL_MS + 15_000;
+
+/** A cluster whose database root.a has a TTL, and an archive with the value 1. */
+async function archiving({ nodes = 1, path = "root.a.**", ttlPath = "root.a" } = {}) {
+  const all = await exporting({
+    nodes,
+    flags: { expiry_interval_ms: "2000", ...(ttlPath !== "root.a" && { undo_hours: "0" }) },
+  });
+  const { site, cluster, session, during, sql, table, until } = all;
+  const write = (value: number, device = "root.a.d") =>
+    sql(insert(device, Math.floor(EPOCH_MS + cluster.world.nowMs), value), "FLUSH");
+  const values = async () => (await table("root.a")).map((row) => Number(row.split("=")[1]));
+  /** Waits until the table has a value, and returns all its values. */
+  const archived = async (value: number) => {
+    await until(`the table has ${value}`, async () => (await values()).includes(value));
+    return values();
+  };
+  if (ttlPath === "root.a") await sql(`CREATE DATABASE root.a WITH TTL=${TTL_MS}`);
+  else await sql("CREATE DATABASE root.a", `SET TTL TO ${ttlPath} ${TTL_MS}`);
+  await write(1);
+  await all.create({ path, isArchive: true });
+  await archived(1);
+  await cluster.run(5000);
+  return {
+    ...all,
+    write,
+    archived,
+    stopTool: () => site.toolMachines[0]?.process?.pause(),
+    resumeTool: () => site.toolMachines[0]?.process?.resume(),
+    /** Counts the rows that the cluster still stores, including expired ones. */
+    storedRows: async (database = "root.a") => {
+      await sql(`UNSET TTL TO ${database}`);
+      return (await during(rowsOfCluster(session, database))).size;
+    },
+  };
+}
+
+describe("expiry", () => {
+  it("waits for a stopped exporter, but only on its path", async () => {
+    const { cluster, sql, write, archived, stopTool, resumeTool, storedRows, problems } = await archiving({ nodes: 3 });
+    await sql(`CREATE DATABASE root.b WITH TTL=${TTL_MS}`);
+    stopTool();
+    await write(2);
+    await write(2, "root.b.d");
+    await cluster.run(EXPIRY_MS);
+    expect(await problems()).toMatchObject([{ problem: "export-behind", text: expect.stringContaining("archive") }]);
+    expect(await storedRows("root.b")).toBe(0);
+    resumeTool();
+    expect(await archived(2)).toEqual([1, 2]);
+    await cluster.run(15_000);
+    expect(await problems()).toEqual([]);
+    expect(await storedRows()).toBe(0);
+  });
+
+  it("waits for an archive of one series under a TTL with a wildcard", async () => {
+    const { cluster, write, archived, stopTool, resumeTool } = await archiving({
+      path: "root.a.d.s",
+      ttlPath: "root.a.**",
+    });
+    stopTool();
+    await write(2);
+    await cluster.run(EXPIRY_MS);
+    resumeTool();
+    expect(await archived(2)).toEqual([1, 2]);
+  });
+
+  it("waits between two runs of export-parquet, until the archive is deleted", async () => {
+    const { cluster, ask, sql, create, write, archived, storedRows, problems } = await archiving();
+    const pauseAndWrite = async (value: number) => {
+      await ask({ do: "deleteExport", path: "root.a", isPaused: true });
+      await write(value);
+      await cluster.run(EXPIRY_MS);
+    };
+    await pauseAndWrite(2);
+    expect(await problems()).toMatchObject([{ advice: expect.stringContaining("export-parquet") }]);
+    await expect(create()).rejects.toThrow("add --archive");
+    await create({ isArchive: true });
+    await write(3);
+    expect(await archived(3)).toEqual([1, 2, 3]);
+
+    await ask({ do: "deleteExport", path: "root.a", isPaused: true });
+    await sql("DELETE FROM root.a.d.s");
+    await write(4);
+    await create({ isArchive: true });
+    expect(await archived(4)).toEqual([1, 2, 4]);
+
+    await pauseAndWrite(5);
+    await ask({ do: "deleteExport", path: "root.a" });
+    expect((await ask<ExportsReport>({ do: "exports" })).pausedArchives).toEqual([]);
+    await cluster.run(15_000);
+    expect(await storedRows()).toBe(0);
+  });
+
+  it("stops waiting when disk space is low, and reports the loss", async () => {
+    const { cluster, write, stopTool, task, problems } = await archiving();
+    stopTool();
+    await write(2);
+    await cluster.run(EXPIRY_MS);
+    const node = cluster.node(0);
+    new Troubles(cluster).fillDisk(node, node.config.diskLowWaterBytes * 1.2);
+    await task("rows are lost", ({ lost }) => lost !== undefined);
+    expect(await problems()).toContainEqual(expect.objectContaining({ problem: "export-lost" }));
+  });
+});
+
+describe("deletions", () => {
+  it("remove only visible rows, and UNDO returns them even after they have expired", async () => {
+    const { cluster, sql, write, archived } = await archiving();
+    await cluster.run(EXPIRY_MS);
+    await write(2);
+    await archived(2);
+    await sql("DELETE FROM root.a.d.s");
+    await write(3);
+    expect(await archived(3)).toEqual([1, 3]);
+    await cluster.run(EXPIRY_MS);
+    await sql("UNDO DELETION 1");
+    expect(await archived(2)).toEqual([1, 2, 3]);
+  });
+
+  it.each(["DELETE FROM root.a.d.s", "DELETE TIMESERIES root.a.d.s", "DROP DATABASE root.a"])(
+    "cost no row that a stopped exporter lacks if they are undone: %s",
+    async (statement) => {
+      const { cluster, sql, write, archived, stopTool, resumeTool } = await archiving();
+      stopTool();
+      await write(2);
+      await cluster.run(EXPIRY_MS);
+      await write(3);
+      await sql(statement, "FLUSH", "FULL MERGE");
+      await cluster.run(5000);
+      await sql("UNDO DELETION 1", "FLUSH");
+      await cluster.run(EXPIRY_MS);
+      resumeTool();
+      expect(await archived(3)).toEqual([1, 2, 3]);
+    },
+  );
+
+  it("of series remove nothing, although the cluster records their visible rows for a sync target", async () => {
+    const { cluster, during, sql, write, archived } = await archiving();
+    const feed = { kind: "createFeed", id: 7, name: "target", settings: { kind: "sync" } } as const;
+    const running = cluster.node(0).node?.cluster;
+    assert(running !== undefined, "the node runs");
+    await during(running.coordinator.writeMeta(undefined, feed));
+    await sql("DELETE TIMESERIES root.a.d.s");
+    await write(2);
+    await archived(2);
+    await sql("DELETE FROM root.a.d.s");
+    await write(3);
+    expect(await archived(3)).toEqual([1, 3]);
+  });
+});
+
+describe("an archive", () => {
+  it("keeps expired rows through a full comparison", async () => {
+    const { cluster, ask, tasks, write, archived } = await archiving();
+    await cluster.run(EXPIRY_MS);
+    const [task] = await tasks();
+    assert(task !== undefined, "the task exists");
+    await ask({ do: "renewExport", id: task.id, feed: task.feed });
+    await write(2);
+    expect(await archived(2)).toEqual([1, 2]);
+  });
+
+  it("waits while its collector is of an earlier release", async () => {
+    const { site, cluster, sql, create, table, task } = await exporting({ starts: false });
+    site.startCollectors();
+    const net = cluster.node(0).machine.beside?.net;
+    assert(net !== undefined, "the collector runs");
+    // Renames the field on the network. The length of the message stays the same.
+    const asReleased = (request: Uint8Array) =>
+      Buffer.from(Buffer.from(request).toString("latin1").replace("supportsArchives", "x".repeat(16)), "latin1");
+    const connect = net.connect.bind(net);
+    net.connect = (...target) => {
+      const connection = connect(...target);
+      const unary = connection.unary.bind(connection);
+      connection.unary = (method, request, options) => unary(method, asReleased(request), options);
+      return connection;
+    };
+    site.startTool(0);
+    await sql(insert("root.a.d", 1, 1));
+    await create({ isArchive: true });
+    await task("it waits", ({ subtasks }) => subtasks.every(({ reason }) => reason?.includes("too old")));
+    expect(await table("root.a")).toEqual([]);
+  });
+
+  it("continues an ordinary export, and its tables then refuse one", async () => {
+    const { cluster, ask, sql, create, follows, table, task } = await exporting();
+    await sql(insert("root.a.d", 1, 1));
+    const { path, mode } = await create();
+    await follows();
+    await ask({ do: "deleteExport", path });
+    await sql("SET TTL TO root.a 1000", "DELETE FROM root.a.d.s");
+    const created = await ask<CreatedExport>({ do: "createExport", path, mode, destination: LAKE, isArchive: true });
+    expect(created).toMatchObject({ task: { start: "exact" }, archiveNote: expect.stringContaining("may stay") });
+    await cluster.run(10_000);
+    expect(await table("root.a")).toEqual(["root.a.d 1000 s=1"]);
+    // The cluster does not remember a finished task.
+    await ask({ do: "finishExport", id: created.task.id });
+    await create();
+    const { failure } = await task("the task is refused", ({ isAccepted }) => isAccepted === false);
+    expect(failure?.text).toContain("root.a is an archive");
+  });
+});
