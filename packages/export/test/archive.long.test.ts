@@ -142,6 +142,19 @@ describe("deletions", () => {
     },
   );
 
+  it("by tag remove only the visible rows of the chosen devices", async () => {
+    const { cluster, sql, write, archived } = await archiving();
+    await write(2, "root.a.m.host:a");
+    await cluster.run(EXPIRY_MS);
+    await write(3, "root.a.m.host:a");
+    await write(4, "root.a.m.host:b");
+    await cluster.run(5000);
+    await archived(3);
+    await sql("DELETE FROM root.a.m.** WHERE TAGS(host) = 'a'");
+    await write(5, "root.a.m.host:a");
+    expect(await archived(5)).toEqual([1, 2, 5, 4]);
+  });
+
   it("of series remove nothing, although the cluster records their visible rows for a sync target", async () => {
     const { cluster, during, sql, write, archived } = await archiving();
     const feed = { kind: "createFeed", id: 7, name: "target", settings: { kind: "sync" } } as const;
