@@ -282,6 +282,8 @@ export class DataGroup implements GroupReplica {
     this.#requireRoom(true);
     const request = decodeRestore(payload);
     this.#requireSlots(request);
+    // A deposed leader may lack the deletion. It would find all points present, append nothing, and report success.
+    await this.raft.readIndex(timeoutMs);
     const applied = await this.#writes.restore(request, timeoutMs);
     // After a split, the series of the other parts look missing, and their points would count as rejected.
     this.#requireSlots(request);

@@ -120,7 +120,7 @@ export class UndoRun {
         ({ isPending, marks, slots }) =>
           isPending && marks.some(({ number }) => shareSlots(slots, missing.get(number) ?? [])),
       );
-      if (deadline.isOver || (groups.length === 0 && !isSaving)) {
+      if (deadline.isOver || (groups.length === 0 && !isSaving && !this.#awaitsEarlier(inventory))) {
         const reason = isSaving ? "a group could not flush in time" : inventory.reason;
         for (const [number, slots] of missing) if (slots.length > 0) this.#addGap(number, slots, reason);
         return inventory;
@@ -136,6 +136,22 @@ export class UndoRun {
       await Promise.all(flushes);
       await sleep(clock, Math.min(pauseMs, deadline.leftMs), signal);
     }
+  }
+
+  /**
+   * True if a deletion with a lower number may still be on its way to a group. It would apply after the named ones and
+   * cover their points, which only its log index shows.
+   */
+  #awaitsEarlier(inventory: Inventory): boolean {
+    const { metaState, options, time } = this.#parts;
+    const newestNumber = (this.#request.records[0] as DeletionRecord).number;
+    // A statement has half of the write timeout for the meta group, and then all of it for the data groups.
+    const sinceMs = time.nowMs - 1.5 * options.writeTimeoutMs;
+    if (this.#request.into !== undefined) return false;
+    return metaState.deletions.list
+      .filter(({ number, atMs }) => number < newestNumber && atMs > sinceMs && !this.#numbers.has(number))
+      .filter(({ target, keepMs, isUndone }) => target.kind !== "ttl" && keepMs > 0 && !isUndone)
+      .some(({ number }) => inventory.missingSlots(number, () => true).length > 0);
   }
 
   #addGap(number: number, slots: readonly SlotRun[], reason: string): void {
@@ -266,8 +282,8 @@ export class UndoRun {
 /** True for errors that concern one group, so that the others can still be restored. */
 function isGroupFailure(error: unknown): boolean {
   if (hasCode(error, "DISK_FULL")) return false;
-  const { spec, code } = asRingtideError(error);
-  return spec.retryable || code === "WRITE_TIMEOUT" || code === "DISK_CORRUPT";
+  if (hasCode(error, "WRITE_TIMEOUT", "CONSISTENCY_UNAVAILABLE", "DISK_CORRUPT")) return true;
+  return asRingtideError(error).spec.retryable;
 }
 
 /** The series get their new device when the part is encoded. */
