@@ -18,10 +18,10 @@ it("UNDO respects a deletion with a lower number that has not reached its group 
   const connect = async ({ name }: SimNode): Promise<Session> =>
     (await cluster.runFor(cluster.connect({ addresses: [clientAddress(name)] }), LIMIT_MS)).session;
   const slowNode = leaderOf(META_GROUP);
-  const { data } = slowNode.node?.cluster as RunningCluster;
+  const running = slowNode.node?.cluster as RunningCluster;
   const devices = Array.from({ length: 20 }, (_, i) => `root.g.d${i}`);
-  const device = devices.find((one) => leaderOf(data.placeOf(one).group) !== slowNode) as string;
-  const owner = leaderOf(data.placeOf(device).group);
+  const device = devices.find((one) => leaderOf(running.data.placeOf(one).group) !== slowNode) as string;
+  const owner = leaderOf(running.data.placeOf(device).group);
   const slow = await connect(slowNode);
   const fastNode = cluster.nodes.find((node) => node !== slowNode && node !== owner) as SimNode;
   const fast = await connect(fastNode);

@@ -55,15 +55,17 @@ const THEMES: readonly Theme[] = [
   { kinds: CRASHES, crashesAtCheckpoint: true },
   { kinds: NETWORK },
   { kinds: ["kill", "leader transfer"], grows: true },
-  { kinds: ["disk full", "disk full", "slow disk", "kill"], losesTrash: true },
+  { kinds: ["disk full", "slow disk", "kill"], losesTrash: true },
   { kinds: ["kill", "leader transfer"], site: syncedSite },
   { kinds: ["kill", "leader transfer"], site: exportedSite },
   { kinds: [...CRASHES, ...NETWORK], grows: true, losesTrash: true },
 ];
-const ROUNDS = 40;
+const ROUNDS = 24;
 const ROUND_LIMIT_MS = 600_000;
 /** Random faults end after this time, which bounds the cost of a seed. */
-const FAULTS_MS = 40_000;
+const FAULTS_MS = 20_000;
+/** The meta leader looks for expired deletions within this time. */
+const EXPIRY_CHECK_MS = 11_000;
 /** Sync clients wait up to a minute between attempts. */
 const COPY_LIMIT_MS = 180_000;
 
@@ -80,7 +82,7 @@ export async function runUndoSeed(seed: number, options: SeedOptions = {}): Prom
     if (message === "UNDO DELETION failed to read a copy of the trash") coverage.add("copy of the trash unreadable");
   });
   const say = (line: string): void => options.trace?.(`--- ${cluster.world.nowMs.toFixed(0)} ${line}`);
-  const plan = { kinds: theme.kinds ?? [], meanGapMs: random.between(3000, 8000) };
+  const plan = { kinds: theme.kinds ?? [], meanGapMs: random.between(2000, 5000) };
   let failure: SeedFailure | undefined;
   try {
     await story(site, theme, random, { coverage, say, plan, isElastic: false });
@@ -134,15 +136,20 @@ async function runRounds(
   if (theme.kinds !== undefined) nemesis.start();
   cluster.world.network.owner.after(FAULTS_MS, "faults end", () => nemesis.stop());
   if (theme.hasWrongClock) faults.advanceClockOfMetaLeader();
+  const startMs = cluster.world.nowMs;
+  const beforeSecond = (): void => {
+    if (theme.kinds?.includes("disk full")) nemesis.begin("disk full");
+    else if (theme.losesTrash && random.chance(0.6)) faults.failSaving();
+  };
   for (let round = 0; round < ROUNDS; round++) {
     copy?.supervise();
-    if (theme.grows && round === 8) join(cluster, cluster.addNode(), { replace: false });
-    if (theme.crashesAtCheckpoint && round % 16 === 8) faults.crashAtCheckpoint();
-    if (theme.losesTrash && random.chance(0.08)) faults.failSaving();
+    if (theme.grows && round === 5) join(cluster, cluster.addNode(), { replace: false });
+    if (theme.crashesAtCheckpoint && round === 9) faults.crashAtCheckpoint();
     if (random.chance(0.15)) faults.damage(theme.losesTrash ? 0 : 1);
-    await cluster.runFor(client.round(), ROUND_LIMIT_MS);
-    await cluster.run(random.between(0, 200));
+    const work = round % 9 === 0 ? client.deleteTwice({ flushes: round % 2 === 0, beforeSecond }) : client.round();
+    await cluster.runFor(work, ROUND_LIMIT_MS);
   }
+  if (theme.hasWrongClock) await cluster.run(Math.max(0, startMs + EXPIRY_CHECK_MS - cluster.world.nowMs));
   nemesis.stop();
   faults.stop();
   for (const [kind, count] of nemesis.counts) options.coverage.add(kind, count);

@@ -28,14 +28,14 @@ function database(name: string, kinds: readonly DeletionKind[]): Database {
 }
 
 /** Sync targets and exports follow all deletions of this database. */
-export const MIRRORED = database("mirrored", ["points", "points"]);
+export const MIRRORED = database("mirrored", ["points", "points by tag"]);
 export const TEMPLATED = database("templated", ["points", "template"]);
 /** Its points are written once, and any TTL hides them all. */
 export const AGED = database("aged", ["TTL"]);
 export const CHANGING: readonly Database[] = [
   MIRRORED,
   TEMPLATED,
-  database("plant", ["points", "series"]),
+  database("plant", ["points", "series", "points by tag", "series by tag"]),
   database("dropped", ["points", "points", "series", "database"]),
 ];
 

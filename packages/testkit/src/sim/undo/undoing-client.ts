@@ -103,6 +103,22 @@ export class UndoingClient {
     await this.compare();
   }
 
+  /** Deletes two versions of the same points and undoes both deletions, which random rounds rarely do. */
+  async deleteTwice(how: { readonly flushes: boolean; readonly beforeSecond: () => void }): Promise<void> {
+    const database = this.#database;
+    const statement = drawDeletion(this.#options.random, database);
+    const earlier = this.#undoable.length;
+    for (const isSecond of [false, true]) {
+      if (isSecond && how.flushes) await this.#execute("FLUSH");
+      if (!(await this.#ensureDatabase())) return;
+      await Promise.all(database.devices.map((device) => this.#write(device, MEASUREMENTS, TIMES)));
+      if (isSecond) how.beforeSecond();
+      await this.#delete(database, statement, true);
+    }
+    await this.#undo(this.#undoable.slice(earlier).map(({ deletion }) => deletion));
+    await this.compare();
+  }
+
   /** Undoes all that is left. The cluster must have recovered. */
   async finish(): Promise<void> {
     const { mayLoseTrash } = this.#options;
