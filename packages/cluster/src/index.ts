@@ -1,4 +1,9 @@
-export type { DatabaseTarget, DeletionRecord, DeletionTarget } from "./base/deletion-record.ts";
+export {
+  type DatabaseTarget,
+  type DeletionRecord,
+  type DeletionTarget,
+  earlyExpiryOf,
+} from "./base/deletion-record.ts";
 export { isFencedError } from "./base/fenced.ts";
 export { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "./base/group-port.ts";
 export {

@@ -43,12 +43,27 @@ it("a template creates no series at the limit, and its devices still accept rows
 });
 
 it("expired series make room", async () => {
-  const flags = { max_series: String(DEVICES.length), undo_hours: "0", expiry_interval_ms: "1000" };
+  const flags = { max_series: String(DEVICES.length), expiry_interval_ms: "1000" };
   const { cluster, sql } = await backingUp({ nodes: 1, flags });
   expect(await refusal(sql(insert("root.a.new", "s")))).toMatch(/^SERIES_LIMIT/);
   await sql("ALTER DATABASE root.a WITH TTL=1d, EXPIRE_SERIES=true");
   await cluster.run(10_000);
   await sql(insert("root.a.new", "s"));
+});
+
+it("a shortened TTL keeps its series for UNDO until the limit is reached, and then says that it may have lost them", async () => {
+  const flags = { max_series: String(DEVICES.length + 1), expiry_interval_ms: "1000" };
+  const { cluster, sql, rows } = await backingUp({ nodes: 1, flags });
+  await sql("ALTER DATABASE root.a WITH TTL=1d, EXPIRE_SERIES=true", "CREATE DATABASE root.b", "SET TTL TO root.b 1d");
+  await cluster.run(10_000);
+  expect(await rows("COUNT TIMESERIES root.a")).toEqual([String(DEVICES.length)]);
+  await sql("CREATE TIMESERIES root.b.d.s INT32");
+  await cluster.run(10_000);
+  expect(await rows("COUNT TIMESERIES root.a")).toEqual(["0"]);
+  expect(await rows("SHOW DELETIONS")).toEqual([
+    expect.stringMatching(/partial .*max_series/),
+    expect.stringContaining("available"),
+  ]);
 });
 
 it("a group rejects new series before their ids exceed 32 bits, and files keep the highest ids", async () => {

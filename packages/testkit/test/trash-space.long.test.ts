@@ -154,6 +154,18 @@ it("a TTL can be undone after 23 hours and a restart, and frees its space after 
   expect(bytesIn("groups")).toBeLessThan(20 * KIB);
 });
 
+it("says that low disk space has deleted the points of a shortened TTL, also after space is free again", async () => {
+  const { cluster, sql, rows, count, leaveFree, notesOf } = await withRows();
+  await sql("SET TTL TO root.big 1d");
+  await leaveFree(3 * LOW_WATER_BYTES);
+  await cluster.run(10_000);
+  await leaveFree(100 * LOW_WATER_BYTES);
+  expect((await rows("SHOW DELETIONS")).join()).toMatch(/partial .*disk space was low/);
+  expect((await notesOf("UNDO DELETION 1")).join()).toContain("disk space was low");
+  expect(await count()).toBe(0);
+  expect((await rows("SHOW DELETIONS")).join()).toMatch(/undone .*disk space was low/);
+});
+
 it("warns of removing the node with the last copy, whose trash then works on another node", async () => {
   const { cluster, sql, ask, diskOf, count, states } = await withRows(2, 1);
   await sql("DROP DATABASE root.big", "FLUSH");

@@ -48,12 +48,24 @@ export type DeletionTarget =
   | DatabaseTarget
   | { readonly kind: "ttl"; readonly path: string; readonly changes: readonly ChangedTtl[] };
 
+/** What can make expiry stop keeping the points of a shortened TTL for UNDO. */
+export type Shortage = "disk" | "series";
+
 /** An entry of the meta group's list of deletions. */
 export interface DeletionRecord extends DeletionStamp {
   readonly number: number;
   readonly target: DeletionTarget;
   /** True once nothing of its effect remains. It then no longer limits the undoing of earlier deletions. */
   readonly isUndone?: true;
+  /** For a TTL change: set before expiry may delete points that the former TTLs would have kept. */
+  readonly shortage?: Shortage;
+}
+
+/** Says why undoing a TTL change may not bring all points back, if so. */
+export function earlyExpiryOf({ shortage }: DeletionRecord): string | undefined {
+  if (shortage === undefined) return undefined;
+  const cause = shortage === "disk" ? "disk space was low" : "a node reached max_series";
+  return `some or all of its expired points may have been deleted permanently, because ${cause}`;
 }
 
 export interface ListedDeletions {

@@ -110,6 +110,8 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly metrics: SeriesExpiryParts["metrics"];
   readonly options: SyncedWritesParts["options"] & FilterOptions;
   readonly createsSeries: boolean;
+  /** See `Expiry.deletableSeries`. */
+  readonly expiredSeries: (isFull: boolean) => ReturnType<SeriesExpiryParts["expired"]>;
   readonly confirmMeta: LeaderWritesParts["confirmMeta"];
   readonly catchUpMeta: () => Promise<unknown>;
   readonly metaFreshness: { pending(): Promise<void> | undefined };
@@ -180,6 +182,7 @@ export class DataGroup implements GroupReplica {
       group: raft.group,
       intervalMs: policy.expiryIntervalMs,
       storage: () => this.storage,
+      expired: () => parts.expiredSeries(parts.series.firstFull(raft.status().peers) !== undefined),
       flush: () => this.#files.flushToFile(),
       remove: (payload, devices) => this.#writes.proposeExpiry(payload, devices, parts.writeTimeoutMs),
     });

@@ -34,6 +34,7 @@ export interface DataGroupHost
       | "series"
       | "time"
       | "expired"
+      | "expiredSeries"
       | "filesInTrash"
       | "knownFeeds"
       | "catchUpMeta"

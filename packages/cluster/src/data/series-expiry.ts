@@ -30,7 +30,7 @@ export interface SeriesExpiryParts {
   /** False if only CREATE statements create series. A removed device could then not come back. */
   readonly createsSeries: boolean;
   /** Returns the expiry cutoffs from a meta state that a majority has confirmed. */
-  readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
+  readonly expired: () => Promise<readonly Expired[]>;
   /** Flushes the memtable, and resolves when the file is written. */
   readonly flush: () => Promise<unknown>;
   /** Proposes the removal of these devices. */
@@ -101,7 +101,7 @@ export class SeriesExpiry {
   async #round(): Promise<void> {
     if (!this.#isOn) return this.forget();
     const { agreed, expired, group, logger, remove } = this.#parts;
-    const cutoffs = new Map((await expired(true)).map(({ path, from }) => [path, from]));
+    const cutoffs = new Map((await expired()).map(({ path, from }) => [path, from]));
     if (cutoffs.size === 0) return this.forget();
     const cutoffOf = (device: string): bigint | undefined => {
       const from = agreed.expiresSeries(device) ? cutoffs.get(nearestTtlPath(cutoffs, device) ?? "") : undefined;

@@ -7,6 +7,7 @@ import type {
   DeletionTarget,
   ListedDeletions,
   PatternTarget,
+  Shortage,
 } from "../base/deletion-record.ts";
 import type { CommandFields, MetaPart } from "./part.ts";
 import { readStorageGroupCommand, type StorageGroupCommand, type StorageGroups } from "./storage-groups.ts";
@@ -26,13 +27,14 @@ export type DeletionCommand =
   /** Undoes the meta group's share of a dropped database or a TTL change. Its outcome counts databases or TTLs. */
   | { readonly kind: "restoreSettings"; readonly number: number }
   | { readonly kind: "markUndone"; readonly numbers: readonly number[] }
+  | { readonly kind: "markShortage"; readonly numbers: readonly number[]; readonly shortage: Shortage }
   | { readonly kind: "renewDeletion"; readonly number: number; readonly untilMs: number }
   | { readonly kind: "expireDeletions"; readonly nowMs: number }
   /** Its outcome counts the records. */
   | { readonly kind: "purgeDeletions" };
 
 export function readDeletionCommand(fields: CommandFields): DeletionCommand | undefined {
-  const { kind, number, numbers, untilMs, nowMs } = fields;
+  const { kind, number, numbers, untilMs, nowMs, shortage } = fields;
   switch (kind) {
     case "listDeletion": {
       const stamp = readStamp(Object(fields["stamp"]));
@@ -48,6 +50,9 @@ export function readDeletionCommand(fields: CommandFields): DeletionCommand | un
       return isInteger(number) ? { kind, number } : undefined;
     case "markUndone":
       return Array.isArray(numbers) && numbers.every(isInteger) ? { kind, numbers } : undefined;
+    case "markShortage":
+      if (shortage !== "disk" && shortage !== "series") return undefined;
+      return Array.isArray(numbers) && numbers.every(isInteger) ? { kind, numbers, shortage } : undefined;
     case "renewDeletion":
       return isInteger(number) && isInteger(untilMs) ? { kind, number, untilMs } : undefined;
     case "expireDeletions":
@@ -151,6 +156,9 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
         return this.#restoreSettings(command.number);
       case "markUndone":
         for (const number of command.numbers) this.#update(number, () => ({ isUndone: true }));
+        return { ok: true, affected: 0 };
+      case "markShortage":
+        for (const number of command.numbers) this.#update(number, () => ({ shortage: command.shortage }));
         return { ok: true, affected: 0 };
       case "renewDeletion":
         this.#update(command.number, ({ untilMs }) =>

@@ -252,6 +252,7 @@ export class RunningCluster implements ClusterFront {
       agreed: metaState,
       metaFreshness: this.metaFreshness,
       expired: (hasRoom) => this.expiry.deletable(hasRoom),
+      expiredSeries: (isFull) => this.expiry.deletableSeries(isFull),
       knownFeeds: async () => {
         await coordinator.confirmMeta();
         return metaState.feeds.map(({ id }) => id);

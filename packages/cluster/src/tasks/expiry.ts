@@ -1,6 +1,7 @@
-import { FOREVER_MS, knows, type Precision, TICKS_PER_MS, type Ttl, ticksOf } from "@ringtide/common";
+import { FOREVER_MS, knows, type Precision, TICKS_PER_MS, type Ttl, ticksOf, ttlTopOf } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
+import type { ChangedTtl, Shortage } from "../base/deletion-record.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
@@ -19,6 +20,13 @@ function expiredAt(now: bigint, ttls: readonly Ttl[], precision: Precision): Exp
     const from = now - BigInt(ttlMs) * TICKS_PER_MS[precision];
     return { path, from: from < MIN_FLOOR ? MIN_FLOOR : from };
   });
+}
+
+/** A listed TTL change that has not been undone. */
+interface UndoableTtl {
+  readonly number: number;
+  readonly changes: readonly ChangedTtl[];
+  readonly shortage: Shortage | undefined;
 }
 
 interface ExpiryParts {
@@ -73,20 +81,65 @@ export class Expiry {
    * points.
    */
   async deletable(hasRoom: boolean): Promise<readonly Expired[]> {
-    const { options, time, coordinator, metaState } = this.#parts;
-    await coordinator.confirmMeta();
-    const nowMs = time.isSure ? time.agreedMs : undefined;
-    if (nowMs === undefined || (await this.#isFirstDay(nowMs))) return [];
-    this.tick();
-    return this.#at(nowMs - options.expiryIntervalMs, hasRoom ? this.#longestTtls() : metaState.ttls);
+    const { options, metaState } = this.#parts;
+    const atMs = await this.#deletionTimeMs();
+    if (atMs === undefined) return [];
+    if (hasRoom) return this.#at(atMs, this.#longestTtls(this.#undoableTtls));
+    const { ttls } = metaState;
+    const unmarked = this.#undoableTtls.filter(({ shortage }) => shortage === undefined);
+    try {
+      await this.#markShortage(unmarked, "disk");
+    } catch (error) {
+      // The meta group may lack the very space that expiry frees.
+      options.ports.logger.warn("failed to record that low disk space may delete the points of shortened TTLs", {
+        reason: String(error),
+      });
+    }
+    // A TTL may have been shortened or restored during that write.
+    return this.#at(atMs, ttls === metaState.ttls ? ttls : longestOf(ttls, metaState.ttls));
   }
 
-  /** Keeps the points that UNDO DELETION, or correcting a recent TTL, could make visible again. */
-  #longestTtls(): readonly Ttl[] {
-    const { deletions, ttls } = this.#parts.metaState;
-    const changes = deletions.list.flatMap(({ target, isUndone }) =>
-      target.kind === "ttl" && !isUndone ? target.changes : [],
+  /**
+   * Like `deletable`, for EXPIRE_SERIES. At max_series, new series come before undoing a TTL. The other groups then stop
+   * waiting too, although the first removal brings the node below its limit.
+   */
+  async deletableSeries(isFull: boolean): Promise<readonly Expired[]> {
+    const { metaState } = this.#parts;
+    const atMs = await this.#deletionTimeMs();
+    if (atMs === undefined) return [];
+    const awaited = (): readonly UndoableTtl[] => this.#undoableTtls.filter(({ shortage }) => shortage !== "series");
+    const mayExpireSeries = ({ path }: ChangedTtl): boolean =>
+      metaState.storageGroupOf(ttlTopOf(path)) === undefined || metaState.expiresSeries(ttlTopOf(path));
+    const blocking = awaited().filter(({ changes }) => changes.some(mayExpireSeries));
+    if (isFull) await this.#markShortage(blocking, "series");
+    return this.#at(atMs, this.#longestTtls(awaited()));
+  }
+
+  /** Confirms the meta state. Returns the time as of which points may be deleted, or undefined if none may be. */
+  async #deletionTimeMs(): Promise<number | undefined> {
+    const { options, time, coordinator } = this.#parts;
+    await coordinator.confirmMeta();
+    const nowMs = time.isSure ? time.agreedMs : undefined;
+    return nowMs === undefined || (await this.#isFirstDay(nowMs)) ? undefined : nowMs - options.expiryIntervalMs;
+  }
+
+  get #undoableTtls(): readonly UndoableTtl[] {
+    return this.#parts.metaState.deletions.list.flatMap(({ number, target, isUndone, shortage }) =>
+      target.kind === "ttl" && !isUndone ? { number, shortage, changes: target.changes } : [],
     );
+  }
+
+  async #markShortage(ttls: readonly UndoableTtl[], shortage: Shortage): Promise<void> {
+    const numbers = ttls.map(({ number }) => number);
+    if (numbers.length > 0)
+      await this.#parts.coordinator.writeMeta(undefined, { kind: "markShortage", numbers, shortage });
+  }
+
+  /** Keeps the points that undoing these changes, or correcting a recent TTL, could make visible again. */
+  #longestTtls(undoable: readonly UndoableTtl[]): readonly Ttl[] {
+    const { ttls } = this.#parts.metaState;
+    const changes = undoable.flatMap((one) => one.changes);
+    this.tick();
     return changes.length === 0
       ? this.#recent.longest
       : longestOf(this.#recent.longest, longestAfterUndo(ttls, changes));

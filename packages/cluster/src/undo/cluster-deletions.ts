@@ -8,7 +8,7 @@ import {
   utf8Bytes,
 } from "@ringtide/common";
 import type { DeletionMark } from "@ringtide/engine";
-import type { DeletionRecord, DeletionStamp, PatternTarget } from "../base/deletion-record.ts";
+import { type DeletionRecord, type DeletionStamp, earlyExpiryOf, type PatternTarget } from "../base/deletion-record.ts";
 import type { DataRouter } from "../coordinator/data-router.ts";
 import type { PatternDeletion } from "../coordinator/device-write.ts";
 import type { StorageGroupCommand } from "../meta/storage-groups.ts";
@@ -175,7 +175,9 @@ export class ClusterDeletions {
     const inventory = await Inventory.collect(metaState, this.calls, signal);
     const { slotCount } = metaState.formation.slotStrategy;
     return records.map((record): DeletionState => {
-      if (record.isUndone) return { record, state: "undone", reason: undefined };
+      const earlyExpiry = earlyExpiryOf(record);
+      if (record.isUndone) return { record, state: "undone", reason: earlyExpiry };
+      if (earlyExpiry !== undefined) return { record, state: "partial", reason: earlyExpiry };
       if (record.keepMs === 0) return { record, state: "gone", reason: "undo_hours was 0" };
       const missing = record.target.kind === "ttl" ? 0 : countSlots(inventory.missingSlots(record.number, () => true));
       if (missing === 0) return { record, state: "available", reason: undefined };

@@ -1,4 +1,10 @@
-import type { ClusterFront, DatabaseTarget, DeletionRecord, RestoreReport } from "@ringtide/cluster";
+import {
+  type ClusterFront,
+  type DatabaseTarget,
+  type DeletionRecord,
+  earlyExpiryOf,
+  type RestoreReport,
+} from "@ringtide/cluster";
 import { counted, isPrefixPath, listed, ttlText, ttlTopOf } from "@ringtide/common";
 import { undoStatement } from "../deleter.ts";
 
@@ -35,7 +41,11 @@ export function notesOnCluster(records: readonly DeletionRecord[], metaState: Me
   const all = records.flatMap(({ number, target }) => {
     if (target.kind === "database") return notesOnDatabase(target, ttls, metaState);
     if (target.kind !== "ttl") return [];
-    if (metaState.deletions.find(number)?.isUndone) return [`the TTL change ${number} on ${target.path} is undone`];
+    const current = metaState.deletions.find(number);
+    if (current?.isUndone) {
+      const loss = earlyExpiryOf(current);
+      return [`the TTL change ${number} on ${target.path} is undone${loss === undefined ? "" : `, but ${loss}`}`];
+    }
     const statements = target.changes
       .filter(({ path, beforeMs }) => ttls.get(path) !== beforeMs)
       .map(({ path, beforeMs }) => ttlStatement(path, beforeMs));
