@@ -19,7 +19,10 @@ export function buildDeletion(
 ): DeletionStatement {
   const series = seriesIn(condition).find(({ isTag }) => isTag !== true);
   if (series !== undefined)
-    refuse(series.place, "DELETE can only filter by time and tags, not by values. A tag is written TAGS(key)");
+    refuse(
+      series.place,
+      "DELETE can only filter by time and tags, not by values. A condition on a tag is written TAGS(key) = 'value'",
+    );
   const { where, ...tags } = condition === undefined ? { where: undefined } : splitByTags(condition, MIXED);
   if (kind === "deleteData") return { kind, paths, ...tags, ...timeRangeOf(where, place) };
   if (where !== undefined)

@@ -129,6 +129,7 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
   ["CREATE TIMESERIES root.a.b.c FLOAT MAX_POINT_NUMBER=few", "SQL_SEMANTIC", "1:53", "a non-negative integer"],
   ["CREATE TIMESERIES root.a.b.c TEXT DATATYPE=TEXT", "SQL_SEMANTIC", "1:35", "given twice"],
   ["CREATE TIMESERIES root.a.b.c FLOTE", "SQL_SEMANTIC", "1:30", "neither a data type nor a property"],
+  ["DELETE FROM root.a WHERE TAGS(host) = web1", "SQL_SEMANTIC", "1:39", "TAGS(key) = 'value'"],
   ["DELETE FROM root.a.b.c WHERE s1 > 5", "SQL_SEMANTIC", "1:30", "can only filter by time"],
   ["DELETE FROM root.a.b.c WHERE time > 5 OR time < 3", "SQL_SEMANTIC", "1:30", "one time range"],
   ["DELETE FROM root.a.b.c WHERE NOT time > 5", "SQL_SEMANTIC", "1:30", "one time range"],
