@@ -88,6 +88,33 @@ describe("UNDO DELETION", () => {
     expect((await run(undo)).notes).toBe("");
   });
 
+  it.each([
+    ["root.w1", "UNSET TTL TO root.w1"],
+    ["root.w2", "SET TTL TO root.w2 90000d"],
+    ["root.w3", "SET TTL TO root.w3.d 90000d"],
+  ])("does not let default_ttl hide the points of %s, which a writer has created again", async (database, ttl) => {
+    await at.sql(`CREATE DATABASE ${database}`, ttl, `INSERT INTO ${database}.d(time, s) VALUES (-3000000000000, 7)`);
+    const undo = await undoOf(`DROP DATABASE ${database}`);
+    await fill(`${database}.d`);
+    expect(await run(undo)).toEqual({ rows: ["1 0 0 0 0 0"], notes: "" });
+    expect(await values(`${database}.d`)).toBe("7,1,2,3");
+  });
+
+  it("keeps a TTL that a user has set after the drop", async () => {
+    await at.sql("CREATE DATABASE root.u WITH TTL=90000d");
+    const undo = await undoOf("DROP DATABASE root.u");
+    await at.sql("CREATE DATABASE root.u WITH TTL=40000d");
+    expect((await run(undo)).notes).toContain("SET TTL TO root.u");
+    await at.sql("SET TTL TO root.u 36500d");
+    expect((await run(undo)).notes).toContain("SET TTL TO root.u");
+  });
+
+  it("explains why undoing the repetition of a deletion restores nothing", async () => {
+    await fill("root.twice.d");
+    await at.sql("DELETE FROM root.twice.d");
+    expect((await run(await undoOf("DELETE FROM root.twice.d"))).notes).toContain("an earlier deletion");
+  });
+
   it("lists only TTLs that get shorter, and keeps one that was changed again", async () => {
     await at.sql("CREATE DATABASE root.l WITH TTL=7d");
     expect(await undoOf("SET TTL TO root.l.d 9d")).toBe("none");

@@ -1,4 +1,4 @@
-import { PathPattern, ttlTopOf, utf8Bytes } from "@ringtide/common";
+import { FOREVER_MS, isPrefixPath, PathPattern, ttlFinder, ttlTopOf, utf8Bytes } from "@ringtide/common";
 import type { ApplyOutcome, SeriesFilter } from "@ringtide/engine";
 import type {
   DatabaseTarget,
@@ -25,7 +25,7 @@ export type DeletionCommand =
   /** Executes a command, and lists the databases that it drops or the TTLs that it shortens. */
   | { readonly kind: "changeUndoably"; readonly stamp: DeletionStamp; readonly command: StorageGroupCommand }
   /** Undoes the meta group's share of a dropped database or a TTL change. Its outcome counts databases or TTLs. */
-  | { readonly kind: "restoreSettings"; readonly number: number }
+  | { readonly kind: "restoreSettings"; readonly number: number; readonly defaultTtlMs?: number | undefined }
   | { readonly kind: "markUndone"; readonly numbers: readonly number[] }
   | { readonly kind: "markShortage"; readonly numbers: readonly number[]; readonly shortage: Shortage }
   | { readonly kind: "renewDeletion"; readonly number: number; readonly untilMs: number }
@@ -34,7 +34,7 @@ export type DeletionCommand =
   | { readonly kind: "purgeDeletions" };
 
 export function readDeletionCommand(fields: CommandFields): DeletionCommand | undefined {
-  const { kind, number, numbers, untilMs, nowMs, shortage } = fields;
+  const { kind, number, numbers, untilMs, nowMs, shortage, defaultTtlMs } = fields;
   switch (kind) {
     case "listDeletion": {
       const stamp = readStamp(Object(fields["stamp"]));
@@ -47,7 +47,7 @@ export function readDeletionCommand(fields: CommandFields): DeletionCommand | un
       return stamp && command && { kind, stamp, command };
     }
     case "restoreSettings":
-      return isInteger(number) ? { kind, number } : undefined;
+      return isInteger(number) ? { kind, number, ...(isInteger(defaultTtlMs) && { defaultTtlMs }) } : undefined;
     case "markUndone":
       return Array.isArray(numbers) && numbers.every(isInteger) ? { kind, numbers } : undefined;
     case "markShortage":
@@ -153,7 +153,7 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
       case "changeUndoably":
         return this.#change(command.stamp, command.command);
       case "restoreSettings":
-        return this.#restoreSettings(command.number);
+        return this.#restoreSettings(command.number, command.defaultTtlMs);
       case "markUndone":
         for (const number of command.numbers) this.#update(number, () => ({ isUndone: true }));
         return { ok: true, affected: 0 };
@@ -230,12 +230,15 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
     return outcome;
   }
 
-  #restoreSettings(number: number): ApplyOutcome {
+  #restoreSettings(number: number, defaultTtlMs: number | undefined): ApplyOutcome {
     const record = this.find(number);
     if (record === undefined)
       return { ok: false, code: "DELETION_NOT_FOUND", message: `deletion ${number} has expired or was purged` };
     const { target } = record;
-    if (target.kind === "database") return this.#restoreDatabase(target);
+    if (target.kind === "database") {
+      if (defaultTtlMs !== undefined && !record.isUndone) this.#replaceDefaultTtl(number, target, defaultTtlMs);
+      return this.#restoreDatabase(target);
+    }
     if (target.kind !== "ttl" || record.isUndone) return { ok: true, affected: 0 };
     const current = new Map(this.#storageGroups.ttls.map(({ path, ttlMs }) => [path, ttlMs]));
     // One statement can replace the TTL of `a.**` by one of `a`. Restoring only the former would override a newer TTL.
@@ -245,6 +248,23 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
     for (const { path, beforeMs } of restored) this.#storageGroups.restoreTtl(path, beforeMs);
     if (skipped.size === 0) this.#update(number, () => ({ isUndone: true }));
     return { ok: true, affected: restored.length };
+  }
+
+  /**
+   * Writers create a dropped database again with `default_ttl`, under which its restored history would expire. Only
+   * longer TTLs return, so that undoing never hides a point.
+   */
+  #replaceDefaultTtl(number: number, { path, ttls }: DatabaseTarget, defaultTtlMs: number): void {
+    const groups = this.#storageGroups;
+    const others = groups.ttls.filter((ttl) => ttl.path !== path);
+    const hasDefault = groups.ttls.some((ttl) => ttl.path === path && ttl.ttlMs === defaultTtlMs);
+    if (!hasDefault || groups.groupOf(path) !== path || others.some((ttl) => isPrefixPath(path, ttlTopOf(ttl.path))))
+      return;
+    const later = this.#list.filter((record) => record.number > number && !record.isUndone);
+    if (later.some(({ target }) => target.kind === "ttl" && target.changes.some((one) => one.path === path))) return;
+    if (!ttls.some((ttl) => ttl.path === path) && (ttlFinder(others)(path) ?? FOREVER_MS) > defaultTtlMs)
+      groups.restoreTtl(path, undefined);
+    for (const ttl of ttls) if (ttl.ttlMs > defaultTtlMs) groups.restoreTtl(ttl.path, ttl.ttlMs);
   }
 
   /** A database that exists again keeps its own settings. */

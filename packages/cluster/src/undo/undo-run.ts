@@ -87,6 +87,7 @@ export class UndoRun {
 
   async #restoreSettings(): Promise<void> {
     const { metaState, coordinator } = this.#parts;
+    const { defaultTtlMs } = this.#parts.options;
     const otherDrops = metaState.deletions.list.flatMap(({ number, target, isUndone }) =>
       target.kind !== "database" || isUndone || this.#numbers.has(number) ? [] : [{ number, path: target.path }],
     );
@@ -94,7 +95,7 @@ export class UndoRun {
       this.#request.signal.throwIfAborted();
       if (target.kind !== "database" && target.kind !== "ttl") continue;
       const later = otherDrops.filter((drop) => drop.number > number && isPrefixPath(drop.path, target.path));
-      if (later.length === 0) await coordinator.writeMeta(undefined, { kind: "restoreSettings", number });
+      if (later.length === 0) await coordinator.writeMeta(undefined, { kind: "restoreSettings", number, defaultTtlMs });
       else addReport(this.#report, { coveredBy: later.map((drop) => drop.number), unfinished: [number] });
     }
   }

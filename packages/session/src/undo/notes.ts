@@ -4,6 +4,7 @@ import {
   type DeletionRecord,
   earlyExpiryOf,
   type RestoreReport,
+  type UndoResult,
 } from "@ringtide/cluster";
 import { counted, isPrefixPath, listed, ttlText, ttlTopOf } from "@ringtide/common";
 import { undoStatement } from "../deleter.ts";
@@ -18,8 +19,13 @@ export function summaryOf({ restored, series, superseded, covered, expired, reje
   return `restored ${counted(restored, "point")} and ${series} series (${superseded} superseded, ${covered} covered, ${expired} expired, ${rejected} rejected)`;
 }
 
-export function notesOnPoints(records: readonly DeletionRecord[], report: RestoreReport): readonly string[] {
+export function notesOnPoints(records: readonly DeletionRecord[], report: UndoResult): readonly string[] {
   const notes = [...report.problems];
+  const found = report.restored + report.superseded + report.covered + report.expired + report.rejected + report.series;
+  if (found === 0 && report.incomplete.length === 0 && records.every(({ target }) => "patterns" in target))
+    notes.push(
+      "there were no points to restore. If points are missing, an earlier deletion may have removed them: see SHOW DELETIONS",
+    );
   if (report.rejected > 0) {
     const number = report.unfinished.length === 1 ? report.unfinished[0] : "<number>";
     notes.push(`to restore the rejected points under an unused path, run UNDO DELETION ${number} INTO root.<name>`);
@@ -79,7 +85,7 @@ function notesOnDatabase(target: DatabaseTarget, ttls: ReadonlyMap<string, numbe
       statements.push(`ALTER DATABASE ${database} WITH ${key}=${key === "EXPIRE_SERIES" ? value === 1 : value}`);
   for (const { name, path } of target.templates)
     if (metaState.templates.setOn(path)?.whole.name !== name) statements.push(`SET DEVICE TEMPLATE ${name} TO ${path}`);
-  return advice(`${database} keeps its current TTLs, settings and templates`, statements);
+  return advice(`${database} has other TTLs, settings or templates than before the drop`, statements);
 }
 
 function ttlStatement(storedPath: string, ttlMs: number | undefined): string {
