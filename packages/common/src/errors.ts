@@ -171,7 +171,7 @@ export const ERRORS = {
     303,
     "A node has reached max_series, so new series are rejected. Existing series still accept writes. Delete series or raise the limit. See docs/series-limit.md.",
   ),
-  DELETION_NOT_FOUND: spec(
+  DELETION_NOT_FOUND: wrongData(
     2060,
     700,
     "No listed deletion has this number: it has expired, was purged, or never existed. SHOW DELETIONS lists the others.",

@@ -111,6 +111,10 @@ describe("a request", () => {
     });
   });
 
+  it("is not asked to retry the undo of a deletion that does not exist", async () => {
+    expect(await errorOf(post("UNDO DELETION 99999"))).toMatchObject({ status: 400, code: "DELETION_NOT_FOUND" });
+  });
+
   it("gets 503 with Retry-After for a write to a read-only cluster", async () => {
     await run("SET SYSTEM TO READONLY");
     const response = await post("INSERT INTO root.web.other(time, s) VALUES (1, 1)");
