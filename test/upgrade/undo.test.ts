@@ -3,13 +3,15 @@ import { expect, it } from "vitest";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { refusal } from "../support/backing-up.ts";
 import { caughtUp } from "../support/cluster.ts";
+import { filesWith } from "../support/files-with.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
 import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /** Enough devices that every group has some. */
 const DEVICES = 12;
+const MARKER = "secret-7f3a91";
 
-it("deletions work beside nodes of 0.4.0, and can be undone only after the last upgrade", async () => {
+it("deletions work beside nodes of 0.4.0, and can be undone and purged only after the last upgrade", async () => {
   const { nodes } = await releasedNodes("24583581");
   const [first, ...others] = nodes as [UpgradableNode, ...UpgradableNode[]];
   await Promise.all(nodes.map((node) => node.start("released")));
@@ -30,6 +32,10 @@ it("deletions work beside nodes of 0.4.0, and can be undone only after the last 
     expect(await notes(sql)).toBe("this statement cannot be undone: not all nodes have been upgraded");
     expect(await rows()).toEqual([]);
   }
+  // Nodes of 0.4.0 write this value to their logs and data files.
+  await session.execute(`INSERT INTO root.erased.d(time, t) VALUES (1, '${MARKER}'), (2, 'kept')`);
+  await session.execute("FLUSH");
+  await session.execute("DELETE FROM root.erased.d WHERE time = 1");
   await session.execute("CREATE DATABASE root.b");
   expect(await notes("SET TTL TO root.b 1d")).toContain("cannot be undone");
   expect(await notes("SET TTL TO root.b 2d")).not.toContain("undo");
@@ -47,6 +53,14 @@ it("deletions work beside nodes of 0.4.0, and can be undone only after the last 
   await expect.poll(() => refusal(rows("UNDO DELETION 1"))).toMatch(/^DELETION_NOT_FOUND/);
   expect(await notes("DROP DATABASE root.a")).toContain("UNDO DELETION 1");
   await rows("UNDO DELETION 1");
+  expect(await rows()).toHaveLength(DEVICES);
+
+  const storesMarker = ({ dataDirectory }: UpgradableNode): boolean => filesWith(MARKER, dataDirectory).length > 0;
+  expect(nodes.filter(storesMarker)).toHaveLength(nodes.length);
+  await session.execute("PURGE DELETIONS");
+  expect(await rows("SELECT t FROM root.erased.d")).toHaveLength(1);
+  expect(nodes.filter(storesMarker)).toHaveLength(0);
+  expect(await rows("SHOW DELETIONS")).toEqual([]);
   expect(await rows()).toHaveLength(DEVICES);
   await session.close();
 });

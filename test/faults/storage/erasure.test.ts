@@ -1,28 +1,15 @@
-import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { killNode, restartNode } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, filesEverywhere, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { filesWith } from "../../support/files-with.ts";
 import { Writer } from "../../support/writers.ts";
 
 /** Columns below 256 bytes are not compressed. Finding `KEPT` in the rewritten files confirms that. */
 const SECRET = "secret-7f3a91";
 const KEPT = "public-52c8e0";
 const DEVICES = Array.from({ length: 6 }, (_, i) => `root.a.d${i}`);
-
-function filesWith(text: string, directory: string): string[] {
-  try {
-    return readdirSync(directory, { recursive: true, withFileTypes: true })
-      .filter((entry) => entry.isFile())
-      .map(({ parentPath, name }) => join(parentPath, name))
-      .filter((path) => readFileSync(path).includes(text));
-  } catch (error) {
-    // A running node has removed a file since it was listed.
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return filesWith(text, directory);
-    throw error;
-  }
-}
 
 it("no file of any node has a deleted value once PURGE DELETIONS has returned", async () => {
   const state = await startTestCluster();
