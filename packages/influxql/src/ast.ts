@@ -132,17 +132,95 @@ export interface Show extends Limits {
   readonly place: Place;
 }
 
+/** The name after INTO. A missing part is undefined, and so is the name `:MEASUREMENT`. */
+export interface Target {
+  readonly database: string | undefined;
+  readonly policy: string | undefined;
+  readonly name: string | undefined;
+  readonly place: Place;
+}
+
+export interface SelectInto {
+  readonly kind: "selectInto";
+  readonly select: Select;
+  readonly target: Target;
+  readonly place: Place;
+}
+
+/** Durations are in nanoseconds, and INF is 0. */
+export interface PolicyOptions {
+  readonly duration?: bigint;
+  readonly replication?: number;
+  readonly shardDuration?: bigint;
+}
+
 export interface CreateDatabase {
   readonly kind: "createDatabase";
   readonly name: string;
   /** The name after WITH NAME, or empty. */
   readonly policy: string;
+  /** Undefined without WITH. */
+  readonly options: PolicyOptions | undefined;
   readonly place: Place;
 }
+
+/** A statement about `name ON database`. */
+interface OnDatabase<Kind> {
+  readonly kind: Kind;
+  readonly name: string;
+  readonly database: string;
+  readonly place: Place;
+}
+
+interface PolicyChange extends OnDatabase<"createPolicy" | "alterPolicy"> {
+  readonly options: PolicyOptions;
+  readonly isDefault: boolean;
+}
+
+interface CreateContinuousQuery extends OnDatabase<"createContinuousQuery"> {
+  /** In nanoseconds. 0 means that the clause is absent. */
+  readonly resampleEvery: bigint;
+  readonly resampleFor: bigint;
+  readonly body: SelectInto;
+}
+
+export interface Deletion {
+  readonly kind: "delete" | "dropSeries";
+  /** They have no database and no policy. Empty means all measurements. */
+  readonly sources: readonly MeasurementSource[];
+  readonly where: Expression | undefined;
+  readonly place: Place;
+}
+
+interface AboutUser<Kind> {
+  readonly kind: Kind;
+  readonly user: string;
+  readonly place: Place;
+}
+
+export interface Grant extends AboutUser<"grant" | "revoke"> {
+  readonly privilege: "READ" | "WRITE" | "ALL";
+  /** Undefined for the privileges of an administrator. */
+  readonly database: string | undefined;
+}
+
+export type StatementOf<Kind extends Statement["kind"]> = Statement & { readonly kind: Kind };
 
 export type Statement =
   | Select
   | Show
+  | SelectInto
   | CreateDatabase
+  | PolicyChange
+  | CreateContinuousQuery
+  | OnDatabase<"dropPolicy" | "dropContinuousQuery">
+  | Deletion
+  | { readonly kind: "dropDatabase" | "dropMeasurement"; readonly name: string; readonly place: Place }
+  | (AboutUser<"createUser"> & { readonly password: string; readonly isAdmin: boolean })
+  | (AboutUser<"setPassword"> & { readonly password: string })
+  | AboutUser<"dropUser" | "showGrants">
+  | Grant
+  | { readonly kind: "showContinuousQueries" | "showUsers" | "showQueries"; readonly place: Place }
+  | { readonly kind: "killQuery"; readonly id: number; readonly place: Place }
   /** A statement of InfluxQL that Ringtide does not run. The message names it, and says what to use instead. */
   | { readonly kind: "refused"; readonly message: string; readonly place: Place };

@@ -1,6 +1,7 @@
 import type { Pacer, Precision } from "@ringtide/common";
 import type { PartitionedBatch, QueryStatement, ResultSet } from "@ringtide/query";
-import type { TypeName } from "@ringtide/sql";
+import type { Caller, DoorHost, Session, StatementResult } from "@ringtide/session";
+import type { Statement as SqlStatement, TypeName } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { MeasurementSource, Pattern } from "./ast.ts";
 
@@ -17,6 +18,26 @@ export interface Context {
   query(statement: QueryStatement): Promise<ResultSet>;
   /** Its `pace` throws if the statement was killed or has timed out. */
   readonly pacer: Pick<Pacer, "isDue" | "pace">;
+}
+
+/** The context of a client's statement, which may also write. */
+export interface StatementContext extends Context {
+  readonly host: DoorHost;
+  readonly caller: Caller;
+  readonly session: Session;
+  /** The statement as lists and logs show it, without a password. */
+  readonly text: string;
+  /** Aborted if the statement was killed, has timed out or has lost its client. */
+  readonly signal: AbortSignal;
+  /**
+   * Runs a statement of SQL, given as a tree or as text, as the request's user. Its notes on UNDO are passed to `note`.
+   * Its other notes are in terms of SQL, and are left to the caller.
+   */
+  perform(statement: SqlStatement | string): Promise<StatementResult>;
+  /** Adds a warning to the `messages` of the result. */
+  warn(text: string): void;
+  /** Adds a note to the header Ringtide-Notes, which leaves the body as InfluxDB sends it. */
+  note(text: string): void;
 }
 
 export interface FieldSeries {

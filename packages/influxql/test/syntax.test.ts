@@ -93,6 +93,11 @@ it.each([
   ["SHOW TAG VALUES WITH KEY !~ /c/ WHERE d = 'e'", { withKey: { keys: { source: "c" }, isNegated: true } }],
   ["SHOW TAG KEYS SLIMIT 1", { what: "tag keys", seriesLimit: 1 }],
   ["CREATE DATABASE a WITH DURATION INF REPLICATION 1 SHARD DURATION 1d NAME b", { name: "a", policy: "b" }],
+  ["ALTER RETENTION POLICY default ON a DEFAULT DURATION 1u", { options: { duration: 1000n }, isDefault: true }],
+  ["SELECT a INTO b..:MEASUREMENT FROM c", { target: { database: "b", policy: undefined, name: undefined } }],
+  ["SELECT a INTO b.c FROM d", { target: { database: undefined, policy: "b", name: "c" } }],
+  ["SHOW CONTINUOUS QUERIES", { kind: "showContinuousQueries" }],
+  ["REVOKE ALL PRIVILEGES FROM a", { kind: "revoke", database: undefined, user: "a" }],
 ])("reads %s", (text, statement) => expect(parse(text)).toMatchObject([statement]));
 
 it.each([
@@ -120,28 +125,22 @@ it.each([
 ])("refuses %j", (text, message) => expect(() => parse(text)).toThrow(message));
 
 it.each([
-  ...["DELETE", "EXPLAIN", "GRANT", "REVOKE", "KILL QUERY", "SET PASSWORD", "ALTER RETENTION POLICY"],
-  ...["CONTINUOUS QUERY", "RETENTION POLICY", "SUBSCRIPTION", "USER"].flatMap((s) => [`CREATE ${s}`, `DROP ${s}`]),
-  ...["DATABASE", "MEASUREMENT", "SERIES", "SHARD"].map((subject) => `DROP ${subject}`),
-  ...["CONTINUOUS QUERIES", "DIAGNOSTICS", "GRANTS", "QUERIES", "SHARD GROUPS", "SHARDS"].map((s) => `SHOW ${s}`),
-  ...["STATS", "SUBSCRIPTIONS", "USERS"].map((subject) => `SHOW ${subject}`),
+  "EXPLAIN",
+  ...["CREATE SUBSCRIPTION", "DROP SUBSCRIPTION", "DROP SHARD"],
+  ...["DIAGNOSTICS", "SHARD GROUPS", "SHARDS", "STATS", "SUBSCRIPTIONS"].map((subject) => `SHOW ${subject}`),
   ...["SERIES", "MEASUREMENT", "TAG KEY", "TAG VALUES", "FIELD KEY"].map((subject) => `SHOW ${subject} CARDINALITY`),
 ])("names %s and what to use instead", (name) => {
   const message = expect.stringMatching(new RegExp(`^${name} is not supported in InfluxQL: \\w`));
   expect(parse(`SHOW DATABASES; ${name} x`)).toMatchObject([{ kind: "show" }, { kind: "refused", message }]);
 });
 
-it.each([
-  ["SELECT a INTO b.:MEASUREMENT FROM c", "SELECT INTO"],
-  ["SELECT a & 1 FROM c", "bit operator &"],
-  ["CREATE DATABASE a WITH DURATION 1d", "SET TTL"],
-  ["CREATE DATABASE a WITH REPLICATION 3", "WITH REPLICATION"],
-])("refuses %s by name", (text, name) => {
+it.each([["SELECT a & 1 FROM c", "bit operator &"]])("refuses %s by name", (text, name) => {
   expect(parse(text)).toMatchObject([{ kind: "refused", message: expect.stringContaining(name) }]);
 });
 
 it.each([
-  "CREATE USER a WITH PASSWORD 'hunter2'",
+  "CREATE USER a 'hunter2'",
+  'CREATE USER a WITH PASSWORD"hunter2"',
   "CREATE USER a WITH PASSWORD x;hunter2",
   "CREATE USR a WITH PASSWORD 'hunter2'",
   "SET PASSWORD FOR a = 'hunter2",

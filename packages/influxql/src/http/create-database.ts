@@ -1,29 +1,20 @@
-import { databasePath, hasCode } from "@ringtide/common";
-import { type HttpRequest, mayBeFromBrowser } from "@ringtide/http";
+import { databasePath, hasCode, RingtideError } from "@ringtide/common";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { CreateDatabase } from "../ast.ts";
+import type { StatementContext } from "../context.ts";
 
-/**
- * InfluxDB runs CREATE DATABASE over GET too, and `query()` of its Java and Python clients relies on that. But any web
- * page can make a browser send a GET without an Origin. It cannot add this content type.
- */
-export function mayCreate(request: HttpRequest): boolean {
-  return (
-    request.method === "POST" || request.header("content-type") === "application/json" || !mayBeFromBrowser(request)
-  );
-}
-
-/** Creates the storage group unless it exists. Returns warnings for the client. */
+/** Creates the storage group unless it exists. */
 export async function createDatabase(
-  { name, policy }: CreateDatabase,
-  host: DoorHost,
-  caller: Caller,
-  signal: AbortSignal,
-): Promise<readonly string[]> {
+  { name, policy, options }: CreateDatabase,
+  context: StatementContext,
+): Promise<void> {
+  const { host, caller, signal } = context;
+  if (name === "") throw new RingtideError("SQL_SEMANTIC", "invalid name");
+  if (options?.duration) throw new RingtideError("UNSUPPORTED", "WITH DURATION is not supported: use SET TTL");
   const path = databasePath(name, policy);
   await caller.node.sessions.shared.inTime(create(path, host, caller, signal));
-  if (path === databasePath(name)) return [];
-  return [`the default retention policy is always autogen: name ${policy} in writes and queries`];
+  if (path !== databasePath(name))
+    context.warn(`the default retention policy is always autogen: name ${policy} in writes and queries`);
 }
 
 /** Telegraf creates its database at every start. A user who may insert there could also create it by inserting. */

@@ -1,15 +1,12 @@
 import { requireFeature } from "@ringtide/cluster";
-import { asRingtideError, knows, Pacer, RingtideError } from "@ringtide/common";
+import { asRingtideError, hasCode, knows, Pacer, type RingtideError } from "@ringtide/common";
 import { statusOf } from "@ringtide/http";
-import type { Caller, DoorHost } from "@ringtide/session";
-import type { Select, Show, Statement } from "../ast.ts";
-import type { Context } from "../context.ts";
+import type { Caller, DoorHost, Session } from "@ringtide/session";
+import type { Statement } from "../ast.ts";
+import type { Context, StatementContext } from "../context.ts";
 import type { NamesCache } from "../names/index.ts";
-import { runSelect } from "../select/run.ts";
-import { showWarnings } from "../show/condition.ts";
-import { runShow } from "../show/run.ts";
+import { handlerOf } from "../statements.ts";
 import { withPosition } from "../syntax/errors.ts";
-import { createDatabase } from "./create-database.ts";
 import type { QueryRequest } from "./request.ts";
 import { ResultWriter } from "./results.ts";
 import { StatementRun } from "./statement-run.ts";
@@ -30,6 +27,8 @@ export function countFailure({ calls, protocols }: DoorHost, error: RingtideErro
 
 /** Runs the statements of one request in order, until one fails. */
 export class Execution {
+  /** For the header Ringtide-Notes. */
+  readonly notes: string[] = [];
   readonly #parts: ExecutionParts;
   readonly #writer: ResultWriter;
   readonly #pacer: Pacer;
@@ -50,7 +49,7 @@ export class Execution {
    * first piece one with a status of its own, and later one in the middle of a result.
    */
   async *pieces(statements: readonly Statement[]): AsyncGenerator<Uint8Array, Uint8Array> {
-    const { host, caller, signal } = this.#parts;
+    const { host, signal } = this.#parts;
     const writer = this.#writer;
     for (const [at, statement] of statements.entries()) {
       if (writer.isFull) yield this.#piece();
@@ -59,11 +58,8 @@ export class Execution {
       try {
         const sinceMs = host.calls.nowMs;
         signal.throwIfAborted();
-        if (statement.kind === "refused")
-          throw new RingtideError("UNSUPPORTED", statement.message, { details: { offset: statement.place.offset } });
-        const isWrite = statement.kind === "createDatabase";
-        const warnings = isWrite ? await createDatabase(statement, host, caller, signal) : yield* this.#read(statement);
-        host.calls.done(isWrite ? "write" : "query", sinceMs);
+        const warnings = yield* this.#run(statement);
+        host.calls.done(handlerOf(statement).isWrite ? "write" : "query", sinceMs);
         writer.endStatement(warnings);
       } catch (error) {
         this.#fail(asRingtideError(error), at < statements.length - 1);
@@ -91,21 +87,24 @@ export class Execution {
   }
 
   /** Returns the warnings of the statement. */
-  async *#read(statement: Select | Show): AsyncGenerator<Uint8Array, readonly string[]> {
+  async *#run(statement: Statement): AsyncGenerator<Uint8Array, readonly string[]> {
     const { host, caller, asked, signal } = this.#parts;
     const { sessions, cluster } = caller.node;
-    if (!knows(cluster.metaState, "tagSets") && (statement.kind === "select" || statement.what !== "databases")) {
+    if (
+      !knows(cluster.metaState, "tagSets") &&
+      (statement.kind === "select" || (statement.kind === "show" && statement.what !== "databases"))
+    ) {
       const name = statement.kind === "select" ? "SELECT" : `SHOW ${statement.what.toUpperCase()}`;
       await requireFeature(cluster, "tagSets", `${name} in InfluxQL can be used`);
     }
-    const { offset, length } = statement.place;
+    const handler = handlerOf(statement);
     const session = sessions.requestSession({ session: 0, principal: caller.principal, zone: "UTC" });
-    const text = asked.text.slice(offset, offset + length);
+    const text = shownText(statement, asked.text);
     const run = new StatementRun(text, { clock: host.clock, pacer: this.#pacer, sessions, session, signal });
     try {
       const writer = this.#writer;
-      const context = this.#contextFor(run);
-      const tables = statement.kind === "select" ? runSelect(statement, context) : runShow(statement, context);
+      const tables = handler.run(statement, this.#contextFor(run, session, text));
+      if (tables instanceof Promise) return await tables.then(() => run.notes);
       for await (const table of tables) {
         writer.beginTable(table);
         for await (const batch of table.batches)
@@ -119,22 +118,54 @@ export class Execution {
         // A SELECT pauses before each table, so that a complete result is sent without delay.
         if (statement.kind === "show" && run.isDue) await run.pace();
       }
-      run.check();
-      return statement.kind === "show" ? [...showWarnings(statement), ...run.notes] : run.notes;
+      if (!handler.isWrite) run.check();
+      return run.notes;
     } catch (error) {
-      throw run.reason ?? error;
+      // The error of a write says whether it took effect.
+      throw handler.isWrite && !hasCode(error, "QUERY_CANCELLED") ? error : (run.reason ?? error);
     } finally {
       run.end();
     }
   }
 
-  #contextFor(run: StatementRun): Context {
-    const { names, caller, asked } = this.#parts;
+  #contextFor(run: StatementRun, session: Session, text: string): StatementContext {
+    const { host, names, caller, asked } = this.#parts;
     const { metaState, record } = caller.node.cluster;
     const query: Context["query"] = (statement) => run.query(statement);
     const { database, policy } = asked;
     const accessChanges = () => metaState.access.changes;
     const visible = names.namesFor({ database, policy, query, user: caller.principal.name, accessChanges });
-    return { database, policy, query, precision: record.precision, now: this.#now, names: visible, pacer: run };
+    const note = (one: string): void => void this.notes.push(one);
+    const perform: StatementContext["perform"] = async (sql) => {
+      const result = await run.perform(typeof sql === "string" ? await caller.node.sessions.parse(session, sql) : sql);
+      if (result.kind === "done") result.undoNotes?.forEach(note);
+      return result;
+    };
+    return {
+      database,
+      policy,
+      query,
+      precision: record.precision,
+      now: this.#now,
+      names: visible,
+      pacer: run,
+      host,
+      caller,
+      session,
+      text,
+      signal: run.signal,
+      perform,
+      warn: (warning) => run.warn(warning),
+      note,
+    };
   }
+}
+
+/** Returns the text of a statement for lists and logs. */
+function shownText(statement: Statement, query: string): string {
+  const { offset, length } = statement.place;
+  if (!("password" in statement)) return query.slice(offset, offset + length);
+  const user = JSON.stringify(statement.user);
+  if (statement.kind === "setPassword") return `SET PASSWORD FOR ${user} = [REDACTED]`;
+  return `CREATE USER ${user} WITH PASSWORD [REDACTED]${statement.isAdmin ? " WITH ALL PRIVILEGES" : ""}`;
 }

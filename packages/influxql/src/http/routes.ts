@@ -4,7 +4,7 @@ import type { Caller, DoorHost } from "@ringtide/session";
 import { NamesCache } from "../names/index.ts";
 import { parseQuery } from "../syntax/parse.ts";
 import { NO_FLUX } from "../syntax/refusals.ts";
-import { mayCreate } from "./create-database.ts";
+import { refuseWritesFromPages } from "./browser-guard.ts";
 import { countFailure, Execution } from "./execution.ts";
 import { indenter } from "./json-bytes.ts";
 import { formOf, readRequest } from "./request.ts";
@@ -52,8 +52,7 @@ async function answer(
   const asked = readRequest(request, request.method === "POST" ? await formOf(request) : undefined);
   const parse = () => inTurns(host.clock, parseQuery(asked.text, asked.parameters));
   const statements = await (asked.text.length > LONG_QUERY ? longQueries.run(parse) : parse());
-  if (statements.some(({ kind }) => kind === "createDatabase") && !mayCreate(request))
-    throw new RingtideError("REQUEST_INVALID", "CREATE DATABASE needs a POST request if it comes from a browser");
+  refuseWritesFromPages(request, statements);
   const pieces = new Execution({ host, names, caller, asked, signal: request.signal }).pieces(statements);
   const format = asked.isPretty ? indenter() : (piece: Uint8Array) => piece;
   const first = await pieces.next();

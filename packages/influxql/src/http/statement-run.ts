@@ -1,6 +1,7 @@
 import { type Clock, Deadline, msText, type Pacer, RingtideError, type Timer } from "@ringtide/common";
 import { NO_SERIES, type QueryStatement, type ResultSet } from "@ringtide/query";
-import type { ListedStatement, Session, SessionService } from "@ringtide/session";
+import type { ListedStatement, Session, SessionService, StatementResult } from "@ringtide/session";
+import type { Statement } from "@ringtide/sql";
 
 const FALLBACK_NOTE = "served by a replica that may be behind the leader";
 const MAX_NOTES = 10;
@@ -75,11 +76,19 @@ export class StatementRun {
     this.#abort.signal.throwIfAborted();
   }
 
-  async query(statement: QueryStatement): Promise<ResultSet> {
+  get signal(): AbortSignal {
+    return this.#abort.signal;
+  }
+
+  warn(text: string): void {
+    if (this.#notes.size < MAX_NOTES) this.#notes.add(text);
+  }
+
+  perform(statement: Statement): Promise<StatementResult> {
     const { sessions, session } = this.#parts;
     const { signal } = this.#abort;
     this.check();
-    const result = await sessions.perform(session, statement, {
+    return sessions.perform(session, statement, {
       sql: this.#text,
       statementId: ++this.#queries,
       signal,
@@ -89,15 +98,18 @@ export class StatementRun {
       takesSets: true,
       partOf: this.#listed,
     });
+  }
+
+  async query(statement: QueryStatement): Promise<ResultSet> {
+    const result = await this.perform(statement);
     if (result.kind !== "rows") throw new RingtideError("INTERNAL", `a ${statement.kind} statement returned no rows`);
     const { rows, served } = result;
     // The query misses an abort that came before it began.
-    if (signal.aborted) await rows.batches[Symbol.asyncIterator]().return?.();
+    if (this.signal.aborted) await rows.batches[Symbol.asyncIterator]().return?.();
     this.check();
     this.#served.push(served);
     // InfluxQL says nothing about names without series, and these hints are in terms of SQL.
-    for (const note of rows.notes ?? [])
-      if (!note.startsWith(NO_SERIES) && this.#notes.size < MAX_NOTES) this.#notes.add(note);
+    for (const note of rows.notes ?? []) if (!note.startsWith(NO_SERIES)) this.warn(note);
     return rows;
   }
 

@@ -179,7 +179,7 @@ function* call(tokens: Tokens, clause: Clause, name: Token): Parsing<Operand> {
 /** Reads the rest of `a.b.c`. In `a..c`, the middle name is empty. A dot before a pattern adds no name. */
 export function segments(tokens: Tokens, first: Token): readonly string[] {
   const names = [first.text];
-  while (tokens.isAdjacent && tokens.accept(".") && !tokens.at("/", "regex")) {
+  while (tokens.isAdjacent && tokens.accept(".") && !tokens.at("/", "regex", ":")) {
     names.push(tokens.isAdjacent && tokens.at(".") ? "" : tokens.expect("identifier").text);
     if (names.length > 3) throw errorAt(first, `too many segments in ${shown(names.join("."))}`);
   }

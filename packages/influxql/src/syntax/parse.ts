@@ -1,13 +1,15 @@
 import { hasCode, RingtideError } from "@ringtide/common";
 import type { Statement } from "../ast.ts";
-import { errorAt, withPosition } from "./errors.ts";
-import { literal } from "./expressions.ts";
-import { select, show } from "./queries.ts";
+import { RULES } from "./administration.ts";
+import { withPosition } from "./errors.ts";
+import { selectOrInto } from "./into.ts";
+import { show } from "./queries.ts";
 import { NO_FLUX, refusal } from "./refusals.ts";
 import { checkSize } from "./size.ts";
-import { MAX_LENGTH, type Parameters, type Parsing, type Token, Tokens } from "./tokens.ts";
+import { MAX_LENGTH, type Parameters, type Parsing, Tokens } from "./tokens.ts";
 
 const FIRST_WORDS = "SELECT DELETE SHOW CREATE DROP EXPLAIN GRANT REVOKE ALTER SET KILL".split(" ");
+const ADMINISTRATIVE_SHOWS = ["CONTINUOUS", "GRANTS", "QUERIES", "USERS"];
 
 /** The keywords that complete the name of a statement that writes or administers. */
 const NEXT_WORDS: Readonly<Record<string, readonly string[]>> = {
@@ -16,6 +18,8 @@ const NEXT_WORDS: Readonly<Record<string, readonly string[]>> = {
   ALTER: ["RETENTION"],
   SET: ["PASSWORD"],
   KILL: ["QUERY"],
+  SHOW: ADMINISTRATIVE_SHOWS,
+  "SHOW CONTINUOUS": ["QUERIES"],
   CONTINUOUS: ["QUERY"],
   RETENTION: ["POLICY"],
 };
@@ -58,8 +62,9 @@ function* statements(tokens: Tokens): Parsing<readonly Statement[]> {
 }
 
 function* statement(tokens: Tokens): Parsing<Statement> {
-  if (tokens.at("SELECT", "SHOW")) {
-    const query = tokens.at("SELECT") ? yield* select(tokens) : yield* show(tokens);
+  if (tokens.at("SELECT")) return yield* selectOrInto(tokens);
+  if (tokens.at("SHOW") && !ADMINISTRATIVE_SHOWS.includes(tokens.peek().kind)) {
+    const query = yield* show(tokens);
     yield* checkSize(query);
     return query;
   }
@@ -70,35 +75,13 @@ function* statement(tokens: Tokens): Parsing<Statement> {
     if (words.length > 0) tokens.take();
     if (!tokens.at(...expected)) throw tokens.unexpected(expected.join(", "));
     words.push(tokens.next.kind);
-    expected = NEXT_WORDS[tokens.next.kind];
+    expected = NEXT_WORDS[words.join(" ")] ?? NEXT_WORDS[tokens.next.kind];
   }
   const name = words.join(" ");
-  if (name !== "CREATE DATABASE") throw refusal(name, first);
+  const rule = RULES[name];
+  if (rule === undefined) throw refusal(name, first);
   tokens.take();
-  return createDatabase(tokens, first);
-}
-
-/** Accepts the options that describe what Ringtide does anyway. The duration of shards has no effect on results. */
-function createDatabase(tokens: Tokens, first: Token): Statement {
-  const { text: name } = tokens.expect("identifier");
-  if (name === "") throw errorAt(first, "the name of the database is empty");
-  let policy = "";
-  if (tokens.accept("WITH")) {
-    const options = ["DURATION", "REPLICATION", "SHARD"];
-    if (!tokens.at(...options, "NAME")) throw tokens.unexpected("DURATION, NAME, REPLICATION, SHARD");
-    for (const option of options) {
-      const place = tokens.next;
-      if (tokens.accept(option) && !isHonored(tokens, option)) throw refusal(`CREATE DATABASE WITH ${option}`, place);
-    }
-    if (tokens.accept("NAME")) policy = tokens.expect("identifier").text;
-  }
-  return { kind: "createDatabase", name, policy, place: tokens.since(first) };
-}
-
-function isHonored(tokens: Tokens, option: string): boolean {
-  if (option === "REPLICATION") return Number(tokens.expect("integer").text) === 1;
-  if (option === "SHARD") tokens.expect("DURATION");
-  if (tokens.accept("INF")) return true;
-  if (!tokens.at("duration")) throw tokens.unexpected("duration");
-  return literal(tokens).value === 0n || option === "SHARD";
+  const parsing = rule(tokens);
+  const parsed = "kind" in parsing ? parsing : yield* parsing;
+  return { ...parsed, place: tokens.since(first) };
 }

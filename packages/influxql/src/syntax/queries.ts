@@ -14,10 +14,11 @@ const MAX_COUNT = 2 ** 31 - 1;
 /** Planning cannot pause, so the lists of SELECT and FROM are bounded. */
 const MAX_ITEMS = 10_000;
 
-export function* select(tokens: Tokens): Parsing<Select> {
+/** `into` reads what stands between the fields and FROM. */
+export function* select(tokens: Tokens, into?: () => void): Parsing<Select> {
   const first = tokens.expect("SELECT");
   const fields = yield* list(tokens, field);
-  if (tokens.at("INTO")) throw refusal("SELECT INTO", tokens.next);
+  into?.();
   tokens.expect("FROM");
   const sources = yield* list(tokens, source);
   const where = yield* condition(tokens);
@@ -116,7 +117,7 @@ function* keyChoice(tokens: Tokens): Parsing<KeyChoice> {
   return { keys, isNegated };
 }
 
-function* list<Item>(
+export function* list<Item>(
   tokens: Tokens,
   item: (tokens: Tokens) => Parsing<Item>,
   most = MAX_ITEMS,
@@ -148,7 +149,7 @@ function* source(tokens: Tokens): Parsing<Source> {
   return inner;
 }
 
-function* measurement(tokens: Tokens): Parsing<MeasurementSource> {
+export function* measurement(tokens: Tokens): Parsing<MeasurementSource> {
   const first = tokens.next;
   const names = tokens.at("/", "regex") ? [] : [...segments(tokens, tokens.expect("identifier"))];
   const name = (names.length < 3 ? yield* pattern(tokens) : undefined) ?? names.pop() ?? "";
@@ -157,7 +158,7 @@ function* measurement(tokens: Tokens): Parsing<MeasurementSource> {
   return { kind: "measurement", database, policy, name, place: tokens.since(first) };
 }
 
-function* condition(tokens: Tokens): Parsing<Expression | undefined> {
+export function* condition(tokens: Tokens): Parsing<Expression | undefined> {
   return tokens.accept("WHERE") ? yield* expression(tokens) : undefined;
 }
 

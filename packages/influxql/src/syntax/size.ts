@@ -1,4 +1,4 @@
-import type { Expression, Select, Show } from "../ast.ts";
+import type { Deletion, Expression, Select, Show } from "../ast.ts";
 import { errorAt } from "./errors.ts";
 import type { Parsing } from "./tokens.ts";
 
@@ -13,7 +13,7 @@ const MAX_CONDITION_LEVELS = 190;
 const MAX_SUBQUERY_LEVELS = 32;
 
 /** Throws if a statement is too complex. Returns the number of its operators and functions, added to `before`. */
-export function* checkSize(statement: Select | Show, before = 0, level = 0): Parsing<number> {
+export function* checkSize(statement: Select | Show | Deletion, before = 0, level = 0): Parsing<number> {
   if (level > MAX_SUBQUERY_LEVELS)
     throw errorAt(
       statement.place,
@@ -27,7 +27,7 @@ export function* checkSize(statement: Select | Show, before = 0, level = 0): Par
       "SQL_SEMANTIC",
     );
   let operations = statement.where === undefined ? before : yield* counted(statement.where, before);
-  if (statement.kind === "show") return operations;
+  if (statement.kind !== "select") return operations;
   for (const { expression } of statement.fields) operations = yield* counted(expression, operations);
   for (const dimension of statement.dimensions) operations = yield* counted(dimension, operations);
   for (const source of statement.sources)

@@ -73,6 +73,11 @@ export class Tokens {
     return token;
   }
 
+  /** Returns the token after `next`. */
+  peek(): Token {
+    return this.#scan(this.next.offset + this.next.length);
+  }
+
   at(...kinds: readonly string[]): boolean {
     return kinds.includes(this.next.kind);
   }
@@ -89,9 +94,15 @@ export class Tokens {
   }
 
   unexpected(expected: string, { kind, text, offset }: Token = this.next): RingtideError {
-    // After a stray quote, the password of a later statement looks like any other token.
-    const found = /\bpassword\s/i.test(this.text.slice(0, offset)) ? "[REDACTED]" : shown(text || kind);
-    return errorAt({ offset }, `found ${found}, expected ${expected}`);
+    return errorAt(
+      { offset },
+      `found ${kind === "EOF" ? kind : this.#shown(text || kind, offset)}, expected ${expected}`,
+    );
+  }
+
+  /** After a stray quote or a missing keyword, a password looks like any other token. */
+  #shown(text: string, offset: number): string {
+    return /\bpassword\b|\bcreate\s+user\s+\S/i.test(this.text.slice(0, offset)) ? "[REDACTED]" : shown(text);
   }
 
   /** The place from `first` to the last token that was taken. */
@@ -185,7 +196,7 @@ export class Tokens {
     const name = quoted?.text ?? this.#match(WORD, offset + 1) ?? "";
     if (name === "") throw errorAt({ offset }, "empty bound parameter");
     const value = this.#parameters.get(name);
-    if (value === undefined) throw errorAt({ offset }, `missing parameter: ${shown(name)}`);
+    if (value === undefined) throw errorAt({ offset }, `missing parameter: ${this.#shown(name, offset)}`);
     this.#length += value.text.length;
     if (this.#length > MAX_LENGTH)
       throw errorAt({ offset }, `with its parameters, the query has more than ${MAX_LENGTH} characters`);

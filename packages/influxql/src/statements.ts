@@ -1,0 +1,64 @@
+/* How each kind of statement is run. */
+
+import type { Statement, StatementOf } from "./ast.ts";
+import type { StatementContext, Table } from "./context.ts";
+import { createDatabase } from "./http/create-database.ts";
+import { runSelect } from "./select/run.ts";
+import { showWarnings } from "./show/condition.ts";
+import { runShow } from "./show/run.ts";
+import { errorAt } from "./syntax/errors.ts";
+
+/** Yields the tables of the result, or returns a promise if the result has none. */
+type Run<Asked> = (statement: Asked, context: StatementContext) => AsyncIterable<Table> | Promise<void>;
+
+interface Handler<Asked> {
+  /** True if the statement changes something, so that no web page may trigger it. */
+  readonly isWrite: boolean;
+  readonly run: Run<Asked>;
+}
+
+const reads = <Asked>(run: Run<Asked>): Handler<Asked> => ({ isWrite: false, run });
+const writes = <Asked>(run: Run<Asked>): Handler<Asked> => ({ isWrite: true, run });
+
+function unsupported({ place }: Statement): never {
+  throw errorAt(place, "this statement is not supported in InfluxQL", "UNSUPPORTED");
+}
+
+const HANDLERS: { readonly [Kind in Statement["kind"]]: Handler<StatementOf<Kind>> } = {
+  select: reads(runSelect),
+  show: reads((show, context) => {
+    for (const warning of showWarnings(show)) context.warn(warning);
+    return runShow(show, context);
+  }),
+
+  createDatabase: writes(createDatabase),
+  createPolicy: writes(unsupported),
+  alterPolicy: writes(unsupported),
+  dropPolicy: writes(unsupported),
+
+  selectInto: writes(unsupported),
+  createContinuousQuery: writes(unsupported),
+  dropContinuousQuery: writes(unsupported),
+  showContinuousQueries: reads(unsupported),
+
+  delete: writes(unsupported),
+  dropSeries: writes(unsupported),
+  dropMeasurement: writes(unsupported),
+  dropDatabase: writes(unsupported),
+
+  createUser: writes(unsupported),
+  dropUser: writes(unsupported),
+  setPassword: writes(unsupported),
+  grant: writes(unsupported),
+  revoke: writes(unsupported),
+  showUsers: reads(unsupported),
+  showGrants: reads(unsupported),
+  showQueries: reads(unsupported),
+  killQuery: writes(unsupported),
+
+  refused: reads(({ place, message }) => Promise.reject(errorAt(place, message, "UNSUPPORTED"))),
+};
+
+export function handlerOf({ kind }: Statement): Handler<Statement> {
+  return HANDLERS[kind] as Handler<Statement>;
+}
