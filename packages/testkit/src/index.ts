@@ -7,6 +7,7 @@ export { HistoryRecorder, type PendingOperation } from "./history/recorder.ts";
 export type { DiskFailure, DiskLatency, DiskOperationName } from "./ports/disk/disk-device.ts";
 export { DiskImage } from "./ports/disk/disk-image.ts";
 export { DiskStore, type DiskStoreOptions, type FileFacts } from "./ports/disk/disk-store.ts";
+export { NodeFiles } from "./ports/disk/node-files.ts";
 export { SimDisk } from "./ports/disk/sim-disk.ts";
 export { openSimKv } from "./ports/kv/sim-kv.ts";
 export type { MessageFaults } from "./ports/net/medium.ts";

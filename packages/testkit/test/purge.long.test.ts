@@ -1,6 +1,6 @@
+import { NodeFiles } from "@ringtide/testkit";
 import { expect, it } from "vitest";
 import { backingUp, DEVICES, refusal } from "../../../test/support/backing-up.ts";
-import { NodeFiles } from "../../cluster/test/support/node-files.ts";
 import type { SimClusterOptions, SimNode } from "../src/index.ts";
 import { settle, splitGroups, untilNewestVersion } from "../src/sim/plain-cluster.ts";
 

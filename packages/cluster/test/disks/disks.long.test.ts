@@ -1,9 +1,8 @@
 import { type ClusterOptions, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { asRingtideError, type Disk, META_GROUP, utf8Bytes, wrapDisk } from "@ringtide/common";
-import { DiskImage } from "@ringtide/testkit";
+import { DiskImage, NodeFiles } from "@ringtide/testkit";
 import { expect, it } from "vitest";
 import { scanDevice } from "../../../../test/support/device-reads.ts";
-import { NodeFiles } from "../support/node-files.ts";
 import { GROUP } from "../support/nodes.ts";
 import { formSmall, range, SHORT, timesAt, writeLarge } from "../support/small-logs.ts";
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";

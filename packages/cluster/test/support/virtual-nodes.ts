@@ -1,8 +1,15 @@
 import { ClusterNode, type ClusterOptions, type NodeAddresses } from "@ringtide/cluster";
 import { type Clock, type Disk, type GroupNumber, groupName, type Net, sleep } from "@ringtide/common";
-import { type Machine, type Process, SimClock, type SimLogLine, TASK_MODULES, World } from "@ringtide/testkit";
+import {
+  type Machine,
+  NodeFiles,
+  type Process,
+  SimClock,
+  type SimLogLine,
+  TASK_MODULES,
+  World,
+} from "@ringtide/testkit";
 import { createDigest } from "@ringtide/tsfile";
-import { NodeFiles } from "./node-files.ts";
 import { GROUP, nodeOptions, replicaOf } from "./nodes.ts";
 
 // The first digest compiles a WebAssembly module. That takes real time, in which virtual time would run on.

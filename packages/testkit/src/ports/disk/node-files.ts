@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import type { DiskStore } from "@ringtide/testkit";
+import type { DiskStore } from "./disk-store.ts";
 
 /** A data directory on a simulated disk, as an operator sees it. Paths are relative to it, and calls take no time. */
 export class NodeFiles {
