@@ -34,11 +34,12 @@ it("UNDO respects a deletion with a lower number that has not reached its group 
   expect(mistaken.notes.join()).toContain("UNDO DELETION 2");
   // The first deletion arrives after UNDO could have listed the trash, and before it writes.
   const disk = fastNode.machine.disk.device;
-  disk.onNext("read", "/trash/", () => disk.stall());
+  const cancelStall = disk.onNext("read", "/trash/", () => disk.stall());
   const undo = fast.execute("UNDO DELETION 2");
   await cluster.run(500);
   cluster.world.network.healAll();
   await cluster.runFor(intended, LIMIT_MS);
+  cancelStall();
   disk.heal();
   await cluster.runFor(undo, LIMIT_MS);
 
