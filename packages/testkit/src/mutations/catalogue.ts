@@ -21,6 +21,7 @@ import { ELECTION_MUTATIONS, REPLICATION_MUTATIONS } from "./catalogue/raft.ts";
 import { RAFTLOG_MUTATIONS } from "./catalogue/raftlog.ts";
 import { FALLBACK_MUTATIONS, LEASE_MUTATIONS, READ_MUTATIONS } from "./catalogue/reads.ts";
 import { REPAIR_MUTATIONS } from "./catalogue/repair.ts";
+import { RESTORING_MUTATIONS } from "./catalogue/restoring.ts";
 import { ROW_MUTATIONS } from "./catalogue/rows.ts";
 import { SCAN_MUTATIONS } from "./catalogue/scans.ts";
 import { SERIES_MUTATIONS } from "./catalogue/series.ts";
@@ -61,6 +62,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...DISK_MUTATIONS,
   ...SCAN_MUTATIONS,
   ...FOOTPRINT_MUTATIONS,
+  ...RESTORING_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [
