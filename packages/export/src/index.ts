@@ -5,4 +5,5 @@ export type { SingleResult, SyncToolPorts, SyncToolSettings } from "./synctool/p
 export { SyncTool } from "./synctool/synctool.ts";
 export { folderOf } from "./synctool/tables.ts";
 export type { Changes } from "./table/changes.ts";
+export { MAX_COLUMNS } from "./table/columns.ts";
 export { TableExport } from "./table/table-export.ts";

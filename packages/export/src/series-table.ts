@@ -17,6 +17,10 @@ export function isSeriesTable(table: string): boolean {
   return table.startsWith(PREFIX);
 }
 
+export function storageGroupOf(table: string): string {
+  return isSeriesTable(table) ? table.slice(PREFIX.length) : table;
+}
+
 /** Returns the JSON for a series, or undefined if it has no properties and is not aligned. */
 export function propertiesText(series: SeriesDefinition): string | undefined {
   const { alias, tags, attributes, isAligned = false } = series;

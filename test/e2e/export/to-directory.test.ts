@@ -88,6 +88,32 @@ it("exports all rows, then only the changes, and starts over if the directory is
   expect((await report()).tasks).toEqual([]);
 });
 
+it("writes a table per measurement if a database has more than 1,000 field names, or on request", async () => {
+  for (const measurement of ["cpu", "mem"]) {
+    const names = ["s", ...Array.from({ length: 500 }, (_, i) => `${measurement}${i}`)];
+    const columns = names.map((name) => ({ name, type: "DOUBLE", values: [1, 2] }) as const);
+    await session.insert({ device: `root.wide.${measurement}.host:a`, times: [1, 2], columns });
+  }
+  const archive = ["wide", "-t", "root.wide", "--archive"];
+  const first = await exportTo(...archive);
+  expect(first).toMatchObject({ code: 0, err: "" });
+  expect(first.out).toMatch(/^exported 4 new .*its own table\n {2}wide\/root\.wide\.cpu: 2 rows/s);
+
+  await session.execute("DELETE FROM root.wide.cpu.** WHERE time = 1");
+  await session.execute("INSERT INTO root.wide.disk(time, s) VALUES (1, 7)");
+  expect((await exportTo(...archive)).out).toMatch(/^exported 1 new or changed row of root.wide, and removed 501 /);
+  const tables = ["cpu", "mem", "disk"].map((name) => valuesOf("wide", `root.wide.${name}`));
+  expect(await Promise.all(tables)).toEqual([[2], [1, 2], [7]]);
+  await operate(addressOf(address), { do: "deleteExport", path: "root.wide" });
+
+  await exportTo("narrow", "-t", "root.wide.*.*.s");
+  expect((await exportTo("narrow", "-t", "root.wide.*.*.s", "--table-per-measurement")).err).toContain("is not split");
+  expect(readdirSync(join(cwd, "narrow"))).toEqual(["root.wide"]);
+  await exportTo("asked", "-t", "root.wide.disk", "--table-per-measurement");
+  expect(readdirSync(join(cwd, "asked"))).toEqual(["root.wide", "root.wide.disk"]);
+  await session.execute("DELETE DATABASE root.wide");
+});
+
 it("with --archive, keeps expired rows through a DELETE FROM, and refuses a run without the flag", async () => {
   const words = ["archive", "-t", "root.kept"];
   await session.execute("CREATE DATABASE root.kept WITH TTL=86400000");

@@ -37,7 +37,7 @@ export const NOT_IN_CI: readonly string[] = [
   // These are long examples on simulated nodes. CI runs a simulator mode for each of their subjects.
   "packages/backup/test/backup-faults.long.test.ts",
   "packages/cluster/test/repair/{comparison,jobs,replacing,scrub,state-repair}.long.test.ts",
-  "packages/export/test/{archive,export-faults,export-reports,export-tasks}.long.test.ts",
+  "packages/export/test/{archive,export-faults,export-reports,export-tasks,layout}.long.test.ts",
   "packages/sync-client/test/{deletions,faults}.long.test.ts",
   "packages/testkit/test/{continuous-cases,continuous-queries,series-expiry,size-splits,trash-space}.long.test.ts",
 ];

@@ -1,4 +1,4 @@
-import { operate } from "@ringtide/client";
+import { operate, type Session } from "@ringtide/client";
 import { OwnNode } from "@ringtide/client/internal";
 import { type Address, asRingtideError, hasCode, type Net, RingtideError } from "@ringtide/common";
 import { askInTurn, type Credentials, createDisk, holdingClock, nodesToAsk, readTls } from "@ringtide/common/node";
@@ -14,11 +14,14 @@ export interface Cluster {
   readonly credentials: Credentials | undefined;
   readonly net: Net;
   readonly ask: <T>(command: OperatorCommand) => Promise<T>;
+  /** Opens a session, which the caller must close. */
+  readonly connect: () => Promise<Session>;
 }
 
 export async function logIn(flags: SessionFlags, credentials: Credentials | undefined): Promise<Cluster> {
   const [nodes, tls] = [nodesToAsk(flags), readTls(flags)];
-  const session = await openSession(flags, credentials, tls);
+  const connect = () => openSession(flags, credentials, tls);
+  const session = await connect();
   const uuid = session.cluster.clusterUuid;
   await session.close();
   const net = netWith(tls, KEEPALIVE_INTERVAL_MS);
@@ -28,7 +31,7 @@ export async function logIn(flags: SessionFlags, credentials: Credentials | unde
       () => undefined,
       (node) => operate<T>(node, command, { net, ...credentials }),
     );
-  return { uuid, nodes, credentials, net, ask };
+  return { uuid, nodes, credentials, net, ask, connect };
 }
 
 /**

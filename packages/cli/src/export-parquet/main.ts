@@ -58,6 +58,7 @@ async function exportRows(flags: Flags, cluster: Cluster): Promise<SingleResult>
     ...{ cluster, directories, workDirectory, progress, signal: stop.signal },
     order: { path: flags.path, destination: urlOf(directory), ...(flags.archive && { isArchive: true }) },
     keepRemovedMs: flags.keepRemovedDays * DAY_MS,
+    tablePerMeasurement: flags.tablePerMeasurement,
     retryTimeoutMs: flags.retrySeconds * 1000,
   });
   try {
@@ -77,9 +78,10 @@ function printResult({ directory, path }: Flags, { rows, deletedValues, wasCompa
   const exported = `exported ${counted(rows, wasCompared ? "row" : "new or changed row")} of ${path}`;
   const removed = deletedValues === 0 ? "" : `, and removed ${counted(deletedValues, "value")} because of DELETE FROM`;
   print(`${exported}${removed}. The tables now have:`);
-  for (const table of tables) {
+  for (const table of tables.toSorted((a, b) => (a.folder < b.folder ? -1 : 1))) {
     const counts = [...(table.rows === undefined ? [] : [counted(table.rows, "row")]), counted(table.files, "file")];
-    print(`  ${join(directory, table.folder)}: ${counts.join(" in ")}, ${bytesText(table.bytes)}`);
+    const split = table.isSplit ? "; each measurement has its own table" : "";
+    print(`  ${join(directory, table.folder)}: ${counts.join(" in ")}, ${bytesText(table.bytes)}${split}`);
   }
 }
 

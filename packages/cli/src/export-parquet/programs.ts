@@ -18,7 +18,10 @@ const MEMORY = { commitBytes: 64 * MIB, groupValues: 512 * 1024 };
 const LONGEST_PAUSE_MS = 2000;
 const COLLECTOR = { packBytes: MIB, unwrittenBytes: 64 * MIB, requestTimeoutMs: 20_000 };
 
-export type OwnSettings = Pick<SyncToolSettings, "destinations" | "workDirectory" | "keepRemovedMs" | "single">;
+export type OwnSettings = Pick<
+  SyncToolSettings,
+  "destinations" | "workDirectory" | "keepRemovedMs" | "single" | "tablePerMeasurement" | "exceedsOneTable"
+>;
 
 /** Creates both programs. `say` receives the SyncTool's warnings. */
 export function createPrograms(

@@ -4,6 +4,7 @@ import type { SingleResult } from "@ringtide/export";
 import type { Progress } from "@ringtide/program";
 import { type CreatedExport, type ExportsReport, exportDifferences } from "@ringtide/proto";
 import type { Cluster } from "./cluster.ts";
+import { exceedsOneTable } from "./column-count.ts";
 import { createPrograms } from "./programs.ts";
 import { beginTask, type Order } from "./task.ts";
 
@@ -14,6 +15,7 @@ export interface RunOptions {
   readonly order: Order;
   readonly workDirectory: string;
   readonly keepRemovedMs: number;
+  readonly tablePerMeasurement: boolean;
   readonly retryTimeoutMs: number;
   readonly progress: Progress;
   readonly signal: AbortSignal;
@@ -36,7 +38,14 @@ export class ExportRun {
     const { cluster, directories, order, workDirectory, keepRemovedMs, retryTimeoutMs, progress } = options;
     this.#options = options;
     const single = { id: () => this.#created?.task.id, retryTimeoutMs, onEnd: this.#end };
-    const settings = { destinations: [order.destination], workDirectory, keepRemovedMs, single };
+    const settings = {
+      destinations: [order.destination],
+      workDirectory,
+      keepRemovedMs,
+      single,
+      tablePerMeasurement: options.tablePerMeasurement,
+      exceedsOneTable: (storageGroup: string) => this.#exceedsOneTable(storageGroup),
+    };
     this.#programs = createPrograms(cluster, directories, settings, progress.say);
   }
 
@@ -64,6 +73,16 @@ export class ExportRun {
     } finally {
       this.#ending.abort();
       await Promise.all(this.#running);
+    }
+  }
+
+  async #exceedsOneTable(storageGroup: string): Promise<boolean> {
+    const { cluster, order } = this.#options;
+    const session = await cluster.connect();
+    try {
+      return await exceedsOneTable(session, storageGroup, order.path);
+    } finally {
+      await session.close();
     }
   }
 

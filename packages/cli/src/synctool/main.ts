@@ -63,6 +63,7 @@ async function settingsOf(config: SyncToolConfig, home: string, environment: Env
     // Only one process can bind the port, so the port also locks this directory.
     workDirectory: resolve(home, config.workDir, `${config["server.host"]}-${config["server.port"]}`),
     keepRemovedMs: config.keepRemovedDays * DAY_MS,
+    tablePerMeasurement: config.tablePerMeasurement,
   };
 }
 

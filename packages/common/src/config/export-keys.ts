@@ -1,7 +1,7 @@
 import type { Address } from "../ports/index.ts";
 import { isHost, parseAddress } from "./addresses.ts";
 import { whiteList } from "./doors.ts";
-import { ANY_DELAY, choice, integer, list, PORT, special, text } from "./key.ts";
+import { ANY_DELAY, boolean, choice, integer, list, PORT, special, text } from "./key.ts";
 import { anyText, CALLER_KEYS } from "./sync-client-keys.ts";
 
 const MIB = 1024 * 1024;
@@ -96,5 +96,8 @@ export const SYNCTOOL_KEYS = {
     { min: 0, max: 3650 },
     { unit: "days", help: "How long replaced files are kept for readers of earlier table versions." },
   ),
+  table_per_measurement: boolean(false, {
+    help: "Write one table for each path directly below a storage group. Existing tables keep their layout.",
+  }),
   log_level: LOG_LEVEL,
 } as const;

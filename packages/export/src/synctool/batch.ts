@@ -56,7 +56,12 @@ export class Batch {
           }
           return entry;
         }
-        const planned = await this.#plannedFor(entry.table);
+        const name = await this.#tables.layout.tableFor(entry);
+        // A split table records the position too, because the collector skips only the slots that this table has.
+        const addressed = await this.#plannedFor(entry.table);
+        touched.set(addressed, touched.get(addressed) ?? 0);
+        if (name === undefined) continue;
+        const planned = name === entry.table ? addressed : await this.#plannedFor(name);
         const before = touched.get(planned) ?? 0;
         touched.set(planned, before);
         if (entry.kind === "deletion") planned.changes.addDeletion(entry);
@@ -95,7 +100,9 @@ export class Batch {
    * of which this one has seen only the deletion.
    */
   async commit(): Promise<void> {
-    for (const [table, { changes, isOfSeries, reached, rows }] of this.#planned) {
+    // The position of a split table covers the tables of its measurements, so they must commit first.
+    const ordered = Array.from(this.#planned).sort(([a], [b]) => Number(a.isSplit) - Number(b.isSplit));
+    for (const [table, { changes, isOfSeries, reached, rows }] of ordered) {
       const progress = reached.flatMap((one) => transactionsOf(this.#feed, one));
       for (const [group, added] of rows) {
         const appId = rowCounterOf(this.#feed, group);

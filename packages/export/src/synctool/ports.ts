@@ -13,7 +13,15 @@ export interface SyncToolPorts {
   readonly openStore: (url: string) => Promise<BrowsableStore>;
 }
 
-export interface SyncToolSettings {
+/** These apply only to storage groups that have no table yet. */
+export interface LayoutSettings {
+  /** Write one table for each path directly below a storage group. */
+  readonly tablePerMeasurement?: boolean;
+  /** Selects that layout for a single storage group. */
+  readonly exceedsOneTable?: (storageGroup: string) => Promise<boolean>;
+}
+
+export interface SyncToolSettings extends LayoutSettings {
   /** The `host:port` that identifies this SyncTool to operators. */
   readonly address: string;
   /** Client ports of some nodes. The SyncTool discovers the other nodes through them. */

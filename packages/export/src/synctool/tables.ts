@@ -14,8 +14,10 @@ import { isSeriesTable, seriesTableOf } from "../series-table.ts";
 import { TableExport, type TableExportOptions } from "../table/table-export.ts";
 import { type Reached, reachedIn, rowCounterOf } from "./borders.ts";
 import { storageGroupAt } from "./find-tables.ts";
+import { Layout } from "./layout.ts";
+import type { LayoutSettings } from "./ports.ts";
 
-export interface TablesOptions extends Omit<TableExportOptions, "folder" | "owner"> {
+export interface TablesOptions extends Omit<TableExportOptions, "folder" | "owner">, LayoutSettings {
   readonly store: BrowsableStore;
   readonly precision: Precision;
   readonly clusterUuid: string;
@@ -72,6 +74,7 @@ function mayBeNear(folder: string, path: string): boolean {
 export class Tables {
   /** The number of values that deletions have removed from the tables since this object was created. */
   deletedValues = 0;
+  readonly layout: Layout;
   readonly #options: TablesOptions;
   readonly #open = new Map<string, TableExport>();
   /** Includes dropped storage groups. */
@@ -84,6 +87,7 @@ export class Tables {
 
   constructor(options: TablesOptions) {
     this.#options = options;
+    this.layout = new Layout(this, options);
   }
 
   get all(): readonly TableExport[] {
@@ -101,7 +105,7 @@ export class Tables {
 
   /** True while no table with rows exists. */
   get isEmpty(): boolean {
-    return this.#existing().every(([name]) => isSeriesTable(name));
+    return this.#existing().every(([name, table]) => isSeriesTable(name) || (table.isSplit && table.size.files === 0));
   }
 
   /** Returns the number of rows exported from a group over this feed. */
@@ -115,18 +119,24 @@ export class Tables {
     const prefix = new PathPattern(this.#options.task.path).exactPrefix.join(".") || "root";
     const near = storageGroups.filter((path) => isPrefixPath(prefix, path) || isPrefixPath(path, prefix));
     const names = near.flatMap((name) => [name, seriesTableOf(name)]);
+    const added = near.filter((name) => !this.#names.has(name));
     for (const name of [...names, ...this.#names]) if (!this.#open.has(name)) await this.#read(name);
+    if (this.#options.tablePerMeasurement === true)
+      for (const table of added.map((name) => this.#open.get(name)))
+        if (table !== undefined && table.version >= 0 && !table.isSplit)
+          this.#options.logger.warn("an existing table is not split by measurement", { table: table.url });
     if (!this.#hasSearched) await this.#search(prefix);
     this.#hasSearched = true;
   }
 
   /**
-   * Finds the tables of dropped storage groups, which may still be missing deletions. The groups' notes are not enough,
-   * because a group learns of a new table only in the round after its first commit.
+   * Finds the tables of measurements, and of dropped storage groups, which may still be missing deletions. The groups'
+   * notes are not enough, because a group learns of a new table only in the round after its first commit.
    */
   async #search(prefix: string): Promise<void> {
     const { store, logger, clusterUuid: cluster, task } = this.#options;
     const known = new Set(Array.from(this.#names, folderOf));
+    const splitNames = this.#existing().flatMap(([name, { isSplit }]) => (isSplit ? [name] : []));
     for (const folder of await store.folders()) {
       if (known.has(folder) || !isSafeName(folder) || !mayBeNear(folder, prefix)) continue;
       if (this.#foundCount >= MAX_STORAGE_GROUPS) {
@@ -137,7 +147,7 @@ export class Tables {
       // A copy of a table under another name does not belong to the task.
       if (name === undefined || folderOf(name) !== folder) continue;
       this.#names.add(name);
-      this.#foundCount++;
+      if (!splitNames.some((parent) => name.startsWith(`${parent}.`))) this.#foundCount++;
       await this.#read(name);
     }
   }
@@ -163,7 +173,7 @@ export class Tables {
     if (!this.#names.has(name) && this.#names.size - this.#foundCount >= 2 * MAX_STORAGE_GROUPS)
       throw new RingtideError(
         "EXPORT_REFUSED",
-        `${task.path} has more than ${MAX_STORAGE_GROUPS} storage groups: split it into several tasks with narrower paths`,
+        `${task.path} has more than ${MAX_STORAGE_GROUPS} storage groups or needs more than ${2 * MAX_STORAGE_GROUPS} tables: split it into several tasks with narrower paths`,
       );
     const owner = { cluster: clusterUuid, path: exportScope(task.path), storageGroup: name, isArchive: task.isArchive };
     const table = await TableExport.open({ ...this.#options, folder: folderOf(name), owner });

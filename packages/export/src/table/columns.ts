@@ -48,7 +48,7 @@ const DELTA_TYPES: Readonly<Record<ColumnType, string>> = {
 const LAST_MS = 2n ** 63n / 1000n;
 
 /** With more columns, readers and files get slow, and users should split the export. */
-const MAX_COLUMNS = 1000;
+export const MAX_COLUMNS = 1000;
 /** Delta forbids some of these in names, and readers parse the others as SQL. Names are compared ignoring case. */
 const FORBIDDEN = /[\s,;{}()=.`"'\\]|\p{C}/gu;
 
@@ -179,7 +179,7 @@ export class TableColumns {
     if (this.#columns.length >= MAX_COLUMNS)
       throw new RingtideError(
         "EXPORT_REFUSED",
-        `a table would have more than ${MAX_COLUMNS} columns, one per measurement name: delete the task, and export narrower paths to separate destinations`,
+        `a table would have more than ${MAX_COLUMNS} columns, one per field name. Export to a new destination with a table per measurement (--table-per-measurement, or table_per_measurement of the SyncTool), or export narrower paths to separate destinations`,
       );
     const place = this.#columns.length;
     const others = this.numbersOf(column.measurement);

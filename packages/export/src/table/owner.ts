@@ -13,6 +13,8 @@ export interface TableOwner {
 }
 
 const ARCHIVE = "ringtide.archive";
+/** Follows the storage group's name in a split table. Older SyncTools then refuse the table instead of filling it. */
+const SPLIT_SUFFIX = ".*";
 const DATA_FILE = /^month=[\d-]+\/ringtide-(\d+)-\w+\.parquet(?:\.\w+\.part)?$/;
 const UNFINISHED_COMMIT = /\/_delta_log\/[^/]+\.part$/;
 
@@ -56,14 +58,22 @@ export function storageGroupIn(
     "ringtide.path": path,
     "ringtide.storageGroup": of,
   } = metaData?.configuration ?? {};
-  return cluster === owner.cluster && path === owner.path ? of : undefined;
+  if (cluster !== owner.cluster || path !== owner.path) return undefined;
+  return isSplitTable(metaData) ? of?.slice(0, -SPLIT_SUFFIX.length) : of;
 }
 
-export function propertiesOf({ cluster, path, storageGroup, isArchive }: TableOwner): Readonly<Record<string, string>> {
+export function isSplitTable(metaData: MetaData | undefined): boolean {
+  return metaData?.configuration["ringtide.storageGroup"]?.endsWith(SPLIT_SUFFIX) === true;
+}
+
+export function propertiesOf(
+  { cluster, path, storageGroup, isArchive }: TableOwner,
+  isSplit: boolean,
+): Readonly<Record<string, string>> {
   return {
     "ringtide.cluster": cluster,
     "ringtide.path": path,
-    "ringtide.storageGroup": storageGroup,
+    "ringtide.storageGroup": isSplit ? `${storageGroup}${SPLIT_SUFFIX}` : storageGroup,
     ...(isArchive && { [ARCHIVE]: "true" }),
   };
 }
@@ -89,7 +99,8 @@ export async function requireOwn(
   if (cluster === undefined) throw refused("has the table of another program");
   if (cluster !== owner.cluster) throw refused(`has the table of another cluster, ${cluster}`);
   if (path !== owner.path) throw refused(`has the table of another task, which exports ${path}`);
-  if (of !== owner.storageGroup) throw refused(`has the table of ${of}, not of ${owner.storageGroup}`);
+  if (storageGroupIn(metaData, owner) !== owner.storageGroup)
+    throw refused(`has the table of ${of}, not of ${owner.storageGroup}`);
   if (isArchiveTable(metaData) && !owner.isArchive)
     throw new RingtideError(
       "EXPORT_REFUSED",

@@ -20,6 +20,7 @@ import {
   foreignChange,
   isArchiveTable,
   isOwnFile,
+  isSplitTable,
   objectOf,
   propertiesOf,
   requireOwn,
@@ -57,6 +58,7 @@ export interface TableSize {
   readonly rows?: number;
   readonly files: number;
   readonly bytes: number;
+  readonly isSplit: boolean;
 }
 
 /** Keyed by device. */
@@ -81,6 +83,7 @@ export class TableExport {
   readonly #writer: number;
   readonly #columns: TableColumns;
   #committedColumns: number;
+  #isSplit: boolean;
   #hasLeftovers = true;
   #mayHaveOldBounds = true;
 
@@ -90,6 +93,7 @@ export class TableExport {
     this.#writer = (table.state.transactions.get(WRITER) ?? 0) + 1;
     this.#columns = new TableColumns(options.precision, table.state.metaData);
     this.#committedColumns = this.#columns.count;
+    this.#isSplit = isSplitTable(table.state.metaData);
   }
 
   static async open(options: TableExportOptions): Promise<TableExport> {
@@ -120,7 +124,13 @@ export class TableExport {
     const files = Array.from(this.#table.state.files.values());
     const rows = files.reduce((sum, file) => sum + rowCountOf(file), 0);
     const bytes = files.reduce((sum, { size }) => sum + size, 0);
-    return { folder: this.#options.folder, files: files.length, bytes, ...(!Number.isNaN(rows) && { rows }) };
+    return {
+      folder: this.#options.folder,
+      files: files.length,
+      bytes,
+      isSplit: this.#isSplit,
+      ...(!Number.isNaN(rows) && { rows }),
+    };
   }
 
   get rowsLeftOut(): number {
@@ -130,6 +140,17 @@ export class TableExport {
   /** The Delta transaction versions, by application id. */
   get transactions(): ReadonlyMap<string, number> {
     return this.#table.state.transactions;
+  }
+
+  /** True if each path directly below the storage group has a table of its own. */
+  get isSplit(): boolean {
+    return this.#isSplit;
+  }
+
+  /** Creates the table as a split one, without rows. After an error, it must be opened again. */
+  async createSplit(): Promise<void> {
+    this.#isSplit = true;
+    await this.#commit([], "CREATE TABLE");
   }
 
   async begin(): Promise<Changes> {
@@ -218,12 +239,15 @@ export class TableExport {
     const { schemaString } = this.#columns;
     const { metaData } = this.#table.state;
     if (metaData !== undefined) {
-      const changed = { ...metaData, configuration: { ...metaData.configuration, ...propertiesOf(owner) } };
+      const changed = {
+        ...metaData,
+        configuration: { ...metaData.configuration, ...propertiesOf(owner, this.#isSplit) },
+      };
       if (this.#columns.count !== this.#committedColumns) return [{ metaData: { ...changed, schemaString } }];
       return this.#becomesArchive ? [{ metaData: changed }] : [];
     }
     const format = { provider: "parquet", options: {} };
-    const first = { id: randomUuid(random), format, schemaString, configuration: propertiesOf(owner) };
+    const first = { id: randomUuid(random), format, schemaString, configuration: propertiesOf(owner, this.#isSplit) };
     return [{ metaData: { ...first, partitionColumns: [MONTH], createdTime: Math.floor(clock.wallMs()) } }];
   }
 
