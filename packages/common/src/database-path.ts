@@ -1,19 +1,34 @@
 import { RingtideError } from "./errors.ts";
-import { plainNode } from "./path-tags.ts";
+import { splitPath } from "./names.ts";
+import { listedName, plainNode } from "./path-tags.ts";
 
 /* The mapping from InfluxDB's databases to paths. Paths are stored, so it must never change. */
 
-/** The retention policies that stand for the database itself. */
-const DEFAULT_POLICIES: readonly string[] = ["", "autogen"];
+/** The retention policy whose path is that of the database itself. */
+export const AUTOGEN = "autogen";
 /** Leaves room in a path for the other names. */
 const MAX_DATABASE_LENGTH = 512;
 
-/** Returns the storage group for a database and its retention policy, or for a bucket such as `db/rp`. */
+/**
+ * Returns the storage group for a database and its retention policy, or for a bucket such as `db/rp`. No policy means
+ * `autogen` here; `pathOf` of the meta state's policies knows the default one.
+ */
 export function databasePath(database: string, policy = ""): string {
-  const name = DEFAULT_POLICIES.includes(policy)
-    ? database.replace(/(?<=.)\/(?:autogen)?$/s, "")
-    : `${database}/${policy}`;
+  const name =
+    policy === "" || policy === AUTOGEN ? database.replace(/(?<=.)\/(?:autogen)?$/s, "") : `${database}/${policy}`;
   const path = `root.${plainNode(name)}`;
   if (path.length <= MAX_DATABASE_LENGTH) return path;
   throw new RingtideError("PATH_INVALID", `the database name is longer than ${MAX_DATABASE_LENGTH} characters`);
+}
+
+/** Splits a name such as `db/rp`. The policy is empty if the name has none. */
+export function splitBucket(name: string): { readonly database: string; readonly policy: string } {
+  const slash = name.indexOf("/", 1);
+  return slash < 0 ? { database: name, policy: "" } : { database: name.slice(0, slash), policy: name.slice(slash + 1) };
+}
+
+/** Returns the database and the retention policy that contain a path below root. */
+export function policyOfPath(path: string): ReturnType<typeof splitBucket> {
+  const { database, policy } = splitBucket(listedName(splitPath(path)[1] ?? ""));
+  return { database, policy: policy || AUTOGEN };
 }

@@ -146,6 +146,8 @@ export const FEATURES = {
   heldValues: 5,
   /** Date and time functions, and continuous queries with WITH LOCAL TIME, INTERVAL or calendar arithmetic. */
   localTime: 5,
+  /** The meta group keeps InfluxDB's retention policies, and the default one of each database. */
+  retentionPolicies: 5,
   /** The meta group lists deletions, replicas keep a trash, and leaders restore rows from it. */
   deletions: 5,
   /** Export tasks that delay expiry, and whose tables lose only visible rows to a deletion. */

@@ -4,7 +4,7 @@ export { ByteCache, RecentlyUsed, UseOrder } from "./byte-cache.ts";
 export * from "./bytes.ts";
 export * from "./config/index.ts";
 export { nearest } from "./config/settings.ts";
-export { databasePath } from "./database-path.ts";
+export { AUTOGEN, databasePath, policyOfPath, splitBucket } from "./database-path.ts";
 export * from "./errors.ts";
 export { renderErrorDocs } from "./errors-doc.ts";
 export { FEATURES, knows } from "./features.ts";
@@ -15,10 +15,17 @@ export { markdownTable } from "./markdown-table.ts";
 export * from "./names.ts";
 export * from "./null-logger.ts";
 export { batchesByPath, pathWeight, requireShortPath } from "./path-sizes.ts";
-export { nameOfPlainNode, plainNode, tagNode, tagOfNode } from "./path-tags.ts";
+export { listedName, nameOfPlainNode, plainNode, tagNode, tagOfNode } from "./path-tags.ts";
 export * from "./ports/index.ts";
 export { printable, printableLines, printableMessage } from "./printable.ts";
 export * from "./privileges.ts";
+export {
+  type DroppedOwner,
+  type PolicyChange,
+  type PolicyDatabase,
+  policyState,
+  type RetentionPolicy,
+} from "./retention-policies.ts";
 export { type RetryOptions, retry } from "./retry.ts";
 export { readSealedJson, sealedJson } from "./sealed-json.ts";
 export { hasSeparator, mayFollowPath, type NameReading, skipInName, withQuotedEnd } from "./sql-names.ts";

@@ -33,6 +33,14 @@ export function nameOfPlainNode(node: string): string {
   return unescaped(nameOfNode(node));
 }
 
+/** The name under which a node is listed. A node that `plainNode` would not write, such as `50%`, is not unescaped. */
+export function listedName(node: string): string {
+  const text = nameOfNode(node);
+  if (!text.includes("%")) return text;
+  const name = nameOfPlainNode(node);
+  return nameOfNode(plainNode(name)) === text ? name : text;
+}
+
 /** Quotes only where necessary, so that a name has one spelling. */
 function nodeOf(name: string): string {
   return isNode(name) && !name.startsWith('"') ? name : quotedNode(name);

@@ -2,7 +2,8 @@
 
 import type { Statement, StatementOf } from "./ast.ts";
 import type { StatementContext, Table } from "./context.ts";
-import { createDatabase } from "./http/create-database.ts";
+import { createDatabase } from "./policies/create-database.ts";
+import { alterPolicy, createPolicy, dropPolicy } from "./policies/statements.ts";
 import { runSelect } from "./select/run.ts";
 import { showWarnings } from "./show/condition.ts";
 import { runShow } from "./show/run.ts";
@@ -32,9 +33,9 @@ const HANDLERS: { readonly [Kind in Statement["kind"]]: Handler<StatementOf<Kind
   }),
 
   createDatabase: writes(createDatabase),
-  createPolicy: writes(unsupported),
-  alterPolicy: writes(unsupported),
-  dropPolicy: writes(unsupported),
+  createPolicy: writes(createPolicy),
+  alterPolicy: writes(alterPolicy),
+  dropPolicy: writes(dropPolicy),
 
   selectInto: writes(unsupported),
   createContinuousQuery: writes(unsupported),

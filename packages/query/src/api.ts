@@ -1,4 +1,12 @@
-import type { ByteCache, Deadline, GroupNumber, PathPattern, Precision, RingtideError } from "@ringtide/common";
+import type {
+  ByteCache,
+  Deadline,
+  GroupNumber,
+  PathPattern,
+  PolicyDatabase,
+  Precision,
+  RingtideError,
+} from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import type { Statement } from "@ringtide/sql";
 import type { ColumnBatch, LastNames, Typed } from "@ringtide/tsfile";
@@ -38,6 +46,8 @@ export interface QueryCluster {
   readonly visible?: readonly string[] | undefined;
   /** Returns the storage groups that are visible to the query. */
   storageGroups(): readonly string[];
+  /** Returns the same as InfluxQL's databases: all, or the named one. */
+  databases?(name: string | undefined): readonly PolicyDatabase[];
   /** Returns the paths that have a TTL: at `now`, points before `from` are expired. If omitted, nothing expires. */
   expired?(now: bigint): readonly Expired[];
   /** Returns the TTL of a device's points, or undefined if they do not expire. */

@@ -1,4 +1,4 @@
-import { isNode, nameOfNode, nameOfPlainNode, plainNode, quotedNode } from "@ringtide/common";
+import { isNode, listedName, nameOfNode, plainNode, quotedNode } from "@ringtide/common";
 import type { TypeName } from "@ringtide/sql";
 
 /*
@@ -6,7 +6,7 @@ import type { TypeName } from "@ringtide/sql";
  *
  * | of | key | second column |
  * |---|---|---|
- * | databases | node | the TTL in ms, or null |
+ * | databases | name, in the order of creation | a `PolicyDatabase`, as JSON |
  * | names | measurement, its path | a sorted list of `ShapeEntry`, as JSON. Each data group sends its own row |
  * | tag values | measurement, tag | the next values, as a JSON list of keys |
  * | series | measurement | the next series, as a JSON list of keys whose parts are each tag and its value |
@@ -59,14 +59,6 @@ export function* packed(keys: readonly string[]): Generator<string> {
     for (let size = 0; to < keys.length && size < ROW_CHARACTERS; to++) size += 3 + (keys[to] as string).length;
     yield JSON.stringify(keys.slice(from, to));
   }
-}
-
-/** The name under which a node is listed. A node that `plainNode` would not write, such as `50%`, is not unescaped. */
-export function listedName(node: string): string {
-  const text = nameOfNode(node);
-  if (!text.includes("%")) return text;
-  const name = nameOfPlainNode(node);
-  return nameOfNode(plainNode(name)) === text ? name : text;
 }
 
 /** All nodes that are listed under a name. Line protocol writes the first; SQL can also write `"a"` for `a`. */

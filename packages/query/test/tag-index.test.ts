@@ -1,6 +1,6 @@
-import { tagNode } from "@ringtide/common";
+import { listedName, tagNode } from "@ringtide/common";
 import type { EngineReader } from "@ringtide/engine";
-import { keyOfParts, listedName, nodesListedAs, partsOfKey } from "@ringtide/query";
+import { keyOfParts, nodesListedAs, partsOfKey } from "@ringtide/query";
 import type { SummaryStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

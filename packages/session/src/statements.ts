@@ -302,8 +302,14 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   setTtl: undoable((statement, deleter, execution) =>
     changeTtl(statement, execution, () => execution.storageGroups.setTtl(deleter, statement)),
   ),
-  deleteStorageGroup: undoable(async ({ paths }, deleter, { session, storageGroups }) => ({
-    affected: await storageGroups.delete(deleter, paths, session.dialect),
+  createPolicy: numbered(async (statement, request, { storageGroups }) => ({
+    affected: await storageGroups.createPolicy(request, statement.change),
+  })),
+  alterPolicy: undoable(async (statement, deleter, { storageGroups }) => ({
+    affected: await storageGroups.alterPolicy(deleter, statement.change),
+  })),
+  deleteStorageGroup: undoable(async (statement, deleter, { session, storageGroups }) => ({
+    affected: await storageGroups.delete(deleter, statement, session.dialect),
   })),
   showDeletions: (_, execution) => fromMeta(execution, () => execution.undo.show(execution)),
   undoDeletion: async (statement, execution) => {

@@ -1,9 +1,11 @@
-import { type ClusterFront, requireFeature } from "@ringtide/cluster";
+import { type ClusterFront, requireFeature, type StorageGroupCommand } from "@ringtide/cluster";
 import {
   FOREVER_MS,
   hasCode,
   knows,
   PathPattern,
+  type PolicyChange,
+  policyOfPath,
   type RequestId,
   RingtideError,
   sleep,
@@ -25,6 +27,7 @@ import type { SearchOptions } from "./templates/search.ts";
 import { findNoEffect } from "./ttl/no-effect.ts";
 import { notesOnSet, notesOnUnset } from "./ttl/notes.ts";
 import { scopeOf, type TtlChange } from "./ttl/scope.ts";
+import { knownEverywhere } from "./upkeep/known-everywhere.ts";
 import { patternsOf } from "./writes.ts";
 
 const DROP_POLL_MS = 50;
@@ -55,6 +58,34 @@ export class StorageGroupStatements {
     await this.#requireSeriesExpiry(statement);
     await requireFeature(this.#cluster, "ttlOfPaths", "databases can be altered");
     return deleter.change({ ...statement, kind: "alterStorageGroup" });
+  }
+
+  async createPolicy(request: RequestId | undefined, change: PolicyChange): Promise<number> {
+    const { metaState, coordinator } = this.#cluster;
+    const redirects = change.isDefault && metaState.policies.pathOf(policyOfPath(change.path).database) !== change.path;
+    const { affected } = await coordinator.writeMeta(request, await this.#policyCommand(change));
+    // Otherwise a node that lags learns of the policy when it tries to create the storage group for a write.
+    if (redirects) await this.#inForce("the retention policy was created");
+    return affected;
+  }
+
+  async alterPolicy(deleter: Deleter, change: PolicyChange): Promise<number> {
+    const affected = await deleter.change(await this.#policyCommand(change));
+    await this.#inForce("the retention policy was changed");
+    return affected;
+  }
+
+  async #policyCommand(change: PolicyChange): Promise<StorageGroupCommand> {
+    await requireFeature(this.#cluster, "retentionPolicies", "retention policies can be changed");
+    return { kind: "setPolicy", ...change, defaultTtlMs: this.#cluster.expiry.defaultTtlMs };
+  }
+
+  /** Waits for all live nodes, because each chooses the default policy for a write from its own meta state. */
+  async #inForce(done: string): Promise<void> {
+    const { metaState, coordinator } = this.#cluster;
+    if (metaState.members.length === 1) return;
+    await coordinator.catchUpMetaForWrite();
+    await knownEverywhere(this.#cluster, metaState.appliedIndex, done);
   }
 
   async #requireSeriesExpiry({ settings }: Pick<StatementOf<"alterStorageGroup">, "settings">): Promise<void> {
@@ -169,7 +200,11 @@ export class StorageGroupStatements {
   }
 
   /** Deletes the storage groups that match the paths. Returns when the data groups have dropped their series. */
-  async delete(deleter: Deleter, paths: readonly PathText[], dialect: Dialect): Promise<number> {
+  async delete(
+    deleter: Deleter,
+    { paths, owner }: StatementOf<"deleteStorageGroup">,
+    dialect: Dialect,
+  ): Promise<number> {
     const { metaState, coordinator } = this.#cluster;
     const patterns = patternsOf(paths, dialect);
     await coordinator.catchUpMetaForWrite(); // or a group just created through another node would be missed
@@ -181,8 +216,10 @@ export class StorageGroupStatements {
       for (const name of found.length === 0 ? [pattern.path] : found) matched.add(name);
     }
     const names = [...matched].sort();
-    const affected = await deleter.change({ kind: "deleteStorageGroups", paths: names });
+    const hasOwner = owner !== undefined && knows(metaState, "retentionPolicies");
+    const affected = await deleter.change({ kind: "deleteStorageGroups", paths: names, ...(hasOwner && { owner }) });
     await this.#dropsDone(names);
+    if (hasOwner) await this.#inForce("the storage groups were deleted");
     return affected;
   }
 

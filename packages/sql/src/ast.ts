@@ -1,4 +1,4 @@
-import type { NameReading, Precision } from "@ringtide/common";
+import type { DroppedOwner, NameReading, PolicyChange, Precision } from "@ringtide/common";
 import type { AccessStatement } from "./access-statements.ts";
 import type { TypeName } from "./data-types.ts";
 import type { Comparison, FunctionName } from "./functions.ts";
@@ -309,7 +309,7 @@ export interface InsertStatement {
 export type DeletionStatement =
   | DeleteDataStatement
   | { readonly kind: "deleteTimeseries"; readonly paths: readonly PathText[]; readonly tagCondition?: Expression }
-  | { readonly kind: "deleteStorageGroup"; readonly paths: readonly PathText[] };
+  | { readonly kind: "deleteStorageGroup"; readonly paths: readonly PathText[]; readonly owner?: DroppedOwner };
 
 /** Counts what a deletion would remove. */
 export interface ExplainDeletionStatement {
@@ -377,6 +377,13 @@ export type Statement =
       readonly ttlMs?: number;
       /** The other settings after WITH, by upper-case name. True and false are 1 and 0. */
       readonly settings?: Readonly<Record<string, number>>;
+    }
+  | {
+      /** These have no syntax in SQL: InfluxQL builds them. */
+      readonly kind: "createPolicy" | "alterPolicy";
+      readonly change: PolicyChange;
+      /** Set for a CREATE DATABASE without a TTL, for which the privilege to insert is enough. */
+      readonly isByWriter: boolean;
     }
   | {
       readonly kind: "showStorageGroup";

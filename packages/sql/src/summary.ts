@@ -7,6 +7,8 @@ export interface Summary<Condition> {
   readonly of: "databases" | "names" | "tag values" | "series";
   /** Paths such as `root.a`. For `databases`, it is `root`. */
   readonly databases: readonly string[];
+  /** Restricts the list of `databases` to one. */
+  readonly databaseName?: string | undefined;
   /** Names, not nodes. Default: all. */
   readonly measurements?: readonly string[] | undefined;
   /** The tags of `tag values`. */

@@ -2,9 +2,11 @@ import type { Statement } from "@ringtide/sql";
 
 /**
  * An example of each kind of statement. A new kind does not compile until it has an example here and an entry in
- * `NEEDS`, the table of required privileges. `summary` has no syntax, and is tested with InfluxQL.
+ * `NEEDS`, the table of required privileges. The excluded kinds have no syntax, and are tested with InfluxQL.
  */
-export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "summary">, string>> = {
+export const STATEMENTS: Readonly<
+  Record<Exclude<Statement["kind"], "summary" | "createPolicy" | "alterPolicy">, string>
+> = {
   showDeletions: "SHOW DELETIONS",
   undoDeletion: "UNDO DELETION 1",
   purgeDeletions: "PURGE DELETIONS",

@@ -34,6 +34,20 @@ export interface DatabaseTarget {
   readonly ttls: readonly Ttl[];
   readonly settings: Readonly<Record<string, number>>;
   readonly templates: readonly { readonly name: string; readonly path: string }[];
+  /** Has only the retention policy of `path`. */
+  readonly owner?: DatabaseRecord;
+}
+
+/** What InfluxQL has set for one of its databases. The numbers give the order of creation. */
+export interface DatabaseRecord {
+  readonly name: string;
+  readonly number: number;
+  readonly defaultPolicy: string;
+  readonly policies: readonly {
+    readonly name: string;
+    readonly number: number;
+    readonly declared?: { readonly shardDurationMs: number; readonly replication: number };
+  }[];
 }
 
 /** The TTL of one path before and after a statement. A missing value means that the path had none. */

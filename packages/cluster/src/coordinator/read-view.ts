@@ -1,4 +1,14 @@
-import { type Deadline, type GroupNumber, type PathPattern, slotOf, ttlFinder } from "@ringtide/common";
+import {
+  AUTOGEN,
+  type Deadline,
+  type GroupNumber,
+  type PathPattern,
+  type PolicyDatabase,
+  plainNode,
+  type RetentionPolicy,
+  slotOf,
+  ttlFinder,
+} from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
@@ -87,6 +97,13 @@ export class ReadView {
     return this.#parts.metaState.storageGroups.filter((group) => visible?.hasStorageGroup(group) ?? true);
   }
 
+  databases(name: string | undefined): readonly PolicyDatabase[] {
+    const { policies } = this.#parts.metaState;
+    const { visible } = this.#how;
+    const all = name === undefined ? policies.list() : [policies.find(name)].filter((one) => one !== undefined);
+    return visible === undefined ? all : all.flatMap((database) => visiblePartOf(database, visible) ?? []);
+  }
+
   expired(): readonly Expired[] {
     return this.#parts.expired;
   }
@@ -95,4 +112,19 @@ export class ReadView {
     this.#ttlMsOf ??= ttlFinder(this.#parts.metaState.ttls);
     return this.#ttlMsOf(device);
   }
+}
+
+/** Whoever sees a database also sees the name `autogen`, as in release 0.4.0. */
+function visiblePartOf(database: PolicyDatabase, visible: VisiblePart): PolicyDatabase | undefined {
+  const isVisible = (path: string): boolean => visible.hasStorageGroup(path);
+  const policies = database.policies.flatMap((policy): RetentionPolicy[] => {
+    const storageGroups = policy.storageGroups.filter(isVisible);
+    if (storageGroups.length > 0) return [{ ...policy, storageGroups, paths: policy.paths.filter(isVisible) }];
+    return policy.name === AUTOGEN ? [{ ...policy, storageGroups, paths: [], ttlMs: undefined }] : [];
+  });
+  const isEmpty = database.policies.every(({ paths }) => paths.length === 0);
+  const isShown = isEmpty
+    ? isVisible(`root.${plainNode(database.name)}`)
+    : policies.some(({ paths }) => paths.length > 0);
+  return isShown ? { ...database, policies } : undefined;
 }

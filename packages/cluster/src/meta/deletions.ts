@@ -204,7 +204,7 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
   }
 
   #change(stamp: DeletionStamp, command: StorageGroupCommand): ApplyOutcome {
-    if (command.kind === "deleteStorageGroups") return this.#dropDatabases(stamp, command.paths);
+    if (command.kind === "deleteStorageGroups") return this.#dropDatabases(stamp, command);
     const before = this.#storageGroups.ttls;
     const outcome = this.#storageGroups.execute(command);
     const changes = shorteningChanges(before, this.#storageGroups.ttls);
@@ -212,7 +212,11 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
     return outcome;
   }
 
-  #dropDatabases(stamp: DeletionStamp, paths: readonly string[]): ApplyOutcome {
+  #dropDatabases(
+    stamp: DeletionStamp,
+    command: Extract<StorageGroupCommand, { kind: "deleteStorageGroups" }>,
+  ): ApplyOutcome {
+    const { paths } = command;
     const groups = this.#storageGroups;
     const uses = this.#templates.pathsOf(undefined).flatMap((path) => {
       const name = this.#templates.setOn(path)?.whole.name;
@@ -220,12 +224,22 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
     });
     const templates = Map.groupBy(uses, ({ path }) => groups.groupOf(path));
     const settingsByPath = new Map(paths.map((path) => [path, groups.settingsOf(path)]));
-    const outcome = groups.execute({ kind: "deleteStorageGroups", paths });
+    const owners = new Map(paths.map((path) => [path, groups.policies.recordFor(path)]));
+    const outcome = groups.execute(command);
     if (!outcome.ok) return outcome;
     for (const { path, number: drop, ttls = [] } of groups.drops) {
       const settings = settingsByPath.get(path);
       if (settings === undefined) continue;
-      this.#add(stamp, { kind: "database", path, drop, ttls, settings, templates: templates.get(path) ?? [] });
+      const owner = owners.get(path);
+      this.#add(stamp, {
+        kind: "database",
+        path,
+        drop,
+        ttls,
+        settings,
+        templates: templates.get(path) ?? [],
+        ...(owner && { owner }),
+      });
     }
     return outcome;
   }
@@ -268,11 +282,12 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
   }
 
   /** A database that exists again keeps its own settings. */
-  #restoreDatabase({ path, ttls, settings, templates }: DatabaseTarget): ApplyOutcome {
+  #restoreDatabase({ path, ttls, settings, templates, owner }: DatabaseTarget): ApplyOutcome {
     const groups = this.#storageGroups;
     const create = { kind: "createStorageGroup", path, ...(Object.keys(settings).length > 0 && { settings }) } as const;
     const busy = groups.whileDropping(create);
     if (busy !== undefined) return busy;
+    if (owner !== undefined) groups.policies.undoDrop(owner);
     if (!groups.execute(create).ok) return { ok: true, affected: 0 };
     for (const ttl of ttls) groups.restoreTtl(ttl.path, ttl.ttlMs);
     // This fails only for a template that was dropped since. The caller compares the record with the state.

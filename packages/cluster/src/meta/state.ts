@@ -36,6 +36,7 @@ import { Mode } from "./mode.ts";
 import { MqttRules } from "./mqtt-rules.ts";
 import type { MetaPart } from "./part.ts";
 import type { PartitionTable } from "./partition-table.ts";
+import type { Policies } from "./policies.ts";
 import { Requests } from "./requests.ts";
 import { type SourcePlan, Sources } from "./sources.ts";
 import { type Drop, type StorageGroupSettings, StorageGroups } from "./storage-groups.ts";
@@ -245,6 +246,10 @@ export class MetaState {
     return this.#parts.storageGroups.ttls;
   }
 
+  get policies(): Pick<Policies, "changes" | "defaultOf" | "pathOf" | "find" | "list"> {
+    return this.#parts.storageGroups.policies;
+  }
+
   get hasSeriesExpiry(): boolean {
     return this.#parts.storageGroups.hasSeriesExpiry;
   }
@@ -271,8 +276,9 @@ export class MetaState {
     this.#appliedIndex = entry.index;
     if (entry.kind !== EntryKind.PHYSICAL_PLAN) return { ok: true, affected: 0 };
     const { request, ...command } = decodeMetaCommand(entry.payload);
+    const unwrapped = command.command.kind === "changeUndoably" ? command.command.command : command.command;
     // Not stored in the request table, so that a retry is evaluated again.
-    const busy = this.#parts.storageGroups.whileDropping(command.command);
+    const busy = this.#parts.storageGroups.whileDropping(unwrapped);
     return busy ?? this.#parts.requests.once(request, () => this.#execute(command));
   }
 

@@ -1,6 +1,18 @@
-import { findPrefix, isPrefixPath, knows, RingtideError, splitPath, type Ttl, ttlTopOf } from "@ringtide/common";
+import {
+  type DroppedOwner,
+  FOREVER_MS,
+  findPrefix,
+  isPrefixPath,
+  knows,
+  RingtideError,
+  splitPath,
+  type Ttl,
+  ttlFinder,
+  ttlTopOf,
+} from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { CommandFields, MetaPart } from "./part.ts";
+import { isDroppedOwner, Policies, type PolicyCommand, readPolicyCommand, type StoredPolicies } from "./policies.ts";
 import { TTL_REACHES, type TtlReach, Ttls } from "./ttls.ts";
 
 /**
@@ -28,12 +40,18 @@ export type StorageGroupCommand =
    */
   | { readonly kind: "setTtl"; readonly path: string; readonly ttlMs?: number; readonly reachesBelow?: boolean }
   /** The storage groups disappear immediately. `dropDone` follows when every data group has dropped their series. */
-  | { readonly kind: "deleteStorageGroups"; readonly paths: readonly string[] }
+  | {
+      readonly kind: "deleteStorageGroups";
+      readonly paths: readonly string[];
+      /** Requires the feature `retentionPolicies`. */
+      readonly owner?: DroppedOwner;
+    }
+  | PolicyCommand
   | { readonly kind: "dropDone"; readonly path: string; readonly number: number };
 
 /** Throws PATH_INVALID for a path that cannot be a storage group. */
 export function readStorageGroupCommand(fields: CommandFields): StorageGroupCommand | undefined {
-  const { kind, path, paths, number, ttlMs, reachesBelow, settings, isTtlChosen } = fields;
+  const { kind, path, paths, number, ttlMs, reachesBelow, settings, isTtlChosen, owner } = fields;
   if (!(ttlMs === undefined || isTtl(ttlMs))) return undefined;
   const ttl = ttlMs === undefined ? {} : { ttlMs };
   switch (kind) {
@@ -66,7 +84,10 @@ export function readStorageGroupCommand(fields: CommandFields): StorageGroupComm
     case "deleteStorageGroups":
       if (!Array.isArray(paths) || !paths.every((each) => typeof each === "string")) return undefined;
       for (const each of paths) checkPath(each);
-      return { kind, paths };
+      if (owner === undefined) return { kind, paths };
+      return isDroppedOwner(owner) ? { kind, paths, owner } : undefined;
+    case "setPolicy":
+      return readPolicyCommand(fields);
     default:
       return undefined;
   }
@@ -97,7 +118,7 @@ export interface Drop {
   readonly ttls?: readonly Ttl[];
 }
 
-interface StoredStorageGroups {
+interface StoredStorageGroups extends StoredPolicies {
   readonly storageGroups: readonly string[];
   readonly ttls: readonly Ttl[];
   readonly drops: readonly Drop[];
@@ -112,6 +133,7 @@ function noStorageGroup(path: string): ApplyOutcome {
 
 /** The storage groups, their TTLs, and the deletions in progress. */
 export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorageGroups> {
+  readonly policies: Policies = new Policies(() => this.ttls);
   readonly #names = new Set<string>();
   readonly #ttls = new Ttls(this.#names);
   readonly #settings = new Map<string, StorageGroupSettings>();
@@ -169,7 +191,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   /** Returns a rejection if the command must wait for a deletion to finish, and otherwise undefined. */
   whileDropping(command: { readonly kind: string; readonly path?: string }): ApplyOutcome | undefined {
     const { kind, path } = command;
-    if (kind !== "createStorageGroup" || path === undefined) return undefined;
+    if ((kind !== "createStorageGroup" && kind !== "setPolicy") || path === undefined) return undefined;
     const busy = Array.from(this.#drops.keys()).find((drop) => isPrefixPath(drop, path) || isPrefixPath(path, drop));
     return busy === undefined
       ? undefined
@@ -192,7 +214,9 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
       case "setTtl":
         return this.#setTtl(command);
       case "deleteStorageGroups":
-        return this.#delete(command.paths);
+        return this.#delete(command.paths, command.owner);
+      case "setPolicy":
+        return this.#setPolicy(command);
       case "dropDone":
         return { ok: true, affected: this.#dropDone(command) };
     }
@@ -211,7 +235,30 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
       }
     }
     this.#names.add(path);
+    this.policies.groupCreated(path);
     return this.#change(command);
+  }
+
+  #setPolicy(command: PolicyCommand): ApplyOutcome {
+    const { path, ttlMs, defaultTtlMs } = command;
+    if (!this.policies.set(command)) return { ok: true, affected: 0 };
+    const groups = Array.from(this.#names).filter((group) => isPrefixPath(path, group));
+    if (groups.length === 0) {
+      this.#create({
+        path,
+        settings: { EXPIRE_SERIES: 1 },
+        ...(defaultTtlMs !== undefined && { ttlMs: defaultTtlMs }),
+      });
+      groups.push(path);
+    }
+    if (ttlMs !== undefined)
+      for (const group of groups) this.#ttls.replace(group, ttlMs === FOREVER_MS ? undefined : ttlMs);
+    if (ttlMs === FOREVER_MS) {
+      // An infinite duration needs an entry only to override the TTL of an ancestor.
+      const inheritedMs = ttlFinder(this.ttls);
+      for (const group of groups) if (inheritedMs(group) !== undefined) this.#ttls.add(group, FOREVER_MS);
+    }
+    return { ok: true, affected: 1 };
   }
 
   /** `default_ttl` does not override a TTL that was set for `path.**` before the storage group existed. */
@@ -241,7 +288,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     return { ok: true, affected: groups.length };
   }
 
-  #delete(paths: readonly string[]): ApplyOutcome {
+  #delete(paths: readonly string[], owner: DroppedOwner | undefined): ApplyOutcome {
     const missing = paths.find((path) => !this.#names.has(path));
     if (missing !== undefined) return noStorageGroup(missing);
     const all = knows({ clusterVersion: this.#clusterVersion() }, "syncedChanges") ? this.ttls : [];
@@ -253,6 +300,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
       this.#settings.delete(path);
       this.#drops.set(path, { path, number: ++this.#lastDrop, ...(ttls && { ttls }) });
     }
+    this.policies.groupsDropped(paths, owner);
     return { ok: true, affected: paths.length };
   }
 
@@ -263,7 +311,14 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
 
   store(): StoredStorageGroups {
     const settings = this.#settings.size > 0 && { storageGroupSettings: Array.from(this.#settings) };
-    return { storageGroups: this.names, ttls: this.ttls, drops: this.drops, lastDrop: this.#lastDrop, ...settings };
+    return {
+      storageGroups: this.names,
+      ttls: this.ttls,
+      drops: this.drops,
+      lastDrop: this.#lastDrop,
+      ...settings,
+      ...this.policies.store(),
+    };
   }
 
   restore(stored: Partial<StoredStorageGroups>): void {
@@ -273,6 +328,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
     this.#drops.clear();
     for (const name of storageGroups) this.#names.add(name);
     this.#ttls.restore(ttls);
+    this.policies.restore(stored, storageGroups);
     for (const [path, settings] of storageGroupSettings) this.#settings.set(path, settings);
     for (const drop of drops) this.#drops.set(drop.path, drop);
     this.#lastDrop = lastDrop;

@@ -133,7 +133,7 @@ export class Execution {
     const { metaState, record } = caller.node.cluster;
     const query: Context["query"] = (statement) => run.query(statement);
     const { database, policy } = asked;
-    const accessChanges = () => metaState.access.changes;
+    const accessChanges = () => metaState.access.changes + metaState.policies.changes;
     const visible = names.namesFor({ database, policy, query, user: caller.principal.name, accessChanges });
     const note = (one: string): void => void this.notes.push(one);
     const perform: StatementContext["perform"] = async (sql) => {

@@ -1,61 +1,57 @@
-import { databasePath, RingtideError } from "@ringtide/common";
-import { listedName } from "@ringtide/query";
+import { AUTOGEN, databasePath, type PolicyDatabase, RingtideError, splitBucket } from "@ringtide/common";
 import { type Query, summaryRows } from "./summary.ts";
-
-export const DEFAULT_POLICY = "autogen";
 
 export interface PolicyName {
   readonly database: string;
+  /** Empty for the default policy. */
   readonly policy: string;
 }
 
 /** A node below root, as a retention policy of a database. */
 export interface Policy extends PolicyName {
   readonly path: string;
-  readonly ttlMs: number | undefined;
-}
-
-/** Splits a name such as `db/rp`, which is how `databasePath` stores a policy. */
-function split(name: string): PolicyName {
-  const slash = name.indexOf("/", 1);
-  if (slash < 0) return { database: name, policy: DEFAULT_POLICY };
-  return { database: name.slice(0, slash), policy: name.slice(slash + 1) || DEFAULT_POLICY };
+  readonly isDefault: boolean;
 }
 
 /** Like a write, a query may name its policy in the database, as in `db/rp`. */
 export function policyName(database: string, policy = ""): PolicyName {
   if (database === "") throw new RingtideError("SQL_SEMANTIC", "database name required");
-  return split(policy === "" || policy === DEFAULT_POLICY ? database : `${database}/${policy}`);
+  if (policy !== "" && policy !== AUTOGEN) return splitBucket(`${database}/${policy}`);
+  const bucket = splitBucket(database);
+  return { database: bucket.database, policy: bucket.policy || policy };
 }
 
-/** Lists the policies of which the user may read some part. */
-export async function listPolicies(query: Query): Promise<readonly Policy[]> {
-  const policies: Policy[] = [];
-  for await (const rows of summaryRows(query, { of: "databases", databases: ["root"] }))
-    for (const { parts, details } of rows) {
-      const node = parts[0] as string;
-      const ttlMs = details === undefined ? undefined : Number(details);
-      policies.push({ ...split(listedName(node)), path: `root.${node}`, ttlMs });
-    }
-  return policies;
+/** Lists all databases or the named one, with the policies of which the user may read some part. */
+export async function listDatabases(query: Query, databaseName?: string): Promise<readonly PolicyDatabase[]> {
+  const chunks = await Array.fromAsync(summaryRows(query, { of: "databases", databases: ["root"], databaseName }));
+  return chunks.flat().map(({ details }) => JSON.parse(details as string) as PolicyDatabase);
 }
 
 /**
- * Returns the policies of a database. Throws if there is no such database or `policy`. A user who may not read there
- * gets NO_PERMISSION instead, whether it exists or not.
+ * Throws if there is no such database, or if `policy` is named and does not exist. A user who may not read there gets
+ * NO_PERMISSION instead, whether it exists or not.
  */
-export async function policiesOf(query: Query, { database, policy }: PolicyName): Promise<readonly Policy[]> {
-  const policies = (await listPolicies(query)).filter((one) => one.database === database);
-  if (policies.length > 0 && (policy === DEFAULT_POLICY || policies.some((one) => one.policy === policy)))
-    return policies;
+export async function requireDatabase(query: Query, { database, policy }: PolicyName): Promise<PolicyDatabase> {
+  const [found] = await listDatabases(query, database);
+  if (found !== undefined && (policy === "" || found.policies.some(({ name }) => name === policy))) return found;
   await Array.fromAsync(
     summaryRows(query, { of: "names", databases: [databasePath(database, policy)], measurements: [] }),
   );
-  const message = policies.length === 0 ? `database not found: ${database}` : `retention policy not found: ${policy}`;
+  const message = found === undefined ? `database not found: ${database}` : `retention policy not found: ${policy}`;
   throw new RingtideError("STORAGE_GROUP_NOT_FOUND", message);
 }
 
-/** The paths of one policy. There are several only if SQL has written the same name with and without quotes. */
+/** Returns the paths of all policies of a database. Throws like `requireDatabase`. */
+export async function policiesOf(query: Query, name: PolicyName): Promise<readonly Policy[]> {
+  const { policies, defaultPolicy } = await requireDatabase(query, name);
+  return policies.flatMap(({ name: policy, paths }) =>
+    paths.map((path) => ({ database: name.database, policy, path, isDefault: policy === defaultPolicy })),
+  );
+}
+
+/** Returns the paths of one policy. Also throws if that is the default policy, and it was dropped. */
 export async function pathsOf(query: Query, name: PolicyName): Promise<readonly string[]> {
-  return (await policiesOf(query, name)).filter(({ policy }) => policy === name.policy).map(({ path }) => path);
+  const { policies, defaultPolicy } = await requireDatabase(query, name);
+  const policy = name.policy || defaultPolicy;
+  return policies.find((one) => one.name === policy)?.paths ?? pathsOf(query, { ...name, policy });
 }

@@ -1,5 +1,5 @@
-import { nameOfPlainNode, plainNode, splitPath } from "@ringtide/common";
-import { keyOfParts, listedName, partsOfKey, type ShapeEntry } from "@ringtide/query";
+import { listedName, nameOfPlainNode, plainNode, splitPath } from "@ringtide/common";
+import { keyOfParts, partsOfKey, type ShapeEntry } from "@ringtide/query";
 import type { SummaryStatement, TypeName } from "@ringtide/sql";
 import { valuesIn } from "@ringtide/tsfile";
 import type { Context, FieldSeries, Measurement } from "../context.ts";

@@ -1,33 +1,32 @@
 import { columnFromValues, DataType } from "@ringtide/tsfile";
 import type { Context, Table } from "../context.ts";
-import { DEFAULT_POLICY, listPolicies, type PolicyName, policiesOf } from "../names/databases.ts";
+import { listDatabases, type PolicyName, requireDatabase } from "../names/databases.ts";
 import { textTable } from "./tables.ts";
 
 export async function showDatabases({ query }: Context): Promise<Table> {
-  const names = new Set((await listPolicies(query)).map(({ database }) => database));
-  const rows = Array.from(names, (name) => [name]);
+  const rows = (await listDatabases(query)).map(({ name }) => [name]);
   return { ...textTable("databases", ["name"], rows), keepsEmpty: true };
 }
 
-/** Every database has the default policy, even before something is written to it. */
-export async function showPolicies(name: PolicyName, { query }: Context): Promise<Table> {
-  const ttls = new Map<string, number | undefined>([[DEFAULT_POLICY, undefined]]);
-  for (const { policy, ttlMs } of await policiesOf(query, name)) ttls.set(policy, ttlMs);
-  const names = Array.from(ttls.keys());
-  const all = <T>(value: T) => names.map(() => value);
-  const isDefault = names.map((policy) => policy === DEFAULT_POLICY);
+export async function showPolicies(database: PolicyName, { query }: Context): Promise<Table> {
+  const { policies, defaultPolicy } = await requireDatabase(query, database);
+  const names = policies.map(({ name }) => name);
+  const durations = policies.map(({ ttlMs }) => durationText(ttlMs));
+  const shardDurations = policies.map(({ shardDurationMs }) => durationText(shardDurationMs));
+  const replicas = policies.map(({ replication }) => replication);
+  const isDefault = names.map((name) => name === defaultPolicy);
   const columns = [
     columnFromValues(DataType.TEXT, names),
-    columnFromValues(DataType.TEXT, Array.from(ttls.values(), durationText)),
-    // Ringtide has no shard groups, and replicates per cluster. These are the values of a new InfluxDB database.
-    columnFromValues(DataType.TEXT, all("168h0m0s")),
-    columnFromValues(DataType.INT32, all(1)),
+    columnFromValues(DataType.TEXT, durations),
+    columnFromValues(DataType.TEXT, shardDurations),
+    columnFromValues(DataType.INT32, replicas),
     columnFromValues(DataType.BOOLEAN, isDefault),
   ];
   return {
     name: undefined,
     columns: ["name", "duration", "shardGroupDuration", "replicaN", "default"],
     types: ["TEXT", "TEXT", "TEXT", "INT32", "BOOLEAN"],
+    keepsEmpty: true,
     batches: [{ rows: names.length, times: undefined, columns }],
   };
 }

@@ -2,7 +2,7 @@ import { RingtideError } from "@ringtide/common";
 import type { Expression as Sql } from "@ringtide/sql";
 import type { MeasurementSource, Show } from "../ast.ts";
 import type { Context } from "../context.ts";
-import { type Policy, type PolicyName, policiesOf, policyName } from "../names/databases.ts";
+import { type PolicyName, pathsOf, policiesOf, policyName } from "../names/databases.ts";
 import { type Asked, byMeasurement, type SummaryRow, summaryRows } from "../names/summary.ts";
 
 interface AskedRows extends Pick<Asked, "of" | "keys" | "limit"> {
@@ -36,10 +36,11 @@ export class Scope {
     const name = databaseOf(show, context);
     const fallback = context.policy || name.policy;
     const named = new Set(sources.length === 0 ? [fallback] : sources.map(({ policy }) => policy || fallback));
-    let policies: readonly Policy[] = [];
-    for (const policy of what === "field keys" || what === "series" ? named : [name.policy])
-      policies = await policiesOf(context.query, { ...name, policy });
-    const paths = policies.filter(({ policy }) => what !== "field keys" || named.has(policy)).map(({ path }) => path);
+    const own = new Set<string>();
+    if (what === "field keys" || what === "series")
+      for (const policy of named) for (const path of await pathsOf(context.query, { ...name, policy })) own.add(path);
+    const paths =
+      what === "field keys" ? Array.from(own) : (await policiesOf(context.query, name)).map(({ path }) => path);
     return new Scope(context, paths, sources);
   }
 

@@ -21,11 +21,11 @@ export class ExportFile {
   /** The first database and policy that the file has named. */
   readonly first = new Map<string, string>();
 
-  /** `policy` is empty if the request has none. */
-  constructor(database: string, policy: string) {
+  /** `policy` is empty if the request has none. `path` is where lines go until the file names a policy. */
+  constructor(database: string, policy: string, path: string = databasePath(database, policy)) {
     this.database = database;
     this.hasPolicy = policy !== "" || database.includes("/");
-    this.path = databasePath(database, policy);
+    this.path = path;
   }
 
   /** Restores a file that was passed between threads. That is why its fields are public. */

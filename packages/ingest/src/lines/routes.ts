@@ -99,7 +99,8 @@ async function write(parts: LineParts, api: Api, request: HttpRequest, caller: C
       "UNSUPPORTED",
       "accept_partial=false is not supported, because groups commit separately: remove it",
     );
-  const file = new ExportFile(database, query.get("rp") ?? "");
+  const policy = query.get("rp") ?? "";
+  const file = new ExportFile(database, policy, caller.node.cluster.metaState.policies.pathOf(database, policy));
   const report = await new BodyWrite(parts, caller, file, unit).run(request.chunks());
   if (report.badLines === 0) return { status: 204, headers: INFLUX_HEADERS };
   // Some senders repeat a batch after 403, so it is only for a body of which nothing can be written.

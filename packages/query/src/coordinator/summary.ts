@@ -1,4 +1,4 @@
-import { MAX_PATH_LENGTH, PathPattern, splitPath } from "@ringtide/common";
+import { listedName, MAX_PATH_LENGTH, PathPattern, splitPath } from "@ringtide/common";
 import type { SummaryStatement } from "@ringtide/sql";
 import { type ColumnBatch, DataType } from "@ringtide/tsfile";
 import type { ResultSet } from "../api.ts";
@@ -6,7 +6,7 @@ import { textColumn } from "../columns.ts";
 import { mergeSorted } from "../operators/merge.ts";
 import { choiceByTags } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
-import { listedName, nodesListedAs, packed } from "../summary-rows.ts";
+import { nodesListedAs, packed } from "../summary-rows.ts";
 import { type KeyedRow, mergeByKey } from "./keyed-rows.ts";
 import { closingBatches, plainFragment, type QueryRun, showResult } from "./reply.ts";
 
@@ -29,7 +29,7 @@ async function* batchesOf(run: QueryRun, rows: Rows): AsyncGenerator<ColumnBatch
 
 function summaryRows(run: QueryRun, statement: SummaryStatement): Rows {
   const { of, keys = [], limit, tagCondition } = statement;
-  if (of === "databases") return databases(run);
+  if (of === "databases") return databases(run, statement.databaseName);
   const patterns = patternsOf(statement).filter(({ length }) => length <= MAX_PATH_LENGTH);
   const fragment = plainFragment(run, { patterns, range: ALL_TIMES }, { kind: "summary", of, keys, limit });
   const groups = run.cluster.groupsOf([new PathPattern("root.**")]);
@@ -81,7 +81,6 @@ function patternsOf({ databases, measurements }: SummaryStatement): readonly str
   ]);
 }
 
-async function* databases({ cluster }: QueryRun): Rows {
-  const nodes = new Set(cluster.storageGroups().map((path) => splitPath(path)[1] ?? ""));
-  yield Array.from(nodes, (node) => [node, cluster.ttlMsOf?.(`root.${node}.*`)?.toString() ?? null]);
+async function* databases({ cluster }: QueryRun, name: string | undefined): Rows {
+  yield (cluster.databases?.(name) ?? []).map((database) => [database.name, JSON.stringify(database)]);
 }

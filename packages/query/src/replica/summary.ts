@@ -1,6 +1,6 @@
 /* Lists measurements, tags and fields: the summaries of InfluxQL, and SHOW TAG. */
 
-import { findPrefix, PathPattern, tagOfNode } from "@ringtide/common";
+import { findPrefix, listedName, PathPattern, tagOfNode } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
 import { DEVICE_TAG } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
@@ -8,7 +8,7 @@ import type { QueryPacer } from "../budget.ts";
 import { textColumn } from "../columns.ts";
 import type { Operation } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
-import { keyOfParts, keyOfText, listedName, packed, ROW_CHARACTERS, type ShapeEntry } from "../summary-rows.ts";
+import { keyOfParts, keyOfText, packed, ROW_CHARACTERS, type ShapeEntry } from "../summary-rows.ts";
 import { encodeRows } from "../wire/rows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
 import { DevicePaths, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";

@@ -1,4 +1,11 @@
-import { PathPattern, type PathPrivilege, type Privilege, splitSeries } from "@ringtide/common";
+import {
+  databasePath,
+  PathPattern,
+  type PathPrivilege,
+  type Privilege,
+  policyOfPath,
+  splitSeries,
+} from "@ringtide/common";
 import { readPaths } from "@ringtide/query";
 import {
   fixedTargets,
@@ -74,6 +81,12 @@ function deletes({ paths, tagCondition }: StatementOf<"deleteData" | "deleteTime
   return tagCondition === undefined ? on("DELETE_TIMESERIES", textsOf(paths)) : lists(textsOf(paths));
 }
 
+/** The default policy decides where others read and write, so choosing it needs the privilege on the database too. */
+function changesPolicy({ change: { path, isDefault }, isByWriter }: StatementOf<"createPolicy">): readonly Need[] {
+  const paths = isDefault ? [path, databasePath(policyOfPath(path).database)] : [path];
+  return on(isByWriter ? "INSERT_TIMESERIES" : "SET_STORAGE_GROUP", paths);
+}
+
 export const NEEDS: Needs = {
   select: reads,
   // Targets with placeholders are checked once the query has found its series.
@@ -129,7 +142,10 @@ export const NEEDS: Needs = {
   createStorageGroup: ({ path }) => on("SET_STORAGE_GROUP", [path]),
   alterStorageGroup: ({ path }) => on("SET_STORAGE_GROUP", [path]),
   setTtl: ({ path }) => on("SET_STORAGE_GROUP", [path]),
-  deleteStorageGroup: ({ paths }) => on("DELETE_STORAGE_GROUP", textsOf(paths)),
+  deleteStorageGroup: ({ paths, owner }) =>
+    on("DELETE_STORAGE_GROUP", [...textsOf(paths), ...(owner ? [databasePath(owner.database, owner.policy)] : [])]),
+  createPolicy: changesPolicy,
+  alterPolicy: changesPolicy,
   // Without MONITOR, users see their own deletions.
   showDeletions: () => [],
   // The other privileges depend on the listed deletions; see `needsToUndo`.

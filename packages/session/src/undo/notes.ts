@@ -6,7 +6,7 @@ import {
   type RestoreReport,
   type UndoResult,
 } from "@ringtide/cluster";
-import { counted, isPrefixPath, listed, ttlText, ttlTopOf } from "@ringtide/common";
+import { AUTOGEN, counted, isPrefixPath, listed, ttlText, ttlTopOf } from "@ringtide/common";
 import { undoStatement } from "../deleter.ts";
 
 /* The notes with which UNDO DELETION reports what it has not restored. */
@@ -45,7 +45,8 @@ export function notesOnPoints(records: readonly DeletionRecord[], report: UndoRe
 export function notesOnCluster(records: readonly DeletionRecord[], metaState: MetaState): readonly string[] {
   const ttls = new Map(metaState.ttls.map(({ path, ttlMs }) => [path, ttlMs]));
   const all = records.flatMap(({ number, target }) => {
-    if (target.kind === "database") return notesOnDatabase(target, ttls, metaState);
+    if (target.kind === "database")
+      return [...notesOnDatabase(target, ttls, metaState), ...notesOnDefaultPolicy(target, metaState)];
     if (target.kind !== "ttl") return [];
     const current = metaState.deletions.find(number);
     if (current?.isUndone) {
@@ -86,6 +87,18 @@ function notesOnDatabase(target: DatabaseTarget, ttls: ReadonlyMap<string, numbe
   for (const { name, path } of target.templates)
     if (metaState.templates.setOn(path)?.whole.name !== name) statements.push(`SET DEVICE TEMPLATE ${name} TO ${path}`);
   return advice(`${database} has other TTLs, settings or templates than before the drop`, statements);
+}
+
+function notesOnDefaultPolicy({ owner }: DatabaseTarget, metaState: MetaState): string[] {
+  if (owner === undefined || owner.policies[0]?.name !== owner.defaultPolicy) return [];
+  const { name, defaultPolicy: former } = owner;
+  const { defaultPolicy = former, policies = [] } = metaState.policies.find(name) ?? {};
+  if (defaultPolicy !== former) {
+    const statement = `ALTER RETENTION POLICY ${JSON.stringify(former)} ON ${JSON.stringify(name)} DEFAULT`;
+    return [`${name} keeps its current default retention policy. For the former one, run in InfluxQL: ${statement}`];
+  }
+  if (former === AUTOGEN || !policies.some((one) => one.name === AUTOGEN && !one.isDeclared)) return [];
+  return [`the default retention policy of ${name} is ${former}. Points written since the drop may be in ${AUTOGEN}`];
 }
 
 function ttlStatement(storedPath: string, ttlMs: number | undefined): string {

@@ -1,0 +1,214 @@
+import {
+  AUTOGEN,
+  type DroppedOwner,
+  databasePath,
+  FOREVER_MS,
+  type PolicyChange,
+  type PolicyDatabase,
+  policyOfPath,
+  policyState,
+  splitBucket,
+  splitPath,
+  type Ttl,
+  ttlFinder,
+} from "@ringtide/common";
+import type { DatabaseRecord } from "../base/deletion-record.ts";
+import type { CommandFields } from "./part.ts";
+
+/** The shard duration of a new database in InfluxDB. */
+const DEFAULT_SHARD_DURATION_MS = 7 * 24 * 3_600_000;
+
+/** Requires the feature `retentionPolicies`. Its outcome is 1, or 0 if the state was not the expected one. */
+export interface PolicyCommand extends PolicyChange {
+  readonly kind: "setPolicy";
+  /** `default_ttl`, for a new storage group without `ttlMs`. */
+  readonly defaultTtlMs?: number | undefined;
+}
+
+export function readPolicyCommand(fields: CommandFields): PolicyCommand | undefined {
+  const { path, ttlMs, defaultTtlMs, shardDurationMs, replication, isDefault, scope, expected } = fields;
+  if (typeof path !== "string" || splitPath(path).length !== 2 || typeof isDefault !== "boolean") return undefined;
+  if (!isAmount(ttlMs) || !isAmount(defaultTtlMs) || !isAmount(shardDurationMs) || !isAmount(replication))
+    return undefined;
+  if (scope !== "database" && scope !== "policy") return undefined;
+  if (expected !== "missing" && expected !== "implicit" && expected !== "declared") return undefined;
+  return { kind: "setPolicy", path, ttlMs, defaultTtlMs, shardDurationMs, replication, isDefault, scope, expected };
+}
+
+function isAmount(value: unknown): value is number | undefined {
+  return value === undefined || (typeof value === "number" && Number.isSafeInteger(value) && value > 0);
+}
+
+export function isDroppedOwner(value: unknown): value is DroppedOwner {
+  const { database, policy = "" }: CommandFields = Object(value);
+  return typeof database === "string" && typeof policy === "string";
+}
+
+export interface StoredPolicies {
+  /** Absent until InfluxQL has changed a database. */
+  readonly retentionPolicies?: { readonly changes: number; readonly databases: readonly DatabaseRecord[] } | undefined;
+}
+
+/**
+ * The storage groups as InfluxDB's databases and retention policies. A policy exists if it has a storage group or is in
+ * its database's record. A database without a record has the default policy `autogen`, as in release 0.4.0.
+ */
+export class Policies {
+  readonly #records = new Map<string, DatabaseRecord>();
+  /** By database: its storage groups, each with the name of its policy. */
+  readonly #groups = new Map<string, Map<string, string>>();
+  readonly #ttls: () => readonly Ttl[];
+  #changes = 0;
+
+  constructor(ttls: () => readonly Ttl[]) {
+    this.#ttls = ttls;
+  }
+
+  /** Increases whenever a record changes. New databases and policies take their numbers from it. */
+  get changes(): number {
+    return this.#changes;
+  }
+
+  defaultOf(database: string): string {
+    return this.#records.get(database)?.defaultPolicy ?? AUTOGEN;
+  }
+
+  /** Returns the path to write to. `database` may be a bucket such as `db/rp`. An empty policy is the default one. */
+  pathOf(database: string, policy = ""): string {
+    const bucket = splitBucket(database);
+    if (policy !== "" || bucket.policy !== "") return databasePath(database, policy);
+    return databasePath(bucket.database, this.defaultOf(bucket.database));
+  }
+
+  find(name: string): PolicyDatabase | undefined {
+    return this.#exists(name) ? this.#describe(name, ttlFinder(this.#ttls())) : undefined;
+  }
+
+  /** Lists the databases that InfluxQL has created in that order, after the others. */
+  list(): readonly PolicyDatabase[] {
+    const ttlMsOf = ttlFinder(this.#ttls());
+    const numberOf = (name: string): number => this.#records.get(name)?.number ?? 0;
+    const names = Array.from(new Set([...this.#groups.keys(), ...this.#records.keys()])).sort();
+    return names.sort((a, b) => numberOf(a) - numberOf(b)).map((name) => this.#describe(name, ttlMsOf));
+  }
+
+  #exists(database: string): boolean {
+    return this.#groups.has(database) || this.#records.has(database);
+  }
+
+  #describe(database: string, ttlMsOf: (device: string) => number | undefined): PolicyDatabase {
+    const record = this.#completeRecord(database);
+    const groups = this.#groups.get(database);
+    const byPolicy = Map.groupBy(Array.from(groups?.keys() ?? []).sort(), (path) => groups?.get(path));
+    const policies = record.policies.map(({ name, declared }) => {
+      const storageGroups = byPolicy.get(name) ?? [];
+      const longestMs = storageGroups.reduce((ms, path) => Math.max(ms, ttlMsOf(`${path}.*`) ?? FOREVER_MS), 0);
+      return {
+        name,
+        paths: Array.from(new Set(storageGroups.map((path) => `root.${splitPath(path)[1]}`))),
+        storageGroups,
+        ttlMs: longestMs === 0 || longestMs === FOREVER_MS ? undefined : longestMs,
+        shardDurationMs: declared?.shardDurationMs ?? DEFAULT_SHARD_DURATION_MS,
+        replication: declared?.replication ?? 1,
+        isDeclared: declared !== undefined,
+      };
+    });
+    return { name: database, defaultPolicy: record.defaultPolicy, policies };
+  }
+
+  /** Returns the record of an existing database, including the policies that only have storage groups. */
+  #completeRecord(name: string): DatabaseRecord {
+    const record = this.#records.get(name) ?? {
+      name,
+      number: 0,
+      defaultPolicy: AUTOGEN,
+      policies: [{ name: AUTOGEN, number: 0 }],
+    };
+    const unlisted = new Set(this.#groups.get(name)?.values());
+    for (const policy of record.policies) unlisted.delete(policy.name);
+    const added = Array.from(unlisted)
+      .sort()
+      .map((policy) => ({ name: policy, number: this.#changes }));
+    return { ...record, policies: [...record.policies, ...added] };
+  }
+
+  #put(record: DatabaseRecord): void {
+    this.#records.set(record.name, record);
+    this.#changes++;
+  }
+
+  /** Records a change, and returns true, if the state is the expected one. The caller changes the storage groups. */
+  set(change: PolicyChange): boolean {
+    const { database, policy } = policyOfPath(change.path);
+    const found = this.find(database);
+    if (change.scope === "policy" && found === undefined) return false;
+    if (policyState(found, change.scope === "policy" ? policy : undefined) !== change.expected) return false;
+    const number = this.#changes + 1;
+    const record: DatabaseRecord =
+      found === undefined
+        ? { name: database, number, defaultPolicy: policy, policies: [] }
+        : this.#completeRecord(database);
+    const former = record.policies.find(({ name }) => name === policy);
+    const declared = {
+      shardDurationMs: change.shardDurationMs ?? former?.declared?.shardDurationMs ?? DEFAULT_SHARD_DURATION_MS,
+      replication: change.replication ?? former?.declared?.replication ?? 1,
+    };
+    const policies =
+      former === undefined
+        ? [...record.policies, { name: policy, number, declared }]
+        : record.policies.map((one) => (one === former ? { ...one, declared } : one));
+    this.#put({ ...record, defaultPolicy: change.isDefault ? policy : record.defaultPolicy, policies });
+    return true;
+  }
+
+  groupCreated(path: string): void {
+    const { database, policy } = policyOfPath(path);
+    this.#groups.set(database, (this.#groups.get(database) ?? new Map<string, string>()).set(path, policy));
+  }
+
+  /** A policy ends with its last storage group. So does a database, unless only a policy of it is being dropped. */
+  groupsDropped(paths: readonly string[], owner: DroppedOwner | undefined): void {
+    const keepsDatabase = owner?.policy !== undefined;
+    if (keepsDatabase && this.#exists(owner.database)) this.#put(this.#completeRecord(owner.database));
+    const byDatabase = Map.groupBy(paths, (path) => policyOfPath(path).database);
+    if (owner !== undefined && !byDatabase.has(owner.database)) byDatabase.set(owner.database, []);
+    for (const [database, dropped] of byDatabase) {
+      const groups = this.#groups.get(database) ?? new Map<string, string>();
+      const affected = new Set([owner?.policy, ...dropped.map((path) => groups.get(path))]);
+      for (const path of dropped) groups.delete(path);
+      if (groups.size === 0) this.#groups.delete(database);
+      const record = this.#records.get(database);
+      if (record === undefined) continue;
+      const ended = affected.difference(new Set(groups.values()));
+      this.#put({ ...record, policies: record.policies.filter(({ name }) => !ended.has(name)) });
+      if (groups.size === 0 && !keepsDatabase) this.#records.delete(database);
+    }
+  }
+
+  /** Returns what `undoDrop` needs for a storage group: the record of its database, with only its own policy. */
+  recordFor(path: string): DatabaseRecord | undefined {
+    const { database, policy } = policyOfPath(path);
+    const record = this.#records.get(database);
+    return record && { ...record, policies: record.policies.filter(({ name }) => name === policy) };
+  }
+
+  /** What InfluxQL has declared since the drop, including the default policy, stays as it is. */
+  undoDrop(saved: DatabaseRecord): void {
+    const record = this.#records.get(saved.name) ?? saved;
+    const missing = saved.policies.filter(({ name }) => !record.policies.some((one) => one.name === name));
+    this.#put({ ...record, policies: [...record.policies, ...missing].sort((a, b) => a.number - b.number) });
+  }
+
+  store(): StoredPolicies {
+    if (this.#changes === 0) return {};
+    return { retentionPolicies: { changes: this.#changes, databases: Array.from(this.#records.values()) } };
+  }
+
+  restore({ retentionPolicies }: StoredPolicies, storageGroups: readonly string[]): void {
+    this.#records.clear();
+    this.#groups.clear();
+    this.#changes = retentionPolicies?.changes ?? 0;
+    for (const record of retentionPolicies?.databases ?? []) this.#records.set(record.name, record);
+    for (const path of storageGroups) this.groupCreated(path);
+  }
+}
