@@ -101,7 +101,7 @@ function lines(operationId: string, version: number, database: string, precision
 const INFLUXQL_PARAMETERS: Readonly<Record<string, readonly [description: string, schema: Part]>> = {
   q: ["The statements, separated by semicolons.", TEXT],
   db: ["The database of statements that name none.", TEXT],
-  rp: ["The retention policy of statements that name none. Default: autogen.", TEXT],
+  rp: ["The retention policy of statements that name none. Default: that of the database.", TEXT],
   epoch: ["Times as numbers in this unit since 1970. Default: RFC 3339.", choice(["ns", "u", "ms", "s", "m", "h"])],
   params: ["A JSON object with the values of the names after $.", TEXT],
   chunked: ["A line of JSON for each chunk of a series.", { type: "boolean" }],
