@@ -1,5 +1,6 @@
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
+import { InfluxClient } from "../e2e/influxql/support.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { refusal } from "../support/backing-up.ts";
 import { caughtUp } from "../support/cluster.ts";
@@ -48,12 +49,22 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   ])
     expect(await refusal(rows(sql))).toMatch(/^UNSUPPORTED/);
 
+  const setUp = "CREATE DATABASE early WITH NAME raw";
+  const newDefault = "ALTER RETENTION POLICY raw ON early DEFAULT";
+  const early = new InfluxClient(`http://${first.http}`, "early");
+  await early.series(setUp);
+  await early.write("m v=1 1");
+  expect((await early.ask(newDefault)).error).toContain("UNSUPPORTED");
+
   await fill();
   for (const node of others) await upgrade(node);
   await expect.poll(() => refusal(rows("UNDO DELETION 1"))).toMatch(/^DELETION_NOT_FOUND/);
   expect(await notes("DROP DATABASE root.a")).toContain("UNDO DELETION 1");
   await rows("UNDO DELETION 1");
   expect(await rows()).toHaveLength(DEVICES);
+
+  expect(await early.rows(`${setUp}; SELECT v FROM m`)).toEqual([[1, 1]]);
+  expect(await early.rows(`${newDefault}; SELECT v FROM m`)).toEqual([]);
 
   const storesMarker = ({ dataDirectory }: UpgradableNode): boolean => filesWith(MARKER, dataDirectory).length > 0;
   expect(nodes.filter(storesMarker)).toHaveLength(nodes.length);

@@ -122,7 +122,6 @@ it.each([
   "DROP MEASUREMENT m",
   "DROP SHARD 1",
   "DROP DATABASE other",
-  "CREATE DATABASE other WITH DURATION 52w",
 ])("the advice for %s has no wildcard, example name or example TTL", async (statement) => {
   expect(await influxql("db", statement)).toMatch(/^(?!.*(?:\.\*|root\.db|30d)).*is not supported in InfluxQL/s);
 });

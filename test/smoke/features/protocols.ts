@@ -72,6 +72,7 @@ export function protocolScenarios(cluster: Cluster): void {
 
   it("answers a dashboard's InfluxQL on another node than the one that took the lines", async () => {
     const lines = "cpu,host=a idle=1 60\ncpu,host=a idle=3 70\ncpu,host=b idle=5 130\n";
+    expect((await post(cluster.node(2).influx, "/query", "q=CREATE DATABASE panel WITH NAME raw"))[0]).toBe(200);
     expect(await post(cluster.node(1).influx, "/write?db=panel&precision=s", lines)).toEqual([204, ""]);
     const q = `SHOW TAG VALUES WITH KEY = "host";
       SELECT mean("idle") FROM "cpu" WHERE time >= 60s AND time < 180s GROUP BY time(1m), "host" fill(null)`;
