@@ -2,6 +2,7 @@ import type { NodeId, RequestId } from "@ringtide/common";
 import type { OwnSchema } from "@ringtide/engine";
 import type { FormationRecord } from "./base/members.ts";
 import type { NodeStatus } from "./base/status.ts";
+import type { Widening, WideningReport } from "./base/widening.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
 import type { DevicePlace } from "./coordinator/data-router.ts";
 import type { DeviceWrite, PatternDeletion, Written } from "./coordinator/device-write.ts";
@@ -23,6 +24,8 @@ export interface ClusterData {
   /** How long `commit_delay_ms` would hold a small insert that begins now. */
   readonly commitDelayMs: number;
   delete(what: PatternDeletion, request: RequestId | undefined): Promise<Written>;
+  /** Changes integer series to DOUBLE, each on its own. The caller checks privileges. */
+  widen(what: Widening): Promise<WideningReport>;
   /** Calls `ask` again if a group split before the query started on it. */
   read<T>(how: ReadOptions, ask: (view: ReadView) => Promise<T>): Promise<T>;
   placeOf(device: string): DevicePlace;

@@ -186,6 +186,7 @@ export const ERRORS = {
     700,
     "PURGE DELETIONS emptied the list, but deleted points may remain on disk. The error names the nodes and the reasons.",
   ),
+  TYPE_CHANGED: spec(2069, 700, "An integer series was widened to DOUBLE while the query was running. Run it again."),
 
   NOT_LEADER: spec(3001, 702, "This replica is not the group's leader. The error names the leader, if known.", {
     retryable: true,

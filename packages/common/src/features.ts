@@ -142,6 +142,8 @@ export const FEATURES = {
   skippedSeries: 5,
   /** Row batches, between nodes and in the log, where they name devices by id. */
   rowBatches: 5,
+  /** Integer series can become DOUBLE, and inserts can mark the types of new series as inferred. */
+  widening: 5,
   /** `locf`, and the aggregates of held values and counters. Replicas read the last points before a range. */
   heldValues: 5,
   /** Date and time functions, and continuous queries with WITH LOCAL TIME, INTERVAL or calendar arithmetic. */

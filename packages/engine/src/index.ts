@@ -32,6 +32,7 @@ export { blockOfRow, insertedNames } from "./commands/row-blocks.ts";
 export { type Selection, selectionOf } from "./commands/selection.ts";
 export { batchOfRows } from "./commands/statement-rows.ts";
 export { fitRows, newType } from "./commands/values.ts";
+export { takesIntegers } from "./commands/widening.ts";
 export { Engine } from "./engine.ts";
 export { decodeFeedUpdate, encodeFeedUpdate, isSameBorder } from "./feeds/feed.ts";
 export { bordersOf, knownBorder } from "./feeds/feed-table.ts";

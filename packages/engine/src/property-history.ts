@@ -4,7 +4,7 @@ import type { Series, SeriesProperties } from "./api.ts";
 export interface EarlierProperties {
   /** The `alteredAt` that the change gave its device. */
   readonly at: number;
-  readonly properties: SeriesProperties;
+  readonly properties: SeriesProperties & Pick<Series, "widenedFrom">;
 }
 
 /**
@@ -23,8 +23,8 @@ export interface PropertyHistory {
 export function recordChange({ bySeries }: PropertyHistory, series: Series, at: number, newestBorder: number): void {
   const earlier = bySeries.get(series.id) ?? [];
   if (series.id >= newestBorder || (earlier.at(-1)?.at ?? -1) >= newestBorder) return;
-  const { alias, tags, attributes, settings } = series;
-  bySeries.set(series.id, [...earlier, { at, properties: { alias, tags, attributes, settings } }]);
+  const { alias, tags, attributes, settings, widenedFrom } = series;
+  bySeries.set(series.id, [...earlier, { at, properties: { alias, tags, attributes, settings, widenedFrom } }]);
 }
 
 /** Returns the properties of a series at a feed position, or undefined if it has not changed since. */

@@ -2,7 +2,10 @@ import type { SharedFile } from "@ringtide/common";
 import type { ColumnBatch, ColumnStatistics, SeriesType, TimeVector, Value } from "@ringtide/tsfile";
 import type { BlockCounts, StatisticsOf, TimeRange } from "./reads.ts";
 
-/** A series that a scan reads from a device. It has no values if the device lacks it, or has it with another type. */
+/**
+ * A series that a scan reads from a device. It has no values if the device lacks it, or has it with another type. If it
+ * was widened from this type, the scan fails with TYPE_CHANGED.
+ */
 export interface ScannedSeries {
   readonly measurement: string;
   readonly type: SeriesType;

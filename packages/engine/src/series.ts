@@ -14,8 +14,16 @@ export interface SeriesProperties {
   readonly settings?: Pairs | undefined;
 }
 
+/** How a series got its type. Both fields require the feature `widening`. */
+export interface TypeOrigin {
+  /** True if an insert without declared types created the series as INT64. A fraction may then widen it. */
+  readonly isInferred?: true | undefined;
+  /** The former integer type of a DOUBLE series. Its stored columns and its inserts may still have integers. */
+  readonly widenedFrom?: DataType | undefined;
+}
+
 /** The optional fields of a series. */
-export interface SeriesExtras extends SeriesProperties {
+export interface SeriesExtras extends SeriesProperties, TypeOrigin {
   readonly meaning?: Meaning | undefined;
   /** The name of the template from which the series came. */
   readonly template?: string | undefined;

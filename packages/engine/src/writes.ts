@@ -3,7 +3,7 @@ import type { DataType, Meaning, PlainRow, RowBatch } from "@ringtide/tsfile";
 import type { Border } from "./feeds/feed.ts";
 import type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
 import type { VisibleRows } from "./feeds/visible-rows.ts";
-import type { Pairs, SeriesExtras, SeriesProperties } from "./series.ts";
+import type { Pairs, Series, SeriesExtras, SeriesProperties } from "./series.ts";
 
 /** Rows of one device as one encoded block. `measurements[i]` names the block's column i. */
 export interface DeviceBlock {
@@ -125,6 +125,8 @@ export interface DeactivateTemplateCommand extends Undoable {
 interface Insert {
   /** True when the devices that the insert creates are aligned. */
   readonly isAligned?: boolean;
+  /** True when the writer has declared no types; see `TypeOrigin`. */
+  readonly isInferred?: boolean;
 }
 
 interface OfDevice {
@@ -218,6 +220,17 @@ export interface ExpireDevicesCommand {
   readonly flushIndex: number;
 }
 
+/**
+ * Changes integer series to DOUBLE. It skips a series that has got an integer beyond ±2^53 after `examinedIndex`, and has
+ * no effect if a FLUSH came after that index.
+ */
+export interface WidenSeriesCommand {
+  readonly kind: "widenSeries";
+  readonly series: readonly Pick<Series, "id" | "device">[];
+  /** The proposer has found no such integer in the entries up to this one. */
+  readonly examinedIndex: number;
+}
+
 /** Identifies the content of a data file that is not in the manifest yet. */
 export interface FileContentIdentity {
   readonly sizeBytes: number;
@@ -287,6 +300,7 @@ export type Command =
     })
   | ExpireCommand
   | ExpireDevicesCommand
+  | WidenSeriesCommand
   | ImportCommand
   | ReplaceFileCommand
   /** Deletes all series below the storage group. */

@@ -5,7 +5,7 @@ import { compareDevice } from "./support/compare.ts";
 import { Host } from "./support/host.ts";
 import { Model } from "./support/model.ts";
 import { SeededRandom } from "./support/random.ts";
-import { randomCommand } from "./support/workload.ts";
+import { randomCommand, widenSometimes } from "./support/workload.ts";
 
 const STEPS = 220;
 
@@ -36,6 +36,7 @@ describe.each(seeds(amount(1, 6)))("an engine under random commands, seed %i", (
         const outcome = host.apply(command);
         expect(replica.append(encodeCommand(undefined, command))).toEqual(outcome);
         if (outcome.ok) model.apply(command);
+        widenSometimes(random, model, [host, replica]);
         if (random.chance(8)) for (const one of [host, replica]) one.append("close");
         if (random.chance(5)) await host.engine.settled();
         noteFiles();

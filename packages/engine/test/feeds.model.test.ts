@@ -8,7 +8,7 @@ import { Copy } from "./support/copy.ts";
 import { Host, type LogEntry } from "./support/host.ts";
 import { Model } from "./support/model.ts";
 import { SeededRandom } from "./support/random.ts";
-import { randomCommand } from "./support/workload.ts";
+import { randomCommand, widenSometimes } from "./support/workload.ts";
 
 const STEPS = amount(120, 200);
 const FEED = 7;
@@ -39,6 +39,7 @@ class World {
     const command = randomCommand(this.random, this.model);
     this.append(encodeCommand(undefined, command));
     if (this.leader.outcomes.at(-1)?.ok) this.model.apply(command);
+    widenSometimes(this.random, this.model, this.replicas);
   }
 
   /** Proposes a compaction like a leader that may have missed the newest feed position. */

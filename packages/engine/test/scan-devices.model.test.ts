@@ -9,7 +9,7 @@ import { collect, rowsOf } from "./support/blocks.ts";
 import { useHosts } from "./support/fixtures.ts";
 import { Model } from "./support/model.ts";
 import { SeededRandom } from "./support/random.ts";
-import { randomCommand, randomRange } from "./support/workload.ts";
+import { randomCommand, randomRange, widenSometimes } from "./support/workload.ts";
 
 const start = useHosts();
 const { signal } = new AbortController();
@@ -77,6 +77,7 @@ it.each(seeds(amount(1, 20)))("reads of many devices equal those of single ones,
   for (let step = 1; step <= 200; step++) {
     const command = randomCommand(random, model);
     if (host.apply(command).ok) model.apply(command);
+    widenSometimes(random, model, [host]);
     if (random.chance(12)) host.append("close");
     if (random.chance(8)) await host.engine.settled();
     if (step % 50 === 0) {

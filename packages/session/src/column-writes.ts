@@ -18,9 +18,13 @@ import {
 import { type RefusedSeries, writePartially } from "./partial-writes.ts";
 
 /** Rows whose values already have their types. */
-export type Encoded =
+export type Encoded = {
+  /** True if the sender has declared no types, so that a fraction may widen a new INT64 series later. */
+  readonly isInferred?: boolean;
+} & (
   | { readonly kind: "blocks"; readonly blocks: readonly DeviceBlock[] }
-  | { readonly kind: "batch"; readonly batch: RowBatch; readonly hasWaited?: boolean };
+  | { readonly kind: "batch"; readonly batch: RowBatch; readonly hasWaited?: boolean }
+);
 
 interface ColumnWriteOptions {
   readonly clock: Clock;
@@ -118,7 +122,9 @@ class RejectedColumns {
       if (series === undefined) return column;
       isSame = false;
       this.wereFound = true;
-      const cast = this.#cast(column, series.want);
+      // A cast would round the integers that a widened series has refused.
+      const isTooLarge = series.code === "VALUE_OUT_OF_RANGE" && column.type === DataType.INT64;
+      const cast = isTooLarge ? undefined : this.#cast(column, series.want);
       if (cast === undefined) for (const part of parts) series.parts.add(part);
       return cast;
     });

@@ -1,5 +1,5 @@
 import { type ClusterFront, requireWritable, type Written } from "@ringtide/cluster";
-import { RingtideError } from "@ringtide/common";
+import { knows, RingtideError } from "@ringtide/common";
 import type { ImportCommand, ImportItem } from "@ringtide/engine";
 import type { Guard } from "./access/guard.ts";
 import type { Need } from "./access/needs.ts";
@@ -42,6 +42,16 @@ export async function takeImport(
     );
   const end = guard.limits.begin(principal.name, bytesOf(command.items));
   try {
+    // If a series cannot be widened here, its rows are rejected and reported when they arrive.
+    const paths = command.items.flatMap((item) =>
+      item.kind === "series" && item.widenedFrom !== undefined ? item.path : [],
+    );
+    if (paths.length > 0 && !knows(cluster.metaState, "widening"))
+      throw new RingtideError(
+        "OVERLOADED",
+        "this node has not yet learned that all nodes support sync protocol 3: retry",
+      );
+    if (paths.length > 0 && source !== undefined) await cluster.data.widen({ paths, onlyInferred: false });
     const written = await cluster.data.write(command, undefined);
     if (deletes) guard.note(principal, "deletes", `${command.items.length} deletions of another cluster below ${path}`);
     return written;

@@ -1,5 +1,5 @@
 import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
-import { type BrokenRule, hasCode, knows, type RequestId, RingtideError } from "@ringtide/common";
+import { type BrokenRule, hasCode, knows, PathPattern, type RequestId, RingtideError } from "@ringtide/common";
 import type { Alteration, Pairs, SeriesDefinition, SeriesProperties } from "@ringtide/engine";
 import {
   type AlterTimeseriesStatement,
@@ -10,6 +10,7 @@ import {
   type WrittenProperties,
 } from "@ringtide/sql";
 import { SeriesType, typedAs } from "@ringtide/tsfile";
+import type { Dialect } from "./dialects/dialect.ts";
 
 /** The series of one device are created atomically. */
 export async function createSeries(
@@ -44,6 +45,35 @@ export async function alterSeries(
     const message = `${error.message}. RENAME changes the key of a tag or an attribute, and ${NO_RENAMING}`;
     throw new RingtideError(error.code, message, { details: error.details, cause: error });
   });
+}
+
+/** Executes SET DATA TYPE DOUBLE. `affected` includes series that were DOUBLE before, so a retry returns the same count. */
+export async function widenSeries(
+  cluster: ClusterFront,
+  path: string,
+  { answers }: Dialect,
+): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
+  // The change is irreversible, so a path without wildcards names one series in every dialect.
+  const pattern = answers.fixesDepth || new PathPattern(path).isExact ? `${path}!` : path;
+  const { doubles, others, refused, refusals } = await cluster.data.widen({ pattern });
+  const [first] = refusals.toSorted((a, b) => (a.path < b.path ? -1 : 1));
+  if (first !== undefined) {
+    const totals =
+      refused + doubles > 1 ? `. ${refused} series kept the type INT64, and ${doubles} are DOUBLE now` : "";
+    throw new RingtideError("VALUE_OUT_OF_RANGE", `${first.path}: ${first.reason}${totals}`, {
+      details: { path: first.path },
+    });
+  }
+  if (doubles + others === 0)
+    throw new RingtideError("PATH_NOT_FOUND", `no series ${path} exists`, { details: { path } });
+  if (doubles === 0) {
+    const message = `${path} is neither INT32 nor INT64, so it cannot become DOUBLE. Use SELECT … INTO to copy its points to a new series`;
+    throw new RingtideError("UNSUPPORTED", message);
+  }
+  return {
+    affected: doubles,
+    notes: others === 0 ? [] : [`skipped ${others} series whose type is neither INT32 nor INT64`],
+  };
 }
 
 function requireProperties(cluster: ClusterFront): Promise<void> {

@@ -15,7 +15,7 @@ import type { ReloadedKey } from "./options.ts";
 import type { Queries } from "./queries.ts";
 import type { StatementRequest, StatementResult } from "./requests.ts";
 import type { SchemaExport } from "./schema-export/schema-export.ts";
-import { alterSeries, createSeries } from "./series.ts";
+import { alterSeries, createSeries, widenSeries } from "./series.ts";
 import type { Session } from "./session.ts";
 import { showDataNodes, showReloaded, showVersion } from "./show-rows.ts";
 import type { StorageGroupStatements } from "./storage-groups.ts";
@@ -273,6 +273,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     ]);
     return alterSeries(cluster, request, statement, byAlias);
   }),
+  widenTimeseries: numbered(({ path }, _request, { cluster, session }) => widenSeries(cluster, path, session.dialect)),
   alterDevice: (statement, execution) => alterDevice(statement, execution.tags, execution),
   createTemplate: template,
   alterTemplate: template,

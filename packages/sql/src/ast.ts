@@ -3,7 +3,12 @@ import type { AccessStatement } from "./access-statements.ts";
 import type { TypeName } from "./data-types.ts";
 import type { Comparison, FunctionName } from "./functions.ts";
 import type { SchemaSearch } from "./search.ts";
-import type { AlterDeviceStatement, AlterTimeseriesStatement, CreateTimeseriesStatement } from "./series-statements.ts";
+import type {
+  AlterDeviceStatement,
+  AlterTimeseriesStatement,
+  CreateTimeseriesStatement,
+  WidenTimeseriesStatement,
+} from "./series-statements.ts";
 import type { Summary } from "./summary.ts";
 import type { Syntax } from "./syntax.ts";
 import type { AlignByTags } from "./tag-sets.ts";
@@ -361,6 +366,7 @@ export type Statement =
   | InsertStatement
   | CreateTimeseriesStatement
   | AlterTimeseriesStatement
+  | WidenTimeseriesStatement
   | AlterDeviceStatement
   | TemplateChange
   | TemplateListing

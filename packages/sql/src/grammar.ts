@@ -47,6 +47,12 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.loadConfiguration) },
       { ALT: () => this.SUBRULE(this.killQuery) },
       { ALT: () => this.SUBRULE(this.alterUser) },
+      // A tag may be named "data", so only the sixth token tells these two apart.
+      {
+        GATE: () => this.LA(4).tokenType === K.SET && this.LA(6).tokenType === K.TYPE,
+        IGNORE_AMBIGUITIES: true,
+        ALT: () => this.SUBRULE(this.widenTimeseries),
+      },
       { ALT: () => this.SUBRULE(this.alterTimeseries) },
       // ALTER DEVICE TEMPLATE begins with the same two words.
       {

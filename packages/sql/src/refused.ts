@@ -113,7 +113,7 @@ const CLAUSES: readonly (readonly [before: string, ...Refusal])[] = [
   [
     "ALTER TIMESERIES \\S+ ",
     "SET (?:DATA TYPE|STORAGE_PROPERTIES)",
-    "the type and encoding of a series cannot change. Use SELECT … INTO to copy its points to a new series",
+    "an integer series can become DOUBLE, but no other type or encoding can change. Use SELECT … INTO to copy its points to a new series",
   ],
 ];
 

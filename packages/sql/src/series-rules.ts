@@ -176,6 +176,17 @@ export class SeriesRules extends ClusterRules {
     return this.ACTION((): Statement => ({ kind: "alterTimeseries", path, alteration }));
   });
 
+  protected readonly widenTimeseries: ParserMethod<[], Statement> = this.RULE("widenTimeseries", () => {
+    this.CONSUME(K.ALTER);
+    this.CONSUME(K.TIMESERIES);
+    const path = this.SUBRULE(this.pathFromRoot);
+    this.CONSUME(K.SET);
+    this.CONSUME(K.DATA);
+    this.CONSUME(K.TYPE);
+    this.CONSUME(K.DOUBLE);
+    return this.ACTION((): Statement => ({ kind: "widenTimeseries", path: path.text }));
+  });
+
   protected readonly alterDevice: ParserMethod<[], Statement> = this.RULE("alterDevice", () => {
     this.CONSUME(K.ALTER);
     this.CONSUME(K.DEVICE);

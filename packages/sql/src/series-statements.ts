@@ -44,3 +44,10 @@ export interface AlterDeviceStatement {
   readonly path: string;
   readonly alteration: DeviceAlteration;
 }
+
+/** ALTER TIMESERIES … SET DATA TYPE DOUBLE. */
+export interface WidenTimeseriesStatement {
+  readonly kind: "widenTimeseries";
+  /** May contain wildcards. */
+  readonly path: string;
+}

@@ -241,6 +241,7 @@ const MAINTENANCE = [
   "CONFIGNODES",
   "REGIONS",
   "DATA",
+  "TYPE",
   "NODEID",
   "VARIABLES",
   "USAGE",

@@ -104,7 +104,7 @@ describe.each(DIALECTS)("in the dialect %s", (dialect) => {
     ["SELECT s FROM root.a.d WHERE s CONTAIN (1, 2) WITH TOLERANCE 1", "top_k"],
     ["SELECT s FROM root.a.d WHERE s LIKE 'a#%' ESCAPE '#'", "backslash"],
     ["ALTER USER ada RENAME TO eve", "Create a new user"],
-    ["ALTER TIMESERIES root.a.d.s SET DATA TYPE DOUBLE", "INTO"],
+    ["ALTER TIMESERIES root.a.d.s SET DATA TYPE TEXT", "INTO"],
     ["GRANT WATERMARK_EMBEDDING TO ada, eve", "as they were written"],
     ["GRANT USE_PIPE ON root.** TO USER ada", "USE_PIPE"],
   ])("%s is refused", (sql, advice) => {

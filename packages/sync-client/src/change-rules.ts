@@ -29,9 +29,11 @@ export class ChangeRules {
     if (item.kind === "rows" && this.#parts.protocol < 2)
       return { ...item, block: blockOf(blockBatch(item.block), RELEASE_3_ENCODER) };
     if (item.kind !== "series") return item;
-    if (this.#parts.protocol < 2) return this.#seriesForRelease3(item);
+    // Targets up to 0.4.0 cannot decode these fields, and never widen a series.
+    const series = this.#parts.protocol < 3 ? { ...item, isInferred: undefined, widenedFrom: undefined } : item;
+    if (this.#parts.protocol < 2) return this.#seriesForRelease3(series);
     // The target merges each change with the previous properties, so only the main feed sends them, in order.
-    return this.#parts.isAhead ? { ...item, ...NO_PROPERTIES, change: { before: {} } } : item;
+    return this.#parts.isAhead ? { ...series, ...NO_PROPERTIES, change: { before: {} } } : series;
   }
 
   #deletion(item: DeletionItem): ImportItem | undefined {

@@ -120,3 +120,4 @@ export {
   MAX_INSERT_DECODED_BYTES,
 } from "./types.ts";
 export { valueNumber, valueText, valueTexts, writeDigits, writeNumber } from "./value-texts.ts";
+export { columnAs, isIntegerType, isLargeInteger, largeIntegerOf, statisticsAs, valueAs } from "./widening.ts";

@@ -52,6 +52,7 @@ export const STATEMENTS: Readonly<
   insert: "INSERT INTO root.a.d(time, s) VALUES (1, 1)",
   createTimeseries: "CREATE TIMESERIES root.a.d.made WITH DATATYPE=INT32, ENCODING=PLAIN",
   createAlignedTimeseries: "CREATE ALIGNED TIMESERIES root.a.d(aligned INT32)",
+  widenTimeseries: "ALTER TIMESERIES root.a.d.s SET DATA TYPE DOUBLE",
   alterDevice: "ALTER DEVICE root.a.d UPSERT TAGS(line=a)",
   alterTimeseries: "ALTER TIMESERIES root.a.d.s UPSERT TAGS(unit=C)",
   deleteTimeseries: "DELETE TIMESERIES root.a.d.made",

@@ -59,6 +59,16 @@ it("verifies with the path and the settings that sent the rows", async () => {
   });
 });
 
+it("widens a series on the target when the source has widened it", async () => {
+  await from.execute("CREATE TIMESERIES root.line.wide.w INT64");
+  await from.execute("INSERT INTO root.line.wide(time, w) VALUES (1, 1)");
+  expect(await client(...SENT, "--once")).toMatchObject({ code: 0 });
+  await from.execute("ALTER TIMESERIES root.line.wide.w SET DATA TYPE DOUBLE");
+  await from.execute("INSERT INTO root.line.wide(time, w) VALUES (2, 2.5)");
+  expect(await client("--verify", "root.line.wide")).toMatchObject({ code: 0 });
+  expect((await rowsOf("SELECT w FROM root.f7.line.wide")).flatMap(({ values }) => values)).toEqual([1, 2.5]);
+});
+
 it("reports held-back deletions and conflicts in the client and in nodetool", async () => {
   await to.execute("CREATE TIMESERIES root.f7.line.m2.s WITH DATATYPE=DOUBLE TAGS(unit=rpm)");
   await to.execute("INSERT INTO root.f7.line.m2(time, s) VALUES (1, 1), (2, 2)");

@@ -20,6 +20,8 @@ export const RequestKind = {
   RESTORE: 10,
   /** Rewrite data files for a purge. The payload comes from `encodeRewrite`. */
   REWRITE: 12,
+  /** Change integer series to DOUBLE. The payload is a `GroupWidening`, as JSON. */
+  WIDEN: 13,
 } as const;
 export type RequestKind = (typeof RequestKind)[keyof typeof RequestKind];
 
@@ -53,7 +55,7 @@ export interface Applied {
   readonly affected: number;
   /** The positions, within a shared entry, of the inserts that were declined. */
   readonly declined?: readonly number[] | undefined;
-  /** The `RestoreReport` of RESTORE, as JSON. */
+  /** The `RestoreReport` of RESTORE or the `WideningReport` of WIDEN, as JSON. */
   readonly report?: string;
 }
 

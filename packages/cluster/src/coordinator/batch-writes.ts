@@ -51,6 +51,7 @@ export class BatchWrites {
         request,
         batch: rows === undefined ? all : all.select(rows),
         isAligned: what.isAligned === true,
+        isInferred: what.isInferred === true,
         isConverted: what.kind === "rows",
       };
       return { group, rows, insert, sizeBytes: batchInsertBytes(insert) };

@@ -29,6 +29,7 @@ import {
 import { type LargeText, longestText, MIN_TIME, type RowBatch, writeTooLarge } from "@ringtide/tsfile";
 import { requireFeature } from "../base/older-nodes.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import type { Widening, WideningReport } from "../base/widening.ts";
 import { requireWritable } from "../base/writable.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
@@ -44,6 +45,7 @@ import { NewStorageGroups } from "./new-storage-groups.ts";
 import { type ReadOptions, ReadView } from "./read-view.ts";
 import { SharedEntries } from "./shared-entries.ts";
 import { sumOf } from "./sum-of-writes.ts";
+import { widenInGroups } from "./widening.ts";
 
 export interface DataRouterParts extends ExpiredRowCounterParts {
   readonly self: NodeId;
@@ -78,6 +80,9 @@ export interface DevicePlace {
   readonly group: GroupNumber;
   readonly nodes: readonly NodeId[];
 }
+
+/** How often a query is planned again because one of its series was widened. */
+const MAX_TYPE_CHANGES = 3;
 
 /** The schema of a storage group that does not exist yet. */
 const NO_SERIES = { find: () => undefined };
@@ -155,7 +160,7 @@ export class DataRouter {
         if (what.blocks.length === 0) throw new RingtideError("TABLET_SHAPE", "the insert has no blocks");
         const isAligned = this.#isAligned(what);
         const encoderOf = (blocks: readonly DeviceBlock[]) =>
-          commandEncoder({ kind: "insertBlocks", blocks, isAligned });
+          commandEncoder({ kind: "insertBlocks", blocks, isAligned, isInferred: this.#isInferred(what) });
         return this.#perGroup(request, what.blocks, encoderOf, { deadline, aliasesCount: what.aliasesCount });
       }
       case "batch":
@@ -213,6 +218,16 @@ export class DataRouter {
     return isAligned === true && knows(this.#parts.metaState, "seriesProperties");
   }
 
+  #isInferred({ isInferred }: InsertOptions): boolean {
+    return isInferred === true && knows(this.#parts.metaState, "widening");
+  }
+
+  async widen(what: Widening): Promise<WideningReport> {
+    requireWritable(this.#parts.metaState);
+    await requireFeature(this.#parts, "widening", "integer series can become DOUBLE");
+    return widenInGroups(this.#parts, what);
+  }
+
   #requireProperties(): Promise<void> {
     return requireFeature(this.#parts, "seriesProperties", "series can have properties and templates");
   }
@@ -236,7 +251,13 @@ export class DataRouter {
     const encoderOf = (some: Readonly<typeof items>): Encode => {
       const rows = some.map(({ row }) => row);
       const plainRows = plain && rows.flatMap((row) => plain[row] ?? []);
-      return commandEncoder({ kind: "insertBatch", batch: batch.select(rows), plainRows, isAligned });
+      return commandEncoder({
+        kind: "insertBatch",
+        batch: batch.select(rows),
+        plainRows,
+        isAligned,
+        isInferred: this.#isInferred(what),
+      });
     };
     return this.#perGroup(request, items, encoderOf, { deadline, aliasesCount });
   }
@@ -299,11 +320,12 @@ export class DataRouter {
    */
   async read<T>(how: ReadOptions, ask: (view: ReadView) => Promise<T>, expired?: readonly Expired[]): Promise<T> {
     const { metaState, coordinator } = this.#parts;
-    for (;;) {
+    for (let typeChanges = 0; ; ) {
       const { table } = metaState;
       try {
         return await ask(this.#viewFor(how, expired));
       } catch (error) {
+        if (hasCode(error, "TYPE_CHANGED") && ++typeChanges <= MAX_TYPE_CHANGES) continue;
         if (!hasCode(error, "SLOT_NOT_OWNED") || how.deadline.isOver) throw error;
         await coordinator.otherTable(table, how.deadline, how.signal);
       }

@@ -20,6 +20,8 @@ export interface ByAlias {
 export interface InsertOptions extends ByAlias {
   /** True if the devices that the insert creates are aligned. Ignored until all nodes support this. */
   readonly isAligned?: boolean;
+  /** Lets fractions widen the INT64 series that blocks or a batch create. Ignored until all nodes support this. */
+  readonly isInferred?: boolean;
 }
 
 /** A write to devices. Each group applies its part atomically, and independently of the other groups. */

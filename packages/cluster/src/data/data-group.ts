@@ -28,6 +28,7 @@ import { type EncoderVersion, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { type Applied, type GroupRequest, RequestKind } from "../base/request.ts";
 import type { ReplicaStatus } from "../base/status.ts";
 import { UnfitReason } from "../base/unfit-reason.ts";
+import type { GroupWidening } from "../base/widening.ts";
 import { requireWritable } from "../base/writable.ts";
 import { makeOnlyVoter } from "../group/force.ts";
 import type { GroupShares, SnapshotNeeds } from "../group/group-host.ts";
@@ -239,6 +240,7 @@ export class DataGroup implements GroupReplica {
         return rewriteFiles(this.#parts, this.storage, request.payload);
       case RequestKind.NEXT_RANGE:
         return this.#feeds.next(request.payload, timeoutMs);
+      case RequestKind.WIDEN:
       case RequestKind.RESTORE:
       case RequestKind.WRITE:
         return this.#write(request, timeoutMs);
@@ -258,6 +260,7 @@ export class DataGroup implements GroupReplica {
       );
     }
     if (request.kind === RequestKind.RESTORE) return this.#restore(request, timeoutMs);
+    if (request.kind === RequestKind.WIDEN) return this.#widen(request, timeoutMs);
     const aliasesCount = request.aliasesCount === true;
     if (aliasesCount && !this.#requireLeader().leaderReady) await this.#untilReady(timeoutMs);
     // A new leader first has to apply what earlier leaders acknowledged.
@@ -289,6 +292,19 @@ export class DataGroup implements GroupReplica {
     await this.raft.readIndex(timeoutMs);
     const applied = await this.#writes.restore(request, timeoutMs);
     // After a split, the series of the other parts look missing, and their points would count as rejected.
+    this.#requireSlots(request);
+    return applied;
+  }
+
+  async #widen({ payload }: GroupRequest, timeoutMs: number): Promise<Applied> {
+    this.#requireLeader();
+    requireWritable(this.#parts.agreed);
+    this.#requireRoom(false);
+    const request = JSON.parse(new TextDecoder().decode(payload)) as GroupWidening;
+    this.#requireSlots(request);
+    // A deposed leader, or one whose group has split, may miss series and append nothing that would reveal it.
+    await this.raft.readIndex(timeoutMs);
+    const applied = await this.#writes.widen(request, timeoutMs);
     this.#requireSlots(request);
     return applied;
   }

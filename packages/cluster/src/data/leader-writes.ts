@@ -32,6 +32,7 @@ import {
 import { EntryKind, type RaftStatus } from "@ringtide/raft";
 import { DataType, MAX_TIME, seriesTypeOf, timeAt } from "@ringtide/tsfile";
 import type { Applied, GroupRequest } from "../base/request.ts";
+import type { GroupWidening } from "../base/widening.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { NodeSeries } from "../health/node-series.ts";
@@ -45,6 +46,7 @@ import { type Effects, type LogPlace, SchemaChanges } from "./schema-changes.ts"
 import { fullNodeReason, MAX_SERIES_ID, newSeriesOf, seriesLimitError, usedUpIdsReason } from "./series-limit.ts";
 import { siftInserts } from "./shared-inserts.ts";
 import { SyncedWrites, type SyncedWritesParts } from "./synced-writes.ts";
+import { WideningWrite } from "./widening-write.ts";
 
 export interface LeaderWritesParts extends SyncedWritesParts {
   readonly raft: RaftGroup;
@@ -159,6 +161,16 @@ export class LeaderWrites {
     };
     const host = { storage, clock, options, log, agreed, confirmMeta, check, visibleFrom: this.#synced.visibleFrom() };
     const report = await new RestoringWrite(host, request, deadline).run();
+    return { index: storage().appliedIndex, affected: 0, report: JSON.stringify(report) };
+  }
+
+  async widen(request: GroupWidening, timeoutMs: number): Promise<Applied> {
+    const { clock, storage, options, logger, raft } = this.#parts;
+    const log = this.#logOf(this.#requireLeader().term, { session: 0, sequence: 0 });
+    const onWidened = (series: number, example: string): void =>
+      logger.info("integer series widened to DOUBLE", { group: groupName(raft.group), series, example });
+    const host = { storage, log, maxEntryBytes: options.maxEntryBytes, onWidened };
+    const report = await new WideningWrite(host, request, new Deadline(clock, timeoutMs)).run();
     return { index: storage().appliedIndex, affected: 0, report: JSON.stringify(report) };
   }
 

@@ -1,4 +1,12 @@
-import type { AlterSeriesCommand, DeletedPart, Pairs, SchemaView, Series, SeriesDefinition } from "@ringtide/engine";
+import {
+  type AlterSeriesCommand,
+  type DeletedPart,
+  type Pairs,
+  type SchemaView,
+  type Series,
+  type SeriesDefinition,
+  takesIntegers,
+} from "@ringtide/engine";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import type { KnownTemplates } from "./first-use.ts";
 
@@ -33,7 +41,8 @@ export class RestoredSeries {
         alias: this.#aliasOf(series),
         template: this.#templateOf(series),
       });
-    else if (seriesTypeOf(existing) === seriesTypeOf(series)) this.#merge(path, series, existing);
+    else if (seriesTypeOf(existing) === seriesTypeOf(series) || takesIntegers(existing, series.type))
+      this.#merge(path, series, existing);
   }
 
   #merge(path: string, series: Series, existing: Series): void {

@@ -11,10 +11,11 @@ import {
   isImport,
   type Series,
   type TimeRange,
+  takesIntegers,
   timeRangeOf,
   withVisibleRows,
 } from "@ringtide/engine";
-import { MAX_TIME, MIN_TIME, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import { type DataType, MAX_TIME, MIN_TIME, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import type { KnownTemplates } from "./first-use.ts";
 import { type Cover, type CoverHost, LaterDeletions } from "./later-deletions.ts";
 import { type LeaderLog, prefixesOf, type Watcher } from "./log-watch.ts";
@@ -183,12 +184,15 @@ export class RestoringWrite {
         const covered = sieve?.remove(column, cover) ?? 0;
         addReport(report, { covered, coveredBy: [cover.record.number], unfinished: [number] });
       }
-      const problem = own.some(({ dropsSeries }) => dropsSeries) ? undefined : this.#conflictOf(one);
+      const problem = own.some(({ dropsSeries }) => dropsSeries)
+        ? undefined
+        : this.#conflictOf(one, sieve?.typeOf(column) ?? one.type);
       if (problem === undefined) continue;
       addReport(report, { rejected: sieve?.remove(column, ALL_TIME) ?? 0, problems: [problem], unfinished: [number] });
     }
     if (sieve === undefined || range === undefined) return;
     report.superseded = await this.#removeExisting(part, range, sieve);
+    this.#removeLargeIntegers(candidate, sieve);
     const { columns } = sieve;
     const visible = { from: this.#host.visibleFrom(device), to: MAX_TIME };
     for (const column of columns) {
@@ -200,15 +204,26 @@ export class RestoringWrite {
     if (columns.length > 0) candidate.rows = { device, measurements, block: sieve.finish() };
   }
 
-  /** Says why a series cannot take its points back, if so. */
-  #conflictOf(series: Series): string | undefined {
+  /** A series may have been widened only because these points were deleted. */
+  #removeLargeIntegers({ part, report }: Candidate, sieve: BlockSieve): void {
+    const { schema } = this.#host.storage();
+    for (const [column, { device, measurement }] of part.series.entries()) {
+      if (!takesIntegers(schema.find(device, measurement), sieve.typeOf(column))) continue;
+      const rejected = sieve.removeLargeIntegers(column);
+      const problem = `${device}.${measurement} was widened to DOUBLE, and takes no integer beyond ±2^53`;
+      if (rejected > 0) addReport(report, { rejected, problems: [problem], unfinished: [part.number] });
+    }
+  }
+
+  /** Says why a series cannot take its points back, if so. `type` is that of the points, which may precede a widening. */
+  #conflictOf(series: Series, type: DataType): string | undefined {
     const { agreed, storage } = this.#host;
     const path = `${series.device}.${series.measurement}`;
     if (agreed.storageGroupOf(series.device) === undefined) return `${path} is not in any database`;
     const existing = storage().schema.find(series.device, series.measurement);
     if (existing === undefined) return `${path} is now the alias of another series`;
-    if (existing.type === series.type) return undefined;
-    return `${path} was ${typeName(seriesTypeOf(series))} and is now ${typeName(seriesTypeOf(existing))}`;
+    if (existing.type === type || takesIntegers(existing, type)) return undefined;
+    return `${path} was ${typeName(seriesTypeOf({ ...series, type }))} and is now ${typeName(seriesTypeOf(existing))}`;
   }
 
   async #removeExisting({ device, series }: DeletedPart, range: TimeRange, sieve: BlockSieve): Promise<number> {
@@ -245,7 +260,9 @@ function watcherOf(candidates: readonly Candidate[]): Watcher {
       for (const candidate of byDevice.get(span.device) ?? []) candidate.isStale ||= overlaps(candidate, span);
     if (addsRows(payload) && !isImport(payload)) return;
     const { command } = decodeCommand(payload);
-    for (const prefix of command.kind === "expireDevices" ? ["root"] : prefixesOf(command))
+    for (const prefix of command.kind === "expireDevices" || command.kind === "widenSeries"
+      ? ["root"]
+      : prefixesOf(command))
       for (const candidate of candidates) {
         const { device } = candidate.part;
         if (!isPrefixPath(prefix, device) && !isPrefixPath(device, prefix)) continue;

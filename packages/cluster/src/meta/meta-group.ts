@@ -115,6 +115,7 @@ export class MetaGroup implements GroupReplica {
       case RequestKind.COMPACT:
       case RequestKind.NEXT_RANGE:
       case RequestKind.RESTORE:
+      case RequestKind.WIDEN:
       case RequestKind.REWRITE:
       case RequestKind.COMPARE:
       case RequestKind.FLUSH_IF_CHANGED:

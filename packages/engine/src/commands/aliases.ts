@@ -26,12 +26,14 @@ export function withoutAliases(payload: Uint8Array, schema: Aliases): Uint8Array
     return blocks === undefined ? payload : encodeCommand(request, { ...write, blocks }, epoch);
   }
   if (write.kind === "insertBatch") {
-    const { batch, isAligned = false } = write;
+    const { batch, isAligned = false, isInferred = false } = write;
     // Devices that share a layout may have different aliases, so each row becomes a block.
     const blocks = renamed(batch.names(), schema)?.map((names, row) => {
       return { ...blockOfRow(batch, row, ENCODER_VERSION), ...names };
     });
-    return blocks === undefined ? payload : encodeCommand(request, { kind: "insertBlocks", blocks, isAligned }, epoch);
+    return blocks === undefined
+      ? payload
+      : encodeCommand(request, { kind: "insertBlocks", blocks, isAligned, isInferred }, epoch);
   }
   if (write.kind === "insertRows" && numbers !== undefined) {
     const rows = renamed(write.rows, schema);

@@ -22,6 +22,7 @@ import { isInRuns } from "./id-runs.ts";
 import { missingOf } from "./import.ts";
 import { type CreationRules, insertBlocks, insertRows, planBatch } from "./inserts.ts";
 import { mergeSeries } from "./merge-series.ts";
+import { widenSeries } from "./widening.ts";
 
 interface EntryRules extends CreationRules {
   /** See DecodedCommand. */
@@ -75,10 +76,11 @@ function insertShared(
 ): ApplyOutcome {
   const declined: number[] = [];
   let affected = 0;
-  for (const [i, { request, batch, isAligned = false }] of inserts.entries()) {
+  for (const [i, given] of inserts.entries()) {
+    const { request, batch } = given;
     let insert: (() => number) | undefined;
     try {
-      insert = planBatch(state, index, batch, rules && isAligned ? { ...rules, isAligned } : rules);
+      insert = planBatch(state, index, batch, rules && rulesOf(given, rules));
     } catch (thrown) {
       if (!REFUSALS.has(asRingtideError(thrown).code)) throw thrown;
     }
@@ -92,17 +94,26 @@ function insertShared(
   return { ok: true, affected, declined };
 }
 
+function rulesOf(
+  { isAligned = false, isInferred = false }: Pick<BatchInsert, "isAligned" | "isInferred">,
+  rules: CreationRules,
+): CreationRules {
+  return isAligned || isInferred
+    ? { autoCreate: rules.autoCreate, pathsNest: rules.pathsNest, isAligned, isInferred }
+    : rules;
+}
+
 type WholeCommand = Exclude<Command, { readonly kind: "insertBatches" | "insertPlain" }>;
 
 function perform(state: ReplicaState, index: number, command: WholeCommand, rules: EntryRules): number {
   const { visible } = rules;
   switch (command.kind) {
     case "insertBlocks":
-      return insertBlocks(state, index, command.blocks, command.isAligned ? { ...rules, isAligned: true } : rules);
+      return insertBlocks(state, index, command.blocks, rulesOf(command, rules));
     case "insertBatch":
-      return planBatch(state, index, command.batch, command.isAligned ? { ...rules, isAligned: true } : rules)();
+      return planBatch(state, index, command.batch, rulesOf(command, rules))();
     case "insertRows":
-      return insertRows(state, index, command.rows, command.isAligned ? { ...rules, isAligned: true } : rules);
+      return insertRows(state, index, command.rows, rulesOf(command, rules));
     case "createSeries":
       return createSeries(state, command.series, rules);
     case "ensureSeries":
@@ -125,6 +136,8 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
       return deletePoints(state, index, matchDevices(state.schema, command.devices), MIN_TIME, command.to);
     case "expireDevices":
       return expireDevices(state, index, command);
+    case "widenSeries":
+      return widenSeries(state, command);
     case "replaceFile":
       state.replaceFile({ index, file: command.file, by: command.by });
       return 0;

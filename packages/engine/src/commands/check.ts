@@ -44,6 +44,7 @@ import { checkPathLengths } from "./path-lengths.ts";
 import { checkAlias } from "./properties.ts";
 import { type BlockFacts, type BlockNames, RowFacts } from "./row-blocks.ts";
 import { castLoose, fitLoose, refusalOf, typeMismatch } from "./values.ts";
+import { refusalOfIntegers, takesIntegers } from "./widening.ts";
 
 /** The largest timestamp: the end of the year 9999, or for ns the 64-bit maximum. */
 export const LAST_TICKS: Readonly<Record<Precision, bigint>> = {
@@ -257,6 +258,8 @@ function* checkWrite(
     case "expireData":
     case "expireDevices":
       throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that deletes expired data");
+    case "widenSeries":
+      throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that widens series");
     case "replaceFile":
       throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that replaces a data file");
     case "dropStorageGroup":
@@ -310,6 +313,11 @@ function checkDeviceBlock(
     if (other !== undefined) found.mismatches.push(noDate(`${device}.${measurements[i]}`, other));
     if (!checkType || series?.type === have) return;
     const measurement = measurements[i] as string;
+    if (takesIntegers(series, have)) {
+      const refusal = refusalOfIntegers(`${device}.${measurement}`, view, i);
+      if (refusal !== undefined) found.mismatches.push(refusal);
+      return;
+    }
     const want = series === undefined ? (created?.get(measurement) ?? have) : seriesTypeOf(series);
     if (want !== have) found.mismatches.push(typeMismatch(`${device}.${measurement}`, typeName(have), want));
     else created?.set(measurement, have);

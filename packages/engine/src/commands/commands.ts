@@ -29,7 +29,8 @@ import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from ".
 /*
  * Payload of a log entry:
  *   u8 format version, u8 flags (1 = has a request, 2 = it may be a retry, 4 = a series may have others below it, 8 = has
- *   an epoch, 16 = new devices are aligned, 32 = has visible rows), [u53 session, u53 sequence, u53 acknowledged] if it
+ *   an epoch, 16 = new devices are aligned, 32 = has visible rows, 128 = types are inferred),
+ *   [u53 session, u53 sequence, u53 acknowledged] if it
  *   has a request, [u53 epoch] if it has one, u8 command kind, body, [visible rows] if it has them.
  * Each insert of a shared entry carries its own request: u8 flags, the three u53, and its rows.
  * A list is a u32 count and the items. A text or block is a u32 length and the bytes.
@@ -45,6 +46,7 @@ const IS_ALIGNED = 16;
 const HAS_VISIBLE_ROWS = 32;
 /** Only for an insert of a shared entry; see `BatchInsert.isConverted`. */
 const IS_CONVERTED = 64;
+const IS_INFERRED = 128;
 /** Three u53. */
 const REQUEST_BYTES = 24;
 /** One u53. */
@@ -67,6 +69,7 @@ const KIND_CODES = {
   expireDevices: 22,
   insertBatch: 24,
   insertBatches: 25,
+  widenSeries: 29,
 } as const satisfies Record<Command["kind"], number>;
 /** `createSeries` with a definition that earlier releases cannot decode. */
 const CREATE_EXTENDED = 13;
@@ -92,7 +95,7 @@ const ITEM_OVERHEAD_BYTES = 32;
  */
 export function encodeCommand(request: RequestId | undefined, command: Command, epoch = 0): Uint8Array {
   const writer = new ByteWriter(estimateBytes(command));
-  writeHead(writer, request, epoch, "isAligned" in command && command.isAligned === true);
+  writeHead(writer, request, epoch, "isAligned" in command || "isInferred" in command ? insertFlagsOf(command) : 0);
   if ("filter" in command && command.filter !== undefined) {
     const { condition, scope } = command.filter;
     writer.u8(FILTERED_DELETION).text(condition);
@@ -121,15 +124,19 @@ export function encodeWrittenRows(
   isAligned = false,
 ): Uint8Array {
   const writer = new ByteWriter(estimateRowBytes(rows));
-  writeHead(writer, request, epoch, isAligned).u8(WRITTEN_ROWS[numbers]).u32(rows.length);
+  writeHead(writer, request, epoch, insertFlagsOf({ isAligned })).u8(WRITTEN_ROWS[numbers]).u32(rows.length);
   for (const row of rows) writeWrittenRow(writer, row);
   return writer.view();
 }
 
-function writeHead(writer: ByteWriter, request: RequestId | undefined, epoch: number, isAligned: boolean): ByteWriter {
-  writer.u8(PAYLOAD_VERSION).u8(flagsOf(request) | (epoch === 0 ? 0 : HAS_EPOCH) | (isAligned ? IS_ALIGNED : 0));
+function writeHead(writer: ByteWriter, request: RequestId | undefined, epoch: number, insertFlags: number): ByteWriter {
+  writer.u8(PAYLOAD_VERSION).u8(flagsOf(request) | (epoch === 0 ? 0 : HAS_EPOCH) | insertFlags);
   if (request !== undefined) writeRequest(writer, request);
   return epoch === 0 ? writer : writer.u53(epoch);
+}
+
+function insertFlagsOf({ isAligned, isInferred }: Pick<BatchInsert, "isAligned" | "isInferred">): number {
+  return (isAligned === true ? IS_ALIGNED : 0) | (isInferred === true ? IS_INFERRED : 0);
 }
 
 function flagsOf(request: RequestId | undefined): number {
@@ -225,6 +232,10 @@ function writeBody(writer: ByteWriter, command: Command): void {
     case "expireDevices":
       writeTexts(writer.u53(command.flushIndex), command.devices);
       break;
+    case "widenSeries":
+      writer.u53(command.examinedIndex).u32(command.series.length);
+      for (const { id, device } of command.series) writer.u53(id).text(device);
+      break;
     case "replaceFile":
       writer.u53(command.file.index).text(command.file.digest);
       writer.u53(command.by?.sizeBytes ?? 0);
@@ -238,8 +249,9 @@ function writeBody(writer: ByteWriter, command: Command): void {
 
 function writeBatchInserts(writer: ByteWriter, inserts: readonly BatchInsert<string | number>[]): void {
   const batches = new RowBatchWriter(writer.u32(inserts.length));
-  for (const { request, batch, isAligned, isConverted } of inserts) {
-    const flags = (isAligned === true ? IS_ALIGNED : 0) | (isConverted === true ? IS_CONVERTED : 0);
+  for (const insert of inserts) {
+    const { request, batch, isConverted } = insert;
+    const flags = insertFlagsOf(insert) | (isConverted === true ? IS_CONVERTED : 0);
     writeRequest(writer.u8(flagsOf(request) | flags), request);
     batches.write(batch);
   }
@@ -329,7 +341,7 @@ export function withVisibleRows(payload: Uint8Array, visible: VisibleRows): Uint
  */
 export function decodeCommand(payload: Uint8Array): DecodedCommand {
   const reader = new ByteReader(payload, "command");
-  const { request, pathsNest, epoch, isAligned } = readHead(reader, HAS_VISIBLE_ROWS);
+  const { request, pathsNest, epoch, insertFlags } = readHead(reader, HAS_VISIBLE_ROWS);
   const kind = reader.u8();
   const command: Command =
     kind === KIND_CODES.insertBatches
@@ -337,7 +349,7 @@ export function decodeCommand(payload: Uint8Array): DecodedCommand {
       : readBody(reader, kind);
   const visible = ((payload[1] ?? 0) & HAS_VISIBLE_ROWS) === 0 ? undefined : readVisibleRows(reader);
   reader.end();
-  const decoded = { request, pathsNest, epoch, command: isAligned ? aligned(command, reader) : command };
+  const decoded = { request, pathsNest, epoch, command: withInsertFlags(command, insertFlags, reader) };
   return visible === undefined ? decoded : { ...decoded, visible };
 }
 
@@ -350,34 +362,39 @@ export function decodeWrite(payload: Uint8Array): {
   readonly numbers: NumberRules | undefined;
 } {
   const reader = new ByteReader(payload, "write");
-  const { request, epoch, isAligned } = readHead(reader);
+  const { request, epoch, insertFlags } = readHead(reader);
   const kind = reader.u8();
   const numbers = numbersOf(kind);
   const write: Write =
     numbers === undefined ? readBody(reader, kind) : { kind: "insertRows", rows: readList(reader, 9, readWrittenRow) };
   reader.end();
-  return { request, epoch, write: isAligned ? aligned(write, reader) : write, numbers };
+  return { request, epoch, write: withInsertFlags(write, insertFlags, reader), numbers };
 }
 
-function aligned<T extends Write | Command>(write: T, reader: ByteReader): T {
+function withInsertFlags<T extends Write | Command>(write: T, flags: number, reader: ByteReader): T {
+  if (flags === 0) return write;
   if (write.kind !== "insertBlocks" && write.kind !== "insertRows" && write.kind !== "insertBatch")
-    reader.fail("only inserts can have the aligned flag");
-  return { ...write, isAligned: true };
+    reader.fail("only inserts can have the aligned flag or the inferred flag");
+  return {
+    ...write,
+    ...((flags & IS_ALIGNED) !== 0 && { isAligned: true }),
+    ...((flags & IS_INFERRED) !== 0 && { isInferred: true }),
+  };
 }
 
 /** `otherFlags` are additional allowed flags, which the caller interprets. */
 function readHead(
   reader: ByteReader,
   otherFlags = 0,
-): Omit<DecodedCommand, "command"> & { readonly isAligned: boolean } {
+): Omit<DecodedCommand, "command"> & { readonly insertFlags: number } {
   const version = reader.u8();
   if (version !== PAYLOAD_VERSION)
     throw new RingtideError("FORMAT_UNKNOWN", `unknown command format version ${version}`);
   const flags = reader.u8();
   const pathsNest = (flags & PATHS_NEST) !== 0;
-  const request = readRequest(reader, flags & ~(PATHS_NEST | HAS_EPOCH | IS_ALIGNED | otherFlags));
-  const isAligned = (flags & IS_ALIGNED) !== 0;
-  return { request, pathsNest, isAligned, epoch: (flags & HAS_EPOCH) === 0 ? 0 : reader.u53() };
+  const insertFlags = flags & (IS_ALIGNED | IS_INFERRED);
+  const request = readRequest(reader, flags & ~(PATHS_NEST | HAS_EPOCH | insertFlags | otherFlags));
+  return { request, pathsNest, insertFlags, epoch: (flags & HAS_EPOCH) === 0 ? 0 : reader.u53() };
 }
 
 function readRequest(reader: ByteReader, flags: number): RequestId | undefined {
@@ -439,17 +456,28 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
       };
     case KIND_CODES.expireDevices:
       return { kind: "expireDevices", flushIndex: reader.u53(), devices: readTexts(reader) };
-    case KIND_CODES.replaceFile: {
-      const file = { index: reader.u53(), digest: reader.text() };
-      const sizeBytes = reader.u53();
-      const by = sizeBytes === 0 ? undefined : { sizeBytes, digest: reader.text(), points: reader.u53() };
-      return { kind: "replaceFile", file, by };
-    }
+    case KIND_CODES.widenSeries:
+      return readWidening(reader);
+    case KIND_CODES.replaceFile:
+      return readReplacement(reader);
     case KIND_CODES.dropStorageGroup:
       return { kind: "dropStorageGroup", storageGroup: reader.text() };
     default:
       return reader.fail(`unknown command kind ${kind}`);
   }
+}
+
+function readWidening(reader: ByteReader): Command & Write {
+  const examinedIndex = reader.u53();
+  const series = readList(reader, 12, (one) => ({ id: one.u53(), device: one.text() }));
+  return { kind: "widenSeries", examinedIndex, series };
+}
+
+function readReplacement(reader: ByteReader): Command & Write {
+  const file = { index: reader.u53(), digest: reader.text() };
+  const sizeBytes = reader.u53();
+  const by = sizeBytes === 0 ? undefined : { sizeBytes, digest: reader.text(), points: reader.u53() };
+  return { kind: "replaceFile", file, by };
 }
 
 function readRestrictedDeletion(reader: ByteReader, outerKind: number): Command & Write {
@@ -487,11 +515,13 @@ function readBatchInserts<Device extends string | number>(
   return readList(reader, REQUEST_BYTES, () => {
     const flags = reader.u8();
     const request =
-      readRequest(reader, flags & ~(IS_ALIGNED | IS_CONVERTED)) ?? reader.fail("a shared insert without a request");
+      readRequest(reader, flags & ~(IS_ALIGNED | IS_INFERRED | IS_CONVERTED)) ??
+      reader.fail("a shared insert without a request");
     return {
       request,
       batch: readBatch(batches),
       isAligned: (flags & IS_ALIGNED) !== 0,
+      isInferred: (flags & IS_INFERRED) !== 0,
       isConverted: (flags & IS_CONVERTED) !== 0,
     };
   });

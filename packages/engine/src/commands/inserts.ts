@@ -5,11 +5,13 @@ import {
   type Column,
   type ColumnBatch,
   DataType,
+  isLargeInteger,
   openBlock,
   type RowBatch,
   RowBuilder,
   typeName,
   type Value,
+  valueAs,
   valueAt,
 } from "@ringtide/tsfile";
 import type { DeviceBlock, LooseRow, LooseValue } from "../api.ts";
@@ -19,6 +21,7 @@ import { Creations, type NamingRules } from "../schema/creations.ts";
 import type { Device, Schema } from "../schema/schema.ts";
 import { type BlockFacts, type BlockNames, RowFacts } from "./row-blocks.ts";
 import { castLoose, inferredType, typeMismatch } from "./values.ts";
+import { largeIntegerError, refusalOfIntegers, takesIntegers } from "./widening.ts";
 
 /**
  * Blocks up to this size are split into rows and buffered with other single rows. Kept as a block, each would cost
@@ -52,7 +55,7 @@ export function planBatch(
   const { schema } = state;
   const { rowTargets } = schema;
   const targets = { devices: new Array<Device>(batch.rows), ids: new Array<RowIds>(batch.rows) };
-  /** The rows that need new series, or whose series have other logical types. */
+  /** The rows that need new series, or whose series have other logical types or were widened. */
   const others: number[] = [];
   for (let row = 0; row < batch.rows; row++) {
     const device = rowTargets.device(batch.devices[row] as string | number);
@@ -66,15 +69,43 @@ export function planBatch(
   const creations = others.length === 0 ? undefined : judgeRows(schema, batch, others, rules);
   return () => {
     if (creations !== undefined) state.create(creations);
+    let widened: Set<Device> | undefined;
     for (const row of others) {
       const device = existingDevice(schema, batch.devices[row] as string);
       const layout = batch.layoutAt(row);
       targets.devices[row] = device;
-      targets.ids[row] = rowTargets.idsOf(device, layout) ?? rowIdsOf(seriesIdsOf(device, layout.measurements));
+      const ids = rowTargets.idsOf(device, layout);
+      targets.ids[row] = ids ?? rowIdsOf(seriesIdsOf(device, layout.measurements));
+      if (ids === undefined && layout.measurements.some((name, i) => device.find(name, i)?.widenedFrom !== undefined))
+        widened = (widened ?? new Set<Device>()).add(device);
     }
-    state.memtable.addRows(index, batch, targets);
+    if (widened === undefined) state.memtable.addRows(index, batch, targets);
+    else addConverted(state, index, batch, targets, widened);
     return batch.rows;
   };
+}
+
+/** Buffers a batch in which the `widened` devices have integers for DOUBLE series. Each device's rows keep their order. */
+function addConverted(
+  state: ReplicaState,
+  index: number,
+  batch: RowBatch<string | number>,
+  { devices, ids }: { readonly devices: readonly Device[]; readonly ids: readonly RowIds[] },
+  widened: ReadonlySet<Device>,
+): void {
+  const unchanged: number[] = [];
+  const converted: DeviceCells[] = [];
+  for (const [row, device] of devices.entries()) {
+    const { measurements } = batch.layoutAt(row);
+    if (widened.has(device))
+      converted.push({ device, measurements, time: batch.timeAt(row), values: batch.valuesAt(row) });
+    else unchanged.push(row);
+  }
+  state.memtable.addRows(index, batch.select(unchanged), {
+    devices: unchanged.map((row) => devices[row] as Device),
+    ids: unchanged.map((row) => ids[row] as RowIds),
+  });
+  addValues(state, index, converted);
 }
 
 function judgeRows(
@@ -169,7 +200,7 @@ function addValues({ memtable }: ReplicaState, index: number, rows: readonly Dev
     if (names.length === 0) continue;
     const positions = names.map((name, column) => positionOf(device, name, column));
     const types = positions.map((position) => device.formatAt(position).type);
-    const present = values.filter((value) => value !== null);
+    const present = values.filter((value) => value !== null).map((value, i) => valueAs(value, types[i] as DataType));
     builder.addRow(device.path, anyLayoutOf(names, types), time, present);
     devices.push(device);
     ids.push(rowIdsOf(positions.map((position) => device.idAt(position))));
@@ -217,7 +248,7 @@ function rowsOf({ rows, times, columns }: ColumnBatch): Cells[] {
 function judgeBlock(
   creations: Creations,
   names: BlockNames,
-  view: Pick<BlockFacts, "type">,
+  view: Pick<BlockFacts, "type" | "statistics">,
   { autoCreate, isAligned }: CreationRules,
 ): void {
   const { device, measurements, meanings } = names;
@@ -227,6 +258,11 @@ function judgeBlock(
     const have = view.type(i);
     const want = creations.typeOf(device, measurement);
     if (want === have) continue;
+    if (want !== undefined && takesIntegers(creations.existing(device, measurement), have)) {
+      const refusal = refusalOfIntegers(`${device}.${measurement}`, view, i);
+      if (refusal !== undefined) throw refusal;
+      continue;
+    }
     if (want !== undefined) throw typeMismatch(`${device}.${measurement}`, typeName(have), want);
     if (!autoCreate) throw notFound(`${device}.${measurement}`);
     creations.plan(device, measurement, { type: have, meaning: meanings?.[i], isAligned });
@@ -268,6 +304,13 @@ function judgeRow(creations: Creations, { device, measurements, values }: LooseR
     const path = `${device}.${measurement}`;
     const type = creations.typeOf(device, measurement) ?? plannedType(creations, device, measurement, value, rules);
     if (type !== undefined) castLoose(value, type, path);
+    // The leader may have checked the value before the series was widened.
+    if (
+      value.kind === "integer" &&
+      isLargeInteger(value.value) &&
+      takesIntegers(creations.existing(device, measurement), DataType.INT64)
+    )
+      throw largeIntegerError(path, value.value);
   });
 }
 

@@ -1,7 +1,9 @@
 import {
   type BlockView,
   type Column,
+  type ColumnStatistics,
   columnFromValues,
+  computeStatistics,
   type DataType,
   type EncoderVersion,
   encodeBlock,
@@ -27,7 +29,7 @@ export function insertedNames(write: Write): readonly BlockNames[] {
 /** What the rules for an insert need to know of a block. */
 export type BlockFacts = Pick<
   BlockView,
-  "base" | "firstTime" | "lastTime" | "columnCount" | "decodedBytes" | "type" | "column"
+  "base" | "firstTime" | "lastTime" | "columnCount" | "decodedBytes" | "type" | "column" | "statistics"
 >;
 
 /** Describes the block of a row without encoding it. */
@@ -68,6 +70,10 @@ export class RowFacts implements BlockNames, BlockFacts {
   get columns(): readonly Column[] {
     this.#columns ??= this.#batch.valuesAt(this.#row).map((value, i) => columnFromValues(this.type(i), [value]));
     return this.#columns;
+  }
+
+  statistics(column: number): ColumnStatistics {
+    return computeStatistics(this.column(column), undefined);
   }
 
   column(column: number): Column {

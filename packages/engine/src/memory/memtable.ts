@@ -139,6 +139,12 @@ export class Memtable {
     if (batch.rows > 0) this.#noteTime(batch.timeRange.from);
   }
 
+  /** Encodes a device's buffered rows, so that later rows may have other types. */
+  sealRowsOf(deviceId: number): void {
+    const buffer = this.#buffers.find(deviceId);
+    if (buffer !== undefined) this.#sealRows(buffer);
+  }
+
   /** Yields all devices by slot and id. The memtable must be frozen. */
   *sealedDevices(): Generator<SealedDevice> {
     for (const some of this.#buffers.inFileOrder()) {

@@ -256,7 +256,7 @@ export class RowBuffers {
     this.#mixedSeries += mixed.size - before;
   }
 
-  /** A series never changes its type, so the ids decide. How narrow the values are does not matter. */
+  /** A series has one type within a buffer, so the ids decide. How narrow the values are does not matter. */
   #continuesRun(buffer: number, { format, ids }: NewRow): boolean {
     const width = format.types.length;
     if (width !== this.#get(buffer, RUN_WIDTH)) return false;

@@ -1,11 +1,11 @@
 import { ByteReader, ByteWriter, isErrorCode, type Pacer, type RequestId, type SlotStrategy } from "@ringtide/common";
-import type { EncoderVersion } from "@ringtide/tsfile";
+import { DataType, type EncoderVersion } from "@ringtide/tsfile";
 import type { ApplyOutcome, ReplaceFileCommand, Series, SeriesProperties } from "../api.ts";
 import type { FeedUpdate } from "../feeds/feed.ts";
 import { type FeedChanges, FeedTable } from "../feeds/feed-table.ts";
 import { type ChangedOrigin, Origins } from "../feeds/origins.ts";
 import { type PropertyHistory, pruned, recordChange } from "../property-history.ts";
-import type { Creations } from "../schema/creations.ts";
+import { type Creations, shownFormat } from "../schema/creations.ts";
 import { type Device, Schema } from "../schema/schema.ts";
 import { type Deletion, Deletions, type SeriesIds } from "../sources/source.ts";
 import type { Compaction, DeviceChange, StoredDevice } from "../store/records.ts";
@@ -320,6 +320,20 @@ export class ReplicaState {
   changeSeries(device: Device, series: Series, properties: SeriesProperties, isTracked = false): void {
     this.schema.change(device, series, properties);
     this.#noteAltered(device, isTracked ? series : undefined);
+  }
+
+  /** Changes these integer series of a device to DOUBLE. */
+  widenSeries(device: Device, ids: ReadonlySet<number>): void {
+    const before = device.series();
+    const type = DataType.DOUBLE;
+    // Not every encoding of integers is valid for DOUBLE.
+    const { encoding } = shownFormat({ type });
+    this.#memtable.sealRowsOf(device.id);
+    this.schema.replace(
+      device,
+      before.map((one) => (ids.has(one.id) ? { ...one, type, encoding, widenedFrom: one.type } : one)),
+    );
+    for (const one of before) if (ids.has(one.id)) this.#noteAltered(device, one);
   }
 
   markDevice(device: Device, isAligned: boolean): void {

@@ -1,8 +1,8 @@
-import { assert, type Pacer } from "@ringtide/common";
-import { type ColumnBatch, lowerBound, sliceBatch, typeAt } from "@ringtide/tsfile";
+import type { Pacer } from "@ringtide/common";
+import { type ColumnBatch, lowerBound, sliceBatch } from "@ringtide/tsfile";
 import type { BlockCounts } from "../api.ts";
 import { MAX_TARGETS, ReadAhead } from "../sources/merge.ts";
-import { columnOfSeries, type Source, type Wanted } from "../sources/source.ts";
+import { columnOfSeries, type Source, spreadToWanted, type Wanted } from "../sources/source.ts";
 import type { EraSources, ReadLimits } from "./eras.ts";
 
 /**
@@ -18,13 +18,14 @@ export async function* pointsOfAlone(
   counts: BlockCounts | undefined,
 ): AsyncGenerator<ColumnBatch> {
   const maxRows = targetRows * MAX_TARGETS;
-  const ahead = new ReadAhead({ wanted: [series], readsAll: true, blocks: counts });
+  const wanted = [series];
+  const ahead = new ReadAhead({ wanted, readsAll: true, blocks: counts });
   const queue = blocks.toReversed();
   for (let next = queue.pop(); next !== undefined; next = queue.pop()) {
     if (pacer.isDue) await pacer.pace();
     const { source } = next;
-    const batch = await ahead.load(source, [columnOfSeries(source, series.id, 0)], queue);
-    assert(typeAt(batch, 0) === series.type, `a column of series ${series.id} has its type`);
+    const columns = [columnOfSeries(source, series.id, 0)];
+    const batch = spreadToWanted(await ahead.load(source, columns, queue), wanted, columns);
     const offsets = batch.times?.offsets ?? new Float64Array(0);
     const end = lowerBound(offsets, to + 1);
     for (let begin = lowerBound(offsets, from); begin < end; begin += maxRows)

@@ -6,10 +6,12 @@ import {
   clearBit,
   columnAt,
   computeStatistics,
+  type DataType,
   EMPTY_STATISTICS,
   joinStatistics,
   lowerBound,
   presenceBytes,
+  statisticsAs,
   type TimeVector,
 } from "@ringtide/tsfile";
 import { DeletedRows, type Source } from "../sources/source.ts";
@@ -29,13 +31,16 @@ export interface LatePoints {
 export class BlockSummary {
   readonly span: SummarizedSpan;
   readonly source: Source;
+  /** The type of the series. `#own` and the cached remainder have that of the block, which may be narrower. */
+  readonly #type: DataType;
   /** The statistics of the block's remaining points. Undefined until `subtract` has computed them. */
   #own: ColumnStatistics | undefined;
   #late = EMPTY_STATISTICS;
   /** The times of late points at which the block has a row too, ascending. */
   readonly #shared: number[] = [];
 
-  constructor(span: SummarizedSpan) {
+  constructor(span: SummarizedSpan, type: DataType) {
+    this.#type = type;
     this.span = span;
     this.source = span.source;
     this.#own = withoutDeleted(span);
@@ -101,7 +106,7 @@ export class BlockSummary {
   }
 
   get statistics(): ColumnStatistics {
-    const own = this.#own;
+    const own = this.#own && statisticsAs(this.#own, this.#type);
     const late = this.#late;
     assert(own !== undefined, "deleted and overwritten points were subtracted");
     if (late.count === 0) return own;

@@ -4,7 +4,6 @@ import type { Pacer } from "@ringtide/common";
 import {
   type ColumnBatch,
   columnAt,
-  EMPTY_STATISTICS,
   eraOf,
   extendBatch,
   lowerBound,
@@ -28,6 +27,7 @@ import {
   isDeletedFrom,
   type Source,
   spreadToWanted,
+  statisticsOfWanted,
   type Wanted,
   withoutDeleted,
   withoutEmptyRows,
@@ -264,11 +264,7 @@ function neededOf(
   wanted: readonly Wanted[],
   needsBlock: (statisticsOf: StatisticsOf) => boolean,
 ): readonly Source[] {
-  const isNeeded = (source: Source) =>
-    needsBlock((i) => {
-      const column = columnOfSeries(source, (wanted[i] as Wanted).id, i);
-      return column < 0 ? EMPTY_STATISTICS : source.statistics(column);
-    });
+  const isNeeded = (source: Source) => needsBlock((i) => statisticsOfWanted(source, wanted[i] as Wanted, i));
   const needed = new Set(clustersOf(sources).flatMap((all) => (all.length > 1 || all.every(isNeeded) ? all : [])));
   return sources.filter((source) => needed.has(source));
 }
@@ -330,9 +326,7 @@ function addEra(
 ): boolean {
   let end = -1;
   for (const source of sources) {
-    const column = columnOfSeries(source, series.id, guess);
-    if (column < 0) continue;
-    const statistics = source.statistics(column);
+    const statistics = statisticsOfWanted(source, series, guess);
     if (statistics === undefined) return false;
     const { count, firstTime, lastTime } = statistics;
     if (count === 0 || lastTime < from || firstTime > to) continue;

@@ -1,5 +1,5 @@
-import { assert, type Pacer } from "@ringtide/common";
-import { type ColumnBatch, joinStatistics, lowerBound, sliceBatch, typeAt } from "@ringtide/tsfile";
+import type { Pacer } from "@ringtide/common";
+import { type ColumnBatch, joinStatistics, lowerBound, sliceBatch } from "@ringtide/tsfile";
 import type { BlockCounts, SeriesPiece } from "../api.ts";
 import { clustersOf, mergeSources, ReadAhead } from "../sources/merge.ts";
 import { type Deletion, type Wanted, withoutEmptyRows } from "../sources/source.ts";
@@ -45,7 +45,7 @@ export class EraPieces {
     this.#read = read;
     this.#era = era;
     this.#spans = plan.read;
-    this.#summaries = plan.summarized.map((span) => new BlockSummary(span));
+    this.#summaries = plan.summarized.map((span) => new BlockSummary(span, read.series.type));
   }
 
   /** Yields the pieces in time order, several at a time. */
@@ -160,7 +160,6 @@ export class EraPieces {
     for (let next = queue.pop(); next !== undefined; next = queue.pop()) {
       if (this.#isDue()) await pacer.pace();
       const batch = await ahead.load(next.source, [next.span.column], queue);
-      assert(typeAt(batch, 0) === series.type, "a column has the type of its series");
       next.subtract(batch);
     }
     return toMerge;

@@ -1,6 +1,6 @@
 import { type Clock, Pacer } from "@ringtide/common";
-import { DataType, seriesTypeOf } from "@ringtide/tsfile";
-import type { PieceRequest, SeriesPiece } from "../api.ts";
+import { DataType, seriesTypeOf, valueAs } from "@ringtide/tsfile";
+import type { PieceRequest, ScannedSeries, SeriesPiece } from "../api.ts";
 import type { ReadableReplica } from "../scanning/device-queue.ts";
 import { type CapturedDevice, captureDevice, NO_ID } from "../scanning/device-queue.ts";
 import { lastOfDevices } from "../scanning/last-of-devices.ts";
@@ -67,7 +67,8 @@ export class Reader {
       for (const { at, series, from } of captured)
         for (let i = 0; i < series.length; i++) {
           const point = points[next++];
-          if (point !== undefined && point.time >= from) visitor.point(at, i, point.time, point.value);
+          if (point !== undefined && point.time >= from)
+            visitor.point(at, i, point.time, valueAs(point.value, (series[i] as ScannedSeries).type));
         }
     }
   }

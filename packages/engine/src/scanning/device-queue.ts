@@ -1,4 +1,4 @@
-import type { Pacer } from "@ringtide/common";
+import { type Pacer, RingtideError } from "@ringtide/common";
 import { lowerBound, MIN_TIME, storedType } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { Memtable } from "../memory/memtable.ts";
@@ -101,7 +101,15 @@ function writeIds(device: Device | undefined, series: readonly ScannedSeries[], 
   for (let i = 0, position = -1; i < series.length; i++) {
     const { measurement, type } = series[i] as ScannedSeries;
     position = device.positionOf(measurement, position + 1);
-    if (position >= 0 && device.formatAt(position).seriesType === type) ids[start + 1 + i] = device.idAt(position);
+    if (position < 0) continue;
+    const format = device.formatAt(position);
+    if (format.seriesType === type) ids[start + 1 + i] = device.idAt(position);
+    // Unlike a series that was dropped and created again, a widened one was never empty.
+    else if (format.widenedFrom === type)
+      throw new RingtideError(
+        "TYPE_CHANGED",
+        `${device.path}.${measurement} was widened to DOUBLE during the query: run it again`,
+      );
   }
 }
 

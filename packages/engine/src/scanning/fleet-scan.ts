@@ -3,6 +3,7 @@ import {
   type BlockCursor,
   type Column,
   type ColumnBatch,
+  columnAs,
   DecodeBuffer,
   hasFullColumn,
   lowerBound,
@@ -11,9 +12,11 @@ import {
   type PackRows,
   type Range,
   sliceBatch,
+  statisticsAs,
   storedType,
   type TimeVector,
 } from "@ringtide/tsfile";
+import type { ScannedSeries } from "../api.ts";
 import type { ScanBatch, ScanOutput, ScanRequest, StatisticsEntry } from "../scans.ts";
 import { deletionsOver, emptyColumns, withoutDeleted, withoutEmptyRows } from "../sources/source.ts";
 import { DeviceIndexes, type IndexEntry } from "./device-indexes.ts";
@@ -253,7 +256,9 @@ export class FleetScan {
     try {
       const columns = view.series.map(({ type }, i): Column => {
         const column = view.columns[i] as number;
-        return column < 0 ? emptyOf(storedType(type)) : all.decodeRows(column, from, to, allocate);
+        return column < 0
+          ? emptyOf(storedType(type))
+          : columnAs(all.decodeRows(column, from, to, allocate), storedType(type));
       });
       return { rows: to - from, times: { base, offsets: all.decodeTimes(first, end, allocate) }, columns };
     } catch (error) {
@@ -318,13 +323,20 @@ export class FleetScan {
         if (action === "statistics")
           for (const [series, column] of places.entries())
             if (column >= 0 && cursor.count(column) > 0)
-              this.#statistics.push({ device: device.at, series, base, statistics: cursor.statistics(column) });
+              this.#statistics.push({
+                device: device.at,
+                series,
+                base,
+                statistics: statisticsAs(cursor.statistics(column), (device.series[series] as ScannedSeries).type),
+              });
         return undefined;
       }
       const { allocate } = this.#clearBuffer();
       const emptyOf = emptyColumns(rows);
       const columns = device.series.map(({ type }, i) =>
-        places[i] === -1 ? emptyOf(storedType(type)) : cursor.column(bodyAt, places[i] as number, allocate),
+        places[i] === -1
+          ? emptyOf(storedType(type))
+          : columnAs(cursor.column(bodyAt, places[i] as number, allocate), storedType(type)),
       );
       const batch = { rows, times: cursor.times(bodyAt, allocate), columns };
       const runs = rows * columns.length >= LONG_BLOCK_VALUES ? new RunList() : undefined;

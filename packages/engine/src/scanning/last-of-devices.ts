@@ -8,8 +8,10 @@ import {
   type Pack,
   type Range,
   type Value,
+  valueAs,
   valueAt,
 } from "@ringtide/tsfile";
+import type { ScannedSeries } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { DevicesRequest, LastVisitor } from "../scans.ts";
 import type { PackLasts } from "../sources/pack-lasts.ts";
@@ -105,7 +107,8 @@ class Search {
     const { times, values } = this.#points;
     for (let i = 0; i < series.length; i++) {
       const value = values[this.#start + i];
-      if (value !== undefined) visitor.point(at, i, times[this.#start + i] as bigint, value);
+      if (value !== undefined)
+        visitor.point(at, i, times[this.#start + i] as bigint, valueAs(value, (series[i] as ScannedSeries).type));
     }
   }
 }

@@ -1,6 +1,13 @@
 /* Decodes the rows that many devices have in memory into shared batches. */
 
-import { type BatchRows, type Column, type ColumnBatch, sliceBatch, type TimeVector } from "@ringtide/tsfile";
+import {
+  type BatchRows,
+  type Column,
+  type ColumnBatch,
+  sliceBatch,
+  storedType,
+  type TimeVector,
+} from "@ringtide/tsfile";
 import { BufferedRows, MAX_DECODED_ROWS } from "../memory/buffered-rows.ts";
 import { columnOfSeries, type Source, wantedIn } from "../sources/source.ts";
 import type { CapturedDevice } from "./device-queue.ts";
@@ -53,6 +60,7 @@ export class DecodedSource implements Source {
 
 /** Buffers that have the requested series in the same columns. */
 interface BufferGroup {
+  readonly series: CapturedDevice["series"];
   readonly columns: readonly number[];
   readonly buffers: BufferedRows[];
   rows: number;
@@ -83,8 +91,8 @@ export class MemoryRows {
     for (const group of this.#groups) if (fitsGroup(group, device, buffer)) return group;
     if (this.#groups.length === MAX_GROUPS || !buffer.decodesWith(buffer)) return undefined;
     const columns = device.series.map((_, i) => columnOfSeries(buffer, device.seriesId(i), i));
-    if (columns.includes(-1)) return undefined;
-    this.#groups.push({ columns, buffers: [], rows: 0 });
+    if (columns.includes(-1) || !hasRequestedTypes(device, buffer, columns)) return undefined;
+    this.#groups.push({ series: device.series, columns, buffers: [], rows: 0 });
     return this.#groups.at(-1);
   }
 
@@ -107,9 +115,19 @@ export class MemoryRows {
   }
 }
 
-function fitsGroup({ columns, buffers, rows }: BufferGroup, device: CapturedDevice, buffer: BufferedRows): boolean {
+function fitsGroup(
+  { series, columns, buffers, rows }: BufferGroup,
+  device: CapturedDevice,
+  buffer: BufferedRows,
+): boolean {
   if (columns.length !== device.series.length || rows + buffer.rows > MAX_DECODED_ROWS) return false;
   for (let i = 0; i < columns.length; i++)
     if (buffer.seriesIds[columns[i] as number] !== device.seriesId(i)) return false;
+  if (series !== device.series && !hasRequestedTypes(device, buffer, columns)) return false;
   return buffer.decodesWith(buffers[0] as BufferedRows);
+}
+
+/** False if a series was widened while these rows were being flushed. */
+function hasRequestedTypes({ series }: CapturedDevice, buffer: BufferedRows, columns: readonly number[]): boolean {
+  return series.every(({ type }, i) => buffer.type(columns[i] as number) === storedType(type));
 }

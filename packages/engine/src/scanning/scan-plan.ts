@@ -1,6 +1,6 @@
 /* Decides from the file indexes how each device of a scan is read. */
 
-import { type BlockCursor, clampedOffset, EMPTY_STATISTICS, type Pack } from "@ringtide/tsfile";
+import { type BlockCursor, clampedOffset, EMPTY_STATISTICS, type Pack, statisticsAs } from "@ringtide/tsfile";
 import type { ScannedSeries, ScanRequest } from "../scans.ts";
 import { columnOfSeries, deletionsOver, type Source } from "../sources/source.ts";
 import type { DeviceIndexes, IndexEntry } from "./device-indexes.ts";
@@ -207,7 +207,7 @@ export class ScanPlan {
     const { base, firstTime, lastTime } = cursor;
     const statisticsOf = (i: number) => {
       const column = cursor.columnOf(device.seriesId(i), i);
-      return column < 0 ? EMPTY_STATISTICS : cursor.statistics(column);
+      return column < 0 ? EMPTY_STATISTICS : statisticsAs(cursor.statistics(column), (series[i] as ScannedSeries).type);
     };
     if (needsBlock?.(at, statisticsOf) === false) return "skip";
     if (statistics === undefined || firstTime < this.#range.from || lastTime > this.#range.to) return "decode";

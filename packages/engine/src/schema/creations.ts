@@ -1,6 +1,6 @@
 import { RingtideError, splitPath, splitSeries } from "@ringtide/common";
 import { DataType, type Meaning } from "@ringtide/tsfile";
-import type { DeviceBlock, SeriesDefinition } from "../api.ts";
+import type { DeviceBlock, Series, SeriesDefinition } from "../api.ts";
 import type { Device, NewSeries, Schema } from "./schema.ts";
 
 /** The encodings that SHOW TIMESERIES reports for a series created without one. Blocks choose their own encodings. */
@@ -33,6 +33,8 @@ export interface NamingRules {
   readonly pathsNest: boolean;
   /** Set for imports: a new series may take a name that another series uses as its alias, which is then removed. */
   readonly takesAliases?: boolean;
+  /** Marks new INT64 series as inferred; see `TypeOrigin`. */
+  readonly isInferred?: boolean;
 }
 
 /** The columns of a block. */
@@ -69,6 +71,10 @@ export class Creations {
   constructor(schema: Schema, rules: NamingRules) {
     this.#schema = schema;
     this.#rules = rules;
+  }
+
+  existing(device: string, measurement: string): Series | undefined {
+    return this.#schema.find(device, measurement);
   }
 
   /** The type of an existing or planned series. */
@@ -152,7 +158,13 @@ export class Creations {
       attributes,
       settings,
       isAligned,
+      isInferred: wanted.isInferred ?? this.#isInferred(type, meaning),
+      widenedFrom: wanted.widenedFrom,
     });
+  }
+
+  #isInferred(type: DataType, meaning: Meaning | undefined): true | undefined {
+    return this.#rules.isInferred === true && type === DataType.INT64 && meaning === undefined ? true : undefined;
   }
 
   #isAlias(device: string, name: string): boolean {
@@ -208,8 +220,9 @@ export class Creations {
     for (const [i, measurement] of measurements.entries()) {
       const type = types[i] as DataType;
       const encoding = DEFAULT_ENCODINGS[type];
+      const isInferred = this.#isInferred(type, meanings?.[i]);
       this.#schema.add(
-        { device, measurement, type, meaning: meanings?.[i], encoding, compression: DEFAULT_COMPRESSION },
+        { device, measurement, type, meaning: meanings?.[i], encoding, compression: DEFAULT_COMPRESSION, isInferred },
         isAligned,
       );
     }

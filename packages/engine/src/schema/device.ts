@@ -223,11 +223,26 @@ function seriesOf(
   format: Format,
   properties: SeriesProperties | undefined,
 ): Series {
-  const { type, encoding, compression, meaning, template } = format;
-  if ((properties ?? meaning ?? template) === undefined)
+  const { type, encoding, compression, meaning, template, isInferred, widenedFrom } = format;
+  if ((properties ?? meaning ?? template ?? isInferred ?? widenedFrom) === undefined)
     return { id, device, measurement, type, encoding, compression };
   const { alias, tags, attributes, settings } = properties ?? {};
-  return { id, device, measurement, type, encoding, compression, tags, alias, attributes, settings, meaning, template };
+  return {
+    id,
+    device,
+    measurement,
+    type,
+    encoding,
+    compression,
+    tags,
+    alias,
+    attributes,
+    settings,
+    meaning,
+    template,
+    isInferred,
+    widenedFrom,
+  };
 }
 
 function bytesOf(properties: SeriesProperties | undefined): number {

@@ -1,8 +1,9 @@
 import { type DataType, type Meaning, type SeriesType, seriesTypeOf } from "@ringtide/tsfile";
+import type { TypeOrigin } from "../series.ts";
 import { nameBytes, nameWeight } from "./name-sizes.ts";
 
-/** What a series has besides its names and properties. It never changes. */
-export interface Format {
+/** What a series has besides its names and properties. A widened series gets another one. */
+export interface Format extends TypeOrigin {
   readonly type: DataType;
   readonly meaning?: Meaning | undefined;
   readonly encoding: string;
@@ -167,12 +168,21 @@ export class Layouts {
 
   #share(format: Format, neighbor: SharedFormat | undefined): SharedFormat {
     if (neighbor !== undefined && isSameFormat(neighbor, format)) return neighbor;
-    const { type, meaning, encoding, compression, template } = format;
-    const key = JSON.stringify([type, meaning, encoding, compression, template]);
+    const { type, meaning, encoding, compression, template, isInferred, widenedFrom } = format;
+    const key = JSON.stringify([type, meaning, encoding, compression, template, isInferred, widenedFrom]);
     const known = this.#formats.get(key);
     if (known !== undefined) return known;
     if (this.#formats.size === MAX_FORMATS) this.#formats.clear();
-    const shared = { type, meaning, encoding, compression, template, seriesType: seriesTypeOf(format) };
+    const shared = {
+      type,
+      meaning,
+      encoding,
+      compression,
+      template,
+      isInferred,
+      widenedFrom,
+      seriesType: seriesTypeOf(format),
+    };
     this.#formats.set(key, shared);
     return shared;
   }
@@ -180,6 +190,7 @@ export class Layouts {
 
 function isSameFormat(a: Format, b: Format): boolean {
   if (a.type !== b.type || a.meaning !== b.meaning || a.template !== b.template) return false;
+  if (a.isInferred !== b.isInferred || a.widenedFrom !== b.widenedFrom) return false;
   return a.encoding === b.encoding && a.compression === b.compression;
 }
 
@@ -189,8 +200,10 @@ function beginAlike(a: Layout, { names, formats }: Layout, count: number): boole
 }
 
 /** Extends a hash by one series. The result has 30 bits, so that it needs no heap number. */
-function hashOf(before: number, name: string, { type, meaning, encoding, compression, template }: Format): number {
-  const named = mix(mix(before ^ type, name), encoding);
+function hashOf(before: number, name: string, format: Format): number {
+  const { type, meaning, encoding, compression, template, isInferred, widenedFrom = 0 } = format;
+  const typeBits = type | (widenedFrom << 4) | (isInferred ? 256 : 0);
+  const named = mix(mix(before ^ typeBits, name), encoding);
   return mix(mix(mix(named, compression), meaning), template) >>> 2;
 }
 

@@ -201,21 +201,28 @@ export class Schema implements OwnSchema {
     return isSame && before?.alias === undefined ? before : { alias, tags, attributes, settings };
   }
 
+  /** Leaves a device with these of its series, in the given formats. They keep their ids and properties. */
+  replace(device: Device, all: readonly Series[]): void {
+    const properties = all.map(({ measurement }, guess) => device.propertiesAt(device.positionOf(measurement, guess)));
+    this.#count(device, -1);
+    device.clear(this.#layouts);
+    for (const [position, series] of all.entries()) {
+      device.append(this.#layouts, series.id, series.measurement, series);
+      if (properties[position] !== undefined) device.setProperties(position, properties[position]);
+    }
+    this.#count(device, 1);
+    this.#versions.changed();
+  }
+
   /** Removes series, and their device if it has no others. The device must have all of them. */
   remove(device: Device, ids: SeriesIds): void {
     // One entry may remove a whole fleet, so its series are not even looked at unless that is needed.
     const all = ids.size === device.seriesCount && !device.hasProperties ? [] : device.series();
-    const properties = all.map((_, position) => device.propertiesAt(position));
-    this.#count(device, -1);
-    device.clear(this.#layouts);
-    for (const [position, series] of all.entries()) {
-      if (ids.has(series.id)) continue;
-      device.append(this.#layouts, series.id, series.measurement, series);
-      if (properties[position] !== undefined) device.setProperties(device.seriesCount - 1, properties[position]);
-    }
-    this.#count(device, 1);
+    this.replace(
+      device,
+      all.filter(({ id }) => !ids.has(id)),
+    );
     for (const { id, tags } of all) if (ids.has(id)) this.#tags.removed(tags);
-    this.#versions.changed();
     if (!device.isGone) return;
     this.#devices.delete(device.path);
     this.#devicesById.delete(device.id);

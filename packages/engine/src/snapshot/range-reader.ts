@@ -9,7 +9,7 @@ import {
   slotOf,
 } from "@ringtide/common";
 import { knownEncoderVersion, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import type { DeletionItem, ImportItem, RangePlace, SeriesItem, SlotRun } from "../api.ts";
+import type { DeletionItem, ImportItem, RangePlace, Series, SeriesItem, SlotRun } from "../api.ts";
 import { ITEM_ROOM } from "../commands/divide.ts";
 import { guardedIfOpen } from "../commands/import.ts";
 import { decodeFeed } from "../feeds/feed.ts";
@@ -33,7 +33,7 @@ import type { FileDevice } from "../writing/file-parts.ts";
 import { orderOf, StoredFiles } from "../writing/stored-files.ts";
 import { STATE_FILE } from "./manifest.ts";
 import { readAhead, type Upcoming } from "./read-ahead.ts";
-import { changedSeries, currentSeries, type SeriesRange } from "./series-items.ts";
+import { changedSeries, currentSeries, type SeriesRange, seriesAt } from "./series-items.ts";
 import { STATE_KEYS, StateRecords } from "./state-records.ts";
 
 export interface RangeOptions {
@@ -65,6 +65,11 @@ interface Filter {
   readonly takes: (device: string) => boolean;
   /** Skips a device's deletions, and its rows in files that end at or before this log index. Series are not skipped. */
   readonly sentUpTo: (device: string) => number;
+}
+
+interface RowsRequest extends Filter {
+  /** Columns get the types that their series had at this feed position, so that they agree with the series items. */
+  readonly typesAt: number;
 }
 
 /**
@@ -169,13 +174,16 @@ export class RangeReader {
       for await (const item of this.#limitedDeletions(sentUpTo)) if (isBehind(item) && takes(item.device)) yield item;
     if (after.major < ROWS)
       for await (const item of this.#seriesItems(changedSeries)) if (isBehind(item) && takes(item.device)) yield item;
-    yield* this.#rows(after, { takes, sentUpTo });
+    yield* this.#rows(after, { takes, sentUpTo, typesAt: (await this.#seriesRange()).end });
     this.#passed = { bytes: this.totalBytes };
   }
 
   /** The rows of the devices from a slot on, in order of their slots. */
   rowsFrom(slot: number, takes: (device: string) => boolean): AsyncGenerator<ImportItem> {
-    return this.#rows({ major: ROWS + orderOf({ slot, id: 0 }), minor: 0 }, { takes, sentUpTo: () => 0 });
+    return this.#rows(
+      { major: ROWS + orderOf({ slot, id: 0 }), minor: 0 },
+      { takes, sentUpTo: () => 0, typesAt: Number.POSITIVE_INFINITY },
+    );
   }
 
   /** Yields the devices and time spans that the range changes, without reading rows. It may report too much. */
@@ -252,12 +260,17 @@ export class RangeReader {
     return this.#seriesItems(currentSeries);
   }
 
-  async *#seriesItems(itemsOf: typeof currentSeries): AsyncGenerator<SeriesItem> {
+  async #seriesRange(): Promise<SeriesRange> {
     let range: SeriesRange = { first: 0, end: Number.POSITIVE_INFINITY };
     for await (const [id, value] of this.#records.all(KeyTag.feed)) {
       const { done, end } = decodeFeed(id, value);
       range = { first: done?.nextSeriesId ?? 0, end: end?.nextSeriesId ?? range.end };
     }
+    return range;
+  }
+
+  async *#seriesItems(itemsOf: typeof currentSeries): AsyncGenerator<SeriesItem> {
+    const range = await this.#seriesRange();
     for await (const [id, value] of this.#records.all(KeyTag.device)) yield* itemsOf(decodeDevice(id, value), range);
   }
 
@@ -274,7 +287,7 @@ export class RangeReader {
     return ids;
   }
 
-  async *#rows(after: RangePlace, filter: Filter): AsyncGenerator<ImportItem> {
+  async *#rows(after: RangePlace, filter: RowsRequest): AsyncGenerator<ImportItem> {
     const { files, state } = await this.#open();
     try {
       yield* readAhead(this.#devices(files, state, after, filter), READ_AHEAD_BYTES);
@@ -306,7 +319,7 @@ export class RangeReader {
     files: StoredFiles,
     state: DiskFile,
     after: RangePlace,
-    filter: Filter,
+    filter: RowsRequest,
   ): AsyncGenerator<Upcoming<ImportItem>> {
     const from = Math.max(0, after.major - ROWS);
     for await (const found of files.devices({ slots: this.#slots, from })) {
@@ -327,7 +340,7 @@ export class RangeReader {
   async *#rowsOf(
     { id, blocks }: FileDevice,
     state: DiskFile,
-    { takes, sentUpTo }: Filter,
+    { takes, sentUpTo, typesAt }: RowsRequest,
     { major, minor: skipped }: RangePlace,
     passed: { bytes: number },
   ): AsyncGenerator<ImportItem> {
@@ -344,7 +357,16 @@ export class RangeReader {
     const meaningOf = new Map(
       device.series.flatMap(({ id, meaning }) => (meaning === undefined ? [] : [[id, meaning]])),
     );
-    const input = { blocks: unsent, deletions, blockRows, encoderVersion: knownEncoderVersion(encoderVersion) };
+    const isWidened = (one: Series) =>
+      one.widenedFrom !== undefined && seriesAt(device, one, typesAt).type === one.type;
+    const widened = new Set(device.series.filter(isWidened).map((one) => one.id));
+    const input = {
+      blocks: unsent,
+      widened,
+      deletions,
+      blockRows,
+      encoderVersion: knownEncoderVersion(encoderVersion),
+    };
     for await (const [minor, { seriesIds, read, sizeBytes }] of withPlaces(mergedBlocks(input, pacer))) {
       passed.bytes += sizeBytes;
       if (minor <= skipped) continue;

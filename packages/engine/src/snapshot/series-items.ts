@@ -1,5 +1,6 @@
 import type { PropertyChange, Series, SeriesItem, SeriesProperties } from "../api.ts";
 import { earlierAt } from "../property-history.ts";
+import { shownFormat } from "../schema/creations.ts";
 import type { StoredDevice } from "../store/records.ts";
 
 /** The `major` position of a device's series is this plus the device id. */
@@ -28,9 +29,9 @@ export function changedSeries(device: StoredDevice, { first, end }: SeriesRange)
     const earlier = earlierAt(history, id, first);
     const isChanged = id >= first || isUntracked || (earlier !== undefined && earlier.at < end);
     if (id >= end || !isChanged) return [];
-    const before: SeriesProperties | undefined = id >= first ? {} : isUntracked ? undefined : earlier?.properties;
-    const { alias, tags, attributes, settings } = earlierAt(history, id, end)?.properties ?? series;
-    return [{ before, after: { ...series, alias, tags, attributes, settings } }];
+    const before: SeriesProperties | undefined =
+      id >= first ? {} : isUntracked ? undefined : earlier && propertiesOf(earlier.properties);
+    return [{ before, after: seriesAt(device, series, end) }];
   });
   const freed = new Set(
     changes.flatMap(({ before, after }) => (before?.alias === after.alias ? [] : (before?.alias ?? []))),
@@ -40,6 +41,19 @@ export function changedSeries(device: StoredDevice, { first, end }: SeriesRange)
     const change: PropertyChange = { before, isAliasFreed, isNameFreed: freed.has(after.measurement) };
     return { ...itemOf(device, after), change };
   });
+}
+
+/** Returns a series with the type and the properties that it had at a feed position. */
+export function seriesAt({ history }: StoredDevice, series: Series, position: number): Series {
+  const earlier = earlierAt(history, series.id, position)?.properties ?? series;
+  const then = { ...series, ...propertiesOf(earlier) };
+  const type = series.widenedFrom;
+  if (type === undefined || earlier.widenedFrom !== undefined) return then;
+  return { ...then, type, encoding: shownFormat({ type }).encoding, widenedFrom: undefined };
+}
+
+function propertiesOf({ alias, tags, attributes, settings }: SeriesProperties): SeriesProperties {
+  return { alias, tags, attributes, settings };
 }
 
 function byId({ series }: StoredDevice): readonly Series[] {

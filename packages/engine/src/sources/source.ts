@@ -7,12 +7,15 @@ import {
   type Column,
   type ColumnBatch,
   type ColumnStatistics,
+  columnAs,
   type DataType,
+  EMPTY_STATISTICS,
   emptyColumn,
   filterRows,
   hasFullColumn,
   lowerBound,
   selectColumns,
+  statisticsAs,
   type TimeVector,
   typeAt,
   type Value,
@@ -281,15 +284,14 @@ export function wantedIn(source: Source, wanted: readonly Wanted[]): ColumnBatch
   return spreadToWanted(loaded, wanted, columns);
 }
 
-/** Inserts an empty column for each wanted series whose entry in `columns` is -1. */
+/** Inserts an empty column for each wanted series whose entry in `columns` is -1, and converts widened series. */
 export function spreadToWanted(batch: ColumnBatch, wanted: readonly Wanted[], columns: readonly number[]): ColumnBatch {
+  if (wanted.every(({ type }, i) => columns[i] !== -1 && typeAt(batch, i) === type)) return batch;
   let next = 0;
-  for (let i = 0; i < wanted.length; i++)
-    if (columns[i] !== -1) assert(typeAt(batch, next++) === wanted[i]?.type, "a column has the type of its series");
-  if (next === wanted.length) return batch;
-  next = 0;
   const emptyOf = emptyColumns(batch.rows);
-  const all = wanted.map(({ type }, i) => (columns[i] === -1 ? emptyOf(type) : (batch.columns[next++] as Column)));
+  const all = wanted.map(({ type }, i) =>
+    columns[i] === -1 ? emptyOf(type) : columnAs(batch.columns[next++] as Column, type),
+  );
   return { rows: batch.rows, times: batch.times, columns: all };
 }
 
@@ -319,6 +321,19 @@ export function withoutDeleted(
 /** The source's columns that belong to a wanted series. */
 export function columnsOfWanted(source: Source, wanted: readonly Wanted[]): number[] {
   return wanted.map(({ id }, i) => columnOfSeries(source, id, i)).filter((column) => column >= 0);
+}
+
+/** Returns a source's statistics of a wanted series, if it has statistics. `guess` is as for `columnOfSeries`. */
+export function statisticsOfWanted(source: Source, { id, type }: Wanted, guess: number): ColumnStatistics | undefined {
+  const column = columnOfSeries(source, id, guess);
+  const stored = column < 0 ? EMPTY_STATISTICS : source.statistics(column);
+  return stored && statisticsAs(stored, type);
+}
+
+/** For blocks with the same series. Their types differ only if one of those was widened. */
+export function haveSameTypes(a: StoredBlock, b: StoredBlock): boolean {
+  for (let column = 0; column < a.seriesIds.length; column++) if (a.type(column) !== b.type(column)) return false;
+  return true;
 }
 
 /** True when two blocks have the same series in the same order. */

@@ -2,12 +2,16 @@ import {
   type BlockView,
   blockBatch,
   type Column,
+  type DataType,
   encodeBlock,
+  isLargeInteger,
   isPresent,
   knownEncoderVersion,
+  largeIntegerOf,
   lowerBound,
   openBlock,
   type TimeVector,
+  valueAt,
 } from "@ringtide/tsfile";
 import type { ScanBatch, TimeRange } from "../api.ts";
 import { withoutEmptyRows } from "../sources/source.ts";
@@ -50,6 +54,25 @@ export class BlockSieve {
     const { from, to } = this.#rowsIn(range);
     this.#counts[column] = (this.#counts[column] as number) - removed;
     if (removed > 0 && this.#counts[column] > 0) this.#remainingOf(column).fill(0, from, to);
+    return removed;
+  }
+
+  typeOf(column: number): DataType {
+    return this.#view.type(column);
+  }
+
+  /** Removes a column's integers beyond ±2^53. Returns their number. */
+  removeLargeIntegers(column: number): number {
+    if (this.#counts[column] === 0 || largeIntegerOf(this.#view.statistics(column)) === undefined) return 0;
+    const values = this.#view.column(column);
+    const mask = this.#remainingOf(column);
+    let removed = 0;
+    for (let row = 0; row < mask.length; row++) {
+      if (mask[row] === 0 || !isLargeInteger(valueAt(values, row))) continue;
+      mask[row] = 0;
+      removed++;
+    }
+    this.#counts[column] = (this.#counts[column] as number) - removed;
     return removed;
   }
 

@@ -3,7 +3,7 @@ import {
   type ColumnBatch,
   compactedBlock,
   concatBatches,
-  type DataType,
+  DataType,
   decodedBytesOf,
   type EncoderVersion,
   ERA_SPAN,
@@ -18,6 +18,7 @@ import {
   coveringDeletions,
   type Deletion,
   deletionsOf,
+  haveSameTypes,
   type Source,
   type StoredBlock,
   selectedBlock,
@@ -96,6 +97,8 @@ export interface FileInput {
    * compresses texts, and encodes a bulky block once more instead of copying it.
    */
   readonly isThorough?: boolean;
+  /** The ids of series that become DOUBLE even if all their blocks have integers. */
+  readonly widened?: ReadonlySet<number>;
 }
 
 /**
@@ -142,7 +145,7 @@ export async function* entriesOf(blocks: AsyncIterable<readonly MadeBlock[]>, pa
  */
 export async function* mergedBlocks(input: FileInput, pacer: Pacer): AsyncGenerator<readonly MadeBlock[]> {
   for (const blocks of componentsOf(withoutDeletedColumns(input))) {
-    const wanted = seriesOf(blocks);
+    const wanted = seriesOf(blocks, input.widened);
     const width = wanted.length <= MAX_BLOCK_COLUMNS ? wanted.length : SPLIT_COLUMNS;
     for (let at = 0; at < wanted.length; at += width)
       yield* blocksOfComponent(blocks, wanted.slice(at, at + width), input, pacer);
@@ -191,17 +194,22 @@ function componentsOf(blocks: readonly StoredBlock[]): Iterable<StoredBlock[]> {
   return Map.groupBy(blocks, () => rootOf(at++)).values();
 }
 
-/** Returns the series of all blocks, in order of first appearance. Usually all blocks have the same series. */
-function seriesOf(blocks: readonly StoredBlock[]): Wanted[] {
+/**
+ * Returns the series of all blocks, in order of first appearance. Usually all blocks have the same series. A series with
+ * several types was widened, so the blocks alone decide its type, whatever the schema is by now.
+ */
+function seriesOf(blocks: readonly StoredBlock[], widened: FileInput["widened"]): Wanted[] {
   const types = new Map<number, Wanted>();
-  let before: readonly number[] = [];
+  let before: StoredBlock | undefined;
   for (const block of blocks) {
     const { seriesIds } = block;
-    if (areSameSeries(seriesIds, before)) continue;
+    if (before !== undefined && areSameSeries(seriesIds, before.seriesIds) && haveSameTypes(block, before)) continue;
     seriesIds.forEach((id, column) => {
-      if (!types.has(id)) types.set(id, { id, type: block.type(column) });
+      const type = widened?.has(id) ? DataType.DOUBLE : block.type(column);
+      const known = types.get(id);
+      if (known?.type !== type) types.set(id, { id, type: known === undefined ? type : DataType.DOUBLE });
     });
-    before = seriesIds;
+    before = block;
   }
   return Array.from(types.values());
 }
@@ -218,6 +226,7 @@ async function* blocksOfComponent(
   const targetRows = rowsOfWidth(blockRows, wanted.length);
   const isWhole = (block: StoredBlock) =>
     areSameSeries(block.seriesIds, seriesIds) &&
+    types.every((type, column) => block.type(column) === type) &&
     !deletionsOf(block, deletions).some((one) => seriesIds.some((id) => one.seriesIds.has(id)));
   const isKept = (block: StoredBlock) =>
     isLarge(block.rows, memoryOf(block), targetRows, isThorough ? THOROUGH_SHARE : LARGE_SHARE);

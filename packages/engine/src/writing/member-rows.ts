@@ -1,6 +1,13 @@
 import { type BatchRows, bytesOfRows, type ColumnBatch, hasFullColumn, MAX_PACK_COLUMNS } from "@ringtide/tsfile";
 import { rowsOfWidth } from "../sources/merge.ts";
-import { areSameSeries, decodeInMemory, type Source, withoutEmptyRows } from "../sources/source.ts";
+import {
+  areSameSeries,
+  decodeInMemory,
+  haveSameTypes,
+  type Source,
+  type StoredBlock,
+  withoutEmptyRows,
+} from "../sources/source.ts";
 import { isLarge, type MadeBlock, memoryOf } from "./blocks-for-file.ts";
 import type { MemberRows } from "./open-packs.ts";
 import { StoredMember } from "./stored-packs.ts";
@@ -59,7 +66,10 @@ export function memberOfBuffered(
 }
 
 /** For blocks that no deletion touches. It joins them if they have the same series, and follow each other in time. */
-export async function memberOfBlocks(blocks: readonly Source[], blockRows: number): Promise<MemberRows | undefined> {
+export async function memberOfBlocks(
+  blocks: readonly StoredBlock[],
+  blockRows: number,
+): Promise<MemberRows | undefined> {
   const [first] = blocks;
   if (first === undefined) return undefined;
   const { seriesIds, base } = first;
@@ -67,6 +77,7 @@ export async function memberOfBlocks(blocks: readonly Source[], blockRows: numbe
   let end = -1;
   for (const block of blocks) {
     if (block.base !== base || block.first <= end || !areSameSeries(block.seriesIds, seriesIds)) return undefined;
+    if (block !== first && !haveSameTypes(block, first)) return undefined;
     rows += block.rows;
     end = block.last;
   }

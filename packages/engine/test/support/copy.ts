@@ -59,6 +59,13 @@ export class Copy {
   }
 
   #import(border: Border, cut: number, items: readonly ImportItem[]): void {
+    const { schema, appliedIndex: examinedIndex } = this.host.engine;
+    const series = items.flatMap((item) =>
+      item.kind === "series" && item.widenedFrom !== undefined
+        ? (schema.find(item.device, item.measurements[0] ?? "") ?? [])
+        : [],
+    );
+    if (series.length > 0) this.host.append(encodeCommand(undefined, { kind: "widenSeries", series, examinedIndex }));
     const origin = { feed: this.#feed, group: GROUP };
     const outcome = this.host.append(
       encodeCommand(undefined, { kind: "import", origin, border, cut, splits: [], items }),

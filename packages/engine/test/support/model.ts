@@ -3,7 +3,8 @@ import { DataType, MIN_TIME, openBlock, timeAt, type Value, valueAt } from "@rin
 import type { Command, LooseValue, TimeRange } from "../../src/api.ts";
 
 interface ModelSeries {
-  readonly type: DataType;
+  type: DataType;
+  isWidened?: boolean;
   readonly points: Map<bigint, Value>;
 }
 
@@ -24,6 +25,17 @@ export class Model {
     return this.#devices.get(device)?.get(measurement)?.type;
   }
 
+  isWidened(device: string, measurement: string): boolean {
+    return this.#devices.get(device)?.get(measurement)?.isWidened === true;
+  }
+
+  widen(device: string, measurement: string): void {
+    const series = this.#series(device, measurement, DataType.DOUBLE);
+    series.type = DataType.DOUBLE;
+    series.isWidened = true;
+    for (const [time, value] of series.points) series.points.set(time, Number(value));
+  }
+
   apply(command: Command): void {
     switch (command.kind) {
       case "ensureSeries":
@@ -37,7 +49,8 @@ export class Model {
             const series = this.#series(device, measurements[c] as string, column.type);
             for (let row = 0; row < batch.rows; row++) {
               const value = valueAt(column, row);
-              if (value !== null && batch.times !== undefined) series.points.set(timeAt(batch.times, row), value);
+              if (value !== null && batch.times !== undefined)
+                series.points.set(timeAt(batch.times, row), series.isWidened ? Number(value) : value);
             }
           });
         }
@@ -71,6 +84,8 @@ export class Model {
         throw new Error("row batches are compared with blocks, in shared-entries.long.test.ts");
       case "import":
         throw new Error("imports are compared with the group that they come from");
+      case "widenSeries":
+        throw new Error("the model has no series ids: use widen");
       case "replaceFile":
         throw new Error("nothing is lost here");
       case "expireDevices":

@@ -1,6 +1,9 @@
-import { DataType, MAX_TIME, MIN_TIME, type Value } from "@ringtide/tsfile";
+import { DataType, isIntegerType, isLargeInteger, MAX_TIME, MIN_TIME, type Value } from "@ringtide/tsfile";
+import { expect } from "vitest";
 import type { Command, DeviceBlock, LooseValue, TimeRange } from "../../src/api.ts";
+import { encodeCommand } from "../../src/index.ts";
 import { block, type TestColumn } from "./blocks.ts";
+import type { Host } from "./host.ts";
 import type { Model } from "./model.ts";
 import type { SeededRandom } from "./random.ts";
 
@@ -31,6 +34,20 @@ export function randomCommand(random: SeededRandom, model: Model): Command {
   return { kind: "createSeries", series: [{ path, type: random.pick(TYPES), encoding: "", compression: "" }] };
 }
 
+/** Sometimes widens the integer series of a device that a leader would accept, in the model and on the hosts. */
+export function widenSometimes(random: SeededRandom, model: Model, hosts: readonly Host[]): void {
+  if (!random.chance(15)) return;
+  const { engine } = hosts[0] as Host;
+  const device = random.pick(DEVICES);
+  const series = engine.schema.ofDevice(device).filter(({ type, measurement }) => {
+    const points = model.points(device, measurement, { from: MIN_TIME, to: MAX_TIME });
+    return isIntegerType(type) && !points.some(([, value]) => isLargeInteger(value));
+  });
+  const payload = encodeCommand(undefined, { kind: "widenSeries", series, examinedIndex: engine.appliedIndex });
+  for (const host of hosts) expect(host.append(payload)).toEqual({ ok: true, affected: series.length });
+  for (const { measurement } of series) model.widen(device, measurement);
+}
+
 function randomPattern(random: SeededRandom): string {
   const device = random.pick(DEVICES);
   return random.pick([
@@ -49,7 +66,8 @@ function randomBlocks(random: SeededRandom, model: Model): DeviceBlock[] {
     if (measurements.length === 0) measurements.push("s1");
     const columns = measurements.map((measurement): TestColumn => {
       const known = random.chance(97) ? model.type(device, measurement) : undefined;
-      const type = known ?? random.pick(TYPES);
+      const sendsIntegers = model.isWidened(device, measurement) && random.chance(40);
+      const type = sendsIntegers ? random.pick([DataType.INT32, DataType.INT64]) : (known ?? random.pick(TYPES));
       const gaps = random.chance(50) ? 0 : random.below(100);
       return [measurement, type, times.map(() => (random.chance(gaps) ? undefined : randomValue(random, type)))];
     });

@@ -53,6 +53,8 @@ import type { Layout, ParsedRows } from "./parsed-rows.ts";
  */
 export interface LearnedTypes {
   readonly types: Map<string, SeriesType>;
+  /** Why series could not be widened. Asking again would read their history for each batch. */
+  readonly unwidened: Map<string, string>;
   readonly untilMs: number;
 }
 
@@ -228,7 +230,31 @@ export class BatchWrite {
 
   async #write(devices: readonly DeviceValues[], round: number): Promise<void> {
     const parts = await this.#encode(devices);
+    if (await this.#widen(devices)) return this.#write(devices, round);
     await allEnded(parts.map((part) => this.#send(part, round)));
+  }
+
+  /** Asks to widen the INT64 series for which the devices have fractions. Returns true if any is no longer INT64. */
+  async #widen(devices: readonly DeviceValues[]): Promise<boolean> {
+    const { data, metaState } = this.#parts.caller.node.cluster;
+    if (!knows(metaState, "widening")) return false;
+    const asked = new Map<string, readonly [DeviceValues, string]>();
+    for (const values of devices)
+      for (const name of values.fieldsToWiden()) {
+        const refusal = this.#learnedOf(values.device)?.unwidened.get(name);
+        if (refusal === undefined) asked.set(`${values.device}.${name}`, [values, name]);
+        else values.noteWidening(name, refusal);
+      }
+    if (asked.size === 0) return false;
+    const { refusals } = await data.widen({ paths: Array.from(asked.keys()), onlyInferred: true });
+    const reasons = new Map(refusals.map(({ path, reason }) => [path, reason]));
+    for (const [path, [values, measurement]] of asked) {
+      const refusal = reasons.get(path);
+      values.noteWidening(measurement, refusal);
+      if (refusal === undefined) this.#learnedOf(values.device)?.types.delete(measurement);
+      else this.#remember(values.device, { measurement, refusal });
+    }
+    return reasons.size < asked.size;
   }
 
   /** Sorts the devices into one insert of tablets and several row batches. */
@@ -287,7 +313,8 @@ export class BatchWrite {
   async #insert(what: Encoded): Promise<undefined> {
     const { caller, session, nextRequest } = this.#parts;
     if ((what.kind === "batch" ? what.batch.rows : what.blocks.length) === 0) return;
-    const sent = what.kind === "batch" ? { ...what, hasWaited: this.#hasWaited } : what;
+    const sent =
+      what.kind === "batch" ? { ...what, isInferred: true, hasWaited: this.#hasWaited } : { ...what, isInferred: true };
     const { affected, expired } = await caller.node.sessions
       .insertNumbered(session, nextRequest(), sent)
       .finally(() => {
@@ -306,12 +333,26 @@ export class BatchWrite {
     }
   }
 
-  /** Marks a device, and records the type of one of its series. */
-  #remember(device: string, series?: { readonly measurement: string; readonly type: SeriesType }): void {
+  /** Marks a device, and records the type of one of its series, or why that cannot be widened. */
+  #remember(
+    device: string,
+    series?: { readonly measurement: string; readonly type?: SeriesType; readonly refusal?: string },
+  ): void {
     const { host, learned } = this.#parts;
-    const entry = this.#learnedOf(device) ?? { types: new Map(), untilMs: host.clock.monotonicMs() + LEARNED_MS };
-    if (series !== undefined) entry.types.set(series.measurement, series.type);
-    learned.put(device, entry, 256 + entry.types.size * (64 + 2 * (series?.measurement.length ?? 0)));
+    const entry = this.#learnedOf(device) ?? {
+      types: new Map(),
+      unwidened: new Map(),
+      untilMs: host.clock.monotonicMs() + LEARNED_MS,
+    };
+    if (series?.type !== undefined) entry.types.set(series.measurement, series.type);
+    if (series?.refusal !== undefined) entry.unwidened.set(series.measurement, series.refusal);
+    learned.put(
+      device,
+      entry,
+      448 +
+        192 * entry.unwidened.size +
+        (entry.types.size + entry.unwidened.size) * (64 + 2 * (series?.measurement.length ?? 0)),
+    );
   }
 
   /** Finds the values that caused an error, and writes the others. */

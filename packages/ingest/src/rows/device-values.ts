@@ -5,6 +5,7 @@ import {
   type Column,
   columnFromValues,
   DataType,
+  isLargeInteger,
   isSendable,
   MAX_BLOCK_COLUMNS,
   type RowBuilder,
@@ -69,6 +70,8 @@ export class DeviceValues {
   /** The verdicts for the next attempt. Undefined if all values are sent as they are, which is the usual case. */
   #verdicts: Map<string, Verdict> | undefined;
   #fields: readonly Field[] | undefined;
+  /** For each field that has asked to widen its series: why that was refused, if it was. */
+  #widenings: Map<string, string | undefined> | undefined;
 
   constructor(batch: ParsedRows, device: string) {
     this.#batch = batch;
@@ -104,6 +107,7 @@ export class DeviceValues {
     const copy = new DeviceValues(this.#batch, this.device);
     for (const row of rows) copy.add(row);
     copy.#judged = new Map(this.#judged);
+    copy.#widenings = new Map(this.#widenings);
     return copy;
   }
 
@@ -150,6 +154,30 @@ export class DeviceValues {
     this.#verdicts = isUsual
       ? undefined
       : new Map(this.#allFields().map((field) => [field.name, this.#verdictOn(field, hints)]));
+  }
+
+  /** Returns the fields of which the next attempt would lose values unless their series is widened. Each comes only once. */
+  fieldsToWiden(): readonly string[] {
+    if (this.#verdicts === undefined) return [];
+    const names: string[] = [];
+    for (const { name, cells } of this.#allFields()) {
+      if (this.#verdicts.get(name) !== DataType.INT64 || this.#widenings?.has(name)) continue;
+      if (!cells.some((cell) => !this.#fits(cell, DataType.INT64) && this.#fits(cell, DataType.DOUBLE))) continue;
+      const large = cells.map((cell) => this.#batch.valueAt(cell)).find(isLargeInteger);
+      if (large === undefined) names.push(name);
+      else
+        this.noteWidening(
+          name,
+          `it cannot become DOUBLE, because the value ${large} in the same write is beyond ±2^53`,
+        );
+    }
+    return names;
+  }
+
+  noteWidening(name: string, refusal: string | undefined): void {
+    this.#widenings ??= new Map();
+    this.#widenings.set(name, refusal);
+    if (refusal === undefined) this.judge(name, DataType.DOUBLE);
   }
 
   #verdictOn({ name, cells }: Field, hints: Hints): Verdict {
@@ -269,7 +297,8 @@ export class DeviceValues {
       cells.forEach((cell, i) => {
         const origin = batch.origins[this.rows[places[i] as number] as number] as number;
         if (typeof verdict === "object") refuse({ origin, code: verdict.code, message: verdict.message });
-        else if (!this.#fits(cell, verdict)) refuse({ origin, ...mismatch(path, verdict, batch.valueAt(cell)) });
+        else if (!this.#fits(cell, verdict))
+          refuse({ origin, ...mismatch(path, verdict, batch.valueAt(cell), this.#widenings?.get(name)) });
         else {
           points++;
           if (batch.messages !== undefined && batch.typeAt(cell) !== verdict)
@@ -293,9 +322,12 @@ export function pathTooLong(path: string, maxLength?: number): Reason {
   return { code, message };
 }
 
-export function mismatch(path: string, type: SeriesType, value: Value): Reason {
+export function mismatch(path: string, type: SeriesType, value: Value, advice?: string): Reason {
   const shown = typeof value === "string" ? "a string" : String(value);
-  return { code: "TYPE_MISMATCH", message: `${path} is ${typeName(type)}, but the value is ${shown}` };
+  return {
+    code: "TYPE_MISMATCH",
+    message: `${path} is ${typeName(type)}, but the value is ${shown}${advice === undefined ? "" : `: ${advice}`}`,
+  };
 }
 
 /** Counts a stored value if it fits its series only as another kind of value. */

@@ -72,7 +72,7 @@ const REFUSAL_ADVICE: Readonly<Partial<Record<ErrorCode, string>>> = {
   NO_PERMISSION:
     "Grant the missing privilege (docs/users.md). While root has its initial password, other machines are rejected too: set a password, or see http_needs_password.",
   TYPE_MISMATCH:
-    "A series keeps the type that it was created with. Make the sender use that type or another name, or drop the series with DELETE TIMESERIES.",
+    "A series keeps the type that it was created with. Make the sender use that type or another name, or drop the series with DELETE TIMESERIES. An integer series takes fractions after ALTER TIMESERIES … SET DATA TYPE DOUBLE.",
   TIME_OUT_OF_RANGE: "Check that the sender's timestamps have the unit that it declares, or that the protocol assumes.",
   REQUEST_INVALID: "Correct the sender: the example says what is wrong with its data or parameters.",
   TABLET_TOO_LARGE: "Make the sender use smaller batches, lines or messages.",

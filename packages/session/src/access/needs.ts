@@ -129,6 +129,7 @@ export const NEEDS: Needs = {
     ),
   alterTimeseries: ({ path, alteration }) =>
     on("ALTER_TIMESERIES", [reachOf(path, alteration.kind === "upsert" ? alteration.alias : undefined)]),
+  widenTimeseries: ({ path }) => on("ALTER_TIMESERIES", [path]),
   alterDevice: ({ path }) => on("ALTER_TIMESERIES", [path]),
   createTemplate: needs("UPDATE_TEMPLATE"),
   alterTemplate: needs("UPDATE_TEMPLATE"),

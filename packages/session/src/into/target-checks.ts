@@ -2,7 +2,7 @@ import type { ClusterFront } from "@ringtide/cluster";
 import { type BrokenRule, hasCode, knows, maxPathLengthOf, pathTooLongError, RingtideError } from "@ringtide/common";
 import { findMeasurements, findNamedSeries, type NamedSeries } from "@ringtide/query";
 import type { SelectIntoStatement } from "@ringtide/sql";
-import { canWiden, seriesTypeOf, type Typed, typedAs, typeName } from "@ringtide/tsfile";
+import { canWiden, DataType, isIntegerType, seriesTypeOf, type Typed, typedAs, typeName } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import type { WorkingQuery } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
@@ -182,5 +182,7 @@ function namedByAlias(path: string): RingtideError {
 function takes(series: Typed, column: Typed, castsNumbers: boolean): boolean {
   if (series.type === column.type) return series.meaning !== "DATE" || column.meaning === "DATE";
   const areNumbers = series.meaning === undefined && column.meaning === undefined;
+  // The series may have been widened. An integer that it would round is refused when it is converted.
+  if (areNumbers && isIntegerType(column.type) && series.type === DataType.DOUBLE) return true;
   return castsNumbers && areNumbers && canWiden(typeName(column.type), typeName(series.type));
 }

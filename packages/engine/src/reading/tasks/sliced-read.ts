@@ -1,11 +1,11 @@
 import type { Pacer } from "@ringtide/common";
-import { clampedOffset, EMPTY_STATISTICS } from "@ringtide/tsfile";
+import { clampedOffset } from "@ringtide/tsfile";
 import type { StatisticsOf, TimeRange } from "../../api.ts";
 import type { DataFile } from "../../files/data-file.ts";
 import { type FileBlocks, FileSource } from "../../files/file-blocks.ts";
 import type { CapturedDevice } from "../../scanning/device-queue.ts";
 import type { StatisticsUse } from "../../scans.ts";
-import { columnOfSeries, loadWanted, type Source, type Wanted } from "../../sources/source.ts";
+import { columnOfSeries, loadWanted, type Source, statisticsOfWanted, type Wanted } from "../../sources/source.ts";
 import type { TaskWriter } from "./task-writer.ts";
 
 /** A device at one moment, with its index in each file that has one, oldest first. */
@@ -128,8 +128,7 @@ export class SlicedDevices {
   #decodedValues(source: Source, wanted: readonly Wanted[]): number {
     const { takesStatistics, needsBlock } = this.#request;
     const columns = wanted.map(({ id }, i) => columnOfSeries(source, id, i));
-    const statisticsOf = (i: number) =>
-      columns[i] === -1 ? EMPTY_STATISTICS : source.statistics(columns[i] as number);
+    const statisticsOf = (i: number) => statisticsOfWanted(source, wanted[i] as Wanted, i);
     if (takesStatistics?.(source.base, source.first, source.last) === true || needsBlock?.(statisticsOf) === false)
       return 0;
     return columns.reduce(

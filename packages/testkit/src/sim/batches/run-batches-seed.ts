@@ -24,6 +24,7 @@ import { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
 import { failOverInDeletion } from "./failover.ts";
 import { FleetClient } from "./fleet-client.ts";
+import { WIDENED_MEASUREMENT, WideningClient } from "./widening-client.ts";
 
 const KIB = 1024;
 const FAULTS_MS = 25_000;
@@ -69,11 +70,12 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   const { session, process } = await cluster.runFor(cluster.connect(), RECOVERY_LIMIT_MS);
   const fleet = new FleetClient({ session, clock: process.clock, random: random.fork(), coverage });
   const churn = new ChurningClient({ session, clock: process.clock, random: random.fork(), coverage });
+  const widening = new WideningClient({ session, clock: process.clock, random: random.fork(), coverage });
   await cluster.runFor(churn.prepare(), RECOVERY_LIMIT_MS);
   // Slow commits leave deletions in the log that the leader has not applied when the next batch arrives.
   new Troubles(cluster).delayAll(random.pick([10, 40, 100]));
   const stop = new AbortController();
-  const work = Promise.all([fleet.run(stop.signal), churn.run(stop.signal)]);
+  const work = Promise.all([fleet.run(stop.signal), churn.run(stop.signal), widening.run(stop.signal)]);
   work.catch(() => undefined); // its errors are handled below
   const nemesis = plainNemesis(cluster, random.fork(), () => undefined, faults);
   nemesis.start();
@@ -102,6 +104,7 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
   coverage.add("group that has split", splitGroups(cluster));
   await cluster.runFor(fleet.check(), RECOVERY_LIMIT_MS);
+  await cluster.runFor(widening.check(), RECOVERY_LIMIT_MS);
   await requireEqualReplicas(cluster, session);
 }
 
@@ -160,7 +163,10 @@ class IdCheck {
     storage.apply = (index, payload) => {
       const { command, epoch } = decodeCommand(payload);
       const inserts = command.kind === "insertBatches" ? command.inserts : [];
-      const areNew = inserts.map(({ request }) => storage.isNew(request));
+      // A widening may come between the lookup of an id and its entry.
+      const areNew = inserts.map(
+        ({ request, batch }) => storage.isNew(request) && batch.layoutAt(0).measurements[0] !== WIDENED_MEASUREMENT,
+      );
       const outcome = apply(index, payload);
       if (outcome.ok && outcome.declined?.some((place) => areNew[place]))
         this.#violation ??= new Violation("every device id is known", `entry ${index} of ${groupName(storage.group)}`);

@@ -1,0 +1,70 @@
+import {
+  allEnded,
+  assert,
+  batchesByPath,
+  type GroupNumber,
+  hasCode,
+  slotOf,
+  splitSeries,
+  utf8Bytes,
+} from "@ringtide/common";
+import { RequestKind } from "../base/request.ts";
+import { MAX_WIDENING_PATHS, type Widening, type WideningReport } from "../base/widening.ts";
+import type { MetaState } from "../meta/state.ts";
+import type { Coordinator } from "./coordinator.ts";
+
+interface WideningParts {
+  readonly metaState: MetaState;
+  readonly coordinator: Pick<Coordinator, "write" | "writeDeadline" | "otherTable">;
+}
+
+/** Sends a widening to the groups that it concerns, and adds up their reports. After a split, it starts again. */
+export async function widenInGroups(parts: WideningParts, what: Widening): Promise<WideningReport> {
+  const { metaState, coordinator } = parts;
+  for (;;) {
+    const { table } = metaState;
+    const total: WideningReport = { doubles: 0, others: 0, refused: 0, refusals: [] };
+    const sendAll = async ([group, requests]: GroupRequests): Promise<void> => {
+      for (const request of requests) {
+        const payload = utf8Bytes(JSON.stringify({ ...request, epoch: table.plan(group)?.epoch ?? 0 }));
+        const report = await send(parts, group, payload);
+        total.doubles += report.doubles;
+        total.others += report.others;
+        total.refused += report.refused;
+        total.refusals.push(...report.refusals);
+      }
+    };
+    try {
+      await allEnded(byGroup(metaState, what).map(sendAll));
+      return total;
+    } catch (error) {
+      if (!hasCode(error, "SLOT_NOT_OWNED")) throw error;
+      await coordinator.otherTable(table, coordinator.writeDeadline(), new AbortController().signal);
+      if (metaState.table === table) throw error;
+    }
+  }
+}
+
+type GroupRequests = readonly [GroupNumber, readonly Widening[]];
+
+function byGroup({ table, formation }: MetaState, what: Widening): readonly GroupRequests[] {
+  if ("pattern" in what) return table.groups.map(({ group }) => [group, [what]]);
+  const groupOf = (path: string) => table.groupOfSlot(slotOf(splitSeries(path).device, formation.slotStrategy));
+  return Array.from(Map.groupBy(what.paths, groupOf), ([group, all]) => [
+    group,
+    Array.from(
+      batchesByPath(all, MAX_WIDENING_PATHS, (path) => path),
+      (paths) => ({ ...what, paths }),
+    ),
+  ]);
+}
+
+/** A leader stops early only after it has widened some series, so this ends. */
+async function send({ coordinator }: WideningParts, group: GroupNumber, payload: Uint8Array): Promise<WideningReport> {
+  for (;;) {
+    const applied = await coordinator.write(group, undefined, () => payload, { kind: RequestKind.WIDEN, isOnce: true });
+    assert(applied.report !== undefined, "a leader reports on a widening");
+    const report = JSON.parse(applied.report) as WideningReport;
+    if (report.isUnfinished !== true) return report;
+  }
+}

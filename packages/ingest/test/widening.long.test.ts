@@ -1,0 +1,98 @@
+import type { Caller } from "@ringtide/session";
+import { beforeAll, expect, it } from "vitest";
+import { BodyWrite } from "../src/lines/body.ts";
+import { ExportFile } from "../src/lines/export-file.ts";
+import { NameCache } from "../src/lines/name-cache.ts";
+import { RecentLines } from "../src/lines/recent-lines.ts";
+import { BatchWriter } from "../src/rows/batch-writer.ts";
+import { TestNode } from "./mqtt/support.ts";
+
+/* Three nodes with one replica each, so that the first knows the types of only some devices. */
+
+const LARGE = 2n ** 53n + 1n;
+const HOSTS = ["a", "b", "c", "d", "e", "f"];
+
+let node: TestNode;
+let caller: Caller;
+let writer: BatchWriter;
+beforeAll(async () => {
+  node = await TestNode.start(3, { default_replica_num: "1" });
+  const serving = node.host.serving();
+  const logIn = serving.sessions.logIn({ user: "root", password: "root", from: "client:1", door: "influx" });
+  caller = { node: serving, principal: await node.run(logIn) };
+  writer = new BatchWriter(node.host, "line");
+});
+
+/** Returns the messages for the refused values. */
+async function write(database: string, ...lines: readonly string[]): Promise<readonly string[]> {
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    yield new TextEncoder().encode(`${lines.join("\n")}\n`);
+  }
+  const parts = { host: node.host, cache: new NameCache(), recentLines: () => new RecentLines(), writer };
+  const report = await node.run(
+    new BodyWrite(parts, { ...caller, logInMs: 0 }, new ExportFile(database, ""), "ms").run(chunks()),
+  );
+  return report.first.map(({ message }) => message);
+}
+
+const valuesOf = async (path: string) => Object.values(await node.values(path));
+const widen = (path: string) => node.sql(`ALTER TIMESERIES ${path} SET DATA TYPE DOUBLE`);
+
+it.each([1, 40])(
+  "a fraction widens an inferred series, which still takes integers (%i rows at a time)",
+  async (rows) => {
+    const database = `auto${rows}`;
+    for (const [step, value] of ["-3i", "4", "537.25", "7i"].entries()) {
+      const lines = HOSTS.flatMap((host) =>
+        Array.from({ length: rows }, (_, i) => `${host} w=${value} ${100 * step + i}`),
+      );
+      expect(await write(database, ...lines)).toEqual([]);
+      if (step === 0) await node.sql("FLUSH");
+      if (step === 1) expect((await valuesOf(`root.${database}`))[0]?.at(-1)).toBe(4n);
+    }
+    const expected = HOSTS.map(() => [-3, 4, 537.25, 7].flatMap((value) => Array(rows).fill(value)));
+    expect(await valuesOf(`root.${database}`)).toEqual(expected);
+    expect(await write(database, `a w=${LARGE}i 1000`, "a w=-3i 0")).toEqual([expect.stringContaining(`${LARGE}`)]);
+    expect(await valuesOf(`root.${database}`)).toEqual(expected);
+  },
+);
+
+it("a declared series needs ALTER TIMESERIES, which takes effect at once", async () => {
+  for (const host of HOSTS) await node.sql(`CREATE TIMESERIES root.declared.${host}.type INT64`);
+  const lines = HOSTS.flatMap((host) => [`${host} type=1i 1`, `${host} type=1.5 2`]);
+  expect(await write("declared", ...lines)).toEqual(HOSTS.map(() => expect.stringContaining("SET DATA TYPE DOUBLE")));
+  await widen("root.declared.*.type");
+  expect(await write("declared", ...lines)).toEqual([]);
+  expect(await valuesOf("root.declared")).toEqual(HOSTS.map(() => [1, 1.5]));
+});
+
+it("an integer beyond 2^53 prevents the widening until it is deleted, and UNDO does not round it", async () => {
+  await write("large", "m w=1i 1");
+  const named = [expect.stringMatching(`root.large.m.w .*${LARGE}`)];
+  expect(await write("large", `m w=${LARGE}i 2`, "m w=1.5 3")).toEqual(named);
+  expect(await write("large", "m w=1.5 3")).toEqual(named);
+  await node.sql("FLUSH");
+  await expect(widen("root.large.m.w")).rejects.toMatchObject({ code: "VALUE_OUT_OF_RANGE" });
+  expect(await valuesOf("root.large")).toEqual([[1n, LARGE]]);
+  await node.sql("DELETE FROM root.large.m.w");
+  await widen("root.large.m.w");
+  expect(await write("large", "m w=1.5 3")).toEqual([]);
+  await node.sql("UNDO DELETION 1");
+  expect(await valuesOf("root.large")).toEqual([[1, 1.5]]);
+  await node.sql("DELETE TIMESERIES root.large.m.w");
+  await node.sql("UNDO DELETION 2");
+  expect(await valuesOf("root.large")).toEqual([[1, 1.5]]);
+});
+
+it("ALTER TIMESERIES changes only the named integer series, also those of a template", async () => {
+  await node.sql("CREATE DATABASE root.some");
+  await node.sql("CREATE SCHEMA TEMPLATE t (a INT32, b TIMESTAMP, c INT64)");
+  await node.sql("SET SCHEMA TEMPLATE t TO root.some.d");
+  await node.sql("INSERT INTO root.some.d(time, a, b, c) VALUES (1, 1, 2, 3)");
+  await expect(widen("root.some.d")).rejects.toMatchObject({ code: "PATH_NOT_FOUND" });
+  await expect(widen("root.some.d.b")).rejects.toMatchObject({ code: "UNSUPPORTED" });
+  await widen("root.some.**");
+  await node.sql("INSERT INTO root.some.d(time, a, b, c) VALUES (2, 1.5, 2, 3.5)");
+  await node.sql("SELECT count(a) INTO root.some.d(c) FROM root.some.d GROUP BY ([1, 3), 2ms)");
+  expect(await node.values("root.some")).toMatchObject({ "d.a": [1, 1.5], "d.c": [2, 3.5] });
+});
