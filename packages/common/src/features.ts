@@ -134,6 +134,8 @@ export const FEATURES = {
   longPaths: 5,
   /** Continuous queries whose unquoted names contain `--`, `&&` or spaces beyond ASCII. */
   wholeNames: 5,
+  /** Continuous queries whose text is InfluxQL, and which belong to a database. */
+  influxContinuousQueries: 5,
   /** A repair can copy a replica that has damaged files: `repair --from N --allow-damaged`. */
   damagedSnapshots: 5,
   /** The meta group keeps rules by MQTT topic. */

@@ -1,1 +1,2 @@
 export { influxqlRoutes } from "./http/routes.ts";
+export { influxqlTranslator } from "./into/translator.ts";

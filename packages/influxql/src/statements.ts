@@ -2,6 +2,8 @@
 
 import type { Statement, StatementOf } from "./ast.ts";
 import type { StatementContext, Table } from "./context.ts";
+import { createContinuousQuery, dropContinuousQuery, showContinuousQueries } from "./into/continuous.ts";
+import { selectInto } from "./into/select-into.ts";
 import { createDatabase } from "./policies/create-database.ts";
 import { alterPolicy, createPolicy, dropPolicy } from "./policies/statements.ts";
 import { runSelect } from "./select/run.ts";
@@ -37,10 +39,10 @@ const HANDLERS: { readonly [Kind in Statement["kind"]]: Handler<StatementOf<Kind
   alterPolicy: writes(alterPolicy),
   dropPolicy: writes(dropPolicy),
 
-  selectInto: writes(unsupported),
-  createContinuousQuery: writes(unsupported),
-  dropContinuousQuery: writes(unsupported),
-  showContinuousQueries: reads(unsupported),
+  selectInto: writes(selectInto),
+  createContinuousQuery: writes(createContinuousQuery),
+  dropContinuousQuery: writes(dropContinuousQuery),
+  showContinuousQueries: reads(showContinuousQueries),
 
   delete: writes(unsupported),
   dropSeries: writes(unsupported),

@@ -32,6 +32,6 @@ export { compileTagTest, encodeTagCondition } from "./replica/deletions.ts";
 export { AGGREGATE_TASK, aggregateTask } from "./replica/pipeline/aggregate-task.ts";
 export type { ScanThreads } from "./replica/resolve.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";
-export { type TagSet, valuesOfSet } from "./set-batch.ts";
+export { type TagSet, tagSetOf, valuesOfSet } from "./set-batch.ts";
 export { keyOfParts, nodesListedAs, partsOfKey, type ShapeEntry, textOfKey } from "./summary-rows.ts";
 export type { WindowSteps } from "./window-spec.ts";

@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import { ClusterNode, type ClusterOptions, type RunningCluster } from "@ringtide/cluster";
 import { bindHostOf, memoryShares, RingtideError } from "@ringtide/common";
 import { zstdCompression } from "@ringtide/common/node";
+import { influxqlTranslator } from "@ringtide/influxql";
 import { FragmentMemory } from "@ringtide/query";
 import { SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { Doors } from "./doors/doors.ts";
@@ -127,6 +128,7 @@ function openSessions(
     passwords,
     audit,
     ownerKey,
+    translator: influxqlTranslator(cluster, ports.clock),
     loadConfiguration() {
       if (reload === undefined) throw new RingtideError("UNSUPPORTED", "this node has no configuration files");
       return reload.load();

@@ -28,6 +28,7 @@ export type { ListedStatement, StatementResult, Told } from "./requests.ts";
 export { SessionService } from "./service.ts";
 export type { OpenRequest, Session } from "./session.ts";
 export type { SharedWrite } from "./shared-sessions.ts";
+export type { TranslatedQuery, TranslatedRun, Translator } from "./translator.ts";
 export { knownEverywhere } from "./upkeep/known-everywhere.ts";
 export { MAX_REPORTED_QUERIES } from "./upkeep/running-queries.ts";
 export { usageOf } from "./upkeep/usage.ts";

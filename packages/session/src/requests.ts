@@ -72,6 +72,8 @@ export type StatementResult =
   | {
       readonly kind: "done";
       readonly affected: number;
+      /** For SELECT INTO with `asLines`: how many of the affected rows had the target and time of an earlier one. */
+      readonly mergedRows?: number;
       /** See `Written`. */
       readonly redirect: NodeId | undefined;
       readonly expired?: ExpiredRows | undefined;

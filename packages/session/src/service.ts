@@ -102,7 +102,7 @@ export class SessionService {
     return this.#options.slowQueryMs;
   }
 
-  get continuous(): Pick<ContinuousQueries, "states"> {
+  get continuous(): Pick<ContinuousQueries, "states" | "createTranslated" | "visibleTo"> {
     return this.#executors.continuous;
   }
 

@@ -289,6 +289,11 @@ export interface SelectIntoStatement {
   readonly into: Into;
   /** WITH TAGS: the targets get the tags and attributes of their sources. */
   readonly copiesTags?: true;
+  /**
+   * Set by InfluxQL, with ALIGN BY TAGS: each row is written as line protocol would write it. Of two values with the same
+   * target and time, the later one wins. The last columns are the values of the tags `tagColumns`.
+   */
+  readonly asLines?: { readonly tagColumns: readonly string[] };
 }
 
 /** EXPLAIN shows the plan of a query. EXPLAIN ANALYZE runs it and shows statistics for each step. */

@@ -1,6 +1,7 @@
 import { assert, tagOfNode } from "@ringtide/common";
 import type { Into, Place, SelectIntoStatement, SelectStatement } from "./ast.ts";
 import { seriesIn } from "./expressions.ts";
+import { DEVICE_TAG } from "./tag-sets.ts";
 import { hasPlaceholder, SAME } from "./targets.ts";
 import { quote, refuse } from "./tokens.ts";
 
@@ -40,11 +41,14 @@ export function setsToWrite(select: SelectStatement, into: Into, place: Place): 
   return select.fill.length > 0 ? select : { ...select, alignByTags: { keys, emptyWindows: "none" } };
 }
 
-export function setIntoOf({ select, into }: Pick<SelectIntoStatement, "select" | "into">): SetInto {
+export function setIntoOf({ select, into, asLines }: Omit<SelectIntoStatement, "kind">): SetInto {
   const [target] = into.form === "devices" ? into.devices : [];
   assert(target !== undefined && select.alignByTags !== undefined, "the statement has passed setsToWrite");
   const { device, measurements, isAligned } = target;
-  const { keys } = select.alignByTags;
+  const keys = [
+    ...select.alignByTags.keys.map((key) => (key === DEVICE_TAG ? "device" : key)),
+    ...(asLines?.tagColumns ?? []),
+  ];
   // Tags at the end of the device are sorted in among the keys. The storage group stays in its place.
   const depth = keys.length === 0 ? device.length : device.findLastIndex((node, at) => at < 2 || !tagOfNode(node)) + 1;
   const given = device.slice(depth).map((node) => {

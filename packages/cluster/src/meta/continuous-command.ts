@@ -17,6 +17,8 @@ export interface ContinuousOrder {
   readonly created: string;
   /** Without this, `--`, `&&` and spaces beyond ASCII end every unquoted name in `sql`, as they did up to 0.4.0. */
   readonly hasWholeNames?: true;
+  /** Set if `sql` is InfluxQL: the database to which the query belongs. */
+  readonly database?: string;
 }
 
 /** Assigns a query to a node, provided that its attempt number is still `before`. */
@@ -78,10 +80,20 @@ function readOrder({
   user,
   created,
   hasWholeNames,
+  database,
 }: CommandFields): ContinuousOrder | undefined {
   const isOrder = isText(name) && isText(sql) && isText(dialect) && isText(zone) && isText(user) && isTicks(created);
   return isOrder
-    ? { name, sql, dialect, zone, user, created, ...(hasWholeNames === true && { hasWholeNames }) }
+    ? {
+        name,
+        sql,
+        dialect,
+        zone,
+        user,
+        created,
+        ...(hasWholeNames === true && { hasWholeNames }),
+        ...(isText(database) && { database }),
+      }
     : undefined;
 }
 

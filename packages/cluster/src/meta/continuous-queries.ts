@@ -1,5 +1,6 @@
-import { MAX_CONTINUOUS_QUERIES, type NodeId, saltOf } from "@ringtide/common";
+import { MAX_CONTINUOUS_QUERIES, type NodeId, policyOfPath, saltOf } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
+import type { DeletionRecord, ListedDeletions } from "../base/deletion-record.ts";
 import type { ContinuousProgress, ProgressNote } from "../base/progress.ts";
 import { type Access, ROOT_USER } from "./access.ts";
 import type { Assignment, ContinuousCommand, ContinuousOrder } from "./continuous-command.ts";
@@ -23,7 +24,16 @@ export interface ContinuousQuery {
   readonly progress: ContinuousProgress;
 }
 
+/** A query that was dropped with its database. */
+interface DroppedQuery extends Pick<ContinuousQuery, "order" | "progress"> {
+  /** The numbers of the deletions of the database's storage groups. */
+  readonly deletions: readonly number[];
+}
+
+type HasDatabase = (database: string) => boolean;
+
 interface StoredQueries {
+  readonly droppedQueries?: readonly DroppedQuery[];
   /** The continuous queries. Absent until the first one is created. */
   readonly continuous?: { readonly lastAttempt: number; readonly queries: readonly ContinuousQuery[] };
 }
@@ -35,6 +45,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   readonly #access: Access;
   /** By place. */
   #queries = new Map<number, ContinuousQuery>();
+  #dropped: readonly DroppedQuery[] = [];
   #lastAttempt = 0;
   #list: readonly ContinuousQuery[] | undefined;
 
@@ -69,13 +80,52 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   /** Orphans the user's queries, so that a later user with the same name does not inherit them. */
   userDropped(user: string): void {
     for (const query of this.list) if (query.order.user === user) this.#set({ ...query, isOrphan: true });
+    this.#dropped = this.#dropped.filter(({ order }) => order.user !== user);
+  }
+
+  /** Drops the InfluxQL queries whose database is gone, and keeps them for an undo of `records`. */
+  databasesDropped(hasDatabase: HasDatabase, records: readonly DeletionRecord[]): void {
+    const byDatabase = Map.groupBy(
+      records,
+      ({ target }) => target.kind === "database" && policyOfPath(target.path).database,
+    );
+    const dropped = [...this.#dropped];
+    for (const { order, progress, isOrphan } of this.list) {
+      if (order.database === undefined || hasDatabase(order.database)) continue;
+      this.#drop(order.name);
+      const deletions = byDatabase.get(order.database)?.map(({ number }) => number);
+      if (deletions !== undefined && isOrphan !== true) dropped.push({ order, progress, deletions });
+    }
+    this.#dropped = dropped.slice(-MAX_CONTINUOUS_QUERIES);
+  }
+
+  /**
+   * Restores the dropped queries whose deletions are all undone, and forgets those whose deletions are no longer listed.
+   * A query that returned earlier would compute its windows from a part of the points.
+   */
+  deletionsChanged(hasDatabase: HasDatabase, listed: Pick<ListedDeletions, "find">): void {
+    const waiting: DroppedQuery[] = [];
+    for (const query of this.#dropped) {
+      const { order, progress } = query;
+      const records = query.deletions.map((number) => listed.find(number));
+      if (records.includes(undefined)) continue;
+      // `#add` refuses a name that was created again since.
+      if (records.every((record) => record?.isUndone) && hasDatabase(order.database ?? "")) this.#add(order, progress);
+      else waiting.push(query);
+    }
+    this.#dropped = waiting;
   }
 
   #create(order: ContinuousOrder, salt: string): ApplyOutcome {
-    const { name, user } = order;
+    const { user } = order;
     const credential = this.#access.credentialOf(user);
     if (user !== ROOT_USER && (credential === undefined || saltOf(credential) !== salt))
       return { ok: false, code: "UNAUTHENTICATED", message: "the user was dropped or has a new password" };
+    return this.#add(order, NO_PROGRESS);
+  }
+
+  #add(order: ContinuousOrder, progress: ContinuousProgress): ApplyOutcome {
+    const { name } = order;
     if (this.#named(name) !== undefined)
       return { ok: false, code: "CONTINUOUS_QUERY_EXISTS", message: `continuous query ${name} exists already` };
     if (this.#queries.size >= MAX_CONTINUOUS_QUERIES) {
@@ -84,7 +134,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     }
     let place = 0;
     while (this.#queries.has(place)) place++;
-    this.#set({ place, order, node: 0, attempt: ++this.#lastAttempt, serial: 0, progress: NO_PROGRESS });
+    this.#set({ place, order, node: 0, attempt: ++this.#lastAttempt, serial: 0, progress });
     return { ok: true, affected: 1 };
   }
 
@@ -122,10 +172,15 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   }
 
   store(): StoredQueries {
-    return this.#lastAttempt === 0 ? {} : { continuous: { lastAttempt: this.#lastAttempt, queries: this.list } };
+    if (this.#lastAttempt === 0) return {};
+    return {
+      continuous: { lastAttempt: this.#lastAttempt, queries: this.list },
+      ...(this.#dropped.length > 0 && { droppedQueries: this.#dropped }),
+    };
   }
 
-  restore({ continuous }: StoredQueries): void {
+  restore({ continuous, droppedQueries = [] }: StoredQueries): void {
+    this.#dropped = droppedQueries;
     this.#queries = new Map(continuous?.queries.map((query) => [query.place, query]));
     this.#lastAttempt = continuous?.lastAttempt ?? 0;
     this.#list = undefined;

@@ -284,16 +284,26 @@ export class MetaState {
 
   #execute<Part extends PartName>({ part, command }: PartCommand<Part>): ApplyOutcome {
     const parts: AnyParts = this.#parts;
+    const { deletions } = this.#parts;
+    const nextDeletion = deletions.firstNumber + deletions.list.length;
     const outcome = parts[part].execute(command);
-    if (outcome.ok) this.#follow(command);
+    if (outcome.ok) this.#follow(command, nextDeletion);
     return outcome;
   }
 
-  /** Applies the effects that a command of one part has on other parts. */
-  #follow(command: MetaCommand): void {
-    if (command.kind === "changeUndoably") this.#follow(command.command);
-    if (command.kind === "deleteStorageGroups") this.#parts.templates.unsetWithin(command.paths);
-    if (command.kind === "dropUser") this.#parts.continuousQueries.userDropped(command.user);
+  /** Applies the effects that a command of one part has on other parts. Its deletions begin at `firstDeletion`. */
+  #follow(command: MetaCommand, firstDeletion: number): void {
+    const { continuousQueries, deletions } = this.#parts;
+    const hasDatabase = (name: string): boolean => this.policies.find(name) !== undefined;
+    if (command.kind === "changeUndoably") this.#follow(command.command, firstDeletion);
+    if (command.kind === "deleteStorageGroups") {
+      this.#parts.templates.unsetWithin(command.paths);
+      const records = deletions.list.filter(({ number }) => number >= firstDeletion);
+      continuousQueries.databasesDropped(hasDatabase, records);
+    }
+    if (command.kind === "markUndone" || command.kind === "expireDeletions" || command.kind === "purgeDeletions")
+      continuousQueries.deletionsChanged(hasDatabase, deletions);
+    if (command.kind === "dropUser") continuousQueries.userDropped(command.user);
   }
 
   /** The whole state at `appliedIndex`, for a checkpoint or a snapshot. `groupState` belongs to the same index. */

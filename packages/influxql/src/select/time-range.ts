@@ -46,7 +46,7 @@ function split(condition: Expression, clock: Clock): SplitWhere {
   return { range, rest: a.rest && b.rest ? { ...condition, left: a.rest, right: b.rest } : (a.rest ?? b.rest) };
 }
 
-function isTime(expression: Expression): boolean {
+export function isTime(expression: Expression): boolean {
   return expression.kind === "name" && expression.name.toLowerCase() === "time";
 }
 

@@ -3,7 +3,7 @@
 import type { Deletion, Grant, PolicyOptions, SelectInto, Statement } from "../ast.ts";
 import { errorAt, shown } from "./errors.ts";
 import { literal } from "./expressions.ts";
-import { selectOrInto } from "./into.ts";
+import { checkResampling, selectOrInto } from "./into.ts";
 import { condition, list, measurement } from "./queries.ts";
 import { checkSize } from "./size.ts";
 import type { Parsing, Tokens } from "./tokens.ts";
@@ -127,6 +127,7 @@ function* createContinuousQuery(tokens: Tokens): Parsing<WithoutPlace> {
   if (resamples && resampleEvery === 0n && resampleFor === 0n) throw tokens.unexpected("EVERY, FOR");
   tokens.expect("BEGIN");
   const body = (yield* selectOrInto(tokens, { needsTarget: true })) as SelectInto;
+  checkResampling(tokens, body.select, resampleEvery, resampleFor);
   tokens.expect("END");
   return { kind: "createContinuousQuery", ...names, resampleEvery, resampleFor, body };
 }

@@ -9,7 +9,7 @@ const MAX_INT64 = 2n ** 63n - 1n;
 
 const AND = 2;
 const COMPARISON = 3;
-const PRECEDENCE: ReadonlyMap<string, number> = new Map(
+export const PRECEDENCE: ReadonlyMap<string, number> = new Map(
   ["OR", "AND", "= != < <= > >= =~ !~", "+ - | ^", "* / % &"].flatMap((level, at) =>
     level.split(" ").map((operator) => [operator, at + 1] as const),
   ),
@@ -17,7 +17,7 @@ const PRECEDENCE: ReadonlyMap<string, number> = new Map(
 
 const CASTS: readonly Cast[] = ["float", "integer", "string", "boolean", "field", "tag"];
 
-const NANOSECONDS: Readonly<Record<string, bigint>> = {
+export const NANOSECONDS: Readonly<Record<string, bigint>> = {
   ns: 1n,
   u: 1_000n,
   µ: 1_000n,
@@ -28,6 +28,9 @@ const NANOSECONDS: Readonly<Record<string, bigint>> = {
   d: 86_400_000_000_000n,
   w: 604_800_000_000_000n,
 };
+
+/** How many pairs of parentheses were written around an expression. Only printing needs that. */
+export const PARENTHESES = new WeakMap<Expression, number>();
 
 /** An expression with the depth of its tree. */
 interface Operand {
@@ -126,6 +129,7 @@ function* operand(tokens: Tokens, clause: Clause): Parsing<Operand> {
     tokens.open();
     const inner = yield* operation(tokens, clause, 1);
     tokens.close();
+    PARENTHESES.set(inner.tree, (PARENTHESES.get(inner.tree) ?? 0) + 1);
     return inner;
   }
   if (tokens.at("+", "-")) return yield* signed(tokens, clause);

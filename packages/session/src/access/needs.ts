@@ -58,7 +58,7 @@ function textsOf(paths: readonly PathText[]): readonly string[] {
   return paths.map(({ text }) => text);
 }
 
-function lists(paths: readonly string[]): readonly Need[] {
+export function lists(paths: readonly string[]): readonly Need[] {
   return paths.map((path) => ({ privilege: "READ_TIMESERIES", path, isList: true }));
 }
 

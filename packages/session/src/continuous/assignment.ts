@@ -6,7 +6,7 @@ import {
 } from "@ringtide/cluster";
 import { FIRST_RESERVED_SESSION, type RingtideError } from "@ringtide/common";
 import { WriteNumbers } from "../into/write-numbers.ts";
-import type { Schedule } from "./schedule.ts";
+import type { RunSchedule } from "./schedule.ts";
 
 /** A request number has the attempt in its high bits and a write counter in its low bits. 53 bits last for decades. */
 const WRITES_PER_ATTEMPT = 2 ** 26;
@@ -64,7 +64,7 @@ export class Assignment {
   }
 
   /** Records a run as complete. Call it only after all its points are written. */
-  done(border: bigint, schedule: Schedule, { output, isIncomplete, warning, omission }: RunOutcome = {}): void {
+  done(border: bigint, schedule: RunSchedule, { output, isIncomplete, warning, omission }: RunOutcome = {}): void {
     const { trouble: _, omission: earlier, ...progress } = this.#progress;
     // A run without output has not looked at the series.
     const isOver = earlier !== undefined && output !== undefined && BigInt(earlier.until) < border;
@@ -87,7 +87,7 @@ export class Assignment {
   }
 
   /** Skips the runs scheduled before `border`. */
-  skipTo(border: bigint, schedule: Schedule): void {
+  skipTo(border: bigint, schedule: RunSchedule): void {
     const runs = schedule.runsBetween(this.next ?? schedule.first, border);
     if (runs > 0) this.#note({ ...this.#progress, next: String(border), skipped: this.#progress.skipped + runs });
   }

@@ -14,7 +14,10 @@ export interface Upstream {
   readonly query: ContinuousQuery;
   /** The scheduled time of its next run. */
   readonly next: bigint;
-  /** The upstream query has computed all rows before this time at least once. */
+  /**
+   * The upstream query has computed all rows before this time at least once. For a reader in InfluxQL, which also reads
+   * windows that have not ended, it has completed all runs before this time.
+   */
   readonly writtenBefore: bigint;
 }
 
@@ -88,10 +91,12 @@ export class Chains {
       const { schedule, grid } = writer;
       const query = this.#queries.get(writer);
       if (query === undefined) continue;
+      // In InfluxQL, sources are whole measurements or policies, so a stalled query would stop unrelated ones.
+      if (definition.translated !== undefined && query.progress.trouble === "lasting") continue;
       const next = BigInt(nextOf(query) ?? schedule.first);
       const range = schedule.rangeOf(next);
       const start = next > schedule.first && !schedule.leavesGaps ? schedule.rangeOf(next - 1n).end : range.start;
-      const writtenBefore = grid.rowsOf({ ...range, start }).start;
+      const writtenBefore = definition.translated ? next : grid.rowsOf({ ...range, start }).start;
       if (slowest === undefined || writtenBefore < slowest.writtenBefore) slowest = { query, next, writtenBefore };
     }
     return slowest;
@@ -99,11 +104,12 @@ export class Chains {
 
   /** The longest wait of a run, in ticks, while all queries are on time. Aligned windows make it shorter. */
   longestWaitOf(definition: Definition): bigint {
+    if (definition.translated !== undefined) return 0n;
     const known = this.#waits.get(definition);
     if (known !== undefined) return known;
     const { precision } = this.#options;
     const delays = this.#upstreamOf(definition).map((one) => ageWhenDue(one, precision) + this.longestWaitOf(one));
-    const wait = later(delays.reduce(later, 0n) - roughTicks(definition.statement.endBefore, precision), 0n);
+    const wait = later(delays.reduce(later, 0n) - roughTicks(definition.timing.endBefore, precision), 0n);
     this.#waits.set(definition, wait);
     return wait;
   }
@@ -123,16 +129,16 @@ export class Chains {
 
   /** How far before their `writtenBefore` the upstream queries may rewrite rows. */
   #correctedTicks(definition: Definition): bigint {
-    if (definition.inexactness !== undefined) return 0n;
+    if (definition.inexactness !== undefined || definition.translated !== undefined) return 0n;
     return this.#upstreamOf(definition).reduce((most, writer) => later(most, this.#rewrittenTicks(writer)), 0n);
   }
 
   #rewrittenTicks(definition: Definition): bigint {
     const known = this.#rewritten.get(definition);
     if (known !== undefined) return known;
-    const { every, startBefore, endBefore, body, clock } = definition.statement;
+    const { every, startBefore, endBefore, clock } = definition.timing;
     const ticks = (span: Duration | undefined) => (span === undefined ? 0n : roughTicks(span, this.#options.precision));
-    const step = ticks(body.select.groupBy?.step);
+    const step = ticks(definition.groupBy?.step);
     const corrected = this.#correctedTicks(definition);
     const overlap = later(ticks(startBefore) - ticks(endBefore) - ticks(every), corrected > 0n ? corrected + step : 0n);
     // Days, months and hours on the local clock may be longer than their nominal length.
@@ -151,10 +157,21 @@ export class Chains {
     if (upstream === undefined) {
       const writers = [...this.#writersFor(definition)];
       const isInCycle = this.feedsItself(definition);
-      upstream = isInCycle ? writers.filter((writer) => !this.#ancestorsOf(writer).has(definition)) : writers;
+      upstream = isInCycle
+        ? writers.filter((writer) => this.#precedes(writer, definition) || !this.#ancestorsOf(writer).has(definition))
+        : writers;
       this.#upstream.set(definition, upstream);
     }
     return upstream;
+  }
+
+  /** InfluxDB runs queries in the order of their creation, which also orders those that share a measurement. */
+  #precedes(writer: Definition, reader: Definition): boolean {
+    return (
+      writer.translated !== undefined &&
+      reader.translated !== undefined &&
+      writer.schedule.first < reader.schedule.first
+    );
   }
 
   #ancestorsOf(definition: Definition): ReadonlySet<Definition> {

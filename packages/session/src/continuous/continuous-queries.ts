@@ -1,8 +1,25 @@
-import { type ContinuousQuery, MAX_CONTINUOUS_SQL_LENGTH, type NodeStatus, requireFeature } from "@ringtide/cluster";
-import { listed, Pacer, type RequestId, RingtideError, requireKnownNames, saltOf } from "@ringtide/common";
+import {
+  type ContinuousOrder,
+  type ContinuousQuery,
+  MAX_CONTINUOUS_SQL_LENGTH,
+  type NodeStatus,
+  requireFeature,
+  requireWritable,
+} from "@ringtide/cluster";
+import {
+  assert,
+  hasCode,
+  listed,
+  Pacer,
+  type RequestId,
+  RingtideError,
+  requireKnownNames,
+  saltOf,
+} from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { fixedTargets, type ParsedStatement } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { lists, on } from "../access/needs.ts";
 import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { newerPartOf } from "../queries.ts";
@@ -17,7 +34,7 @@ import { Runner, type RunnerParts } from "./runner.ts";
 import { showContinuous } from "./show.ts";
 import { type ContinuousState, statesOf } from "./states.ts";
 import { tryQuery } from "./trial.ts";
-import { ttlNotesOf } from "./ttl-notes.ts";
+import { lossByTtl, ttlNotesOf } from "./ttl-notes.ts";
 import { notesOnWindows } from "./window-notes.ts";
 
 /** The longest text that a node of 0.4.0 accepts. */
@@ -36,7 +53,7 @@ export class ContinuousQueries {
 
   constructor(options: SessionServiceOptions, parts: RunParts, quotesKeywords: boolean) {
     this.#options = options;
-    const definitions = new Definitions({ precision: options.precision, quotesKeywords });
+    const definitions = new Definitions({ precision: options.precision, quotesKeywords }, options.translator);
     this.#parts = { ...parts, definitions, chains: new Chains(options, definitions) };
     this.#runner = new Runner(options, this.#parts);
     options.cluster.whileRunning(this.#runner);
@@ -50,18 +67,11 @@ export class ContinuousQueries {
   ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
     const { cluster } = this.#options;
     const { sql } = request;
-    if (sql.length > MAX_CONTINUOUS_SQL_LENGTH)
-      throw new RingtideError(
-        "SQL_SEMANTIC",
-        `the continuous query has ${sql.length} characters, but at most ${MAX_CONTINUOUS_SQL_LENGTH} are allowed: use wildcards`,
-      );
+    requireLength(sql);
     await requireFeature(cluster, "continuousQueries", "continuous queries can be created");
     const hasWholeNames = ambiguity?.hint !== undefined;
     await this.#requireKnownText(sql, hasWholeNames);
-    await cluster.time.known;
-    const nowMs = cluster.time.agreedMs;
-    if (nowMs === undefined)
-      throw new RingtideError("NO_LEADER", "this node has not yet received the time from a majority of the nodes");
+    const nowMs = await this.#agreedMs();
     const { principal, dialect, zone } = session;
     const created = String(cluster.time.nowTicks());
     const order = {
@@ -75,6 +85,7 @@ export class ContinuousQueries {
     };
     const definition = this.#parts.definitions.of(order);
     if (definition instanceof RingtideError) throw definition;
+    assert(definition.translated === undefined, "a query without a database is SQL");
     const { schedule, statement } = definition;
     // Every node parses the stored text, and any of them may run it.
     const [what, feature] = newerPartOf(statement.body.select) ?? [];
@@ -107,6 +118,52 @@ export class ContinuousQueries {
       ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster),
     ];
     return { affected, notes };
+  }
+
+  /** Creates a query in InfluxQL, unless it exists with the same text. Returns warnings. */
+  async createTranslated(
+    { principal }: Session,
+    asked: Required<Pick<ContinuousOrder, "name" | "database" | "sql">>,
+  ): Promise<readonly string[]> {
+    const { cluster } = this.#options;
+    const { definitions, chains, guard } = this.#parts;
+    const { name, sql } = asked;
+    requireLength(sql);
+    requireWritable(cluster.metaState);
+    await requireFeature(cluster, "influxContinuousQueries", "continuous queries can be created in InfluxQL");
+    await this.#agreedMs();
+    const created = String(cluster.time.nowTicks());
+    const order = { ...asked, dialect: "influxql", zone: "UTC", user: principal.name, created };
+    const definition = definitions.of(order);
+    if (definition instanceof RingtideError) throw definition;
+    assert(definition.translated !== undefined, "a query with a database is InfluxQL");
+    const { sources, targets } = definition.translated;
+    await guard.require(
+      principal,
+      [{ privilege: "CREATE_CONTINUOUS_QUERY" }, ...lists(sources), ...on("INSERT_TIMESERIES", targets)],
+      sql,
+    );
+    try {
+      const salt = saltOf(principal.credential ?? "");
+      await cluster.coordinator.writeMeta(undefined, { kind: "createContinuousQuery", order, salt });
+    } catch (error) {
+      if (!hasCode(error, "CONTINUOUS_QUERY_EXISTS")) throw error;
+      await cluster.coordinator.catchUpMetaForWrite();
+      const existing = cluster.metaState.continuousQueries.find((query) => query.order.name === name);
+      if (existing?.order.sql !== sql || existing.isOrphan === true)
+        throw new RingtideError(error.code, "continuous query already exists");
+    }
+    const loss = lossByTtl(definition, chains, cluster);
+    return loss === undefined ? [] : [`continuous query ${name} ${loss}`];
+  }
+
+  async #agreedMs(): Promise<number> {
+    const { cluster } = this.#options;
+    await cluster.time.known;
+    const nowMs = cluster.time.agreedMs;
+    if (nowMs === undefined)
+      throw new RingtideError("NO_LEADER", "this node has not yet received the time from a majority of the nodes");
+    return nowMs;
   }
 
   /** Throws UNSUPPORTED while some node would reject the stored text, or read other names in it. */
@@ -161,11 +218,15 @@ export class ContinuousQueries {
     const { metaState } = cluster;
     const asksNodes = session.dialect.name === "ringtide" && metaState.continuousQueries.length > 0;
     const states = await this.states(asksNodes ? (await cluster.clusterStatus()).values() : []);
-    const seen = new Set(
-      metaState.continuousQueries.flatMap((query) => (this.#maySee(session, query) ? query.order.name : [])),
-    );
+    const seen = new Set(this.visibleTo(session).map(({ name }) => name));
     const shown = states.filter(({ name }) => seen.has(name));
     return showContinuous(shown, session, precision, (query) => this.#nameFor(session, query));
+  }
+
+  /** Returns the queries that the user may see, in order of creation. */
+  visibleTo(session: Session): readonly ContinuousOrder[] {
+    const { continuousQueries } = this.#options.cluster.metaState;
+    return continuousQueries.filter((query) => this.#maySee(session, query)).map(({ order }) => order);
   }
 
   /** Queries reveal paths, so only users who manage queries or monitor the cluster see those of other users. */
@@ -187,4 +248,12 @@ export class ContinuousQueries {
   stop(): void {
     this.#runner.stop();
   }
+}
+
+function requireLength(sql: string): void {
+  if (sql.length > MAX_CONTINUOUS_SQL_LENGTH)
+    throw new RingtideError(
+      "SQL_SEMANTIC",
+      `the continuous query has ${sql.length} characters, but at most ${MAX_CONTINUOUS_SQL_LENGTH} are allowed: use wildcards`,
+    );
 }

@@ -1,17 +1,36 @@
 import type { ContinuousOrder } from "@ringtide/cluster";
-import { asRingtideError, assert, RingtideError } from "@ringtide/common";
+import { asRingtideError, assert, RingtideError, splitPath } from "@ringtide/common";
+import type { Duration } from "@ringtide/sql";
 import { type CreateContinuousQueryStatement, type ParseOptions, parse } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 import { DIALECTS } from "../dialects/index.ts";
+import type { Pattern } from "../into/paths.ts";
 import { pathsOf, type QueryPaths } from "../into/paths.ts";
+import type { TranslatedQuery, Translator } from "../translator.ts";
 import { type Dependence, dependencesOf } from "./dependences.ts";
 import { inexactnessOf } from "./inexactness.ts";
-import { type RowGrid, rowGridOf } from "./row-grid.ts";
+import { ResampleSchedule } from "./resample-schedule.ts";
+import { ClockGrid, type RowGrid, rowGridOf } from "./row-grid.ts";
 import { Schedule } from "./schedule.ts";
 
-export interface Definition extends QueryPaths {
+export type Definition = SqlDefinition | TranslatedDefinition;
+
+export interface SqlDefinition extends BaseDefinition {
   readonly statement: CreateContinuousQueryStatement;
+  readonly translated?: undefined;
   readonly schedule: Schedule;
+}
+
+/** A query in InfluxQL. */
+export interface TranslatedDefinition extends BaseDefinition {
+  readonly statement?: undefined;
+  readonly translated: TranslatedQuery;
+  readonly schedule: ResampleSchedule;
+}
+
+interface BaseDefinition extends QueryPaths {
+  readonly timing: Pick<CreateContinuousQueryStatement, "every" | "startBefore" | "endBefore" | "discards" | "clock">;
+  readonly groupBy: { readonly interval: Duration; readonly step: Duration } | undefined;
   readonly grid: RowGrid;
   readonly dialect: Dialect;
   /** The earlier values that its rows depend on. */
@@ -24,8 +43,10 @@ export interface Definition extends QueryPaths {
 export class Definitions {
   readonly #options: Pick<ParseOptions, "precision" | "quotesKeywords">;
   readonly #known = new WeakMap<ContinuousOrder, Definition | RingtideError>();
+  readonly #translator: Translator | undefined;
 
-  constructor(options: Pick<ParseOptions, "precision" | "quotesKeywords">) {
+  constructor(options: Pick<ParseOptions, "precision" | "quotesKeywords">, translator: Translator | undefined) {
+    this.#translator = translator;
     this.#options = options;
   }
 
@@ -34,7 +55,7 @@ export class Definitions {
     let definition = this.#known.get(order);
     if (definition === undefined) {
       try {
-        definition = this.#read(order);
+        definition = order.database === undefined ? this.#read(order) : this.#translate(order);
       } catch (error) {
         definition = asRingtideError(error);
       }
@@ -54,7 +75,33 @@ export class Definitions {
     }
   }
 
-  #read({ sql, zone, created, ...order }: ContinuousOrder): Definition {
+  #translate({ sql, zone, created }: ContinuousOrder): TranslatedDefinition {
+    assert(this.#translator !== undefined, "the node has a translator for InfluxQL");
+    const translated = this.#translator(sql);
+    const { windows, every, span, sources, targets } = translated;
+    const options = { precision: this.#options.precision, zone };
+    const duration = (ticks: bigint): Duration => ({ months: 0, ticks });
+    return {
+      translated,
+      timing: {
+        every: duration(every),
+        startBefore: duration(span),
+        endBefore: duration(0n),
+        discards: false,
+        clock: windows,
+      },
+      groupBy: { interval: windows.interval, step: windows.interval },
+      schedule: new ResampleSchedule(translated, BigInt(created), options),
+      grid: new ClockGrid(windows, options),
+      dialect: DIALECTS.ringtide,
+      reads: sources.flatMap(seriesBelow),
+      writes: targets.flatMap(seriesBelow),
+      dependences: [],
+      inexactness: undefined,
+    };
+  }
+
+  #read({ sql, zone, created, ...order }: ContinuousOrder): SqlDefinition {
     const dialect = Object.values(DIALECTS).find(({ name }) => name === order.dialect);
     assert(dialect !== undefined, `${order.dialect} is a dialect`);
     const options = { ...this.#options, zone, syntax: dialect.syntax };
@@ -62,10 +109,28 @@ export class Definitions {
     assert(statement.kind === "createContinuousQuery", "the text of a continuous query is a CREATE statement");
     const schedule = new Schedule(statement, BigInt(created), options);
     return {
-      ...{ statement, dialect, schedule, ...pathsOf(statement.body, dialect) },
+      statement,
+      dialect,
+      schedule,
+      ...pathsOf(statement.body, dialect),
+      timing: statement,
+      groupBy: statement.body.select.groupBy,
       grid: rowGridOf(statement, schedule, options),
       dependences: dependencesOf(statement, dialect),
       inexactness: inexactnessOf(statement, schedule, options.precision),
     };
   }
+}
+
+function seriesBelow(path: string): readonly Pattern[] {
+  const nodes = splitPath(path);
+  return [
+    [...nodes, "*"],
+    [...nodes, "**", "*"],
+  ];
+}
+
+/** Returns the time that `Upstream.writtenBefore` must reach before a run can start. */
+export function neededBefore({ translated, schedule, grid }: Definition, border: bigint): bigint {
+  return translated === undefined ? grid.rowsOf(schedule.rangeOf(border)).readEnd : border + 1n;
 }

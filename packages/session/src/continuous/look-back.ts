@@ -7,7 +7,7 @@ import { runsByDevice } from "../into/fleet-query.ts";
 import { rowsBySet } from "../into/set-blocks.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
-import type { Definition } from "./definition.ts";
+import type { SqlDefinition } from "./definition.ts";
 import { callsIn, type Dependence, selecting } from "./dependences.ts";
 import { type RunRows, timeIs } from "./row-grid.ts";
 import { expiredBefore, SourceExpiry, shortestTtl } from "./source-ttl.ts";
@@ -20,7 +20,7 @@ export type Ask = (
 
 interface LookBackParts {
   readonly options: SessionServiceOptions;
-  readonly definition: Definition;
+  readonly definition: SqlDefinition;
   readonly ask: Ask;
   readonly rows: RunRows;
   /** No earlier run has written the rows from this time on. */

@@ -48,7 +48,7 @@ export function rowGridOf(
 }
 
 /** The windows of WITH LOCAL TIME, which are those of GROUP BY time() in other queries. */
-class ClockGrid implements RowGrid {
+export class ClockGrid implements RowGrid {
   readonly #clock: GroupByClock;
   readonly #options: CalendarOptions;
 

@@ -7,10 +7,11 @@ import type { IntoOutcome, OnTargets, SelectInto } from "../into/select-into.ts"
 import { skippingOtherTypes } from "../into/wildcard-types.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Queries } from "../queries.ts";
+import type { StatementRequest } from "../requests.ts";
 import { Session } from "../session.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import type { Assignment, RunOutcome } from "./assignment.ts";
-import type { Definition } from "./definition.ts";
+import type { Definition, SqlDefinition } from "./definition.ts";
 import { hasNoTime } from "./dependences.ts";
 import { type Ask, type Beginning, EXPIRY_MARGIN_MS, LookBack } from "./look-back.ts";
 import type { RunRows } from "./row-grid.ts";
@@ -25,7 +26,7 @@ export interface RunParts {
 
 interface Run {
   readonly assignment: Assignment;
-  readonly definition: Definition;
+  readonly definition: SqlDefinition;
   readonly border: bigint;
   readonly range: RunRange;
   /** True if the run stopped waiting for an upstream query. */
@@ -44,14 +45,9 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   const { guard, queries, into } = parts;
   const rows = grid.rowsOf(range);
   if (rows.start >= rows.end) return {};
-  const { user: name, zone, sql } = assignment.query.order;
-  const credential = options.cluster.metaState.access.credentialOf(name);
-  const principal = { name, credential, from: "", door: "client" } as const;
-  const session = new Session({ session: assignment.session, principal, zone, dialect: dialect.name }, 0);
-  const { signal } = assignment.over;
-  const how = { statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong" } as const;
-  const request = { ...how, sql, signal, origin: `continuous query ${assignment.query.order.name}` };
-  await guard.requireFor(session, statement.body, sql);
+  const { session, request } = creatorOf(options, assignment, definition);
+  const { principal, zone } = session;
+  await guard.requireFor(session, statement.body, request.sql);
   const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers, options.cluster.metaState).statement
     .select;
   const ask: Ask = (given, read) => {
@@ -81,9 +77,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     const omission = omissionOf(outcome, border, options, wildcardTypes !== undefined);
     const warnings = [
       ...notesOnSeries(outcome),
-      // The upstream query is not named, because this query's creator may not be allowed to see it.
-      isEarly &&
-        `the run for the rows from ${since} on stopped waiting for an upstream query because its source rows were about to expire under their TTL: its results lack what that query writes later`,
+      isEarly && earlyRunNote(since),
       expired !== undefined && expiredNote(expired, options.precision, zone),
       lookBack.hasGivenUp &&
         `the first rows from ${since} on were computed without an earlier value, which is too far back to read in one query`,
@@ -101,6 +95,27 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     if (isTooMuch && back > FAR_BACK * (rows.readEnd - rows.start)) assignment.lookBackLimit = back / FAR_BACK;
     throw error;
   }
+}
+
+/** Returns the session and the request with which a run acts as the creator of its query. */
+export function creatorOf(
+  options: SessionServiceOptions,
+  assignment: Assignment,
+  { dialect }: Definition,
+): { readonly session: Session; readonly request: StatementRequest } {
+  const { user: name, zone, sql } = assignment.query.order;
+  const credential = options.cluster.metaState.access.credentialOf(name);
+  const principal = { name, credential, from: "", door: "client" } as const;
+  const session = new Session({ session: assignment.session, principal, zone, dialect: dialect.name }, 0);
+  const { signal } = assignment.over;
+  const how = { statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong" } as const;
+  const request = { ...how, sql, signal, origin: `continuous query ${assignment.query.order.name}` };
+  return { session, request };
+}
+
+/** The upstream query is not named, because this query's creator may not be allowed to see it. */
+export function earlyRunNote(since: string): string {
+  return `the run for the rows from ${since} on stopped waiting for an upstream query because its source rows were about to expire under their TTL: its results lack what that query writes later`;
 }
 
 /**
@@ -129,8 +144,8 @@ function reportingExcluded(body: SelectIntoStatement): SelectIntoStatement {
   return { ...body, select: { ...body.select, reportsExcluded: true } };
 }
 
-function omissionOf(
-  { skippedSources, skippedTargets }: IntoOutcome,
+export function omissionOf(
+  { skippedSources, skippedTargets }: Pick<IntoOutcome, "skippedSources" | "skippedTargets">,
   border: bigint,
   { cluster, precision }: SessionServiceOptions,
   expectsOtherTypes: boolean,
@@ -142,7 +157,7 @@ function omissionOf(
 }
 
 /** Returns the query's SELECT INTO restricted to a range. */
-export function statementOver({ statement: { body }, grid, dependences }: Definition, range: RunRange) {
+export function statementOver({ statement: { body }, grid, dependences }: SqlDefinition, range: RunRange) {
   const isCutOff = dependences.some(({ fill }) => fill?.isBuiltIn !== true);
   return { ...body, select: grid.selectOver(body.select, range, isCutOff) };
 }
@@ -157,7 +172,7 @@ interface RunPlan {
 }
 
 /** Limits each target to the run's rows, except those that would be computed from partly expired data. */
-function limitTargets(options: SessionServiceOptions, definition: Definition, plan: RunPlan): OnTargets | undefined {
+function limitTargets(options: SessionServiceOptions, definition: SqlDefinition, plan: RunPlan): OnTargets | undefined {
   const { select } = definition.statement.body;
   if (hasNoTime(select)) return undefined;
   const { rows, newFrom, beginning, beganMs, onSkip } = plan;

@@ -4,9 +4,10 @@ import { earlier } from "@ringtide/query";
 import type { SessionServiceOptions } from "../options.ts";
 import { Assignment } from "./assignment.ts";
 import type { Chains } from "./chains.ts";
-import type { Definition, Definitions } from "./definition.ts";
+import { type Definition, type Definitions, neededBefore } from "./definition.ts";
 import { computeRun, type RunParts } from "./run.ts";
 import { expiredBefore, longestTtlMs } from "./source-ttl.ts";
+import { computeTranslatedRun } from "./translated-run.ts";
 import { UpstreamProgress } from "./upstream-progress.ts";
 import { endOfWait } from "./waiting.ts";
 
@@ -169,6 +170,10 @@ export class Runner {
     const ready = await this.#readyRun(assignment, definition, now);
     if (ready === undefined) return;
     const { border, isEarly } = ready;
+    if (definition.translated !== undefined) {
+      const run = { assignment, definition, border, isEarly };
+      return assignment.done(border, schedule, await computeTranslatedRun(this.#options, this.#parts, run));
+    }
     const range = this.#parts.chains.rangeOf(definition, border);
     const outcome = await computeRun(this.#options, this.#parts, { assignment, definition, border, range, isEarly });
     assignment.done(border, schedule, outcome);
@@ -176,10 +181,10 @@ export class Runner {
 
   /** Returns the next run if it is due, and its input is either written upstream or about to expire. */
   async #readyRun(assignment: Assignment, definition: Definition, now: bigint): Promise<ReadyRun | undefined> {
-    const { schedule, grid, statement } = definition;
+    const { schedule, timing } = definition;
     await this.#parts.chains.follow();
     const slowest = this.#upstream.slowestFor(definition);
-    if (statement.discards) {
+    if (timing.discards) {
       // The newest due run might never be ready, because its sources are always written slightly later.
       const ready = slowest === undefined ? now : schedule.firstReading(slowest.writtenBefore) - 1n;
       assignment.skipTo(schedule.upTo(earlier(now, ready)), schedule);
@@ -187,7 +192,7 @@ export class Runner {
     this.#skipExpired(assignment, definition, now);
     const border = assignment.next ?? schedule.first;
     if (border > now) return undefined;
-    if (slowest === undefined || slowest.writtenBefore >= grid.rowsOf(schedule.rangeOf(border)).readEnd) {
+    if (slowest === undefined || slowest.writtenBefore >= neededBefore(definition, border)) {
       assignment.waitsSinceMs = undefined;
       return { border, isEarly: false };
     }
@@ -205,11 +210,11 @@ export class Runner {
     return undefined;
   }
 
-  /** Skips the runs in which every window has lost rows to a TTL. */
-  #skipExpired(assignment: Assignment, { schedule, grid, reads }: Definition, now: bigint): void {
+  /** Skips the runs in which every window has lost rows to a TTL or, in InfluxQL, all its rows. */
+  #skipExpired(assignment: Assignment, { schedule, grid, reads, translated }: Definition, now: bigint): void {
     const edge = expiredBefore(longestTtlMs(reads, this.#options.cluster), this.#options);
     if (edge === undefined) return;
-    const living = schedule.firstReading(grid.lastTimeOfFirstFrom(edge));
+    const living = schedule.firstReading(translated ? edge : grid.lastTimeOfFirstFrom(edge));
     assignment.skipTo(living <= now ? living : schedule.after(now), schedule);
   }
 

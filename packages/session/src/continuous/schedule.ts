@@ -21,6 +21,8 @@ export interface RunRange {
   readonly end: bigint;
 }
 
+export type RunSchedule = Omit<Schedule, "firstStart">;
+
 const DAY_MS = 86_400_000n;
 const CLOCK_CHANGE_MS = 3_600_000n;
 const NONE: Duration = { months: 0, ticks: 0n };

@@ -1,10 +1,11 @@
 import type { ContinuousQuery } from "@ringtide/cluster";
 import type { Precision } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { formatTimestamp, type Into, roughTicks } from "@ringtide/sql";
+import { formatTimestamp, roughTicks } from "@ringtide/sql";
 import { DataType, type Value } from "@ringtide/tsfile";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
+import type { Definition } from "./definition.ts";
 import type { ContinuousState } from "./states.ts";
 
 const { TEXT, INT32, INT64 } = DataType;
@@ -26,14 +27,14 @@ export function showContinuous(
     );
   const isOwn = dialect.name === "ringtide";
   const span = (name: string, key: "every" | "startBefore") =>
-    column(name, INT64, ({ definition }) => definition && roughTicks(definition.statement[key], precision));
+    column(name, INT64, ({ definition }) => definition && roughTicks(definition.timing[key], precision));
   const earlier = [
     column("cq name", TEXT, ({ name }) => name),
     span("every interval", "every"),
     span("for interval", "startBefore"),
     column("boundary", INT64, ({ definition }) => definition?.schedule.origin),
-    column("query sql", TEXT, ({ definition, sql }) => (isOwn ? sql : (definition?.statement.earlierText ?? sql))),
-    column("target path", TEXT, ({ definition }) => definition && targetText(definition.statement.body.into)),
+    column("query sql", TEXT, ({ definition, sql }) => (isOwn ? sql : (definition?.statement?.earlierText ?? sql))),
+    column("target path", TEXT, ({ definition }) => definition && targetText(definition)),
   ] as const;
   if (!isOwn) return showRows(...earlier);
   const time = (ticks: bigint) => formatTimestamp(ticks, precision, zone);
@@ -51,7 +52,9 @@ export function showContinuous(
   );
 }
 
-function targetText(into: Into): string {
+function targetText({ statement, translated }: Definition): string {
+  if (statement === undefined) return translated.targets.join(", ");
+  const { into } = statement.body;
   if (into.form === "series") return into.series.map((nodes) => nodes.join(".")).join(", ");
   return into.devices.map(({ device, measurements }) => `${device.join(".")}(${measurements.join(", ")})`).join(", ");
 }

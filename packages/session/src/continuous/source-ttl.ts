@@ -14,7 +14,7 @@ import { type Call, nodesOfTarget, seriesIn } from "@ringtide/sql";
 import type { Pattern } from "../into/paths.ts";
 import { mayMatch } from "../into/pattern-index.ts";
 import type { SessionServiceOptions } from "../options.ts";
-import type { Definition } from "./definition.ts";
+import type { SqlDefinition } from "./definition.ts";
 import { callsIn } from "./dependences.ts";
 
 type Cluster = Pick<ClusterFront, "metaState" | "expiry">;
@@ -97,7 +97,7 @@ export class SourceExpiry {
   readonly #options: SessionServiceOptions;
   readonly #shortestMs = new WeakMap<ResultSources, number | undefined>();
 
-  constructor({ statement, reads }: Definition, options: SessionServiceOptions) {
+  constructor({ statement, reads }: SqlDefinition, options: SessionServiceOptions) {
     const { alignByDevice, alignByTags, groupByLevels, where, having, items } = statement.body.select;
     // These two functions depend on the rows of all columns.
     const seesOtherRows = ({ function: name, parameters }: Call) =>

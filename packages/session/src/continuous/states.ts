@@ -9,7 +9,7 @@ import { type NodeId, Pacer, RingtideError, TICKS_PER_MS } from "@ringtide/commo
 import { roughTicks } from "@ringtide/sql";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Chains } from "./chains.ts";
-import type { Definition, Definitions } from "./definition.ts";
+import { type Definition, type Definitions, neededBefore } from "./definition.ts";
 import { FEEDS_ITSELF, LEAVES_GAPS } from "./inexactness.ts";
 import type { RunRange } from "./schedule.ts";
 import { lossByTtl } from "./ttl-notes.ts";
@@ -70,11 +70,11 @@ export async function statesOf(
     const definition = read instanceof RingtideError ? undefined : read;
     const next = progress.next === undefined ? definition?.schedule.first : BigInt(progress.next);
     const lagMs = Math.max(0, msOf(now - (next ?? now)));
-    const everyMs = definition === undefined ? 0 : msOf(roughTicks(definition.statement.every, precision));
+    const everyMs = definition === undefined ? 0 : msOf(roughTicks(definition.timing.every, precision));
     const isLate = lagMs > Math.max(everyMs, LATE_MS);
     const slowest = definition && lagMs > 0 ? chains.slowestFor(definition, (one) => progressOf(one).next) : undefined;
-    const reads = next === undefined ? undefined : definition?.grid.rowsOf(definition.schedule.rangeOf(next));
-    const waitsFor = slowest && reads && slowest.writtenBefore < reads.readEnd ? slowest.query : undefined;
+    const needed = next === undefined ? undefined : definition && neededBefore(definition, next);
+    const waitsFor = slowest && needed !== undefined && slowest.writtenBefore < needed ? slowest.query : undefined;
     states.push({
       ...{ name, user, sql, created: BigInt(created), definition, node: query.node, lagMs, isLate },
       state: stateOf(query, progress, { isReadOnly, isLate, isWaiting: waitsFor !== undefined }),
@@ -91,6 +91,8 @@ export async function statesOf(
 }
 
 function inexactnessNow(definition: Definition, chains: Chains, cluster: ClusterFront): string | undefined {
+  // Its paths name no fields, so a cycle says nothing.
+  if (definition.translated !== undefined) return lossByTtl(definition, chains, cluster);
   // IoTDB specifies such gaps, and its clients use them for sampling.
   const isMeant = definition.inexactness === LEAVES_GAPS && definition.dialect.name !== "ringtide";
   const own = isMeant ? undefined : definition.inexactness;

@@ -6,13 +6,13 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { isLasting } from "./assignment.ts";
-import type { Definition } from "./definition.ts";
+import type { SqlDefinition } from "./definition.ts";
 import { despiteMissingSources, notesOnSeries, type RunParts, statementOver } from "./run.ts";
 
 interface Trial {
   readonly session: Session;
   readonly request: StatementRequest;
-  readonly definition: Definition;
+  readonly definition: SqlDefinition;
 }
 
 /** The query is already created, so the dry run must not delay the response for long. */

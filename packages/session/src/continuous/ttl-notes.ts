@@ -47,6 +47,7 @@ export function lossByTtl(definition: Definition, chains: Chains, cluster: Clust
   const left = ticksOf(ttl.ttlMs, precision) - age;
   if (left <= 0n)
     return `loses rows: the rows ${expiry}, but its runs read them when they are up to ${text(age)} old. Set a longer TTL`;
+  if (definition.statement === undefined) return undefined;
   const { body, every, startBefore, endBefore } = definition.statement;
   const ticks = (span: Duration | undefined) => (span === undefined ? 0n : roughTicks(span, precision));
   const overlap = ticks(startBefore) - ticks(endBefore) - ticks(every);

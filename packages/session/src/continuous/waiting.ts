@@ -31,10 +31,9 @@ export function usablePart(left: bigint, precision: Precision): bigint {
 }
 
 /** Returns the maximum age of a window's first row at the time when the run that writes the window is due. */
-export function ageWhenDue({ statement }: Definition, precision: Precision): bigint {
+export function ageWhenDue({ timing, groupBy }: Definition, precision: Precision): bigint {
   const ticks = (span: Duration | undefined) => (span === undefined ? 0n : roughTicks(span, precision));
-  const { groupBy } = statement.body.select;
-  const [every, step] = [ticks(statement.every), ticks(groupBy?.step)];
+  const [every, step] = [ticks(timing.every), ticks(groupBy?.step)];
   const untilRun = step > 0n && every % step === 0n ? every - step : every;
-  return ticks(statement.endBefore) + ticks(groupBy?.interval) + untilRun;
+  return ticks(timing.endBefore) + ticks(groupBy?.interval) + untilRun;
 }

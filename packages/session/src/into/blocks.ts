@@ -320,7 +320,7 @@ function* inBlockSizes(batch: ColumnBatch): Generator<ColumnBatch> {
   yield* inBlockSizes(sliceBatch(batch, rows >>> 1, rows));
 }
 
-function rowsWithValues(batch: ColumnBatch): ColumnBatch {
+export function rowsWithValues(batch: ColumnBatch): ColumnBatch {
   const any = new Uint8Array(presenceBytes(batch.rows));
   for (const { present } of batch.columns) {
     if (present === undefined) return batch;

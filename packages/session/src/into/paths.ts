@@ -25,7 +25,8 @@ export interface QueryPaths {
 const MAX_COMBINATIONS = 10_000;
 const ANY_SERIES: Pattern = ["root", "**", "*"];
 
-export function pathsOf({ select, into }: SelectIntoStatement, { answers }: Dialect): QueryPaths {
+export function pathsOf(whole: SelectIntoStatement, { answers }: Dialect): QueryPaths {
+  const { select, into } = whole;
   const isDeep = select.alignByDevice && answers.findsDeepDevices;
   const from = select.from.map((path) => (isDeep ? { ...path, text: path.text.replace(/\.\*$/, ".**") } : path));
   const patternsOf = (statement: SelectStatement) =>
@@ -35,7 +36,7 @@ export function pathsOf({ select, into }: SelectIntoStatement, { answers }: Dial
       return hasDeepTail ? [nodes.with(-1, "*"), [...nodes.slice(0, -1), "**", "*"]] : [nodes];
     });
   if (select.alignByTags !== undefined) {
-    const { parent, tags, measurements } = setIntoOf({ select, into });
+    const { parent, tags, measurements } = setIntoOf(whole);
     const names = measurements[0] === SAME ? patternsOf(select).map((nodes) => nodes.at(-1) ?? "*") : measurements;
     // Any of the tags may be missing.
     const devices = tags.length === 0 ? [parent] : [parent, [...parent, "**"]];

@@ -29,6 +29,7 @@ import type { Session } from "../session.ts";
 import { type BlockStyle, contentOf, type TargetBlock, TargetBlocks } from "./blocks.ts";
 import { deviceListQuery, fleetItemOf, openByDevice } from "./fleet-query.ts";
 import { FleetTargets } from "./fleet-targets.ts";
+import { LineRows } from "./line-rows.ts";
 import { pathsOf } from "./paths.ts";
 import { PatternIndex } from "./pattern-index.ts";
 import { showWritten } from "./report.ts";
@@ -72,6 +73,7 @@ interface Output {
   readonly blocks: AsyncIterable<Iterable<TargetBlock>>;
   /** True if the query may read what it writes. */
   readonly isRead: boolean;
+  readonly lines?: LineRows | undefined;
 }
 
 interface RunOptions {
@@ -86,6 +88,8 @@ export interface IntoOutcome {
   /** The number of targets whose columns exist. */
   readonly targetCount: number;
   readonly points: number;
+  /** Only with `asLines`. */
+  readonly lines: Pick<LineRows, "count" | "mergedCount"> | undefined;
   /** The most points of any entry of `targets`. */
   readonly maxWritten: number;
   readonly expired: ExpiredRows | undefined;
@@ -143,13 +147,22 @@ export class SelectInto {
         return () => undefined;
       };
       const how = { numbers, onTargets, isContinuous: false };
-      const { targets, points, maxWritten, expired, skippedSources } = await this.run(
+      const { targets, points, lines, maxWritten, expired, skippedSources } = await this.run(
         session,
         statement,
         request,
         now,
         how,
       );
+      if (lines !== undefined)
+        return {
+          kind: "done",
+          affected: lines.count,
+          mergedRows: lines.mergedCount,
+          redirect: undefined,
+          expired,
+          notes: skippedSources,
+        };
       if (statement.select.alignByTags === undefined) notes.push(...skippedSources);
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
       if (afterWrite !== undefined) notes.push(...(await afterWrite(targets)));
@@ -247,7 +260,7 @@ export class SelectInto {
     }
   }
 
-  async #write(run: Run, { targets, summary, blocks, isRead }: Output): Promise<IntoOutcome> {
+  async #write(run: Run, { targets, summary, blocks, isRead, lines }: Output): Promise<IntoOutcome> {
     const { statement, request, writer, query, rows, sources, skipped, pacer, isContinuous } = run;
     const droppedByChecks = skipped.droppedCount;
     if (isRead) requireFirstAttempt(request);
@@ -270,6 +283,7 @@ export class SelectInto {
       targets,
       targetCount: summary.count,
       points: writer.writtenPoints,
+      lines,
       maxWritten: writer.maxWritten,
       expired: writer.expired,
       skippedSources: rows.skipNotes ?? [],
@@ -330,19 +344,23 @@ export class SelectInto {
   /** The statement has required the privilege on the parent of all targets, so their names need no check here. */
   #outputOfSets(run: Run): Output {
     const { session, statement, rows, sources, pacer, skipped } = run;
-    const targets = new SetTargets(setIntoOf(statement), sources.columns, skipped);
+    const { select, asLines } = statement;
+    const columns = sources.columns.slice(0, sources.columns.length - (asLines?.tagColumns.length ?? 0));
+    const lines = asLines && new LineRows(select.alignByTags?.keys.length ?? 0, columns.length);
+    const targets = new SetTargets(setIntoOf(statement), columns, skipped);
     const summary = new TargetSummary().add(targets.totals, skipped);
     const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
     const isRead = mayReadTargetDevices(run);
     const blocks = new SetBlocks({
       targets,
       pacer,
-      style: this.#styleOf(run, isRead),
+      lines,
+      style: { ...this.#styleOf(run, isRead), ...(lines && { descending: false }) },
       rangeOf: announce(run, summary, 0),
       fit: (some) => checks.fit(some),
       timeText: (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone),
     });
-    return { targets: targets.totals, summary, blocks: blocks.of(rows), isRead };
+    return { targets: targets.totals, summary, blocks: blocks.of(rows), isRead, lines };
   }
 
   #styleOf({ rows: { timesOrdered, descending }, skipped }: Run, isBuffered: boolean): BlockStyle {

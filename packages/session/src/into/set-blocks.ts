@@ -2,6 +2,7 @@ import { type Pacer, RingtideError } from "@ringtide/common";
 import { batchBytes, type PartitionedBatch, type ResultSet, type TagSet } from "@ringtide/query";
 import { type ColumnBatch, columnAt, countBits, isPresent, sliceBatch, timeAt } from "@ringtide/tsfile";
 import { type BlockStyle, blocksOfDevice, inBlockWidths, type TargetBlock } from "./blocks.ts";
+import type { LineRows, SetRows } from "./line-rows.ts";
 import type { SetTargets } from "./set-targets.ts";
 import { CHECKED_TARGETS } from "./target-checks.ts";
 import type { RangeOf, Target } from "./targets.ts";
@@ -11,6 +12,7 @@ const GATHERED_BYTES = 1024 * 1024;
 
 interface SetBlockParts {
   readonly targets: SetTargets;
+  readonly lines: LineRows | undefined;
   readonly style: BlockStyle;
   readonly pacer: Pacer;
   readonly rangeOf: RangeOf | undefined;
@@ -23,7 +25,7 @@ interface SetBlockParts {
 type Piece = readonly [rows: ColumnBatch, targets: readonly Target[]];
 
 /** Returns the rows of each tag set in a batch of ALIGN BY TAGS. */
-export function* rowsBySet(batch: ColumnBatch): Generator<readonly [TagSet, ColumnBatch]> {
+export function* rowsBySet(batch: ColumnBatch): Generator<SetRows> {
   const { partitions, ends } = batch as PartitionedBatch;
   for (const [at, set] of partitions.entries()) {
     const [from = 0, to = 0] = [ends[at - 1], ends[at]];
@@ -47,10 +49,10 @@ export class SetBlocks {
   }
 
   async *of({ batches }: ResultSet): AsyncGenerator<Iterable<TargetBlock>> {
-    const { pacer } = this.#parts;
+    const { pacer, lines } = this.#parts;
     let bytes = 0;
     for await (const batch of batches) {
-      for (const [set, rows] of rowsBySet(batch)) {
+      for (const [set, rows] of lines?.add(rowsBySet(batch)) ?? rowsBySet(batch)) {
         this.#gather(set, rows);
         if (this.#unfitted.length >= CHECKED_TARGETS) yield await this.#flush();
         if (pacer.isDue) await pacer.pace();
@@ -60,13 +62,14 @@ export class SetBlocks {
       bytes = 0;
       yield await this.#flush();
     }
+    for (const [set, rows] of lines?.finish() ?? []) this.#gather(set, rows);
     yield await this.#flush();
   }
 
   #gather(set: TagSet, rows: ColumnBatch): void {
     if (set !== this.#set) [this.#set, this.#targets, this.#lastTimes] = [set, [], []];
     const targets = this.#targetsWithValues(set, rows);
-    for (const target of targets) this.#requireOneValuePerTime(rows, target);
+    if (this.#parts.lines === undefined) for (const target of targets) this.#requireOneValuePerTime(rows, target);
     // Rows of one time are left only if they have different columns. A block cannot repeat a time.
     const together = repeatsTimes(rows) ? targets.map((target) => [target]) : inBlockWidths(targets);
     for (const some of together) this.#gathered.push([rows, some]);

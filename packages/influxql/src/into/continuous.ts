@@ -1,0 +1,89 @@
+/* CREATE, DROP and SHOW of continuous queries. */
+
+import { asRingtideError, hasCode, RingtideError } from "@ringtide/common";
+import type { MeasurementSource, Select, SelectInto, StatementOf, Target } from "../ast.ts";
+import type { StatementContext, Table } from "../context.ts";
+import { listDatabases } from "../names/databases.ts";
+import { textTable } from "../show/tables.ts";
+import { continuousQueryText, identifier } from "../syntax/print.ts";
+import { existingDatabase, hasPolicy, intoStatements, policyOf } from "./translate.ts";
+import { overRange } from "./translator.ts";
+
+/** Names are unique within a database, so the cluster's list has them with this prefix. It is stored. */
+function prefixOf(database: string): string {
+  return `${identifier(database)}.`;
+}
+
+export async function createContinuousQuery(
+  statement: StatementOf<"createContinuousQuery">,
+  context: StatementContext,
+): Promise<void> {
+  const { sessions, cluster } = context.caller.node;
+  const { database, name } = statement;
+  if (/\p{Cc}/u.test(name)) throw new RingtideError("SQL_SEMANTIC", "invalid name: it has control characters");
+  // This comes first, so that errors do not tell every user which databases exist.
+  await sessions.require(context.caller.principal, [{ privilege: "CREATE_CONTINUOUS_QUERY" }], context.text);
+  await cluster.coordinator.catchUpMetaForWrite();
+  const body = qualified(statement, context);
+  const sql = continuousQueryText({ ...statement, body });
+  const order = { name: prefixOf(database) + name, database, sql };
+  for (const warning of await sessions.continuous.createTranslated(context.session, order)) context.warn(warning);
+  // InfluxDB accepts a query that cannot run, and set-up scripts would stop at an error.
+  try {
+    await intoStatements(
+      overRange(body, context.now, context.now + 1n, context),
+      context,
+      cluster.metaState.policies,
+    ).next();
+  } catch (error) {
+    context.warn(`the query was created, but its dry run failed: ${asRingtideError(error).message}`);
+  }
+}
+
+/** Names the database and policy everywhere, so that a later change of the default policy does not affect the query. */
+function qualified({ database, body }: StatementOf<"createContinuousQuery">, context: StatementContext): SelectInto {
+  const { policies } = context.caller.node.cluster.metaState;
+  existingDatabase(database, policies);
+  // InfluxDB prefers the request's database to the one after ON.
+  const request = { database: context.database || database, policy: context.policy };
+  const complete = <Name extends MeasurementSource | Target>(written: Name): Name => {
+    const name = policyOf(written, request, policies);
+    if (hasPolicy(name, policies)) return { ...written, ...name };
+    throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `retention policy not found: ${name.database}.${name.policy}`);
+  };
+  const completeAll = (select: Select): Select => ({
+    ...select,
+    sources: select.sources.map((source) => (source.kind === "select" ? completeAll(source) : complete(source))),
+  });
+  return { ...body, target: complete(body.target), select: completeAll(body.select) };
+}
+
+export async function dropContinuousQuery(
+  { database, name }: StatementOf<"dropContinuousQuery">,
+  context: StatementContext,
+): Promise<void> {
+  const { sessions, cluster } = context.caller.node;
+  const stored = prefixOf(database) + name;
+  await sessions.require(context.caller.principal, [{ privilege: "DROP_CONTINUOUS_QUERY" }], context.text);
+  await cluster.coordinator.catchUpMetaForWrite();
+  // A query in SQL may have the same name.
+  if (!cluster.metaState.continuousQueries.some(({ order }) => order.name === stored && order.database === database))
+    return;
+  try {
+    await context.perform({ kind: "dropContinuousQuery", name: stored });
+  } catch (error) {
+    if (!hasCode(error, "CONTINUOUS_QUERY_NOT_FOUND")) throw error;
+  }
+}
+
+export async function* showContinuousQueries(
+  _: unknown,
+  { query, caller, session }: StatementContext,
+): AsyncGenerator<Table> {
+  const databases = await listDatabases(query);
+  const orders = Map.groupBy(caller.node.sessions.continuous.visibleTo(session), ({ database }) => database);
+  for (const { name: database } of databases) {
+    const rows = orders.get(database)?.map(({ name, sql }) => [name.slice(prefixOf(database).length), sql]) ?? [];
+    yield { ...textTable(database, ["name", "query"], rows), keepsEmpty: true };
+  }
+}

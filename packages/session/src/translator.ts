@@ -1,0 +1,29 @@
+/* Continuous queries in InfluxQL. That package depends on this one, so the server passes its translator in. */
+
+import type { QueryStatement, ResultSet } from "@ringtide/query";
+import type { GroupByClock, SelectIntoStatement } from "@ringtide/sql";
+
+/** Parses the stored text of a query. */
+export type Translator = (text: string) => TranslatedQuery;
+
+export interface TranslatedQuery {
+  readonly windows: GroupByClock;
+  /** The ticks of RESAMPLE EVERY and FOR, or of their defaults. */
+  readonly every: bigint;
+  readonly span: bigint;
+  /** The paths below which the query reads and writes. */
+  readonly sources: readonly string[];
+  readonly targets: readonly string[];
+  /** Yields the statements of a run, for the names that exist now. */
+  statementsOf(run: TranslatedRun): AsyncIterable<SelectIntoStatement>;
+}
+
+export interface TranslatedRun {
+  /** The run covers the ticks [start, end). */
+  readonly start: bigint;
+  readonly end: bigint;
+  readonly now: bigint;
+  readonly user: string;
+  /** Runs a query as that user. */
+  readonly query: (statement: QueryStatement) => Promise<ResultSet>;
+}
