@@ -154,6 +154,10 @@ export const FEATURES = {
   retentionPolicies: 5,
   /** The meta group lists deletions, replicas keep a trash, and leaders restore rows from it. */
   deletions: 5,
+  /** A deletion of points can remove the devices that it leaves empty. */
+  emptiedDevices: 5,
+  /** A privilege can be granted on all retention policies of a database. */
+  databaseGrants: 5,
   /** Export tasks that delay expiry, and whose tables lose only visible rows to a deletion. */
   archives: 5,
 } as const;

@@ -12,6 +12,7 @@ export {
   isImport,
   isShared,
   markPathsNest,
+  removesEmpty,
   withVisibleRows,
 } from "./commands/commands.ts";
 export { isExtended } from "./commands/definitions.ts";

@@ -216,8 +216,11 @@ export interface ExpireCommand {
 export interface ExpireDevicesCommand {
   readonly kind: "expireDevices";
   readonly devices: readonly string[];
-  /** The last FLUSH whose rows the proposer has examined. The command has no effect after a later one. */
-  readonly flushIndex: number;
+  /**
+   * The last FLUSH whose rows the proposer has examined. The command has no effect after a later one. Absent if the
+   * leader knows that the devices have no points at this place in the log, which requires the feature `emptiedDevices`.
+   */
+  readonly flushIndex?: number;
 }
 
 /**
@@ -294,6 +297,8 @@ export type Command =
   /** Times are inclusive. */
   | (Restrictable & {
       readonly kind: "deleteData";
+      /** Asks the leader to remove the devices that have no points afterward. It is never in the log. */
+      readonly removesEmpty?: boolean | undefined;
       readonly patterns: readonly string[];
       readonly from: bigint;
       readonly to: bigint;

@@ -1,5 +1,5 @@
 import type { ClusterFront, Written } from "@ringtide/cluster";
-import { PathPattern, type RequestId, RingtideError } from "@ringtide/common";
+import { knows, PathPattern, type RequestId, RingtideError } from "@ringtide/common";
 import type { SeriesFilter, WrittenRow } from "@ringtide/engine";
 import { type DeleteDataStatement, fixTime, type InsertStatement, type PathText } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
@@ -73,8 +73,10 @@ export class Writes {
     if (from > to) return { affected: 0, redirect: undefined };
     const patterns = patternsOf(statement.paths, dialect);
     const { aliasesCount, filter } = statement;
-    const affected = await deleter.delete({ kind: "points", patterns, from, to, aliasesCount, filter }, () =>
-      refuseMissing(patterns, dialect.writes.deletionNeeds.data, filter),
+    const removesEmpty = statement.removesEmpty && knows(this.#cluster.metaState, "emptiedDevices");
+    const affected = await deleter.delete(
+      { kind: "points", patterns, from, to, aliasesCount, filter, removesEmpty },
+      () => refuseMissing(patterns, dialect.writes.deletionNeeds.data, filter),
     );
     return { affected, redirect: undefined };
   }

@@ -331,6 +331,8 @@ export interface ExplainDeletionStatement {
 
 export interface DeleteDataStatement {
   readonly kind: "deleteData";
+  /** Also removes the devices that are left without points, where EXPIRE_SERIES is set. It has no syntax. */
+  readonly removesEmpty?: true;
   readonly paths: readonly PathText[];
   /** Chooses among the series of the paths, as in SELECT. */
   readonly tagCondition?: Expression;

@@ -487,7 +487,7 @@ function deletionCommand(what: PatternDeletion, patterns: readonly string[]): Co
   const { mark, filter } = what;
   if (what.kind === "template") return { kind: "deactivateTemplate", patterns, mark, template: what.template };
   if (what.kind === "series") return { kind: "deleteSeries", patterns, mark, filter };
-  return { kind: "deleteData", patterns, mark, filter, from: what.from, to: what.to };
+  return { kind: "deleteData", patterns, mark, filter, from: what.from, to: what.to, removesEmpty: what.removesEmpty };
 }
 
 function commandEncoder(command: Command): Encode {

@@ -45,7 +45,14 @@ export type PatternDeletion = ByAlias & {
     | { readonly kind: "series"; readonly patterns: readonly PathPattern[] }
     /** The series that devices got from the template, or from any template. The result counts devices. */
     | { readonly kind: "template"; readonly patterns: readonly PathPattern[]; readonly template: string | undefined }
-    | { readonly kind: "points"; readonly patterns: readonly PathPattern[]; readonly from: bigint; readonly to: bigint }
+    | {
+        readonly kind: "points";
+        readonly patterns: readonly PathPattern[];
+        readonly from: bigint;
+        readonly to: bigint;
+        /** See the command `deleteData`. Requires the feature `emptiedDevices`. */
+        readonly removesEmpty?: boolean | undefined;
+      }
   );
 
 /** Rows that were already older than their TTL when they were written. The other fields describe the first of them. */

@@ -32,7 +32,9 @@ export async function withChosenSeries(
   deadline: Deadline,
 ): Promise<Uint8Array> {
   const { request, epoch, command } = decodeCommand(payload);
-  if (!("filter" in command) || command.filter === undefined) return payload;
+  if (command.kind !== "deleteData" && command.kind !== "deleteSeries") return payload;
+  const logged = { ...command, filter: undefined, removesEmpty: false };
+  if (command.filter === undefined) return encodeCommand(request, logged, epoch);
   const passing = compileTagTest(command.filter.condition);
   const isInScope = scopeTestOf(command.filter);
   const pacer = new Pacer(deadline.clock);
@@ -49,7 +51,7 @@ export async function withChosenSeries(
       if (candidates.push(series) === SERIES_PER_STEP) await choose();
     await choose();
   }
-  const resolved = encodeCommand(request, { ...command, filter: undefined, chosen: idRunsOf(ids) }, epoch);
+  const resolved = encodeCommand(request, { ...logged, chosen: idRunsOf(ids) }, epoch);
   if (resolved.length <= maxEntryBytes) return resolved;
   throw new RingtideError("TABLET_TOO_LARGE", `${ids.length} series do not fit in one log entry, so ${failure}`);
 }

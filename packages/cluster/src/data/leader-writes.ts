@@ -23,6 +23,7 @@ import {
   markPathsNest,
   type NumberRules,
   newType,
+  removesEmpty,
   type ScanOutput,
   type SeriesDefinition,
   type SharedInserts,
@@ -36,6 +37,7 @@ import type { GroupWidening } from "../base/widening.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { NodeSeries } from "../health/node-series.ts";
+import { removeEmptiedDevices } from "./emptied-devices.ts";
 import { type FilterOptions, withChosenSeries } from "./filtered-deletions.ts";
 import { growingDevices, missingSeries, seriesElsewhere, templatesOf } from "./first-use.ts";
 import { FreeTimes } from "./free-times.ts";
@@ -97,7 +99,8 @@ export class LeaderWrites {
   }
 
   async propose(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
-    if (hasFilter(request.payload)) return this.#proposeFiltered(request, checked, timeoutMs);
+    if (hasFilter(request.payload) || removesEmpty(request.payload))
+      return this.#proposeFiltered(request, checked, timeoutMs);
     const { clock, agreed, storage } = this.#parts;
     const status = this.#requireLeader();
     const { term } = status;
@@ -140,12 +143,18 @@ export class LeaderWrites {
 
   /** Series ids are never reused, so the chosen ones stay valid whatever is appended in the meantime. */
   async #proposeFiltered(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
-    const { clock, storage, options } = this.#parts;
+    const { clock, storage, options, logger, agreed, createsSeries } = this.#parts;
     const deadline = new Deadline(clock, timeoutMs);
     // A new leader may not have applied all acknowledged series and tags yet.
-    await this.#drain(this.#requireLeader().term, deadline);
+    const log = this.#logOf(this.#requireLeader().term, { session: 0, sequence: 0 });
+    await log.drain(deadline);
     const payload = await withChosenSeries(request.payload, storage(), options, deadline);
-    return this.propose({ ...request, payload }, checked, deadline.leftMs);
+    const applied = await this.propose({ ...request, payload }, checked, deadline.leftMs);
+    if (removesEmpty(request.payload) && createsSeries && applied.affected > 0) {
+      const expiresSeries = (device: string): boolean => agreed.expiresSeries(device);
+      await removeEmptiedDevices(payload, { storage: storage(), log, logger, expiresSeries }, deadline);
+    }
+    return applied;
   }
 
   /** Writes the deleted points that are still missing. */

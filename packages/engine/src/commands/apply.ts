@@ -205,10 +205,12 @@ function deleteSeries(state: ReplicaState, entry: Deleter, matched: Matched): nu
  * while they compact. This checks what has happened since the leader looked.
  */
 function expireDevices(state: ReplicaState, index: number, { devices, flushIndex }: ExpireDevicesCommand): number {
-  if (flushIndex !== state.flushIndex) return 0;
+  if (flushIndex !== undefined && flushIndex !== state.flushIndex) return 0;
   const matched = Array.from(new Set(devices)).flatMap((path): Matched => {
     const device = state.schema.device(path);
-    return device !== undefined && state.mayExpire(device) ? [{ device, ids: device.seriesIds }] : [];
+    if (device === undefined) return [];
+    const mayRemove = flushIndex === undefined ? state.isPlain(device) : state.mayExpire(device);
+    return mayRemove ? [{ device, ids: device.seriesIds }] : [];
   });
   return removeSeries(state, index, matched);
 }

@@ -83,6 +83,10 @@ const MARKED_DELETION = 26;
 const FILTERED_DELETION = 27;
 /** The same with `IdRuns` in place of the filter. */
 const CHOSEN_DELETION = 28;
+/** Precedes a deletion with `removesEmpty`. This kind never appears in the log. */
+const EMPTYING_DELETION = 40;
+/** `expireDevices` without a flush index. */
+const EMPTIED_DEVICES = 41;
 /** The kinds of rows that are sent to a leader, by number rules. These kinds never appear in the log. */
 const WRITTEN_ROWS = { exact: 7, float: 8, double: 9 } as const satisfies Record<NumberRules, number>;
 
@@ -96,6 +100,7 @@ const ITEM_OVERHEAD_BYTES = 32;
 export function encodeCommand(request: RequestId | undefined, command: Command, epoch = 0): Uint8Array {
   const writer = new ByteWriter(estimateBytes(command));
   writeHead(writer, request, epoch, "isAligned" in command || "isInferred" in command ? insertFlagsOf(command) : 0);
+  if (command.kind === "deleteData" && command.removesEmpty) writer.u8(EMPTYING_DELETION);
   if ("filter" in command && command.filter !== undefined) {
     const { condition, scope } = command.filter;
     writer.u8(FILTERED_DELETION).text(condition);
@@ -111,6 +116,8 @@ export function encodeCommand(request: RequestId | undefined, command: Command, 
     writeDefinitions(writer.u8(CREATE_EXTENDED), command.series, true);
   else if (command.kind === "insertBlocks" && command.blocks.some(hasMeanings))
     writeBlocks(writer.u8(BLOCKS_WITH_MEANINGS), command.blocks, true);
+  else if (command.kind === "expireDevices" && command.flushIndex === undefined)
+    writeTexts(writer.u8(EMPTIED_DEVICES), command.devices);
   else writeBody(writer.u8(KIND_CODES[command.kind]), command);
   return writer.view();
 }
@@ -230,7 +237,7 @@ function writeBody(writer: ByteWriter, command: Command): void {
       for (const feed of command.lackedBy) writer.u53(feed);
       break;
     case "expireDevices":
-      writeTexts(writer.u53(command.flushIndex), command.devices);
+      writeTexts(writer.u53(command.flushIndex as number), command.devices);
       break;
     case "widenSeries":
       writer.u53(command.examinedIndex).u32(command.series.length);
@@ -309,6 +316,11 @@ export function isShared(payload: Uint8Array): boolean {
 /** True when the payload is a deletion with a `SeriesFilter`. Does not validate the payload. */
 export function hasFilter(payload: Uint8Array): boolean {
   return kindCodeOf(payload) === FILTERED_DELETION;
+}
+
+/** True when the payload is a deletion with `removesEmpty`. Does not validate the payload. */
+export function removesEmpty(payload: Uint8Array): boolean {
+  return kindCodeOf(payload) === EMPTYING_DELETION;
 }
 
 function kindCodeOf(payload: Uint8Array): number | undefined {
@@ -441,6 +453,10 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
     case FILTERED_DELETION:
     case CHOSEN_DELETION:
       return readRestrictedDeletion(reader, kind);
+    case EMPTYING_DELETION:
+      return readEmptyingDeletion(reader);
+    case EMPTIED_DEVICES:
+      return { kind: "expireDevices", devices: readTexts(reader) };
     case MARKED_DELETION:
       return readMarkedDeletion(reader);
     case KIND_CODES.deleteSeries:
@@ -489,6 +505,13 @@ function readRestrictedDeletion(reader: ByteReader, outerKind: number): Command 
   const command = kind > MARKED_DELETION ? undefined : readBody(reader, kind);
   if (command?.kind === "deleteSeries" || command?.kind === "deleteData") return { ...command, ...restriction };
   return reader.fail("only a deletion of series or points can be restricted");
+}
+
+function readEmptyingDeletion(reader: ByteReader): Command & Write {
+  const kind = reader.u8();
+  const command = kind > CHOSEN_DELETION ? undefined : readBody(reader, kind);
+  if (command?.kind === "deleteData") return { ...command, removesEmpty: true };
+  return reader.fail("only a deletion of points can remove empty devices");
 }
 
 function readMarkedDeletion(reader: ByteReader): Command & Write {

@@ -296,8 +296,12 @@ export class ReplicaState {
 
   /** True if nothing has happened to the device since the last FLUSH, and removing it would lose no property. */
   mayExpire(device: Device): boolean {
-    if (device.isChanged || device.isAligned || device.hasProperties || device.template !== undefined) return false;
-    return !this.#memtable.has(device.id);
+    return !device.isChanged && this.isPlain(device) && !this.#memtable.has(device.id);
+  }
+
+  /** True if the device has nothing that an insert would not create again. */
+  isPlain(device: Device): boolean {
+    return !device.isAligned && !device.hasProperties && device.template === undefined;
   }
 
   /** Applies the feed update of the FLUSH at `index`, both to this group's feeds and to its import origins. */
