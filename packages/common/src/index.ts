@@ -4,6 +4,7 @@ export { ByteCache, RecentlyUsed, UseOrder } from "./byte-cache.ts";
 export * from "./bytes.ts";
 export * from "./config/index.ts";
 export { nearest } from "./config/settings.ts";
+export { databaseScope, pathOfScope, policyAround } from "./database-grants.ts";
 export { AUTOGEN, databasePath, policyOfPath, splitBucket } from "./database-path.ts";
 export * from "./errors.ts";
 export { renderErrorDocs } from "./errors-doc.ts";

@@ -15,6 +15,8 @@ export type AccessStatement =
       readonly privileges: readonly Privilege[];
       /** Each path covers its subtree. Empty means root. */
       readonly paths: readonly string[];
+      /** If set, a revocation keeps the grants below the paths. It has no syntax. */
+      readonly isExact?: true;
     }
   | { readonly kind: "grantRole" | "revokeRole"; readonly role: string; readonly user: string }
   /** Lists the users that have `role`, or all users if it is undefined. */

@@ -5,6 +5,9 @@ import {
   type PathPrivilege,
   PRIVILEGES,
   type Privilege,
+  pathOfScope,
+  policyAround,
+  policyOfPath,
 } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { AccessCommand, PrivilegeChange } from "./access-command.ts";
@@ -65,7 +68,11 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
   readonly #roles = new Map<string, Grants>();
   #changes = 0;
 
-  constructor() {
+  readonly #policyPaths: (database: string) => readonly string[];
+
+  /** `policyPaths` returns the paths of the current retention policies of an InfluxDB database. */
+  constructor(policyPaths: (database: string) => readonly string[] = () => []) {
+    this.#policyPaths = policyPaths;
     this.restore({});
   }
 
@@ -146,10 +153,14 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
     const roles = Array.from(known?.roles ?? [], (role) => this.#roles.get(role));
     const below = new Set<string>();
     for (const grants of [known?.grants, ...roles]) {
-      const above = findPrefix(path, (prefix) => grants?.get(prefix)?.has(privilege) === true);
+      const above = grants && coveringPath(grants, privilege, path);
       if (above !== undefined) return [above];
-      for (const [granted, privileges] of grants ?? [])
-        if (privileges.has(privilege) && isPrefixPath(path, granted)) below.add(granted);
+      for (const [granted, privileges] of grants ?? []) {
+        if (!privileges.has(privilege) || !isPrefixPath(path, granted)) continue;
+        const top = pathOfScope(granted);
+        below.add(top);
+        if (top !== granted) for (const policy of this.#policyPaths(policyOfPath(top).database)) below.add(policy);
+      }
     }
     return [...below];
   }
@@ -157,6 +168,11 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
   /** Sorted. */
   get users(): readonly string[] {
     return [...this.#users.keys()].sort();
+  }
+
+  /** In the order of their creation. */
+  get usersByAge(): readonly string[] {
+    return [...this.#users.keys()];
   }
 
   /** Sorted. */
@@ -266,8 +282,16 @@ function tooMany(what: string): ApplyOutcome {
 }
 
 function allows(grants: Grants, privilege: Privilege, path: string): boolean {
-  if (grants.size === 0) return false;
-  return findPrefix(path, (prefix) => grants.get(prefix)?.has(privilege) === true) !== undefined;
+  return grants.size > 0 && coveringPath(grants, privilege, path) !== undefined;
+}
+
+/** Returns a path at or above `path` on which the privilege is granted, directly or through its database. */
+function coveringPath(grants: Grants, privilege: Privilege, path: string): string | undefined {
+  const isGranted = (scope: string): boolean => grants.get(scope)?.has(privilege) === true;
+  const above = findPrefix(path, isGranted);
+  if (above !== undefined) return above;
+  const policy = policyAround(path);
+  return policy !== undefined && isGranted(policy.scope) ? policy.path : undefined;
 }
 
 /** Returns false if nothing changed. */

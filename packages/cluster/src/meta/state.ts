@@ -48,7 +48,9 @@ type AnyParts = { readonly [Part in PartName]: MetaPart<CommandsByPart[Part], ob
 /** Creates the parts of the state, in the order of their fields in a snapshot. */
 function makeParts(formation: FormationRecord) {
   const feeds = new Feeds();
-  const access = new Access();
+  const access = new Access(
+    (database) => storageGroups.policies.find(database)?.policies.flatMap(({ paths }) => paths) ?? [],
+  );
   const versions = new Versions();
   const storageGroups = new StorageGroups(() => versions.cluster);
   const templates = new Templates(storageGroups);

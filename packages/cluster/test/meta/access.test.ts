@@ -1,4 +1,4 @@
-import type { Privilege } from "@ringtide/common";
+import { databaseScope, type Privilege } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { Access } from "../../src/meta/access.ts";
 import { type AccessCommand, readAccessCommand } from "../../src/meta/access-command.ts";
@@ -24,6 +24,19 @@ it("a privilege applies to its path and everything below it, and to nothing else
   expect(allowed()).toBe(false);
   expect(access.may("ann", "INSERT_TIMESERIES", "root.a.b")).toBe(false);
   expect(access.may("bob", "READ_TIMESERIES", "root.a.b")).toBe(false);
+});
+
+it("a privilege on a database covers its retention policies, and no pattern that reaches further", () => {
+  const access = accessAfter(
+    CREATE_ANN,
+    grant("ann", ["READ_TIMESERIES"], ["a", "*", "b*", "c.d"].map(databaseScope), "user"),
+  );
+  const allowed = (path: string) => access.may("ann", "READ_TIMESERIES", path);
+  const covered = ["root.a", "root.a.**", "root.a/year.m", 'root."a/one year".m', 'root."*".m', 'root."c.d/e".m'];
+  expect(covered.filter(allowed)).toEqual(covered);
+  expect(
+    ["root", "root.*", "root.**", "root.a*", "root.ab", "root.b*.m", "root.b/a", "root.c.d"].filter(allowed),
+  ).toEqual([]);
 });
 
 it("a user has the privileges of a role for as long as it is granted", () => {

@@ -1,6 +1,11 @@
 import type { Access, PrivilegeChange } from "@ringtide/cluster";
-import { isPrefixPath } from "@ringtide/common";
+import { isPrefixPath, pathOfScope, policyAround } from "@ringtide/common";
 import { needsOf } from "./needs.ts";
+
+/** True if a grant covers all or part of a path. */
+export function overlaps(granted: string, path: string): boolean {
+  return isPrefixPath(granted, path) || isPrefixPath(path, granted) || policyAround(path)?.scope === granted;
+}
 
 /**
  * Returns the granted paths that a REVOKE affects: those at or below its paths. The command lists each of them, so that
@@ -14,7 +19,7 @@ export function pathsToRevoke(
     .grantsTo(grantee, name)
     .filter((grant) => grant.privileges.some((each) => privileges.includes(each)))
     .map(({ path }) => path)
-    .filter((path) => paths.some((above) => isPrefixPath(above, path)));
+    .filter((path) => paths.some((above) => isPrefixPath(above, pathOfScope(path))));
   // Send the command even if nothing matches: it may be a retry, which must get its original outcome.
   return granted.length === 0 ? paths : granted;
 }
@@ -34,7 +39,7 @@ export function leftAfterRevoke(
   for (const [kind, holder] of [[grantee, name] as const, ...roles])
     for (const grant of access.grantsTo(kind, holder)) {
       const privilege = grant.privileges.find((each) => privileges.includes(each));
-      const isAround = paths.some((path) => isPrefixPath(grant.path, path) || isPrefixPath(path, grant.path));
+      const isAround = paths.some((path) => overlaps(grant.path, path));
       if (privilege !== undefined && isAround)
         return `${grantee} ${name} still has ${privilege}, because ${kind} ${holder} was granted it on ${grant.path}`;
     }

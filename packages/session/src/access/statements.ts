@@ -2,7 +2,6 @@ import { type Access, type AccessCommand, type GrantedPath, type PrivilegeChange
 import {
   hasCode,
   isPathPrivilege,
-  isPrefixPath,
   knows,
   laterNamesOf,
   type Passwords,
@@ -18,7 +17,7 @@ import type { ListStyle } from "../dialects/dialect.ts";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
 import type { Principal } from "./principal.ts";
-import { leftAfterRevoke, pathsToRevoke } from "./revoking.ts";
+import { leftAfterRevoke, overlaps, pathsToRevoke } from "./revoking.ts";
 import type { UsersFront } from "./rights.ts";
 
 type Listing = Extract<AccessStatement, { readonly kind: "listUsers" | "listRoles" | "listPrivileges" }>;
@@ -50,7 +49,8 @@ export class AccessStatements {
       throw new RingtideError("UNSUPPORTED", "users are supported once all nodes run this version: upgrade them");
     refuseForRoot(principal, statement);
     const command = await this.#commandOf(statement);
-    if (command.kind === "revokePrivileges") return this.#revoke(request, command, principal);
+    if (command.kind === "revokePrivileges" && !("isExact" in statement))
+      return this.#revoke(request, command, principal);
     const { affected } = await coordinator.writeMeta(request, command);
     if (command.kind === "setCredential" && command.user === principal.name)
       session.principal = { ...principal, credential: command.credential };
@@ -163,9 +163,7 @@ function grantsOf(
   return [
     ...access.grantsTo(grantee, name).map((grant) => ({ role: "", ...grant })),
     ...roles.flatMap((role) => access.grantsTo("role", role).map((grant) => ({ role, ...grant }))),
-  ].filter(
-    ({ path }) => paths.length === 0 || paths.some((each) => isPrefixPath(each, path) || isPrefixPath(path, each)),
-  );
+  ].filter(({ path }) => paths.length === 0 || paths.some((each) => overlaps(path, each)));
 }
 
 /** One row per path, as in `root.ln : READ_TIMESERIES INSERT_TIMESERIES`. For users, a column names the role. */
