@@ -1,8 +1,11 @@
 /** Proxies limit all headers together to as little as 4 KiB. */
 const MAX_NOTES_CHARACTERS = 2000;
 
-/** Returns the notes as a JSON array in ASCII, or no header if there are none. */
-export function notesHeader(notes: readonly string[]): Readonly<Record<string, string>> {
+/** Returns the notes as a JSON array in ASCII, or no header if there are none. `advice` is for too many notes. */
+export function notesHeader(
+  notes: readonly string[],
+  advice = "format=json returns all",
+): Readonly<Record<string, string>> {
   if (notes.length === 0) return {};
   const texts: string[] = [];
   let room = MAX_NOTES_CHARACTERS;
@@ -13,7 +16,7 @@ export function notesHeader(notes: readonly string[]): Readonly<Record<string, s
     texts.push(text);
   }
   const left = notes.length - texts.length;
-  if (left > 0) texts.push(`"notes that do not fit in this header: ${left}; format=json returns all"`);
+  if (left > 0) texts.push(`"notes that do not fit in this header: ${left}; ${advice}"`);
   return { "ringtide-notes": `[${texts.join(",")}]` };
 }
 

@@ -31,9 +31,9 @@ export interface StatementContext extends Context {
   readonly signal: AbortSignal;
   /**
    * Runs a statement of SQL, given as a tree or as text, as the request's user. Its notes on UNDO are passed to `note`.
-   * Its other notes are in terms of SQL, and are left to the caller.
+   * Its other notes are in terms of SQL, and are left to the caller. `shownAs` replaces `text` in lists and logs.
    */
-  perform(statement: SqlStatement | string): Promise<StatementResult>;
+  perform(statement: SqlStatement | string, shownAs?: string): Promise<StatementResult>;
   /** Adds a warning to the `messages` of the result. */
   warn(text: string): void;
   /** Adds a note to the header Ringtide-Notes, which leaves the body as InfluxDB sends it. */

@@ -1,5 +1,8 @@
 /* How each kind of statement is run. */
 
+import { dropDatabase, dropMeasurement, runDeletion } from "./admin/deletions.ts";
+import { killQuery, showQueries } from "./admin/queries.ts";
+import { changeGrant, createUser, dropUser, setPassword, showGrants, showUsers } from "./admin/users.ts";
 import type { Statement, StatementOf } from "./ast.ts";
 import type { StatementContext, Table } from "./context.ts";
 import { createContinuousQuery, dropContinuousQuery, showContinuousQueries } from "./into/continuous.ts";
@@ -44,20 +47,20 @@ const HANDLERS: { readonly [Kind in Statement["kind"]]: Handler<StatementOf<Kind
   dropContinuousQuery: writes(dropContinuousQuery),
   showContinuousQueries: reads(showContinuousQueries),
 
-  delete: writes(unsupported),
-  dropSeries: writes(unsupported),
-  dropMeasurement: writes(unsupported),
-  dropDatabase: writes(unsupported),
+  delete: writes(runDeletion),
+  dropSeries: writes(runDeletion),
+  dropMeasurement: writes(dropMeasurement),
+  dropDatabase: writes(dropDatabase),
 
-  createUser: writes(unsupported),
-  dropUser: writes(unsupported),
-  setPassword: writes(unsupported),
-  grant: writes(unsupported),
-  revoke: writes(unsupported),
-  showUsers: reads(unsupported),
-  showGrants: reads(unsupported),
-  showQueries: reads(unsupported),
-  killQuery: writes(unsupported),
+  createUser: writes(createUser),
+  dropUser: writes(dropUser),
+  setPassword: writes(setPassword),
+  grant: writes(changeGrant),
+  revoke: writes(changeGrant),
+  showUsers: reads(showUsers),
+  showGrants: reads(showGrants),
+  showQueries: reads(showQueries),
+  killQuery: writes(killQuery),
 
   refused: reads(({ place, message }) => Promise.reject(errorAt(place, message, "UNSUPPORTED"))),
 };

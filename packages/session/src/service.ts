@@ -225,8 +225,13 @@ export class SessionService {
   }
 
   /** Lists a statement that runs as several queries in SHOW QUERIES. KILL QUERY aborts `abort`. */
-  list(session: Session, sql: string, abort: AbortController): ListedStatement {
-    return this.#executors.queries.running.begin(session, { sql }, this.#options.cluster.time.nowTicks(), abort);
+  list(session: Session, sql: string, abort: AbortController, database = ""): ListedStatement {
+    return this.#executors.queries.running.begin(
+      session,
+      { sql, database },
+      this.#options.cluster.time.nowTicks(),
+      abort,
+    );
   }
 
   insert(session: Session, numbering: Numbering | undefined, rows: Encoded, isAligned = false) {

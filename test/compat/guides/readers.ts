@@ -61,7 +61,7 @@ assert [len(list(chunk.get_points())) for chunk in client.query(yard, chunked=Tr
 assert [len(list(result.get_points())) for result in client.query(yard + " LIMIT 2; SHOW TAG KEYS")] == [2, 1]
 grouped = client.query("SELECT count(temperature) FROM weather GROUP BY station")
 assert next(grouped.get_points(tags={"station": "yard"}))["count"] == 25
-for bad, reason in [("SELECT FROM", "line 1"), ("DROP MEASUREMENT weather", "DROP MEASUREMENT")]:
+for bad, reason in [("SELECT FROM", "line 1"), ("SHOW SUBSCRIPTIONS", "SHOW SUBSCRIPTIONS")]:
     try:
         client.query(bad)
         assert False, bad

@@ -224,11 +224,11 @@ async function rowsOfRoutes(): Promise<string[][]> {
   return rows;
 }
 
-it("the table has every HTTP route, except those that only refuse the table model or Flux", async () => {
+it("the table has every HTTP route, except those that only refuse the table model, Flux or Prometheus", async () => {
   // The list omits the console's calls, which are no public API. test/e2e/console checks their privileges.
   const { text } = await send(`http://${node().http}/unknown`);
   const listed = text.match(/(?<=\s)\/[\w/-]+(?:\.json)?/g) ?? [];
-  const mounted = listed.filter((path) => !/^\/(?:unknown|rest\/table\/|api\/v2\/query)/.test(path));
+  const mounted = listed.filter((path) => !/^\/(?:unknown|rest\/table\/|api\/v2\/query|api\/v1\/prom\/)/.test(path));
   expect(new Set(mounted)).toEqual(new Set([...PAGES, ...REQUESTS.map(routeOf)]));
 });
 

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { basic, send, UNCOMPRESSED, urlOf } from "../http/support.ts";
 import { InfluxClient } from "./support.ts";
+import { WRITING_STATEMENTS } from "./writing-statements.ts";
 
 /** Tests the requests, statuses and streams of /query on one node. */
 
@@ -91,6 +92,11 @@ describe("a request", () => {
     expect([status, JSON.parse(text).message]).toEqual([400, expect.stringContaining("Flux is not supported")]);
   });
 
+  it.each(["write", "read"])("for remote %s of Prometheus is refused by name", async (name) => {
+    const { status, text } = await send(`${client.url}/api/v1/prom/${name}?db=db`, "x");
+    expect([status, text]).toEqual([400, expect.stringContaining("Prometheus are not supported")]);
+  });
+
   it("runs its statements in order, and none after an error", async () => {
     const q = `${POINTS}; SELECT v FROM absent;\nSELECT v FROM nowhere..m; CREATE DATABASE later`;
     const error = expect.stringMatching(/^database not found: nowhere.*later statements were not executed/);
@@ -99,8 +105,8 @@ describe("a request", () => {
       results: [{ statement_id: 0, series: SERIES }, { statement_id: 1 }, { statement_id: 2, error }],
     });
     expect(await client.rows("SHOW DATABASES")).toEqual([["db"]]);
-    expect((await client.ask("\nDROP DATABASE db")).error).toBe(
-      "DROP DATABASE is not supported in InfluxQL at line 2, char 1: send DROP DATABASE root.<database> to POST /sql (UNSUPPORTED)",
+    expect((await client.ask("\nDROP SHARD 1")).error).toBe(
+      "DROP SHARD is not supported in InfluxQL at line 2, char 1: there are no shards; use DELETE WHERE time >= <start> AND time < <end> (UNSUPPORTED)",
     );
   });
 
@@ -160,6 +166,14 @@ describe("a statement whose client is not reading", () => {
     await expect((await killed("false")).text()).rejects.toThrow("terminated");
   });
 
+  it("can be listed and killed in InfluxQL", async () => {
+    const response = await fetch(url({ q: LONG }), { headers: UNCOMPRESSED });
+    const [qid] = (await client.rows("SHOW QUERIES")).find(([, text]) => text === LONG) ?? [];
+    await client.rows(`KILL QUERY ${qid}`);
+    await expect(response.text()).rejects.toThrow("terminated");
+    expect((await client.ask(`KILL QUERY ${qid}`)).error).toContain(`no such query id: ${qid}`);
+  });
+
   it("ends its chunks with the error, without the next measurement or statement", async () => {
     const chunks = (await (await killed("true")).text()).trimEnd().split("\n");
     expect(chunks.map((line) => JSON.parse(line).results)).toMatchObject([
@@ -189,9 +203,7 @@ it("tells a user that the view is partial, audits a missing privilege, and logs 
       messages: [{ level: "warning", text: expect.stringContaining("limited to what user reader") }],
     },
   ]);
-  expect((await as("nobody").ask("CREATE USER x WITH PASSWORD 'hunter2'")).error).toMatch(
-    /^CREATE USER is not supported/,
-  );
+  expect((await as("nobody").ask("CREATE USER x WITH PASSWORD 'hunter2'")).status).toBe(403);
   expect((await as("nobody").ask(`${POINTS}; SET PASSWORD FOR x = 'hunter2'`)).status).toBe(403);
   const log = () => readFileSync(state.nodes[0]?.logFile ?? "", "utf8");
   const isAudited = (line: string) =>
@@ -199,4 +211,67 @@ it("tells a user that the view is partial, audits a missing privilege, and logs 
   await eventually("the refusal is audited", () => log().split("\n").some(isAudited));
   expect(log()).not.toContain("hunter2");
   expect((await send(`${urlOf(state)}/metrics`)).text).toMatch(/refused_total\{(?=.*"influxql")(?=.*"NO_PERMISSION")/);
+});
+
+it.each(WRITING_STATEMENTS)("no foreign page can send %s", async (statement) => {
+  const target = url({ q: `SHOW DATABASES; ${statement}` });
+  const headers = { "user-agent": "Mozilla/5.0" };
+  expect(await send(target, undefined, headers)).toMatchObject({
+    status: 400,
+    text: expect.stringContaining("needs a POST"),
+  });
+  expect((await fetch(target, { method: "HEAD", headers })).status).toBe(400);
+  expect((await send(target, "", { origin: "http://elsewhere.example" })).status).toBe(403);
+});
+
+describe("users", () => {
+  const as = (user: string, database = "my db", password = "hunter2") =>
+    new InfluxClient(state, database, basic(user, password));
+  const errorOf = async (q: string) => (await client.ask(q)).error;
+
+  it("can be created twice, but only with the same password and role", async () => {
+    const create = "CREATE USER jo WITH PASSWORD 'hunter2'";
+    expect(await errorOf(`${create}; ${create}`)).toBeUndefined();
+    expect(await errorOf(`${create} WITH ALL PRIVILEGES`)).toContain("user already exists");
+    expect(await errorOf("CREATE USER jo WITH PASSWORD 'other'")).toContain("user already exists");
+    expect(await errorOf("GRANT READ ON db TO missing")).toContain("user not found");
+    expect(await errorOf("GRANT READ ON missing TO jo")).toContain("database not found: missing");
+  });
+
+  it("have their privilege on later policies too, and on no other database", async () => {
+    await client.rows('CREATE DATABASE "my db"; GRANT WRITE ON "my db" TO jo');
+    await as("jo").write(["m v=1 1", "m v=2 2"], { rp: "later" });
+    await as("jo").rows("DELETE FROM m WHERE time = 2ms");
+    await expect(as("jo", "my db2").write("m v=1 1")).rejects.toThrow("403");
+    expect((await as("jo").ask("SELECT v FROM later.m")).status).toBe(403);
+    await client.rows('GRANT READ ON "my db" TO jo');
+    expect((await as("jo").ask("SELECT v FROM later.m")).results).toEqual([
+      { statement_id: 0, series: [{ name: "m", columns: ["time", "v"], values: [[1, 1]] }] },
+    ]);
+    expect(await as("jo").rows("SHOW DATABASES; SHOW GRANTS FOR jo")).toEqual([["my db"], ["my db", "READ"]]);
+    await expect(as("jo").write("m v=1 1")).rejects.toThrow("403");
+  });
+
+  it("keep their databases when they stop being administrators, until SQL revokes them", async () => {
+    expect(await client.rows("GRANT ALL TO jo; GRANT ALL TO jo; SHOW USERS")).toContainEqual(["jo", true]);
+    expect(await as("jo").rows("SHOW QUERIES")).toEqual([
+      [expect.any(Number), "SHOW QUERIES", "my db", expect.stringMatching(/s$/), "running"],
+    ]);
+    expect(await client.rows("REVOKE ALL FROM jo; REVOKE ALL FROM jo; SHOW USERS")).toContainEqual(["jo", false]);
+    expect(await client.rows("SHOW GRANTS FOR jo")).toEqual([["my db", "READ"]]);
+    await sql('REVOKE USER jo PRIVILEGES READ_TIMESERIES ON root."my db"');
+    expect(await client.rows("SHOW GRANTS FOR jo")).toEqual([]);
+  });
+
+  it("must log in once root has a password, which reaches no log", async () => {
+    await as("jo").rows("SET PASSWORD FOR jo = 'hunter2b'");
+    expect((await as("jo").ask("SHOW GRANTS FOR jo")).status).toBe(401);
+    await client.rows("CREATE USER root WITH PASSWORD 'hunter2' WITH ALL PRIVILEGES");
+    expect((await client.ask("SHOW USERS")).status).toBe(401);
+    expect(await as("root").rows("DROP USER jo; SHOW USERS")).toContainEqual(["root", true]);
+    const log = () => readFileSync(state.nodes[0]?.logFile ?? "", "utf8");
+    await eventually("the last change is audited", () => log().includes("DROP USER jo"));
+    expect(log()).toMatch(/ALTER USER \S*jo/);
+    expect(log()).not.toContain("hunter2");
+  });
 });

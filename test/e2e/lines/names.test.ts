@@ -116,22 +116,12 @@ it("long tags are stored, queried, exported and imported", async () => {
   expect((await rows("SELECT LAST v FROM root.long.**")).join() === before.join()).toBe(true);
 });
 
-it.each([
-  "DROP SERIES FROM m WHERE host='a'",
-  "DELETE FROM m WHERE host='a'",
-  "DROP MEASUREMENT m",
-  "DROP SHARD 1",
-  "DROP DATABASE other",
-])("the advice for %s has no wildcard, example name or example TTL", async (statement) => {
-  expect(await influxql("db", statement)).toMatch(/^(?!.*(?:\.\*|root\.db|30d)).*is not supported in InfluxQL/s);
+it("the advice for DROP SHARD has no wildcard or example name", async () => {
+  expect(await influxql("db", "DROP SHARD 1")).toMatch(/^(?!.*(?:\.\*|root\.db|30d)).*is not supported in InfluxQL/s);
 });
 
-it("the advice for DROP SERIES deletes only the chosen host", async () => {
+it("DROP SERIES deletes only the chosen host", async () => {
   await write("hosts", ["m,host=a v=1 1", "m,dc=x,host=a v=1 1", "m,host=b v=1 1", "n,host=a v=1 1"]);
-  const fillings: Record<string, string> = { database: "hosts", measurement: "m", key: "host", value: "a" };
-  const answer = JSON.stringify(JSON.parse((await influxql("hosts", "DROP SERIES FROM m WHERE host='a'")).slice(4)));
-  const advice = answer.replaceAll(/<(\w+)>/g, (_, name: string) => fillings[name] ?? "");
-  const [, list, where] = /(SELECT .*) to POST.*(WHERE .*') for/.exec(advice) ?? [];
-  await session.execute(`DELETE TIMESERIES ${(await rows(`${list} ${where}`)).map(([path]) => path).join(", ")}`);
+  await influxql("hosts", "DROP SERIES FROM m WHERE host='a'");
   expect(await rows("SHOW DEVICES root.hosts")).toEqual([["root.hosts.m.host:b"], ["root.hosts.n.host:a"]]);
 });

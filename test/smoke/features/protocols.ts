@@ -108,5 +108,7 @@ export function protocolScenarios(cluster: Cluster): void {
         ],
       },
     ]);
+    const [, left] = await post(cluster.node(3).influx, "/query?db=panel", "q=DELETE WHERE time < 100s; SHOW SERIES");
+    expect(left).toContain('"values":[["cpu,host=b"]]');
   });
 }

@@ -12,6 +12,8 @@ export interface ListedQuery {
   /** The time of the request, in ticks. */
   readonly since: string;
   readonly sql: string;
+  /** The database of an InfluxQL request. Nodes of 0.4.0 neither send nor read it. */
+  readonly database?: string;
 }
 
 export interface QueriesQuestion {

@@ -28,7 +28,7 @@ export function countFailure({ calls, protocols }: DoorHost, error: RingtideErro
 /** Runs the statements of one request in order, until one fails. */
 export class Execution {
   /** For the header Ringtide-Notes. */
-  readonly notes: string[] = [];
+  readonly notes = new Set<string>();
   readonly #parts: ExecutionParts;
   readonly #writer: ResultWriter;
   readonly #pacer: Pacer;
@@ -100,7 +100,14 @@ export class Execution {
     const handler = handlerOf(statement);
     const session = sessions.requestSession({ session: 0, principal: caller.principal, zone: "UTC" });
     const text = shownText(statement, asked.text);
-    const run = new StatementRun(text, { clock: host.clock, pacer: this.#pacer, sessions, session, signal });
+    const run = new StatementRun(text, {
+      clock: host.clock,
+      pacer: this.#pacer,
+      sessions,
+      session,
+      database: asked.database,
+      signal,
+    });
     try {
       const writer = this.#writer;
       const tables = handler.run(statement, this.#contextFor(run, session, text));
@@ -125,6 +132,7 @@ export class Execution {
       throw handler.isWrite && !hasCode(error, "QUERY_CANCELLED") ? error : (run.reason ?? error);
     } finally {
       run.end();
+      if (handler.isWrite) this.#parts.names.clear();
     }
   }
 
@@ -134,10 +142,19 @@ export class Execution {
     const query: Context["query"] = (statement) => run.query(statement);
     const { database, policy } = asked;
     const accessChanges = () => metaState.access.changes + metaState.policies.changes;
-    const visible = names.namesFor({ database, policy, query, user: caller.principal.name, accessChanges });
-    const note = (one: string): void => void this.notes.push(one);
-    const perform: StatementContext["perform"] = async (sql) => {
-      const result = await run.perform(typeof sql === "string" ? await caller.node.sessions.parse(session, sql) : sql);
+    const lastDeletionMs = metaState.deletions.list.at(-1)?.atMs;
+    const visible = names.namesFor({
+      database,
+      policy,
+      query,
+      user: caller.principal.name,
+      accessChanges,
+      lastDeletionMs,
+    });
+    const note = (one: string): void => void this.notes.add(one);
+    const perform: StatementContext["perform"] = async (sql, shownAs) => {
+      const tree = typeof sql === "string" ? await caller.node.sessions.parse(session, sql) : sql;
+      const result = await run.perform(tree, shownAs);
       if (result.kind === "done") result.undoNotes?.forEach(note);
       return result;
     };

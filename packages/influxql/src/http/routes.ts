@@ -1,9 +1,16 @@
 import { Exclusive, inTurns, RingtideError } from "@ringtide/common";
-import { type HttpRequest, type HttpResponse, INFLUX_HEADERS, influxResponse, type Route } from "@ringtide/http";
+import {
+  type HttpRequest,
+  type HttpResponse,
+  INFLUX_HEADERS,
+  influxResponse,
+  notesHeader,
+  type Route,
+} from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import { NamesCache } from "../names/index.ts";
 import { parseQuery } from "../syntax/parse.ts";
-import { NO_FLUX } from "../syntax/refusals.ts";
+import { NO_FLUX, NO_PROMETHEUS } from "../syntax/refusals.ts";
 import { refuseWritesFromPages } from "./browser-guard.ts";
 import { countFailure, Execution } from "./execution.ts";
 import { indenter } from "./json-bytes.ts";
@@ -19,7 +26,7 @@ interface Shared {
   readonly longQueries: Exclusive;
 }
 
-/** Returns InfluxDB's `/query`, and the route that refuses Flux. */
+/** Returns InfluxDB's `/query`, and the routes that refuse Flux and Prometheus. */
 export function influxqlRoutes(host: DoorHost): readonly Route<Caller>[] {
   const shared = { host, names: new NamesCache(host.clock), longQueries: new Exclusive() };
   const failure = (form: (text: string) => object) => (error: RingtideError, status: number) => {
@@ -41,6 +48,12 @@ export function influxqlRoutes(host: DoorHost): readonly Route<Caller>[] {
       // Clients of version 2 show `message`, and those of version 1.8 show `error`.
       errorResponse: failure((message) => ({ code: "invalid", message, error: message })),
     },
+    ...["/api/v1/prom/write", "/api/v1/prom/read"].map((path) => ({
+      path,
+      methods: ["POST"] as const,
+      handle: () => Promise.reject(new RingtideError("UNSUPPORTED", NO_PROMETHEUS)),
+      errorResponse: failure((error) => ({ error })),
+    })),
   ];
 }
 
@@ -53,10 +66,12 @@ async function answer(
   const parse = () => inTurns(host.clock, parseQuery(asked.text, asked.parameters));
   const statements = await (asked.text.length > LONG_QUERY ? longQueries.run(parse) : parse());
   refuseWritesFromPages(request, statements);
-  const pieces = new Execution({ host, names, caller, asked, signal: request.signal }).pieces(statements);
+  const execution = new Execution({ host, names, caller, asked, signal: request.signal });
+  const pieces = execution.pieces(statements);
   const format = asked.isPretty ? indenter() : (piece: Uint8Array) => piece;
   const first = await pieces.next();
-  if (first.done === true) return { status: 200, headers: HEADERS, body: format(first.value) };
+  const headers = { ...HEADERS, ...notesHeader(Array.from(execution.notes), "see SHOW DELETIONS in SQL") };
+  if (first.done === true) return { status: 200, headers, body: format(first.value) };
   // A body that is dropped unread, as for HEAD, aborts the request's signal, which ends the statement.
   async function* body(): AsyncGenerator<Uint8Array> {
     for (let step: IteratorResult<Uint8Array, Uint8Array> = first; ; step = await pieces.next()) {
@@ -64,5 +79,5 @@ async function answer(
       if (step.done === true) return;
     }
   }
-  return { status: 200, headers: HEADERS, body: body() };
+  return { status: 200, headers, body: body() };
 }

@@ -12,6 +12,7 @@ interface StatementParts {
   readonly pacer: Pacer;
   readonly sessions: SessionService;
   readonly session: Session;
+  readonly database: string;
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
 }
@@ -33,7 +34,7 @@ export class StatementRun {
     const { clock, sessions, session, signal } = parts;
     this.#text = text;
     this.#parts = parts;
-    this.#listed = sessions.list(session, text, this.#abort);
+    this.#listed = sessions.list(session, text, this.#abort, parts.database);
     this.#deadline = new Deadline(clock, sessions.queryTimeoutMs);
     signal.addEventListener("abort", this.#onGone);
     // A client that is not reading does not fetch the error either, so the abort itself releases everything.
@@ -84,12 +85,12 @@ export class StatementRun {
     if (this.#notes.size < MAX_NOTES) this.#notes.add(text);
   }
 
-  perform(statement: Statement): Promise<StatementResult> {
+  perform(statement: Statement, sql = this.#text): Promise<StatementResult> {
     const { sessions, session } = this.#parts;
     const { signal } = this.#abort;
     this.check();
     return sessions.perform(session, statement, {
-      sql: this.#text,
+      sql,
       statementId: ++this.#queries,
       signal,
       numbering: undefined,
@@ -108,6 +109,8 @@ export class StatementRun {
     if (this.signal.aborted) await rows.batches[Symbol.asyncIterator]().return?.();
     this.check();
     this.#served.push(served);
+    // That the user cannot see other databases does not make this result partial.
+    if (statement.kind === "summary" && statement.of === "databases") return rows;
     // InfluxQL says nothing about names without series, and these hints are in terms of SQL.
     for (const note of rows.notes ?? []) if (!note.startsWith(NO_SERIES)) this.warn(note);
     return rows;

@@ -15,9 +15,13 @@ interface NamesRequest extends Pick<Context, "database" | "policy" | "query"> {
   readonly user: string;
   /** The number of changes to users and privileges that this node knows. No answer is reused after a change. */
   readonly accessChanges: () => number;
+  /** The wall time at which the newest listed deletion began, on any node. */
+  readonly lastDeletionMs?: number | undefined;
 }
 
 const KEEP_MS = 10_000;
+/** A deletion is listed before it is applied, so names that were read shortly afterward may be outdated too. */
+const AFTER_DELETION_MS = 20_000 + KEEP_MS;
 const CACHE_BYTES = 8 << 20;
 /** The memory of a tag or field, excluding its characters. */
 const NAME_BYTES = 128;
@@ -34,10 +38,15 @@ interface Kept {
 /** The names that users have recently asked for. A node has one. */
 export class NamesCache {
   readonly #clock: Clock;
-  readonly #kept = new ByteCache<Kept>(CACHE_BYTES);
+  #kept = new ByteCache<Kept>(CACHE_BYTES);
 
   constructor(clock: Clock) {
     this.#clock = clock;
+  }
+
+  /** Running statements keep the former cache, so that they cannot add outdated names to the new one. */
+  clear(): void {
+    this.#kept = new ByteCache<Kept>(CACHE_BYTES);
   }
 
   namesFor(request: NamesRequest): Names {
@@ -62,6 +71,8 @@ class RequestNames implements Names {
   }
 
   cached(source: MeasurementSource, expected: readonly string[] | undefined): Measurement | undefined {
+    const { lastDeletionMs } = this.#request;
+    if (lastDeletionMs !== undefined && this.#clock.wallMs() - lastDeletionMs < AFTER_DELETION_MS) return undefined;
     const { key } = this.#keysOf(source);
     const known = key === undefined ? undefined : this.#recent(key)?.measurement;
     return known && expected?.every((one) => known.tags.has(one) || known.fields.has(one)) ? known : undefined;

@@ -32,8 +32,8 @@ export async function showPolicies(database: PolicyName, { query }: Context): Pr
 }
 
 /** Writes a duration as Go does, such as `168h0m0s`. `0s` means forever. */
-function durationText(ms: number | undefined): string {
-  if (ms === undefined) return "0s";
+export function durationText(ms: number | undefined): string {
+  if (ms === undefined || ms === 0) return "0s";
   if (ms < 1000) return `${ms}ms`;
   const [hours, minutes] = [Math.floor(ms / 3_600_000), Math.floor(ms / 60_000) % 60];
   return `${hours > 0 ? `${hours}h` : ""}${ms >= 60_000 ? `${minutes}m` : ""}${(ms % 60_000) / 1000}s`;

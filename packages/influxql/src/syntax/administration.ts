@@ -26,12 +26,12 @@ export const RULES: Readonly<Record<string, Rule>> = {
   "DROP CONTINUOUS QUERY": (tokens) => ({ kind: "dropContinuousQuery", ...nameOnDatabase(tokens) }),
   "SHOW CONTINUOUS QUERIES": () => ({ kind: "showContinuousQueries" }),
   "CREATE USER": createUser,
-  "DROP USER": (tokens) => ({ kind: "dropUser", user: identifier(tokens) }),
+  "DROP USER": (tokens) => ({ kind: "dropUser", user: userName(tokens) }),
   "SET PASSWORD": setPassword,
   GRANT: (tokens) => grant(tokens, "grant", "TO"),
   REVOKE: (tokens) => grant(tokens, "revoke", "FROM"),
   "SHOW USERS": () => ({ kind: "showUsers" }),
-  "SHOW GRANTS": (tokens) => ({ kind: "showGrants", user: identifierAfter(tokens, "FOR") }),
+  "SHOW GRANTS": (tokens) => ({ kind: "showGrants", user: userName(tokens, "FOR") }),
   "SHOW QUERIES": () => ({ kind: "showQueries" }),
   "KILL QUERY": killQuery,
 };
@@ -43,6 +43,12 @@ function identifier(tokens: Tokens): string {
 function identifierAfter(tokens: Tokens, keyword: string): string {
   tokens.expect(keyword);
   return identifier(tokens);
+}
+
+/** Logins and SQL normalize names in the same way. */
+function userName(tokens: Tokens, keyword?: string): string {
+  if (keyword !== undefined) tokens.expect(keyword);
+  return identifier(tokens).normalize("NFC");
 }
 
 function nameOnDatabase(tokens: Tokens): { readonly name: string; readonly database: string } {
@@ -133,7 +139,7 @@ function* createContinuousQuery(tokens: Tokens): Parsing<WithoutPlace> {
 }
 
 function createUser(tokens: Tokens): WithoutPlace {
-  const user = identifier(tokens);
+  const user = userName(tokens);
   tokens.expect("WITH");
   tokens.expect("PASSWORD");
   const password = tokens.expect("string").text;
@@ -143,7 +149,7 @@ function createUser(tokens: Tokens): WithoutPlace {
 }
 
 function setPassword(tokens: Tokens): WithoutPlace {
-  const user = identifierAfter(tokens, "FOR");
+  const user = userName(tokens, "FOR");
   tokens.expect("=");
   return { kind: "setPassword", user, password: tokens.expect("string").text };
 }
@@ -153,8 +159,8 @@ function grant(tokens: Tokens, kind: Grant["kind"], preposition: string): Withou
   const privilege = tokens.take().kind as Grant["privilege"];
   if (privilege === "ALL") tokens.accept("PRIVILEGES");
   const next = privilege === "ALL" ? tokens.expect("ON", preposition) : tokens.expect("ON");
-  if (next.kind !== "ON") return { kind, privilege, database: undefined, user: identifier(tokens) };
-  return { kind, privilege, database: identifier(tokens), user: identifierAfter(tokens, preposition) };
+  if (next.kind !== "ON") return { kind, privilege, database: undefined, user: userName(tokens) };
+  return { kind, privilege, database: identifier(tokens), user: userName(tokens, preposition) };
 }
 
 function killQuery(tokens: Tokens): WithoutPlace {

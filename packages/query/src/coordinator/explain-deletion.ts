@@ -1,9 +1,11 @@
 import { PathPattern, RingtideError, splitPath } from "@ringtide/common";
 import {
+  DEVICE_TAG,
   type DeletionStatement,
   type ExplainDeletionStatement,
   fixTime,
   notesOnTagNodes,
+  PATH_TAG,
   seriesIn,
   tagConditionOf,
 } from "@ringtide/sql";
@@ -43,7 +45,9 @@ export async function explainDeletion(
 
 /** A misspelled key makes a condition such as `TAGS(hots) != 'a'` true for every series. */
 async function noteUnknownKey(run: QueryRun, deletion: DeletionStatement): Promise<void> {
-  const keys = seriesIn(tagConditionOf(deletion)).map(({ text }) => text);
+  const keys = seriesIn(tagConditionOf(deletion))
+    .map(({ text }) => text)
+    .filter((key) => key !== PATH_TAG && key !== DEVICE_TAG);
   const known = new Set<string>();
   for (const { text } of deletion.paths) {
     if (keys.every((key) => known.has(key))) return;

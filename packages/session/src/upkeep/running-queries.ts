@@ -21,6 +21,7 @@ interface RunningQuery {
   readonly principal: Principal;
   readonly dialect: Dialect;
   readonly origin: string | undefined;
+  readonly database: string | undefined;
   readonly abort: AbortController;
   readonly parts: Set<QueryFigures>;
   readonly progress: (() => string) | undefined;
@@ -53,7 +54,7 @@ export class RunningQueries {
   /** Lists a statement until its `end`. KILL QUERY aborts `abort`. `progress` is shown after its text. */
   begin(
     { principal, dialect }: Pick<Session, "principal" | "dialect">,
-    { sql, origin }: Pick<StatementRequest, "sql" | "origin">,
+    { sql, origin, database }: Pick<StatementRequest, "sql" | "origin"> & { readonly database?: string },
     since: bigint,
     abort: AbortController,
     progress?: () => string,
@@ -68,6 +69,7 @@ export class RunningQueries {
       principal,
       dialect,
       origin,
+      database,
       abort,
       parts,
       progress,
@@ -152,6 +154,7 @@ export class RunningQueries {
       id: this.#nameOf(query),
       since: String(query.since),
       sql: query.sql.slice(0, MAX_TOLD_LENGTH) + progressOf(query),
+      ...(query.database && { database: query.database.slice(0, MAX_TOLD_LENGTH) }),
     }));
   }
 

@@ -1,0 +1,150 @@
+/* DELETE, DROP SERIES, DROP MEASUREMENT and DROP DATABASE. Each covers all retention policies of its database. */
+
+import { databasePath, listedName, MAX_PATH_LENGTH, RingtideError, splitPath } from "@ringtide/common";
+import { nodesListedAs } from "@ringtide/query";
+import type { DeletionStatement } from "@ringtide/sql";
+import type { Deletion, Expression, StatementOf } from "../ast.ts";
+import type { StatementContext } from "../context.ts";
+import { byMeasurement, MeasurementReader, summaryRows } from "../names/summary.ts";
+import { conditionOf } from "../select/condition.ts";
+import { splitWhere, ticksIn } from "../select/time-range.ts";
+import { tag } from "../select/values.ts";
+import { byNameTests, fieldsNotSupported, NAME, testedKeys } from "./deletion-condition.ts";
+
+export async function dropDatabase(
+  { name, place }: StatementOf<"dropDatabase">,
+  context: StatementContext,
+): Promise<void> {
+  const { principal, node } = context.caller;
+  await node.cluster.coordinator.catchUpMetaForWrite();
+  const database = node.cluster.metaState.policies.find(name);
+  const paths = database?.policies.flatMap(({ storageGroups }) => storageGroups.map((text) => ({ text, place }))) ?? [];
+  if (database === undefined)
+    await node.sessions.require(
+      principal,
+      [{ privilege: "DELETE_STORAGE_GROUP", path: databasePath(name) }],
+      context.text,
+    );
+  else await context.perform({ kind: "deleteStorageGroup", paths, owner: { database: name } });
+}
+
+export function dropMeasurement(
+  { name, place }: StatementOf<"dropMeasurement">,
+  context: StatementContext,
+): Promise<void> {
+  const source = { kind: "measurement", database: undefined, policy: undefined, name, place } as const;
+  return runDeletion({ kind: "dropSeries", sources: [source], where: undefined, place }, context);
+}
+
+export async function runDeletion(deletion: Deletion, context: StatementContext): Promise<void> {
+  const { kind, place } = deletion;
+  const policies = await policyPaths(context);
+  const { range, rest } = splitWhere(deletion.where, context);
+  if (kind === "dropSeries" && (range.from ?? range.to) !== undefined)
+    throw new RingtideError("SQL_SEMANTIC", "DROP SERIES doesn't support time in WHERE clause");
+  const { from, to } = ticksIn(range, context);
+  const times = { from: { kind: "ticks", value: from }, to: { kind: "ticks", value: to } } as const;
+  // SHOW DELETIONS and the audit log have no column for the database.
+  const shown = `${context.text} /* database ${JSON.stringify(context.database)} */`;
+  for (const { patterns, where } of await targetsOf({ ...deletion, where: rest }, policies, context)) {
+    const condition = conditionOf(where, ({ name }) => ({ sql: tag(name), type: "tag" }));
+    if (condition === false || patterns.length === 0) continue;
+    const series = {
+      paths: patterns.map((text) => ({ text, place })),
+      ...(condition !== true && { tagCondition: condition }),
+    };
+    const statement: DeletionStatement =
+      kind === "delete"
+        ? { kind: "deleteData", ...series, ...times, removesEmpty: true }
+        : { kind: "deleteTimeseries", ...series };
+    const result = await context.perform(statement, shown);
+    if (result.kind === "done") for (const note of result.notes ?? []) context.note(note);
+  }
+}
+
+/** Only a user who could delete in a database learns that it does not exist. */
+async function policyPaths({
+  caller: { principal, node },
+  database,
+  text,
+}: StatementContext): Promise<readonly string[]> {
+  await node.cluster.coordinator.catchUpMetaForWrite();
+  const found = node.cluster.metaState.policies.find(database);
+  if (found !== undefined) return found.policies.flatMap(({ paths }) => paths);
+  await node.sessions.require(principal, [{ privilege: "DELETE_TIMESERIES", path: databasePath(database) }], text);
+  throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `database not found: ${database}`);
+}
+
+/** The series of one deletion in SQL. */
+interface Target {
+  readonly patterns: readonly string[];
+  readonly where: Expression | undefined;
+}
+
+/** There are several targets only if `_name` gives measurements different conditions. */
+async function targetsOf(
+  deletion: Deletion,
+  policies: readonly string[],
+  context: StatementContext,
+): Promise<readonly Target[]> {
+  const { sources, where } = deletion;
+  const keys = testedKeys(where);
+  const named = sources.map(({ name }) => name).filter((name) => typeof name === "string");
+  const hasPatterns = named.length < sources.length;
+  // Without a condition on tags or a pattern, the user needs no privilege to read.
+  const found =
+    keys.size > 0 || hasPatterns ? await measurementsOf(deletion, keys, policies, context) : new Map<string, never>();
+  if (hasPatterns || keys.has(NAME)) {
+    const groups = await byNameTests(where, Array.from(found.keys()), context);
+    return groups.map(({ names, where }) => ({ patterns: names.flatMap((name) => found.get(name) ?? []), where }));
+  }
+  if (sources.length === 0) return [{ patterns: policies.map((path) => `${path}.**`), where }];
+  // Measurements that do not exist count too: undoing an earlier deletion must not restore what this one covers.
+  return [{ patterns: policies.flatMap((path) => named.flatMap((name) => patternsOf(path, name, context))), where }];
+}
+
+/** Returns the patterns of each measurement in FROM. Throws if one of `keys` is a field there. */
+async function measurementsOf(
+  { sources }: Deletion,
+  keys: ReadonlySet<string>,
+  databases: readonly string[],
+  context: StatementContext,
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const named = sources.map(({ name }) => name).filter((name) => typeof name === "string");
+  const measurements = named.length > 0 && named.length === sources.length ? named : undefined;
+  const reader = new MeasurementReader();
+  const found = new Map<string, readonly string[]>();
+  for await (const some of byMeasurement(summaryRows(context.query, { of: "names", databases, measurements }))) {
+    const names = some.map(([name]) => name);
+    let chosen = new Set(sources.length === 0 ? names : named);
+    for (const { name } of sources)
+      if (typeof name !== "string") chosen = chosen.union(await context.names.matching(name, names));
+    for (const [name, rows] of some.filter(([name]) => chosen.has(name))) {
+      const { tags, fields } = reader.shapeOf(rows);
+      if (keys.values().some((key) => fields.has(key) && !tags.has(key))) throw fieldsNotSupported();
+      found.set(name, Array.from(new Set(rows.map(({ parts }) => parts[1] as string)), seriesPattern));
+    }
+  }
+  return found;
+}
+
+/** The series directly below a policy form a measurement of its name. The devices below it are in other measurements. */
+function seriesPattern(measurementPath: string): string {
+  return splitPath(measurementPath).length > 2 ? `${measurementPath}.**` : `${measurementPath}.*!`;
+}
+
+/** Returns the path that line protocol writes, and the other paths of that name on which the user has a privilege. */
+function patternsOf(
+  policy: string,
+  name: string,
+  { caller: { principal, node } }: StatementContext,
+): readonly string[] {
+  const paths = nodesListedAs(name).map((one) => `${policy}.${one}`);
+  if (listedName(policy.slice("root.".length)) === name) paths.push(policy);
+  const isAccessible = (path: string): boolean =>
+    node.sessions.may(principal, [{ privilege: "DELETE_TIMESERIES", path }]) ||
+    node.sessions.may(principal, [{ privilege: "READ_TIMESERIES", path }]);
+  return paths
+    .filter((path, at) => path.length < MAX_PATH_LENGTH && (at === 0 || isAccessible(path)))
+    .map(seriesPattern);
+}

@@ -1,0 +1,117 @@
+import type { LocalClusterState } from "@ringtide/cli";
+import { amount } from "@ringtide/testkit/testing";
+import { beforeAll, expect, it } from "vitest";
+import { sharedCluster } from "../../support/shared-cluster.ts";
+import { send, urlOf } from "../http/support.ts";
+import { InfluxClient } from "./support.ts";
+
+/** Deletes through one node, and writes and reads through another. */
+
+let state: LocalClusterState;
+let client: InfluxClient;
+
+const clientOf = (database: string) => new InfluxClient(urlOf(state, "influx", 1), database);
+const seriesKeys = async (of = client) => (await of.rows("SHOW SERIES")).join(" ");
+const points = () => client.series("SELECT * FROM /./ GROUP BY *; SELECT * FROM year././ GROUP BY *");
+const ALL = "m,h=a m,h=b m,h=c n n,h=a";
+
+async function sql(statement: string): Promise<void> {
+  const { status, text } = await send(`${urlOf(state)}/sql`, statement);
+  expect(status, text).toBe(200);
+}
+
+/** Returns the statements that undo the deletion. */
+async function remove(q: string, db = client.database): Promise<readonly string[]> {
+  const { text, headers } = await send(`${urlOf(state)}/query?${new URLSearchParams({ db, q })}`, "");
+  expect(text).toBe('{"results":[{"statement_id":0}]}\n');
+  return headers.get("ringtide-notes")?.match(/UNDO DELETION [^"]+/g) ?? [];
+}
+
+beforeAll(async () => {
+  state = await sharedCluster();
+  client = clientOf("deleting");
+  await client.write(["m,h=a v=1,w=1 1", "m,h=a v=2 2", "m,h=b v=3 1", "n v=4 1", 'n,h=a t="x" 2']);
+  await sql("FLUSH");
+  await client.write("m,h=c v=5 1", { rp: "year" });
+});
+
+it.each([
+  ["DELETE FROM m WHERE time < 2ms", "m,h=a n n,h=a"],
+  ["DELETE WHERE h != 'a' AND time = 1ms", "m,h=a n,h=a"],
+  ["DELETE FROM /^n/", "m,h=a m,h=b m,h=c"],
+  ["DROP SERIES FROM m, n WHERE h =~ /a|c/", "m,h=b n"],
+  ["DROP SERIES WHERE _name != 'm' OR h = 'b'", "m,h=a m,h=c"],
+  ["DROP MEASUREMENT m", "n n,h=a"],
+])("%s leaves %s, and can be undone", async (statement, left) => {
+  const before = await points();
+  const undos = await remove(statement);
+  expect(await seriesKeys()).toBe(left);
+  expect(undos).toHaveLength(statement.includes("_name") ? 2 : 1);
+  for (const undo of undos) await sql(undo);
+  expect(await points()).toEqual(before);
+});
+
+it("undoes a deletion although a later one has emptied the series", async () => {
+  const [first = ""] = await remove("DELETE FROM m WHERE time = 1ms");
+  const [second = ""] = await remove("DELETE FROM m WHERE time = 2ms");
+  await remove("DROP SERIES FROM m WHERE h = 'other'");
+  await sql(first);
+  expect(await client.rows("SELECT v FROM m WHERE h = 'a'")).toEqual([[1, 1]]);
+  await sql(second);
+});
+
+it("DROP DATABASE drops all policies, and can be repeated and undone", async () => {
+  const before = await points();
+  const [undo = ""] = await remove("DROP DATABASE deleting");
+  expect((await client.ask("DELETE FROM m")).error).toContain("database not found: deleting");
+  expect(await remove("DROP DATABASE deleting")).toEqual([]);
+  await sql(undo);
+  expect(await points()).toEqual(before);
+});
+
+it.each([
+  ["DELETE WHERE t != 'x'", "fields not supported"],
+  ["DELETE FROM m WHERE h = 'a' OR v > 1", "fields not supported"],
+  ["DELETE FROM m WHERE h::field != 'a'", "fields not supported"],
+  ['DELETE FROM m WHERE h != "a"', "single quotes"],
+  ["DELETE FROM m WHERE h > 'a'", "invalid tag comparison operator"],
+  ["DELETE FROM year.m", "retention policy not supported"],
+  ["DROP SERIES FROM m WHERE time > 0", "doesn't support time"],
+])("%s deletes nothing", async (statement, message) => {
+  expect((await client.ask(statement)).error).toContain(message);
+  expect(await seriesKeys()).toBe(ALL);
+});
+
+it("another node sees at once that a deleted field has become a tag", async () => {
+  const own = clientOf("retyped");
+  await own.write("m k=1,v=1 1");
+  await own.rows("SELECT k, v FROM m");
+  await remove("DELETE FROM m", own.database);
+  await own.write('m,k=a v="text" 1');
+  expect(await own.rows("SELECT v FROM m WHERE k = 'a'")).toEqual([[1, "text"]]);
+});
+
+it("keeps the series that SQL has created, and tells a database from its measurement of the same name", async () => {
+  const own = clientOf("works");
+  for (const device of ["works", "works.pumps.p1", "works.pumps.p2"])
+    await sql(`INSERT INTO root.${device}(time, pumps) VALUES (1, 1)`);
+  await remove("DROP SERIES WHERE device = 'root.works.pumps.p1'", own.database);
+  await remove("DELETE FROM pumps", own.database);
+  expect(await own.rows("SELECT pumps FROM /./")).toEqual([[1, 1]]);
+  await remove("DROP MEASUREMENT works", own.database);
+  expect(await seriesKeys(own)).toBe("pumps,device=root.works.pumps.p2");
+});
+
+it("loses no point that is written while DELETE removes the series that it has emptied", async () => {
+  const own = clientOf("racing");
+  for (let round = 0; round < amount(1, 20); round++) {
+    const lines = (time: number) => Array.from({ length: 600 }, (_, at) => `m${round},h=${at} v=1 ${time}`);
+    await own.write(lines(1));
+    const unwritten = lines(2);
+    const write = async (): Promise<void> => {
+      while (unwritten.length > 0) await own.write(unwritten.splice(0, 10));
+    };
+    await Promise.all([write(), write(), write(), remove(`DELETE FROM m${round} WHERE time = 1ms`, own.database)]);
+    expect(await own.rows(`SELECT count(v) FROM m${round}`)).toEqual([[0, 600]]);
+  }
+});

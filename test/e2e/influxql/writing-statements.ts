@@ -1,0 +1,22 @@
+/** An example of each statement that changes something, for the database `a` with the measurement `d` and the user `other`. */
+export const WRITING_STATEMENTS: readonly string[] = [
+  "CREATE DATABASE b WITH DURATION 1d",
+  "CREATE RETENTION POLICY p ON a DURATION 1d REPLICATION 1",
+  "ALTER RETENTION POLICY p ON a DURATION 2d",
+  "DROP RETENTION POLICY p ON a",
+  "SELECT s INTO e FROM d",
+  "CREATE CONTINUOUS QUERY c ON a BEGIN SELECT max(s) INTO e FROM d GROUP BY time(1h) END",
+  "DROP CONTINUOUS QUERY c ON a",
+  "DELETE FROM e WHERE time < 0",
+  "DELETE FROM e WHERE k = 'v'",
+  "DROP SERIES FROM e WHERE k = 'v'",
+  "DROP MEASUREMENT e",
+  "DROP DATABASE b",
+  "CREATE USER jo WITH PASSWORD 'secret'",
+  "CREATE USER al WITH PASSWORD 'secret' WITH ALL PRIVILEGES",
+  "SET PASSWORD FOR other = 'secret'",
+  "GRANT READ ON a TO jo",
+  "REVOKE READ ON a FROM jo",
+  "DROP USER jo",
+  "KILL QUERY 1",
+];
