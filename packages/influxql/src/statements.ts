@@ -26,10 +26,6 @@ interface Handler<Asked> {
 const reads = <Asked>(run: Run<Asked>): Handler<Asked> => ({ isWrite: false, run });
 const writes = <Asked>(run: Run<Asked>): Handler<Asked> => ({ isWrite: true, run });
 
-function unsupported({ place }: Statement): never {
-  throw errorAt(place, "this statement is not supported in InfluxQL", "UNSUPPORTED");
-}
-
 const HANDLERS: { readonly [Kind in Statement["kind"]]: Handler<StatementOf<Kind>> } = {
   select: reads(runSelect),
   show: reads((show, context) => {
