@@ -12,15 +12,18 @@ export interface InfluxDb {
   readonly stop: () => Promise<void>;
 }
 
+/** Settings in the form of environment variables, such as INFLUXDB_HTTP_AUTH_ENABLED. */
+type Variables = Readonly<Record<string, string>>;
+
 /** Starts InfluxDB for the current test, and returns its URL. */
-export async function startInflux(): Promise<string> {
-  const { url, stop } = await startEmptyInfluxDb();
+export async function startInflux(variables: Variables = {}): Promise<string> {
+  const { url, stop } = await startEmptyInfluxDb(variables);
   onTestFinished(stop);
   return url;
 }
 
 /** Starts the `influxd` on the PATH, on loopback and without data. */
-export async function startEmptyInfluxDb(): Promise<InfluxDb> {
+export async function startEmptyInfluxDb(variables: Variables = {}): Promise<InfluxDb> {
   const directory = mkdtempSync(join(tmpdir(), "influxdb-"));
   const [http, backup] = [await freePort(), await freePort()];
   const settings = `reporting-disabled = true
@@ -40,8 +43,8 @@ bind-address = "127.0.0.1:${http}"
 log-enabled = false
 `;
   writeFileSync(join(directory, "conf"), settings);
-  // Variables named INFLUXDB_… would override the settings.
-  const env = { PATH: process.env["PATH"] };
+  // Inherited variables named INFLUXDB_… would override the settings.
+  const env = { PATH: process.env["PATH"], ...variables };
   const child = spawn("influxd", ["run", "-config", join(directory, "conf")], {
     env,
     stdio: ["ignore", "ignore", "pipe"],

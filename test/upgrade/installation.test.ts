@@ -179,7 +179,7 @@ describe("the installed command", () => {
       "sync",
       "stop-sync",
       "load",
-      ...["import-csv", "export-csv", "export-parquet"],
+      ...["import-influxdb", "import-csv", "export-csv", "export-parquet"],
       ...["backup", "restore"],
       ...["export", "collector", "stop-collector", "synctool", "stop-synctool"],
     ].map((name) => ringtide(name, "--help"));

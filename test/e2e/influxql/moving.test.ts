@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
-import { splitStatements } from "@ringtide/sql";
 import { beforeAll, expect, it } from "vitest";
 import { startInflux } from "../../support/influxdb.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
@@ -138,7 +137,7 @@ async function importWithShell(url: string, file: string | Uint8Array): Promise<
   await expect.poll(errors).toBe("");
 }
 
-it.skipIf(!hasInflux)("after influx -import and the guide's SQL, both databases have the same points", async () => {
+it.skipIf(!hasInflux)("after influx -import and the guide's INTO, both databases have the same points", async () => {
   const influx = await startInflux();
   // In InfluxDB, GROUP BY * also has the keys that only another policy has.
   const expectEqual = async (database: string) => {
@@ -152,8 +151,10 @@ it.skipIf(!hasInflux)("after influx -import and the guide's SQL, both databases 
         expect(await ask(ringtide, database, statement), statement).toEqual(expected);
       }
   };
-  await ask(influx, "", "CREATE DATABASE telegraf");
-  await ask(influx, "", "CREATE RETENTION POLICY year ON telegraf DURATION INF REPLICATION 1");
+  for (const url of [influx, ringtide]) {
+    await ask(url, "", "CREATE DATABASE telegraf");
+    await ask(url, "", "CREATE RETENTION POLICY year ON telegraf DURATION INF REPLICATION 1");
+  }
   // InfluxDB refuses the header's statement for a database that exists with another default policy.
   await importWithShell(influx, withTwoPolicies("telegraf").replace(/^CREATE .*\n/gm, ""));
   await importWithShell(ringtide, withTwoPolicies("telegraf"));
@@ -161,16 +162,7 @@ it.skipIf(!hasInflux)("after influx -import and the guide's SQL, both databases 
   for (const database of ["telegraf", "zipped"]) await expectEqual(database);
 
   const guide = readFileSync(join(import.meta.dirname, "../../../docs/moving-from-influxdb.md"), "utf8");
-  const statements = Array.from(guide.matchAll(/```sql\n(.*?)```/gs), ([, sql = ""]) => sql).flatMap(
-    (sql) => splitStatements(sql).statements,
-  );
-  const run = async (sql: string) => expect(await send(`${ringtide}/sql`, sql), sql).toMatchObject({ status: 200 });
-  const isBackfill = (sql: string) => sql.trim().startsWith("SELECT");
-  for (const sql of statements.filter(isBackfill)) await run(sql);
-  const day = "time >= '2026-12-01' AND time < '2026-12-02'";
-  const items = "mean(idle) AS idle, sum(ticks) AS ticks";
-  await ask(influx, "telegraf", `SELECT ${items} INTO year.cpu FROM cpu WHERE ${day} GROUP BY time(1h), host`);
+  const [, backfill = ""] = /```text\n(SELECT.*?)```/s.exec(guide) ?? [];
+  for (const url of [influx, ringtide]) await ask(url, "telegraf", backfill);
   await expectEqual("telegraf");
-  // The TTLs hide the points, so they come last.
-  for (const sql of statements.filter((one) => !isBackfill(one))) await run(sql);
 });
