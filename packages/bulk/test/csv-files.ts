@@ -31,9 +31,10 @@ let files = 0;
 export class CsvFile {
   readonly #session: Session;
   readonly path: string;
-  readonly device = `root.csv.f${files++}`;
+  readonly device: string;
 
-  constructor(session: Session, directory: string, content: string) {
+  constructor(session: Session, directory: string, content: string, parent = "root.csv") {
+    this.device = `${parent}.f${files++}`;
     this.#session = session;
     this.path = join(mkdtempSync(join(directory, "file-")), "in.csv");
     writeFileSync(this.path, content.replaceAll("DEVICE", this.device));
@@ -43,7 +44,7 @@ export class CsvFile {
   async import(flags = "", path = this.path): Promise<Outcome> {
     const hasPaths = readFileSync(path, "utf8").includes(this.device);
     const words = (flags.match(/'[^']*'|"[^"]*"|\S+/g) ?? []).map((word) => word.replace(/^(["'])(.*)\1$/, "$2"));
-    const all = [...(hasPaths ? [] : ["--into", this.device]), ...words];
+    const all = [...(hasPaths || words.includes("--database") ? [] : ["--into", this.device]), ...words];
     const parser = yargs(withOwnNames(all, READ_NAMES)).options(READ_FLAGS);
     const parsed = parser.parserConfiguration({ "duplicate-arguments-array": false }).fail(false).parseSync();
     const progress = new Recorded();

@@ -7,7 +7,7 @@ import { valueReader } from "../src/csv/columns/value-reader.ts";
 import { type ReadOptions, Refusal } from "../src/csv/options.ts";
 import { timeTextOf } from "../src/csv/parsing/layout.ts";
 import { recordsOf } from "../src/csv/parsing/records.ts";
-import { isRow, planOf, wrongWidth } from "../src/csv/plan.ts";
+import { isRow, planOf, textFileOf, wrongWidth } from "../src/csv/plan.ts";
 import { TimeReader } from "../src/csv/times/time-reader.ts";
 
 type Content = string | Buffer;
@@ -22,7 +22,8 @@ async function read(
   onTestFinished(() => rmSync(directory, { recursive: true }));
   writeFileSync(`${directory}/rows.csv`, content);
   const quiet = { signal: new AbortController().signal, say: () => undefined, passed: () => undefined };
-  const plan = await planOf(`${directory}/rows.csv`, { options, precision: "ms", ...quiet });
+  const parts = { options, precision: "ms", ...quiet } as const;
+  const plan = await planOf(await textFileOf(`${directory}/rows.csv`, parts), parts);
   const times = new TimeReader(plan.times, options, "ms");
   const rows: unknown[] = [];
   for await (const records of recordsOf(plan.file, plan.layout.dialect))

@@ -30,7 +30,7 @@ export const NOT_IN_CI: readonly string[] = [
   "test/e2e/sync/{changes,copies,encrypted,large-items,mutual,nodetool}.test.ts",
   "test/e2e/sync/{sync-client,three-clusters,two-clusters,waiting-centre}.test.ts",
   "test/e2e/test-runs/interrupted.test.ts",
-  "test/e2e/tools/{csv,expired-rows,help,host-flag,load-tsfile,node-choice}.test.ts",
+  "test/e2e/tools/{csv,csv-from-influxdb,expired-rows,help,host-flag,load-tsfile,node-choice}.test.ts",
   "test/e2e/tools/{programs,quickstart,shell,signals,text-stays-text}.test.ts",
   "packages/cli/test/local-cluster.e2e.test.ts",
   "packages/testkit/test/{seed-pool,sim-command}.e2e.test.ts",
@@ -38,7 +38,7 @@ export const NOT_IN_CI: readonly string[] = [
   // These are long examples on simulated nodes. CI runs a simulator mode for each of their subjects.
   "packages/backup/test/backup-faults.long.test.ts",
   "packages/cluster/test/repair/{comparison,jobs,replacing,scrub,state-repair}.long.test.ts",
-  "packages/export/test/{archive,export-faults,export-reports,export-tasks,layout}.long.test.ts",
+  "packages/export/test/{archive,export-faults,export-reports,export-tasks}.long.test.ts",
   "packages/sync-client/test/{deletions,faults}.long.test.ts",
   "packages/testkit/test/{continuous-cases,continuous-queries,series-expiry,size-splits,trash-space}.long.test.ts",
 ];

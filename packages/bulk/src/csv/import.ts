@@ -6,17 +6,16 @@ import { type Progress, rateText } from "@ringtide/program";
 import { expiredRowsNote } from "../ttls.ts";
 import type { ResumeFile } from "../writing/resume-file.ts";
 import { importTags } from "./assets/import-tags.ts";
-import { checkRepeats } from "./checks/duplicate-advice.ts";
-import { type Repeats, repeatsOf } from "./checks/duplicates.ts";
-import { checkValues, mayBeInDoubt, valueNotices } from "./checks/value-advice.ts";
+import type { Repeats } from "./checks/duplicates.ts";
+import { createDatabase } from "./influx/database.ts";
 import { Batch, type WriteParts } from "./ingest/batch.ts";
 import { addRejects, REJECTS_SUFFIX } from "./ingest/rejected-rows.ts";
 import { type Place, resumeImport } from "./ingest/resume-position.ts";
 import { type ReadOptions, Refusal } from "./options.ts";
 import type { CsvRecord } from "./parsing/records.ts";
 import { unreadable } from "./parsing/text-file.ts";
-import { type Plan, planOf, REDO } from "./plan.ts";
-import { Rows } from "./rows.ts";
+import { prepare } from "./prepare.ts";
+import type { RowSource } from "./row-source.ts";
 
 export const BATCH_FIELDS = 100_000;
 /** Up to this size, a device's rows fit in one insert, where the later of two rows with the same timestamp wins. */
@@ -47,10 +46,8 @@ export async function importFile(path: string, parts: ImportParts): Promise<Impo
   if (options.tags) return await importTags(path, parts);
   const precision = session.cluster.precision as Precision;
   const passed = (bytes: number) => progress.update(() => `checking: ${bytesText(bytes)} of ${bytesText(sizeBytes)}`);
-  const plan = await planOf(path, { options, precision, signal, say, passed });
-  const rows = new Rows(plan, session);
-  const repeats = await check(rows, passed);
-  for (const column of plan.foreign) say(`skipped: ${column}`);
+  const { rows, repeats, skipped, notices } = await prepare(path, session, { options, precision, signal, say, passed });
+  for (const column of skipped) say(`skipped: ${column}`);
   if (directory !== undefined)
     await mkdir(directory, { recursive: true }).catch((error: unknown) => {
       throw diskError("create", directory, error);
@@ -58,12 +55,12 @@ export async function importFile(path: string, parts: ImportParts): Promise<Impo
   const stem = directory === undefined ? path : join(directory, basename(path));
   const rejectsPath = `${stem}${REJECTS_SUFFIX}`;
   const resuming = { disk: createDisk(), path: `${stem}.progress`, session, say };
-  const { resumeFile, first } = await resumeImport(resuming, plan.file, options, rejectsPath);
-  const place = await new Import({ ...parts, plan, rows, resumeFile, rejectsPath, first, sizeBytes }).run();
+  const { resumeFile, first } = await resumeImport(resuming, rows.plan.file, options, rejectsPath);
+  if (options.database !== undefined) await createDatabase(options.database, session);
+  const place = await new Import({ ...parts, rows, resumeFile, rejectsPath, first, sizeBytes }).run();
   await resumeFile.remove();
   progress.clear();
-  for (const notice of [...timeNotices(rows, place, repeats), ...valueNotices(plan, rows.targets.uses)])
-    say(`${path}: ${notice}`);
+  for (const notice of [...timeNotices(precision, place, repeats), ...notices()]) say(`${path}: ${notice}`);
   const { rejected, empty, expired } = place;
   const others = Object.entries({ "repeated times": repeats.rows, "without values": empty, rejected })
     .filter(([, count]) => count > 0)
@@ -72,31 +69,11 @@ export async function importFile(path: string, parts: ImportParts): Promise<Impo
   const hidden = expired === 0 ? "" : `; already expired: ${counted(expired, "row")}`;
   return {
     summary: `imported ${stored} of ${path}${hidden}${others.join("")}${rejected === 0 ? "" : `, in ${rejectsPath}`}`,
-    isWhole: rejected === 0 && plan.foreign.length === 0,
+    isWhole: rejected === 0 && skipped.length === 0,
   };
 }
 
-/** Runs the checks that need the cluster's types or all timestamps, before the first write. */
-async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repeats> {
-  const { plan, targets } = rows;
-  const { sample } = plan.layout;
-  await targets.learn(sample);
-  const [refusal, ...others] = sample.map((record) => targets.of(record));
-  const isHopeless = refusal instanceof Refusal && others.every((one) => one instanceof Refusal);
-  if (isHopeless && (sample.length >= plan.rows || refusal.reason.endsWith("--into")))
-    throw unreadable(plan.file.path, `no row can be imported; line ${sample[0]?.line}: ${refusal.reason}`);
-  await rows.findRepeatedHours(passed);
-  const repeats = await repeatsOf(rows, passed);
-  // Check duplicates first: a value column looks mixed until its rows are split into series.
-  checkRepeats(plan, repeats);
-  const hasKeys = plan.deviceColumns.length > 0 || plan.measurementAt !== undefined;
-  if (hasKeys && plan.columns.some(mayBeInDoubt))
-    for await (const records of rows.read(passed)) await targets.learn(records);
-  checkValues(plan, targets.uses);
-  return repeats;
-}
-
-function* timeNotices({ plan, precision }: Rows, { shortened, expired }: Place, repeats: Repeats): Generator<string> {
+function* timeNotices(precision: Precision, { shortened, expired }: Place, repeats: Repeats): Generator<string> {
   const { rows, conflicts, firstConflict } = repeats;
   if (firstConflict !== undefined)
     yield `${counted(conflicts, "row")} overwrote values of an earlier row with the same timestamp, first in line ${firstConflict.line}`;
@@ -105,10 +82,6 @@ function* timeNotices({ plan, precision }: Rows, { shortened, expired }: Place, 
   if (shortened > 0)
     yield `digits below ${precision}, the cluster's precision, were dropped from ${counted(shortened, "timestamp")}`;
   if (expired > 0) yield expiredRowsNote(expired);
-  if (!plan.assumesUtc) return;
-  const named = plan.layout.preamble.find(({ text }) => /time.?zone|zeitzone|\b(?:UTC|GMT) ?[+-]|\bLST\b/i.test(text));
-  const hint = named === undefined ? "" : `, although line ${named.line} mentions a time zone`;
-  yield `dates without an offset were read as UTC${hint}. If they are local times, ${REDO} --zone`;
 }
 
 async function sizeOf(path: string): Promise<number> {
@@ -120,8 +93,7 @@ async function sizeOf(path: string): Promise<number> {
 }
 
 interface RunParts extends ImportParts {
-  readonly plan: Plan;
-  readonly rows: Rows;
+  readonly rows: RowSource;
   readonly resumeFile: ResumeFile<Place>;
   readonly rejectsPath: string;
   readonly first: Place;
@@ -145,14 +117,14 @@ class Import {
   }
 
   async run(): Promise<Place> {
-    const { plan, progress } = this.#parts;
+    const { rows, progress } = this.#parts;
     try {
       await this.#readAll();
       await this.#writing;
       await this.#write(this.#batch);
     } catch (error) {
       await this.#writing.catch(() => undefined);
-      progress.say(`the import of ${plan.file.path} stopped; run the same command again to resume`);
+      progress.say(`the import of ${rows.plan.file.path} stopped; run the same command again to resume`);
       throw error;
     }
     return this.#place;
@@ -199,11 +171,11 @@ class Import {
   }
 
   async #write(batch: Batch): Promise<void> {
-    const { plan, rejectsPath, progress } = this.#parts;
+    const { rows, rejectsPath, progress } = this.#parts;
     const before = this.#place;
     const rejected = await batch.write(this.#parts);
     for (const { record, reason } of rejected.slice(0, Math.max(0, MAX_SAID - before.rejected)))
-      progress.say(`rejected: ${plan.file.path}: line ${record.line}: ${reason}`);
+      progress.say(`rejected: ${rows.plan.file.path}: line ${record.line}: ${reason}`);
     this.#place = {
       line: batch.lastLine,
       rows: before.rows + batch.rows,
@@ -214,7 +186,11 @@ class Import {
       rejectedBytes:
         rejected.length === 0
           ? before.rejectedBytes
-          : await addRejects(rejectsPath, before.rejectedBytes, plan, rejected),
+          : await addRejects(
+              rejectsPath,
+              before.rejectedBytes,
+              rows.rejectedText(rejected, before.rejectedBytes === 0),
+            ),
     };
   }
 

@@ -12,6 +12,12 @@ export interface ReadOptions {
   readonly tags?: true;
   /** The device, for headers that are not paths. */
   readonly into?: string | undefined;
+  /** An InfluxDB database, or `database/policy`, in place of `into`. */
+  readonly database?: string | undefined;
+  /** The measurement of all rows, in InfluxDB's sense: the level below the database. */
+  readonly measurement?: string | undefined;
+  /** One or more comma-separated columns. */
+  readonly tagColumn?: string | undefined;
   readonly encoding?: string | undefined;
   readonly separator?: string | undefined;
   readonly quotes?: Quotes | undefined;

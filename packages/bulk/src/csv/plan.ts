@@ -45,7 +45,7 @@ export interface Plan extends Titles {
   readonly decided: Decided;
 }
 
-interface PlanParts {
+export interface PlanParts {
   readonly options: ReadOptions;
   readonly precision: Precision;
   readonly signal: AbortSignal;
@@ -57,13 +57,18 @@ interface PlanParts {
 /** Importing again with other flags does not replace the rows that were misread. */
 export const REDO = "delete the imported rows and import again with";
 
+export async function textFileOf(path: string, { options, signal, say }: PlanParts): Promise<TextFile> {
+  const { encoding, isGuessed } = await encodingOf(path, options.encoding, signal);
+  if (isGuessed)
+    say(`${path}: the file is not UTF-8, so it is read as ${encoding}. If that is wrong, ${REDO} --encoding`);
+  return { path, encoding, signal };
+}
+
 /** Rejects with CSV_UNREADABLE or CSV_AMBIGUOUS if the file cannot be imported with these options. */
-export async function planOf(path: string, parts: PlanParts): Promise<Plan> {
-  const { precision, signal, passed } = parts;
+export async function planOf(file: TextFile, parts: PlanParts): Promise<Plan> {
+  const { precision, passed } = parts;
+  const { path } = file;
   const say = (what: string) => parts.say(`${path}: ${what}`);
-  const { encoding, isGuessed } = await encodingOf(path, parts.options.encoding, signal);
-  if (isGuessed) say(`the file is not UTF-8, so it is read as ${encoding}. If that is wrong, ${REDO} --encoding`);
-  const file = { path, encoding, signal };
   const layout = await layoutWithQuotes(file, parts.options);
   if (layout.titles.fields.length > MAX_COLUMNS) throw tooWide(path, layout.titles);
   const titles = titlesOf(path, layout, parts.options);

@@ -9,6 +9,9 @@ import { timePattern } from "./times/time-pattern.ts";
 /** The parsing flags shared by import-csv.sh and `\import`. */
 export const READ_FLAGS = {
   into: { type: "string", describe: "target device if headers are not paths; with a device column, their parent path" },
+  database: { type: "string", describe: "DB or DB/POLICY: read InfluxDB's CSV, and store it as line protocol would" },
+  measurement: { type: "string", describe: "with --database, the measurement of all rows" },
+  "tag-column": { type: "string", describe: "columns that become tags in the path; may be repeated" },
   tags: { type: "boolean", describe: "import an asset list: a Device column, and a column for each tag" },
   zone: { type: "string", describe: "also -tz: IANA time zone or offset for dates without one (default UTC)" },
   dates: {
@@ -45,6 +48,9 @@ export const READ_NAMES = { "-tp": "timestamp-precision", "-typeInfer": "type-in
 
 const SEPARATORS = new Map(Object.entries({ tab: "\t", "\\t": "\t", space: " " }));
 const POINT_FLAGS = [
+  "database",
+  "measurement",
+  "tag-column",
   "dates",
   "timestamp-precision",
   "start",
@@ -57,7 +63,7 @@ const POINT_FLAGS = [
   "decimal",
   "type-infer",
 ] as const;
-const REPEATED = ["--null", "--type", "--skip-column"];
+const REPEATED = ["--null", "--type", "--skip-column", "--tag-column"];
 /** A command-line argument cannot contain this character. */
 const BETWEEN = "\0";
 
@@ -133,8 +139,24 @@ export function readOptionsOf(flags: InferredOptionTypes<typeof READ_FLAGS>): Re
     types,
     ...columns,
     ...times,
+    ...databaseOptionsOf(flags),
     ...(flags.tags === true && { tags: true }),
   };
+}
+
+function databaseOptionsOf(flags: InferredOptionTypes<typeof READ_FLAGS>): ReadOptions {
+  const { database, measurement, into } = flags;
+  const tagColumn = listOf(flags["tag-column"])?.join(",");
+  if ([database, measurement, tagColumn].includes(""))
+    throw new Error("--database, --measurement and --tag-column need a name");
+  if (database !== undefined && (into ?? flags["device-column"]) !== undefined)
+    throw new Error("--database cannot be combined with --into or --device-column");
+  if (database?.startsWith("root.") === true && !database.includes("/"))
+    throw new Error(`--database takes a name, not a path: pass ${database.slice("root.".length)}`);
+  if (measurement !== undefined && database === undefined) throw new Error("--measurement needs --database");
+  if (tagColumn !== undefined && (database ?? into) === undefined)
+    throw new Error("--tag-column needs --database or --into");
+  return { database, measurement, tagColumn };
 }
 
 function timeOptionsOf(flags: InferredOptionTypes<typeof READ_FLAGS>): ReadOptions {

@@ -2,15 +2,18 @@ import type { Session } from "@ringtide/client";
 import type { Precision } from "@ringtide/common";
 import { RepeatedHours } from "./checks/row-order.ts";
 import { keyOf } from "./columns/column-headers.ts";
+import type { Rejected } from "./ingest/batch.ts";
+import { withReasons } from "./ingest/rejected-rows.ts";
 import { Targets } from "./ingest/targets.ts";
 import { Refusal } from "./options.ts";
 import { timeTextOf } from "./parsing/layout.ts";
 import { type CsvRecord, recordsOf } from "./parsing/records.ts";
 import { isRow, mayChangeClocks, type Plan, wrongWidth } from "./plan.ts";
+import type { RowSource } from "./row-source.ts";
 import { RepeatedHour, TimeReader } from "./times/time-reader.ts";
 
 /** Reads a file's rows and resolves their timestamps and series, for all passes after the first. */
-export class Rows {
+export class Rows implements RowSource {
   readonly plan: Plan;
   readonly precision: Precision;
   readonly times: TimeReader;
@@ -23,6 +26,18 @@ export class Rows {
     this.times = new TimeReader(plan.times, plan.options, this.precision);
     this.targets = new Targets({ session, plan, times: this.times });
     this.#repeatedHours = new RepeatedHours(this.precision);
+  }
+
+  get width(): number {
+    return this.plan.layout.titles.fields.length;
+  }
+
+  keyOf({ fields }: CsvRecord): string {
+    return keyOf(fields, this.plan);
+  }
+
+  rejectedText(rows: readonly Rejected[], isFirst: boolean): string {
+    return withReasons(this.plan, rows, isFirst);
   }
 
   /** Reads the file from the start, and yields its rows in batches. */

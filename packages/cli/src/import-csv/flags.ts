@@ -13,7 +13,7 @@ const NAMES = {
   "-linesPerFailedFile": "lines-per-failed-file",
   "-tn": "thread-num",
 };
-const USAGE = `$0 [-h HOST] [-p PORT] [--into DEVICE] FILE|DIR…
+const USAGE = `$0 [-h HOST] [-p PORT] [--into DEVICE | --database DB] FILE|DIR…
 
 Import CSV files. The header line is Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with optional types; with --into, any column names work. The encoding, the delimiter and the date and number formats are detected. If one is ambiguous, the import stops before writing and names the flag to set. Rejected rows go to FILE.failed.csv. To resume an interrupted import, run the same command again.`;
 const EPILOGUE = `Exit code: 0 if everything was imported, 1 if data was rejected or skipped or the import failed, 130 after Ctrl-C.
@@ -44,6 +44,7 @@ export function parseFlags(argv: readonly string[]) {
       "$0 --into root.plant.d1 --measurement-column Tag --null Bad tags.csv",
       "import a file with one row per tag and time",
     )
+    .example("$0 --database telegraf query.csv", "import InfluxDB's annotated CSV, or the influx shell's")
     .example("$0 --tags --into root.plant assets.csv", "tag existing devices from a file such as Device,line,vendor")
     .epilogue(EPILOGUE)
     .check((flags) => {

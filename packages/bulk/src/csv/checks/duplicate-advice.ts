@@ -1,6 +1,6 @@
 import { counted } from "@ringtide/common";
 import { quoted } from "@ringtide/program";
-import { VALUE_NAME } from "../columns/column-headers.ts";
+import { hasFieldNames, VALUE_NAME } from "../columns/column-headers.ts";
 import { shown } from "../options.ts";
 import { columnList, columnText, timeTextOf } from "../parsing/layout.ts";
 import { ambiguous } from "../parsing/text-file.ts";
@@ -103,8 +103,11 @@ function labelAdvice(plan: Plan, { sample, rows }: Repeats, isMany: boolean): st
   const hasValues = open.some((at) => VALUE_NAME.test(names[at] ?? ""));
   const measurement = plan.measurementAt === undefined ? measurementAmong(labels, names, hasValues) : undefined;
   const devices = labels.filter((at) => at !== measurement).toSorted((a, b) => a - b);
+  const deviceFlag = hasFieldNames(plan.options)
+    ? `--tag-column ${flagged([...plan.tagColumns.map(({ at }) => at), ...devices])}`
+    : `--device-column ${flagged([...plan.deviceColumns, ...devices])}`;
   const flags = [
-    ...(devices.length === 0 ? [] : [`--device-column ${flagged([...plan.deviceColumns, ...devices])}`]),
+    ...(devices.length === 0 ? [] : [deviceFlag]),
     ...(measurement === undefined ? [] : [`--measurement-column ${flagged([measurement])}`]),
   ];
   const which = labels.map((at) => shown(names[at] ?? "")).join(" and ");
@@ -173,11 +176,19 @@ function measurementAmong(labels: readonly number[], names: readonly string[], h
 }
 
 /** Returns the flag to suggest if the rows seem to come from several sources, although no timestamp repeats. */
-export function mixedSourcesIn({ columns, measurementAt, deviceColumns, layout }: Plan): string | undefined {
-  if (measurementAt !== undefined || deviceColumns.length > 0) return undefined;
+export function mixedSourcesIn({
+  columns,
+  measurementAt,
+  deviceColumns,
+  tagColumns,
+  layout,
+  options,
+}: Plan): string | undefined {
+  if (measurementAt !== undefined || deviceColumns.length + tagColumns.length > 0) return undefined;
   const label = columns.find(({ name, values }) => values.names > 1 && !name.startsWith("root.") && namesSource(name));
   if (label === undefined || columns.length < 2) return undefined;
   const hasValues = columns.some(({ name }) => VALUE_NAME.test(name));
-  const flag = measurementAmong([label.at], layout.titles.fields, hasValues) === undefined ? "device" : "measurement";
+  const source = hasFieldNames(options) ? "tag" : "device";
+  const flag = measurementAmong([label.at], layout.titles.fields, hasValues) === undefined ? source : "measurement";
   return `--${flag}-column ${quoted(label.name)}`;
 }

@@ -1,10 +1,9 @@
 import { TICKS_PER_MS } from "@ringtide/common";
 import type { Value } from "@ringtide/tsfile";
-import { keyOf } from "../columns/column-headers.ts";
 import type { Target } from "../ingest/targets.ts";
 import { ownText, Refusal } from "../options.ts";
 import type { CsvRecord } from "../parsing/records.ts";
-import type { Rows } from "../rows.ts";
+import type { RowSource } from "../row-source.ts";
 
 /*
  * Finds rows with the same timestamp and series as an earlier row. One pass collects an id per row, and a second
@@ -43,12 +42,12 @@ function idOf(key: string, ticks: bigint): bigint {
   return BigInt.asUintN(64, ticks + offset);
 }
 
-export async function repeatsOf(rows: Rows, passed: (bytes: number) => void): Promise<Repeats> {
+export async function repeatsOf(rows: RowSource, passed: (bytes: number) => void): Promise<Repeats> {
   const repeats: Repeats = { rows: 0, conflicts: 0, atClockChanges: 0, firstConflict: undefined, sample: [] };
   const { plan } = rows;
   if (plan.isAscending) return repeats;
   const parts = Math.ceil(plan.rows / MAX_IDS);
-  const idsAtOnce = Math.ceil(MAX_CELLS / plan.layout.titles.fields.length);
+  const idsAtOnce = Math.ceil(MAX_CELLS / rows.width);
   for (let part = 0; part < parts; part++) {
     const ids = await repeatedIds(rows, part, parts, passed);
     for (let from = 0; from < ids.length; from += idsAtOnce)
@@ -58,14 +57,14 @@ export async function repeatsOf(rows: Rows, passed: (bytes: number) => void): Pr
 }
 
 /** Returns the ids in this partition that occur more than once, in ascending order. */
-async function repeatedIds(rows: Rows, part: number, parts: number, passed: (bytes: number) => void) {
+async function repeatedIds(rows: RowSource, part: number, parts: number, passed: (bytes: number) => void) {
   let ids = new BigUint64Array(1024);
   let count = 0;
   for await (const records of rows.read(passed))
     for (const record of records) {
       const time = rows.timeOf(record);
       if (time instanceof Refusal) continue;
-      const id = idOf(keyOf(record.fields, rows.plan), time);
+      const id = idOf(rows.keyOf(record), time);
       // Timestamps are multiples of round numbers, so reduce them modulo a prime first.
       if (parts > 1 && Number(id % 1_000_003n) % parts !== part) continue;
       if (count === ids.length) {
@@ -90,7 +89,7 @@ function indexIn(ids: BigUint64Array, id: bigint): number {
 }
 
 class Comparison {
-  readonly #rows: Rows;
+  readonly #rows: RowSource;
   readonly #ids: BigUint64Array;
   readonly #repeats: Repeats;
   readonly #width: number;
@@ -100,11 +99,11 @@ class Comparison {
   readonly #sampled = new Map<number, string[][]>();
   #sampledFields = 0;
 
-  constructor(rows: Rows, ids: BigUint64Array, repeats: Repeats) {
+  constructor(rows: RowSource, ids: BigUint64Array, repeats: Repeats) {
     this.#rows = rows;
     this.#ids = ids;
     this.#repeats = repeats;
-    this.#width = rows.plan.layout.titles.fields.length;
+    this.#width = rows.width;
     this.#cells = new Uint32Array(ids.length * this.#width);
     this.#isSeen = new Uint8Array(ids.length);
   }
@@ -116,7 +115,7 @@ class Comparison {
       for (const record of records) {
         const time = rows.timeOf(record);
         if (time instanceof Refusal) continue;
-        const index = indexIn(this.#ids, idOf(keyOf(record.fields, rows.plan), time));
+        const index = indexIn(this.#ids, idOf(rows.keyOf(record), time));
         if (index >= 0) this.#add(record, time, index);
       }
     }

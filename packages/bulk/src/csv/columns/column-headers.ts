@@ -1,4 +1,4 @@
-import { asRingtideError, isNode, quotedNode, splitSeries } from "@ringtide/common";
+import { asRingtideError, isNode, plainNode, quotedNode, splitSeries } from "@ringtide/common";
 import { ownPath } from "@ringtide/sql";
 import type { SeriesTypeName } from "@ringtide/tsfile";
 import { type ReadOptions, shown } from "../options.ts";
@@ -26,6 +26,8 @@ export interface Titles {
   readonly columns: readonly Title[];
   /** The columns that name a row's device, one path level each. */
   readonly deviceColumns: readonly number[];
+  /** The columns that add a level `key:value` to a row's device. */
+  readonly tagColumns: readonly { readonly key: string; readonly at: number }[];
   /** The column that names a row's measurement. */
   readonly measurementAt: number | undefined;
   /** A message for each column of an unsupported type. */
@@ -44,6 +46,11 @@ export function nodeOf(name: string): string {
   return isNode(own) ? own : quotedNode(name);
 }
 
+/** Whether series are named as line protocol names its fields. */
+export function hasFieldNames({ database, tagColumn }: ReadOptions): boolean {
+  return (database ?? tagColumn) !== undefined;
+}
+
 /** Maps the columns to series. */
 export function titlesOf(path: string, layout: Layout, options: ReadOptions): Titles {
   const { titles, timeAt, sample } = layout;
@@ -51,7 +58,7 @@ export function titlesOf(path: string, layout: Layout, options: ReadOptions): Ti
   const refuse = (what: string) => unreadable(path, titles.line === 0 ? what : `line ${titles.line}: ${what}`);
   const names = titles.fields.map((field) => field.trim());
   const first = hasReasons(layout) ? 1 : 0;
-  const { deviceColumns, measurementAt, used } = keyColumns(names, layout, options, refuse);
+  const { deviceColumns, tagColumns, measurementAt, used } = keyColumns(names, layout, options, refuse);
   const valuesAt = (at: number) => sample.map(({ fields }) => fields[at]?.trim() ?? "").filter((text) => text !== "");
   const firsts = names[first] === "" && !used.has(first) && options.nameColumns !== true ? valuesAt(first) : [];
   const numbers = firsts.filter((text) => /^\d+$/.test(text));
@@ -67,7 +74,9 @@ export function titlesOf(path: string, layout: Layout, options: ReadOptions): Ti
     if (name === "") untitled.push(at);
     else if (type === "OBJECT") foreign.push(`${name}: type OBJECT is not supported`);
     else {
-      const series = seriesOf(name, deviceColumns.length > 0, into);
+      const series = hasFieldNames(options)
+        ? { device: undefined, measurement: plainNode(name) }
+        : seriesOf(name, deviceColumns.length > 0, into);
       if (typeof series === "string") throw refuse(series);
       columns.push({ at, name, ...series, type: type as SeriesTypeName | undefined });
     }
@@ -86,7 +95,7 @@ export function titlesOf(path: string, layout: Layout, options: ReadOptions): Ti
     throw refuse("the headers are paths, so --measurement-column cannot name the series");
   const hasPaths = deviceColumns[0] === timeAt + 1 || columns.every(({ name }) => name.startsWith("root."));
   const isExported = names[first] === "Time" && into === undefined && hasPaths;
-  return { columns, deviceColumns, measurementAt, foreign, untitled, hasRowNumbers, isExported };
+  return { columns, deviceColumns, tagColumns, measurementAt, foreign, untitled, hasRowNumbers, isExported };
 }
 
 function uniqueName(header: string, at: number, times: number): string {
@@ -112,33 +121,37 @@ function keyColumns(names: readonly string[], layout: Layout, options: ReadOptio
     for (const at of found) used.add(at);
     return found;
   };
-  const { deviceColumn, measurementColumn, skipped = [] } = options;
+  const { deviceColumn, measurementColumn, tagColumn, skipped = [] } = options;
   for (const name of skipped) take("--skip-column", name, columnsNamed(names, name));
   const [measurementAt] =
     measurementColumn === undefined
       ? []
       : take("--measurement-column", measurementColumn, [columnNamed(names, measurementColumn)]);
-  const usual = names.findIndex((name, at) => DEVICE.test(name) && !used.has(at));
+  const tags = tagColumn === undefined ? [] : take("--tag-column", tagColumn, columnsNamed(names, tagColumn));
+  const tagColumns = tags.map((at) => ({ key: TYPED.exec(names[at] ?? "")?.[1] ?? names[at] ?? "", at }));
+  // A measurement has only tags below it.
+  const usual = options.database === undefined ? names.findIndex((name, at) => DEVICE.test(name) && !used.has(at)) : -1;
   const deviceColumns =
     deviceColumn === undefined
       ? take("", "", usual < 0 ? [] : [usual])
       : take("--device-column", deviceColumn, columnsNamed(names, deviceColumn));
-  return { deviceColumns, measurementAt, used };
+  return { deviceColumns, tagColumns, measurementAt, used };
 }
 
 /** Returns the series of one --measurement-column value: `NAME`, and `NAME_Quality` for an extra column Quality. */
-export function titlesFor(measurement: string, columns: readonly Title[]): readonly Title[] {
+export function titlesFor(measurement: string, columns: readonly Title[], options: ReadOptions): readonly Title[] {
   const main = columns.length === 1 ? columns[0] : columns.find(({ name }) => VALUE_NAME.test(name));
   return columns.map((column) => {
     const name = column === main ? measurement : `${measurement}_${column.name}`;
-    return { ...column, name, measurement: nodeOf(name) };
+    return { ...column, name, measurement: hasFieldNames(options) ? plainNode(name) : nodeOf(name) };
   });
 }
 
 /** Identifies a row's device and measurement. The key is "" in a file without such columns. */
-export function keyOf(fields: readonly string[], { deviceColumns, measurementAt }: Titles): string {
+export function keyOf(fields: readonly string[], { deviceColumns, tagColumns, measurementAt }: Titles): string {
   let key = measurementAt === undefined ? "" : (fields[measurementAt]?.trim() ?? "");
   for (const at of deviceColumns) key += `\0${fields[at]?.trim() ?? ""}`;
+  for (const { at } of tagColumns) key += `\0${fields[at]?.trim() ?? ""}`;
   return key;
 }
 

@@ -76,7 +76,7 @@ export class ValueSurvey {
         `--measurement-column exceeds the limit of ${MAX_COLUMNS.toLocaleString("en-US")} series per device: split the file`,
       );
     const name = ownText(key);
-    const made = this.#surveyed(titlesFor(name, columns));
+    const made = this.#surveyed(titlesFor(name, columns, this.#options));
     this.#byMeasurement.set(name, made);
     return made;
   }

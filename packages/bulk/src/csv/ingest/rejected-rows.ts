@@ -9,25 +9,11 @@ export const REJECTS_SUFFIX = ".failed.csv";
 
 /**
  * Appends to the rejected-rows file and returns its new size. Content beyond `sizeBytes` is from an earlier import or a
- * repeated batch, and is discarded. Rows are copied verbatim, so that the corrected file parses like the original.
+ * repeated batch, and is discarded.
  */
-export async function addRejects(
-  path: string,
-  sizeBytes: number,
-  { layout, decided }: Plan,
-  rows: readonly Rejected[],
-) {
-  const { separator } = layout.dialect;
-  const field = (text: string) => (separator === " " ? `"${text}"` : text.replaceAll(separator, " "));
-  const lines = rows.map(({ record, reason }) => {
-    // Without these characters, the reason is one field in any dialect.
-    const plain = reason.replaceAll('"', "'").replaceAll(/[\\,;|\p{Cc}]/gu, " ");
-    return `${field(`line ${record.line}: ${plain}`)}${separator}${withoutReason(record.text, layout)}\n`;
-  });
+export async function addRejects(path: string, sizeBytes: number, text: string): Promise<number> {
   // The byte order mark identifies UTF-8 to spreadsheets, and to an import regardless of --encoding.
-  if (sizeBytes === 0)
-    lines.unshift(`\ufeff${field(reasonTitle(decided))}${separator}${withoutReason(layout.titles.text, layout)}\n`);
-  const bytes = Buffer.from(lines.join(""));
+  const bytes = Buffer.from(sizeBytes === 0 ? `\ufeff${text}` : text);
   try {
     if (sizeBytes > 0) await truncate(path, sizeBytes);
     await writeFile(path, bytes, { flag: sizeBytes > 0 ? "a" : "w", flush: true });
@@ -35,6 +21,21 @@ export async function addRejects(
     throw diskError("write", path, error);
   }
   return sizeBytes + bytes.length;
+}
+
+/** Removes the characters that could make a reason more than one field, in any dialect. */
+export function plainReason(reason: string): string {
+  return reason.replaceAll('"', "'").replaceAll(/[\\,;|\p{Cc}]/gu, " ");
+}
+
+/** Adds a reason column. Rows are copied verbatim, so that the corrected file parses like the original. */
+export function withReasons({ layout, decided }: Plan, rows: readonly Rejected[], hasHeader: boolean): string {
+  const { separator } = layout.dialect;
+  const field = (text: string) => (separator === " " ? `"${text}"` : text.replaceAll(separator, " "));
+  const line = (first: string, text: string) => `${field(first)}${separator}${withoutReason(text, layout)}\n`;
+  const lines = rows.map(({ record, reason }) => line(`line ${record.line}: ${plainReason(reason)}`, record.text));
+  if (hasHeader) lines.unshift(line(reasonTitle(decided), layout.titles.text));
+  return lines.join("");
 }
 
 /** A row that is rejected again keeps only its new reason. */

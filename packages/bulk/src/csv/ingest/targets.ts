@@ -4,6 +4,7 @@ import { ownPath } from "@ringtide/sql";
 import { MAX_BLOCK_COLUMNS, type SeriesTypeName } from "@ringtide/tsfile";
 import { keyOf, nodeOf } from "../columns/column-headers.ts";
 import type { PlannedColumn } from "../columns/planned-columns.ts";
+import { withTags } from "../columns/tag-columns.ts";
 import { type ValueReader, valueReader } from "../columns/value-reader.ts";
 import { ownText, Refusal, shown } from "../options.ts";
 import type { CsvRecord } from "../parsing/records.ts";
@@ -14,7 +15,7 @@ import { SeriesTypes } from "./series-types.ts";
 /** A device and the columns that are written to it. */
 export interface Target {
   readonly device: string;
-  readonly columns: readonly TargetColumn[];
+  readonly columns: readonly Omit<TargetColumn, "column" | "isInferred">[];
 }
 
 /** A column and one type that it is stored as. */
@@ -38,7 +39,7 @@ interface TargetParts {
   readonly times: TimeReader;
 }
 
-const QUERIES_AT_ONCE = 8;
+export const QUERIES_AT_ONCE = 8;
 /** Beyond this many keys, the cache is cleared and types are looked up again. */
 const MAX_KNOWN_KEYS = 50_000;
 
@@ -87,11 +88,17 @@ export class Targets {
   }
 
   async #find(fields: readonly string[]): Promise<readonly Target[] | Refusal> {
-    const { columnsByMeasurement, deviceColumns, measurementAt, options } = this.#parts.plan;
+    const { columnsByMeasurement, deviceColumns, tagColumns, measurementAt, options } = this.#parts.plan;
     const textAt = (at: number) => ownText(fields[at]?.trim() ?? "");
     const columns = columnsByMeasurement.get(measurementAt === undefined ? "" : textAt(measurementAt));
     if (columns === undefined) return new Refusal("the row has no measurement");
-    const named = deviceColumns.length === 0 ? "" : deviceOf(deviceColumns.map(textAt), options.into);
+    const parent =
+      deviceColumns.length === 0 ? (options.into ?? "") : deviceOf(deviceColumns.map(textAt), options.into);
+    if (parent instanceof Refusal) return parent;
+    const named = withTags(
+      parent,
+      tagColumns.map(({ key, at }) => [key, textAt(at)]),
+    );
     if (named instanceof Refusal) return named;
     const targets: Target[] = [];
     await inLanes(

@@ -1,0 +1,131 @@
+import type { Session } from "@ringtide/client";
+import { counted, databasePath, hasCode, plainNode, RingtideError } from "@ringtide/common";
+import { checkRepeats } from "./checks/duplicate-advice.ts";
+import { type Repeats, repeatsOf } from "./checks/duplicates.ts";
+import { checkValues, mayBeInDoubt, valueNotices } from "./checks/value-advice.ts";
+import { requirePolicy } from "./influx/database.ts";
+import { influxPlanOf, typeNotices } from "./influx/plan.ts";
+import { InfluxRows } from "./influx/rows.ts";
+import { detectInfluxFile, type InfluxFile } from "./influx/table-rows.ts";
+import { Refusal } from "./options.ts";
+import { ambiguous, type TextFile, unreadable } from "./parsing/text-file.ts";
+import { type Plan, type PlanParts, planOf, REDO, textFileOf } from "./plan.ts";
+import type { RowSource } from "./row-source.ts";
+import { Rows } from "./rows.ts";
+
+/* Chooses the reader for a file, and runs the passes before the first write. */
+
+const INFLUX_FLAG = "--database NAME instead of --into, which stores its measurements and tags as line protocol does";
+
+interface Prepared {
+  readonly rows: RowSource;
+  readonly repeats: Repeats;
+  /** A message for each column that cannot be imported. */
+  readonly skipped: readonly string[];
+  /** Call it after the import. */
+  readonly notices: () => Iterable<string>;
+}
+
+export async function prepare(path: string, session: Session, parts: PlanParts): Promise<Prepared> {
+  const { options, say } = parts;
+  const file = await textFileOf(path, parts);
+  const influx = await detectInfluxFile(file, options);
+  if (options.database !== undefined) {
+    await requirePolicy(path, options.database, session);
+    const storageGroup = databasePath(options.database);
+    if (influx !== undefined) return await prepareInflux(influx, storageGroup, session, parts);
+    if (options.measurement === undefined)
+      throw unreadable(
+        path,
+        "the file has neither annotations nor the header of `influx -format csv`. For other CSV files, name the measurement with --measurement",
+      );
+    const into = `${storageGroup}.${plainNode(options.measurement)}`;
+    return await prepareOrdinary(file, session, { ...parts, options: { ...options, into } });
+  }
+  // Without --database, InfluxDB's files are ordinary CSV, as in 0.4.0.
+  try {
+    const prepared = await prepareOrdinary(file, session, parts);
+    if (influx !== undefined) say(`${path}: if this file is from InfluxDB, ${REDO} ${INFLUX_FLAG}`);
+    return prepared;
+  } catch (error) {
+    if (influx === undefined || !hasCode(error, "CSV_UNREADABLE", "CSV_AMBIGUOUS")) throw error;
+    const reason = error.message.slice(`${path}: `.length);
+    throw new RingtideError(
+      error.code,
+      `${path}: this looks like InfluxDB's CSV: pass ${INFLUX_FLAG}. As ordinary CSV: ${reason}`,
+    );
+  }
+}
+
+async function prepareInflux(
+  source: InfluxFile,
+  storageGroup: string,
+  session: Session,
+  parts: PlanParts,
+): Promise<Prepared> {
+  const { options, precision, passed, say } = parts;
+  const { path } = source.file;
+  const [unused] =
+    Object.entries({
+      "--header": options.header,
+      "--name-columns": options.nameColumns,
+      "--measurement-column": options.measurementColumn,
+      "--start": options.start,
+      "--year": options.year,
+      "--quotes": options.quotes,
+      "--type-infer": options.types,
+      "--dates spreadsheet": options.dates === "spreadsheet" || undefined,
+    }).find(([, value]) => value !== undefined) ?? [];
+  if (unused !== undefined) throw unreadable(path, `${unused} does not apply to InfluxDB's CSV`);
+  if (source.firstLine > 1) say(`${path}: skipped ${counted(source.firstLine - 1, "line")} above the first table`);
+  const plan = await influxPlanOf(source, options, precision, passed);
+  const rows = new InfluxRows(plan, session, storageGroup);
+  const repeats = await repeatsOf(rows, passed);
+  if (repeats.firstConflict !== undefined && options.duplicates !== "last") {
+    const advice = rows.times.shortened > 0 ? `The file has digits below ${precision}, the cluster's precision. ` : "";
+    throw ambiguous(
+      path,
+      `${counted(repeats.conflicts, "row")} would overwrite the values of an earlier row with the same series and timestamp (first in line ${repeats.firstConflict.line}). ${advice}If another column is a tag, add it to --tag-column. To keep the last values, pass --duplicates last`,
+    );
+  }
+  return { rows, repeats, skipped: [], notices: () => typeNotices(plan) };
+}
+
+async function prepareOrdinary(file: TextFile, session: Session, parts: PlanParts): Promise<Prepared> {
+  const plan = await planOf(file, parts);
+  const rows = new Rows(plan, session);
+  const repeats = await check(rows, parts.passed);
+  return {
+    rows,
+    repeats,
+    skipped: plan.foreign,
+    notices: () => [...zoneNotices(plan), ...valueNotices(plan, rows.targets.uses)],
+  };
+}
+
+/** Runs the checks that need the cluster's types or all timestamps, before the first write. */
+async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repeats> {
+  const { plan, targets } = rows;
+  const { sample } = plan.layout;
+  await targets.learn(sample);
+  const [refusal, ...others] = sample.map((record) => targets.of(record));
+  const isHopeless = refusal instanceof Refusal && others.every((one) => one instanceof Refusal);
+  if (isHopeless && (sample.length >= plan.rows || refusal.reason.endsWith("--into")))
+    throw unreadable(plan.file.path, `no row can be imported; line ${sample[0]?.line}: ${refusal.reason}`);
+  await rows.findRepeatedHours(passed);
+  const repeats = await repeatsOf(rows, passed);
+  // Check duplicates first: a value column looks mixed until its rows are split into series.
+  checkRepeats(plan, repeats);
+  const hasKeys = plan.deviceColumns.length + plan.tagColumns.length > 0 || plan.measurementAt !== undefined;
+  if (hasKeys && plan.columns.some(mayBeInDoubt))
+    for await (const records of rows.read(passed)) await targets.learn(records);
+  checkValues(plan, targets.uses);
+  return repeats;
+}
+
+function* zoneNotices(plan: Plan): Generator<string> {
+  if (!plan.assumesUtc) return;
+  const named = plan.layout.preamble.find(({ text }) => /time.?zone|zeitzone|\b(?:UTC|GMT) ?[+-]|\bLST\b/i.test(text));
+  const hint = named === undefined ? "" : `, although line ${named.line} mentions a time zone`;
+  yield `dates without an offset were read as UTC${hint}. If they are local times, ${REDO} --zone`;
+}
