@@ -54,12 +54,12 @@ describe("dropping a storage group", () => {
       await coordinator.writeMeta(undefined, create);
       await insert("root.a.d");
       await insert("root.b.d");
-      const { appliedIndex, clusterVersion, table } = metaState;
+      const { appliedIndex, clusterVersion, table, deletions } = metaState;
       const drops = [
         { path: PATH, number: 1 },
         { path: "root.b", number: 2 },
       ];
-      const state = { drops, appliedIndex, clusterVersion, table } as unknown as MetaState;
+      const state = { drops, appliedIndex, clusterVersion, table, deletions } as unknown as MetaState;
       const [clock, logger] = [nodes.clock, nullLogger];
       new DropTask({ state, coordinator, clock, logger, statuses: async () => new Map() }).tick();
       await nodes.until("the other one is dropped", () => storage?.schema.ofDevice("root.b.d").length === 0);

@@ -74,7 +74,7 @@ it("a drop is not repeated while data groups have yet to respond", async () => {
   const table = { groups: [1, 2].map((group) => ({ group, epoch: 0 })) };
   const drops = [1, 2].map((number) => ({ path: `root.a${number}`, number }));
   const task = new DropTask({
-    state: { drops, appliedIndex: 1, table } as unknown as MetaState,
+    state: { drops, appliedIndex: 1, table, deletions: { list: [] } } as unknown as MetaState,
     coordinator: { write } as unknown as Coordinator,
     statuses: async () => new Map(),
     clock: { ...systemClock, setTimer: (_, run) => inNextTurn(run) },
