@@ -57,7 +57,15 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   expect((await early.ask(newDefault)).error).toContain("UNSUPPORTED");
 
   await fill();
+  const read = async (q: string) =>
+    (await fetch(`http://${first.http}/query?${new URLSearchParams({ db: "a", q })}`)).text();
+  const bits = "SELECT s * 2 FROM /./ WHERE s::integer & 1 = 1";
+  const recent = "SHOW MEASUREMENTS WHERE time > 1s";
+  expect(await read(bits)).toContain("UNSUPPORTED");
+  expect(await read(recent), "SHOW ignores time, as in 0.4.0").toBe(await read("SHOW MEASUREMENTS"));
   for (const node of others) await upgrade(node);
+  await expect.poll(() => read(bits)).toContain('"values"');
+  expect(await read(recent)).not.toContain('"values"');
   await expect.poll(() => refusal(rows("UNDO DELETION 1"))).toMatch(/^DELETION_NOT_FOUND/);
   expect(await notes("DROP DATABASE root.a")).toContain("UNDO DELETION 1");
   await rows("UNDO DELETION 1");

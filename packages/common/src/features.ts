@@ -148,6 +148,8 @@ export const FEATURES = {
   widening: 5,
   /** `locf`, and the aggregates of held values and counters. Replicas read the last points before a range. */
   heldValues: 5,
+  /** Replicas evaluate bit operators, and limit the lists of InfluxQL's SHOW to a range of time. */
+  influxqlReads: 5,
   /** Date and time functions, and continuous queries with WITH LOCAL TIME, INTERVAL or calendar arithmetic. */
   localTime: 5,
   /** The meta group keeps InfluxDB's retention policies, and the default one of each database. */

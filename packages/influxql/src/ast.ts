@@ -3,7 +3,7 @@ import type { Place } from "@ringtide/sql";
 /* The syntax tree of InfluxQL. It has what the text says, with parameters bound; names are resolved later. */
 
 export type Operator =
-  | ("+" | "-" | "*" | "/" | "%")
+  | ("+" | "-" | "*" | "/" | "%" | "&" | "|" | "^")
   | ("=" | "!=" | "<" | "<=" | ">" | ">=" | "=~" | "!~")
   | ("and" | "or");
 
@@ -128,6 +128,8 @@ export interface Show extends Limits {
   /** FROM, or WITH MEASUREMENT. Empty means all measurements. */
   readonly sources: readonly MeasurementSource[];
   readonly withKey: KeyChoice | undefined;
+  /** Set if the statement counts what it would otherwise list. */
+  readonly cardinality?: { readonly isExact: boolean; readonly dimensions: readonly Expression[] };
   readonly where: Expression | undefined;
   readonly place: Place;
 }
@@ -209,6 +211,7 @@ export type StatementOf<Kind extends Statement["kind"]> = Statement & { readonly
 export type Statement =
   | Select
   | Show
+  | { readonly kind: "explain"; readonly analyze: boolean; readonly select: Select; readonly place: Place }
   | SelectInto
   | CreateDatabase
   | PolicyChange

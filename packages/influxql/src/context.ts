@@ -76,6 +76,8 @@ export interface Table {
   readonly columns: readonly string[];
   /** The types of the batches' columns. */
   readonly types: readonly TypeName[];
+  /** Which of these columns are integers in InfluxQL. Arithmetic and `fill` return them as DOUBLE. */
+  readonly isInteger?: readonly boolean[];
   /** The tags that the `sets` of the batches have values for. If undefined, all rows are one series. */
   readonly keys?: readonly string[];
   /** The zone in which times are printed. Default: UTC. */

@@ -1,2 +1,3 @@
+export { withWriteErrorFormats } from "./http/formats.ts";
 export { influxqlRoutes } from "./http/routes.ts";
 export { influxqlTranslator } from "./into/translator.ts";

@@ -11,6 +11,7 @@ import { createDatabase } from "./policies/create-database.ts";
 import { alterPolicy, createPolicy, dropPolicy } from "./policies/statements.ts";
 import { runSelect } from "./select/run.ts";
 import { showWarnings } from "./show/condition.ts";
+import { runExplain } from "./show/explain.ts";
 import { runShow } from "./show/run.ts";
 import { errorAt } from "./syntax/errors.ts";
 
@@ -28,6 +29,7 @@ const writes = <Asked>(run: Run<Asked>): Handler<Asked> => ({ isWrite: true, run
 
 const HANDLERS: { readonly [Kind in Statement["kind"]]: Handler<StatementOf<Kind>> } = {
   select: reads(runSelect),
+  explain: reads(runExplain),
   show: reads((show, context) => {
     for (const warning of showWarnings(show)) context.warn(warning);
     return runShow(show, context);

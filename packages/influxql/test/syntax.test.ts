@@ -125,17 +125,11 @@ it.each([
 ])("refuses %j", (text, message) => expect(() => parse(text)).toThrow(message));
 
 it.each([
-  "EXPLAIN",
   ...["CREATE SUBSCRIPTION", "DROP SUBSCRIPTION", "DROP SHARD"],
   ...["DIAGNOSTICS", "SHARD GROUPS", "SHARDS", "STATS", "SUBSCRIPTIONS"].map((subject) => `SHOW ${subject}`),
-  ...["SERIES", "MEASUREMENT", "TAG KEY", "TAG VALUES", "FIELD KEY"].map((subject) => `SHOW ${subject} CARDINALITY`),
 ])("names %s and what to use instead", (name) => {
   const message = expect.stringMatching(new RegExp(`^${name} is not supported in InfluxQL: \\w`));
   expect(parse(`SHOW DATABASES; ${name} x`)).toMatchObject([{ kind: "show" }, { kind: "refused", message }]);
-});
-
-it.each([["SELECT a & 1 FROM c", "bit operator &"]])("refuses %s by name", (text, name) => {
-  expect(parse(text)).toMatchObject([{ kind: "refused", message: expect.stringContaining(name) }]);
 });
 
 it.each([

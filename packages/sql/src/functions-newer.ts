@@ -12,11 +12,16 @@ export function newerFunctionOf(select: SelectStatement): NewerPart | undefined 
   if (select.subquery !== undefined) return ["a subquery", "heldValues"];
   if (select.newerSyntax !== undefined) return [select.newerSyntax, "heldValues"];
   let newest: NewerPart | undefined;
-  for (const call of expressionsOf(select).flatMap(callsIn)) {
+  for (const call of allCallsIn(select)) {
     const part = newerPartOfCall(call);
     if (part !== undefined && (newest === undefined || FEATURES[part[1]] > FEATURES[newest[1]])) newest = part;
   }
   return newest;
+}
+
+function allCallsIn(select: SelectStatement): readonly Call[] {
+  const inner = select.alignByTags?.subqueries?.selects ?? [];
+  return [...expressionsOf(select).flatMap(callsIn), ...inner.flatMap(allCallsIn)];
 }
 
 function newerPartOfCall({ function: name, typed, parameters }: Call): NewerPart | undefined {

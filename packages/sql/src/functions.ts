@@ -58,8 +58,8 @@ export const COMPARISONS: readonly Comparison[] = NAMES.filter(isComparison);
 export const AGGREGATES: readonly AggregateName[] = NAMES.filter(isAggregate);
 
 /** The functions and operators that need only the values of a row. */
-export const OF_ROWS: readonly FunctionName[] = NAMES.filter((name) =>
-  ["comparison", "condition", "row"].includes(entryOf(name).kind),
+export const OF_ROWS: readonly FunctionName[] = NAMES.filter(
+  (name) => ["comparison", "condition", "row"].includes(entryOf(name).kind) && entryOf(name).isInternal !== true,
 );
 
 /** The functions that are called by name, which excludes operators. */

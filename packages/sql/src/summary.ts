@@ -14,6 +14,8 @@ export interface Summary<Condition> {
   /** The tags of `tag values`. */
   readonly keys?: readonly string[];
   readonly tagCondition?: Condition | undefined;
+  /** Lists only the series with a point between these ticks, inclusive. Requires the feature `influxqlReads`. */
+  readonly range?: { readonly from: bigint; readonly to: bigint } | undefined;
   /** Only this many first values of each tag, or series, are needed for each measurement. */
   readonly limit?: number | undefined;
 }

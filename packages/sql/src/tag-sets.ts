@@ -37,7 +37,9 @@ export interface RowPick {
   /** The item that decides. Rows in which it is null are never kept. */
   readonly item: number;
   /** `distinct` keeps the first row with each value. Ties go to the earlier row, or else to the greater value. */
-  readonly by: "least" | "greatest" | "earliest" | "latest" | "percentile" | "distinct";
+  readonly by: "least" | "greatest" | "earliest" | "latest" | "percentile" | "distinct" | "random";
+  /** For `random`. The same seed picks the same rows of the same input. */
+  readonly seed?: number;
   /** The number of rows to keep, or the percentile. */
   readonly amount: number;
   /** Only the best row of each combination of these items' values takes part. */

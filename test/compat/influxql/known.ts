@@ -60,8 +60,7 @@ const isFilledText =
     (theirs === fillOf(each) && (ours === null || ours === "") && !isNumericField(column));
 
 const OF_RINGTIDE: Readonly<Record<string, Rule>> = {
-  "sample and holt_winters are refused": (each) => refuses(each, /\b(sample|holt_winters)\(/, /sample|holt_winters/i),
-  "bit operators are refused": (each) => refuses(each, /\w [&|^] \w/, /bit/i),
+  "holt_winters is refused": (each) => refuses(each, /\bholt_winters\(/, /holt_winters/),
   "time under OR is refused": (each) => refuses(each, /\bOR time\b/i, /\bOR\b/),
   "a math function of a string is refused": (each) =>
     isEmptyThere(each) && refuses(each, /abs\(message/, /argument type/),

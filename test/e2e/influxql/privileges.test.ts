@@ -54,6 +54,10 @@ const LISTINGS = [
   "SHOW TAG VALUES FROM cpu WITH KEY =~ /./",
   "SHOW FIELD KEYS",
   "SHOW FIELD KEYS FROM mem",
+  "SHOW TAG VALUES WITH KEY = host WHERE time >= 0",
+  "SHOW SERIES WHERE _name =~ /./",
+  "SHOW SERIES EXACT CARDINALITY",
+  "SHOW MEASUREMENT CARDINALITY GROUP BY *",
   "SELECT * FROM mem",
   "SELECT * FROM /^(mem|net|s.*)$/",
   "SELECT /e/ FROM cpu",
@@ -72,6 +76,10 @@ it.each(LISTINGS)("%s shows only what the user may read", async (q) => {
   expect(JSON.stringify(series)).not.toContain("secret");
 });
 
+it("counts only the series that the user may read", async () => {
+  expect(await ann.rows("SHOW SERIES CARDINALITY")).toEqual([[(await ann.rows("SHOW SERIES")).length]]);
+});
+
 it("answers the same for a hidden name as for one that does not exist", async () => {
   const statements = [
     "SELECT idle FROM NAME_measurement",
@@ -83,7 +91,9 @@ it("answers the same for a hidden name as for one that does not exist", async ()
     "SHOW MEASUREMENTS WHERE host = 'NAME'",
     "SHOW MEASUREMENTS WHERE host != 'NAME'",
     "SHOW FIELD KEYS FROM NAME_policy.cpu",
-    ...["RETENTION POLICIES", "MEASUREMENTS", "SERIES", "TAG KEYS"].map((what) => `SHOW ${what} ON NAME_database`),
+    ...["RETENTION POLICIES", "MEASUREMENTS", "SERIES", "SERIES CARDINALITY", "TAG KEYS"].map(
+      (what) => `SHOW ${what} ON NAME_database`,
+    ),
   ];
   for (const q of statements) {
     await root.ask(q.replace("NAME", "secret"));

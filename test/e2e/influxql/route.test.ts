@@ -40,11 +40,11 @@ beforeAll(async () => {
 afterAll(() => endTestCluster(state));
 
 describe("a request", () => {
-  it("has its statement in the URL, a form, a file or the body, and gets JSON whatever it accepts", async () => {
+  it("has its statement in the URL, a form, a file or the body, and gets JSON unless it asks for another known format", async () => {
     const file = new FormData();
     file.set("q", new Blob([`\ufeff-- hosts\r\n${POINTS};\r\n`]), "query.txt");
     const answers = [
-      await fetch(url({ epoch: "ms", q: POINTS }), { headers: { accept: "application/x-msgpack" } }),
+      await fetch(url({ epoch: "ms", q: POINTS }), { headers: { accept: "application/xml" } }),
       await fetch(url({ epoch: "ms" }), { method: "POST", body: new URLSearchParams({ q: POINTS }) }),
       await fetch(url({ epoch: "ms" }), { method: "POST", body: file }),
       // As `curl --data-urlencode q@file` sends a file.

@@ -10,6 +10,7 @@ export const LINES: readonly string[] = [
   "m,dc=y,host=c f=3 1000",
   "m f=6 21000",
   'n,host=a,k=tag k="field",f=9 2000',
+  "big from=1700000000000000001i,until=1700000000000000004i 1000",
   "day v=1 1729980000000",
   "day v=2 1729990800000",
   "day v=4 1730068200000",
@@ -244,5 +245,77 @@ export const RULES: readonly (readonly [rule: string, statement: string, ...seri
     "a table of one value for each series is in the order of the series",
     "SELECT * FROM (SELECT last(f) FROM m WHERE host != '' GROUP BY host)",
     "m: time host last | 25000 a -2.5 | 12000 b 0.5 | 1000 c 3",
+  ],
+  [
+    "bit operators bind like * and +",
+    "SELECT i & 3, i | 4 & 6, i ^ -1 FROM m WHERE host = 'a'",
+    "m: time i i_1 i_2 | -25000 2 14 -11 | -15000 1 21 -18 | 5000 3 7 -4 | 25000 0 28 -25",
+  ],
+  ["bit operators work in conditions", "SELECT i FROM m WHERE i & 2 = 2", "m: time i | -25000 10 | 5000 3"],
+  [
+    "a missing Boolean counts as false",
+    "SELECT b | true, b ^ b, i FROM m WHERE host = 'a'",
+    "m: time b b_b i | -25000 true false 10 | -15000 true false 17 | 5000 true null 3 | 25000 true false 24",
+  ],
+  [
+    "integers are subtracted exactly",
+    'SELECT until - "from", until % 10 FROM big',
+    "big: time until_from until | 1000 3 4",
+  ],
+  [
+    "a sample has the times of its points, also in windows",
+    "SELECT sample(s, 5), i FROM m WHERE time >= -30s AND time < 30s GROUP BY time(20s)",
+    "m: time sample i | -25000 one 10 | 5000 two 3",
+  ],
+  [
+    "_name is the measurement",
+    "SELECT count(f) FROM m, n WHERE _name = 'n' OR host = 'b'",
+    "m: time count | 0 2",
+    "n: time count | 0 1",
+  ],
+  [
+    "OR may repeat a range",
+    "SELECT f FROM m WHERE (host = 'b' AND time > 0) OR (host = 'c' AND time > 0)",
+    "m: time f | 1000 3 | 12000 0.5",
+  ],
+  [
+    "exponential_moving_average warms up",
+    "SELECT exponential_moving_average(f, 3) AS a, exponential_moving_average(f, 2, 1, 'simple') AS b FROM m WHERE time > 0",
+    "m: time a b | 5000 null 3.5 | 12000 2.083333333 1.5 | 21000 4.041666667 4.5 | 25000 0.7708333333 -0.1666666667",
+  ],
+  [
+    "double_exponential_moving_average warms up",
+    "SELECT double_exponential_moving_average(f, 3) AS a, double_exponential_moving_average(f, 2, 1, 'simple') AS b FROM m WHERE time > 0",
+    "m: time a b | 5000 null 3.5 | 12000 1.402777778 0.5 | 21000 4.680555556 5.166666667 | 25000 -0.5451388889 -1.5",
+  ],
+  [
+    "triple_exponential_moving_average warms up",
+    "SELECT triple_exponential_moving_average(f, 3) AS a, triple_exponential_moving_average(f, 2, 1, 'simple') AS b FROM m WHERE time > 0",
+    "m: time a b | 5000 null 3.5 | 12000 0.9884259259 -0.5 | 21000 5.133101852 5.166666667 | 25000 -1.296296296 -2.166666667",
+  ],
+  [
+    "triple_exponential_derivative warms up",
+    "SELECT triple_exponential_derivative(f, 3) AS a, triple_exponential_derivative(f, 2, 1, 'simple') AS b FROM m WHERE time > 0",
+    "m: time a b | 5000 null 16.66666667 | 12000 null -28.57142857 | 21000 6.14973262 26.66666667 | 25000 -17.56027348 -42.10526316",
+  ],
+  [
+    "relative_strength_index warms up",
+    "SELECT relative_strength_index(f, 3) AS a, relative_strength_index(f, 2, 1, 'simple') AS b FROM m WHERE time > 0",
+    "m: time a b | 5000 null 100 | 12000 null 53.33333333 | 21000 72 85.41666667 | 25000 33.75 27.33333333",
+  ],
+  [
+    "chande_momentum_oscillator warms up",
+    "SELECT chande_momentum_oscillator(f, 3) AS a, chande_momentum_oscillator(f, 2, 1, 'simple') AS b FROM m WHERE time > 0",
+    "m: time a b | 5000 null 100 | 12000 -55.55555556 6.666666667 | 21000 30 70.83333333 | 25000 -37.14285714 -45.33333333",
+  ],
+  [
+    "kaufmans_efficiency_ratio warms up",
+    "SELECT kaufmans_efficiency_ratio(f, 3) AS a, kaufmans_efficiency_ratio(f, 2, 1) AS b FROM m WHERE time > 0",
+    "m: time a b | 5000 null 1 | 12000 null 0.5555555556 | 21000 0.3 0.2222222222 | 25000 0.3714285714 0.2142857143",
+  ],
+  [
+    "kaufmans_adaptive_moving_average warms up",
+    "SELECT kaufmans_adaptive_moving_average(f, 3) AS a, kaufmans_adaptive_moving_average(f, 2, 1) AS b FROM m WHERE time > 0",
+    "m: time a b | 5000 null 3.444444444 | 12000 null 3.442673027 | 21000 0.8305723205 3.543262265 | 25000 0.5539911824 3.31687575",
   ],
 ];

@@ -80,6 +80,21 @@ function statements(): readonly string[] {
       (where) => ["TAG KEYS", "TAG VALUES"].map((subject) => show(subject, "FROM cpu", `WHERE ${where}`)),
     ),
     "SHOW TAG KEYS SLIMIT 2 SOFFSET 1",
+    ...["_name = 'disk'", "_name !~ /cpu/ AND host = 'a'"].flatMap((where) =>
+      filtered.map((subject) => show(subject, "", `WHERE ${where}`)),
+    ),
+    "SHOW SERIES WHERE _name = 'disk' OR dc = 'us' LIMIT 2",
+    "SHOW SERIES FROM cpu WHERE time > 0",
+    "SHOW FIELD KEYS FROM disk, week.cpu",
+    ...["SERIES", "MEASUREMENT", "TAG KEY", "FIELD KEY"].flatMap((subject) => [
+      `SHOW ${subject} EXACT CARDINALITY`,
+      ...["", "ON none", "FROM week.cpu", "WHERE dc = 'eu'", "WHERE time > 0", "FROM /^cpu/ GROUP BY dc"].map(
+        (rest) => `SHOW ${subject} CARDINALITY ${rest}`,
+      ),
+    ]),
+    ...["= host", "=~ /o/ WHERE dc = 'eu'", "= host GROUP BY dc"].map(
+      (rest) => `SHOW TAG VALUES CARDINALITY FROM /^cpu/ WITH KEY ${rest}`,
+    ),
   ];
 }
 

@@ -157,8 +157,8 @@ it("sees a new field, tag or measurement at once", async () => {
 it("refuses conditions on fields in SHOW, and ignores those on time", async () => {
   expect((await plant.ask("SHOW SERIES WHERE flow > 1")).error).toContain("invalid tag comparison operator >");
   expect((await plant.ask("SHOW SERIES WHERE flow = 1")).error).toContain("must be a tag value string");
-  expect((await plant.ask("SHOW TAG KEYS WHERE _name = 'pumps'")).error).toContain("_name is not supported");
-  expect(await lines("SHOW MEASUREMENTS WHERE time > now() - 1h AND hall = 'east'")).toEqual(["measurements pumps"]);
+  expect((await plant.ask("SHOW TAG KEYS WHERE _tagKey = 'hall'")).error).toContain("_tagKey is not supported");
+  expect(await lines("SHOW MEASUREMENTS WHERE time < now() - 1h AND hall = 'east'")).toEqual(["measurements pumps"]);
 });
 
 it("gives a series called time a column name of its own", async () => {

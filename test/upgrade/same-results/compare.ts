@@ -108,8 +108,25 @@ const MIXED_NUMBERS = new RegExp(
 
 const isTypeError = ({ error }: Outcome): boolean => ["SQL_SEMANTIC", "TYPE_MISMATCH"].includes(error?.code ?? "");
 
-/** The permitted differences. The first four are changes that CHANGELOG.md lists. */
+/** The permitted differences. The first seven are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
+  "InfluxQL has sample and bit operators": ({ coordinator, expected, actual }) =>
+    coordinator !== "released" &&
+    /sample\(\) is not supported|the bit operator/.test(expected.error?.message ?? "") &&
+    actual.error?.message.includes("INTERNAL") !== true,
+  "InfluxQL's SHOW applies conditions on time": ({ coordinator, query, expected, actual }) =>
+    coordinator === "current" &&
+    query.dialect === "influxql" &&
+    /^SHOW .*\btime\b/s.test(query.text) &&
+    actual.error === undefined &&
+    actual.rows.length <= expected.rows.length,
+  // Only `serial` is above 2^53. Integers also have no negative zero.
+  "InfluxQL adds and subtracts integers exactly": ({ coordinator, query, difference, expected, actual }) =>
+    coordinator !== "released" &&
+    query.dialect === "influxql" &&
+    difference.part === "rows" &&
+    / [-+%] |-["\w(]/.test(query.text.slice(0, query.text.lastIndexOf(" FROM "))) &&
+    (query.text.includes("serial") || String(expected.rows) === String(actual.rows)),
   "GROUP BY TAGS accepts expressions of aggregates": ({ coordinator, expected, actual }) =>
     coordinator !== "released" &&
     expected.error?.message.includes("GROUP BY TAGS takes aggregates of series, not expressions") === true &&

@@ -8,14 +8,15 @@ import type { NamesCache } from "../names/index.ts";
 import { handlerOf } from "../statements.ts";
 import { withPosition } from "../syntax/errors.ts";
 import type { QueryRequest } from "./request.ts";
-import { ResultWriter } from "./results.ts";
 import { StatementRun } from "./statement-run.ts";
+import type { Writer } from "./writer.ts";
 
 interface ExecutionParts {
   readonly host: DoorHost;
   readonly names: NamesCache;
   readonly caller: Caller;
   readonly asked: QueryRequest;
+  readonly writer: Writer;
   readonly signal: AbortSignal;
 }
 
@@ -30,7 +31,7 @@ export class Execution {
   /** For the header Ringtide-Notes. */
   readonly notes = new Set<string>();
   readonly #parts: ExecutionParts;
-  readonly #writer: ResultWriter;
+  readonly #writer: Writer;
   readonly #pacer: Pacer;
   readonly #now: bigint;
   /** True once the status has been sent. */
@@ -39,7 +40,7 @@ export class Execution {
   constructor(parts: ExecutionParts) {
     const { cluster } = parts.caller.node;
     this.#parts = parts;
-    this.#writer = new ResultWriter(cluster.record.precision, parts.asked);
+    this.#writer = parts.writer;
     this.#pacer = new Pacer(parts.host.clock);
     this.#now = cluster.time.nowTicks();
   }
@@ -61,8 +62,10 @@ export class Execution {
         const warnings = yield* this.#run(statement);
         host.calls.done(handlerOf(statement).isWrite ? "write" : "query", sinceMs);
         writer.endStatement(warnings);
+        // CSV has no place for messages.
+        if (this.#parts.asked.format === "text/csv") for (const warning of warnings) this.notes.add(warning);
       } catch (error) {
-        this.#fail(asRingtideError(error), at < statements.length - 1);
+        this.#fail(asRingtideError(error), statement, at < statements.length - 1);
         break;
       }
     }
@@ -76,14 +79,19 @@ export class Execution {
   }
 
   /** As in InfluxDB 1.6, the statements after a failed one have no results. */
-  #fail(error: RingtideError, skipsOthers: boolean): void {
+  #fail(error: RingtideError, statement: Statement, skipsOthers: boolean): void {
     const { host, asked } = this.#parts;
     if (!this.#hasBegun && statusOf(error) !== 400) throw error;
     countFailure(host, error);
     if (!this.#writer.canFail) throw error;
     if (error.code === "INTERNAL") host.logger.error("failed to run an InfluxQL statement", { reason: error.message });
     const skipped = skipsOthers ? "; the later statements were not executed" : "";
-    this.#writer.failStatement(`${withPosition(error, asked.text)}${skipped} (${error.code})`);
+    // Programs compare errors such as "user already exists" as a whole. Those of queries have had a code since 0.4.0.
+    const isQuery = statement.kind === "select" || (statement.kind === "show" && statement.cardinality === undefined);
+    const isBare = !isQuery && /^SQL_SEMANTIC$|_NOT_FOUND$|_EXISTS$/.test(error.code);
+    this.#writer.failStatement(
+      isBare ? error.message + skipped : `${withPosition(error, asked.text)}${skipped} (${error.code})`,
+    );
   }
 
   /** Returns the warnings of the statement. */

@@ -35,6 +35,7 @@ export interface QueryRequest {
   /** The most rows in a chunk, or undefined if the response is one JSON object. */
   readonly chunkRows: number | undefined;
   readonly isPretty: boolean;
+  readonly format: "application/json" | "text/csv" | "application/x-msgpack";
 }
 
 type Form = Pick<URLSearchParams, "get">;
@@ -52,6 +53,7 @@ export function readRequest(request: HttpRequest, form: Form | undefined): Query
   if (epochNs === undefined && epoch !== "" && epoch !== "rfc3339")
     throw invalid(`invalid epoch '${shown(epoch)}': use ns, u, ms, s, m or h`);
   const chunkSize = /^\d+$/.test(get("chunk_size")) ? Number(get("chunk_size")) : 0;
+  const format = formatOf(request);
   return {
     text,
     parameters: parseParameters(get("params")),
@@ -59,8 +61,22 @@ export function readRequest(request: HttpRequest, form: Form | undefined): Query
     policy: get("rp"),
     epochNs,
     chunkRows: get("chunked") === "true" ? chunkSize || DEFAULT_CHUNK_ROWS : undefined,
-    isPretty: get("pretty") === "true",
+    isPretty: get("pretty") === "true" && format === "application/json",
+    format,
   };
+}
+
+/**
+ * As in InfluxDB, Accept must be exactly one type. The Python client asks for MessagePack, but then fails on chunks, and
+ * loses nanoseconds and zones. It also reads JSON, and is recognized by its Content-Type.
+ */
+export function formatOf(request: HttpRequest): QueryRequest["format"] {
+  const accepted = request.header("accept");
+  if (accepted === "application/csv" || accepted === "text/csv") return "text/csv";
+  if (accepted !== "application/x-msgpack") return "application/json";
+  return /^application\/(?:json|octet-stream)$/.test(request.header("content-type") ?? "")
+    ? "application/json"
+    : accepted;
 }
 
 export async function formOf(request: HttpRequest): Promise<Form> {

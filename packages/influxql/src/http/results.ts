@@ -8,15 +8,14 @@ import type { Table } from "../context.ts";
 import { JsonBytes, VALUE_BYTES, writeInt32, writeShortText } from "./json-bytes.ts";
 import type { QueryRequest } from "./request.ts";
 import { TimeWriter } from "./times.ts";
+import { FIRST_PIECE_BYTES, type Writer } from "./writer.ts";
 
-/** The status waits for the first piece of the body, so a short result never fails after it. */
-const FIRST_PIECE_BYTES = 64 * 1024;
 /** The HTTP server writes 64 KiB at a time. This leaves room for the last row, which would need a write of its own. */
 const PIECE_BYTES = 60 * 1024;
 const [OPEN, CLOSE, COMMA] = [0x5b, 0x5d, 0x2c];
 
 /** Writes a response. A series is closed only when the next row is known, because `partial` depends on it. */
-export class ResultWriter {
+export class ResultWriter implements Writer {
   readonly #json = new JsonBytes();
   readonly #times: TimeWriter;
   readonly #chunkRows: number | undefined;
@@ -41,7 +40,6 @@ export class ResultWriter {
     return this.#json.length >= this.#pieceBytes;
   }
 
-  /** False if the response has rows of the statement and no place for an error after them. */
   get canFail(): boolean {
     return this.#start !== undefined || this.#chunkRows !== undefined;
   }
@@ -65,7 +63,6 @@ export class ResultWriter {
     this.#closeResult(messages.length === 0 ? "" : `,"messages":${JSON.stringify(messages)}`);
   }
 
-  /** Ends the statement with an error in place of its rows, or after the chunks that were taken. Needs `canFail`. */
   failStatement(message: string): void {
     if (this.#start === undefined) this.#nextChunk(true);
     else this.#json.length = this.#start;
@@ -89,7 +86,6 @@ export class ResultWriter {
     this.#seriesEnd = "}";
   }
 
-  /** Writes a batch of the current table. Yields whenever the buffer is full. */
   *write(batch: ColumnBatch | PartitionedBatch): Generator<void> {
     const json = this.#json;
     const { types, keys } = this.#table as TableText;

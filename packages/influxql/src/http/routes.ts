@@ -13,33 +13,43 @@ import { parseQuery } from "../syntax/parse.ts";
 import { NO_FLUX, NO_PROMETHEUS } from "../syntax/refusals.ts";
 import { refuseWritesFromPages } from "./browser-guard.ts";
 import { countFailure, Execution } from "./execution.ts";
+import { errorInFormat, ResponseMemory, writerFor } from "./formats.ts";
 import { indenter } from "./json-bytes.ts";
 import { formOf, readRequest } from "./request.ts";
 
 const HEADERS = { ...INFLUX_HEADERS, "content-type": "application/json" } as const;
 /** The tree of a query is up to a hundred times as large as its text, so longer ones are parsed one at a time. */
 const LONG_QUERY = 16_384;
+/** A larger body is streamed, so that its memory is counted until the client has read it. */
+const MAX_WHOLE_BYTES = 128 * 1024;
 
 interface Shared {
   readonly host: DoorHost;
   readonly names: NamesCache;
   readonly longQueries: Exclusive;
+  readonly memory: ResponseMemory;
 }
 
 /** Returns InfluxDB's `/query`, and the routes that refuse Flux and Prometheus. */
 export function influxqlRoutes(host: DoorHost): readonly Route<Caller>[] {
-  const shared = { host, names: new NamesCache(host.clock), longQueries: new Exclusive() };
+  const shared = {
+    host,
+    names: new NamesCache(host.clock),
+    longQueries: new Exclusive(),
+    memory: new ResponseMemory(),
+  };
   const failure = (form: (text: string) => object) => (error: RingtideError, status: number) => {
     countFailure(host, error);
     const response = influxResponse(status, form(`${error.message} (${error.code})`), error.message);
     return { ...response, headers: { ...response.headers, ...HEADERS } };
   };
+  const queryFailure = failure((error) => ({ error }));
   return [
     {
       path: "/query",
       methods: ["GET", "POST"],
       handle: (request: HttpRequest, caller: Caller) => answer(shared, request, caller),
-      errorResponse: failure((error) => ({ error })),
+      errorResponse: (error, status, request) => errorInFormat(queryFailure(error, status), request),
     },
     {
       path: "/api/v2/query",
@@ -58,7 +68,7 @@ export function influxqlRoutes(host: DoorHost): readonly Route<Caller>[] {
 }
 
 async function answer(
-  { host, names, longQueries }: Shared,
+  { host, names, longQueries, memory }: Shared,
   request: HttpRequest,
   caller: Caller,
 ): Promise<HttpResponse> {
@@ -66,17 +76,30 @@ async function answer(
   const parse = () => inTurns(host.clock, parseQuery(asked.text, asked.parameters));
   const statements = await (asked.text.length > LONG_QUERY ? longQueries.run(parse) : parse());
   refuseWritesFromPages(request, statements);
-  const execution = new Execution({ host, names, caller, asked, signal: request.signal });
+  const hold = memory.account(request.signal);
+  const writer = writerFor(asked, caller.node.cluster.record.precision, hold);
+  const execution = new Execution({ host, names, caller, asked, writer, signal: request.signal });
   const pieces = execution.pieces(statements);
   const format = asked.isPretty ? indenter() : (piece: Uint8Array) => piece;
-  const first = await pieces.next();
-  const headers = { ...HEADERS, ...notesHeader(Array.from(execution.notes), "see SHOW DELETIONS in SQL") };
-  if (first.done === true) return { status: 200, headers, body: format(first.value) };
+  const first = await pieces.next().catch((error: unknown) => {
+    hold(0);
+    throw error;
+  });
+  const notes = notesHeader(Array.from(execution.notes), "see SHOW DELETIONS in SQL");
+  const headers = { ...HEADERS, ...notes, "content-type": asked.format };
+  if (first.done === true && first.value.length <= MAX_WHOLE_BYTES) {
+    hold(0);
+    return { status: 200, headers, body: format(first.value) };
+  }
   // A body that is dropped unread, as for HEAD, aborts the request's signal, which ends the statement.
   async function* body(): AsyncGenerator<Uint8Array> {
-    for (let step: IteratorResult<Uint8Array, Uint8Array> = first; ; step = await pieces.next()) {
-      yield format(step.value);
-      if (step.done === true) return;
+    try {
+      for (let step: IteratorResult<Uint8Array, Uint8Array> = first; ; step = await pieces.next()) {
+        yield format(step.value);
+        if (step.done === true) return;
+      }
+    } finally {
+      hold(0);
     }
   }
   return { status: 200, headers, body: body() };

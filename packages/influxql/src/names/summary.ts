@@ -21,6 +21,11 @@ export async function* summaryRows(query: Query, asked: Asked): AsyncGenerator<r
   }
 }
 
+/** Returns the list in a row of tag values or series. */
+export function keysIn({ details = "[]" }: SummaryRow): readonly string[] {
+  return JSON.parse(details) as readonly string[];
+}
+
 /** Joins the rows with the same first part, which is the measurement. Yields them in chunks. */
 export async function* byMeasurement(
   chunks: AsyncIterable<readonly SummaryRow[]>,

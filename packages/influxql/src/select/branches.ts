@@ -90,7 +90,12 @@ function branchKey(chain: Chain, counted: ReadonlySet<string>, { interval, fill,
 function isPicked({ base, field }: Chain): boolean {
   if (base === undefined) return false;
   const ranksBooleans = field.type === "boolean" && (base.name === "min" || base.name === "max");
-  return ranksBooleans || base.name === "distinct" || isTopOrBottom(base);
+  return ranksBooleans || base.name === "distinct" || keepsPointTimes(base);
+}
+
+/** True for the selectors that return several points, with their own times even in windows. */
+function keepsPointTimes(call: Call): boolean {
+  return isTopOrBottom(call) || call.name === "sample";
 }
 
 /** Each transformation but `cumulative_sum` reads one more window, so that the first window of the range has a value. */
@@ -140,9 +145,9 @@ function baseBranch(
   const { input, clock, range, interval, limits } = level;
   const [first] = chains as [Chain];
   const base = first.base as Call;
-  const hasOwnTime = isTopOrBottom(base) || (isSelector && interval === undefined);
+  const hasOwnTime = keepsPointTimes(base) || (isSelector && interval === undefined);
   const picks = isPicked(first) || names.length > 0 || (hasOwnTime && base.name === "percentile");
-  const hasEmptyWindows = !isTopOrBottom(base) && base.name !== "distinct" && base.name !== "integral";
+  const hasEmptyWindows = !keepsPointTimes(base) && base.name !== "distinct" && base.name !== "integral";
   const fill = hasEmptyWindows ? level.fill : "none";
   const startsAtZero = range.from === undefined || (base.name === "integral" && first.field.type === "float");
   const start = startsAtZero ? 0n : tickAt(range.from ?? 0n, clock);
@@ -157,7 +162,7 @@ function baseBranch(
   const rowTime: Sql = hasOwnTime
     ? callOf(TIME_OF[base.name] ?? "min_time", [first.field.sql])
     : { kind: "constant", value: { kind: "ticks", value: start } };
-  const pick = picks && pickOf(base, names, hasOwnTime ? undefined : start);
+  const pick = picks && pickOf(base, names, hasOwnTime ? undefined : start, clock);
   const windows = interval && windowsOf(interval, fill, level);
   const parts: Parts = {
     items: [...items, ...names.map(({ id, of }) => item(input.operand(of).sql, id))],
@@ -189,12 +194,13 @@ function filledColumns(
 type RowPick = NonNullable<NonNullable<Parts["byTags"]>["pick"]>;
 
 /** The deciding item is the first, and `names` follow it. */
-function pickOf(call: Call, names: readonly Operand<Name>[], time: bigint | undefined): RowPick {
+function pickOf(call: Call, names: readonly Operand<Name>[], time: bigint | undefined, { now }: Clock): RowPick {
   const amount = Number(argumentOf(call) ?? (call.name === "distinct" ? Number.POSITIVE_INFINITY : 1));
   const per = namesOfTop(call).map(
     (name) => 1 + names.findIndex(({ of }) => of.name === name.name && of.cast === name.cast),
   );
-  return { item: 0, by: PICKED_BY[call.name] as RowPick["by"], amount, per, ...(time !== undefined && { time }) };
+  const seed = Number(BigInt.asIntN(32, now));
+  return { item: 0, seed, by: PICKED_BY[call.name] as RowPick["by"], amount, per, ...(time !== undefined && { time }) };
 }
 
 function windowsOf(

@@ -3,6 +3,7 @@
 import type { Call, Expression, Name, Select } from "../ast.ts";
 import { isLiteral } from "./constants.ts";
 import { invalid, unsupported } from "./errors.ts";
+import { INDICATORS, indicatorParameters } from "./indicators.ts";
 import { checkCount, MATH, type ValueType } from "./values.ts";
 
 type Argument = "duration" | "number" | "integer";
@@ -36,6 +37,7 @@ const FUNCTIONS: ReadonlyMap<string, Signature> = new Map<string, Signature>([
   ["max", { kind: "selector", takes: [...NUMBERS, "boolean"] }],
   ["min", { kind: "selector", takes: [...NUMBERS, "boolean"] }],
   ["percentile", { kind: "selector", takes: NUMBERS, last: "number" }],
+  ["sample", { kind: "selector", takes: ANY, last: "integer" }],
   ["top", { kind: "selector", takes: NUMBERS, last: "integer" }],
   ["cumulative_sum", { kind: "transformation", takes: NUMBERS }],
   ["derivative", { kind: "transformation", takes: NUMBERS, result: "float", last: "duration" }],
@@ -44,21 +46,16 @@ const FUNCTIONS: ReadonlyMap<string, Signature> = new Map<string, Signature>([
   ["moving_average", { kind: "transformation", takes: NUMBERS, result: "float", last: "integer" }],
   ["non_negative_derivative", { kind: "transformation", takes: NUMBERS, result: "float", last: "duration" }],
   ["non_negative_difference", { kind: "transformation", takes: NUMBERS }],
+  ...INDICATORS.map((name) => [name, { kind: "transformation", takes: NUMBERS, result: "float" }] as const),
 ]);
-
-const LEFT_OUT =
-  /^(?:sample|holt_winters(?:_with_fit)?|(?:double_|triple_)?exponential_moving_average|triple_exponential_derivative|relative_strength_index|kaufmans_(?:efficiency_ratio|adaptive_moving_average)|chande_momentum_oscillator)$/;
 
 /** The limit of SQL's `moving_average`. */
 const MAX_AVERAGED = 100_000n;
 
 export function signatureOf(call: Call): Signature {
   const { name } = call;
-  if (LEFT_OUT.test(name)) {
-    const instead =
-      name === "sample" ? "equal_size_bucket_random_sample in SQL" : "moving_average(), or compute it in the client";
-    unsupported(call, `${name}() is not supported: use ${instead}`);
-  }
+  if (name === "holt_winters" || name === "holt_winters_with_fit")
+    unsupported(call, `${name}() is not supported: compute the forecast in the client`);
   return FUNCTIONS.get(name) ?? invalid(call, `undefined function ${name}()`);
 }
 
@@ -142,7 +139,8 @@ function checkCall(call: Call, select: Select, windowing: Windowing): void {
   const { name, inputs } = call;
   const { kind, last } = signatureOf(call);
   const most = isTopOrBottom(call) ? Number.POSITIVE_INFINITY : last === undefined ? 1 : 2;
-  checkCount(call, last === undefined || last === "duration" ? 1 : 2, most);
+  if (indicatorParameters(call) === undefined)
+    checkCount(call, last === undefined || last === "duration" ? 1 : 2, most);
   if (last !== undefined && inputs.length > 1) checkArgument(call, last, select);
   const [input] = inputs as [Expression];
   if (input.kind === "call" && (kind === "transformation" || (name === "count" && input.name === "distinct"))) {
@@ -167,9 +165,16 @@ function checkArgument(call: Call, wanted: Argument, { limit }: Select): void {
   if (last.kind !== wanted && !(wanted === "number" && last.kind === "integer"))
     invalid(last, `the last argument of ${name}() must be ${wanted === "integer" ? "an" : "a"} ${wanted}`);
   if (wanted === "number" || (last.kind !== "integer" && last.kind !== "duration")) return;
+  if (isTopOrBottom(call) && last.value < 1n)
+    invalid(last, `limit (${last.value}) in ${name} function must be at least 1`);
+  if (name === "moving_average" && last.value < 2n)
+    invalid(last, `moving_average window must be greater than 1, got ${last.value}`);
   if (last.value <= 0n) invalid(last, `the last argument of ${name}() must be positive`);
-  if (name === "moving_average" && (last.value < 2n || last.value > MAX_AVERAGED))
+  if (name === "moving_average" && last.value > MAX_AVERAGED)
     invalid(last, `moving_average() takes 2 to ${MAX_AVERAGED} points, got ${last.value}`);
   if (isTopOrBottom(call) && limit > 0 && last.value > limit)
-    invalid(last, `limit (${last.value}) in ${name} function can not be larger than the LIMIT (${limit})`);
+    invalid(
+      last,
+      `limit (${last.value}) in ${name} function can not be larger than the LIMIT (${limit}) in the select statement`,
+    );
 }

@@ -54,6 +54,8 @@ function translated(condition: Expression, scope: Scope): Condition {
       operator,
       chainOf(condition, operator, []).map((part) => translated(part, scope)),
     );
+  if (operator === "&" || operator === "|" || operator === "^")
+    invalid(condition, `invalid condition: compare the result of ${operator}, as in flags & 4 != 0`);
   if (right.kind === "pattern") return matching(condition, right, typedOf(left, scope));
   if (!isComparison(operator) || left.kind === "duration" || right.kind === "duration") return false;
   const flips = isLiteral(left);

@@ -93,6 +93,8 @@ function resultOf({ operator, place }: Binary, left: Literal, right: Literal, cl
 /** Integers wrap around at 64 bits, and a division by zero gives 0. */
 function ofIntegers(operator: Operator, a: bigint, b: bigint): bigint | undefined {
   if (operator === "/" || operator === "%") return b === 0n ? 0n : operator === "/" ? a / b : a % b;
+  if (operator === "&" || operator === "|" || operator === "^")
+    return operator === "&" ? a & b : operator === "|" ? a | b : a ^ b;
   const exact = operator === "+" ? a + b : operator === "-" ? a - b : operator === "*" ? a * b : undefined;
   return exact === undefined ? undefined : BigInt.asIntN(64, exact);
 }

@@ -3,6 +3,7 @@
 import { type AggregateName, callOf, type FunctionName, type RowPick, type Expression as Sql } from "@ringtide/sql";
 import type { Call, Fill } from "../ast.ts";
 import { type Clock, nanosPerTick } from "./constants.ts";
+import { indicatorParameters } from "./indicators.ts";
 import { cast, decimal, isNumeric, sqlCall, type Typed } from "./values.ts";
 
 const SECOND = 1_000_000_000n;
@@ -24,8 +25,15 @@ export const TIME_OF: Readonly<Record<string, AggregateName>> = {
 };
 
 export const PICKED_BY: Readonly<Record<string, RowPick["by"]>> = {
-  ...{ min: "least", bottom: "least", max: "greatest", top: "greatest", first: "earliest", last: "latest" },
-  ...{ percentile: "percentile", distinct: "distinct" },
+  min: "least",
+  bottom: "least",
+  max: "greatest",
+  top: "greatest",
+  first: "earliest",
+  last: "latest",
+  percentile: "percentile",
+  distinct: "distinct",
+  sample: "random",
 };
 
 /** Returns the constant after a call's field, if there is one. */
@@ -85,6 +93,8 @@ export interface TransformationOptions extends Clock {
 
 export function transformationOf(call: Call, { sql, type }: Typed, options: TransformationOptions): Sql {
   const name = call.name as FunctionName;
+  const indicator = indicatorParameters(call);
+  if (indicator !== undefined) return sqlCall("indicator", sql, indicator);
   const ofCounter = call.name.startsWith("non_negative_") ? { ignoreDecreases: "true" } : {};
   if (call.name.endsWith("derivative"))
     return sqlCall(name, sql, { ...ofCounter, unit: unitOf(call, options.interval ?? SECOND, options) });

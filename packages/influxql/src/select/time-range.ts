@@ -40,7 +40,8 @@ function split(condition: Expression, clock: Clock): SplitWhere {
       ? { range: rangeOf(condition, clock), rest: undefined }
       : { range: ALL, rest: condition };
   const [a, b] = [split(left, clock), split(right, clock)];
-  if (operator === "or" && a.range !== ALL && b.range !== ALL)
+  const isSameRange = a.range.from === b.range.from && a.range.to === b.range.to;
+  if (operator === "or" && a.range !== ALL && b.range !== ALL && !isSameRange)
     unsupported(condition, "OR cannot join conditions on time: send one statement for each range");
   const range = a.range === ALL ? b.range : b.range === ALL ? a.range : inBoth(a.range, b.range);
   return { range, rest: a.rest && b.rest ? { ...condition, left: a.rest, right: b.rest } : (a.rest ?? b.rest) };

@@ -175,6 +175,7 @@ function translated(expression: Expression, scope: Scope): Typed {
 
 function arithmeticOf(binary: Binary, scope: Scope): Typed {
   const { operator } = binary;
+  if (operator === "&" || operator === "|" || operator === "^") return bitsOf(binary, operator, scope);
   if (operator !== "+" && operator !== "-" && operator !== "*" && operator !== "/" && operator !== "%")
     return invalid(binary, `invalid operator ${operator.toUpperCase()} in an expression`);
   const [left, right] = [translated(binary.left, scope), translated(binary.right, scope)];
@@ -194,7 +195,39 @@ function arithmeticOf(binary: Binary, scope: Scope): Typed {
     return scope.dividesIntegers && type === "integer" ? { sql: cast(sql, type), type } : { sql, type: "float" };
   }
   const divisor = operator === "%" && type === "integer" ? unlessZero(right.sql, 1) : right.sql;
-  return { sql: callOf(operator, [left.sql, divisor]), type };
+  // Replicas compute conditions with doubles. Products do too, because they would soon wrap around.
+  if (type !== "integer" || scope.dividesIntegers) return { sql: callOf(operator, [left.sql, divisor]), type };
+  if (operator !== "*") return { sql: exactly(operator, left.sql, divisor), type };
+  const isNegation = binary.left.kind === "integer" && binary.left.value === -1n;
+  const zero = constant({ kind: "integer", value: 0n });
+  return { sql: isNegation ? exactly("-", zero, right.sql) : callOf(operator, [left.sql, right.sql]), type };
+}
+
+function exactly(operator: "+" | "-" | "%", left: Sql, right: Sql): Sql {
+  return { ...callOf("integer_arithmetic", [left, right]), parameters: new Map([["operator", operator]]) };
+}
+
+/** The functions for integers and for Booleans. */
+const BIT_OPERATORS = { "&": ["bitwise_and", "and"], "|": ["bitwise_or", "or"], "^": ["bitwise_xor", "!="] } as const;
+
+function bitsOf(binary: Binary, operator: keyof typeof BIT_OPERATORS, scope: Scope): Typed {
+  const sides = [translated(binary.left, scope), translated(binary.right, scope)];
+  const types = sides.map((side) => side.type);
+  const type = commonType(types);
+  if (type === "unknown") return { sql: NULL, type };
+  if ((type !== "integer" && type !== "boolean") || types.some((one) => one !== type && one !== "unknown"))
+    return scope.dividesIntegers
+      ? { sql: NULL, type: "unknown" }
+      : invalid(binary, `incompatible types: ${types.join(" and ")}`);
+  const [ofIntegers, ofBooleans] = BIT_OPERATORS[operator];
+  const inputs = sides.map(({ sql }) => cast(sql, type));
+  if (type === "integer") return { sql: callOf(ofIntegers, inputs), type };
+  // A missing Boolean counts as false, unless both are missing.
+  const missing = inputs.map((input) => callOf("is null", [input]));
+  const filled = inputs.map((input, at) =>
+    callOf("case", [missing[at] as Sql, constant({ kind: "boolean", value: false }), input]),
+  );
+  return { sql: callOf("case", [callOf("not", [callOf("and", missing)]), callOf(ofBooleans, filled)]), type };
 }
 
 /** A division by zero gives 0, so a zero divisor is replaced with one that has this result. */

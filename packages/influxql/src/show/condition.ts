@@ -6,8 +6,8 @@ import { tagConditionOf } from "../select/condition.ts";
 import { invalid, unsupported } from "../select/errors.ts";
 import { text } from "../select/values.ts";
 
-/** InfluxDB's names for the measurement and for the parts of its index. */
-const SYSTEM_NAME = /^_(?:name|series|seriesKey|tagKey|tagKeys|fieldKeys)$/;
+/** InfluxDB's names for the parts of its index. */
+const SYSTEM_NAME = /^_(?:series|seriesKey|tagKey|tagKeys|fieldKeys)$/;
 /** Each comparison in SHOW MEASUREMENTS may take two queries. */
 const MAX_QUERIES = 100;
 
@@ -37,7 +37,7 @@ function hasField(tree: Expression): boolean {
   return tree.kind === "name" && (tree.cast ?? "tag") !== "tag";
 }
 
-/** SHOW reads no points. Such a comparison would be false, and the result empty without an explanation. */
+/** SHOW reads no values. Such a comparison would be false, and the result empty without an explanation. */
 function refuseFieldTests(where: Expression): void {
   if (where.kind !== "binary") return;
   const { operator, left, right } = where;

@@ -1,17 +1,19 @@
 import { hasCode } from "@ringtide/common";
 import { constantText, partsOfKey, textOfKey } from "@ringtide/query";
-import type { TypeName } from "@ringtide/sql";
+import type { Expression as Sql, TypeName } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues, DataType } from "@ringtide/tsfile";
-import type { KeyChoice, Show } from "../ast.ts";
-import type { Context, Table } from "../context.ts";
-import { MeasurementReader, type Shape, type SummaryRow } from "../names/summary.ts";
-import { measurementsWhere, showCondition } from "./condition.ts";
+import type { Show } from "../ast.ts";
+import type { StatementContext, Table } from "../context.ts";
+import { keysIn, MeasurementReader, type Shape, type SummaryRow } from "../names/summary.ts";
+import { showCardinality } from "./cardinality.ts";
+import { measurementsWhere } from "./condition.ts";
 import { showDatabases, showPolicies } from "./policies.ts";
 import { databaseOf, Scope } from "./scope.ts";
 import { RowLimit, streamedTable, type TextRow, textTable } from "./tables.ts";
 
-/** Runs a SHOW statement. It reads the schema only, so it also lists series without points. */
-export async function* runShow(show: Show, context: Context): AsyncIterable<Table> {
+/** Runs a SHOW statement. Without a condition on time it reads only the schema, so it also lists series without points. */
+export async function* runShow(show: Show, context: StatementContext): AsyncIterable<Table> {
+  if (show.cardinality !== undefined) return yield* showCardinality(show, context);
   switch (show.what) {
     case "databases":
       return yield await showDatabases(context);
@@ -30,34 +32,28 @@ export async function* runShow(show: Show, context: Context): AsyncIterable<Tabl
   }
 }
 
-async function* measurementNames(show: Show, context: Context): AsyncGenerator<readonly string[]> {
+async function* measurementNames(show: Show, context: StatementContext): AsyncGenerator<readonly string[]> {
   // InfluxDB reports no missing database here, and Grafana tests a new data source with this statement.
   const scope = await Scope.of(show, context).catch((error: unknown) => {
     if (!hasCode(error, "STORAGE_GROUP_NOT_FOUND")) throw error;
   });
-  if (scope === undefined) return;
-  const where = showCondition(show.where, context);
-  if (where === false) return;
-  const chosen = where === true ? undefined : await measurementsWhere(where, (condition) => scope.having(condition));
-  for await (const some of scope.measurements({ of: "names" }))
-    yield some.map(([name]) => name).filter((name) => chosen?.has(name) ?? true);
+  for (const part of scope?.parts ?? []) {
+    const within = (where: Sql | boolean): Scope => new Scope(context, [{ ...part, where }]);
+    const { where } = part;
+    const chosen =
+      typeof where === "boolean" ? undefined : await measurementsWhere(where, (one) => within(one).measurementNames());
+    for await (const some of within(where !== false).measurements({ of: "names" }))
+      yield some.map(([name]) => name).filter((name) => chosen?.has(name) ?? true);
+  }
 }
 
 function mostRows({ offset, limit }: Show): number | undefined {
   return limit === 0 ? undefined : Math.min(offset + limit, Number.MAX_SAFE_INTEGER);
 }
 
-function keysIn({ details = "[]" }: SummaryRow): readonly string[] {
-  return JSON.parse(details) as readonly string[];
-}
-
-async function* seriesKeys(show: Show, context: Context): AsyncGenerator<readonly string[]> {
+async function* seriesKeys(show: Show, context: StatementContext): AsyncGenerator<readonly string[]> {
   const scope = await Scope.of(show, context);
-  for await (const rows of scope.rows({
-    of: "series",
-    where: showCondition(show.where, context),
-    limit: mostRows(show),
-  }))
+  for await (const rows of scope.rows({ of: "series", limit: mostRows(show) }))
     yield rows.flatMap((row) =>
       keysIn(row).map((tags) => [...row.parts, ...(tags === "" ? [] : partsOfKey(tags))].map(partOfSeriesKey).join("")),
     );
@@ -72,7 +68,7 @@ function partOfSeriesKey(text: string, at: number): string {
 /** Yields a table for each measurement. LIMIT and OFFSET apply to each, as they do in SHOW TAG VALUES. */
 async function* shapeTables(
   show: Show,
-  context: Context,
+  context: StatementContext,
   columns: readonly string[],
   rowsOf: (shape: Shape) => readonly TextRow[],
 ): AsyncGenerator<Table> {
@@ -80,7 +76,7 @@ async function* shapeTables(
   const reader = new MeasurementReader();
   // The measurements of a flat fleet have the same shape.
   let last: { readonly shape: Shape; readonly table: Table; readonly batches: readonly ColumnBatch[] } | undefined;
-  for await (const some of scope.measurements({ of: "names", where: showCondition(show.where, context) }))
+  for await (const some of scope.measurements({ of: "names" }))
     for (const [name, rows] of some) {
       const shape = reader.shapeOf(rows);
       if (last?.shape !== shape) {
@@ -91,10 +87,10 @@ async function* shapeTables(
     }
 }
 
-async function* tagValues(show: Show, context: Context): AsyncGenerator<Table> {
+async function* tagValues(show: Show, context: StatementContext): AsyncGenerator<Table> {
   const scope = await Scope.of(show, context);
-  const keys = await chosenKeys(show.withKey, scope, context);
-  const asked = { of: "tag values", keys, where: showCondition(show.where, context), limit: mostRows(show) } as const;
+  const keys = await scope.tagKeys(show.withKey);
+  const asked = { of: "tag values", keys, limit: mostRows(show) } as const;
   for await (const some of scope.measurements(asked))
     for (const [name, rows] of some)
       yield { ...textTable(name, ["key", "value"], []), batches: valueBatches(rows, new RowLimit(show)) };
@@ -106,17 +102,6 @@ function* valueBatches(rows: readonly SummaryRow[], limit: RowLimit): Generator<
     const columns = [constantText(row.parts[1] as string, values.length), columnFromValues(DataType.TEXT, values)];
     if (values.length > 0) yield { rows: values.length, times: undefined, columns };
   }
-}
-
-async function chosenKeys(choice: KeyChoice | undefined, scope: Scope, context: Context): Promise<readonly string[]> {
-  const { keys = [], isNegated = true } = choice ?? {};
-  if (!isNegated && !("kind" in keys)) return keys;
-  const all = new Set<string>();
-  const reader = new MeasurementReader();
-  for await (const some of scope.measurements({ of: "names" }))
-    for (const [, rows] of some) for (const key of reader.shapeOf(rows).tags) all.add(key);
-  const named = "kind" in keys ? await context.names.matching(keys, all) : new Set(keys);
-  return Array.from(all).filter((key) => named.has(key) !== isNegated);
 }
 
 /** The types of InfluxDB in its order, and the types whose values are printed like them. */

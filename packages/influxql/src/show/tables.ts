@@ -28,7 +28,7 @@ export class RowLimit {
   #skips: number;
   #left: number;
 
-  constructor({ offset, limit }: Limits) {
+  constructor({ offset, limit }: Pick<Limits, "limit" | "offset">) {
     this.#skips = offset;
     this.#left = limit === 0 ? Number.POSITIVE_INFINITY : limit;
   }
@@ -50,7 +50,7 @@ export function streamedTable(
   name: string | undefined,
   column: string,
   chunks: AsyncIterable<readonly string[]>,
-  limits: Limits,
+  limits: Pick<Limits, "limit" | "offset">,
 ): Table {
   async function* batches(): AsyncGenerator<ColumnBatch> {
     const limit = new RowLimit(limits);

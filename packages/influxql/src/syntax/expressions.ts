@@ -61,12 +61,6 @@ function* operation(tokens: Tokens, clause: Clause, lowest: number): Parsing<Ope
     if (precedence < lowest) return left;
     if (clause === "select" && precedence <= COMPARISON)
       throw errorAt(next, `invalid operator ${kind} in SELECT clause; operator is intended for WHERE clause`);
-    if (kind === "&" || kind === "|" || kind === "^")
-      throw errorAt(
-        next,
-        `the bit operator ${kind} is not supported: test bit n with floor(x / 2ⁿ) % 2`,
-        "UNSUPPORTED",
-      );
     if (precedence <= AND) {
       const operands = [left];
       while (tokens.accept(kind)) operands.push(yield* operation(tokens, clause, precedence + 1));

@@ -3,7 +3,7 @@ import type { Statement } from "../ast.ts";
 import { RULES } from "./administration.ts";
 import { withPosition } from "./errors.ts";
 import { selectOrInto } from "./into.ts";
-import { show } from "./queries.ts";
+import { explain, show } from "./queries.ts";
 import { NO_FLUX, refusal } from "./refusals.ts";
 import { checkSize } from "./size.ts";
 import { MAX_LENGTH, type Parameters, type Parsing, Tokens } from "./tokens.ts";
@@ -63,6 +63,7 @@ function* statements(tokens: Tokens): Parsing<readonly Statement[]> {
 
 function* statement(tokens: Tokens): Parsing<Statement> {
   if (tokens.at("SELECT")) return yield* selectOrInto(tokens);
+  if (tokens.at("EXPLAIN")) return yield* explain(tokens);
   if (tokens.at("SHOW") && !ADMINISTRATIVE_SHOWS.includes(tokens.peek().kind)) {
     const query = yield* show(tokens);
     yield* checkSize(query);

@@ -2,11 +2,11 @@
 
 import { hasCode } from "@ringtide/common";
 import { offsetsOf } from "@ringtide/sql";
-import type { Expression, Field, Fill, KeyChoice, MeasurementSource, Select, Show, Source } from "../ast.ts";
+import type { Expression, Field, Fill, KeyChoice, MeasurementSource, Select, Show, Source, Statement } from "../ast.ts";
 import { errorAt, shown } from "./errors.ts";
 import { expression, pattern, segments } from "./expressions.ts";
 import { refusal } from "./refusals.ts";
-import { MAX_NAMES } from "./size.ts";
+import { checkSize, MAX_NAMES } from "./size.ts";
 import type { Parsing, Token, Tokens } from "./tokens.ts";
 
 /** The largest LIMIT of Ringtide's SQL. Some clients write a larger one for "all". */
@@ -22,7 +22,7 @@ export function* select(tokens: Tokens, into?: () => void): Parsing<Select> {
   tokens.expect("FROM");
   const sources = yield* list(tokens, source);
   const where = yield* condition(tokens);
-  const dimensions = tokens.accept("GROUP") && tokens.expect("BY") ? yield* list(tokens, dimension, MAX_NAMES) : [];
+  const dimensions = yield* groupBy(tokens);
   const fill = fillOf(yield* option(tokens, "fill"));
   const descending = order(tokens);
   const [limit, offset] = [count(tokens, "LIMIT"), count(tokens, "OFFSET")];
@@ -33,9 +33,22 @@ export function* select(tokens: Tokens, into?: () => void): Parsing<Select> {
   return { kind: "select", fields, sources, where, dimensions, fill, descending, ...limits, zone, place };
 }
 
+export function* explain(tokens: Tokens): Parsing<Statement> {
+  const first = tokens.expect("EXPLAIN");
+  const analyze = tokens.accept("ANALYZE");
+  const query = yield* select(tokens);
+  yield* checkSize(query);
+  return { kind: "explain", analyze, select: query, place: tokens.since(first) };
+}
+
 export function* show(tokens: Tokens): Parsing<Show> {
   const first = tokens.expect("SHOW");
-  const what = subject(tokens, first);
+  const words = subject(tokens);
+  const counted = COUNTED[words];
+  const what = SHOWN.find((each) => each === words.toLowerCase());
+  if (counted !== undefined && (what === undefined || tokens.at("EXACT", "CARDINALITY")))
+    return yield* cardinality(tokens, counted, first);
+  if (what === undefined) throw refusal(`SHOW ${words}`, first);
   const database = what !== "databases" && tokens.accept("ON") ? tokens.expect("identifier").text : undefined;
   const hasClauses = what !== "databases" && what !== "retention policies";
   let sources: readonly MeasurementSource[] = [];
@@ -85,15 +98,37 @@ const SHOWN: readonly Show["what"][] = [
   "field keys",
 ];
 
-function subject(tokens: Tokens, first: Token): Show["what"] {
+const COUNTED: Readonly<Record<string, Show["what"]>> = {
+  MEASUREMENT: "measurements",
+  SERIES: "series",
+  "TAG KEY": "tag keys",
+  "TAG VALUES": "tag values",
+  "FIELD KEY": "field keys",
+};
+
+function subject(tokens: Tokens): string {
   const { kind } = tokens.expect(...Object.keys(SUBJECTS));
   const seconds = SUBJECTS[kind] ?? [];
-  const words = seconds.length === 0 ? kind : `${kind} ${tokens.expect(...seconds).kind}`;
-  if (tokens.at("EXACT", "CARDINALITY")) throw refusal(`SHOW ${words} CARDINALITY`, first);
-  if (words === "MEASUREMENT" || words.endsWith("KEY")) throw tokens.unexpected("EXACT, CARDINALITY");
-  const what = SHOWN.find((each) => each === words.toLowerCase());
-  if (what === undefined) throw refusal(`SHOW ${words}`, first);
-  return what;
+  return seconds.length === 0 ? kind : `${kind} ${tokens.expect(...seconds).kind}`;
+}
+
+function* cardinality(tokens: Tokens, what: Show["what"], first: Token): Parsing<Show> {
+  const isExact = tokens.expect("EXACT", "CARDINALITY").kind === "EXACT";
+  if (isExact) tokens.expect("CARDINALITY");
+  return {
+    kind: "show",
+    what,
+    database: tokens.accept("ON") ? tokens.expect("identifier").text : undefined,
+    sources: tokens.accept("FROM") ? yield* list(tokens, measurement) : [],
+    withKey: what === "tag values" ? yield* keyChoice(tokens) : undefined,
+    where: yield* condition(tokens),
+    cardinality: { isExact, dimensions: yield* groupBy(tokens) },
+    limit: count(tokens, "LIMIT"),
+    offset: count(tokens, "OFFSET"),
+    seriesLimit: 0,
+    seriesOffset: 0,
+    place: tokens.since(first),
+  };
 }
 
 function* keyChoice(tokens: Tokens): Parsing<KeyChoice> {
@@ -135,6 +170,10 @@ function* field(tokens: Tokens): Parsing<Field> {
   const tree = (yield* pattern(tokens)) ?? (yield* expression(tokens, "select"));
   const alias = tokens.accept("AS") ? tokens.expect("identifier").text : "";
   return { expression: tree, alias: alias || undefined };
+}
+
+function* groupBy(tokens: Tokens): Parsing<readonly Expression[]> {
+  return tokens.accept("GROUP") && tokens.expect("BY") ? yield* list(tokens, dimension, MAX_NAMES) : [];
 }
 
 function* dimension(tokens: Tokens): Parsing<Expression> {

@@ -16,8 +16,6 @@ const sql = (statement: string): string => `send ${statement} to POST /sql`;
  */
 const ADVICE: readonly (readonly [names: RegExp, advice: string])[] = [
   [/SUBSCRIPTIONS?$/, "ringtide sync sends rows to another cluster, and ringtide export writes them to tables"],
-  [/^EXPLAIN/, sql("EXPLAIN SELECT …")],
-  [/CARDINALITY$/, sql("COUNT DEVICES root.db.** or COUNT TIMESERIES root.db.**")],
   [/^DROP SHARD/, "there are no shards; use DELETE WHERE time >= <start> AND time < <end>"],
   [/^SHOW SHARD/, "there are no shards; nodetool status lists the groups and their replicas"],
   [/^SHOW (STATS|DIAGNOSTICS)/, `read GET /metrics, or ${sql("SHOW CLUSTER")}`],

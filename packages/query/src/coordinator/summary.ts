@@ -28,12 +28,13 @@ async function* batchesOf(run: QueryRun, rows: Rows): AsyncGenerator<ColumnBatch
 }
 
 function summaryRows(run: QueryRun, statement: SummaryStatement): Rows {
-  const { of, keys = [], limit, tagCondition } = statement;
+  const { of, keys = [], limit, tagCondition, range } = statement;
   if (of === "databases") return databases(run, statement.databaseName);
   const patterns = patternsOf(statement).filter(({ length }) => length <= MAX_PATH_LENGTH);
-  const fragment = plainFragment(run, { patterns, range: ALL_TIMES }, { kind: "summary", of, keys, limit });
+  const fragment = plainFragment(run, { patterns, range: range ?? ALL_TIMES }, { kind: "summary", of, keys, limit });
   const groups = run.cluster.groupsOf([new PathPattern("root.**")]);
-  const rows = mergeByKey(run.openAll(groups, { ...fragment, pathTags: choiceByTags(tagCondition, run.cluster) }));
+  const pathTags = choiceByTags(tagCondition, run.cluster);
+  const rows = mergeByKey(run.openAll(groups, { ...fragment, pathTags, needsPoint: range !== undefined }));
   return of === "names" ? rows : withMergedLists(run, rows, limit);
 }
 

@@ -52,7 +52,7 @@ function looksAtGaps({ parameters }: Call): boolean {
 }
 
 /** The preceding-row functions that need more than one preceding point. */
-const RUNNING: readonly string[] = ["moving_average", "cumulative_sum", "lag"];
+const RUNNING: readonly string[] = ["moving_average", "cumulative_sum", "lag", "indicator"];
 
 /** True if a function in the expression needs rows in ascending time order. */
 export function looksAround(expression: Expression): boolean {

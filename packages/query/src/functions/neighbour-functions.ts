@@ -2,6 +2,7 @@ import { type Column, DataType, isPresent, rowsOf } from "@ringtide/tsfile";
 import { atOnce } from "../work.ts";
 import { inBoth } from "./kernel.ts";
 import { changesOf, differencesOf, doubleChangesOf } from "./neighbours/differences.ts";
+import { indicator } from "./neighbours/indicators.ts";
 import { lag } from "./neighbours/lag.ts";
 import {
   type Alongside,
@@ -33,6 +34,7 @@ export const NEIGHBOUR_FUNCTIONS = {
   moving_average: movingAverage,
   cumulative_sum: cumulativeSum,
   lag,
+  indicator,
 } satisfies Record<string, NeighbourMaker>;
 
 export type NeighbourFunctionName = keyof typeof NEIGHBOUR_FUNCTIONS;

@@ -4,6 +4,7 @@ import { and, caseWhen, comparison, isNull, membership, not, or } from "./condit
 import type { Preparation } from "./kernel.ts";
 import { cast } from "./rows/casts.ts";
 import { constantOf, e, pi } from "./rows/constants.ts";
+import * as integers from "./rows/integers.ts";
 import { like } from "./rows/like.ts";
 import * as numbers from "./rows/numbers.ts";
 import { regexp, stringMatches } from "./rows/regexp.ts";
@@ -69,6 +70,10 @@ export const ROW_FUNCTIONS = {
   pow: numbers.pow,
   atan2: numbers.atan2,
   log2: numbers.log2,
+  bitwise_and: integers.bitwiseAnd,
+  bitwise_or: integers.bitwiseOr,
+  bitwise_xor: integers.bitwiseXor,
+  integer_arithmetic: integers.integerArithmetic,
   cast,
   const: constantOf,
   e,

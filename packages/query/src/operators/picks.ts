@@ -18,6 +18,7 @@ import {
 import type { MemoryBudget } from "../budget.ts";
 import { batchBytes } from "../columns.ts";
 import type { Hold } from "../functions/accumulator.ts";
+import { scrambled } from "../functions/choices/buckets.ts";
 import { RankedValues } from "../functions/object-accumulators.ts";
 import { comesBefore, type Key, keysOf } from "../functions/order.ts";
 import type { Rows, Step } from "../model.ts";
@@ -166,6 +167,7 @@ const RANKINGS: Readonly<Record<Exclude<RowPick["by"], "percentile">, (a: Ranked
   greatest: (a, b) => compare(b.key, a.key) || compare(a.time, b.time),
   earliest: (a, b) => compare(a.time, b.time) || compare(b.key, a.key),
   latest: (a, b) => compare(b.time, a.time) || compare(b.key, a.key),
+  random: (a, b) => compare(a.key, b.key),
   distinct: (a, b) => compare(a.time, b.time) || compare(a.key, b.key),
 };
 
@@ -197,9 +199,12 @@ class BestRows implements Picker {
   }
 
   add(batch: TimedBatch, from: number, to: number): void {
-    const { item, by, amount } = this.#pick;
+    const { item, by, amount, seed = 0 } = this.#pick;
     const column = columnAt(batch, item);
-    const keyAt = keysOf(column);
+    // The rows with the least random keys are a uniform sample. Their times make it differ between windows.
+    const randomAt = (row: number): Key =>
+      scrambled(scrambled(scrambled(seed) + this.#added) ^ (batch.times.offsets[row] as number));
+    const keyAt = by === "random" ? randomAt : keysOf(column);
     const groupAt = this.#groupsIn(batch, keyAt);
     for (let row = from; row < to; row++) {
       if (!isPresent(column, row)) continue;
@@ -220,6 +225,7 @@ class BestRows implements Picker {
   #loses(key: Key, rival: Ranked, { times }: TimedBatch, row: number): boolean {
     const { by } = this.#pick;
     if (by === "distinct") return true;
+    if (by === "random") return key >= rival.key;
     if (by === "least" || by === "greatest") return compare(key, rival.key) !== (by === "least" ? -1 : 1);
     return this.#ranking({ key, time: timeAt(times, row) }, rival) >= 0;
   }

@@ -133,6 +133,16 @@ export async function* foundDevices(context: ReplicaContext, wanted?: number): A
   }
 }
 
+/** Yields, for each device, those of its given series that have a point in the fragment's range. */
+export function activeSeriesByDevice(
+  context: ReplicaContext,
+  candidates: Iterable<readonly Series[]>,
+): AsyncGenerator<readonly (readonly Series[])[]> {
+  const select = async (devices: readonly (readonly Series[])[]): Promise<Series[][]> =>
+    Array.from(Map.groupBy(await Activity.ofSeries(context, devices.flat()), ({ device }) => device).values());
+  return found(context, { candidates, fits: ({ length }) => length > 0, sizeOf: ({ length }) => length, select });
+}
+
 function deviceFits({ reader }: ReplicaContext, device: string, search: SchemaSearch): boolean {
   if (search.kind === "path") return device.toLowerCase().includes(search.part.toLowerCase());
   if (search.kind !== "template") return false;

@@ -14,6 +14,7 @@ import type { DeviceKind } from "./device-kinds.ts";
 import { DevicePaths, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { type Derived, type DeviceSource, derivedFrom } from "./schema-cache.ts";
+import { activeSeriesByDevice } from "./search.ts";
 import { deviceLists, findDevices } from "./selection.ts";
 import { differentlyTagged, type Tagged, taggedIn, tagOf, tagsOf } from "./series-tags.ts";
 import { chosenDevices, indexedValues } from "./tag-index.ts";
@@ -47,28 +48,33 @@ async function listingOf(context: ReplicaContext, pattern: string, summary: Summ
   const create = () => (summary.of === "names" ? new Shapes(fragment.visible) : new TagLists(summary));
   const { exactPrefix } = new PathPattern(pattern);
   const path = exactPrefix.join(".");
+  const canUseIndex = pattern.endsWith(".**") && fragment.needsPoint !== true;
   // A list of series is as large as the schema, and would displace the indexes from the cache.
-  if (fragment.pathTags?.condition === undefined && summary.of !== "series" && pattern.endsWith(".**")) {
+  if (fragment.pathTags?.condition === undefined && summary.of !== "series" && canUseIndex) {
     const cached = await derivedFrom(context, path, JSON.stringify(summary), create);
     budget.reserve(cached.bytes, ADVICE);
     return cached;
   }
-  const isOneMeasurement = exactPrefix.length > 2 && pattern.endsWith(".**");
+  const isOneMeasurement = exactPrefix.length > 2 && canUseIndex;
   const indexed =
     summary.of === "tag values" && isOneMeasurement ? await indexedLists(context, path, summary) : undefined;
   if (indexed !== undefined) return indexed;
   const listing = create();
   let steps = 0;
-  for await (const { devices, partly } of chosenDevices(context, new DevicePaths([pattern])))
-    for (const device of devices) {
-      if (++steps % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+  for await (const { devices, partly } of chosenDevices(context, new DevicePaths([pattern]))) {
+    const chosen = Iterator.from(devices).map((device) => {
       const all = reader.schema.ofDevice(device);
       const ids = partly?.get(device);
-      const series = ids === undefined ? all : all.filter(({ id }) => ids.has(id));
-      const before = listing.bytes;
-      if (series.length > 0) listing.add(device, { hasStoredTags: true, ofDevice: () => series });
-      budget.reserve(listing.bytes - before, ADVICE);
-    }
+      return ids === undefined ? all : all.filter(({ id }) => ids.has(id));
+    });
+    for await (const some of fragment.needsPoint === true ? activeSeriesByDevice(context, chosen) : [chosen])
+      for (const series of some) {
+        if (++steps % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+        const before = listing.bytes;
+        if (series[0] !== undefined) listing.add(series[0].device, { hasStoredTags: true, ofDevice: () => series });
+        budget.reserve(listing.bytes - before, ADVICE);
+      }
+  }
   return listing;
 }
 

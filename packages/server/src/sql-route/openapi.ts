@@ -119,7 +119,7 @@ function influxql(operationId: string, summary: string): Part {
   });
   const responses = {
     200: json(
-      "The results, in the form of InfluxDB 1.x. The last may have an error. A later failure breaks the connection.",
+      "The results, in the form of InfluxDB 1.x, or as CSV or MessagePack if Accept asks for it. The last may have an error. A later failure breaks the connection.",
     ),
     default: json("An error of the whole request. 503 has Retry-After."),
   };

@@ -47,6 +47,8 @@ export interface FunctionEntry {
   readonly positional?: string;
   /** Nodes without this feature do not know the function. */
   readonly since?: Feature;
+  /** SQL has no syntax for the function. Front ends use it in the items of ALIGN BY TAGS, which the coordinator computes. */
+  readonly isInternal?: true;
   /** `input`: the type of the first input. */
   readonly result: TypeName | "input" | ResultRule;
   /** A short description for docs/functions.md. Operators have none. */

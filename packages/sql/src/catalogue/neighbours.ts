@@ -102,6 +102,32 @@ export const NEIGHBOUR_FUNCTIONS = {
     about: "the value `rows` points or windows earlier",
     example: "lag(s, 2)",
   },
+  /** An indicator of technical analysis over `points` values. It is null for the first `hold`, or with −1 while it warms up. */
+  indicator: {
+    kind: "neighbours",
+    number: 10,
+    isInternal: true,
+    takes: [NUMBERS],
+    parameters: {
+      name: {
+        kind: "text",
+        oneOf: [
+          "exponential_moving_average",
+          "double_exponential_moving_average",
+          "triple_exponential_moving_average",
+          "triple_exponential_derivative",
+          "relative_strength_index",
+          "chande_momentum_oscillator",
+          "kaufmans_efficiency_ratio",
+          "kaufmans_adaptive_moving_average",
+        ],
+      },
+      points: { kind: "whole number", least: 1, most: 100_000 },
+      hold: { kind: "whole number", least: -1 },
+      warmup: { kind: "text", oneOf: ["none", "exponential", "simple"] },
+    },
+    result: "DOUBLE",
+  },
   time_shift: {
     kind: "shift",
     number: 0,

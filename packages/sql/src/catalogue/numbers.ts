@@ -1,8 +1,11 @@
 import { NUMBERS, WHOLE_NUMBERS } from "../data-types.ts";
-import type { FunctionEntries } from "./entry.ts";
+import type { FunctionEntries, ResultRule } from "./entry.ts";
 
 const ofNumber = { kind: "row", takes: [NUMBERS], result: "DOUBLE" } as const;
 const ofTwo = { ...ofNumber, takes: [NUMBERS, NUMBERS], since: "tagSets" } as const;
+const ofBits = { kind: "row", takes: [WHOLE_NUMBERS, WHOLE_NUMBERS], result: "INT64", since: "influxqlReads" } as const;
+const integerOrDouble: ResultRule = (types) =>
+  types.every((type) => WHOLE_NUMBERS.types.includes(type)) ? "INT64" : "DOUBLE";
 
 export const NUMBER_FUNCTIONS = {
   abs: { ...ofNumber, number: 6, result: "input", about: "absolute value", example: "abs(s)" },
@@ -40,4 +43,31 @@ export const NUMBER_FUNCTIONS = {
     example: "atan2(s, 2)",
   },
   log2: { ...ofNumber, number: 47, since: "tagSets", about: "base-2 logarithm", example: "log2(s)" },
+  bitwise_and: {
+    ...ofBits,
+    number: 56,
+    about: "the bits that are set in both integers",
+    example: "bitwise_and(cast(s AS INT64), 4)",
+  },
+  bitwise_or: {
+    ...ofBits,
+    number: 57,
+    about: "the bits that are set in either integer",
+    example: "bitwise_or(cast(s AS INT64), 4)",
+  },
+  bitwise_xor: {
+    ...ofBits,
+    number: 58,
+    about: "the bits in which two integers differ",
+    example: "bitwise_xor(cast(s AS INT64), 4)",
+  },
+  /** Like the operator, but two integers give an exact INT64, which wraps around. Not for conditions on replicas. */
+  integer_arithmetic: {
+    kind: "row",
+    number: 59,
+    isInternal: true,
+    takes: [NUMBERS, NUMBERS],
+    parameters: { operator: { kind: "text", oneOf: ["+", "-", "%"] } },
+    result: integerOrDouble,
+  },
 } as const satisfies FunctionEntries;

@@ -258,7 +258,7 @@ export function randomPoints(points: Points): ChooseRows {
 }
 
 /** Hashes a number uniformly onto [0, 2^32), even if inputs are close together. */
-function scrambled(value: number): number {
+export function scrambled(value: number): number {
   const half = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
   const most = Math.imul(half ^ (half >>> 13), 0xc2b2ae35);
   return (most ^ (most >>> 16)) >>> 0;

@@ -1,5 +1,5 @@
 import { checksWrites, INFLUX_HEADERS, type PublicRoute, type Route, textResponse } from "@ringtide/http";
-import { influxqlRoutes } from "@ringtide/influxql";
+import { influxqlRoutes, withWriteErrorFormats } from "@ringtide/influxql";
 import { influxProbes, lineRoutes } from "@ringtide/ingest";
 import { restRoutes } from "@ringtide/iotdb";
 import type { Caller, DoorHost } from "@ringtide/session";
@@ -10,7 +10,12 @@ type Routes = readonly Route<Caller>[];
 
 /** Returns the routes that both HTTP ports serve. */
 function dataRoutes(host: DoorHost): Routes {
-  return [...sqlRoutes(host), ...restRoutes(host), ...lineRoutes(host), ...influxqlRoutes(host)];
+  return [
+    ...sqlRoutes(host),
+    ...restRoutes(host),
+    ...lineRoutes(host).map(withWriteErrorFormats),
+    ...influxqlRoutes(host),
+  ];
 }
 
 export function httpPortRoutes(host: DoorHost, pages: Pages): Routes {
