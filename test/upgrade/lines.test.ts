@@ -27,6 +27,9 @@ it("among nodes of 0.4.0, a node reports collisions, stores the same points and 
   const q = `SELECT sum(v), sum(w) FROM m WHERE host =~ /^(${HOSTS.slice(1).join("|")})$/`;
   for (const db of ["before", "after"])
     await expect.poll(() => post(upgraded, "/query", new URLSearchParams({ db, q }))).toContain(",98,49]]");
+  // Nodes of 0.4.0 could neither mark a type as inferred nor widen it.
+  expect(await post(upgraded, "/write?db=after", "n w=1i")).toBe("204 ");
+  expect(await post(upgraded, "/write?db=after", "n w=1.5")).toMatch(/^400 .*field type conflict/);
   const report = () => operate<ProtocolsReport>(parseAddress(old.address), { do: "protocols" });
   await expect.poll(async () => JSON.stringify(await report())).toContain("timeCollided");
 });

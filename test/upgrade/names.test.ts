@@ -59,7 +59,11 @@ it("names keep their meaning during an upgrade from 0.4.0, and long paths wait f
   const halves = (n: number) => insert(`root.db.d${n}${"x".repeat(600)}`, "v".repeat(600));
   for (const node of [first, second])
     for (let n = 0; n < DEVICES; n++) expect(await refusal(run(node, halves(n)))).toMatch(/^PATH_INVALID/);
+  // A target of 0.4.0 gets a widened series as an ordinary DOUBLE series.
+  await run({ address }, "CREATE TIMESERIES root.wide.d.w INT64", "INSERT INTO root.wide.d(time, w) VALUES (1, 7)");
+  await run({ address }, "ALTER TIMESERIES root.wide.d.w SET DATA TYPE DOUBLE");
   expect(await sync("early")).toContain("upgrade the target to 0.5.0");
+  expect(await run(second, "SELECT sum(w) FROM root.far.wide.d")).toEqual(["7"]);
 
   for (const node of [second, third]) await upgrade(node);
   for (const node of nodes) await expect.poll(() => refusal(run(node, insert(`root.db.${LONG}`)))).toBe("no error");
@@ -68,5 +72,5 @@ it("names keep their meaning during an upgrade from 0.4.0, and long paths wait f
   expect(queries.find((row) => row.startsWith("current"))).toContain("END root.counts.d(n--comment)");
   await sync("late");
   const synced = ["early", "late", `late${LONG}`].map((device) => `root.far.edge.${device}`);
-  expect(await run(third, "SHOW DEVICES root.far.**")).toEqual(synced);
+  expect(await run(third, "SHOW DEVICES root.far.edge.**")).toEqual(synced);
 });

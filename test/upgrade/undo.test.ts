@@ -44,6 +44,7 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   for (const sql of [
     "UNDO DELETION 1",
     "PURGE DELETIONS",
+    "ALTER TIMESERIES root.a.** SET DATA TYPE DOUBLE",
     "DELETE FROM root.a WHERE TAGS(k) = ''",
     "EXPLAIN DELETE FROM root.a",
   ])

@@ -133,6 +133,26 @@ it("a partial restore into another precision keeps the instants of TIMESTAMP val
   expect([code, err.match(/^skipped .*?:/gm)]).toEqual([1, [`skipped ${top}.truck.seen:`]]);
 });
 
+it("a widened series is restored from backups before and after the change, and still takes integers", async () => {
+  const path = `${top}.pump.w`;
+  const restore = (store: string) =>
+    succeeded(runScript("restore.sh", ["--from", store, "--into", state.nodes[0]?.rpc ?? "", "-sg", path]));
+  const values = async () =>
+    (await (await session.execute(`SELECT w FROM ${top}.pump`)).toArray()).flatMap((row) => row.values);
+  await session.execute(`CREATE TIMESERIES ${path} INT64`);
+  await session.execute(`INSERT INTO ${top}.pump(time, w) VALUES (1, 1)`);
+  const before = await backUp();
+  await session.execute(`ALTER TIMESERIES ${path} SET DATA TYPE DOUBLE`);
+  await session.execute(`INSERT INTO ${top}.pump(time, w) VALUES (2, 2.5)`);
+  const after = await backUp();
+  await session.execute(`DELETE TIMESERIES ${path}`);
+  await restore(after);
+  expect(await values()).toEqual([1, 2.5]);
+  await session.execute(`DELETE FROM ${path}`);
+  await restore(before);
+  expect(await values()).toEqual([1]);
+});
+
 it("a partial restore below a template activates the template again", async () => {
   const fleet = `${top}.fleet`;
   for (const statement of [
@@ -202,4 +222,9 @@ it("exported tables keep the types, and a second table tracks the properties", a
   await has("plain");
   const tags = JSON.parse(`{"__proto__":"it's ?","hall":"7"}`);
   await has("speed", { type: "DOUBLE", alias: "rpm", tags, attributes: { maker: "x" }, aligned: false });
+
+  await session.execute(`ALTER TIMESERIES ${top}.pump.plain SET DATA TYPE DOUBLE`);
+  await session.execute(`INSERT INTO ${top}.pump(time, plain) VALUES (2, 5.5)`);
+  await expect.poll(() => cells(top, "plain_double")).toEqual([5.5]);
+  expect(await cells(top, "plain")).toEqual([5]);
 });

@@ -1,6 +1,6 @@
 import type { PartPiece } from "@ringtide/backup";
 import { type Session, sql } from "@ringtide/client";
-import { hasCode, RingtideError, splitSeries } from "@ringtide/common";
+import { asRingtideError, hasCode, RingtideError, splitSeries } from "@ringtide/common";
 import { encodingsFor, isKnownSetting } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { pairsClause } from "../writing/properties.ts";
@@ -13,6 +13,25 @@ export type RestoredSeries = Extract<PartPiece, { readonly kind: "series" }>["se
 
 /** Creates a series. Rejects with SERIES_EXISTS if it existed, or if a template in the cluster has just created it. */
 export async function createSeries(session: Session, series: RestoredSeries): Promise<void> {
+  const type = series.widenedFrom;
+  // Widening it again lets its integer writers continue, and also fits a series that they have recreated.
+  if (type === undefined || (await widen(session, series.path)) !== "missing") return createOrActivate(session, series);
+  await createOrActivate(session, { ...series, type }).finally(() => widen(session, series.path));
+}
+
+/** After a refusal, such as that of an earlier release, the series is restored like any other DOUBLE series. */
+async function widen(session: Session, path: string): Promise<"widened" | "missing" | "refused"> {
+  try {
+    await session.execute(sql`ALTER TIMESERIES ${sql.path(path)} SET DATA TYPE DOUBLE`);
+    return "widened";
+  } catch (error) {
+    const { code, spec } = asRingtideError(error);
+    if (spec.judges === undefined && code !== "NO_PERMISSION") throw error;
+    return code === "PATH_NOT_FOUND" ? "missing" : "refused";
+  }
+}
+
+async function createOrActivate(session: Session, series: RestoredSeries): Promise<void> {
   try {
     await createAsItWas(session, series);
   } catch (error) {

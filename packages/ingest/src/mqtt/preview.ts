@@ -1,10 +1,10 @@
-import { type Config, maxPathLengthOf, RingtideError, utf8Bytes } from "@ringtide/common";
+import { type Config, maxPathLengthOf, RingtideError, splitSeries, utf8Bytes } from "@ringtide/common";
 import type { MqttPreview, PreviewedEvents, PreviewedPoint } from "@ringtide/proto";
 import type { Principal, TopicCount } from "@ringtide/session";
 import { formatTimestamp } from "@ringtide/sql";
-import { SeriesType, seriesTypeOf, type Typed, typeName } from "@ringtide/tsfile";
+import { DataType, SeriesType, seriesTypeOf, type Typed, typeName } from "@ringtide/tsfile";
 import { timeProblem } from "../rows/batch-write.ts";
-import { mismatch, noteReinterpreted, pathTooLong, typeOfNewSeries } from "../rows/device-values.ts";
+import { mismatch, needsDouble, noteReinterpreted, pathTooLong, typeOfNewSeries } from "../rows/device-values.ts";
 import { expiredRows } from "../rows/expired-rows.ts";
 import type { Layout } from "../rows/parsed-rows.ts";
 import { Gathering } from "./gathering.ts";
@@ -64,7 +64,9 @@ export async function previewMessage(node: PreviewNode, principal: Principal, sa
   await sessions.require(principal, needs, "a test of an MQTT message");
   const existing = await sessions.shared.existingSeries(paths);
   const context = { into, config, arrivals: new Set(arrivals) };
-  const points = Array.from(bySeries).flatMap(([path, all]) => storedPoints(all, existing.get(path), context));
+  const points = Array.from(bySeries).flatMap(([path, all]) =>
+    storedPoints(all, wouldWiden(node, path, all, into) ? { type: DataType.DOUBLE } : existing.get(path), context),
+  );
 
   const refused: PreviewedEvents[] = [];
   const adjusted: PreviewedEvents[] = [];
@@ -96,6 +98,13 @@ function writablePoints(into: Gathering, { cluster, config }: PreviewNode): read
       else points.push({ path, time: batch.timeOf(row), cell: (batch.starts[row] as number) + i });
     }
   return points;
+}
+
+/** Only a node with a replica knows whether a type was inferred. The history of the series is not examined. */
+function wouldWiden({ cluster }: PreviewNode, path: string, points: readonly Point[], { batch }: Gathering): boolean {
+  const { device, measurement } = splitSeries(path);
+  const series = cluster.data.localSchemaOf(device)?.find(device, measurement);
+  return series?.isInferred === true && points.some(({ cell }) => needsDouble(batch, cell));
 }
 
 /** Converts the points of one series to its type. Of several with one time, the last is stored. */

@@ -162,7 +162,7 @@ export class DeviceValues {
     const names: string[] = [];
     for (const { name, cells } of this.#allFields()) {
       if (this.#verdicts.get(name) !== DataType.INT64 || this.#widenings?.has(name)) continue;
-      if (!cells.some((cell) => !this.#fits(cell, DataType.INT64) && this.#fits(cell, DataType.DOUBLE))) continue;
+      if (!cells.some((cell) => needsDouble(this.#batch, cell))) continue;
       const large = cells.map((cell) => this.#batch.valueAt(cell)).find(isLargeInteger);
       if (large === undefined) names.push(name);
       else
@@ -315,6 +315,12 @@ export function typeOfNewSeries(batch: ParsedRows, cells: readonly number[]): Se
   const first = batch.typeAt(cells[0] as number);
   const widens = first === DataType.INT64 && cells.some((cell) => batch.typeAt(cell) === DataType.DOUBLE);
   return widens ? DataType.DOUBLE : first;
+}
+
+/** True for a value that fits a DOUBLE series, but not an INT64 series. */
+export function needsDouble(batch: ParsedRows, cell: number): boolean {
+  if (batch.typeAt(cell) === DataType.INT64) return false;
+  return batch.valueAs(cell, DataType.INT64) === undefined && batch.valueAs(cell, DataType.DOUBLE) !== undefined;
 }
 
 export function pathTooLong(path: string, maxLength?: number): Reason {

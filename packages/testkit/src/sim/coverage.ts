@@ -204,6 +204,7 @@ export const BATCHES_FLOORS: Floors = {
   "batch with ids behind a split": 330,
   "narrow batch applied": 29_000,
   "device deleted": 700,
+  "series widened": 100,
   "series expired": 2200,
   "group that has split": 200,
   "leader transfer": 110,
