@@ -70,6 +70,15 @@ export function protocolScenarios(cluster: Cluster): void {
     expect(await db.rows("SELECT force FROM root.mqtt.plc.press")).toEqual([[1_767_225_600_000, 7.5]]);
   });
 
+  it("widens an integer field, and InfluxQL sees the fraction at once", async () => {
+    const { influx } = cluster.node(1);
+    const sum = async () => (await post(influx, "/query?db=lines", "q=SELECT sum(w) FROM power"))[1];
+    expect(await post(influx, "/write?db=lines", "power w=1i 1000000000")).toEqual([204, ""]);
+    expect(await sum()).toContain(",1]]");
+    expect(await post(influx, "/write?db=lines", "power w=537.25 2000000000")).toEqual([204, ""]);
+    expect(await sum()).toContain(",538.25]]");
+  });
+
   it("answers a dashboard's InfluxQL on another node than the one that took the lines", async () => {
     const lines = "cpu,host=a idle=1 60\ncpu,host=a idle=3 70\ncpu,host=b idle=5 130\n";
     expect((await post(cluster.node(2).influx, "/query", "q=CREATE DATABASE panel WITH NAME raw"))[0]).toBe(200);

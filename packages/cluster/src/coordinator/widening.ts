@@ -1,9 +1,11 @@
 import {
   allEnded,
+  asRingtideError,
   assert,
   batchesByPath,
   type GroupNumber,
   hasCode,
+  isTransient,
   slotOf,
   splitSeries,
   utf8Bytes,
@@ -15,8 +17,10 @@ import type { Coordinator } from "./coordinator.ts";
 
 interface WideningParts {
   readonly metaState: MetaState;
-  readonly coordinator: Pick<Coordinator, "write" | "writeDeadline" | "otherTable">;
+  readonly coordinator: Pick<Coordinator, "write" | "writeMeta" | "writeDeadline" | "otherTable">;
 }
+
+const ANNOUNCE_MS = 1000;
 
 /** Sends a widening to the groups that it concerns, and adds up their reports. After a split, it starts again. */
 export async function widenInGroups(parts: WideningParts, what: Widening): Promise<WideningReport> {
@@ -36,12 +40,22 @@ export async function widenInGroups(parts: WideningParts, what: Widening): Promi
     };
     try {
       await allEnded(byGroup(metaState, what).map(sendAll));
+      if (total.doubles > 0) await announce(parts);
       return total;
     } catch (error) {
       if (!hasCode(error, "SLOT_NOT_OWNED")) throw error;
       await coordinator.otherTable(table, coordinator.writeDeadline(), new AbortController().signal);
       if (metaState.table === table) throw error;
     }
+  }
+}
+
+/** Writes must not depend on the meta group. Without it, the cached types expire after some seconds. */
+async function announce({ coordinator }: WideningParts): Promise<void> {
+  try {
+    await coordinator.writeMeta(undefined, { kind: "noteWidening" }, coordinator.writeDeadline().part(ANNOUNCE_MS));
+  } catch (error) {
+    if (!isTransient(asRingtideError(error))) throw error;
   }
 }
 

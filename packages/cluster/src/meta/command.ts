@@ -13,6 +13,7 @@ import { readSourceCommand, type SourceCommand } from "./sources.ts";
 import { readStorageGroupCommand, type StorageGroupCommand } from "./storage-groups.ts";
 import { readTemplateCommand, type TemplateCommand } from "./templates.ts";
 import { readVersionCommand, type VersionCommand } from "./versions.ts";
+import { readWideningNote, type WideningNote } from "./widenings.ts";
 
 export interface CommandsByPart {
   readonly storageGroups: StorageGroupCommand;
@@ -29,6 +30,7 @@ export interface CommandsByPart {
   readonly continuousQueries: ContinuousCommand;
   readonly mqttRules: MqttRuleCommand;
   readonly deletions: DeletionCommand;
+  readonly widenings: WideningNote;
 }
 
 export type PartName = keyof CommandsByPart;
@@ -68,6 +70,7 @@ const READERS: { readonly [Part in PartName]: ReadCommand<CommandsByPart[Part]> 
   continuousQueries: readContinuousCommand,
   mqttRules: readMqttRuleCommand,
   deletions: readDeletionCommand,
+  widenings: readWideningNote,
 };
 
 /** A command and the part of the state that executes it. */

@@ -42,6 +42,7 @@ import { type SourcePlan, Sources } from "./sources.ts";
 import { type Drop, type StorageGroupSettings, StorageGroups } from "./storage-groups.ts";
 import { Templates } from "./templates.ts";
 import { Versions } from "./versions.ts";
+import { Widenings } from "./widenings.ts";
 
 type AnyParts = { readonly [Part in PartName]: MetaPart<CommandsByPart[Part], object> };
 
@@ -69,6 +70,7 @@ function makeParts(formation: FormationRecord) {
     templates,
     mqttRules: new MqttRules(),
     deletions: new Deletions(storageGroups, templates),
+    widenings: new Widenings(),
   } satisfies AnyParts;
 }
 
@@ -156,6 +158,11 @@ export class MetaState {
 
   get deletions(): ListedDeletions {
     return this.#parts.deletions;
+  }
+
+  /** Grows when series are widened to DOUBLE. */
+  get widenings(): number {
+    return this.#parts.widenings.count;
   }
 
   /** Users and roles. */

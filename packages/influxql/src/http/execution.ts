@@ -149,7 +149,7 @@ export class Execution {
     const { metaState, record } = caller.node.cluster;
     const query: Context["query"] = (statement) => run.query(statement);
     const { database, policy } = asked;
-    const accessChanges = () => metaState.access.changes + metaState.policies.changes;
+    const accessChanges = () => metaState.access.changes + metaState.policies.changes + metaState.widenings;
     const lastDeletionMs = metaState.deletions.list.at(-1)?.atMs;
     const visible = names.namesFor({
       database,

@@ -13,7 +13,7 @@ export function tagKeyOf(name: string): string {
 
 interface NamesRequest extends Pick<Context, "database" | "policy" | "query"> {
   readonly user: string;
-  /** The number of changes to users and privileges that this node knows. No answer is reused after a change. */
+  /** The number of changes to users, policies and types that this node knows. No answer is reused after a change. */
   readonly accessChanges: () => number;
   /** The wall time at which the newest listed deletion began, on any node. */
   readonly lastDeletionMs?: number | undefined;

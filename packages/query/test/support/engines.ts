@@ -83,7 +83,7 @@ export class Engines {
 
   apply(engine: Engine, command: Command): void {
     const payload = encodeCommand(undefined, command);
-    if (command.kind !== "insertBatches") for (const _ of engine.check(payload));
+    if (command.kind !== "insertBatches" && command.kind !== "widenSeries") for (const _ of engine.check(payload));
     const outcome = engine.apply(this.#next(engine), payload);
     if (!outcome.ok) throw new Error(`${outcome.code}: ${outcome.message}`);
   }

@@ -102,11 +102,23 @@ export class TargetChecks {
     const isShared = target.sourceDevice !== undefined || groupByLevels !== undefined;
     const convertsNumbers = alignByTags !== undefined || (isContinuous && isShared);
     if (convertsNumbers && isNumeric(series) && isNumeric(column)) return;
+    if (series.type === DataType.DOUBLE && isIntegerType(seriesTypeOf(column)) && this.#mayBeWidened(target)) {
+      // The leader accepts the integers only if the series was widened.
+      target.type = column.type;
+      return;
+    }
     const have = typeName(seriesTypeOf(column));
     const want = typeName(seriesTypeOf(series));
     const message = `INTO: ${path} is ${want}, but its column ${column.name} is ${have}: use CAST, or another target`;
     const details = { path, have, want, column: column.name };
     skipped.add(target, new RingtideError("TYPE_MISMATCH", message, { details }));
+  }
+
+  /** This node may have no replica of the series, or one that lags. */
+  #mayBeWidened({ device, measurement }: Target): boolean {
+    const { metaState, data } = this.#cluster;
+    const local = data.localSchemaOf(device)?.find(device, measurement);
+    return local?.type === DataType.DOUBLE ? local.widenedFrom !== undefined : metaState.widenings > 0;
   }
 
   /** Returns the type that each target gets if it is missing: from a template, or else from its column. */
@@ -182,7 +194,5 @@ function namedByAlias(path: string): RingtideError {
 function takes(series: Typed, column: Typed, castsNumbers: boolean): boolean {
   if (series.type === column.type) return series.meaning !== "DATE" || column.meaning === "DATE";
   const areNumbers = series.meaning === undefined && column.meaning === undefined;
-  // The series may have been widened. An integer that it would round is refused when it is converted.
-  if (areNumbers && isIntegerType(column.type) && series.type === DataType.DOUBLE) return true;
   return castsNumbers && areNumbers && canWiden(typeName(column.type), typeName(series.type));
 }

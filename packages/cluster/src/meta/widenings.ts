@@ -1,0 +1,37 @@
+import type { ApplyOutcome } from "@ringtide/engine";
+import type { CommandFields, MetaPart } from "./part.ts";
+
+/** Requires the feature `widening`. */
+export interface WideningNote {
+  readonly kind: "noteWidening";
+}
+
+export function readWideningNote({ kind }: CommandFields): WideningNote | undefined {
+  return kind === "noteWidening" ? { kind } : undefined;
+}
+
+interface StoredWidenings {
+  readonly widenings?: number;
+}
+
+/** Counts the requests that have widened series, so that nodes without a replica of those drop their cached types too. */
+export class Widenings implements MetaPart<WideningNote, StoredWidenings> {
+  #count = 0;
+
+  get count(): number {
+    return this.#count;
+  }
+
+  execute(): ApplyOutcome {
+    this.#count++;
+    return { ok: true, affected: 1 };
+  }
+
+  store(): StoredWidenings {
+    return this.#count === 0 ? {} : { widenings: this.#count };
+  }
+
+  restore({ widenings = 0 }: StoredWidenings): void {
+    this.#count = widenings;
+  }
+}
