@@ -174,7 +174,8 @@ describe("a field of another type", () => {
   });
 
   it("is accepted once its series has been deleted", async () => {
-    await written("again", fleet("v=1i", 1));
+    // A smaller integer would let the fraction widen the series.
+    await written("again", fleet("v=9007199254740993i", 1));
     expect((await write("again", fleet("v=1.5", 2))).status).toBe(400);
     await session.execute("DELETE TIMESERIES root.again.**");
     await written("again", fleet("v=1.5", 2));
