@@ -56,6 +56,9 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   await early.series(setUp);
   await early.write("m v=1 1");
   expect((await early.ask(newDefault)).error).toContain("UNSUPPORTED");
+  const hourly = "CREATE CONTINUOUS QUERY q ON early BEGIN SELECT max(v) INTO n FROM m GROUP BY time(1h) END";
+  expect((await early.ask(hourly)).error).toContain("UNSUPPORTED");
+  expect(await early.rows("SELECT v INTO n FROM m")).toEqual([[0, 1]]);
 
   await fill();
   const read = async (q: string) =>
@@ -73,6 +76,7 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   expect(await rows()).toHaveLength(DEVICES);
 
   expect(await early.rows(`${setUp}; SELECT v FROM m`)).toEqual([[1, 1]]);
+  expect(await early.rows(`${hourly}; SHOW CONTINUOUS QUERIES`)).toHaveLength(1);
   expect(await early.rows(`${newDefault}; SELECT v FROM m`)).toEqual([]);
 
   const storesMarker = ({ dataDirectory }: UpgradableNode): boolean => filesWith(MARKER, dataDirectory).length > 0;

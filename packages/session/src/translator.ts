@@ -7,7 +7,7 @@ import type { GroupByClock, SelectIntoStatement } from "@ringtide/sql";
 export type Translator = (text: string) => TranslatedQuery;
 
 export interface TranslatedQuery {
-  readonly windows: GroupByClock;
+  readonly windows: GroupByClock & { readonly zone: string };
   /** The ticks of RESAMPLE EVERY and FOR, or of their defaults. */
   readonly every: bigint;
   readonly span: bigint;

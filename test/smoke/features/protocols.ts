@@ -83,6 +83,8 @@ export function protocolScenarios(cluster: Cluster): void {
     const lines = "cpu,host=a idle=1 60\ncpu,host=a idle=3 70\ncpu,host=b idle=5 130\n";
     expect((await post(cluster.node(2).influx, "/query", "q=CREATE DATABASE panel WITH NAME raw"))[0]).toBe(200);
     expect(await post(cluster.node(1).influx, "/write?db=panel&precision=s", lines)).toEqual([204, ""]);
+    const copy = "q=CREATE DATABASE panel2; SELECT * INTO panel2..cpu FROM cpu GROUP BY *";
+    expect((await post(cluster.node(3).influx, "/query?db=panel&epoch=s", copy))[1]).toContain("[[0,3]]");
     const q = `SHOW TAG VALUES WITH KEY = "host";
       SELECT mean("idle") FROM "cpu" WHERE time >= 60s AND time < 180s GROUP BY time(1m), "host" fill(null)`;
     const [status, json] = await post(cluster.node(2).influx, "/query?db=panel&epoch=s", `q=${encodeURIComponent(q)}`);

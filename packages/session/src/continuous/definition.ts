@@ -75,11 +75,11 @@ export class Definitions {
     }
   }
 
-  #translate({ sql, zone, created }: ContinuousOrder): TranslatedDefinition {
+  #translate({ sql, created }: ContinuousOrder): TranslatedDefinition {
     assert(this.#translator !== undefined, "the node has a translator for InfluxQL");
     const translated = this.#translator(sql);
     const { windows, every, span, sources, targets } = translated;
-    const options = { precision: this.#options.precision, zone };
+    const options = { precision: this.#options.precision, zone: windows.zone };
     const duration = (ticks: bigint): Duration => ({ months: 0, ticks });
     return {
       translated,
@@ -91,7 +91,7 @@ export class Definitions {
         clock: windows,
       },
       groupBy: { interval: windows.interval, step: windows.interval },
-      schedule: new ResampleSchedule(translated, BigInt(created), options),
+      schedule: new ResampleSchedule(translated, BigInt(created), options.precision),
       grid: new ClockGrid(windows, options),
       dialect: DIALECTS.ringtide,
       reads: sources.flatMap(seriesBelow),

@@ -1,4 +1,4 @@
-import { TICKS_PER_MS } from "@ringtide/common";
+import { type Precision, TICKS_PER_MS } from "@ringtide/common";
 import { clockWindowAt, earlier, later } from "@ringtide/query";
 import type { CalendarOptions, GroupByClock } from "@ringtide/sql";
 import type { TranslatedQuery } from "../translator.ts";
@@ -18,16 +18,16 @@ export class ResampleSchedule implements RunSchedule {
   readonly #runs: GroupByClock;
   readonly #options: CalendarOptions;
 
-  constructor(query: Resampling, created: bigint, options: CalendarOptions) {
+  constructor(query: Resampling, created: bigint, precision: Precision) {
     const { windows, every } = query;
     // Runs are at least a second apart, and then also cover the ranges of those left out.
-    const second = 1000n * TICKS_PER_MS[options.precision];
+    const second = 1000n * TICKS_PER_MS[precision];
     const ticks = ((second + every - 1n) / every) * every;
     this.first = created;
     this.origin = windows.offset;
     this.#query = query;
     this.#runs = { ...windows, interval: { months: 0, ticks }, offset: windows.offset % ticks };
-    this.#options = options;
+    this.#options = { precision, zone: windows.zone };
   }
 
   after(time: bigint): bigint {

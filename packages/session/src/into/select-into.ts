@@ -6,6 +6,7 @@ import {
   knows,
   Pacer,
   PathPattern,
+  policyOfPath,
   RingtideError,
   randomId,
   splitPath,
@@ -201,7 +202,7 @@ export class SelectInto {
       assert(sources !== undefined, "a SELECT knows its sources");
       // Tag sets have no check before the first write, so the other sets are completed before an error is reported.
       const skipped = new SkippedTargets(how.isContinuous || select.alignByTags !== undefined);
-      writer = this.#writerFor(session, request, how.numbers, skipped);
+      writer = this.#writerFor(session, statement, request, how.numbers, skipped);
       return {
         ...how,
         session,
@@ -238,6 +239,7 @@ export class SelectInto {
 
   #writerFor(
     { principal }: Session,
+    { asLines }: SelectIntoStatement,
     { sql }: StatementRequest,
     numbers: WriteNumbers,
     skipped: SkippedTargets,
@@ -246,8 +248,22 @@ export class SelectInto {
     return new TargetWriter(async (blocks, isAligned) => {
       const names = blocks.flatMap(({ targets }) => namesOf(targets));
       await rights.require(principal, () => rights.missingForSeries(principal.name, names), sql);
-      return numbers.write((id) => this.#options.cluster.data.write({ ...contentOf(blocks), isAligned }, id));
+      const isInferred = asLines !== undefined;
+      if (isInferred) await this.#requireStorageGroup(names[0]?.device as string);
+      return numbers.write((id) =>
+        this.#options.cluster.data.write({ ...contentOf(blocks), isAligned, isInferred }, id),
+      );
     }, skipped);
+  }
+
+  /** Creates a missing storage group as line protocol does, but not for a retention policy that was dropped meanwhile. */
+  async #requireStorageGroup(device: string): Promise<void> {
+    const { metaState, data } = this.#options.cluster;
+    if (metaState.storageGroupOf(device) !== undefined) return;
+    const { database, policy } = policyOfPath(device);
+    if (metaState.policies.find(database)?.policies.some(({ name }) => name === policy) !== true)
+      throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `retention policy not found: ${policy}`);
+    await data.createStorageGroupFor(device, true);
   }
 
   async #writeListed(run: Run): Promise<IntoOutcome> {
@@ -358,6 +374,7 @@ export class SelectInto {
       style: { ...this.#styleOf(run, isRead), ...(lines && { descending: false }) },
       rangeOf: announce(run, summary, 0),
       fit: (some) => checks.fit(some),
+      widen: lines && ((some) => checks.widen(some)),
       timeText: (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone),
     });
     return { targets: targets.totals, summary, blocks: blocks.of(rows), isRead, lines };

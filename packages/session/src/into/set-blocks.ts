@@ -1,7 +1,8 @@
 import { type Pacer, RingtideError } from "@ringtide/common";
 import { batchBytes, type PartitionedBatch, type ResultSet, type TagSet } from "@ringtide/query";
-import { type ColumnBatch, columnAt, countBits, isPresent, sliceBatch, timeAt } from "@ringtide/tsfile";
+import { type ColumnBatch, columnAt, countBits, DataType, isPresent, sliceBatch, timeAt } from "@ringtide/tsfile";
 import { type BlockStyle, blocksOfDevice, inBlockWidths, type TargetBlock } from "./blocks.ts";
+import { exactNumbers } from "./exact-numbers.ts";
 import type { LineRows, SetRows } from "./line-rows.ts";
 import type { SetTargets } from "./set-targets.ts";
 import { CHECKED_TARGETS } from "./target-checks.ts";
@@ -18,6 +19,8 @@ interface SetBlockParts {
   readonly rangeOf: RangeOf | undefined;
   /** Checks new targets against the series that exist, before anything is written to them. */
   readonly fit: (targets: readonly Target[]) => Promise<unknown>;
+  /** If set, it is called for the INT64 targets that are about to get a fraction. */
+  readonly widen: ((targets: readonly Target[]) => Promise<void>) | undefined;
   readonly timeText: (ticks: bigint) => string;
 }
 
@@ -119,11 +122,19 @@ export class SetBlocks {
   }
 
   async #flush(): Promise<Iterable<TargetBlock>> {
-    const { fit, style } = this.#parts;
+    const { fit, widen, style } = this.#parts;
     if (this.#unfitted.length > 0) await fit(this.#unfitted.splice(0));
     const pieces = this.#gathered.splice(0);
+    await widen?.([...new Set(pieces.flatMap(targetsToWiden))].filter((target) => !style.skipped.has(target)));
     return pieces.values().flatMap(([rows, targets]) => blocksOfDevice(rows, targets, style));
   }
+}
+
+function targetsToWiden([rows, targets]: Piece): readonly Target[] {
+  return targets.filter(({ type, column, place }) => {
+    const isFloat = column.type === DataType.DOUBLE || column.type === DataType.FLOAT;
+    return type === DataType.INT64 && isFloat && exactNumbers(columnAt(rows, place), type).unfit !== undefined;
+  });
 }
 
 function repeatsTimes(rows: ColumnBatch): boolean {

@@ -92,6 +92,15 @@ export class TargetChecks {
     });
   }
 
+  /** Changes INT64 series to DOUBLE if their type was inferred. The others keep their type, and refuse fractions. */
+  async widen(targets: readonly Target[]): Promise<void> {
+    if (targets.length === 0 || !knows(this.#cluster.metaState, "widening")) return;
+    const byPath = Map.groupBy(targets, ({ device, measurement }) => `${device}.${measurement}`);
+    const { refusals } = await this.#cluster.data.widen({ paths: Array.from(byPath.keys()), onlyInferred: true });
+    for (const { path } of refusals) byPath.delete(path);
+    for (const target of Array.from(byPath.values()).flat()) target.type = DataType.DOUBLE;
+  }
+
   #fitType(target: Target, series: Typed): void {
     const { session, statement, skipped, isContinuous } = this.#run;
     const { path, column } = target;
