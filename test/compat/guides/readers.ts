@@ -138,7 +138,7 @@ const SHELL: Reader = {
       outputOf(site, "curl", `${login} -database plant ${flags}`, exitCode);
     assert.equal((await execute(`-format csv -execute "${ALL_ROWS}"`)).trim().split("\n").length, 26);
     assert.match(await execute(`-format json -pretty -execute "${FIRST_ROW}"`), /"name": "weather"/);
-    assert.match(await execute(`-execute "DROP DATABASE plant"`, 1), /ERR: .*DROP DATABASE/);
+    assert.match(await execute(`-execute "DROP DATABASE plant"`, 1), /ERR: .*DELETE_STORAGE_GROUP/);
     // Without a terminal, the shell would send its whole input as one query.
     const shell = new Program(
       ["script", "-qec", `stty cols 200 rows 50; ${site.adapt(login)}`, "/dev/null"],
