@@ -67,8 +67,17 @@ async function empty(cluster: LocalClusterState): Promise<void> {
   } finally {
     await session.close();
   }
+  await dropEmptyDatabases(cluster);
   await caughtUp(addresses);
   await Promise.all(addresses.map(emptyAt));
+}
+
+/** SQL does not list a database of InfluxQL whose last retention policy was dropped. */
+async function dropEmptyDatabases({ nodes }: LocalClusterState): Promise<void> {
+  const ask = async (q: string): Promise<string> =>
+    (await fetch(`http://${nodes[0]?.http}/query`, { method: "POST", body: new URLSearchParams({ q }) })).text();
+  const rows: readonly string[][] = JSON.parse(await ask("SHOW DATABASES")).results[0].series[0].values ?? [];
+  for (const [name] of rows) await ask(`DROP DATABASE ${JSON.stringify(name)}`);
 }
 
 /** Returns the number of objects that it removed. */

@@ -32,7 +32,8 @@ client.alter_retention_policy("year", duration="INF", replication=2, shard_durat
 print(client.get_list_retention_policies())
 
 client.write_points(["cpu,host=a v=1.5", "cpu,host=b v=2.5", "mem,host=a v=3.5"], protocol="line")
-print(client.query('SELECT sum(v) FROM "two weeks".cpu'))
+# This client gets JSON from Ringtide, as it did from 0.4.0, so it reads 4 where InfluxDB's MessagePack has 4.0.
+print([float(row["sum"]) for row in client.query('SELECT sum(v) FROM "two weeks".cpu').get_points()])
 client.delete_series(measurement="cpu", tags={"host": "a"})
 print(client.get_list_series())
 client.drop_measurement("mem")

@@ -96,7 +96,12 @@ it("UNDO restores a duration, a policy and a database, with their options, order
   await client.write("m v=1 1");
   const before = await policies(client);
   const dropAll = "DROP DATABASE root.u/a, root.u/z";
-  for (const statement of ["ALTER RETENTION POLICY z ON u DURATION 1d", "DROP RETENTION POLICY z ON u", dropAll]) {
+  for (const statement of [
+    "ALTER RETENTION POLICY z ON u DURATION 1d",
+    "DROP RETENTION POLICY z ON u",
+    "DROP DATABASE u",
+    dropAll,
+  ]) {
     await (statement === dropAll ? session.execute(statement) : client.series(statement));
     expect((await client.ask("SELECT v FROM m")).text).not.toContain("values");
     await undo(statement);

@@ -1,6 +1,8 @@
+import { FOREVER_MS, utf8Text } from "@ringtide/common";
 import { EntryKind } from "@ringtide/raft";
 import { expect, it } from "vitest";
 import { encodeMetaCommand, type MetaCommand } from "../../src/meta/command.ts";
+import { RestoredMeta } from "../../src/meta/restored-meta.ts";
 import { MetaState } from "../../src/meta/state.ts";
 
 const HOUR_MS = 3_600_000;
@@ -48,4 +50,27 @@ it("a path without storage groups is refused", () => {
   const refused = { ok: false, code: "STORAGE_GROUP_NOT_FOUND" };
   for (const path of ["root.cellar", "root.hall.one.door", "root.hal"])
     expect(apply({ ...ofHall, path, reachesBelow: true })).toMatchObject(refused);
+});
+
+const newDatabase = { kind: "setPolicy", isDefault: true, scope: "database", expected: "missing" } as const;
+
+it("a retention policy gets default_ttl unless it has a duration, and INF overrides an inherited TTL", () => {
+  const { state, apply } = hall();
+  apply({ kind: "setTtlOfPath", path: "root", reach: "below", ttlMs: 2 * HOUR_MS });
+  apply({ ...newDatabase, path: "root.a", defaultTtlMs: HOUR_MS });
+  apply({ ...newDatabase, path: "root.b", defaultTtlMs: HOUR_MS, ttlMs: FOREVER_MS });
+  expect(state.policies.find("a")?.policies).toMatchObject([{ ttlMs: HOUR_MS }]);
+  expect(state.policies.find("b")?.policies).toMatchObject([{ ttlMs: undefined }]);
+});
+
+it("a backup keeps retention policies, their default, and a database without policies", () => {
+  const { state, apply } = hall();
+  apply({ ...newDatabase, path: "root.z/raw", ttlMs: HOUR_MS, replication: 2 });
+  apply({ ...newDatabase, path: "root.a" });
+  apply({ kind: "deleteStorageGroups", paths: ["root.a"], owner: { database: "a", policy: "autogen" } });
+  const backup = new RestoredMeta(utf8Text(state.encode(new Uint8Array(0))));
+  const { policies } = new MetaState(state.formation, backup.encode(new Uint8Array(0)));
+  expect(policies.list()).toEqual(state.policies.list());
+  expect(policies.list().map(({ name }) => name)).toEqual(["hall", "hallway", "z", "a"]);
+  expect(policies.pathOf("z")).toBe("root.z/raw");
 });
