@@ -8,9 +8,8 @@ export interface PolicyName {
 }
 
 /** A node below root, as a retention policy of a database. */
-export interface Policy extends PolicyName {
+interface Policy extends PolicyName {
   readonly path: string;
-  readonly isDefault: boolean;
 }
 
 /** Like a write, a query may name its policy in the database, as in `db/rp`. */
@@ -43,9 +42,9 @@ export async function requireDatabase(query: Query, { database, policy }: Policy
 
 /** Returns the paths of all policies of a database. Throws like `requireDatabase`. */
 export async function policiesOf(query: Query, name: PolicyName): Promise<readonly Policy[]> {
-  const { policies, defaultPolicy } = await requireDatabase(query, name);
+  const { policies } = await requireDatabase(query, name);
   return policies.flatMap(({ name: policy, paths }) =>
-    paths.map((path) => ({ database: name.database, policy, path, isDefault: policy === defaultPolicy })),
+    paths.map((path) => ({ database: name.database, policy, path })),
   );
 }
 
