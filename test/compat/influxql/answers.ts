@@ -94,7 +94,7 @@ export const sameCell: SameCell = (theirs, ours, column) => {
   return !mustBeEqual && isClose(theirs, ours);
 };
 
-const shown = (value: unknown): string =>
+export const shown = (value: unknown): string =>
   JSON.stringify(value, (_, each) => (typeof each === "bigint" ? `${each}n` : each))?.replace(/"(-?\d+)n"/g, "$1") ??
   "nothing";
 

@@ -3,7 +3,10 @@ import { expect, it, onTestFinished } from "vitest";
 import { compare, report } from "../../compat/influxql/compare.ts";
 import { sampleData } from "../../compat/influxql/data.ts";
 import { randomStatements } from "../../compat/influxql/generate.ts";
+import { compareSequences, reportSequences } from "../../compat/influxql/sequences/compare.ts";
+import { randomSequences } from "../../compat/influxql/sequences/generate.ts";
 import { hasInfluxDb, loadRingtide, startInfluxDb } from "../../compat/influxql/servers.ts";
+import { startInflux } from "../../support/influxdb.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 import { urlOf } from "../http/support.ts";
 
@@ -27,3 +30,18 @@ it.skipIf(!canCompare)(`random statements get the same answers as from InfluxDB 
   expect(outcome.failures.length, report(outcome)).toBe(0);
   expect(outcome.equal.rows).toBeGreaterThan(outcome.total / 2);
 });
+
+it.skipIf(!canCompare)(
+  "random sequences of changes, sent to the nodes in turn, have the same effects as in InfluxDB",
+  async () => {
+    const cluster = await sharedCluster();
+    const setup = {
+      influxDb: await startInflux(),
+      nodes: cluster.nodes.map((_, index) => urlOf(cluster, "http", index)),
+    };
+    const runs = await compareSequences(setup, randomSequences(1, amount(10, 200)));
+    const failed = runs.filter(({ failure }) => failure !== undefined);
+    expect(failed.length, await reportSequences(setup, runs)).toBe(0);
+    expect(runs.flatMap(({ equal }) => equal).filter(({ hasRows }) => hasRows).length).toBeGreaterThan(4 * runs.length);
+  },
+);
