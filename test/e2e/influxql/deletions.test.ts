@@ -75,6 +75,7 @@ it.each([
   ["DELETE FROM m WHERE h::field != 'a'", "fields not supported"],
   ['DELETE FROM m WHERE h != "a"', "single quotes"],
   ["DELETE FROM m WHERE h > 'a'", "invalid tag comparison operator"],
+  ["DELETE WHERE 'm' != _name", "left side"],
   ["DELETE FROM year.m", "retention policy not supported"],
   ["DROP SERIES FROM m WHERE time > 0", "doesn't support time"],
 ])("%s deletes nothing", async (statement, message) => {

@@ -74,7 +74,7 @@ export async function removeEmptiedDevices(
     failure = String(error);
   }
   if (failure !== undefined)
-    logger.warn("series that a deletion has emptied may remain; repeat the deletion to remove them", {
+    logger.warn("series that a deletion has emptied may remain; DROP SERIES removes them", {
       group: groupName(storage.group),
       reason: failure,
     });

@@ -88,7 +88,7 @@ async function targetsOf(
   context: StatementContext,
 ): Promise<readonly Target[]> {
   const { sources, where } = deletion;
-  const keys = testedKeys(where);
+  const keys = new Set(testedKeys(where));
   const named = sources.map(({ name }) => name).filter((name) => typeof name === "string");
   const hasPatterns = named.length < sources.length;
   // Without a condition on tags or a pattern, the user needs no privilege to read.

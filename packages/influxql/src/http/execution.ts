@@ -88,7 +88,8 @@ export class Execution {
     const skipped = skipsOthers ? "; the later statements were not executed" : "";
     // Programs compare errors such as "user already exists" as a whole. Those of queries have had a code since 0.4.0.
     const isQuery = statement.kind === "select" || (statement.kind === "show" && statement.cardinality === undefined);
-    const isBare = !isQuery && /^SQL_SEMANTIC$|_NOT_FOUND$|_EXISTS$/.test(error.code);
+    const isBare =
+      !isQuery && /^(?:SQL_SEMANTIC|ACCESS_INVALID|STATEMENT_UNKNOWN)$|_NOT_FOUND$|_EXISTS$/.test(error.code);
     this.#writer.failStatement(
       isBare ? error.message + skipped : `${withPosition(error, asked.text)}${skipped} (${error.code})`,
     );
