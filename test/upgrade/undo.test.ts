@@ -59,6 +59,12 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   const hourly = "CREATE CONTINUOUS QUERY q ON early BEGIN SELECT max(v) INTO n FROM m GROUP BY time(1h) END";
   expect((await early.ask(hourly)).error).toContain("UNSUPPORTED");
   expect(await early.rows("SELECT v INTO n FROM m")).toEqual([[0, 1]]);
+  const emptying = "DELETE FROM emptied; SHOW SERIES FROM emptied";
+  const grant = "GRANT READ ON early TO jo; SHOW GRANTS FOR jo";
+  await early.write("emptied v=1 1");
+  expect(await early.rows(emptying)).toEqual([["emptied"]]);
+  await early.series("CREATE USER jo WITH PASSWORD 'secret' WITH ALL PRIVILEGES");
+  expect((await early.ask(grant)).error).toContain("UNSUPPORTED");
 
   await fill();
   const read = async (q: string) =>
@@ -75,6 +81,7 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   await rows("UNDO DELETION 1");
   expect(await rows()).toHaveLength(DEVICES);
 
+  expect(await early.rows(`${emptying}; ${grant}`)).toEqual([["early", "READ"]]);
   expect(await early.rows(`${setUp}; SELECT v FROM m`)).toEqual([[1, 1]]);
   expect(await early.rows(`${hourly}; SHOW CONTINUOUS QUERIES`)).toHaveLength(1);
   expect(await early.rows(`${newDefault}; SELECT v FROM m`)).toEqual([]);

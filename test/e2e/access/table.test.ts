@@ -18,6 +18,7 @@ import { IotdbClient } from "../../support/iotdb-client.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
 import { publishAs } from "../../support/mqtt-publisher.ts";
 import { basic, send } from "../http/support.ts";
+import { WRITING_STATEMENTS } from "../influxql/writing-statements.ts";
 import { ABOUT_ROLES, STATEMENTS } from "./examples.ts";
 
 /** Tries every statement and operator command with every privilege on every port, for a table in the manual. */
@@ -41,6 +42,8 @@ const WITH_SEVERAL = new Map([
   ["scheduler", ["READ_TIMESERIES", "INSERT_TIMESERIES", "CREATE_CONTINUOUS_QUERY"]],
   ["tester", ["MONITOR", "READ_TIMESERIES"]],
   ["restorer", ["DELETE_TIMESERIES", "INSERT_TIMESERIES"]],
+  ["cleaner", ["READ_TIMESERIES", "DELETE_TIMESERIES"]],
+  ["promoter", ["CREATE_USER", "GRANT_USER_PRIVILEGE"]],
   ["exporter", ["MAINTAIN", "READ_TIMESERIES"]],
 ]);
 
@@ -191,6 +194,15 @@ const REQUESTS: readonly Request[] = [
   ["/rest/v2/fastLastQuery", JSON.stringify({ prefix_paths: ["root", "a"] })],
   ...iotdbRequests("grafana", GRAFANA_BODIES),
 ];
+const INFLUXQL_READS = [
+  "SHOW RETENTION POLICIES",
+  "SHOW SERIES CARDINALITY",
+  "EXPLAIN SELECT s FROM d",
+  "SHOW CONTINUOUS QUERIES",
+  "SHOW USERS",
+  "SHOW GRANTS FOR other",
+  "SHOW QUERIES",
+];
 const PAGES = ["/metrics", "/health", "/ready", "/safe-to-stop", "/openapi.json", "/ping"];
 
 const routeOf = ([path]: Request) => path.replace(/\?.*/, "");
@@ -213,6 +225,10 @@ async function rowsOfRoutes(): Promise<string[][]> {
     const needed = await whoMaySend(node().http, request);
     expect(await whoMaySend(node().influx, request), `${name} on influx_port`).toBe(needed);
     rows.push([`http_port, influx_port: ${name}`, needed, "–"]);
+  }
+  for (const q of [...INFLUXQL_READS, ...WRITING_STATEMENTS]) {
+    const needed = await whoMaySend(node().influx, ["/query?db=a", String(new URLSearchParams({ q }))]);
+    rows.push([`InfluxQL: \`${q}\``, needed, "–"]);
   }
   const message = JSON.stringify({ device: "root.a.d", timestamp: 4, measurements: ["s"], values: [1] });
   const needed = await whoMay(async (user) => {
