@@ -296,7 +296,8 @@ export class ReplicaState {
 
   /** True if nothing has happened to the device since the last FLUSH, and removing it would lose no property. */
   mayExpire(device: Device): boolean {
-    return !device.isChanged && this.isPlain(device) && !this.#memtable.has(device.id);
+    if (device.isChanged || !this.isPlain(device)) return false;
+    return !this.#memtable.has(device.id);
   }
 
   /** True if the device has nothing that an insert would not create again. */

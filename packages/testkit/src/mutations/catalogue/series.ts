@@ -6,7 +6,7 @@ const ALL: readonly Mutation[] = [
   {
     name: "series-expiry-ignores-later-flush",
     file: `${ENGINE}/commands/apply.ts`,
-    pattern: "  if (flushIndex !== state.flushIndex) return 0;\n",
+    pattern: "  if (flushIndex !== undefined && flushIndex !== state.flushIndex) return 0;\n",
     replacement: "",
     what: "a device is removed although a file that the leader has not examined has a new row of it",
   },
