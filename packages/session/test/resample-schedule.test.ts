@@ -29,3 +29,10 @@ it("every window is computed after its end", () => {
   expect(runs(60n, 50n, 60n, 0n).at(-1)).toContain(" 08:00-");
   expect(runs(1440n, 1440n, 1440n, 0n, "Europe/Berlin")).toEqual(["08:10", "22:00 22:00-22:00", "23:00 22:00-23:00"]);
 });
+
+it("the hour that the clock repeats is computed", () => {
+  const at = (hour: number): bigint => BigInt(Date.UTC(2026, 9, 25, hour));
+  const windows = { interval: { months: 0, ticks: 60n * MINUTE }, offset: 0n, zone: "Europe/Berlin" };
+  const schedule = new ResampleSchedule({ windows, every: 120n * MINUTE, span: 120n * MINUTE }, 0n, "ms");
+  expect(schedule.windowsOf(schedule.after(at(0)))).toEqual({ start: at(0), end: at(3) });
+});

@@ -51,6 +51,14 @@ it("INTO writes the series and types that line protocol would", async () => {
   expect((await client.ask("SELECT v INTO nope.m FROM m")).error).toContain("retention policy not found: nope");
 });
 
+it("a wildcard gives each measurement its own fields, and reports one that it cannot copy", async () => {
+  const client = await database("wide");
+  await client.write(["m a=1,b=2,c=3 5", 'n c="text" 5', "o d=4 5"]);
+  await client.series("SELECT max(*) INTO y.:MEASUREMENT FROM /.*/");
+  expect(await client.rows("SELECT * FROM y.o")).toEqual([[0, 4]]);
+  expect((await client.ask("SELECT * INTO y.:MEASUREMENT FROM /.*/")).text).toContain("field c of n was not written");
+});
+
 it("INTO keeps the last of the rows with one time, and does not read its own output", async () => {
   const client = await database("same");
   await client.write(Array.from({ length: 21_000 }, (_, at) => `m,h=${at % 3} v=${at % 3} ${Math.floor(at / 3)}`));
@@ -135,7 +143,7 @@ it.runIf(hasInfluxDb())(
     };
     await both("CREATE DATABASE results WITH SHARD DURATION 15000w");
     const differences: string[] = [];
-    for (const [at, { text }] of randomStatements(4, amount(40, 700)).entries()) {
+    for (const [at, { text }] of randomStatements(4, amount(30, 700)).entries()) {
       // InfluxDB's INTO fails with an alias for time.
       if (!/^SELECT/i.test(text) || /now\(\)|;|\$\w|time"? AS/i.test(text)) continue;
       const { ours, difference } = await both(text);

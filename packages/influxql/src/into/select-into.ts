@@ -17,7 +17,7 @@ export async function* selectInto(statement: SelectInto, context: StatementConte
   let merged = 0;
   let expired = 0;
   try {
-    for await (const one of intoStatements(statement, context, policies)) {
+    for await (const one of intoStatements(statement, context, policies, (text) => context.warn(text))) {
       const result = await context.perform(one);
       assert(result.kind === "done", "a statement with asLines returns a count");
       written += result.affected;

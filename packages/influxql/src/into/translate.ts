@@ -6,11 +6,11 @@ import type { Context } from "../context.ts";
 import { type PolicyName, policyName } from "../names/databases.ts";
 import { namesOfTop } from "../select/calls.ts";
 import { invalid } from "../select/errors.ts";
-import { columnNames, nameOf } from "../select/fields.ts";
+import { columnNames, nameOf, subjectOf } from "../select/fields.ts";
 import { measurementNames, type Query, queryOf } from "../select/query.ts";
 import { translate } from "../select/translate.ts";
 import { item, treeOver } from "../select/trees.ts";
-import { cast, column } from "../select/values.ts";
+import { cast, column, isNumeric, typeIn } from "../select/values.ts";
 
 type Policies = ClusterFront["metaState"]["policies"];
 
@@ -45,6 +45,7 @@ export async function* intoStatements(
   { select, target }: SelectInto,
   context: Context,
   policies: Policies,
+  warn?: (text: string) => void,
 ): AsyncGenerator<SelectIntoStatement> {
   const policy = policyOf(target, context, policies);
   existingDatabase(policy.database, policies);
@@ -58,13 +59,17 @@ export async function* intoStatements(
   // If the target is also a source, it is read before the others write to it.
   for (const name of names.toSorted((a, b) => Number(b === target.name) - Number(a === target.name))) {
     if (context.pacer.isDue) await context.pacer.pace();
-    const tree = translate(query, name, context);
-    if (tree === undefined) continue;
+    const needed = neededFields(query, name);
+    const own = { ...query, fields: query.fields.filter((_, at) => needed.has(at)) };
+    if (warn !== undefined) typeWarnings(own, name).forEach(warn);
+    const tree = translate(own, name, context);
+    const ownFields = [...fields].filter(([, at]) => needed.has(at));
+    if (tree === undefined || ownFields.length === 0) continue;
     // A write would create a policy that was dropped, and without its duration.
     if (!hasPolicy(policy, policies))
       throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `retention policy not found: ${policy.policy}`);
-    const items = [...fields, ...tags].map(([label, at]) => {
-      const value = column(tree.items[at]?.alias as string);
+    const items = [...ownFields, ...tags].map(([label, at]) => {
+      const value = column(tree.items[needed.get(at) as number]?.alias as string);
       // Sums and arithmetic give DOUBLE in SQL.
       return item(query.fields[at]?.type === "integer" ? cast(value, "integer") : value, `"${label}"`);
     });
@@ -74,11 +79,44 @@ export async function* intoStatements(
       select: treeOver([tree], order, { items }),
       into: {
         form: "devices",
-        devices: [{ device, measurements: Array.from(fields.keys(), plainNode), isAligned: false }],
+        devices: [{ device, measurements: ownFields.map(([field]) => plainNode(field)), isAligned: false }],
       },
       asLines: { tagColumns: Array.from(tags.keys()) },
     };
   }
+}
+
+/**
+ * A wildcard stands for the fields of all measurements, so most columns of a whole database are null. Returns the
+ * positions of the columns that one measurement needs, each with its position among those.
+ */
+function neededFields({ fields, measurements, select }: Query, name: string): ReadonlyMap<number, number> {
+  const sources = typeof select.fill === "string" ? measurements.get(name) : undefined;
+  const needed = new Map<number, number>();
+  let absent = 0;
+  for (const [at, { expression }] of fields.entries()) {
+    const subject = subjectOf(expression);
+    const isAbsent =
+      subject?.kind === "name" &&
+      subject.isExpanded &&
+      subject.cast !== "tag" &&
+      sources?.every((one) => !one.fields.has(subject.name));
+    // One of them stays, because a selector that stood alone would give its rows another time.
+    if (isAbsent !== true || absent++ === 0) needed.set(at, needed.size);
+  }
+  return needed;
+}
+
+/** As in InfluxDB, a name has one type in a statement, so a copy of several measurements may lack a field. */
+function typeWarnings({ fields, measurements }: Query, name: string): readonly string[] {
+  const [source] = measurements.get(name) ?? [];
+  return fields.flatMap(({ expression, type }) => {
+    if (expression.kind !== "name" || !expression.isExpanded || type === "tag" || !source?.fields.has(expression.name))
+      return [];
+    const own = typeIn(source, expression.name);
+    if (own === type || (isNumeric(own) && isNumeric(type))) return [];
+    return `the ${own} field ${expression.name} of ${name} was not written, because it is ${type} in another measurement: copy ${name} by itself`;
+  });
 }
 
 /** Returns the positions of the columns by name. The tags inside `top` and `bottom` stay tags, and others become fields. */

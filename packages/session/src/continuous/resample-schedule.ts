@@ -31,11 +31,11 @@ export class ResampleSchedule implements RunSchedule {
   }
 
   after(time: bigint): bigint {
-    return clockWindowAt(this.#runs, time, this.#options)[1];
+    return this.#windowAt(time, this.#runs)[1];
   }
 
   upTo(time: bigint): bigint {
-    const [start] = clockWindowAt(this.#runs, time, this.#options);
+    const [start] = this.#windowAt(time, this.#runs);
     return time < this.first ? start : later(start, this.first);
   }
 
@@ -73,7 +73,10 @@ export class ResampleSchedule implements RunSchedule {
     return this.#windowAt(time - 1n)[1];
   }
 
-  #windowAt(time: bigint): readonly [bigint, bigint] {
-    return clockWindowAt(this.#query.windows, time, this.#options);
+  #windowAt(time: bigint, clock: GroupByClock = this.#query.windows): readonly [bigint, bigint] {
+    const window = clockWindowAt(clock, time, this.#options);
+    // When the clock goes back, a boundary can occur twice. Only the first one starts a window.
+    const before = clockWindowAt(clock, window[0] - 1n, this.#options);
+    return before[1] > time ? before : window;
   }
 }
