@@ -1,10 +1,9 @@
 /* Runs set-up files on InfluxDB and on Ringtide, and compares what their continuous queries write. */
 
 import { readFileSync } from "node:fs";
+import type { Expression, MeasurementSource, Select, StatementOf, Target } from "@ringtide/influxql";
+import { identifier, parseQuery } from "@ringtide/influxql";
 import { letTimePass } from "@ringtide/testkit/testing";
-import type { Expression, MeasurementSource, Select, StatementOf, Target } from "../../../packages/influxql/src/ast.ts";
-import { parseQuery } from "../../../packages/influxql/src/syntax/parse.ts";
-import { identifier } from "../../../packages/influxql/src/syntax/print.ts";
 import { runCommand } from "../../robustness/support/arguments.ts";
 import { startEmptyInfluxDb } from "../../support/influxdb.ts";
 import { LocalCluster } from "../support/cluster.ts";
