@@ -59,6 +59,15 @@ it("a wildcard gives each measurement its own fields, and reports one that it ca
   expect((await client.ask("SELECT * INTO y.:MEASUREMENT FROM /.*/")).text).toContain("field c of n was not written");
 });
 
+it("INTO does not round the fractions of a field that an earlier query saw as an integer", async () => {
+  const client = await database("stale");
+  await client.write("m,h=a v=1i 1");
+  await client.rows("SELECT v FROM m");
+  await client.write("m,h=b v=2.25 2");
+  await client.series("SELECT v INTO n FROM m GROUP BY h");
+  expect(await values(client, "SELECT v FROM n")).toBe("1 2.25");
+});
+
 it("INTO keeps the last of the rows with one time, and does not read its own output", async () => {
   const client = await database("same");
   await client.write(Array.from({ length: 21_000 }, (_, at) => `m,h=${at % 3} v=${at % 3} ${Math.floor(at / 3)}`));

@@ -107,6 +107,8 @@ export class Execution {
       await requireFeature(cluster, "tagSets", `${name} in InfluxQL can be used`);
     }
     const handler = handlerOf(statement);
+    // With an outdated integer type, INTO would store rounded values.
+    if (statement.kind === "selectInto") this.#parts.names.clear();
     const session = sessions.requestSession({ session: 0, principal: caller.principal, zone: "UTC" });
     const text = shownText(statement, asked.text);
     const run = new StatementRun(text, {
