@@ -60,7 +60,9 @@ it.each([1, 40])(
 it("a declared series needs ALTER TIMESERIES, which takes effect at once", async () => {
   for (const host of HOSTS) await node.sql(`CREATE TIMESERIES root.declared.${host}.type INT64`);
   const lines = HOSTS.flatMap((host) => [`${host} type=1i 1`, `${host} type=1.5 2`]);
-  expect(await write("declared", ...lines)).toEqual(HOSTS.map(() => expect.stringContaining("SET DATA TYPE DOUBLE")));
+  expect(await write("declared", ...lines)).toEqual(
+    HOSTS.map((host) => expect.stringContaining(`ALTER TIMESERIES root.declared.${host}.type SET DATA TYPE DOUBLE`)),
+  );
   await widen("root.declared.*.type");
   expect(await write("declared", ...lines)).toEqual([]);
   expect(await valuesOf("root.declared")).toEqual(HOSTS.map(() => [1, 1.5]));

@@ -68,6 +68,14 @@ it("INTO does not round the fractions of a field that an earlier query saw as an
   expect(await values(client, "SELECT v FROM n")).toBe("1 2.25");
 });
 
+it("INTO names the statement that lets a declared integer series take fractions", async () => {
+  const client = await database("declared");
+  await client.write("m v=2.25 1");
+  await sql("CREATE TIMESERIES root.declared.n.v INT64");
+  const { error } = await client.ask("SELECT v INTO n FROM m");
+  expect(error).toContain("ALTER TIMESERIES root.declared.n.v SET DATA TYPE DOUBLE");
+});
+
 it("INTO keeps the last of the rows with one time, and does not read its own output", async () => {
   const client = await database("same");
   await client.write(Array.from({ length: 21_000 }, (_, at) => `m,h=${at % 3} v=${at % 3} ${Math.floor(at / 3)}`));

@@ -111,7 +111,7 @@ export class WideningWrite {
 
   async #obstacleOf({ device, measurement, type, isInferred }: Series): Promise<string | undefined> {
     if ("paths" in this.#request && this.#request.onlyInferred && isInferred !== true)
-      return "to store fractions, use ALTER TIMESERIES … SET DATA TYPE DOUBLE";
+      return `to store fractions, run in SQL: ALTER TIMESERIES ${device}.${measurement} SET DATA TYPE DOUBLE`;
     if (type === DataType.INT32) return undefined;
     const storage = this.#host.storage();
     const release = storage.hold();

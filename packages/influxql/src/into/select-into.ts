@@ -39,10 +39,17 @@ export async function* selectInto(statement: SelectInto, context: StatementConte
   yield { name: "result", columns: ["time", "written"], types: ["INT64"], batches: [{ rows: 1, times, columns }] };
 }
 
+function wideningAdvice({ path, have, want }: RingtideError["details"]): string {
+  if (have !== "DOUBLE" || (want !== "INT64" && want !== "INT32")) return "";
+  return `. To store fractions, run in SQL: ALTER TIMESERIES ${String(path)} SET DATA TYPE DOUBLE`;
+}
+
 /** Adds the phrase that clients match, and what the statement has written for earlier measurements. */
 function explained({ code, message, details, spec }: RingtideError, written: number): RingtideError {
   const text =
-    code === "TYPE_MISMATCH" && "want" in details ? `partial write: field type conflict: ${message}` : message;
+    code === "TYPE_MISMATCH" && "want" in details
+      ? `partial write: field type conflict: ${message}${wideningAdvice(details)}`
+      : message;
   if (written === 0) return new RingtideError(code, text, { details });
   const earlier = `${written} points from other measurements were written`;
   return new RingtideError(spec.retryable ? "OUTCOME_UNKNOWN" : code, `${text}; ${earlier}`, { details });

@@ -346,13 +346,10 @@ export class BatchWrite {
     };
     if (series?.type !== undefined) entry.types.set(series.measurement, series.type);
     if (series?.refusal !== undefined) entry.unwidened.set(series.measurement, series.refusal);
-    learned.put(
-      device,
-      entry,
-      448 +
-        192 * entry.unwidened.size +
-        (entry.types.size + entry.unwidened.size) * (64 + 2 * (series?.measurement.length ?? 0)),
-    );
+    const nameBytes = 64 + 2 * (series?.measurement.length ?? 0);
+    // A refusal may contain the path of its series.
+    const refusalBytes = 192 + 2 * (device.length + nameBytes);
+    learned.put(device, entry, 448 + entry.types.size * nameBytes + entry.unwidened.size * refusalBytes);
   }
 
   /** Finds the values that caused an error, and writes the others. */
