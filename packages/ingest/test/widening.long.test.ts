@@ -5,7 +5,7 @@ import { ExportFile } from "../src/lines/export-file.ts";
 import { NameCache } from "../src/lines/name-cache.ts";
 import { RecentLines } from "../src/lines/recent-lines.ts";
 import { BatchWriter } from "../src/rows/batch-writer.ts";
-import { TestNode } from "./mqtt/support.ts";
+import { publish, TestNode } from "./mqtt/support.ts";
 
 /* Three nodes with one replica each, so that the first knows the types of only some devices. */
 
@@ -101,4 +101,42 @@ it("ALTER TIMESERIES changes only the named integer series, also those of a temp
   });
   await node.sql("SELECT count(a) INTO root.some.d(c) FROM root.some.d GROUP BY ([1, 3), 2ms)");
   expect(await node.values("root.some")).toMatchObject({ "d.a": [1, 1.5], "d.c": [2, 3.5] });
+});
+
+async function undoLastDeletion(): Promise<void> {
+  const { rows } = await node.sql("SHOW DELETIONS");
+  await node.sql(`UNDO DELETION ${Math.max(...rows.map(({ values }) => Number(values[0])))}`);
+}
+
+it.each([
+  { database: "as_double", before: ["1i", "2.5"], after: "3.5", expected: [1, 2.5, 3.5] },
+  { database: "as_integer", before: ["1i", "2.5"], after: "3i", expected: [1, 2.5, 3] },
+  { database: "first_fraction", before: ["1i", `${LARGE}i`], after: "3.5", expected: [1, 3.5] },
+  { database: "now_large", before: ["1.5"], after: `${LARGE}i`, expected: [LARGE] },
+])(
+  "UNDO restores $before without rounding after a writer has created the series again with $after",
+  async ({ database, before, after, expected }) => {
+    for (const [at, value] of before.entries()) await write(database, `m w=${value} ${at}`);
+    await node.sql(`DELETE TIMESERIES root.${database}.m.w`);
+    expect(await write(database, `m w=${after} 10`)).toEqual([]);
+    await undoLastDeletion();
+    expect(await valuesOf(`root.${database}`)).toEqual([expected]);
+  },
+);
+
+it("a fraction from MQTT widens a series that MQTT has created", async () => {
+  const client = await node.connect();
+  for (const [at, value] of ["-3i", "537.25", "7i"].entries())
+    for (const host of HOSTS) await client.ask(publish("power", `${host} w=${value} ${1_700_000_000 + at}000000000`));
+  expect(await valuesOf("root.mqtt")).toEqual(HOSTS.map(() => [-3, 537.25, 7]));
+});
+
+it("UNDO restores the integers of a widened series into a new DOUBLE series", async () => {
+  await node.sql("CREATE TIMESERIES root.altered.m.w INT32");
+  await write("altered", "m w=1i 1");
+  await widen("root.altered.m.w");
+  await node.sql("DELETE TIMESERIES root.altered.m.w");
+  await write("altered", "m w=2.5 2");
+  await undoLastDeletion();
+  expect(await valuesOf("root.altered")).toEqual([[1, 2.5]]);
 });

@@ -168,7 +168,10 @@ export class LeaderWrites {
         await this.#refuseNewSeries(payload, write, deadline);
       return write;
     };
-    const host = { storage, clock, options, log, agreed, confirmMeta, check, visibleFrom: this.#synced.visibleFrom() };
+    const widen = (paths: readonly string[]): Promise<Applied> =>
+      this.widen({ paths, onlyInferred: true, epoch: request.epoch }, deadline.leftMs);
+    const visibleFrom = this.#synced.visibleFrom();
+    const host = { storage, clock, options, log, agreed, confirmMeta, check, widen, visibleFrom };
     const report = await new RestoringWrite(host, request, deadline).run();
     return { index: storage().appliedIndex, affected: 0, report: JSON.stringify(report) };
   }

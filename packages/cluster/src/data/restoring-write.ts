@@ -15,12 +15,12 @@ import {
   timeRangeOf,
   withVisibleRows,
 } from "@ringtide/engine";
-import { type DataType, MAX_TIME, MIN_TIME, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import { DataType, MAX_TIME, MIN_TIME, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import type { KnownTemplates } from "./first-use.ts";
 import { type Cover, type CoverHost, LaterDeletions } from "./later-deletions.ts";
 import { type LeaderLog, prefixesOf, type Watcher } from "./log-watch.ts";
 import { addReport, emptyReport, type RestoreReport, type RestoreRequest } from "./restore-request.ts";
-import { RestoredSeries } from "./restored-series.ts";
+import { RestoredSeries, restoresAsDouble } from "./restored-series.ts";
 
 export interface RestoreHost extends CoverHost {
   readonly clock: Clock;
@@ -33,6 +33,8 @@ export interface RestoreHost extends CoverHost {
   readonly confirmMeta: () => Promise<void>;
   /** Validates a payload, and applies the series limit. */
   readonly check: (payload: Uint8Array) => Promise<CheckedWrite>;
+  /** Changes inferred INT64 series to DOUBLE, except those with an integer beyond ±2^53. */
+  readonly widen: (paths: readonly string[]) => Promise<unknown>;
   /** Returns the time before which a device's points have expired. */
   readonly visibleFrom: (device: string) => bigint;
 }
@@ -94,6 +96,7 @@ export class RestoringWrite {
     // A deletion is listed before it enters the log, so each one is either in this list or seen by the watcher.
     await confirmMeta();
     await this.#findCovers(candidates);
+    await this.#widenRecreated(candidates);
     if (!(await this.#restoreSeries(candidates))) return candidates.map(({ part }) => part);
     for (const candidate of candidates) {
       if (!candidate.isStale) await this.#sift(candidate);
@@ -130,6 +133,19 @@ export class RestoringWrite {
       candidate.covers = await later.of(candidate.part);
       if (this.#pacer.isDue) await this.#pacer.pace();
     }
+  }
+
+  /** A writer may have created a DOUBLE series again with an integer. Widening it makes the candidates stale. */
+  async #widenRecreated(candidates: readonly Candidate[]): Promise<void> {
+    const { schema } = this.#host.storage();
+    const paths = new Set<string>();
+    for (const { part, covers } of candidates)
+      for (const [column, { device, measurement, type }] of part.series.entries()) {
+        if (type !== DataType.DOUBLE || covers[column]?.some(({ dropsSeries }) => dropsSeries)) continue;
+        const existing = schema.find(device, measurement);
+        if (existing?.type === DataType.INT64 && existing.isInferred) paths.add(`${device}.${measurement}`);
+      }
+    if (paths.size > 0) await this.#host.widen(Array.from(paths));
   }
 
   /** Returns false if a concurrent change has invalidated the plan. */
@@ -192,7 +208,7 @@ export class RestoringWrite {
     }
     if (sieve === undefined || range === undefined) return;
     report.superseded = await this.#removeExisting(part, range, sieve);
-    this.#removeLargeIntegers(candidate, sieve);
+    this.#convertIntegers(candidate, sieve);
     const { columns } = sieve;
     const visible = { from: this.#host.visibleFrom(device), to: MAX_TIME };
     for (const column of columns) {
@@ -204,13 +220,16 @@ export class RestoringWrite {
     if (columns.length > 0) candidate.rows = { device, measurements, block: sieve.finish() };
   }
 
-  /** A series may have been widened only because these points were deleted. */
-  #removeLargeIntegers({ part, report }: Candidate, sieve: BlockSieve): void {
+  /** Prepares integers for DOUBLE series. A series may have been widened only because its large integers were deleted. */
+  #convertIntegers({ part, report }: Candidate, sieve: BlockSieve): void {
     const { schema } = this.#host.storage();
-    for (const [column, { device, measurement }] of part.series.entries()) {
-      if (!takesIntegers(schema.find(device, measurement), sieve.typeOf(column))) continue;
+    for (const [column, series] of part.series.entries()) {
+      const { device, measurement } = series;
+      const existing = schema.find(device, measurement);
+      if (!restoresAsDouble(series, existing, sieve.typeOf(column))) continue;
       const rejected = sieve.removeLargeIntegers(column);
-      const problem = `${device}.${measurement} was widened to DOUBLE, and takes no integer beyond ±2^53`;
+      if (!takesIntegers(existing, sieve.typeOf(column))) sieve.widen(column);
+      const problem = `${device}.${measurement} is now DOUBLE, and takes no integer beyond ±2^53`;
       if (rejected > 0) addReport(report, { rejected, problems: [problem], unfinished: [part.number] });
     }
   }
@@ -222,7 +241,7 @@ export class RestoringWrite {
     if (agreed.storageGroupOf(series.device) === undefined) return `${path} is not in any database`;
     const existing = storage().schema.find(series.device, series.measurement);
     if (existing === undefined) return `${path} is now the alias of another series`;
-    if (existing.type === type || takesIntegers(existing, type)) return undefined;
+    if (existing.type === type || restoresAsDouble(series, existing, type)) return undefined;
     return `${path} was ${typeName(seriesTypeOf({ ...series, type }))} and is now ${typeName(seriesTypeOf(existing))}`;
   }
 

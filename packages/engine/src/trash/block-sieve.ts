@@ -2,7 +2,8 @@ import {
   type BlockView,
   blockBatch,
   type Column,
-  type DataType,
+  columnAs,
+  DataType,
   encodeBlock,
   isLargeInteger,
   isPresent,
@@ -24,6 +25,7 @@ export class BlockSieve {
   /** By column and row: 1 for a point that remains. Only examined columns have an entry. */
   readonly #remaining = new Map<number, Uint8Array>();
   readonly #counts: number[];
+  readonly #widened = new Set<number>();
   #times: TimeVector | undefined;
 
   constructor(block: Uint8Array) {
@@ -76,6 +78,11 @@ export class BlockSieve {
     return removed;
   }
 
+  /** Makes `finish` convert an integer column to DOUBLE. Call `removeLargeIntegers` first. */
+  widen(column: number): void {
+    this.#widened.add(column);
+  }
+
   /** Removes the points for which a scan of `columns` has found a value. Returns their number. */
   removeExisting(found: ScanBatch, columns: readonly number[]): number {
     const { offsets, base } = this.#allTimes();
@@ -105,11 +112,13 @@ export class BlockSieve {
   /** Returns a block of the remaining `columns`, of which there must be at least one. */
   finish(): Uint8Array {
     const view = this.#view;
-    if (this.#counts.every((count, column) => count > 0 && count === view.count(column))) return this.#block;
+    const isComplete = this.#counts.every((count, column) => count > 0 && count === view.count(column));
+    if (isComplete && this.#widened.size === 0) return this.#block;
     const { rows, times, columns: all } = blockBatch(this.#block);
-    const columns = this.columns.map((column) =>
-      withoutValues(all[column] as Column, rows, gapsOf(this.#remaining.get(column))),
-    );
+    const columns = this.columns.map((column) => {
+      const values = withoutValues(all[column] as Column, rows, gapsOf(this.#remaining.get(column)));
+      return this.#widened.has(column) ? columnAs(values, DataType.DOUBLE) : values;
+    });
     return encodeBlock(withoutEmptyRows({ rows, times, columns }), knownEncoderVersion(view.encoderVersion));
   }
 
