@@ -4,8 +4,8 @@ import type { FunctionEntries, ResultRule } from "./entry.ts";
 const ofNumber = { kind: "row", takes: [NUMBERS], result: "DOUBLE" } as const;
 const ofTwo = { ...ofNumber, takes: [NUMBERS, NUMBERS], since: "tagSets" } as const;
 const ofBits = { kind: "row", takes: [WHOLE_NUMBERS, WHOLE_NUMBERS], result: "INT64", since: "influxqlReads" } as const;
-const integerOrDouble: ResultRule = (types) =>
-  types.every((type) => WHOLE_NUMBERS.types.includes(type)) ? "INT64" : "DOUBLE";
+const integerOrDouble: ResultRule = (types, parameters) =>
+  parameters.get("operator") === "%" && types.every((type) => WHOLE_NUMBERS.types.includes(type)) ? "INT64" : "DOUBLE";
 
 export const NUMBER_FUNCTIONS = {
   abs: { ...ofNumber, number: 6, result: "input", about: "absolute value", example: "abs(s)" },
@@ -61,7 +61,7 @@ export const NUMBER_FUNCTIONS = {
     about: "the bits in which two integers differ",
     example: "bitwise_xor(cast(s AS INT64), 4)",
   },
-  /** Like the operator, but two integers give an exact INT64, which wraps around. Not for conditions on replicas. */
+  /** Like the operator, but integers are not rounded first, and `x % 0` is 0. Not for conditions on replicas. */
   integer_arithmetic: {
     kind: "row",
     number: 59,

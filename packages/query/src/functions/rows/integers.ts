@@ -1,9 +1,9 @@
 /* Functions of two integers, with all 64 bits. V8 computes on the elements of a BigInt64Array without allocating. */
 
 import { type Column, DataType } from "@ringtide/tsfile";
-import { inBoth, ofColumns, type Preparation } from "../kernel.ts";
+import { inBoth, ofColumns, ofTwoNumbers, type Preparation } from "../kernel.ts";
 import { halvesOf } from "../numbers.ts";
-import { minus, plus, remainder } from "./numbers.ts";
+import { minus, plus } from "./numbers.ts";
 
 function ofTwoIntegers(loop: (out: BigInt64Array, a: BigInt64Array, b: BigInt64Array) => void): Preparation {
   return () =>
@@ -38,19 +38,34 @@ export const bitwiseXor = ofTwoIntegers((out, a, b) => {
   for (let i = 0; i < out.length; i++) out[i] = (a[i] as bigint) ^ (b[i] as bigint);
 });
 
-const exactPlus = ofTwoIntegers((out, a, b) => {
-  for (let i = 0; i < out.length; i++) out[i] = (a[i] as bigint) + (b[i] as bigint);
-});
+/** Rounds only the result, so that a small difference of large integers is exact. A DOUBLE cannot wrap around. */
+function sumWithSign(sign: 1 | -1): Preparation {
+  return () =>
+    ofColumns([0, 1], ([left, right], { rows }, allocate) => {
+      const a = halvesOf(int64sOf(left as Column));
+      const b = halvesOf(int64sOf(right as Column));
+      const values = allocate(rows);
+      for (let i = 0; i < rows; i++) {
+        const low = ((a[2 * i] as number) >>> 0) + sign * ((b[2 * i] as number) >>> 0);
+        values[i] = ((a[2 * i + 1] as number) + sign * (b[2 * i + 1] as number)) * 2 ** 32 + low;
+      }
+      return { type: DataType.DOUBLE, values, present: inBoth(left?.present, right?.present) };
+    });
+}
 
-const exactMinus = ofTwoIntegers((out, a, b) => {
-  for (let i = 0; i < out.length; i++) out[i] = (a[i] as bigint) - (b[i] as bigint);
+const remainder = ofTwoNumbers((out, a, b) => {
+  for (let i = 0; i < out.length; i++) out[i] = (a[i] as number) % (b[i] as number) || 0;
 });
 
 const exactRemainder = ofTwoIntegers((out, a, b) => {
   for (let i = 0; i < out.length; i++) out[i] = b[i] === 0n ? 0n : (a[i] as bigint) % (b[i] as bigint);
 });
 
-const OPERATORS = { "+": [exactPlus, plus], "-": [exactMinus, minus], "%": [exactRemainder, remainder] } as const;
+const OPERATORS = {
+  "+": [sumWithSign(1), plus],
+  "-": [sumWithSign(-1), minus],
+  "%": [exactRemainder, remainder],
+} as const;
 
 export const integerArithmetic: Preparation = (inputs, parameters) => {
   const [exact, rounded] = OPERATORS[parameters.get("operator") as keyof typeof OPERATORS];
