@@ -262,6 +262,12 @@ export const RULES: readonly (readonly [rule: string, statement: string, ...seri
     'SELECT until - "from", until % 10 FROM big',
     "big: time until_from until | 1000 3 4",
   ],
+  ["the remainder of two fields is exact", 'SELECT until % "from" FROM big', "big: time until_from | 1000 3"],
+  [
+    "two dates differ by a duration",
+    "SELECT f FROM m WHERE time = '1970-01-01' + ('2020-01-01 00:00:05' - '2020-01-01')",
+    "m: time f | 5000 4",
+  ],
   [
     "a sample has the times of its points, also in windows",
     "SELECT sample(s, 5), i FROM m WHERE time >= -30s AND time < 30s GROUP BY time(20s)",

@@ -20,6 +20,19 @@ function followsTheRules(client: () => InfluxClient): void {
     });
     expect(answer).toEqual(expected);
   });
+
+  it.each([
+    ["SELECT sum(s) FROM m", "unsupported sum iterator type: *query.stringInterruptIterator"],
+    ["SELECT f + 'a' FROM m", "type error: f::float + 'a': incompatible types"],
+    ["SELECT mean(*) + 1 FROM m", "unsupported expression with wildcard: mean()"],
+    ["SELECT top(f, host) FROM m", "expected integer as last argument in top(), found host"],
+    ["SELECT f FROM m WHERE b", "invalid condition expression: b"],
+    ["SELECT f FROM m WHERE time > 'x'", "invalid operation: time and *influxql.StringLiteral are not compatible"],
+    ["SELECT f FROM m WHERE time < '2300-01-01T00:00:00Z'", "time 2300-01-01T00:00:00Z overflows time literal"],
+    ["SELECT f FROM m ORDER BY f", "error parsing query: only ORDER BY time supported at this time"],
+  ])("the error of %s begins with InfluxDB's words", async (statement, words) => {
+    expect((await client().ask(statement)).error?.slice(0, words.length)).toBe(words);
+  });
 }
 
 describe("a cluster in milliseconds", () => {
@@ -30,6 +43,16 @@ describe("a cluster in milliseconds", () => {
   });
 
   followsTheRules(() => client);
+
+  it("sums of integers do not wrap around", async () => {
+    const rows = await client.rows("SELECT until + 9000000000000000000, -9000000000000000000 - until FROM big");
+    expect(rows).toEqual([[1000, 1.07e19, -1.07e19]]);
+  });
+
+  it("limits the patterns for _name", async () => {
+    const { error } = await client.ask(`SELECT f FROM m WHERE ${"_name =~ /a/ OR ".repeat(101)} f > 0`);
+    expect(error).toContain("more than 100 patterns");
+  });
 
   const nested = (depth: number): string =>
     depth === 0 ? "m" : `(SELECT mean(f) + integral(f) + count(f) AS f FROM ${nested(depth - 1)})`;

@@ -2,7 +2,7 @@
 
 import type { Call, Expression, Name, Select } from "../ast.ts";
 import { isLiteral } from "./constants.ts";
-import { invalid, unsupported } from "./errors.ts";
+import { invalid, nodeTypeOf, shownExpression, unsupported } from "./errors.ts";
 import { INDICATORS, indicatorParameters } from "./indicators.ts";
 import { checkCount, MATH, type ValueType } from "./values.ts";
 
@@ -73,8 +73,13 @@ export function typeOfCall(call: Call, ofField: ValueType): ValueType {
   const [input] = call.inputs;
   const type = input?.kind === "call" ? typeOfCall(input, ofField) : ofField;
   const { takes, result = type } = signatureOf(call);
-  if (type !== "unknown" && type !== "tag" && !takes.includes(type))
-    invalid(call, `${call.name}() does not support fields of type ${type}`);
+  if (type !== "unknown" && type !== "tag" && !takes.includes(type)) {
+    const iterator = call.name.replace("non_negative_", "").replaceAll("_", " ");
+    invalid(
+      call,
+      `unsupported ${iterator} iterator type: *query.${type}InterruptIterator: ${call.name}() does not support fields of type ${type}`,
+    );
+  }
   return result;
 }
 
@@ -98,9 +103,9 @@ export type Windowing = "none" | "own" | "inherited";
 export function checkFields(select: Select, expressions: readonly Expression[], windowing: Windowing): void {
   if (expressions.length === 0) invalid(select, "at least 1 non-time field must be queried");
   const operands = expressions.flatMap((expression) => {
+    checkMath(expression, false);
     const found = operandsOf(expression);
     if (found.length === 0) invalid(expression, "field must contain at least one variable");
-    checkMath(expression, false);
     return found;
   });
   const calls = operands.filter((operand) => operand.kind === "call");
@@ -125,19 +130,27 @@ export function checkFields(select: Select, expressions: readonly Expression[], 
   if (second !== undefined) invalid(field, "mixing multiple selector functions with tags or fields is not supported");
 }
 
-function checkMath(expression: Expression, isInArithmetic: boolean): void {
+function checkMath(expression: Expression, isInArithmetic: boolean, caller?: Call): void {
   if (expression.kind === "binary") for (const side of [expression.left, expression.right]) checkMath(side, true);
   else if (expression.kind === "call") {
     const count = MATH.get(expression.name);
     if (count !== undefined) checkCount(expression, count);
-    for (const input of expression.inputs) checkMath(input, isInArithmetic);
-  } else if (isInArithmetic && (expression.kind === "wildcard" || expression.kind === "pattern"))
-    invalid(expression, `a ${expression.kind} cannot be used in arithmetic: name the field`);
+    for (const input of expression.inputs) checkMath(input, isInArithmetic, expression);
+  } else if (isInArithmetic && (expression.kind === "wildcard" || expression.kind === "pattern")) {
+    const what = expression.kind === "wildcard" ? "wildcard" : "regex field";
+    const problem =
+      caller === undefined
+        ? `unable to use ${what} in a binary expression`
+        : `unsupported expression with ${what}: ${caller.name}()`;
+    invalid(expression, `${problem}: name the field`);
+  }
 }
 
 function checkCall(call: Call, select: Select, windowing: Windowing): void {
   const { name, inputs } = call;
   const { kind, last } = signatureOf(call);
+  if (name === "distinct" && inputs.length !== 1)
+    invalid(call, `distinct function ${inputs.length === 0 ? "requires at least" : "can only have"} one argument`);
   const most = isTopOrBottom(call) ? Number.POSITIVE_INFINITY : last === undefined ? 1 : 2;
   if (indicatorParameters(call) === undefined)
     checkCount(call, last === undefined || last === "duration" ? 1 : 2, most);
@@ -153,23 +166,45 @@ function checkCall(call: Call, select: Select, windowing: Windowing): void {
   }
   if (kind === "transformation" && windowing === "own")
     invalid(call, `aggregate function required inside the call to ${name}`);
-  const takesMany = name !== "distinct" && !isTopOrBottom(call);
-  for (const field of [input, ...namesOfTop(call)] as Expression[])
-    if (field.kind !== "name" && !(takesMany && (field.kind === "wildcard" || field.kind === "pattern")))
-      invalid(field, `expected field argument in ${name}()`);
+  checkNames(call);
+}
+
+function checkNames(call: Call): void {
+  const { name } = call;
+  const [field] = call.inputs as [Expression];
+  for (const other of namesOfTop(call) as readonly Expression[])
+    if (other.kind !== "name")
+      invalid(other, `only fields or tags are allowed in ${name}(), found ${shownExpression(other)}`);
+  if (field.kind === "name") return;
+  if (isTopOrBottom(call))
+    invalid(field, `expected first argument to be a field in ${name}(), found ${shownExpression(field)}`);
+  if (name === "distinct" || (field.kind !== "wildcard" && field.kind !== "pattern"))
+    invalid(field, `expected field argument in ${name}()`);
+}
+
+/** InfluxDB's message for a last argument of the wrong type. */
+function wrongArgument(call: Call, last: Expression): string {
+  const { name } = call;
+  if (isTopOrBottom(call)) return `expected integer as last argument in ${name}(), found ${shownExpression(last)}`;
+  if (name === "percentile") return "expected float argument in percentile()";
+  if (name === "sample") return "expected integer argument in sample()";
+  if (name === "integral") return "second argument must be a duration";
+  if (name === "moving_average") return `second argument for ${name} must be an integer, got ${nodeTypeOf(last)}`;
+  return `second argument to ${name} must be a duration, got ${nodeTypeOf(last)}`;
 }
 
 function checkArgument(call: Call, wanted: Argument, { limit }: Select): void {
   const { name } = call;
   const last = call.inputs.at(-1) as Expression;
   if (last.kind !== wanted && !(wanted === "number" && last.kind === "integer"))
-    invalid(last, `the last argument of ${name}() must be ${wanted === "integer" ? "an" : "a"} ${wanted}`);
+    invalid(last, wrongArgument(call, last));
   if (wanted === "number" || (last.kind !== "integer" && last.kind !== "duration")) return;
   if (isTopOrBottom(call) && last.value < 1n)
     invalid(last, `limit (${last.value}) in ${name} function must be at least 1`);
   if (name === "moving_average" && last.value < 2n)
     invalid(last, `moving_average window must be greater than 1, got ${last.value}`);
-  if (last.value <= 0n) invalid(last, `the last argument of ${name}() must be positive`);
+  if (name === "sample" && last.value < 1n) invalid(last, `sample window must be greater than 1, got ${last.value}`);
+  if (last.value <= 0n) invalid(last, `duration argument must be positive, got ${shownExpression(last)}`);
   if (name === "moving_average" && last.value > MAX_AVERAGED)
     invalid(last, `moving_average() takes 2 to ${MAX_AVERAGED} points, got ${last.value}`);
   if (isTopOrBottom(call) && limit > 0 && last.value > limit)

@@ -1,7 +1,7 @@
 import { callOf, FLIPPED, type Expression as Sql, seriesIn } from "@ringtide/sql";
 import type { Binary, Expression, Name, Pattern } from "../ast.ts";
 import { type Clock, isComparison, isLiteral } from "./constants.ts";
-import { invalid } from "./errors.ts";
+import { invalid, shownExpression } from "./errors.ts";
 import { splitWhere } from "./time-range.ts";
 import { isNumeric, type Scope, sqlCall, type Typed, tag, text, typedOf, type ValueType } from "./values.ts";
 
@@ -35,7 +35,7 @@ function comparedPaths(condition: Expression, scope: Scope): readonly string[] {
 function scopeOf(operand: (name: Name) => Typed): Scope {
   return {
     operand: (one) =>
-      one.kind === "name" ? operand(one) : invalid(one, `invalid function call in condition: ${one.name}()`),
+      one.kind === "name" ? operand(one) : invalid(one, `invalid function call in condition: ${shownExpression(one)}`),
     dividesIntegers: true,
   };
 }
@@ -47,7 +47,8 @@ export function tagConditionOf(where: Expression | undefined, clock: Clock): Con
 
 function translated(condition: Expression, scope: Scope): Condition {
   if (condition.kind === "boolean") return condition.value;
-  if (condition.kind !== "binary") return invalid(condition, "invalid condition: expected a comparison");
+  if (condition.kind !== "binary")
+    return invalid(condition, `invalid condition expression: ${shownExpression(condition)}: expected a comparison`);
   const { operator, left, right } = condition;
   if (operator === "and" || operator === "or")
     return joined(

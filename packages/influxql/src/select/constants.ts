@@ -49,7 +49,14 @@ export function timeOf(literal: Expression, { zone = "UTC" }: Clock): bigint | u
   try {
     return parseTimestamp(literal.value.replace(/(?<=\.\d{9})\d+/, ""), { precision: "ns", zone });
   } catch (error) {
-    return invalid(literal, `invalid time '${shown(literal.value)}': ${asRingtideError(error).message}`);
+    const { message } = asRingtideError(error);
+    const text = shown(literal.value);
+    if (message.includes("does not fit"))
+      invalid(
+        literal,
+        `time ${text} ${text < "1970" ? "underflows" : "overflows"} time literal: use the years 1678 to 2261`,
+      );
+    return invalid(literal, `invalid timestamp string: invalid time '${text}': ${message}`);
   }
 }
 
@@ -71,7 +78,8 @@ export function isComparison(operator: Operator): operator is "=" | "!=" | "<" |
 function resultOf({ operator, place }: Binary, left: Literal, right: Literal, clock: Clock): Literal | undefined {
   const compare = COMPARED[operator];
   const [a, b] = [left.value, right.value];
-  if (left.kind === "duration" || right.kind === "duration" || (left.kind === "string") !== (right.kind === "string")) {
+  const hasDate = left.kind === "string" ? right.kind !== "string" || operator === "-" : right.kind === "string";
+  if (left.kind === "duration" || right.kind === "duration" || hasDate) {
     const [from, to] = [timeOf(left, clock), timeOf(right, clock)];
     if (from === undefined || to === undefined) return undefined;
     if (compare !== undefined) return { kind: "boolean", value: compare(from, to), place };

@@ -17,8 +17,9 @@ export function intervalOf({ dimensions }: Select, clock: Clock): Interval | und
   for (const one of dimensions) {
     if (one.kind === "name" && one.name.toLowerCase() === "time")
       invalid(one, "time() is a function and expects at least one argument");
-    const isAllowed = one.kind === "call" ? one.name === "time" : ["name", "wildcard", "pattern"].includes(one.kind);
-    if (!isAllowed) invalid(one, "only time and tag dimensions allowed");
+    if (one.kind === "call" && one.name !== "time") invalid(one, "only time() calls allowed in dimensions");
+    if (!["call", "name", "wildcard", "pattern"].includes(one.kind))
+      invalid(one, "only time and tag dimensions allowed");
   }
   const [call, second] = dimensions.filter((one) => one.kind === "call");
   if (second !== undefined) invalid(second, "multiple time dimensions not allowed");
@@ -35,6 +36,7 @@ export function intervalOf({ dimensions }: Select, clock: Clock): Interval | und
 
 function offsetOf(written: Expression, clock: Clock): bigint {
   const offset = folded(written, clock);
+  if (offset.kind === "call") invalid(written, "time dimension offset function must be now()");
   const value = offset.kind === "duration" || offset.kind === "string" ? timeOf(offset, clock) : undefined;
   if (value === undefined) invalid(written, "time dimension offset must be duration or now()");
   return written.kind === "call" || offset.kind === "string" ? value + YEAR_1_TO_1970 : value;

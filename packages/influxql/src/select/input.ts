@@ -6,7 +6,7 @@ import type { Measurement } from "../context.ts";
 import { type Condition, conditionOf, joined, splitByTags } from "./condition.ts";
 import type { Clock } from "./constants.ts";
 import { nameOf } from "./fields.ts";
-import { withMeasurement } from "./measurement-name.ts";
+import { nameTestsIn, withMeasurement } from "./measurement-name.ts";
 import type { Query } from "./query.ts";
 import { inBoth, type Range, timeConditions } from "./time-range.ts";
 import { type Order, type Parts, treeOf } from "./trees.ts";
@@ -56,7 +56,8 @@ export function measurementInput(
     return { sql: type === "unknown" ? NULL : seriesOf(measurement, name, type), type };
   };
   const hasOwnName = measurement.tags.has("_name") || measurement.fields.has("_name");
-  const where = query.where === undefined || hasOwnName ? query.where : withMeasurement(query.where, first.name);
+  const testsName = !hasOwnName && nameTestsIn(query.where).length > 0;
+  const where = query.where === undefined || !testsName ? query.where : withMeasurement(query.where, first.name);
   const condition = conditionOf(where, (name) => {
     const own = operand(name);
     // A name that is not a field of this measurement is a tag, which all its series may lack.

@@ -3,7 +3,7 @@ import { callOf, FLIPPED, type Expression as Sql } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Binary, Expression } from "../ast.ts";
 import { type Clock, folded, isComparison, tickAt, timeOf } from "./constants.ts";
-import { invalid, unsupported } from "./errors.ts";
+import { invalid, nodeTypeOf, shownExpression, unsupported } from "./errors.ts";
 
 /** Inclusive bounds in nanoseconds. Undefined means unbounded. */
 export interface Range {
@@ -33,7 +33,8 @@ export function splitWhere(where: Expression | undefined, clock: Clock): SplitWh
 /** As in InfluxDB, the range of `host = 'a' OR host = 'b' AND time > x` holds for both hosts. Dashboards rely on it. */
 function split(condition: Expression, clock: Clock): SplitWhere {
   if (condition.kind === "boolean") return { range: ALL, rest: condition };
-  if (condition.kind !== "binary") return invalid(condition, "invalid condition: expected a comparison");
+  if (condition.kind !== "binary")
+    return invalid(condition, `invalid condition expression: ${shownExpression(condition)}: expected a comparison`);
   const { operator, left, right } = condition;
   if (operator !== "and" && operator !== "or")
     return isTime(left) || isTime(right)
@@ -57,8 +58,16 @@ function rangeOf(condition: Binary, clock: Clock): Range {
     return invalid(condition, `invalid time comparison operator: ${operator}`);
   const [comparison, other] = isTime(left) ? [operator, right] : [FLIPPED[operator], left];
   const time = timeOf(other, clock);
-  if (time === undefined)
-    invalid(other, "time is compared with a date such as '2020-01-31T10:00:00Z', with now() - 1h, or with 1580464800s");
+  if (time === undefined) {
+    const looksLikeDate = other.kind === "string" && /^\d{4}-\d\d-\d\d/.test(other.value);
+    const problem = looksLikeDate
+      ? "invalid timestamp string"
+      : `invalid operation: time and ${nodeTypeOf(other)} are not compatible`;
+    invalid(
+      other,
+      `${problem}: time is compared with a date such as '2020-01-31T10:00:00Z', with now() - 1h, or with 1580464800s`,
+    );
+  }
   if (comparison === "=") return { from: time, to: time };
   if (comparison === ">" || comparison === ">=") return { ...ALL, from: comparison === ">" ? time + 1n : time };
   return { ...ALL, to: comparison === "<" ? time - 1n : time };

@@ -4,7 +4,7 @@ import { callOf, type FunctionName, type Literal, type Expression as Sql, type T
 import type { Binary, Call, Expression, Name } from "../ast.ts";
 import type { Measurement } from "../context.ts";
 import { tagKeyOf } from "../names/index.ts";
-import { invalid } from "./errors.ts";
+import { invalid, shownExpression } from "./errors.ts";
 
 /** In order of precedence, for a name that has different types in the sources. */
 const TYPES = ["float", "integer", "string", "boolean", "blob", "tag", "unknown"] as const;
@@ -185,7 +185,7 @@ function arithmeticOf(binary: Binary, scope: Scope): Typed {
   }
   if (!isNumeric(left.type) || !isNumeric(right.type)) {
     if (scope.dividesIntegers) return { sql: NULL, type: "unknown" };
-    invalid(binary, `incompatible types: ${left.type} and ${right.type}`);
+    incompatible(binary, [left.type, right.type]);
   }
   const type = commonType([left.type, right.type]);
   if (operator === "/") {
@@ -195,12 +195,24 @@ function arithmeticOf(binary: Binary, scope: Scope): Typed {
     return scope.dividesIntegers && type === "integer" ? { sql: cast(sql, type), type } : { sql, type: "float" };
   }
   const divisor = operator === "%" && type === "integer" ? unlessZero(right.sql, 1) : right.sql;
-  // Replicas compute conditions with doubles. Products do too, because they would soon wrap around.
+  // Replicas compute conditions with doubles.
   if (type !== "integer" || scope.dividesIntegers) return { sql: callOf(operator, [left.sql, divisor]), type };
-  if (operator !== "*") return { sql: exactly(operator, left.sql, divisor), type };
+  if (operator !== "*") return { sql: exactly(operator, left.sql, right.sql), type };
   const isNegation = binary.left.kind === "integer" && binary.left.value === -1n;
   const zero = constant({ kind: "integer", value: 0n });
   return { sql: isNegation ? exactly("-", zero, right.sql) : callOf(operator, [left.sql, right.sql]), type };
+}
+
+function incompatible(binary: Binary, types: readonly ValueType[]): never {
+  const sides = [binary.left, binary.right].map((side, at) =>
+    side.kind === "name"
+      ? `${shownExpression({ kind: "name", name: side.name, place: side.place })}::${types[at]}`
+      : shownExpression(side),
+  );
+  return invalid(
+    binary,
+    `type error: ${sides.join(` ${binary.operator} `)}: incompatible types: ${types.join(" and ")}`,
+  );
 }
 
 function exactly(operator: "+" | "-" | "%", left: Sql, right: Sql): Sql {
@@ -216,9 +228,7 @@ function bitsOf(binary: Binary, operator: keyof typeof BIT_OPERATORS, scope: Sco
   const type = commonType(types);
   if (type === "unknown") return { sql: NULL, type };
   if ((type !== "integer" && type !== "boolean") || types.some((one) => one !== type && one !== "unknown"))
-    return scope.dividesIntegers
-      ? { sql: NULL, type: "unknown" }
-      : invalid(binary, `incompatible types: ${types.join(" and ")}`);
+    return scope.dividesIntegers ? { sql: NULL, type: "unknown" } : incompatible(binary, types);
   const [ofIntegers, ofBooleans] = BIT_OPERATORS[operator];
   const inputs = sides.map(({ sql }) => cast(sql, type));
   if (type === "integer") return { sql: callOf(ofIntegers, inputs), type };

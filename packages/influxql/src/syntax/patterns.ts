@@ -26,7 +26,9 @@ export function* wholePatternOf(source: string, { offset, length }: Place): Pars
   try {
     compileRegexp(source);
   } catch (error) {
-    throw hasCode(error, "SQL_SEMANTIC") ? errorAt({ offset }, error.message, error.code) : error;
+    throw hasCode(error, "SQL_SEMANTIC")
+      ? errorAt({ offset }, `error parsing regexp: ${error.message}`, error.code)
+      : error;
   }
   yield;
   return { kind: "pattern", source, place: { offset, length } };

@@ -29,7 +29,7 @@ function numberText(value: number, decimals: number): string {
 }
 
 /** An operator with a precedence below `lowest` gets parentheses even if none were written. */
-function expressionText(expression: Expression, lowest = 0): string {
+export function expressionText(expression: Expression, lowest = 0): string {
   const needsParentheses = expression.kind === "binary" && precedenceOf(expression.operator) < lowest;
   const count = PARENTHESES.get(expression) ?? Number(needsParentheses);
   return "(".repeat(count) + bareText(expression) + ")".repeat(count);

@@ -206,6 +206,8 @@ function* option(tokens: Tokens, name: "fill" | "tz"): Parsing<Expression | unde
   if (!tokens.at("identifier") || tokens.next.text.toLowerCase() !== name) return undefined;
   const call = yield* expression(tokens);
   if (call.kind !== "call") throw errorAt(call.place, `${name} must be a function call, without a space before (`);
+  if (name === "fill" && call.inputs.length !== 1)
+    throw errorAt(call.place, "fill requires an argument, e.g.: 0, null, none, previous, linear");
   if (call.inputs.length !== 1) throw errorAt(call.place, `${name} requires exactly one argument`);
   return call.inputs[0];
 }
@@ -215,7 +217,7 @@ function fillOf(argument: Expression | undefined): Fill {
   if (argument.kind === "integer" || argument.kind === "number") return argument;
   const word = argument.kind === "name" ? argument.name : "";
   if (word === "null" || word === "none" || word === "previous" || word === "linear") return word;
-  throw errorAt(argument.place, "expected a number, null, none, previous or linear in fill()");
+  throw errorAt(argument.place, "expected number argument in fill(), or null, none, previous or linear");
 }
 
 function zoneOf(argument: Expression | undefined): string | undefined {
@@ -239,7 +241,7 @@ function order(tokens: Tokens): boolean | undefined {
   const isNamed = first.kind === "identifier";
   const direction = isNamed && tokens.at("ASC", "DESC") ? tokens.take() : first;
   if ((isNamed && first.text !== "time") || tokens.at(","))
-    throw errorAt(first, "only ORDER BY time is supported, with time in lower case");
+    throw errorAt(first, "only ORDER BY time supported at this time, with time in lower case");
   return direction.kind === "DESC";
 }
 
