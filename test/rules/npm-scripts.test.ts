@@ -35,7 +35,7 @@ it("the documentation names only npm scripts and programs that exist", () => {
   const exists = (script: string, name: string | undefined): boolean =>
     scripts.includes(script) && (name === undefined || !(script in NAMED) || name in (NAMED[script]?.programs ?? {}));
   const unknown = PAGES.filter((page) => page !== "CHANGELOG.md").flatMap((page) =>
-    Array.from(read(page).matchAll(/(?<=^|`|=\S+ )npm run (?:-\S+ )*([a-z][\w:]*)(?: -- ([a-z][\w-]*))?/gm))
+    Array.from(read(page).matchAll(/(?<=^|`|=\S+ )npm run (?:-\S+ )*([a-z][\w:-]*)(?: -- ([a-z][\w-]*))?/gm))
       .filter(([, script = "", name]) => !exists(script, name))
       .map(([command]) => `${page}: ${command}`),
   );

@@ -13,7 +13,7 @@ it.each([
 ])("a continuous query with %j and %j needs all nodes to know local time: %s", (schedule, where, expected) => {
   const sql = `CREATE CQ q ${schedule} BEGIN SELECT avg(v) INTO root.b.d(v) FROM root.a.d ${where} GROUP BY time(1h) END`;
   const order = { name: "q", sql, dialect: "ringtide", zone: "UTC", user: "root", created: "0" };
-  const definitions = new Definitions({ precision: "ms" });
+  const definitions = new Definitions({ precision: "ms" }, undefined);
   expect(definitions.of(order)).toHaveProperty("schedule");
   expect(definitions.needsLocalTime(order, DIALECTS.ringtide)).toBe(expected);
 });

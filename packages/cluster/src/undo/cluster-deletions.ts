@@ -68,7 +68,7 @@ export class ClusterDeletions {
     let mark: DeletionMark | undefined;
     if (stamp !== undefined) {
       const target = targetOf(what, Math.min(MAX_PATTERN_BYTES, options.maxEntryBytes / 2));
-      // The rest of the client's patience is for the data groups.
+      // The rest of the client's timeout is for the data groups.
       const deadline = new Deadline(options.ports.clock, options.writeTimeoutMs / 2);
       try {
         requireMetaRoom(this.#parts);

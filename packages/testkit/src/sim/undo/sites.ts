@@ -11,7 +11,7 @@ import type { Points } from "./undo-model.ts";
 import { WRITE_TIMEOUT_MS } from "./undoing-client.ts";
 
 /** A sync target or an export. */
-export interface Copy {
+interface Copy {
   readonly name: string;
   readonly create: () => Promise<unknown>;
   /** Starts the programs that are not running. */
