@@ -2,7 +2,7 @@
 
 import { type Answer, firstDifference, hasRows } from "../answers.ts";
 import type { Sequence } from "./generate.ts";
-import { knownKind } from "./known.ts";
+import { hasLostSeries, knownKind } from "./known.ts";
 import {
   DB,
   formatStep,
@@ -65,8 +65,10 @@ function errorDifference(theirs: Answer, ours: Answer): string | undefined {
 async function runSequence({ influxDb, nodes, afterStep }: Setup, { name, steps }: Sequence): Promise<Run> {
   const database = `sequence_${process.pid}_${databaseCount++}`;
   const askInfluxDb = (step: Step, suffix = ""): Promise<Answer> => sendToInfluxDb(influxDb, database + suffix, step);
+  const askRingtide = (step: Step, index = 0): Promise<Answer> =>
+    send(nodes[index % nodes.length] ?? "", database, step);
   const askBoth = (step: Step, index: number): Promise<[Answer, Answer]> =>
-    Promise.all([askInfluxDb(step), send(nodes[index % nodes.length] ?? "", database, step)]);
+    Promise.all([askInfluxDb(step), askRingtide(step, index)]);
   const run: Run = { name, equal: [], known: [] };
   for (const [index, step] of steps.entries()) {
     const [theirs, ours] = await askBoth(step, index);
@@ -77,7 +79,12 @@ async function runSequence({ influxDb, nodes, afterStep }: Setup, { name, steps 
       run.equal.push({ kind: kindOf(step), hasRows: hasRows(theirs), isError: theirs.error !== undefined });
       continue;
     }
-    const kind = await knownKind({ step, earlier: steps.slice(0, index), theirs, ours, askInfluxDb });
+    const found = { step, earlier: steps.slice(0, index), theirs, ours, askInfluxDb, askRingtide };
+    const kind = await knownKind(found);
+    if (kind === undefined && (await hasLostSeries(found))) {
+      run.known.push("InfluxDB loses series that were not deleted, which ends the sequence");
+      break;
+    }
     if (kind === undefined) {
       const errors = [theirs, ours].map(({ error }) => error?.replace(/\d+/g, "N").slice(0, 24) ?? "no error");
       run.failure = { steps: steps.slice(0, index + 1), difference, group: `${kindOf(step)} (${errors.join("; ")})` };

@@ -16,6 +16,10 @@ const WEEK_S = 168 * HOUR_S;
 const FIRST_MONDAY_S = 96 * HOUR_S;
 /** The points are at most two weeks old, so that none of these durations makes them expire. */
 const FINITE_DURATIONS = ["30d", "720h", "8w", "52w", "1000h30m"];
+/** A time in 2001, which is beyond all of them. */
+const EXPIRED_S = 1_000_000_000;
+
+export const isExpired = (line: string): boolean => line.endsWith(` ${EXPIRED_S}`);
 
 function write(scene: Scene): Step[] {
   const { random } = scene;
@@ -34,7 +38,7 @@ function write(scene: Scene): Step[] {
     return `${measurement}${TAG_SETS[series]} ${random.pick([v, n, `${v},${n}`, `${v},${n}`, `${v},${n},${others}`])} ${timeS}`;
   });
   if (policy?.expires === true && random.chance(0.1)) {
-    lines.push(random.pick(lines).replace(/\d+$/, String(scene.startS - 100 * WEEK_S)));
+    lines.push(random.pick(lines).replace(/\d+$/, String(EXPIRED_S)));
     policy.hasExpiredPoints = true;
   }
   return [writeOf(lines, name === scene.defaultPolicy && random.chance(0.7) ? undefined : name)];

@@ -1,10 +1,11 @@
 /*
- * A rule for each difference of docs/influxql-differences.md that takes several steps to show. Each rule checks
- * Ringtide's whole answer, and the sequence continues afterward.
+ * A rule for each difference of docs/influxql-differences.md that takes several steps to show. The rules check
+ * Ringtide's whole answer, so the sequence continues afterward. The exception is `hasLostSeries`.
  */
 
 import { type Answer, firstDifference, hasRows, type Series } from "../answers.ts";
-import { DB, isDeletion, isRead, kindOf, type Step } from "./steps.ts";
+import { isExpired } from "./generate.ts";
+import { DB, isDeletion, isRead, isWrite, kindOf, linesOf, type Step, writeOf } from "./steps.ts";
 
 interface Difference {
   readonly step: Step;
@@ -13,6 +14,7 @@ interface Difference {
   readonly ours: Answer;
   /** Sends a further statement to InfluxDB. The suffix selects another database. */
   readonly askInfluxDb: (step: Step, suffix?: string) => Promise<Answer>;
+  readonly askRingtide: (step: Step) => Promise<Answer>;
 }
 
 const seriesOf = ({ results }: Answer): Series[] => results.flatMap(({ series = [] }) => series);
@@ -21,6 +23,11 @@ const followsDeletion = ({ earlier }: Difference): boolean => earlier.some(isDel
 
 function rowsOf(answer: Answer): Set<string> {
   return new Set(seriesOf(answer).flatMap(({ name, values = [] }) => values.map((row) => `${name} ${row}`)));
+}
+
+async function policiesOf({ askInfluxDb }: Difference): Promise<string[]> {
+  const [list] = seriesOf(await askInfluxDb({ text: "SHOW RETENTION POLICIES" }));
+  return list?.values?.map(([name]) => String(name)) ?? [];
 }
 
 /** Removes the columns and tags that have no value, and that the other answer lacks. */
@@ -39,12 +46,17 @@ function withoutEmptyNames(answer: Answer, other: Answer): Answer {
 }
 
 /** Returns InfluxDB's answer in a new database with the same points in one shard, where nothing was ever deleted. */
-async function answerOfCopy({ step, askInfluxDb }: Difference, sources: readonly string[]): Promise<Answer> {
+async function answerOfCopy(
+  { step, askInfluxDb }: Difference,
+  sources: readonly string[],
+  moreLines: readonly string[] = [],
+): Promise<Answer> {
   const copies = sources.map((source) => `SELECT * INTO ${DB}_copy.autogen.:MEASUREMENT FROM ${source} GROUP BY *`);
   const { error } = await askInfluxDb({
     text: [`CREATE DATABASE ${DB}_copy WITH SHARD DURATION 15000w`, ...copies].join("; "),
   });
   if (error !== undefined) throw new Error(`InfluxDB cannot copy its points: ${error}`);
+  if (moreLines.length > 0) await askInfluxDb(writeOf(moreLines, undefined), "_copy");
   const answer = await askInfluxDb({ text: step.text }, "_copy");
   await askInfluxDb({ text: `DROP DATABASE ${DB}_copy` });
   return answer;
@@ -57,22 +69,40 @@ async function kindOfShow(difference: Difference): Promise<string | undefined> {
     const isBetween = withPoints.isSubsetOf(rowsOf(ours)) && rowsOf(ours).isSubsetOf(rowsOf(theirs));
     return isBetween && followsDeletion(difference) ? "InfluxDB lists the fields of deleted series" : undefined;
   }
-  const policies = seriesOf(await askInfluxDb({ text: "SHOW RETENTION POLICIES" }))[0]?.values ?? [];
-  const sources = policies.map(([name]) => `"${name}"./.*/`);
-  if (!isEqual(await answerOfCopy(difference, sources), ours)) return undefined;
+  if (step.text.includes("CARDINALITY")) {
+    const isExact = isEqual(await answerOfCopy(difference, ["/.*/"]), ours);
+    return isExact ? "InfluxDB counts series without points in the policy, or once for each shard" : undefined;
+  }
+  const sources = (await policiesOf(difference)).map((name) => `"${name}"./.*/`);
+  if (!isEqual(await answerOfCopy(difference, sources), ours)) {
+    const expired = difference.earlier.filter(isWrite).flatMap(linesOf).filter(isExpired);
+    const hasExpired = isEqual(await answerOfCopy(difference, sources, expired), ours);
+    return hasExpired ? "Ringtide lists series that have only expired points" : undefined;
+  }
   if (
     step.text.startsWith("SHOW SERIES") &&
     !hasRows(theirs) &&
     !hasRows(await askInfluxDb({ text: "SELECT * FROM /.*/" }))
   )
     return "InfluxDB lists no series while the default policy is empty";
-  if (step.text.includes("CARDINALITY")) return "InfluxDB counts deleted series, or a series in each shard";
   if (!followsDeletion(difference)) return undefined;
   return rowsOf(ours).isSubsetOf(rowsOf(theirs)) ? "InfluxDB lists deleted series" : undefined;
 }
 
-function kindOfSelect({ theirs, ours }: Difference): string | undefined {
-  if (isEqual(withoutEmptyNames(theirs, ours), ours)) return "InfluxDB expands * to names without points in the policy";
+/** A single selector has the time of its point, so further columns change the time even if they are empty. */
+async function isSingleSelector({ step, theirs, ours, askInfluxDb }: Difference): Promise<boolean> {
+  const [, column, other] = seriesOf(withoutEmptyNames(theirs, ours))[0]?.columns ?? [];
+  if (!step.text.includes("last(*)") || column === undefined || other !== undefined) return false;
+  const text = step.text.replace("last(*)", `last(/^${column.slice("last_".length)}$/)`);
+  return isEqual(withoutEmptyNames(await askInfluxDb({ ...step, text }), ours), ours);
+}
+
+async function kindOfSelect(difference: Difference): Promise<string | undefined> {
+  const { step, theirs, ours } = difference;
+  if (isEqual(withoutEmptyNames(theirs, ours), ours) || (await isSingleSelector(difference)))
+    return "InfluxDB expands * to names without points in the policy";
+  if (/ WHERE .*\btime /.test(step.text) && isEqual(withoutEmptyNames(theirs, ours), withoutEmptyNames(ours, theirs)))
+    return "InfluxDB expands * only to the fields of the shards in the time range";
   return undefined;
 }
 
@@ -87,4 +117,26 @@ export async function knownKind(difference: Difference): Promise<string | undefi
   if (theirs.error !== undefined || ours.error !== undefined || !isRead(step)) return undefined;
   if (kindOf(step) === "SHOW RETENTION POLICIES") return undefined;
   return kindOf(step) === "SELECT" ? kindOfSelect(difference) : kindOfShow(difference);
+}
+
+/**
+ * A deletion can remove other series from InfluxDB's index. The proof is that their points return when another field
+ * is written to them. This function writes that field, so the sequence cannot continue.
+ */
+export async function hasLostSeries(difference: Difference): Promise<boolean> {
+  const { askInfluxDb, askRingtide } = difference;
+  for (const policy of followsDeletion(difference) ? await policiesOf(difference) : []) {
+    const read = { text: "SELECT /^[^_]/ FROM /.*/ GROUP BY *", policy };
+    const countRows = async (): Promise<number> =>
+      seriesOf(await askInfluxDb(read)).flatMap(({ values = [] }) => values).length;
+    const before = await countRows();
+    const lines = seriesOf(await askRingtide(read)).flatMap(({ name, tags = {}, values = [] }) => {
+      const pairs = Object.entries(tags).flatMap(([key, value]) => (value === "" ? [] : [`${key}=${value}`]));
+      const key = [name, ...pairs].join().replaceAll(" ", "\\ ");
+      return values.map(([timeS]) => `${key} _probe=1 ${timeS}`);
+    });
+    await askInfluxDb(writeOf(lines, policy));
+    if ((await countRows()) > before) return true;
+  }
+  return false;
 }
