@@ -1,6 +1,6 @@
 /** Bundles the web console. `packages/server/src/console/files.ts` serves the result. */
 import { globSync, mkdirSync, readdirSync, readFileSync, renameSync, utimesSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build, type Plugin } from "rolldown";
 import { ROOT } from "./bundling.ts";
@@ -17,6 +17,9 @@ const FIRST_STYLES = [
   join(SOURCES, "src/ui/parts.css"),
 ];
 
+/** A page that is loaded on demand has the name of its folder. */
+const SCRIPTS = ["app.js", "shared.js", "alerts.js", "dashboards.js", "sql.js"];
+
 function styles(): string {
   const paths = new Set([...FIRST_STYLES, ...globSync(join(SOURCES, "src/**/*.css")).toSorted()]);
   return [...paths].map((path) => readFileSync(path, "utf8")).join("\n");
@@ -30,14 +33,20 @@ async function scripts(plugins: readonly Plugin[]): Promise<Record<string, strin
     platform: "browser",
     tsconfig: false,
     transform: { target: "es2022", jsx: { runtime: "automatic", importSource: "preact" } },
-    // Lets the SQL page import shared code from app.js, which saves a third file.
     preserveEntrySignatures: false,
     plugins: [...plugins],
     write: false,
-    output: { format: "esm", minify: true, chunkFileNames: "sql.js" },
+    output: {
+      format: "esm",
+      minify: true,
+      // Without the group, each combination of pages that share code would get a file of its own.
+      codeSplitting: { groups: [{ name: "shared", minShareCount: 2 }] },
+      chunkFileNames: ({ name, facadeModuleId }) => `${facadeModuleId ? basename(dirname(facadeModuleId)) : name}.js`,
+    },
   });
   const chunks = output.filter((file) => file.type === "chunk");
-  if (chunks.length !== 2) throw new Error("the node serves only app.js and sql.js: import only the SQL page lazily");
+  for (const { fileName } of chunks)
+    if (!SCRIPTS.includes(fileName)) throw new Error(`the node does not serve ${fileName}, only ${SCRIPTS.join(", ")}`);
   return {
     ...Object.fromEntries(chunks.map(({ fileName, code }) => [fileName, code])),
     [LICENSES_FILE]: licensesOf(chunks.flatMap(({ moduleIds }) => moduleIds)),

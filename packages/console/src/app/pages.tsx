@@ -2,7 +2,7 @@
 
 import type { ConsoleLogin } from "@ringtide/proto";
 import type { ComponentType, JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { querySql } from "../api/sql.ts";
 import { ExplorerPage } from "../explorer/page.tsx";
 import { ClusterPage } from "../pages/cluster.tsx";
@@ -12,7 +12,8 @@ import { OverviewPage } from "../pages/overview.tsx";
 import { QueriesPage } from "../pages/queries.tsx";
 import { TasksPage } from "../pages/tasks.tsx";
 import { useConsole } from "../ui/context.ts";
-import { Empty, Loading } from "../ui/parts.tsx";
+import { lazy } from "../ui/lazy.tsx";
+import { Loading } from "../ui/parts.tsx";
 import { type PageName, replaceRoute } from "../ui/route.ts";
 
 export interface Page {
@@ -23,11 +24,13 @@ export interface Page {
   readonly needs?: keyof ConsoleLogin["may"];
 }
 
+const SqlPage = lazy("The editor", async () => (await import("../sql/page.tsx")).SqlPage);
+
 export const PAGES: readonly Page[] = [
   { name: "overview", title: "Overview", View: OverviewPage, needs: "monitor" },
   { name: "cluster", title: "Cluster", View: ClusterPage, needs: "monitor" },
   { name: "explorer", title: "Explorer", View: ExplorerPage },
-  { name: "sql", title: "SQL", View: LazySqlPage },
+  { name: "sql", title: "SQL", View: SqlPage },
   { name: "queries", title: "Queries", View: QueriesPage, needs: "listQueries" },
   { name: "tasks", title: "Tasks", View: TasksPage, needs: "monitor" },
   { name: "deletions", title: "Deletions", View: DeletionsPage },
@@ -63,22 +66,4 @@ export function StartPage(): JSX.Element {
     );
   }, [start]);
   return <Loading />;
-}
-
-/** The editor is larger than all other pages together, so it is loaded when it is first needed. */
-function LazySqlPage(): JSX.Element {
-  const { isConnected } = useConsole();
-  const [loaded, setLoaded] = useState<{ readonly SqlPage: ComponentType } | "failed" | undefined>(undefined);
-  useEffect(() => {
-    // Browsers remember that a module failed to load, until the page is reloaded.
-    if (loaded === "failed" && isConnected) location.reload();
-    else if (loaded === undefined) import("../sql/page.tsx").then(setLoaded, () => setLoaded("failed"));
-  }, [isConnected]);
-  if (loaded === undefined) return <Loading />;
-  if (loaded !== "failed") return <loaded.SqlPage />;
-  return (
-    <Empty icon="sql" title="The editor could not be loaded">
-      <p>{isConnected ? "Reload the page." : "It loads when the node is back."} Your text is kept.</p>
-    </Empty>
-  );
 }

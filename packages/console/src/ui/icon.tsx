@@ -6,6 +6,8 @@ const PATHS = {
   cluster:
     "M9 5a3 3 0 1 0 6 0 3 3 0 1 0-6 0M2 18a3 3 0 1 0 6 0 3 3 0 1 0-6 0M16 18a3 3 0 1 0 6 0 3 3 0 1 0-6 0M10.5 8l-4 7M13.5 8l4 7M8 18h8",
   explorer: "M4 4v16h16M8 15l4-5 3 3 5-7",
+  dashboards: "M4 4h6v9H4zM14 4h6v4h-6zM4 17h6v3H4zM14 12h6v8h-6z",
+  alerts: "M4 17h16l-2-3v-4a6 6 0 0 0-12 0v4zM10 21h4",
   sql: "M5 7l5 5-5 5M13 18h7",
   queries: "M3 12a9 9 0 1 0 18 0 9 9 0 1 0-18 0M12 7v5l3 2",
   tasks: "M3 6l2 2 3-4M3 16l2 2 3-4M12 7h9M12 17h9",
@@ -18,6 +20,8 @@ const PATHS = {
   copy: "M9 9h11v11H9zM5 15H4V4h11v1",
   close: "M6 6l12 12M18 6L6 18",
   plus: "M12 5v14M5 12h14",
+  edit: "M4 20l1-5L16 4l4 4L9 19zM13 7l4 4",
+  screen: "M3 5h18v11H3zM8 20h8M12 16v4",
   play: "M7 4l13 8-13 8z",
   stop: "M6 6h12v12H6z",
   download: "M12 4v11M7 11l5 5 5-5M5 20h14",

@@ -2,7 +2,17 @@
 
 import { useEffect, useState } from "preact/hooks";
 
-export type PageName = "overview" | "cluster" | "explorer" | "sql" | "queries" | "tasks" | "deletions" | "connect";
+export type PageName =
+  | "overview"
+  | "cluster"
+  | "explorer"
+  | "dashboards"
+  | "alerts"
+  | "sql"
+  | "queries"
+  | "tasks"
+  | "deletions"
+  | "connect";
 
 export interface Route {
   /** Empty at the start. */

@@ -16,6 +16,9 @@ const MISSING = isInstalled
 const TYPES: Readonly<Record<string, string>> = {
   "index.html": "text/html",
   "app.js": "text/javascript",
+  "shared.js": "text/javascript",
+  "alerts.js": "text/javascript",
+  "dashboards.js": "text/javascript",
   "sql.js": "text/javascript",
   "app.css": "text/css",
   "icon.svg": "image/svg+xml",
