@@ -2,6 +2,7 @@ export * from "./backups.ts";
 export { callerMetadata, callJson, errorFromWire, jsonRequest, lacksMethod } from "./calls.ts";
 export { decodeMessage, encodeMessage, type Init, type MessageType } from "./codec.ts";
 export type * from "./console.ts";
+export type * from "./console-dashboards.ts";
 export type * from "./console-editor.ts";
 export type * from "./copies.ts";
 export { destinationUrl, requireAllowedDestination, withStore } from "./destinations.ts";

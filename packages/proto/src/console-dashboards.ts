@@ -1,0 +1,105 @@
+/* Saved dashboards, and the console's calls for them. */
+
+/** The meta state stores this JSON and users export it, so its property names are part of a format. */
+export interface Dashboard {
+  /** 1 to 100 characters. The dashboards of one owner have different names. */
+  readonly name: string;
+  readonly range: DashboardRange;
+  /** At most 24. */
+  readonly panels: readonly Panel[];
+}
+
+/** A period that ends now, or a fixed half-open one in milliseconds since 1970. All numbers are integers. */
+export type DashboardRange = { readonly lastMs: number } | { readonly fromMs: number; readonly toMs: number };
+
+export interface Panel {
+  /** At most 100 characters. */
+  readonly title: string;
+  readonly kind: "plot" | "value" | "table";
+  /** One statement that only reads, of at most 8,000 characters. */
+  readonly sql: string;
+  readonly isWide?: boolean;
+  readonly lines?: "auto" | "lines" | "steps";
+  /** Replaces the units of the series. At most 20 characters. */
+  readonly unit?: string;
+  /** 0 to 10. */
+  readonly decimals?: number;
+  /** A value below `low` or above `high` is marked. */
+  readonly low?: number;
+  readonly high?: number;
+  /** An older value is marked as stale. 0 means never. */
+  readonly staleAfterMs?: number;
+}
+
+export interface SavedDashboard {
+  /** Matches `[\w-]{1,40}`. The browser chooses it at random, so that a repeated request creates no second dashboard. */
+  readonly id: string;
+  /** Grows with each change, and is never reused. */
+  readonly revision: number;
+  /** The user who created it, or root once that user is dropped. */
+  readonly owner: string;
+  readonly changedBy: string;
+  readonly changedMs: number;
+  readonly dashboard: Dashboard;
+}
+
+/** The response to `GET console/dashboard?id=ID`, which may fail with DASHBOARD_NOT_FOUND, and to a save. */
+export interface ConsoleDashboard extends SavedDashboard {
+  /** True for the owner and for users with MAINTAIN. Others can save a copy. */
+  readonly mayChange: boolean;
+  /** The number of panels that are left out, because the user may not run them. Always 0 with `mayChange`. */
+  readonly hiddenPanels: number;
+}
+
+/** The response to `GET console/dashboards`: those that the user may see, sorted by name. */
+export interface ConsoleDashboards {
+  readonly dashboards: readonly ConsoleDashboard[];
+}
+
+/** The body of `POST console/delete-dashboard`. If the stored revision differs, the error is DASHBOARD_CONFLICT. */
+export interface DashboardRevision {
+  readonly id: string;
+  readonly revision: number;
+}
+
+/**
+ * The body of `POST console/save-dashboard`. Revision 0 creates a dashboard. Further errors are DASHBOARD_NOT_FOUND if it
+ * was deleted, DASHBOARD_EXISTS for its name, and DASHBOARD_INVALID, which says what is wrong with any imported JSON.
+ */
+export interface DashboardSave extends DashboardRevision {
+  readonly dashboard: Dashboard;
+}
+
+/** The body of `POST console/panel`. The panel need not be saved. */
+export interface PanelRequest extends Pick<Panel, "kind" | "sql"> {
+  readonly range: DashboardRange;
+  readonly zone: string;
+}
+
+type PanelRow = readonly (string | number | boolean | null)[];
+
+/** Columns and rows are those of `/sql` with `format=json`. */
+export interface PanelResult {
+  readonly columns: readonly { readonly name: string; readonly type: string }[];
+  /** A value panel that selects points gets the rows of SELECT LAST instead: time, series, value and type. */
+  readonly rows: readonly PanelRow[];
+  /** For a plot of points: rows with the last value of each series before the range. */
+  readonly before: readonly PanelRow[];
+  /** By the index of the column. */
+  readonly units: readonly (string | null)[];
+  /** For SELECT LAST: the units by the index of the row. */
+  readonly rowUnits?: readonly (string | null)[];
+  /** The cluster's time. */
+  readonly nowMs: number;
+  /** The half-open range that was read, in ticks as decimal numbers. Absent if the statement has none. */
+  readonly range?: { readonly from: string; readonly to: string };
+  /** True if the statement has time bounds of its own, which replace the dashboard's range. */
+  readonly hasOwnRange: boolean;
+  /** The time of the newest point of the series that the statement reads. Absent for a range that is in the past. */
+  readonly newestMs?: number;
+  /** True if a plot had too many points, so that the rows have only the extremes and ends of short windows. */
+  readonly isReduced: boolean;
+  /** True if rows or columns beyond a limit are missing. The first note then says so. */
+  readonly isTruncated: boolean;
+  readonly notes: readonly string[];
+}
