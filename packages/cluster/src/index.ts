@@ -36,6 +36,7 @@ export {
   type NodeHistory,
   type NodeSettings,
   type NodeStatus,
+  type ReceiversStatus,
   type ReplicaStatus,
   replicaIn,
 } from "./base/status.ts";

@@ -1,11 +1,16 @@
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { constants, getPriority, tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { createInlineCompute } from "@ringtide/common";
 import {
   clockConformance,
   computeConformance,
   diskConformance,
+  httpConformance,
   kvConformance,
   loggerConformance,
   metricsConformance,
@@ -21,6 +26,7 @@ import {
   systemClock,
   systemRandom,
 } from "@ringtide/common/node";
+import { systemHttp } from "@ringtide/common/node/http";
 import { expect, it } from "vitest";
 
 const dispose = async () => undefined;
@@ -34,6 +40,26 @@ clockConformance("system", async () => ({ clock: systemClock, dispose }));
 clockConformance("holding", async () => ({ clock: holdingClock, dispose }));
 randomConformance("system", async () => ({ random: systemRandom, dispose }));
 diskConformance("file system", async () => ({ disk: createDisk(), ...temporary() }));
+httpConformance("system", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return {
+    http: systemHttp,
+    async serve(handler) {
+      server.on("request", (request, response) => {
+        const url = new URL(request.url ?? "", origin);
+        void text(request).then(async (body) => {
+          const status = await handler({ url, headers: request.headers as Record<string, string>, body });
+          if (status === undefined) response.destroy();
+          else response.writeHead(status, { location: "/moved" }).write("a body that never ends");
+        });
+      });
+      return origin;
+    },
+    dispose: async () => server.close().closeAllConnections(),
+  };
+});
 kvConformance("LevelDB", async () => {
   const { directory, dispose } = temporary();
   return { open: openLevelKv, directory: join(directory, "kv"), dispose };

@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import { type HttpAnswer, isTransient } from "./http-call.ts";
+import { type HttpAnswer, isTransient } from "@ringtide/common/node/http";
 
 interface RemoteException {
   readonly exception?: string;

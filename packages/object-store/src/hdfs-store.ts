@@ -1,8 +1,8 @@
 import { type Clock, equalBytes, hasCode, type Random, RingtideError, randomId, utf8Text } from "@ringtide/common";
+import { callHttp, type HttpAnswer, type HttpCall } from "@ringtide/common/node/http";
 import { type BrowsableStore, type Content, checkedName, type StoredObject } from "./api.ts";
 import { withAttempts } from "./attempts.ts";
 import { exceptionIn, hdfsRefusal } from "./hdfs-answers.ts";
-import { callHttp, type HttpAnswer, type HttpCall } from "./http-call.ts";
 import { unanswered } from "./s3-answers.ts";
 
 export interface HdfsPlace {

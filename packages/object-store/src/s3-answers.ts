@@ -1,5 +1,5 @@
 import { asRingtideError, hasCode, RingtideError } from "@ringtide/common";
-import { ContentError, isTransient } from "./http-call.ts";
+import { ContentError, isTransient } from "@ringtide/common/node/http";
 
 /** Returns the text of the first element with this name. S3's responses are flat, so no XML parser is needed. */
 export function elementIn(xml: string, name: string): string | undefined {

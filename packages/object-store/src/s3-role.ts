@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { type Clock, RingtideError, utf8Text } from "@ringtide/common";
+import { callHttp, isTransient } from "@ringtide/common/node/http";
 import { type Environment, variableIn } from "./environment.ts";
-import { callHttp, isTransient } from "./http-call.ts";
 import { unanswered } from "./s3-answers.ts";
 import type { S3Credentials } from "./s3-store.ts";
 

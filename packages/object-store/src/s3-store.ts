@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import { type Clock, equalBytes, hasCode, type Random, RingtideError, utf8Bytes, utf8Text } from "@ringtide/common";
+import { callHttp, type HttpAnswer, type HttpCall } from "@ringtide/common/node/http";
 import { AwsV4Signer } from "aws4fetch";
 import { type BrowsableStore, type Content, checkedName, type StoredObject } from "./api.ts";
 import { withAttempts } from "./attempts.ts";
-import { callHttp, type HttpAnswer, type HttpCall } from "./http-call.ts";
 import { elementIn, elementsIn, refusal, unanswered } from "./s3-answers.ts";
 import type { S3Route } from "./s3-proxy.ts";
 

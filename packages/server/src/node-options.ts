@@ -1,8 +1,8 @@
 import type { ClusterOptions, ClusterVersion, Ports } from "@ringtide/cluster";
-import type { Compression, Compute, Config, DoorName, Passwords } from "@ringtide/common";
+import type { Compression, Compute, Config, DoorName, HttpClient, Passwords } from "@ringtide/common";
 import type { ScanThreads } from "@ringtide/query";
 import type { Guests, OpenDoorPort } from "@ringtide/rpc";
-import type { Audit } from "@ringtide/session";
+import type { Audit, ReceiversConfig } from "@ringtide/session";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { ConfigReload } from "./reload.ts";
 
@@ -28,6 +28,9 @@ export interface NodeOptions {
   readonly scans?: ScanThreads | undefined;
   /** The codec for data from other clusters. Default: native zstd. */
   readonly compression?: Compression;
+  readonly http: HttpClient;
+  /** Returns the current receivers of alerts. */
+  readonly receivers: () => ReceiversConfig;
   readonly passwords: Passwords;
   readonly audit: Audit;
   /** A key that the owner of the data directory may use as root's password. */

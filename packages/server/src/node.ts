@@ -4,7 +4,7 @@ import { bindHostOf, memoryShares, RingtideError } from "@ringtide/common";
 import { zstdCompression } from "@ringtide/common/node";
 import { influxqlTranslator } from "@ringtide/influxql";
 import { FragmentMemory } from "@ringtide/query";
-import { SessionService, type SessionServiceOptions } from "@ringtide/session";
+import { HttpReceivers, SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { Doors } from "./doors/doors.ts";
 import { setFirstPassword } from "./first-password.ts";
 import { WriteCheck } from "./health/write-check.ts";
@@ -47,6 +47,7 @@ export class Node {
     const names = new NameWait(options, readiness);
     let node: ClusterNode | undefined;
     let sessions: SessionService | undefined;
+    const receivers = openReceivers(options, () => node?.cluster.time.nowMs ?? ports.clock.wallMs());
     /** Ends client calls first. The monitoring port stays open until the end. */
     const stop = async (graceMs: number) => {
       readiness.stops();
@@ -66,13 +67,14 @@ export class Node {
         await names.unresolvedOf(wait.missing);
       };
       const unresolvedOf: ClusterOptions["unresolvedOf"] = (seeds) => names.unresolvedOf(seeds);
-      const ofDoors = {
+      const reports = {
         doorAddresses: () => doors.addresses,
         doorsStatus: () => doors.status,
         history: () => doors.activity.history,
+        alertReceivers: () => receivers.status(),
       };
       node = await ClusterNode.start(
-        { ...clusterOptions({ ...options, scans }, queryMemory), onWait, unresolvedOf, ...ofDoors },
+        { ...clusterOptions({ ...options, scans }, queryMemory), onWait, unresolvedOf, ...reports },
         signal,
       );
       const { cluster } = node;
@@ -81,7 +83,7 @@ export class Node {
       readiness.waitsFor(undefined);
       await setFirstPassword(cluster, options, readiness);
       reload?.follow((now) => cluster.changeLimits(clusterLimits(now, options.heapLimitBytes)));
-      sessions = openSessions(options, cluster);
+      sessions = openSessions(options, cluster, receivers);
       const writes = new WriteCheck(cluster, ports.clock, config);
       cluster.whileRunning(writes);
       readiness.serves({
@@ -105,9 +107,26 @@ export class Node {
   }
 }
 
+function openReceivers({ config, ports, http, receivers }: NodeOptions, nowMs: () => number): HttpReceivers {
+  const requests = ports.metrics.counter({
+    name: "ringtide_alert_requests_total",
+    help: "Requests to receivers of alerts, by outcome: `ok` or `failed`",
+    labels: ["receiver", "outcome"],
+  });
+  return new HttpReceivers({
+    http,
+    clock: ports.clock,
+    clusterName: config.clusterName,
+    nowMs,
+    config: receivers,
+    onDelivery: (receiver, { error }) => requests.add(1, { receiver, outcome: error === undefined ? "ok" : "failed" }),
+  });
+}
+
 function openSessions(
   { config, home, ports, parsing = ports.compute, passwords, audit, ownerKey, reload }: NodeOptions,
   cluster: RunningCluster,
+  receivers: HttpReceivers,
 ): SessionService {
   const options: SessionServiceOptions = {
     cluster,
@@ -128,6 +147,7 @@ function openSessions(
     passwords,
     audit,
     ownerKey,
+    receivers,
     translator: influxqlTranslator(cluster, ports.clock),
     loadConfiguration() {
       if (reload === undefined) throw new RingtideError("UNSUPPORTED", "this node has no configuration files");

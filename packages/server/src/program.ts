@@ -8,6 +8,7 @@ import {
   type Config,
   checkStart,
   isLoopback,
+  type LoadedConfig,
   type Logger,
   msText,
   printable,
@@ -30,9 +31,10 @@ import {
   threadCounts,
   writeRunFile,
 } from "@ringtide/common/node";
+import { systemHttp } from "@ringtide/common/node/http";
 import { CLIENT_SERVICE } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
-import { readArguments, textFor } from "./arguments.ts";
+import { type Arguments, readArguments, textFor } from "./arguments.ts";
 import { auditTo } from "./audit-log.ts";
 import { consoleUrl } from "./console/files.ts";
 import { checkDirectories, hasCluster } from "./directories.ts";
@@ -44,6 +46,7 @@ import type { NodeOptions } from "./node-options.ts";
 import { OPEN_TO_ALL } from "./operator/reports.ts";
 import { newOwnerKey, ownerDoor, writeOwnerFiles } from "./owner-files.ts";
 import { limitGarbage, releaseStartupMemory, stayAliveUntil, stopBySignal } from "./process.ts";
+import { ReceiversFile } from "./receivers-file.ts";
 import { ConfigReload } from "./reload.ts";
 
 /* The program that start-node.sh and add-node.sh run. */
@@ -80,7 +83,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const { config, warnings, settings } = readConfigFiles(args);
   const logger = createLogger({ level: config.logLevel, destination: "stdout", sync: false });
   for (const warning of warnings) logger.warn(warning);
-  const reload = new ConfigReload({ settings }, () => readConfigFiles(args), logger);
+  const { reload, receivers } = followFiles(args, { config, settings }, logger);
   reload.follow(({ logLevel }) => logger.setLevel(logLevel));
   logger.info("memory budget", { bytes: config.memoryBudgetBytes });
   limitGarbage(config.memoryBudgetBytes);
@@ -108,6 +111,8 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const node = Node.start({
     config,
     reload,
+    receivers,
+    http: systemHttp,
     home: args.home,
     ports: wrap({ ...MACHINE, net, compute, ...writeThreads(config), logger, metrics }),
     parsing: createCompute({ threads: 1, isUrgent: true }),
@@ -141,6 +146,21 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   announceReady(cluster, config);
   // The compaction thread starts later, under load, and can reuse the code compiled so far.
   flushCompileCache();
+}
+
+/** Sets up what a running node reads again: its configuration and its receivers of alerts. */
+function followFiles(
+  args: Arguments,
+  running: Pick<LoadedConfig, "config" | "settings">,
+  logger: Logger,
+): Required<Pick<NodeOptions, "reload" | "receivers">> {
+  const file = new ReceiversFile(resolve(args.home, running.config.alertReceiversFile), systemClock, logger);
+  const read = () => {
+    const loaded = readConfigFiles(args);
+    file.load(resolve(args.home, loaded.config.alertReceiversFile));
+    return loaded;
+  };
+  return { reload: new ConfigReload(running, read, logger), receivers: () => file.config };
 }
 
 function announceReady(cluster: Node["cluster"], config: Config): void {

@@ -3,6 +3,8 @@ export { callerOf } from "./access/caller.ts";
 export type { LogInRequest } from "./access/log-ins.ts";
 export { NEEDS } from "./access/needs.ts";
 export type { Principal } from "./access/principal.ts";
+export { HttpReceivers, type ReceiversConfig } from "./alerts/receivers/http-receivers.ts";
+export { parseReceivers } from "./alerts/receivers/parse.ts";
 export { asBatch, type ColumnsWritten, type DeviceRows, type Encoded, type SentRows } from "./column-writes.ts";
 export type { ContinuousState } from "./continuous/states.ts";
 export type { Dialect, DialectName } from "./dialects/dialect.ts";

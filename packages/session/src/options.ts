@@ -2,6 +2,7 @@ import type { ClusterFront, Consistency } from "@ringtide/cluster";
 import type { Clock, Compute, Disk, Logger, Passwords, Precision, Random } from "@ringtide/common";
 import type { Audit } from "./access/audit.ts";
 import type { PerUser } from "./access/user-limits.ts";
+import type { Receivers } from "./receivers.ts";
 import type { Translator } from "./translator.ts";
 
 /** A configuration key whose value differs from the one that the node was running with. */
@@ -45,6 +46,8 @@ export interface SessionServiceOptions {
   readonly audit: Audit;
   /** Without it, this node cannot run continuous queries in InfluxQL. */
   readonly translator?: Translator;
+  /** Without it, this node has no receivers of alerts. */
+  readonly receivers?: Receivers;
   /** Reloads the configuration. That may change the limits and timeouts in this object, so do not cache them. */
   readonly loadConfiguration: () => readonly ReloadedKey[];
 }

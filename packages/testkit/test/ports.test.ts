@@ -2,6 +2,7 @@ import {
   clockConformance,
   computeConformance,
   diskConformance,
+  httpConformance,
   kvConformance,
   loggerConformance,
   metricsConformance,
@@ -20,6 +21,7 @@ import {
   SimNet,
   simCompute,
 } from "../src/index.ts";
+import { type SimHttpServer, simHttp } from "../src/ports/sim-http.ts";
 import { pumped } from "./support.ts";
 
 const dispose = async () => undefined;
@@ -76,4 +78,17 @@ netConformance("simulated", async () => {
   const clock = new SimClock(scheduler, owner);
   const net = new SimNet(new Network(scheduler, new SeededRandom(1)), owner, clock, "host");
   return { net, clock, host: "host", dispose: async () => stop() };
+});
+
+httpConformance("simulated", async () => {
+  const { scheduler, stop } = pumped();
+  const servers = new Map<string, SimHttpServer>();
+  return {
+    http: simHttp(new Network(scheduler, new SeededRandom(1)), scheduler.owner("process"), servers),
+    async serve(handler) {
+      servers.set("server", handler);
+      return "http://server";
+    },
+    dispose: async () => stop(),
+  };
 });

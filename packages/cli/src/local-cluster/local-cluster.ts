@@ -209,7 +209,8 @@ export function consoleUrlOf(state: LocalClusterState, node: LocalNode): string 
 /** Starts a stopped node. A node that is not a seed joins the cluster if it is not a member yet. */
 export function startNode(state: LocalClusterState, node: LocalNode): LocalNode {
   const { home, flags, isSeed } = commandOf(state, node);
-  const pid = spawnNode(node.logFile, { home, ...flags }, !isSeed);
+  const sharedReceivers = `${state.directory}/alert-receivers.json`;
+  const pid = spawnNode(node.logFile, { home, alert_receivers_file: sharedReceivers, ...flags }, !isSeed);
   return { ...node, pid, authorities: authoritiesFile(flags, home) };
 }
 

@@ -14,7 +14,7 @@ import type {
 import type { EngineReader, TagTest } from "@ringtide/engine";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { NodeAddresses } from "./members.ts";
-import type { DoorAddresses, DoorsStatus, NodeHistory, NodeSettings } from "./status.ts";
+import type { DoorAddresses, DoorsStatus, NodeHistory, NodeSettings, ReceiversStatus } from "./status.ts";
 import type { ClusterVersion } from "./version.ts";
 
 /** The environment interfaces, through which a node accesses its machine. */
@@ -49,6 +49,7 @@ export interface ClusterOptions {
   /** Returns the addresses of the node's open ports. */
   readonly doorAddresses?: () => DoorAddresses;
   readonly doorsStatus?: () => DoorsStatus;
+  readonly alertReceivers?: () => ReceiversStatus;
   readonly history?: () => NodeHistory;
   readonly seeds: readonly NodeAddresses[];
   /**

@@ -132,6 +132,17 @@ export interface NodeSettings {
 /** The addresses of a node's open ports. */
 export type DoorAddresses = Readonly<Partial<Record<DoorName, Address>>>;
 
+/** A node's receivers of alerts, without their paths and headers. */
+export interface ReceiversStatus {
+  readonly names: readonly string[];
+  /** The absolute path of alert_receivers_file. */
+  readonly file: string;
+  /** Why the file cannot be loaded. The previous receivers then stay in use. */
+  readonly error?: string | undefined;
+  /** The addresses whose last request failed recently. */
+  readonly failures: readonly { readonly receiver: string; readonly error: string }[];
+}
+
 /** What a node's listeners report. Nodes of 0.3 and earlier send none of it. */
 export interface DoorsStatus {
   /** The counters of the HTTP and MQTT protocols. Absent until one of them is used. */
@@ -298,6 +309,8 @@ export interface NodeStatus extends DoorsStatus, DisksStatus, TrashStatus {
   readonly exportPrograms?: ExportProgramsStatus;
   /** The progress of the node's continuous queries that the meta group has not stored yet. Absent if there is none. */
   readonly unsavedProgress?: readonly ProgressNote[];
+  /** Nodes of 0.4 and earlier do not send it. */
+  readonly alertReceivers?: ReceiversStatus | undefined;
   readonly replicas: readonly ReplicaStatus[];
 }
 

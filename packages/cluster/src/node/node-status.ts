@@ -71,6 +71,7 @@ export class NodeStatuses {
       ...(doors.iotdb !== undefined && { iotdb: doors.iotdb }),
       doors,
       ...options.doorsStatus?.(),
+      alertReceivers: options.alertReceivers?.(),
       ...(sources.length > 0 && { sources }),
       ...(senderTroubles.list.length > 0 && { senderTroubles: senderTroubles.list }),
       ...(exportPrograms !== undefined && { exportPrograms }),

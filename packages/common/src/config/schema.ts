@@ -52,6 +52,7 @@ export const LIVE_KEYS: ReadonlySet<string> = new Set([
   "max_query_concurrency",
   "max_series",
   "hold_upgrade_at",
+  "alert_receivers_file",
   "log_level",
 ] satisfies (keyof AllKeys)[]);
 

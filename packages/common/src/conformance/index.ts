@@ -1,6 +1,7 @@
 export * from "./clock.ts";
 export * from "./compute.ts";
 export * from "./disk.ts";
+export * from "./http.ts";
 export * from "./kv.ts";
 export * from "./logger.ts";
 export * from "./metrics.ts";

@@ -8,6 +8,7 @@ import type { Owner } from "./owner.ts";
 import { Scheduler } from "./scheduler.ts";
 import { SimClock, type SimClockOptions } from "./sim-clock.ts";
 import { simCompute, type TaskModule } from "./sim-compute.ts";
+import { type SimHttpServer, simHttp } from "./sim-http.ts";
 import { LogBook, type LogLevel } from "./sim-logger.ts";
 import { SimMetrics } from "./sim-metrics.ts";
 
@@ -35,6 +36,8 @@ export class World {
   readonly network: Network;
   readonly logs: LogBook;
   readonly taskModules: ReadonlyMap<string, TaskModule>;
+  /** The servers that processes can send HTTP requests to, by the host of their URL. */
+  readonly httpServers = new Map<string, SimHttpServer>();
   readonly #machines = new Map<string, Machine>();
 
   constructor(seed: number, options: WorldOptions = {}) {
@@ -187,6 +190,7 @@ export class Process {
   readonly disk: SimDisk;
   readonly openKv: ReturnType<typeof openSimKv>;
   readonly net: SimNet;
+  readonly http: ReturnType<typeof simHttp>;
   readonly compute: ReturnType<typeof simCompute>;
   readonly logger: ReturnType<LogBook["logger"]>;
   readonly metrics = new SimMetrics();
@@ -199,6 +203,7 @@ export class Process {
     this.disk = new SimDisk(scheduler, this.owner, machine);
     this.openKv = openSimKv(scheduler, this.owner, machine.disk);
     this.net = new SimNet(network, this.owner, this.clock, machine.name);
+    this.http = simHttp(network, this.owner, world.httpServers);
     this.compute = simCompute(this.owner, { disk: this.disk, clock: this.clock }, world.taskModules);
     this.logger = world.logs.logger(machine.name);
   }

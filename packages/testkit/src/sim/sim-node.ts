@@ -1,5 +1,6 @@
 import { asRingtideError, type Compute, type Config, type Passwords, type RingtideError } from "@ringtide/common";
 import { Node, type NodeOptions } from "@ringtide/server";
+import type { ReceiversConfig } from "@ringtide/session";
 import { simCompression } from "../ports/sim-compression.ts";
 import type { Machine, Process } from "../ports/world.ts";
 import { seedAddress } from "./sim-config.ts";
@@ -52,6 +53,8 @@ export class SimNode {
   join: NodeOptions["join"];
   /** Returns the nodes that a joining node contacts, as its operator would list them. */
   runningNodes: () => readonly string[] = () => [];
+  /** The receivers of alerts. A change takes effect immediately. */
+  receivers: ReceiversConfig["receivers"] = new Map();
   ageIntervalMs = AGE_INTERVAL_MS;
   readonly blockRows: number | undefined;
   #isRemoved = false;
@@ -113,6 +116,8 @@ export class SimNode {
       ...versions,
       ...(join !== undefined && { join }),
       onRemoved,
+      http: process.http,
+      receivers: () => ({ file: `/${config.alertReceiversFile}`, receivers: this.receivers }),
       passwords: PLAIN,
       compression: simCompression,
       ownerKey: OWNER_KEY,

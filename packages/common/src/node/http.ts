@@ -1,8 +1,15 @@
 import { once } from "node:events";
 import { type Agent, type ClientRequest, type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
-import { concatBytes, RingtideError } from "@ringtide/common";
-import type { Content } from "./api.ts";
+import { concatBytes, utf8Bytes } from "../bytes.ts";
+import { RingtideError } from "../errors.ts";
+import type { HttpClient } from "../ports/index.ts";
+
+/** A request body that is read in pieces. */
+interface Content {
+  readonly sizeBytes: number;
+  read(offset: number, length: number): Promise<Uint8Array>;
+}
 
 export interface HttpCall {
   readonly method: string;
@@ -28,17 +35,34 @@ const PIECE_BYTES = 1024 * 1024;
 /** The default limit, for listings and errors. */
 const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
-/** Sends a request and reads the entire response. `fetch` is not used because it has no idle timeout. */
-export async function callHttp({
-  method,
-  url,
-  headers,
-  body,
-  wantedBytes = 0,
-  agent,
-  signal,
-}: HttpCall): Promise<HttpAnswer> {
-  const maxBytes = Math.max(MAX_ANSWER_BYTES, wantedBytes);
+const REASONS: Readonly<Record<string, string>> = {
+  ECONNREFUSED: "the connection was refused",
+  ECONNRESET: "the connection was closed",
+  ENOTFOUND: "the host name is unknown",
+  EPROTO: "the TLS handshake failed; check whether the server expects http://",
+};
+
+export const systemHttp: HttpClient = {
+  async post({ url, headers, body, signal }) {
+    try {
+      const response = await responseTo({ method: "POST", url, headers, body: utf8Bytes(body), signal });
+      // Only the status matters, and the body could be endless.
+      response.destroy();
+      return response.statusCode ?? 0;
+    } catch (error) {
+      signal.throwIfAborted();
+      // The messages of Node.js may quote the URL or a header.
+      const code = error instanceof Error && "code" in error ? String(error.code) : "unknown error";
+      const hint = /SELF_SIGNED|^UNABLE_TO_/.test(code)
+        ? "; for a private CA, set NODE_EXTRA_CA_CERTS to its PEM file"
+        : "";
+      throw new RingtideError("NET_UNREACHABLE", REASONS[code] ?? code + hint);
+    }
+  },
+};
+
+/** Sends a request and waits for the response's headers. `fetch` is not used because it has no idle timeout. */
+async function responseTo({ method, url, headers, body, agent, signal }: HttpCall): Promise<IncomingMessage> {
   const open = url.protocol === "https:" ? requestHttps : requestHttp;
   const sizeBytes = body === undefined ? 0 : "sizeBytes" in body ? body.sizeBytes : body.length;
   const request = open(url, {
@@ -58,13 +82,20 @@ export async function callHttp({
   if (body !== undefined && "sizeBytes" in body) await send(request, body);
   else request.end(body);
   const [answer] = await answered;
+  return answer;
+}
+
+/** Sends a request and reads the entire response. */
+export async function callHttp(call: HttpCall): Promise<HttpAnswer> {
+  const maxBytes = Math.max(MAX_ANSWER_BYTES, call.wantedBytes ?? 0);
+  const answer = await responseTo(call);
   const parts: Uint8Array[] = [];
   let answerBytes = 0;
   for await (const part of answer as AsyncIterable<Uint8Array>) {
     answerBytes += part.length;
     if (answerBytes > maxBytes) {
-      request.destroy();
-      throw new RingtideError("FRAME_MALFORMED", `the response from ${url.host} exceeds ${maxBytes} bytes`);
+      answer.destroy();
+      throw new RingtideError("FRAME_MALFORMED", `the response from ${call.url.host} exceeds ${maxBytes} bytes`);
     }
     parts.push(part);
   }
