@@ -1,6 +1,7 @@
 /* The text around the explorer's plot: what it shows, what it leaves out, and its SQL. */
 
 import type { JSX } from "preact";
+import { isBand } from "../plot/curve.ts";
 import { Swatch } from "../plot/readout.tsx";
 import { type Clock, timeText } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
@@ -29,6 +30,8 @@ function remarkOf(trace: Trace, { period, range }: Drawing, clock: Clock): strin
     const shown = value.length > MAX_TEXT_LENGTH ? `${value.slice(0, MAX_TEXT_LENGTH)}…` : value;
     return `is ${type}, which cannot be drawn. Last value, at ${timeText(extent.last, clock)}: ${shown}`;
   }
+  if (drawn.samples.list.length === 0 && drawn.curve.xs.length > 0)
+    return `has no point in this range, and keeps its value of ${timeText(drawn.curve.read(0)[0], clock)}`;
   if (drawn.samples.list.length === 0) return `${extentText(trace, clock)}, and none in this range`;
   const skipped = drawn.samples.list.reduce((sum, sample) => sum + sample.skipped, 0);
   if (skipped > 0) return `has ${counted(skipped, "NaN or infinite value")}, not drawn`;
@@ -48,17 +51,20 @@ export function SeriesList({ colors, drawing, onRemove }: SeriesListProps): JSX.
   const clock = useConsole();
   const entries = Array.from(colors, ([path, color]) => {
     const trace = drawing?.traces.find((each) => each.path === path);
-    return { path, color, error: trace?.error, remark: drawing && trace ? remarkOf(trace, drawing, clock) : "" };
+    const remark = drawing && trace ? remarkOf(trace, drawing, clock) : "";
+    const hasColor = trace?.drawn === undefined || !isBand(trace.drawn.curve.kind);
+    return { path, color, hasColor, unit: trace?.unit, error: trace?.error, remark };
   });
-  // A long list scrolls, which must not hide the remarks.
+  // The remarks would be overlooked at the end of a long list.
   if (entries.length > MAX_UNSORTED) entries.sort((a, b) => Number(a.remark === "") - Number(b.remark === ""));
   return (
     <ul class="legend series-list" aria-label="Chosen series">
-      {entries.map(({ path, color, error, remark }) => (
+      {entries.map(({ path, color, hasColor, unit, error, remark }) => (
         <li key={path} class={error && "bad"}>
-          <Swatch color={color} />
+          {hasColor && <Swatch color={color} />}
           <span>
-            {path} {remark !== "" && <span class="remark">{remark}</span>}
+            {path} {unit && `(${unit}) `}
+            {remark !== "" && <span class="remark">{remark}</span>}
           </span>
           <button type="button" class="button quiet" aria-label={`Remove ${path}`} onClick={() => onRemove(path)}>
             <Icon name="close" />
@@ -76,7 +82,8 @@ export function resolutionText({ traces, step }: Drawing, clock: Clock): string 
   if (drawn.every(({ isRaw }) => isRaw)) return `${counted(points, "point")}, not aggregated.`;
   const [count, unit] = stepParts(step, clock);
   const window = `${count} ${unit === "m" ? "min" : unit}`;
-  return `${counted(points, "point")}, drawn as the minimum and maximum of every ${window}.`;
+  const hasExtremes = traces.some((trace) => trace.drawn?.samples.isRaw === false && !isBand(trace.drawn.curve.kind));
+  return `${counted(points, "point")}, drawn as the ${hasExtremes ? "minimum and maximum" : "values"} of every ${window}.`;
 }
 
 export function SqlDetails({ traces }: Pick<Drawing, "traces">): JSX.Element | null {

@@ -6,6 +6,7 @@ import { type Polled, usePoll } from "../api/poll.ts";
 import { type Cell, querySql, type SqlResult } from "../api/sql.ts";
 import { type Curve, kindOf } from "../plot/curve.ts";
 import { type Clock, type Range, roundSteps, ticksOf } from "../plot/time.ts";
+import { readUnit } from "../plot/units.ts";
 import { useConsole } from "../ui/context.ts";
 import { curveOf, readSamples, type Samples, sqlOf } from "./samples.ts";
 import { extentSql } from "./statements.ts";
@@ -16,6 +17,7 @@ export interface Trace {
   readonly path: string;
   error?: CallError;
   type?: string;
+  unit?: string | undefined;
   /** Absent if the series has no points. */
   extent?: { readonly first: bigint; readonly last: bigint; readonly lastValue: Cell };
   drawn?: { readonly samples: Samples; readonly curve: Curve; readonly sql: string };
@@ -108,6 +110,7 @@ async function load({ view, clock, pixels, signal, known }: Request): Promise<Dr
     const { columns, rows } = await ask(trace, extentSql(trace.path));
     const [first = null, last = null, lastValue = null] = rows[0] ?? [];
     trace.type = columns[2]?.type ?? "";
+    trace.unit = old === undefined ? await readUnit(trace.path, signal) : old.unit;
     if (first !== null && last !== null) trace.extent = { first: BigInt(first), last: BigInt(last), lastValue };
   });
   const now = ticksOf(Math.floor(Date.now() / 1000 + 1) * 1000, clock);
@@ -124,11 +127,14 @@ async function load({ view, clock, pixels, signal, known }: Request): Promise<Dr
       range,
       step,
       clock,
+      now,
+      lines: view.lines,
+      hasEarlierPoints: trace.extent !== undefined && trace.extent.first < range.from,
       query: async (sql: string) => (await ask(trace, sql)).rows,
     };
     const isContinued = isSame || (known?.step === step && known.period === period);
     const samples = await readSamples(source, isContinued ? knownOf(trace)?.drawn?.samples : undefined);
-    trace.drawn = { samples, curve: curveOf(source, samples), sql: sqlOf(source, samples) };
+    trace.drawn = { samples, curve: { ...curveOf(source, samples), unit: trace.unit }, sql: sqlOf(source, samples) };
   });
   return { period, range, step, traces, completeMs: known?.completeMs ?? Date.now() };
 }

@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
-import { MAX_CURVES, seriesColor } from "../plot/curve.ts";
-import { Plot, SeparateScales } from "../plot/plot.tsx";
-import { needsSeparateScales } from "../plot/scales.ts";
+import { type Lines, MAX_CURVES, seriesColor } from "../plot/curve.ts";
+import { PlotOptions } from "../plot/legend.tsx";
+import { Plot } from "../plot/plot.tsx";
 import { useConsole } from "../ui/context.ts";
 import { countText } from "../ui/format.ts";
 import { Empty, Loaded, Notes, Notice } from "../ui/parts.tsx";
@@ -30,6 +30,7 @@ function useColors(paths: readonly string[]): ReadonlyMap<string, string> {
 interface PictureProps {
   readonly drawing: Drawing;
   readonly colors: ReadonlyMap<string, string>;
+  readonly lines: Lines;
   readonly isLoading: boolean;
   readonly onChange: (change: Partial<View>) => void;
 }
@@ -40,7 +41,7 @@ function NothingDrawn({ drawing: { traces }, onChange }: Pick<PictureProps, "dra
   if (trace === undefined)
     return (
       <Empty icon="explorer" title="Nothing to draw">
-        <p>The list below has the reason. Choose a numeric or BOOLEAN series that has points.</p>
+        <p>The list below has the reason. Choose a series that has numbers, booleans or texts.</p>
       </Empty>
     );
   return (
@@ -55,9 +56,9 @@ function NothingDrawn({ drawing: { traces }, onChange }: Pick<PictureProps, "dra
   );
 }
 
-function Picture({ drawing, colors, isLoading, onChange }: PictureProps): JSX.Element {
+function Picture({ drawing, colors, lines, isLoading, onChange }: PictureProps): JSX.Element {
   const clock = useConsole();
-  const [choice, setChoice] = useState<boolean | undefined>(undefined);
+  const [isSeparate, onSeparate] = useState<boolean | undefined>(undefined);
   const { traces, range } = drawing;
   const curves = useMemo(
     () =>
@@ -68,7 +69,6 @@ function Picture({ drawing, colors, isLoading, onChange }: PictureProps): JSX.El
     [traces, colors],
   );
   const resolution = useMemo(() => resolutionText(drawing, clock), [drawing]);
-  const isSeparate = choice ?? needsSeparateScales(curves);
   const notes = [...new Set(traces.flatMap((trace) => [...trace.notes]))];
   const more = notes.length > MAX_NOTES ? [`${notes.length - MAX_NOTES} more notes are not shown`] : [];
   return (
@@ -90,7 +90,13 @@ function Picture({ drawing, colors, isLoading, onChange }: PictureProps): JSX.El
         <p class="muted">
           {isLoading ? "Loading…" : resolution} {curves.length > 0 && <span class="for-mouse">Drag to zoom.</span>}
         </p>
-        {curves.length > 1 && <SeparateScales isOn={isSeparate} set={setChoice} />}
+        <PlotOptions
+          curves={curves}
+          lines={lines}
+          onLines={(chosen) => onChange({ lines: chosen })}
+          isSeparate={isSeparate}
+          onSeparate={onSeparate}
+        />
         <button type="button" class="button" onClick={() => onChange({ paths: [] })}>
           Remove all
         </button>
@@ -148,6 +154,7 @@ export function ExplorerPage(): JSX.Element {
                   key="picture"
                   drawing={drawing}
                   colors={colors}
+                  lines={view.lines}
                   isLoading={loaded.isLoading}
                   onChange={onChange}
                 />

@@ -1,45 +1,75 @@
 /* Reads the points or windows of one series, and turns them into a curve. */
 
 import type { Cell, Row } from "../api/sql.ts";
-import { type Curve, OUTAGE_FACTOR, outagesOf, pointCurve, type Reading, valuesOf } from "../plot/curve.ts";
+import {
+  type Curve,
+  firstDrawn,
+  holds,
+  isBand,
+  type Lines,
+  lastValueEnd,
+  OUTAGE_FACTOR,
+  outagesOf,
+  pointCurve,
+  type Reading,
+  valuesOf,
+} from "../plot/curve.ts";
 import { floorTo, parseTime, ticksOf } from "../plot/time.ts";
 import { counted, countText } from "../ui/format.ts";
-import { MAX_RAW_POINTS, pointsSql, type Summary, type Windows, windowsSql } from "./statements.ts";
+import {
+  DETECTION_POINTS,
+  earlierSql,
+  MAX_RAW_POINTS,
+  pointsSql,
+  type Summary,
+  type Windows,
+  windowsSql,
+} from "./statements.ts";
 
 /** A point, or a window that has points. */
 interface Sample {
   readonly time: bigint;
   readonly count: number;
+  /** A window of texts has its first value here, and its last value or OTHER_VALUES in `high`. */
   readonly low: Cell;
   readonly high: Cell;
-  /** The last value in a window of a BOOLEAN. */
-  readonly last?: Cell;
+  /** Null in the windows of a line, which does not need it. */
+  readonly last: Cell;
   /** The NaN and infinite values among `count`. */
   readonly skipped: number;
 }
 
 export interface Samples {
   readonly isRaw: boolean;
+  readonly isHeld: boolean;
   readonly list: readonly Sample[];
+  /** The last points before the range, if they were needed. */
+  readonly earlier: readonly Sample[] | undefined;
 }
 
 export interface Source extends Windows {
   readonly path: string;
   readonly kind: Curve["kind"];
+  readonly lines: Lines;
+  /** No value holds beyond this time. */
+  readonly now: bigint;
+  readonly hasEarlierPoints: boolean;
   readonly query: (sql: string) => Promise<readonly Row[]>;
 }
 
 /** A repeated read starts this long before the last known point, to find rows that arrived out of order. */
 const OVERLAP_MS = 10_000;
+/** Marks a window that has more texts than its first and last, so that a short state is not hidden. */
+const OTHER_VALUES = "(brief changes)";
 
 function isSpecial(cell: Cell = null): boolean {
   return cell !== null && !Number.isFinite(Number(cell));
 }
 
-async function readPoints({ path, range, clock, query }: Source): Promise<Sample[]> {
-  return (await query(pointsSql(path, range, clock))).map(([text, value = null]) => {
+async function readPoints({ kind, clock, query }: Source, sql: string): Promise<Sample[]> {
+  return (await query(sql)).map(([text, value = null]) => {
     const time = parseTime(String(text), clock) ?? 0n;
-    return { time, count: 1, low: value, high: value, skipped: Number(isSpecial(value)) };
+    return { time, count: 1, low: value, high: value, last: value, skipped: Number(!isBand(kind) && isSpecial(value)) };
   });
 }
 
@@ -57,76 +87,133 @@ async function readBooleans(source: Source): Promise<Sample[]> {
   });
 }
 
-async function readNumbers(source: Source): Promise<Sample[]> {
-  const rows = [...(await summarize(source, "numbers")).values()];
+async function readTexts(source: Source): Promise<Sample[]> {
+  return Array.from(
+    (await summarize(source, "texts")).values(),
+    ([text, count, first = null, last = null, distinct]) => {
+      const time = parseTime(String(text), source.clock) ?? 0n;
+      const hasOthers = Number(distinct) > (first === last ? 1 : 2);
+      return { time, count: Number(count), low: first, high: hasOthers ? OTHER_VALUES : last, last, skipped: 0 };
+    },
+  );
+}
+
+async function readWindows(source: Source, isHeld: boolean): Promise<Sample[]> {
+  if (source.kind === "boolean") return readBooleans(source);
+  if (source.kind === "text") return readTexts(source);
+  const rows = [...(await summarize(source, isHeld ? "steps" : "numbers")).values()];
   // An infinity hides the finite extreme of its window. A filter finds it, but must read every point.
   const finite = rows.some(([, , , , sum]) => isSpecial(sum)) ? await summarize(source, "finite") : undefined;
   return rows.map((row) => {
-    const [text, all, , , sum] = row;
+    const [text, all, , , sum, last = null] = row;
     const [, count = 0, low = null, high = null] = isSpecial(sum) ? (finite?.get(text) ?? []) : row;
     const time = parseTime(String(text), source.clock) ?? 0n;
-    return { time, count: Number(all), low, high, skipped: Math.max(0, Number(all) - Number(count)) };
+    return { time, count: Number(all), low, high, last, skipped: Math.max(0, Number(all) - Number(count)) };
   });
+}
+
+function offsetsOf(samples: readonly Sample[], { range }: Source): number[] {
+  return samples.map(({ time }) => Number(time - range.from));
+}
+
+function pointsHold(points: readonly Sample[], source: Source): boolean {
+  const cells = points.map(({ last }) => last);
+  return holds(source.kind, offsetsOf(points, source), cells, source.lines);
+}
+
+async function readEarlier(source: Source, known: Samples | undefined): Promise<readonly Sample[]> {
+  const { path, range, clock } = source;
+  if (!source.hasEarlierPoints) return [];
+  // They stay the same until a point leaves the range.
+  if (known?.earlier !== undefined && known.list.every(({ time }) => time >= range.from)) return known.earlier;
+  return (await readPoints(source, earlierSql(path, range, clock, DETECTION_POINTS))).reverse();
 }
 
 /** With `known` samples of the same step, it reads only the end of the range. */
 export async function readSamples(source: Source, known: Samples | undefined): Promise<Samples> {
-  const { range, step, clock } = source;
-  const readWindows = source.kind === "boolean" ? readBooleans : readNumbers;
+  const { path, kind, range, step, clock } = source;
   const last = known?.list.at(-1)?.time ?? range.from;
   const from = floorTo(last - ticksOf(OVERLAP_MS, clock), step);
   const isPartial = known !== undefined && from > range.from && from < range.to;
   const rest = isPartial ? { ...source, range: { from, to: range.to } } : source;
   const first = known?.isRaw ? range.from : floorTo(range.from, step);
   const kept = isPartial ? known.list.filter(({ time }) => time >= first && time < from) : [];
-  if (known?.isRaw === false) return { isRaw: false, list: [...kept, ...(await readWindows(rest))] };
-  const list = [...kept, ...(await readPoints(rest))];
-  return list.length <= MAX_RAW_POINTS ? { isRaw: true, list } : { isRaw: false, list: await readWindows(source) };
+  if (known?.isRaw === false) {
+    const earlier = known.earlier && (await readEarlier(source, known));
+    return { ...known, earlier, list: [...kept, ...(await readWindows(rest, known.isHeld))] };
+  }
+  const points = [...kept, ...(await readPoints(source, pointsSql(path, rest.range, clock)))];
+  const isClear = points.length >= DETECTION_POINTS;
+  const isLine = isClear && !isBand(kind) && !pointsHold(points, source);
+  const earlier = isLine ? undefined : await readEarlier(source, known);
+  const isHeld = pointsHold(isClear ? points : [...(earlier ?? []), ...points], source);
+  const isRaw = points.length <= MAX_RAW_POINTS;
+  return { isRaw, isHeld, earlier, list: isRaw ? points : await readWindows(source, isHeld) };
+}
+
+function summariesOf({ kind }: Source, { isHeld, list }: Samples): Summary[] {
+  if (isBand(kind)) return kind === "text" ? ["texts"] : ["booleans", "trues"];
+  if (list.some(({ skipped }) => skipped > 0)) return isHeld ? ["steps", "finite"] : ["finite"];
+  return [isHeld ? "steps" : "numbers"];
 }
 
 /** The SQL that returns what is drawn. */
-export function sqlOf(source: Source, { isRaw, list }: Samples): string {
-  const { path, range, clock, kind } = source;
-  if (isRaw) return pointsSql(path, range, clock);
-  if (kind === "boolean") return `${windowsSql(path, source, "booleans")};\n\n${windowsSql(path, source, "trues")}`;
-  return windowsSql(path, source, list.some(({ skipped }) => skipped > 0) ? "finite" : "numbers");
+export function sqlOf(source: Source, samples: Samples): string {
+  const { path, range, clock } = source;
+  const statements = samples.isRaw
+    ? [pointsSql(path, range, clock)]
+    : summariesOf(source, samples).map((summary) => windowsSql(path, source, summary));
+  if (samples.isHeld && source.hasEarlierPoints) statements.push(earlierSql(path, range, clock, 1));
+  return statements.join(";\n\n");
 }
 
-function readingOf({ time, count, low, high, skipped }: Sample): Reading {
+function readingOf({ time, count, low, high, last, skipped }: Sample): Reading {
+  const points = counted(count, "point");
+  if (high === OTHER_VALUES) return [time, `${low} to ${last}`, `${points}; zoom in for the values between`];
   const values = low === null ? "no finite value" : low === high ? String(low) : `${low} to ${high}`;
-  return [time, values, `${counted(count, "point")}${skipped > 0 ? `, ${countText(skipped)} not finite` : ""}`];
+  return [time, values, `${points}${skipped > 0 ? `, ${countText(skipped)} not finite` : ""}`];
 }
 
-/** A window becomes two points with the same time. The page sets the color. */
-export function curveOf({ path, kind, range, step }: Source, { isRaw, list }: Samples): Curve {
-  const head = { label: path, color: "", kind };
-  const xs = list.map(({ time }) => Math.max(0, Number(time - range.from)));
-  if (isRaw)
-    return pointCurve(
-      { ...head, xs },
-      list.map(({ low }) => low),
-      (at) => list[at]?.time ?? 0n,
-    );
+function windowOutages(list: readonly Sample[], xs: readonly number[], step: bigint): Set<number> {
   const outages = outagesOf(xs);
-  const cells = list.flatMap(({ low, high, last, count }, at) => {
+  list.forEach(({ time, count }, at) => {
     const before = list[at - 1];
     // Between windows that are full of points, even a single empty window is an outage.
-    const empty = before === undefined ? 0 : Number((list[at]?.time ?? 0n) - before.time - step) / Number(step);
+    const empty = before === undefined ? 0 : Number(time - before.time - step) / Number(step);
     const density = Math.min(count, before?.count ?? 0);
-    if (density > 2 && empty * density > OUTAGE_FACTOR && kind !== "boolean") outages.add(at);
-    // As for single points, a BOOLEAN that changes with each point keeps its value.
-    if (kind === "boolean" && (before?.low !== before?.high || before?.last !== list[at - 2]?.last)) outages.delete(at);
-    const isFalling = kind === "boolean" ? last === false : Number(high) < Number(before?.high);
-    return isFalling ? [high, low] : [low, high];
+    if (density > 2 && empty * density > OUTAGE_FACTOR) outages.add(at);
+  });
+  return outages;
+}
+
+/** A window becomes several points with the same time: its extremes, then the value that holds. The page sets the color. */
+export function curveOf(source: Source, { isRaw, isHeld, list, earlier = [] }: Samples): Curve {
+  const { path, kind, range, step, now } = source;
+  // The first window may begin before the range, and then already has the last of the earlier points.
+  const all = [...earlier.filter(({ time }) => time < (list[0]?.time ?? range.to)), ...list];
+  const end = Math.min(Number(now - range.from), Number(range.to - range.from));
+  const head = { label: path, color: "", kind, isHeld, xs: offsetsOf(all, source), end };
+  if (isRaw) {
+    const values = all.map(({ last }) => last);
+    return pointCurve(head, values, (at) => all[at]?.time ?? 0n);
+  }
+  const drawn = all.slice(Math.min(firstDrawn(head), all.length - list.length));
+  const xs = offsetsOf(drawn, source).map((x) => Math.max(0, x));
+  const size = isHeld || isBand(kind) ? 3 : 2;
+  const cells = drawn.flatMap(({ low, high, last }, at) => {
+    if (size === 3) return [low, high, last];
+    return Number(high) < Number(drawn[at - 1]?.high) ? [high, low] : [low, high];
   });
   return {
     ...head,
     ...valuesOf(cells, kind),
-    xs: xs.flatMap((x) => [x, x]),
-    breaks: new Set([...outages].map((at) => 2 * at)),
+    xs: cells.map((_, at) => xs[Math.floor(at / size)] ?? 0),
+    end: lastValueEnd(head),
+    breaks: new Set(isHeld ? [] : [...windowOutages(drawn, xs, step)].map((at) => size * at)),
     read: (at) => {
-      const sample = list[at >> 1];
-      return sample === undefined ? [0n, ""] : readingOf(sample);
+      const sample = drawn[Math.floor(at / size)];
+      if (sample === undefined) return [0n, ""];
+      return at % size === 2 ? [sample.time, String(sample.last)] : readingOf(sample);
     },
   };
 }

@@ -7,14 +7,20 @@ import { LAST_TIME, validRange } from "./view.ts";
 
 /** A series with more points in the range is read in windows. */
 export const MAX_RAW_POINTS = 1000;
+/** This many points are enough to tell a periodic series from one that is sent on change. */
+export const DETECTION_POINTS = 20;
 
 const NAME = String.raw`(?:(?:[\w:@#$%&+/-]|[^\0-\x7f])+|"(?:[^"\\\n]|""|\\[^"])+")`;
 const PATH = new RegExp(String.raw`^(root(?:\.${NAME})+)\.(${NAME})$`);
 const RESERVED =
   /^(and|as|between|case|distinct|false|from|in|into|is|last|like|nan|not|null|or|regexp|select|time|timestamp|true|values|where)$/i;
 
+export function isSeriesPath(path: string): boolean {
+  return PATH.test(path);
+}
+
 /** Paths come from links, so anything but the path of one series is refused before it reaches a statement. */
-function partsOf(path: string): { readonly device: string; readonly name: string } {
+export function partsOf(path: string): { readonly device: string; readonly name: string } {
   const [, device, name] = PATH.exec(path) ?? [];
   if (device === undefined || name === undefined)
     throw new CallError({ code: "PATH_INVALID", message: "this is not the path of a series; choose one in the tree" });
@@ -52,6 +58,23 @@ export function pointsSql(path: string, { from, to }: Range, clock: Clock): stri
   return `SELECT ${name} FROM ${device}\nWHERE ${during}\nLIMIT ${MAX_RAW_POINTS + 1}`;
 }
 
+export function earlierSql(path: string, { from }: Range, clock: Clock, limit: number): string {
+  const { device, name } = partsOf(path);
+  return `SELECT ${name} FROM ${device}\nWHERE time < ${timeLiteral(from, clock)}\nORDER BY time DESC LIMIT ${limit}`;
+}
+
+/** Selects exactly these series, for a dashboard's panel. The dashboard adds its time range. */
+export function panelSql(paths: readonly string[]): string {
+  const devices = paths.map((path) => nodesOf(path).slice(0, -1));
+  const [first = []] = devices;
+  const differing = first.findIndex((node, at) => devices.some((nodes) => nodes[at] !== node));
+  let shared = differing < 0 ? first.length : differing;
+  // An item that begins with `root` would be a full path.
+  while (shared > 1 && paths.some((path) => nodesOf(path)[shared]?.toLowerCase() === "root")) shared--;
+  const items = paths.map((path) => nodesOf(path).slice(shared).map(spelled).join("."));
+  return `SELECT ${items.join(", ")}\nFROM ${sqlPath(first.slice(0, shared).join("."))}`;
+}
+
 export interface Windows {
   readonly range: Range;
   readonly step: bigint;
@@ -64,8 +87,10 @@ export interface Windows {
  */
 const SUMMARIES = {
   numbers: [["count", "min", "max", "sum"], ""],
+  steps: [["count", "min", "max", "sum", "last_value"], ""],
   finite: [["count", "min", "max"], `BETWEEN ${-Number.MAX_VALUE} AND ${Number.MAX_VALUE}`],
   booleans: [["count", "last_value"], ""],
+  texts: [["count", "first_value", "last_value", "count_distinct"], ""],
   trues: [["count"], "= true"],
 } as const;
 

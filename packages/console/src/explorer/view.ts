@@ -1,6 +1,7 @@
 /* What the explorer shows. It lives in the URL, so that a link or a reload restores it. */
 
 import { useEffect } from "preact/hooks";
+import type { Lines } from "../plot/curve.ts";
 import type { Range } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
 import { href, replaceRoute, useRoute } from "../ui/route.ts";
@@ -23,6 +24,7 @@ export interface View {
   /** Undefined lets the first series choose. */
   readonly period: Period | undefined;
   readonly isLive: boolean;
+  readonly lines: Lines;
 }
 
 export const LAST_TIME = 2n ** 63n - 1n;
@@ -44,11 +46,12 @@ function periodOf(parameters: URLSearchParams): Period | undefined {
   return range === "all" ? range : RECENT.find(({ name }) => name === range)?.name;
 }
 
-export function queryOf({ paths, period, isLive }: View): string {
+export function queryOf({ paths, period, isLive, lines }: View): string {
   const parameters = new URLSearchParams(paths.map((path) => ["series", path]));
   if (typeof period === "string") parameters.set("range", period);
   if (typeof period === "object") for (const key of ["from", "to"] as const) parameters.set(key, String(period[key]));
   if (isLive) parameters.set("live", "1");
+  if (lines !== "auto") parameters.set("lines", lines);
   return parameters.toString();
 }
 
@@ -64,7 +67,8 @@ export function useView(): readonly [View, (change: Partial<View>) => void] {
     else if (stored) replaceRoute("explorer", stored);
   }, [query]);
   const paths = [...new Set(parameters.getAll("series"))];
-  const view = { paths, period: periodOf(parameters), isLive: parameters.get("live") === "1" };
+  const lines = (["lines", "steps"] as const).find((each) => each === parameters.get("lines")) ?? "auto";
+  const view: View = { paths, period: periodOf(parameters), isLive: parameters.get("live") === "1", lines };
   const update = (change: Partial<View>): void => {
     const next = change.paths?.length === 0 ? "" : queryOf({ ...view, ...change });
     writeStored(key, next);

@@ -1,15 +1,19 @@
 /* The uPlot instance, which provides the axes, the cursor and the selection. Both of its scales run from 0 to 1. */
 
 import uPlot from "uplot";
-import type { Curve } from "./curve.ts";
-import { drawCurve } from "./draw.ts";
-import type { Scales } from "./scales.ts";
+import { drawBand } from "./bands.ts";
+import { type Curve, isBand } from "./curve.ts";
+import { drawCurve, type Pen } from "./draw.ts";
+import type { Layout } from "./lanes.ts";
 import type { Mark, Range } from "./time.ts";
 
 export interface Picture {
   readonly curves: readonly Curve[];
   readonly range: Range;
-  readonly scales: Scales;
+  readonly layout: Layout;
+  readonly stateColors: ReadonlyMap<string, string>;
+  /** In pixels. Another size needs a new canvas. */
+  readonly fontSize: number;
   readonly timeMarks: readonly Mark[];
   readonly isCompact: boolean;
   /** Both get fractions of the plot's width and height. */
@@ -22,11 +26,22 @@ export interface Cursor {
   readonly y: number;
 }
 
-const FONT = "11px Inter, system-ui, sans-serif";
+export const TOP_PADDING = 8;
+export const DEFAULT_FONT_SIZE = 11;
+const FONT_FAMILY = "Inter, system-ui, sans-serif";
 const DOT_SPACING_PIXELS = 8;
 const LEAST_SELECTION_PIXELS = 4;
 /** Fifty dense curves take several frames, so that the page keeps responding. */
 const SLICE_MS = 20;
+
+export function axisWidth({ layout: { marks }, fontSize }: Picture): number {
+  const letters = Math.max(4, ...marks.map(([, label]) => label.length));
+  return Math.round(12 + 0.62 * fontSize * letters);
+}
+
+export function timeAxisHeight(fontSize: number, isCompact: boolean): number {
+  return Math.round(6 + fontSize * (isCompact ? 1.3 : 2.7));
+}
 
 /** A canvas understands neither variables nor `light-dark()`. */
 function resolve(color: string, { root }: uPlot): string {
@@ -35,37 +50,43 @@ function resolve(color: string, { root }: uPlot): string {
 }
 
 /** Draws the curves from `first` on for one slice of time, and returns the number of the next one. */
-function draw(plot: uPlot, { curves, range, scales, isCompact }: Picture, first: number): number {
+function draw(plot: uPlot, picture: Picture, first: number): number {
+  const { curves, range, layout, stateColors, fontSize, isCompact } = picture;
   const endMs = performance.now() + SLICE_MS;
   const { ctx: context, bbox: box } = plot;
-  const ratio = uPlot.pxRatio;
+  const ratio = (uPlot.pxRatio * fontSize) / DEFAULT_FONT_SIZE;
+  const resolved = new Map([...new Set(stateColors.values())].map((color) => [color, resolve(color, plot)]));
+  const colorOf = (state: string): string => resolved.get(stateColors.get(state) ?? "") ?? "";
   const perTick = box.width / Number(range.to - range.from);
   context.save();
   context.beginPath();
   context.rect(box.left - 4 * ratio, 0, box.width + 8 * ratio, box.top + box.height + 4 * ratio);
   context.clip();
+  context.font = `${fontSize * uPlot.pxRatio}px ${FONT_FAMILY}`;
   let next = first;
   for (const curve of curves.slice(first)) {
-    const place = scales.places[next++] ?? Number;
+    const place = layout.places[next++] ?? Number;
     context.fillStyle = resolve(curve.color, plot);
     context.strokeStyle = context.fillStyle;
-    drawCurve(curve, {
+    const pen: Pen = {
       context,
       ratio,
       x: (x) => box.left + x * perTick,
       y: (y) => box.top + (1 - place(y)) * box.height,
       hasDots: !isCompact && curve.xs.length * DOT_SPACING_PIXELS * ratio < box.width,
       floor: isCompact ? box.top + box.height : undefined,
-    });
+    };
+    if (isBand(curve.kind)) drawBand(curve, pen, { of: colorOf, text: resolve("var(--text)", plot) });
+    else drawCurve(curve, pen);
     if (performance.now() > endMs) break;
   }
   context.restore();
   return next;
 }
 
-function axisOf(marks: () => readonly Mark[]): uPlot.Axis {
+function axisOf(fontSize: number, marks: () => readonly Mark[]): uPlot.Axis {
   return {
-    font: FONT,
+    font: `${fontSize}px ${FONT_FAMILY}`,
     gap: 6,
     lineGap: 1.3,
     space: 1,
@@ -94,18 +115,18 @@ export function createCanvas(parent: HTMLElement, current: () => Picture): uPlot
     const next = draw(plot, picture, first);
     if (next < picture.curves.length) frame = requestAnimationFrame(() => drawFrom(plot, picture, next));
   };
-  const labelWidth = (): number => 12 + 6.6 * Math.max(4, ...current().scales.marks.map(([, label]) => label.length));
+  const { fontSize, isCompact } = current();
   const options: uPlot.Options = {
     width: parent.clientWidth,
     height: parent.clientHeight,
-    padding: [8, current().isCompact ? 14 : 28, 0, 0],
+    padding: [TOP_PADDING, Math.round(fontSize * (isCompact ? 1.3 : 2.9)), 0, 0],
     legend: { show: false },
     cursor: { y: false, points: { show: false }, drag: { x: current().onSelect !== undefined, setScale: false } },
     scales: { x: { time: false, range: [0, 1] }, y: { range: [0, 1] } },
     series: [{}, { paths: () => null, points: { show: false } }],
     axes: [
-      { ...axisOf(() => current().timeMarks), size: current().isCompact ? 20 : 36 },
-      { ...axisOf(() => current().scales.marks), size: labelWidth },
+      { ...axisOf(fontSize, () => current().timeMarks), size: timeAxisHeight(fontSize, isCompact) },
+      { ...axisOf(fontSize, () => current().layout.marks), size: () => axisWidth(current()) },
     ],
     hooks: {
       draw: [(plot) => drawFrom(plot, current(), 0)],

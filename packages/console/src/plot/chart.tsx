@@ -2,7 +2,8 @@ import type { JSX } from "preact";
 import { useMemo } from "preact/hooks";
 import { useConsole } from "../ui/context.ts";
 import { type Curve, seriesColor, valuesOf } from "./curve.ts";
-import { Legend, Plot } from "./plot.tsx";
+import { Legend } from "./legend.tsx";
+import { Plot } from "./plot.tsx";
 import { ticksOf } from "./time.ts";
 
 interface ChartProps {
@@ -38,7 +39,9 @@ export function Chart({ times, lines, ...rest }: ChartProps): JSX.Element {
         label,
         color: seriesColor(index),
         kind: "real",
+        isHeld: false,
         xs,
+        end: xs.at(-1) ?? 0,
         ...valuesOf(values, "real"),
         breaks: new Set(),
         read,
@@ -47,7 +50,7 @@ export function Chart({ times, lines, ...rest }: ChartProps): JSX.Element {
   }, [times, lines]);
   return (
     <div class="chart">
-      <Plot {...rest} curves={curves} range={{ from, to }} />
+      <Plot {...rest} curves={curves} range={{ from, to }} isSeparate={false} />
       {(!isCompact || lines.length > 1) && <Legend curves={curves} />}
     </div>
   );

@@ -1,4 +1,4 @@
-/* The points of one line, as the plot draws them. */
+/* The points of one line or band, as the plot draws them. */
 
 import type { Cell } from "../api/sql.ts";
 
@@ -8,16 +8,26 @@ export const MAX_CURVES = 50;
 /** The exact time and value of a point. */
 export type Reading = readonly [time: bigint, value: string, remark?: string];
 
+/** How points are connected. `auto` draws steps for values that are sent on change. */
+export type Lines = "auto" | "lines" | "steps";
+
 export interface Curve {
   readonly label: string;
   /** A CSS color. */
   readonly color: string;
-  /** A BOOLEAN is drawn as steps, and the axis of integers has no fractions. */
-  readonly kind: "boolean" | "integer" | "real";
-  /** Ticks since the start of the plot's range, ascending. */
+  readonly unit?: string | undefined;
+  /** Booleans and texts are drawn as bands, and the axis of integers has no fractions. */
+  readonly kind: "boolean" | "text" | "integer" | "real";
+  /** Whether each value holds until the next one, however long that takes. Numbers are then drawn as steps. */
+  readonly isHeld: boolean;
+  /** Ticks since the start of the plot's range, ascending. A value from before the range is at 0. */
   readonly xs: readonly number[];
-  /** The values minus `origin`. NaN interrupts the line. */
+  /** Where the last step, or the last value of a band, ends. */
+  readonly end: number;
+  /** The values minus `origin`, or indexes into `states`. NaN interrupts the line. */
   readonly ys: readonly number[];
+  /** The distinct values of a band. */
+  readonly states: readonly string[];
   /** Keeps the last digits of large INT64 values, which a double would lose. */
   readonly origin: bigint;
   /** Of the finite `ys`. If there are none, `low` is greater than `high`. */
@@ -30,6 +40,8 @@ export interface Curve {
 
 const KINDS: Readonly<Record<string, Curve["kind"]>> = {
   BOOLEAN: "boolean",
+  TEXT: "text",
+  STRING: "text",
   INT32: "integer",
   INT64: "integer",
   FLOAT: "real",
@@ -39,6 +51,10 @@ const KINDS: Readonly<Record<string, Curve["kind"]>> = {
 /** Returns undefined for a type that cannot be drawn. */
 export function kindOf(type: string): Curve["kind"] | undefined {
   return KINDS[type];
+}
+
+export function isBand(kind: Curve["kind"]): boolean {
+  return kind === "boolean" || kind === "text";
 }
 
 /** After the eight colors of the theme come darker and lighter mixtures of them. */
@@ -52,7 +68,13 @@ export function seriesColor(index: number): string {
 export function valuesOf(
   cells: readonly Cell[],
   kind: Curve["kind"],
-): Pick<Curve, "ys" | "origin" | "low" | "high"> & { readonly skipped: number } {
+): Pick<Curve, "ys" | "states" | "origin" | "low" | "high"> & { readonly skipped: number } {
+  if (isBand(kind)) {
+    const distinct = [...new Set(cells)];
+    const indexes = new Map(distinct.map((cell, at) => [cell, at]));
+    const ys = cells.map((cell) => indexes.get(cell) ?? 0);
+    return { ys, states: distinct.map(String), origin: 0n, low: 0, high: 0, skipped: 0 };
+  }
   const first = cells.find((cell) => cell !== null);
   const isLarge = kind === "integer" && typeof first === "string" && Math.abs(Number(first)) > 1e12;
   const origin = isLarge ? (BigInt(first) / 1_000_000n) * 1_000_000n : 0n;
@@ -68,7 +90,7 @@ export function valuesOf(
     high = Math.max(high, y);
     return y;
   });
-  return { ys, origin, low, high, skipped };
+  return { ys, states: [], origin, low, high, skipped };
 }
 
 /** An interval is an outage if it is this many times the usual one. */
@@ -98,30 +120,88 @@ export function outagesOf(xs: readonly number[]): Set<number> {
   return breaks;
 }
 
-/** Makes a curve of single points in ascending order. */
+/** Two intervals of a periodic series differ by less than this factor, despite jitter. */
+const JITTER_FACTOR = 1.5;
+
+/** Whether most intervals are like the one before. At random times, only one in five is. */
+function isPeriodic(xs: readonly number[]): boolean {
+  let similar = 0;
+  for (let at = 2; at < xs.length; at++) {
+    const middle = xs[at - 1] ?? 0;
+    const ratio = ((xs[at] ?? 0) - middle) / (middle - (xs[at - 2] ?? 0));
+    if (ratio < JITTER_FACTOR && ratio > 1 / JITTER_FACTOR) similar++;
+  }
+  return similar > 0 && similar > (xs.length - 2) / 2;
+}
+
+/**
+ * Decides whether the values hold. A periodic series does not, because its silence is an outage. Points before the
+ * range have negative `xs`.
+ */
+export function holds(kind: Curve["kind"], xs: readonly number[], cells: readonly Cell[], lines: Lines): boolean {
+  if (lines === "steps") return true;
+  // A state that never repeats is sent on change, even if the machine has a fixed cycle.
+  if (isBand(kind)) return !isPeriodic(xs) || cells.every((cell, at) => cell !== cells[at - 1]);
+  const isFirstPoint = xs.length === 1 && (xs[0] ?? 0) >= 0;
+  return lines === "auto" && !isFirstPoint && !isPeriodic(xs);
+}
+
+/** The index of the first point to draw. Steps and bands begin with the last point before the range. */
+export function firstDrawn({ kind, isHeld, xs }: Pick<Curve, "kind" | "isHeld" | "xs">): number {
+  const first = firstFrom(xs, 0);
+  if (first === 0 || xs[first] === 0) return first;
+  const interval = (xs[first] ?? 0) - (xs[first - 1] ?? 0);
+  const isContinued = isHeld || (isBand(kind) && interval <= OUTAGE_FACTOR * usualInterval(xs, 1, xs.length));
+  return isContinued ? first - 1 : first;
+}
+
+/** The last value lasts until `end`, unless its series is periodic and has fallen silent. */
+export function lastValueEnd({ isHeld, xs, end }: Pick<Curve, "isHeld" | "xs" | "end">): number {
+  const last = xs.at(-1) ?? 0;
+  const interval = usualInterval(xs, 1, xs.length);
+  return Math.max(0, last, isHeld || end - last <= OUTAGE_FACTOR * interval ? end : last + interval);
+}
+
+/** Makes a curve of single points in ascending order, which may begin before the range. */
 export function pointCurve(
-  head: Pick<Curve, "label" | "color" | "kind" | "xs">,
+  head: Pick<Curve, "label" | "color" | "unit" | "kind" | "isHeld" | "xs" | "end">,
   cells: readonly Cell[],
   timeOf: (at: number) => bigint,
 ): Curve & { readonly skipped: number } {
-  const breaks = outagesOf(head.xs);
-  // A BOOLEAN that is written only when it changes keeps its value, however long the interval is.
-  if (head.kind === "boolean") for (const at of breaks) if (cells[at - 1] !== cells[at - 2]) breaks.delete(at);
-  return { ...head, ...valuesOf(cells, head.kind), breaks, read: (at) => [timeOf(at), String(cells[at])] };
+  const first = firstDrawn(head);
+  const xs = head.xs.slice(first).map((x) => Math.max(0, x));
+  return {
+    ...head,
+    ...valuesOf(cells.slice(first), head.kind),
+    xs,
+    end: lastValueEnd(head),
+    breaks: head.isHeld ? new Set() : outagesOf(xs),
+    read: (at) => [timeOf(first + at), String(cells[first + at])],
+  };
+}
+
+/** The index of the first point at or after `x`. */
+function firstFrom(xs: readonly number[], x: number): number {
+  let [low, high] = [0, xs.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((xs[middle] ?? 0) < x) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** Returns the first of the points that are nearest to `x`, or -1 if there are none. */
 export function nearest({ xs }: Curve, x: number): number {
-  const firstFrom = (least: number): number => {
-    let [low, high] = [0, xs.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((xs[middle] ?? 0) < least) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  };
-  const after = firstFrom(x);
+  const after = firstFrom(xs, x);
   const [left = -Infinity, right = Infinity] = [xs[after - 1], xs[after]];
-  return xs.length === 0 ? -1 : x - left < right - x ? firstFrom(left) : after;
+  return xs.length === 0 ? -1 : x - left < right - x ? firstFrom(xs, left) : after;
+}
+
+/** Returns the point whose value a step or band has at `x`, or -1. */
+export function heldAt({ kind, isHeld, xs, breaks, end }: Curve, x: number): number {
+  if (!isHeld && !isBand(kind)) return -1;
+  const after = firstFrom(xs, x);
+  if (xs[after] === x) return after;
+  return x > end || breaks.has(after) ? -1 : after - 1;
 }

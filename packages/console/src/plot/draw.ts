@@ -7,7 +7,7 @@ export interface Pen {
   /** Convert to canvas pixels. */
   readonly x: (x: number) => number;
   readonly y: (y: number) => number;
-  /** Canvas pixels per CSS pixel. */
+  /** Canvas pixels per CSS pixel, and more if the font is enlarged. */
   readonly ratio: number;
   readonly hasDots: boolean;
   /** Where the filled area below the line ends, if there is one. */
@@ -57,6 +57,15 @@ function fillBelow(run: readonly Column[], { context, y }: Pen, floor: number): 
   context.globalAlpha = 1;
 }
 
+/** Adds the steps that lead to no finite value: the last one, and those before a NaN. */
+function addOpenSteps({ xs, ys, end }: Curve, { x, y }: Pen, line: Path2D): void {
+  ys.forEach((value, at) => {
+    if (Number.isNaN(value) || Number.isFinite(ys[at + 1])) return;
+    line.moveTo(x(xs[at] ?? 0), y(value));
+    line.lineTo(x(xs[at + 1] ?? end), y(value));
+  });
+}
+
 /** Uses the context's current colors. */
 export function drawCurve(curve: Curve, pen: Pen): void {
   const { context, y, ratio } = pen;
@@ -68,17 +77,20 @@ export function drawCurve(curve: Curve, pen: Pen): void {
       const { x, first, low, high } = column;
       // Rectangles are many times faster than a path that zigzags through dense points.
       context.fillRect(x - width / 2, y(high) - width / 2, width, y(low) - y(high) + width);
-      if (pen.hasDots || run.length === 1) {
+      // A value from before the range is no point at its start.
+      const isCarried = curve.isHeld && x === Math.round(pen.x(0));
+      if ((pen.hasDots || run.length === 1) && !isCarried) {
         dots.moveTo(x, y(high));
         dots.arc(x, y(high), (pen.hasDots ? 2.5 : 1.5) * ratio, 0, 2 * Math.PI);
       }
       const before = run[at - 1];
       if (before === undefined || (x - before.x <= 1 && low <= before.high && high >= before.low)) return;
       line.moveTo(before.x, y(before.last));
-      if (curve.kind === "boolean") line.lineTo(x, y(before.last));
+      if (curve.isHeld) line.lineTo(x, y(before.last));
       line.lineTo(x, y(first));
     });
   }
+  if (curve.isHeld) addOpenSteps(curve, pen, line);
   context.lineWidth = width;
   context.stroke(line);
   context.fill(dots);

@@ -1,11 +1,13 @@
-import type { JSX } from "preact";
+import type { JSX, RefObject } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type uPlot from "uplot";
 import { useConsole } from "../ui/context.ts";
-import { type Cursor, createCanvas, type Picture } from "./canvas.ts";
+import { stateColors } from "./bands.ts";
+import { type Cursor, createCanvas, DEFAULT_FONT_SIZE, type Picture, TOP_PADDING, timeAxisHeight } from "./canvas.ts";
 import { type Curve, nearest } from "./curve.ts";
-import { Readout, Swatch } from "./readout.tsx";
-import { scalesOf } from "./scales.ts";
+import { layoutOf, neededHeight, scaleLanes } from "./lanes.ts";
+import { LaneTitles, StateLegend } from "./legend.tsx";
+import { Readout } from "./readout.tsx";
 import { type Range, timeMarks } from "./time.ts";
 
 interface PlotProps {
@@ -16,7 +18,8 @@ interface PlotProps {
   readonly height?: number | undefined;
   readonly format?: ((value: number) => string) | undefined;
   readonly isCompact?: boolean | undefined;
-  readonly isSeparate?: boolean;
+  /** By default, the units and values of the curves decide. */
+  readonly isSeparate?: boolean | undefined;
   readonly onZoom?: (range: Range) => void;
 }
 
@@ -37,37 +40,57 @@ function cursorAfter(key: string, cursor: Cursor | undefined, { curves, range }:
   return x === undefined ? undefined : { x: x / length, y: 0 };
 }
 
-/** Curves over time. It follows the size of its container, the theme and the time zone. */
-export function Plot(props: PlotProps): JSX.Element {
-  const { label, curves, range, height, format, isCompact = false, isSeparate = false, onZoom } = props;
-  const { zone, precision, theme } = useConsole();
-  const parent = useRef<HTMLDivElement>(null);
-  const canvas = useRef<uPlot | undefined>(undefined);
-  const [size, setSize] = useState({ width: 0, height: 0 });
-  const [cursor, onCursor] = useState<Cursor | undefined>(undefined);
-  const clock = { zone, precision };
-  const axes = useMemo(
-    () => ({
-      scales: scalesOf(curves, { height: size.height - 40, isSeparate, isFromZero: isCompact, format }),
-      timeMarks: timeMarks(range, size.width - 70, clock, isCompact),
-    }),
-    [curves, range.from, range.to, size, isSeparate, zone],
-  );
-  const timeAt = (x: number): bigint => range.from + BigInt(Math.round(x * Number(range.to - range.from)));
-  const onSelect = onZoom && ((from: number, to: number) => onZoom({ from: timeAt(from), to: timeAt(to) + 1n }));
-  const picture: Picture = { ...axes, curves, range, isCompact, onCursor, onSelect };
-  const latest = useRef(picture);
-  latest.current = picture;
+interface Size {
+  readonly width: number;
+  readonly height: number;
+  readonly fontSize: number;
+}
+
+function useSize(parent: RefObject<HTMLElement | null>): Size {
+  const [size, setSize] = useState({ width: 0, height: 0, fontSize: DEFAULT_FONT_SIZE });
   useLayoutEffect(() => {
     const element = parent.current;
     if (element === null) return undefined;
-    const observer = new ResizeObserver(() => setSize({ width: element.clientWidth, height: element.clientHeight }));
+    const observer = new ResizeObserver(() => {
+      // uPlot reads only whole font sizes.
+      const fontSize = Math.round(Number.parseFloat(getComputedStyle(element).fontSize)) || DEFAULT_FONT_SIZE;
+      setSize({ width: element.clientWidth, height: element.clientHeight, fontSize });
+    });
     observer.observe(element);
-    return () => {
-      observer.disconnect();
-      canvas.current?.destroy();
-    };
+    return () => observer.disconnect();
   }, []);
+  return size;
+}
+
+/** Curves over time. It follows the size of its container, the theme and the time zone. */
+export function Plot(props: PlotProps): JSX.Element {
+  const { label, curves, range, height, format, isCompact = false, isSeparate, onZoom } = props;
+  const { zone, precision, theme } = useConsole();
+  const parent = useRef<HTMLDivElement>(null);
+  const canvas = useRef<uPlot | undefined>(undefined);
+  const size = useSize(parent);
+  const { fontSize } = size;
+  const [cursor, onCursor] = useState<Cursor | undefined>(undefined);
+  const clock = { zone, precision };
+  const lanes = useMemo(() => scaleLanes(curves, isSeparate), [curves, isSeparate]);
+  const colors = useMemo(() => stateColors(curves), [curves]);
+  const axes = useMemo(() => {
+    const inner = Math.max(1, size.height - TOP_PADDING - timeAxisHeight(fontSize, isCompact));
+    return {
+      layout: layoutOf(curves, lanes, { height: inner, fontSize, isFromZero: isCompact, format }),
+      timeMarks: timeMarks(range, (size.width * DEFAULT_FONT_SIZE) / fontSize - 70, clock, isCompact),
+    };
+  }, [lanes, range.from, range.to, size, zone]);
+  const timeAt = (x: number): bigint => range.from + BigInt(Math.round(x * Number(range.to - range.from)));
+  const onSelect = onZoom && ((from: number, to: number) => onZoom({ from: timeAt(from), to: timeAt(to) + 1n }));
+  const picture: Picture = { ...axes, curves, range, stateColors: colors, fontSize, isCompact, onCursor, onSelect };
+  const latest = useRef(picture);
+  latest.current = picture;
+  const destroy = (): void => {
+    canvas.current?.destroy();
+    canvas.current = undefined;
+  };
+  useLayoutEffect(() => destroy, [fontSize]);
   useLayoutEffect(() => {
     if (size.width === 0 || parent.current === null) return;
     canvas.current ??= createCanvas(parent.current, () => latest.current);
@@ -79,33 +102,20 @@ export function Plot(props: PlotProps): JSX.Element {
     if (next !== undefined || event.key === "Escape") onCursor(next);
   };
   const keyboard = !isCompact && { tabIndex: 0, onKeyDown, onBlur: () => onCursor(undefined) };
+  const style =
+    height === undefined
+      ? { "--lanes-height": `${neededHeight(curves, lanes)}em` }
+      : { flex: "none", height: `${height}px`, minHeight: 0 };
   return (
-    <div class="plot" style={height === undefined ? {} : { flex: "none", height: `${height}px`, minHeight: 0 }}>
-      <div ref={parent} class="canvas" role="img" aria-label={label} {...keyboard} />
-      {cursor && canvas.current && (
-        <Readout picture={picture} cursor={cursor} clock={clock} area={canvas.current.over} />
-      )}
-    </div>
-  );
-}
-
-export function Legend({ curves }: { readonly curves: readonly Curve[] }): JSX.Element {
-  return (
-    <ul class="legend" aria-label="Legend">
-      {curves.map(({ label, color }, at) => (
-        <li key={at}>
-          <Swatch color={color} />
-          {label}
-        </li>
-      ))}
-    </ul>
-  );
-}
-
-export function SeparateScales(props: { readonly isOn: boolean; readonly set: (isOn: boolean) => void }): JSX.Element {
-  return (
-    <button type="button" class="button" aria-pressed={props.isOn} onClick={() => props.set(!props.isOn)}>
-      Separate scales
-    </button>
+    <>
+      <div class="plot" style={style}>
+        <div ref={parent} class="canvas" role="img" aria-label={label} {...keyboard} />
+        {size.width > 0 && <LaneTitles picture={picture} />}
+        {cursor && canvas.current && (
+          <Readout picture={picture} cursor={cursor} clock={clock} area={canvas.current.over} />
+        )}
+      </div>
+      <StateLegend colors={colors} />
+    </>
   );
 }

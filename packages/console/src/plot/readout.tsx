@@ -1,8 +1,10 @@
 /* The exact values at the cursor. */
 
 import type { JSX } from "preact";
+import { stateText } from "./bands.ts";
 import type { Cursor, Picture } from "./canvas.ts";
-import { nearest } from "./curve.ts";
+import { heldAt, isBand, nearest } from "./curve.ts";
+import { withUnit } from "./names.ts";
 import { type Clock, timeText } from "./time.ts";
 
 const MOST_LINES = 8;
@@ -21,20 +23,37 @@ interface ReadoutProps {
   readonly area: HTMLElement;
 }
 
-export function Readout({ picture: { curves, range, scales }, cursor, clock, area }: ReadoutProps): JSX.Element | null {
+/** Where the values are read: at the nearest point, or at the cursor if it is in the middle of a step or band. */
+function anchorOf({ curves, range }: Picture, cursor: Cursor): number | undefined {
   const length = Number(range.to - range.from);
-  const points = curves
-    .flatMap((curve, index) => {
-      const at = nearest(curve, cursor.x * length);
-      if (at < 0) return [];
-      const [time, value, remark] = curve.read(at);
-      const [x, y] = [(curve.xs[at] ?? 0) / length, scales.places[index]?.(curve.ys[at] ?? 0) ?? 0];
-      return { curve, index, time, value, remark, x, y };
-    })
-    .sort((a, b) => Math.abs(a.x - cursor.x) - Math.abs(b.x - cursor.x));
-  const [anchor] = points;
+  const x = cursor.x * length;
+  const [closest] = curves
+    .flatMap((curve) => curve.xs[nearest(curve, x)] ?? [])
+    .sort((a, b) => Math.abs(a - x) - Math.abs(b - x));
+  const isFar = Math.abs((closest ?? x) - x) > (REACH / 4) * length;
+  return isFar && curves.some((curve) => heldAt(curve, x) >= 0) ? x : closest;
+}
+
+export function Readout({ picture, cursor, clock, area }: ReadoutProps): JSX.Element | null {
+  const { curves, range, layout, stateColors } = picture;
+  const length = Number(range.to - range.from);
+  const anchor = anchorOf(picture, cursor);
   if (anchor === undefined) return null;
-  const near = points.filter(({ x }) => Math.abs(x - anchor.x) <= REACH);
+  const near = curves.flatMap((curve, index) => {
+    const held = heldAt(curve, anchor);
+    const at = held < 0 ? nearest(curve, anchor) : held;
+    const distance = Math.abs((curve.xs[at] ?? Infinity) - anchor);
+    if (held < 0 && distance > REACH * length) return [];
+    const [time, text, remark] = curve.read(at);
+    const x = (held < 0 ? (curve.xs[at] ?? 0) : anchor) / length;
+    const own = curve.ys[at] ?? 0;
+    const y = layout.places[index]?.(isBand(curve.kind) ? 0.5 : own) ?? 0;
+    const color = isBand(curve.kind) ? (stateColors.get(curve.states[own] ?? "") ?? "") : curve.color;
+    const value = withUnit(stateText(text), Number.isNaN(own) ? undefined : curve.unit);
+    return { label: curve.label, color, index, time, value, remark, x, y, distance, isHeld: held >= 0 };
+  });
+  const [title] = near.toSorted((a, b) => a.distance - b.distance || Number(b.time - a.time));
+  if (title === undefined) return null;
   const shown = near
     .toSorted((a, b) => Math.abs(a.y - cursor.y) - Math.abs(b.y - cursor.y))
     .slice(0, MOST_LINES)
@@ -42,28 +61,31 @@ export function Readout({ picture: { curves, range, scales }, cursor, clock, are
   const { offsetLeft: left, offsetTop: top, clientWidth: width, clientHeight: height } = area;
   // The box takes the corner that is farthest from the cursor, so that it does not cover what the user points at.
   const corner = {
-    ...(anchor.x < 0.5 ? { right: "8px" } : { left: `${left + 8}px` }),
+    ...(anchor < length / 2 ? { right: "8px" } : { left: `${left + 8}px` }),
     ...(cursor.y < 0.5 ? { top: "4px" } : { bottom: `calc(100% - ${top + height - 4}px)` }),
   };
   return (
     <>
       {shown
         .filter(({ y }) => !Number.isNaN(y))
-        .map(({ curve, index, x, y }) => (
+        .map(({ color, index, x, y }) => (
           <span
             key={index}
             class="marker"
-            style={{ left: `${left + x * width}px`, top: `${top + (1 - y) * height}px`, background: curve.color }}
+            style={{ left: `${left + x * width}px`, top: `${top + (1 - y) * height}px`, background: color }}
           />
         ))}
       <div class="readout" role="status" style={corner}>
-        <strong>{timeText(anchor.time, clock)}</strong>
-        {shown.map(({ curve, index, time, value, remark }) => (
+        <strong>
+          {title.isHeld && title.distance > 0 && "Since "}
+          {timeText(title.time, clock)}
+        </strong>
+        {shown.map(({ label, color, index, time, value, remark, isHeld }) => (
           <p key={index}>
-            <Swatch color={curve.color} />
-            <span class="name">{curve.label}</span> <strong>{value}</strong>
+            <Swatch color={color} />
+            <span class="name">{label}</span> <strong>{value}</strong>
             {remark !== undefined && <small> ({remark})</small>}
-            {time !== anchor.time && <small> at {timeText(time, clock)}</small>}
+            {time !== title.time && <small>{` ${isHeld ? "since" : "at"} ${timeText(time, clock)}`}</small>}
           </p>
         ))}
         {near.length > shown.length && <small>and {near.length - shown.length} more</small>}

@@ -1,45 +1,74 @@
 /* Turns the result of any query into curves. */
 
 import type { Cell, Column, Row } from "../api/sql.ts";
-import { type Curve, kindOf, MAX_CURVES, pointCurve, seriesColor } from "./curve.ts";
+import { type Curve, holds, isBand, kindOf, type Lines, MAX_CURVES, pointCurve, seriesColor } from "./curve.ts";
 import { type Clock, parseTime, type Range } from "./time.ts";
+import type { Units } from "./units.ts";
+
+export interface CurveOptions {
+  /** By default, that of the rows. Earlier rows give steps and bands their first value. */
+  readonly range?: Range | undefined;
+  /** No value holds beyond this time. */
+  readonly now?: bigint | undefined;
+  /** Whether the rows have only the extremes and ends of short windows. */
+  readonly isReduced?: boolean | undefined;
+  readonly lines?: Lines | undefined;
+  readonly units?: Units | undefined;
+}
 
 export interface ResultCurves {
   readonly curves: readonly Curve[];
   readonly range: Range;
-  /** Including those beyond the limit. */
-  readonly lines: number;
+  /** The number of curves beyond the limit. */
+  readonly omitted: number;
   /** The number of NaN and infinite values. */
   readonly skipped: number;
   /** The columns whose type cannot be drawn. */
   readonly otherColumns: readonly string[];
 }
 
-/**
- * The columns that tell the lines apart. A result of ALIGN BY DEVICE or TAGS has them right after the time, and unlike
- * series and expressions, their names are neither paths nor calls.
- */
-function keyColumns(columns: readonly Column[]): number {
-  return columns.slice(1).findIndex(({ name, type }) => type !== "TEXT" || /^root\.|\(/.test(name));
-}
-
 /** Groups the numbers of the rows by their keys. Yields whenever the page may need to handle input. */
-function* groupsOf(
-  rows: readonly Row[],
-  keys: number,
-  clock: Clock,
-  times: bigint[],
-): Generator<void, Map<string, number[]>> {
+function* groupsOf(rows: readonly Row[], keys: number): Generator<void, number[][]> {
+  if (keys === 0) return [[...rows.keys()]];
   const groups = new Map<string, number[]>();
   for (const [at, row] of rows.entries()) {
     if (at % 1000 === 0) yield;
-    times.push(parseTime(String(row[0]), clock) ?? 0n);
     const key = JSON.stringify(row.slice(1, 1 + keys));
     const group = groups.get(key) ?? [];
     groups.set(key, group);
     group.push(at);
   }
-  return groups;
+  return [...groups.values()];
+}
+
+/**
+ * Counts the text columns after the time that tell the lines apart: the device, the tags, and the keys of GROUP BY.
+ * A text series looks the same, but it is not needed to make the times unique.
+ */
+function* keyColumns(columns: readonly Column[], rows: readonly Row[]): Generator<void, number> {
+  const lastValue = columns.findLastIndex(({ type }) => kindOf(type) !== undefined);
+  const min = columns[1]?.name === "Device" ? 1 : 0;
+  let keys = min;
+  while (keys + 1 < lastValue && columns[keys + 1]?.type === "TEXT") keys++;
+  for (; keys > min; keys--) {
+    const merged = yield* groupsOf(rows, keys - 1);
+    if (merged.some((group) => new Set(group.map((at) => rows[at]?.[0])).size < group.length)) break;
+    if (min > 0 || /^root\.|\(/.test(columns[keys]?.name ?? "")) continue;
+    // Tag sets need not share a time, but the rows of each are adjacent.
+    const groups = yield* groupsOf(rows, keys);
+    if (groups.every((group) => (group.at(-1) ?? 0) - (group[0] ?? 0) < group.length)) break;
+  }
+  return keys;
+}
+
+function rangeOf(times: readonly bigint[]): Range {
+  let [from = 0n, last = 0n] = [times[0], times[0]];
+  for (const time of times) {
+    if (time < from) from = time;
+    if (time > last) last = time;
+  }
+  const margin = (last - from) / 100n + 1n;
+  return { from: from - margin, to: last + margin };
 }
 
 /** The first column must be the time. Yields as `groupsOf` does. */
@@ -47,27 +76,22 @@ export function* resultCurves(
   columns: readonly Column[],
   rows: readonly Row[],
   clock: Clock,
+  options: CurveOptions,
 ): Generator<void, ResultCurves> {
   const times: bigint[] = [];
-  let keys = Math.max(0, keyColumns(columns));
-  const groups = yield* groupsOf(rows, keys, clock, times);
-  // A TEXT series with an alias looks like a key, but the rows of a tag set are adjacent or share their times.
-  const isScattered = [...groups.values()].some((group) => (group.at(-1) ?? 0) - (group[0] ?? 0) >= group.length);
-  if (isScattered && columns[1]?.name !== "Device" && new Set(times).size === rows.length) keys = 0;
-  const sets = keys === 0 ? [[...rows.keys()]] : [...groups.values()];
-  let [from = 0n, last = 0n] = [times[0], times[0]];
-  for (const time of times) {
-    if (time < from) from = time;
-    if (time > last) last = time;
+  for (const row of rows) {
+    if (times.length % 1000 === 0) yield;
+    times.push(parseTime(String(row[0]), clock) ?? 0n);
   }
-  yield;
-  const margin = (last - from) / 100n + 1n;
-  const range = { from: from - margin, to: last + margin };
+  const { range = rangeOf(times), now = range.to } = options;
+  const end = Math.min(Number(now - range.from), Number(range.to - range.from));
   const offsets = times.map((time) => Number(time - range.from));
+  const inRange = rows.filter((_, at) => (offsets[at] ?? 0) >= 0);
+  const keys = yield* keyColumns(columns, inRange);
   const values = columns.map(({ name, type }, at) => ({ name, at, kind: kindOf(type) })).slice(1 + keys);
   const curves: (Curve & { readonly skipped: number })[] = [];
-  let lines = 0;
-  for (const set of sets) {
+  let omitted = 0;
+  for (const set of yield* groupsOf(rows, keys)) {
     yield;
     set.sort((a, b) => (offsets[a] ?? 0) - (offsets[b] ?? 0));
     const tags = rows[set[0] ?? 0]?.slice(1, 1 + keys) ?? [];
@@ -76,14 +100,27 @@ export function* resultCurves(
     );
     for (const { name, at, kind } of values) {
       const cellOf = (row: number): Cell => rows[row]?.[at] ?? null;
-      if (kind === undefined || !set.some((row) => cellOf(row) !== null) || ++lines > MAX_CURVES) continue;
+      if (kind === undefined || !set.some((row) => cellOf(row) !== null)) continue;
+      if (curves.length === MAX_CURVES) {
+        omitted++;
+        continue;
+      }
       const own = set.filter((row) => cellOf(row) !== null);
-      const head = { label: prefix.join("") + name, color: seriesColor(curves.length), kind };
       const xs = own.map((row) => offsets[row] ?? 0);
+      const cells = own.map(cellOf);
       yield;
-      curves.push(pointCurve({ ...head, xs }, own.map(cellOf), (point) => times[own[point] ?? 0] ?? 0n));
+      const head = {
+        label: prefix.join("") + name,
+        color: seriesColor(curves.filter((curve) => !isBand(curve.kind)).length),
+        unit: options.units?.[at] || undefined,
+        kind,
+        isHeld: holds(kind, xs, cells, options.lines ?? "auto"),
+        xs,
+        end,
+      };
+      curves.push(pointCurve(head, cells, (point) => times[own[point] ?? 0] ?? 0n));
     }
   }
   const otherColumns = values.filter(({ kind }) => kind === undefined).map(({ name }) => name);
-  return { curves, range, lines, otherColumns, skipped: curves.reduce((sum, { skipped }) => sum + skipped, 0) };
+  return { curves, range, omitted, otherColumns, skipped: curves.reduce((sum, { skipped }) => sum + skipped, 0) };
 }

@@ -4,49 +4,56 @@ import type { Column, Row } from "../api/sql.ts";
 import { useConsole } from "../ui/context.ts";
 import { counted, countText } from "../ui/format.ts";
 import { Empty, Loading } from "../ui/parts.tsx";
-import { kindOf } from "./curve.ts";
-import { Legend, Plot, SeparateScales } from "./plot.tsx";
-import { type ResultCurves, resultCurves } from "./result-curves.ts";
-import { needsSeparateScales } from "./scales.ts";
+import { Bars } from "./bars.tsx";
+import type { Lines } from "./curve.ts";
+import { scaleLanes } from "./lanes.ts";
+import { Legend, PlotOptions } from "./legend.tsx";
+import { shortLabels } from "./names.ts";
+import { Plot } from "./plot.tsx";
+import { hasTimeAxis, resultBars } from "./result-bars.ts";
+import { type CurveOptions, type ResultCurves, resultCurves } from "./result-curves.ts";
+import { type Units, useUnits } from "./units.ts";
 
-interface ResultPlotProps {
+interface ResultPlotProps extends CurveOptions {
   readonly columns: readonly Column[];
   readonly rows: readonly Row[];
+  /** Rows with each series' last values before the range. */
+  readonly before?: readonly Row[] | undefined;
+  /** The units of SELECT LAST, by the index of the row. */
+  readonly rowUnits?: Units | undefined;
+  /** The statement of the result. With it and without `units`, the plot looks the units up. */
+  readonly sql?: string | undefined;
+  /** The accessible name. */
+  readonly label?: string | undefined;
+  /** Has no buttons, and shrinks to the height of its parent. */
+  readonly isCompact?: boolean | undefined;
 }
 
 /** The longest time for which the preparation of the curves holds up the page. */
 const SLICE_MS = 15;
 
-function obstacleOf({ columns, rows }: ResultPlotProps): string | undefined {
-  if (columns[0]?.type !== "TIMESTAMP")
-    return "The result has no time column. Select points, or aggregate them by time, as with GROUP BY time(1h).";
-  if (rows.length === 0) return "The result has no rows. Try a longer time range.";
-  if (columns.some(({ type }) => kindOf(type) !== undefined)) return undefined;
-  return "The result has no numeric or BOOLEAN column. The table shows its values.";
-}
-
-function remarksOf({ curves, lines, skipped, otherColumns }: ResultCurves): string {
+function remarksOf({ curves, range, omitted, skipped, otherColumns }: ResultCurves): string {
   const others = otherColumns.length > 3 ? counted(otherColumns.length, "column") : otherColumns.join(", ");
+  // A flat line must not pass for a sensor that still reports.
+  const silent = curves.filter(({ xs, read }) => xs.length === 0 || read(xs.length - 1)[0] < range.from);
+  const names = shortLabels(silent.map(({ label }) => label));
   return [
-    lines > curves.length &&
-      `The first ${curves.length} lines are drawn, and ${countText(lines - curves.length)} more are not.`,
+    omitted > 0 && `The first ${curves.length} series are drawn, and ${countText(omitted)} more are not.`,
     skipped > 0 && `Not drawn: ${counted(skipped, "NaN or infinite value")}.`,
-    others !== "" && `Not numeric, and only in the table: ${others}.`,
+    others !== "" && `Not drawn because of the type: ${others}.`,
+    names.length > 0 && `No point in this range: ${names.length > 3 ? `${names.length} series` : names.join(", ")}.`,
   ]
     .filter(Boolean)
     .join(" ");
 }
 
-/** Draws the result of a query, or says why it cannot. */
-export function ResultPlot({ columns, rows }: ResultPlotProps): JSX.Element {
+/** The previous curves stay until the next ones are complete, so that new rows cause no flicker. */
+function useCurves(props: ResultPlotProps): ResultCurves | undefined {
+  const { columns, rows, before, range, now, lines, units } = props;
   const clock = useConsole();
   const [result, setResult] = useState<ResultCurves | undefined>(undefined);
-  const [choice, setChoice] = useState<boolean | undefined>(undefined);
-  const obstacle = obstacleOf({ columns, rows });
   useEffect(() => {
-    setResult(undefined);
-    if (obstacle !== undefined) return undefined;
-    const work = resultCurves(columns, rows, clock);
+    const work = resultCurves(columns, before?.concat(rows) ?? rows, clock, props);
     const proceed = (): void => {
       const end = performance.now() + SLICE_MS;
       let step = work.next();
@@ -56,24 +63,57 @@ export function ResultPlot({ columns, rows }: ResultPlotProps): JSX.Element {
     };
     let timer = setTimeout(proceed);
     return () => clearTimeout(timer);
-  }, [columns, rows, rows.length]);
-  if (obstacle !== undefined || result?.lines === 0)
-    return (
-      <Empty icon="explorer" title="Nothing to plot">
-        <p>{obstacle ?? "All numeric values of the result are null."}</p>
-      </Empty>
-    );
+  }, [columns, rows, rows.length, range?.from, range?.to, now, lines, JSON.stringify(units)]);
+  return result;
+}
+
+function NothingToPlot({ rows, reason }: { readonly rows: readonly Row[]; readonly reason: string }): JSX.Element {
+  return (
+    <Empty icon="explorer" title="Nothing to plot">
+      <p>{rows.length === 0 ? "The result has no rows. Try a longer time range." : reason}</p>
+    </Empty>
+  );
+}
+
+function TimePlot(props: ResultPlotProps & { readonly label: string }): JSX.Element {
+  const { label, rows, isCompact = false } = props;
+  const [isSeparate, onSeparate] = useState<boolean | undefined>(undefined);
+  const [chosen, onLines] = useState<Lines | undefined>(undefined);
+  const lines = chosen ?? props.lines ?? "auto";
+  const result = useCurves({ ...props, lines });
   if (result === undefined) return <Loading />;
   const { curves, range } = result;
-  const isSeparate = choice ?? needsSeparateScales(curves);
+  if (curves.length === 0) return <NothingToPlot rows={rows} reason="The result has no numbers, booleans or texts." />;
+  const remarks = remarksOf(result);
+  const isNamedInPlot = curves.length > 1 && scaleLanes(curves, isSeparate).every(({ length }) => length === 1);
   return (
-    <div class="chart result-plot">
-      <Plot label="Plot of the result" curves={curves} range={range} isSeparate={isSeparate} />
-      <Legend curves={curves} />
-      <div class="row">
-        {curves.length > 1 && <SeparateScales isOn={isSeparate} set={setChoice} />}
-        <p class="muted">{remarksOf(result)}</p>
-      </div>
+    <div class={`chart result-plot ${isCompact ? "compact" : ""}`}>
+      <Plot label={label} curves={curves} range={range} isSeparate={isSeparate} />
+      {!isNamedInPlot && <Legend curves={curves} />}
+      {remarks !== "" && <p class="muted">{remarks}</p>}
+      {!isCompact && (
+        <div class="row">
+          <PlotOptions
+            curves={curves}
+            lines={lines}
+            onLines={onLines}
+            isSeparate={isSeparate}
+            onSeparate={onSeparate}
+          />
+        </div>
+      )}
     </div>
   );
+}
+
+/** Draws the result of a query over time or as bars, or says why it cannot. It fills a flex column. */
+export function ResultPlot(props: ResultPlotProps): JSX.Element {
+  const { columns, rows, sql, label = "Plot of the result" } = props;
+  const found = useUnits(columns, rows, props.units === undefined ? sql : undefined);
+  const units = props.units ?? found;
+  if (hasTimeAxis(columns)) return <TimePlot {...props} label={label} units={units} />;
+  const bars = resultBars(columns, rows, units, props.rowUnits);
+  if (bars.rows.length === 0)
+    return <NothingToPlot rows={rows} reason="The result has no numbers. Show it as a table." />;
+  return <Bars label={label} result={bars} />;
 }

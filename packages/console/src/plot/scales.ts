@@ -1,26 +1,29 @@
-/* The vertical axis. It has one lane for all curves, or one lane for each, and each lane has its own scale. */
+/* A vertical scale for one or more curves. */
 
 import type { Curve } from "./curve.ts";
+import { withUnit } from "./names.ts";
 import type { Mark } from "./time.ts";
 
-export interface Scales {
+export interface Scale {
   readonly marks: readonly Mark[];
-  /** For each curve: converts its `ys` to fractions of the plot's height. */
+  /** For each curve: converts its `ys` to fractions of the height. */
   readonly places: readonly ((y: number) => number)[];
 }
 
-interface ScaleOptions {
+export interface ScaleOptions {
   readonly height: number;
-  readonly isSeparate: boolean;
+  readonly fontSize: number;
   readonly isFromZero: boolean;
   readonly format: ((value: number) => string) | undefined;
 }
 
-const MARK_PIXELS = 44;
-const MOST_AUTOMATIC_LANES = 8;
+/** In multiples of the font size. */
+const MARK_SPACING = 4;
+/** A longer unit is only in the legend. */
+const MAX_AXIS_UNIT_LENGTH = 6;
 const NUMBER = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 15 });
 
-function numberText(value: number): string {
+export function numberText(value: number): string {
   const size = Math.abs(value);
   if (size !== 0 && (size < 1e-5 || size >= 1e13)) return Number(value.toPrecision(14)).toExponential();
   return NUMBER.format(value === 0 ? 0 : value);
@@ -34,19 +37,24 @@ function extentOf(curves: readonly Curve[]): { origin: bigint; low: number; high
   return ends.length === 0 ? { origin, low: 0, high: 0 } : { origin, low: Math.min(...ends), high: Math.max(...ends) };
 }
 
-/** Whether a common scale would flatten a curve, or mix numbers with true and false. */
-export function needsSeparateScales(curves: readonly Curve[]): boolean {
+/** Whether a common scale would flatten a curve. */
+export function flattensAny(curves: readonly Curve[]): boolean {
   const { low, high } = extentOf(curves);
-  const isFlattened = (curve: Curve): boolean =>
-    curve.kind === "boolean" || (curve.high > curve.low && curve.high - curve.low < (high - low) / 30);
-  return curves.length > 1 && curves.length <= MOST_AUTOMATIC_LANES && curves.some(isFlattened);
+  return curves.some((curve) => curve.high > curve.low && curve.high - curve.low < (high - low) / 30);
 }
 
-function laneOf(curves: readonly Curve[], { height, isFromZero, format }: ScaleOptions): Scales {
-  if (curves.length > 0 && curves.every(({ kind }) => kind === "boolean")) {
-    const place = (y: number): number => 0.15 + 0.7 * y;
-    return { marks: [0, 1].map((y) => [place(y), String(y === 1)]), places: curves.map(() => place) };
-  }
+/** About `count` round values between twice `low` and twice `high`. A scale cannot be read with fewer than two. */
+function roundValues(low: number, high: number, count: number, isWhole: boolean): number[] {
+  const least = ((high - low) / count) * 2;
+  const power = 10 ** Math.floor(Math.log10(least));
+  const step = Math.max(isWhole ? 1 : 0, power * ([1, 2, 5].find((each) => each * power >= least) ?? 10));
+  const first = Math.ceil((low / step) * 2);
+  const length = Math.floor((high / step) * 2) - first + 1;
+  const values = Array.from({ length }, (_, at) => (first + at) * step).filter(Number.isFinite);
+  return values.length < 2 && count < 10 ? roundValues(low, high, 2 * count, isWhole) : values;
+}
+
+export function scaleOf(curves: readonly Curve[], { height, fontSize, isFromZero, format }: ScaleOptions): Scale {
   const { origin, ...extent } = extentOf(curves);
   const isWhole = curves.every(({ kind }) => kind !== "real");
   // Halves, because the difference of two doubles can overflow.
@@ -56,32 +64,16 @@ function laneOf(curves: readonly Curve[], { height, isFromZero, format }: ScaleO
   if (!isFromZero || low < 0) low -= margin;
   high += margin;
   const place = (y: number): number => (y / 2 - low) / (high - low);
-  const least = ((high - low) / Math.max(2.5, height / MARK_PIXELS)) * 2;
-  const power = 10 ** Math.floor(Math.log10(least));
-  const step = Math.max(isWhole ? 1 : 0, power * ([1, 2, 5].find((each) => each * power >= least) ?? 10));
-  const first = Math.ceil((low / step) * 2);
-  const marks = Array.from({ length: Math.floor((high / step) * 2) - first + 1 }, (_, at) => (first + at) * step)
-    .filter(Number.isFinite)
-    .map(
-      (y): Mark => [
-        place(y),
-        origin === 0n ? (format ?? numberText)(y + 0) : (origin + BigInt(y)).toLocaleString("en-US"),
-      ],
-    );
+  const values = roundValues(low, high, Math.max(2.5, height / fontSize / MARK_SPACING), isWhole);
+  const isCrowded = (values.length + 1) * 1.3 * fontSize > height;
+  const unit = curves[0]?.unit ?? "";
+  const hasUnit = unit.length <= MAX_AXIS_UNIT_LENGTH && curves.every((curve) => curve.unit === unit);
+  const marks = values
+    .filter((_, at) => !isCrowded || at === 0 || at === values.length - 1)
+    .map((y): Mark => {
+      const text = origin === 0n ? (format ?? numberText)(y + 0) : (origin + BigInt(y)).toLocaleString("en-US");
+      return [place(y), hasUnit ? withUnit(text, unit) : text];
+    });
   const shifts = curves.map((curve) => Number(curve.origin - origin));
   return { marks, places: shifts.map((shift) => (y) => place(y + shift)) };
-}
-
-export function scalesOf(curves: readonly Curve[], options: ScaleOptions): Scales {
-  if (!options.isSeparate || curves.length < 2) return laneOf(curves, options);
-  const height = options.height / curves.length;
-  const lanes = curves.map((curve, index) => {
-    const { marks, places } = laneOf([curve], { ...options, height });
-    const inLane = (at: number): number => (curves.length - 1 - index + 0.08 + 0.84 * at) / curves.length;
-    return {
-      marks: height < MARK_PIXELS ? [] : marks.map(([at, label]): Mark => [inLane(at), label]),
-      places: places.map((place) => (y: number) => inLane(place(y))),
-    };
-  });
-  return { marks: lanes.flatMap(({ marks }) => marks), places: lanes.flatMap(({ places }) => places) };
 }

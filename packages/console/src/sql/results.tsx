@@ -176,7 +176,8 @@ function Rows({ run, step, view }: StepProps & { readonly view: View | undefined
       </Empty>
     );
   if (view === "table") return <Grid columns={columns} rows={rows} />;
-  if (view === "plot") return result.state === "running" ? <Loading /> : <ResultPlot columns={columns} rows={rows} />;
+  if (view === "plot")
+    return result.state === "running" ? <Loading /> : <ResultPlot columns={columns} rows={rows} sql={step.sql} />;
   if (kind === "explain") return <Plan result={result} />;
   return (
     <>
