@@ -90,6 +90,8 @@ export interface QueryOptions {
   readonly mixesDevices?: boolean;
   /** Whether the caller accepts the rows of ALIGN BY TAGS as `PartitionedBatch`es, without columns for the keys. */
   readonly takesSets?: boolean;
+  /** Like `takesSets`, for ALIGN BY DEVICE and its Device column. */
+  readonly takesDevices?: boolean;
   /** Makes replicas send raw rows and the coordinator do all other work. Slower, with the same results. */
   readonly computesHere?: boolean;
   /** Set when a query runs again because its columns exceeded the memory. See `coordinator/fleet-aggregates.ts`. */
@@ -132,6 +134,8 @@ export interface ResultSet {
 export interface QueryResult extends ResultSet {
   /** Those of the notes that report series which were skipped because of their type. */
   readonly skipNotes?: readonly string[];
+  /** Those series, in the form of `SelectStatement.skipped`. */
+  readonly skipped?: ReadonlySet<string>;
   /** The bytes that the coordinator currently holds for the query, excluding the batch last returned. */
   heldBytes(): number;
   /** What the replicas have sent so far. */

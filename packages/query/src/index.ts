@@ -16,12 +16,14 @@ export {
 } from "./api.ts";
 export { FragmentMemory, lastNamesCache } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
+export { findTagSets } from "./coordinator/execute.ts";
 export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts";
 export { findMeasurements, findNamedSeries, type NamedSeries } from "./coordinator/named-series.ts";
-export { NO_SERIES, withShortPaths } from "./coordinator/notes.ts";
+export { closestName, hintOnKeys, NO_SERIES, withShortPaths } from "./coordinator/notes.ts";
+export { withHeldIntervals } from "./expressions/held.ts";
 export { compileRegexp } from "./functions/rows/regexp.ts";
 export { LastBatch } from "./last-points.ts";
-export { valuesOfListed } from "./operators/listed-rows.ts";
+export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";
 export type { PartitionedBatch } from "./partitions.ts";
 export { clockWindowAt } from "./plan/clock.ts";
 export { usesHeldValues } from "./plan/held.ts";

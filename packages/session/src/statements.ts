@@ -375,6 +375,11 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     affected: await continuous.drop(id, name),
   })),
   showContinuousQueries: (_, execution) => fromMeta(execution, () => execution.continuous.show(execution.session)),
+  createAlert: () => done(),
+  testAlert: () => done(),
+  dropAlert: () => done(),
+  showAlerts: () => done(),
+  showFiringAlerts: () => done(),
 
   createUser: access,
   dropUser: access,

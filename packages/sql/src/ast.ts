@@ -362,6 +362,22 @@ export interface CreateContinuousQueryStatement {
   readonly earlierText: string | undefined;
 }
 
+export interface CreateAlertStatement {
+  readonly kind: "createAlert";
+  readonly name: string;
+  /** Patterns of devices. */
+  readonly paths: readonly PathText[];
+  /** The keys of BY TAGS. If undefined, each device is an instance. */
+  readonly tagKeys: readonly string[] | undefined;
+  /** A condition on aggregates of measurements. `SILENT(x)` is `count(x) = 0`. */
+  readonly when: Expression;
+  readonly until: Expression | undefined;
+  readonly overTicks: bigint;
+  readonly everyTicks: bigint;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly receiver: string;
+}
+
 export type SummaryStatement = Summary<Expression>;
 
 export type Statement =
@@ -382,6 +398,9 @@ export type Statement =
   | CreateContinuousQueryStatement
   | { readonly kind: "dropContinuousQuery"; readonly name: string }
   | { readonly kind: "showContinuousQueries" }
+  | CreateAlertStatement
+  | { readonly kind: "dropAlert" | "testAlert"; readonly name: string }
+  | { readonly kind: "showAlerts" | "showFiringAlerts" }
   /** Series of one device. They are created atomically, and stored like any other series. */
   | { readonly kind: "createAlignedTimeseries"; readonly series: readonly CreateTimeseriesStatement[] }
   | {

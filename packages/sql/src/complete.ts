@@ -61,6 +61,7 @@ export function complete(text: string): Completion {
     if (type === SingleValue && rule !== "parameter") {
       path = true;
       words.add("TIME").add("today(");
+      if (rules.includes("alertCondition")) words.add("SILENT(");
       for (const name of CALLED) words.add(`${name}(`);
     }
     const contextual = contextualKeywordOf({ type, rules });

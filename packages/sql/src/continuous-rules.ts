@@ -84,7 +84,7 @@ export class ContinuousRules extends AccessRules {
     return { every, length, boundary, range };
   });
 
-  private readonly span: ParserMethod<[], WrittenSpan> = this.RULE("span", () => {
+  protected readonly span: ParserMethod<[], WrittenSpan> = this.RULE("span", () => {
     const first = this.LA(1);
     const duration = this.SUBRULE(this.duration);
     return this.ACTION(() => ({ duration, text: first.image, place: placeBetween(first, this.LA(0)) }));

@@ -161,7 +161,7 @@ function checkEarlier({ items, from: [from], groupByLevels }: SelectStatement, p
     refuse(from.place, `LEVEL ${level} is deeper than the path in FROM`, { rule: "continuousLevel" });
 }
 
-function newName(token: IToken): string {
+export function newName(token: IToken): string {
   const name = nameOf(token);
   if (name.length >= 1 && name.length <= MAX_NAME_LENGTH && !/[\p{C}\p{Zl}\p{Zp}]/u.test(name)) return name;
   return refuse(placeOf(token), `a name needs 1 to ${MAX_NAME_LENGTH} characters, without control characters`);

@@ -17,6 +17,7 @@ import {
 import { grammar } from "./grammar.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 import {
+  ALERT_KEYWORDS,
   Arithmetic,
   Comma,
   DurationText,
@@ -139,6 +140,7 @@ export function candidatesAfter(tokens: readonly IToken[], syntax: Syntax = OWN_
   if (short.length > MAX_TOKENS) return [];
   const hasInto = short.some(({ tokenType }) => tokenType === K.INTO);
   return follow(short, syntax)
+    .filter(({ type }) => syntax.hasAlerts || !ALERT_KEYWORDS.has(type.name))
     .filter(({ rules }) => hasInto || !rules.includes("withTags"))
     .flatMap((candidate) => [candidate, ...keywordsOf(candidate)]);
 }

@@ -1,4 +1,5 @@
 import { type IToken, type ParserMethod, type TokenType, tokenMatcher } from "chevrotain";
+import { silentCallOf } from "./alerts.ts";
 import type { Expression } from "./ast.ts";
 import { caseOf } from "./cases.ts";
 import { conditionIn, membershipOf, negated, rangeOf, testOf } from "./conditions.ts";
@@ -112,6 +113,7 @@ export class ExpressionRules extends ValueRules {
   }
 
   #callOf(word: IToken, written: Arguments, close: IToken): Operand {
+    if (word.tokenType === K.SILENT) return silentCallOf(written, placeBetween(word, close));
     const name = timeFunctionAt(word, this.options);
     if (name === undefined) return functionCallOf(word, written, close, this.options);
     return timeCallOf(name, written, placeBetween(word, close), this.options);
@@ -190,7 +192,8 @@ export class ExpressionRules extends ValueRules {
     this.enterNesting(open);
     this.ACTION(() => {
       // Report an unknown function before any error in its arguments.
-      if (word.tokenType !== K.NOW && timeFunctionAt(word, this.options) === undefined) functionAt(word);
+      if (word.tokenType !== K.NOW && word.tokenType !== K.SILENT && timeFunctionAt(word, this.options) === undefined)
+        functionAt(word);
     });
     const called = this.ACTION(() => this.#withDistinct(word));
     this.MANY_SEP({

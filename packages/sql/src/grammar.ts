@@ -71,6 +71,7 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.exportSchema) },
       { ALT: () => this.SUBRULE(this.undoDeletion) },
       { ALT: () => this.SUBRULE(this.purgeDeletions) },
+      { ALT: () => this.SUBRULE(this.testAlert) },
     ]);
     this.OPTION(() => this.CONSUME(Semicolon));
     return statement;
@@ -163,6 +164,7 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.newRole) },
       { ALT: () => this.SUBRULE(this.schemaSnapshot) },
       { ALT: () => this.SUBRULE(this.newContinuousQuery) },
+      { ALT: () => this.SUBRULE(this.createAlert) },
     ]);
   });
 
@@ -195,6 +197,7 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.oldUser) },
       { ALT: () => this.SUBRULE(this.oldRole) },
       { ALT: () => this.SUBRULE(this.oldContinuousQuery) },
+      { ALT: () => this.SUBRULE(this.dropAlert) },
     ]);
   });
 

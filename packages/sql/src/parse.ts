@@ -162,7 +162,9 @@ function syntaxFault(tokens: readonly IToken[], index: number, { syntax }: Parse
   const nearest = isWord ? nearestKeyword(found.image, candidates) : undefined;
   const habit = isWord ? adviceOnHabit(found.image, candidates, nearest) : undefined;
   const advice =
-    adviceOnStandardSql(`${before?.image} ${found?.image}`.toUpperCase()) ??
+    (tokens[1]?.tokenType === K.ALERT
+      ? undefined
+      : adviceOnStandardSql(`${before?.image} ${found?.image}`.toUpperCase())) ??
     habit ??
     (nearest && `did you mean ${nearest}?`);
   return new Fault("SQL_SYNTAX", place, advice === undefined ? wanted : `${wanted}; ${advice}`, expected);

@@ -6,6 +6,7 @@ import { OWN_SYNTAX } from "./syntax.ts";
 import { endOfText, ownText, type TextSyntax } from "./texts.ts";
 import { markTimes } from "./time-tokens.ts";
 import {
+  ALERT_KEYWORDS,
   Bytes,
   CloseRound,
   Comma,
@@ -54,6 +55,8 @@ const BEFORE_VALUE: ReadonlySet<TokenType> = new Set([K.BY, K.HAVING, K.CASE, K.
 /** Keywords of SHOW only. Elsewhere they stay names, which released statements may use for properties. */
 const OF_SHOW: ReadonlySet<TokenType> = new Set([K.TAG, K.KEY, K.KEYS, K.USAGE]);
 
+const BEFORE_ALERT: ReadonlySet<TokenType> = new Set([K.CREATE, K.DROP, K.SHOW, K.TEST]);
+
 const { SELECT, FROM, INTO, LAST, INSERT, VALUES } = K;
 
 const QUOTES_IN_BACK_QUOTES = /^`["'](?:[^`]|``)*`$/;
@@ -63,6 +66,7 @@ class Scanner {
   readonly #texts: TextSyntax;
   readonly #quotesKeywords: boolean | undefined;
   readonly #namesKeepQuotes: boolean;
+  readonly #hasAlerts: boolean;
   readonly #paths: Patterns;
   readonly #expressions: Patterns;
   readonly #reading: NameReading;
@@ -73,6 +77,8 @@ class Scanner {
   /** In a SELECT, expressions are allowed everywhere except in the paths after FROM and INTO. */
   #isSelect = false;
   #isComputed = false;
+  /** True after the keyword ALERT or FIRING. */
+  #isAlert = false;
   /** True between INSERT and VALUES, where quoted text is always a name. */
   #isInColumns = false;
   /** Set between INTO and FROM: "list" inside a list of measurements, and "path" outside. */
@@ -88,6 +94,7 @@ class Scanner {
     this.#texts = endsAtBackslashes === undefined ? syntax : { ...syntax, endsAtBackslashes };
     this.#quotesKeywords = quotesKeywords;
     this.#namesKeepQuotes = syntax.namesKeepQuotes;
+    this.#hasAlerts = syntax.hasAlerts;
     this.#paths = paths;
     this.#expressions = expressions;
   }
@@ -109,7 +116,13 @@ class Scanner {
   #follow(type: TokenType): void {
     if (type === INSERT || type === VALUES) this.#isInColumns = type === INSERT && this.#tokens.length === 1;
     if (this.#isSelect) this.#followTargets(type);
-    if (!this.#isSelect) {
+    if (this.#isAlert) {
+      // The conditions begin with WHEN, and end with the duration of OVER.
+      const previous = this.#tokens.at(-2)?.tokenType;
+      if (type === K.WHEN && (previous === RootPath || previous === CloseRound)) this.#isComputed = true;
+      else if (type === DurationText && previous === K.OVER) this.#isComputed = false;
+    } else if (type === K.ALERT || type === K.FIRING) this.#isAlert = true;
+    else if (!this.#isSelect) {
       this.#isSelect = this.#isComputed =
         type === SELECT && (this.#tokens.length <= 4 || this.#tokens.at(-2)?.tokenType === K.BEGIN);
     } else if (type === FROM || type === INTO) this.#isComputed = false;
@@ -188,10 +201,16 @@ class Scanner {
     return this.#tokens.at(-2)?.tokenType === SELECT;
   }
 
+  #alertKeyword(word: string): TokenType | undefined {
+    const first = this.#tokens[0];
+    const beginsStatement = first === undefined || (this.#tokens.length === 1 && BEFORE_ALERT.has(first.tokenType));
+    return this.#hasAlerts && (beginsStatement || this.#isAlert) ? ALERT_KEYWORDS.get(word.toUpperCase()) : undefined;
+  }
+
   /** Builds the token for a path. Its image is the path in Ringtide's form. */
   #pathToken(written: string, at: number, { own }: Patterns): IToken {
     const path = own(written, this.#quotesKeywords);
-    const type = written.startsWith("`") ? backQuotedType(path) : wordType(path);
+    const type = written.startsWith("`") ? backQuotedType(path) : (this.#alertKeyword(path) ?? wordType(path));
     const isName = OF_SHOW.has(type) && !this.#tokens.slice(0, 2).some(({ tokenType }) => tokenType === K.SHOW);
     const token = tokenOf(path, isName ? Identifier : type, at, written.length);
     // Quotes inside backquotes are not part of a series name, but they are part of a user or role name.

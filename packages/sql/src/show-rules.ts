@@ -17,6 +17,7 @@ export class ShowRules extends SearchRules {
       { ALT: () => this.SUBRULE(this.showExtensions) },
       { ALT: () => this.SUBRULE(this.showChildren) },
       { ALT: () => this.SUBRULE(this.showOfCluster) },
+      { ALT: () => this.SUBRULE(this.showAlerts) },
       {
         ALT: (): Statement => {
           this.CONSUME(K.USAGE);

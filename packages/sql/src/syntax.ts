@@ -35,6 +35,7 @@ export interface Syntax {
   /** A new series may have unknown properties, which are stored but have no effect. */
   readonly takesAnySetting: boolean;
   readonly hasDisableAlign: boolean;
+  readonly hasAlerts: boolean;
   /** Subqueries, `first`, `last`, `lag`, `time_shift`, and sorting or filtering the rows of tag groups are accepted. */
   readonly hasSubqueries: boolean;
   /** GROUP BY takes values and episodes, and SELECT takes DISTINCT, and `time` and `device` beside aggregates. */
@@ -63,6 +64,7 @@ export const OWN_SYNTAX: Syntax = {
   ttlReach: "all",
   takesAnySetting: false,
   hasDisableAlign: false,
+  hasAlerts: true,
   hasSubqueries: true,
   groupsByValues: true,
   tracesRows: false,

@@ -282,7 +282,11 @@ const MAINTENANCE = [
   "DELETIONS",
 ] as const;
 
+/** Keywords only in the statements about alerts. Elsewhere they are identifiers, as they were in earlier releases. */
+const ALERT_WORDS = ["ALERT", "ALERTS", "FIRING", "TEST", "SILENT", "UNTIL", "OVER", "LABELS", "NOTIFY"] as const;
+
 type KeywordName =
+  | (typeof ALERT_WORDS)[number]
   | (typeof RESERVED)[number]
   | (typeof NOT_RESERVED)[number]
   | (typeof ACCESS)[number]
@@ -320,7 +324,7 @@ function keywordTokens(): Record<KeywordName, TokenType> {
     const role = IN_EXPRESSIONS[name];
     tokens[name] = createToken({ name, categories: role === undefined ? Word : [Word, role] });
   }
-  for (const name of [...NOT_RESERVED, ...ACCESS, ...MAINTENANCE])
+  for (const name of [...NOT_RESERVED, ...ACCESS, ...MAINTENANCE, ...ALERT_WORDS])
     tokens[name] = createToken({ name, categories: Name });
   return tokens as Record<KeywordName, TokenType>;
 }
@@ -330,7 +334,11 @@ export const K: Readonly<Record<KeywordName, TokenType>> = keywordTokens();
 /** IoTDB keywords that are rejected or ignored. They are never suggested. */
 const REFUSED: ReadonlySet<string> = new Set<KeywordName>(["DISABLE", "DEBUG", "VERBOSE"]);
 
-const keywordByText: ReadonlyMap<string, TokenType> = new Map(Object.entries(K));
+export const ALERT_KEYWORDS: ReadonlyMap<string, TokenType> = new Map(ALERT_WORDS.map((word) => [word, K[word]]));
+
+const keywordByText: ReadonlyMap<string, TokenType> = new Map(
+  Object.entries(K).filter(([word]) => !ALERT_KEYWORDS.has(word)),
+);
 /** For each first letter, a bit mask of keyword lengths. It rules out most other words without a map lookup. */
 const keywordLengths = new Int32Array(32);
 for (const word of keywordByText.keys()) {
@@ -347,13 +355,17 @@ export function keywordOf(word: string): TokenType | undefined {
 
 /** True for keywords that may be suggested to a user. */
 export function isOfferedKeyword(name: string): boolean {
-  return keywordByText.has(name) && !REFUSED.has(name);
+  return Object.hasOwn(K, name) && !REFUSED.has(name);
 }
 
 /** The keywords of the language, upper case. They are not case-sensitive. */
-export const KEYWORDS: readonly string[] = [...RESERVED, ...NOT_RESERVED, ...ACCESS, ...MAINTENANCE].filter(
-  (name) => !REFUSED.has(name),
-);
+export const KEYWORDS: readonly string[] = [
+  ...RESERVED,
+  ...NOT_RESERVED,
+  ...ACCESS,
+  ...MAINTENANCE,
+  ...ALERT_WORDS,
+].filter((name) => !REFUSED.has(name));
 
 const single = (name: string) => createToken({ name, categories: SingleValue });
 

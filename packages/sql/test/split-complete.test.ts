@@ -76,6 +76,7 @@ describe("complete", () => {
           "SET",
           "SETTLE",
           "SHOW",
+          "TEST",
           "TRACING",
           "UNDO",
           "UNSET",

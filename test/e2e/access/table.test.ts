@@ -93,7 +93,7 @@ async function isAllowed(act: Try): Promise<boolean> {
       "PATH_NOT_FOUND",
     ]).toContain(
       code.replace(
-        /^(TEMPLATE|CONTINUOUS_QUERY|STORAGE_GROUP|SERIES)_.*|NOT_A_VOTER|CONFIG_INVALID_VALUE/,
+        /^(ALERT|TEMPLATE|CONTINUOUS_QUERY|STORAGE_GROUP|SERIES)_.*|NOT_A_VOTER|CONFIG_INVALID_VALUE/,
         "PATH_NOT_FOUND",
       ),
     );

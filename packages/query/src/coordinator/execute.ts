@@ -36,9 +36,11 @@ import { readSubqueries, regroupRows, type SubqueryRows } from "../operators/sub
 import { rowsOfTags } from "../operators/tag-rows.ts";
 import { addWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
-import { mapBatches } from "../partitions.ts";
+import { mapBatches, partitioned } from "../partitions.ts";
+import { allSets } from "../plan/sets.ts";
 import { intersectRanges, isEmptyRange } from "../ranges.ts";
 import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
+import type { TagSet } from "../set-batch.ts";
 import { operationFor } from "../wire/fragment.ts";
 import { explain, WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
@@ -88,12 +90,43 @@ export async function executeQuery(
   }
 }
 
+/** The memory of an entry of `findTagSets`, excluding its characters. */
+const FOUND_SET_BYTES = 64;
+
+/**
+ * Lists the tag sets of an ALIGN BY TAGS from the schema, whether or not they have points. Each has a bit for each of
+ * the `measurements` (at most 31) that one of its devices has.
+ */
+export async function findTagSets(
+  select: SelectStatement,
+  measurements: readonly string[],
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<Map<TagSet, number>> {
+  const run = new QueryRun(cluster, options);
+  try {
+    const sets = new Map<TagSet, number>();
+    for (const [bit, measurement] of measurements.entries()) {
+      const { batches } = await runPlan(run, allSets(select, select.alignByTags?.keys ?? [], run, measurement));
+      for await (const batch of batches)
+        for (const set of partitioned(batch).partitions) {
+          const mask = sets.get(set) ?? 0;
+          if (mask === 0) run.budget.reserve(FOUND_SET_BYTES + set.length);
+          sets.set(set, mask | (1 << bit));
+        }
+    }
+    return sets;
+  } finally {
+    await run.close();
+  }
+}
+
 async function runSelect(
   run: QueryRun,
   query: SelectStatement | ExplainStatement,
   steps: WatchedSteps,
 ): Promise<ResultSet & Pick<QueryResult, "sources">> {
-  const { traces, takesSets, listsDevices, mixesDevices } = run.options;
+  const { traces, takesSets, takesDevices, listsDevices, mixesDevices } = run.options;
   const { statement, plan } = await prepareSelect(run, query.kind === "explain" ? query.select : query, runPlan);
   const planned = await (query.kind === "explain" || traces === true
     ? runPlan(run, plan, steps)
@@ -101,7 +134,7 @@ async function runSelect(
   if (query.kind === "explain") return await explain(run, query, steps, plan, planned);
   const { partitionKey, answer } = plan;
   const hasSets = hasTagSets(statement, plan);
-  const returnsPartitions = hasSets && takesSets === true;
+  const returnsPartitions = hasSets ? takesSets === true : partitionKey === "device" && takesDevices === true;
   let rows = addWindowEnds(planned, statement, plan.source);
   // Front ends that take sets have resolved the names themselves. SELECT INTO, which also lists devices, has not.
   if (hasSets && run.answers.hasNotes && (!returnsPartitions || listsDevices === true))

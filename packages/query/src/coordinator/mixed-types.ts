@@ -240,5 +240,10 @@ function withNotes(result: QueryResult, skips: readonly Skip[]): QueryResult {
   }).sort();
   const misleading = new Set(Array.from(distinct.keys(), (path) => `${NO_SERIES} ${path}`));
   const others = result.notes?.filter((note) => !misleading.has(note)) ?? [];
-  return { ...result, notes: [...skipNotes, ...others], skipNotes };
+  return {
+    ...result,
+    notes: [...skipNotes, ...others],
+    skipNotes,
+    skipped: new Set(skips.flatMap(({ keys }) => keys)),
+  };
 }

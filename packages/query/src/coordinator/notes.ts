@@ -177,7 +177,7 @@ export async function noteUnknownKey(run: QueryRun, path: string, keys: readonly
 export function hintOnKeys(known: ReadonlySet<string>, keys: readonly string[]): string | undefined {
   if (known.size === 0) return "the path has no series with tags";
   const unknown = known.size < MAX_NOTED_KEYS ? keys.find((key) => !known.has(key)) : undefined;
-  const meant = closest(unknown, known);
+  const meant = closestName(unknown, known);
   if (unknown === undefined) return undefined;
   return `none has a tag ${unknown || "''"}${meant === undefined ? "" : `, did you mean ${meant}?`}`;
 }
@@ -206,7 +206,7 @@ async function noteOn(run: QueryRun, pattern: PathPattern): Promise<string | und
   const computed = isBelow ? undefined : computationIn(name);
   if (computed?.split(" ").every((part) => /^(?:\W|\d+$)/.test(part) || there.has(part)))
     return `${NO_SERIES} match ${name}, did you mean ${computed}?`;
-  const meant = closest(nodes[depth], there);
+  const meant = closestName(nodes[depth], there);
   const better = meant === undefined ? undefined : nodes.with(depth, meant).slice(0, isBelow ? depth + 1 : undefined);
   const hint = better === undefined ? "" : `, did you mean ${better.join(".")}?`;
   const note = `${NO_SERIES} ${isBelow ? "below" : "match"} ${name}${hint}`;
@@ -244,7 +244,7 @@ function agreeing(pattern: readonly string[], path: readonly string[]): number {
 }
 
 /** Returns the name that was probably meant. Up to a third of the characters may differ. */
-function closest(written: string | undefined, names: ReadonlySet<string>): string | undefined {
+export function closestName(written: string | undefined, names: ReadonlySet<string>): string | undefined {
   if (written === undefined || written === "*" || written === "**") return undefined;
   let best: string | undefined;
   let bestDistance = Math.max(1, Math.floor(written.length / 3)) + 1;

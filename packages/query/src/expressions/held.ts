@@ -40,6 +40,17 @@ export function withHeldSeries(expression: Expression): Expression {
   return { ...expression, inputs: inputs.map((input) => fromFirstPoint(mapSeries(input, held))) };
 }
 
+/**
+ * Makes an aggregate of `locf` see every interval of the range instead of only its points, and thus the value from
+ * before the range. The query must also have an aggregate such as `duration`, or it has no intervals.
+ */
+export function withHeldIntervals(aggregate: Call): Expression {
+  return mapSeries(withHeldSeries(aggregate), (path) => ({
+    ...path,
+    holding: { ...LATEST_VALUE, ...path.holding, isPerDevice: true },
+  }));
+}
+
 /** The `typed` name of the CASE that `fromFirstPoint` adds. Column names show only its result. */
 export const FROM_FIRST_POINT = "from first point";
 

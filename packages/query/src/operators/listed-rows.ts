@@ -1,7 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import type { Expression } from "@ringtide/sql";
 import { callsIn, isAggregate, OF_ROWS } from "@ringtide/sql";
-import { type ColumnBatch, DataType, valueAt } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, DataType, valueAt } from "@ringtide/tsfile";
 import { programFor } from "../expressions/bind.ts";
 import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
 import { atOnce } from "../work.ts";
@@ -10,6 +10,11 @@ import { atOnce } from "../work.ts";
 interface ListedRows {
   readonly names: readonly string[];
   readonly batch: ColumnBatch;
+}
+
+/** Evaluates an expression without series, as a column of one row. */
+export function columnOfConstant(expression: Expression, now: bigint): Column {
+  return atOnce(programFor(withFixedTimes(expression, now), []).begin()({ rows: 1, times: undefined, columns: [] }));
 }
 
 /** Evaluates an expression for each row. Column names are case-insensitive. */

@@ -274,7 +274,8 @@ class SetPlanner {
     const { columnLimit: limit, columnOffset: offset = 0 } = this.#statement;
     const { keys, countsEmptySets, reversesSets = false } = this.#byTags;
     if (offset === 0 && limit === undefined) return;
-    const counted = countsEmptySets === true ? allSets(this.#statement, keys, this.#context) : undefined;
+    const { skipped, wildcardTypes, ...ofAllSeries } = this.#statement;
+    const counted = countsEmptySets === true ? allSets(ofAllSeries, keys, this.#context, "*") : undefined;
     this.#steps.push({ kind: "limitPartitions", offset, limit, counted, descending: reversesSets });
   }
 
@@ -368,13 +369,15 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
   };
 }
 
-/** Plans a partition without rows for the set of every device, whatever its series and points. */
-function allSets(
-  { from, tagCondition }: SelectStatement,
+/** Plans a partition without rows for the set of every device that has the measurement, whatever its points. */
+export function allSets(
+  select: Pick<SelectStatement, "from" | "tagCondition" | "skipped">,
   keys: readonly string[],
   { cluster, options }: PlanContext,
+  measurement: string,
 ): RowsPlan {
-  const expression = { kind: "series", path: { text: "*", place: { offset: 0, length: 0 } } } as const;
+  const { from, tagCondition } = select;
+  const expression = { kind: "series", path: { text: measurement, place: { offset: 0, length: 0 } } } as const;
   const answers = { ...(options.answers ?? OWN_ANSWERS), fixesDepth: true };
   const source = sourceOfDevices({ from, items: [{ expression, alias: undefined }] }, cluster, { ...options, answers });
   const operation: SetsOperation = {
@@ -388,7 +391,7 @@ function allSets(
     keepsEmptySets: true,
   };
   return {
-    source: { ...source, pathTags: { ...choiceByTags(tagCondition, cluster), filtersDevices: true } },
+    source: { ...source, pathTags: { ...choiceByTags(tagCondition, cluster, select), filtersDevices: true } },
     replicaSteps: [],
     merge: { by: "tag set", items: [], operation },
     descending: false,

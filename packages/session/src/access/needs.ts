@@ -177,6 +177,12 @@ export const NEEDS: Needs = {
   dropContinuousQuery: needs("DROP_CONTINUOUS_QUERY"),
   // Users can always see their own queries.
   showContinuousQueries: () => [],
+  // With only a part of its pattern, a rule would take hidden devices for removed ones.
+  createAlert: ({ paths }) => [{ privilege: "CREATE_CONTINUOUS_QUERY" }, ...on("READ_TIMESERIES", textsOf(paths))],
+  testAlert: needs("CREATE_CONTINUOUS_QUERY"),
+  dropAlert: needs("DROP_CONTINUOUS_QUERY"),
+  showAlerts: () => [],
+  showFiringAlerts: () => [],
 
   createUser: needs("CREATE_USER"),
   dropUser: needs("DELETE_USER"),

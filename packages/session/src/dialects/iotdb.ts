@@ -7,6 +7,7 @@ import type { ListStyle, WriteStyle } from "./dialect.ts";
 export const IOTDB_SYNTAX: Syntax = {
   ...OWN_SYNTAX,
   groupsByValues: false,
+  hasAlerts: false,
   takesAnySetting: true,
   followsCalendar: false,
   allowsDay31: true,

@@ -1,0 +1,177 @@
+/*
+ * Translates CREATE ALERT into one SELECT, which computes the comparisons and their aggregates. AND, OR and NOT stay
+ * outside of it, because they must tell a measurement that a device lacks from one that has no points.
+ */
+import { withHeldIntervals } from "@ringtide/query";
+import {
+  aggregatesLocf,
+  type Call,
+  type CreateAlertStatement,
+  callOf,
+  type Expression,
+  entryOf,
+  isAggregate,
+  type SelectStatement,
+  seriesIn,
+  silentMeasurement,
+} from "@ringtide/sql";
+
+export interface Aggregate {
+  /** As the statement spells it. */
+  readonly name: string;
+  readonly expression: Expression;
+  readonly column: number;
+  readonly isCount: boolean;
+}
+
+export interface Comparison {
+  readonly kind: "comparison";
+  readonly isNegated: boolean;
+  /** Undefined for SILENT(*). */
+  readonly column: number | undefined;
+  readonly aggregates: readonly Aggregate[];
+  /** A bit for each of the rule's `measurements` that it reads. */
+  readonly measurementMask: number;
+}
+
+/** NOT is pushed down to the comparisons. */
+export type Condition = Comparison | { readonly kind: "and" | "or"; readonly operands: readonly Condition[] };
+
+export class Rule {
+  readonly statement: CreateAlertStatement;
+  /** Includes `*` if the rule has SILENT(*). */
+  readonly measurements: readonly string[];
+  /** A device or tag set is an instance if it has one of these measurements. */
+  readonly whenMask: number;
+  readonly when: Condition;
+  readonly until: Condition | undefined;
+  /** True if WHEN cannot hold without a SILENT. */
+  readonly isOnlySilence: boolean;
+  readonly aggregates: Aggregate[] = [];
+  /** The columns of the SELECT. With SILENT(*), a count of every measurement follows them. */
+  readonly columns: Expression[] = [];
+  /** For each measurement, a column that is null if a device lacks it. Undefined where no device can lack it. */
+  readonly countColumns: readonly (number | undefined)[];
+  readonly #sql: string;
+
+  constructor(statement: CreateAlertStatement, sql: string) {
+    const { when, until, tagKeys } = statement;
+    this.statement = statement;
+    this.#sql = sql;
+    this.measurements = [...new Set([when, until].flatMap(seriesIn).map(({ text }) => text))];
+    this.whenMask = this.#maskOf(when);
+    this.when = this.#addCondition(when, false);
+    this.until = until && this.#addCondition(until, false);
+    this.isOnlySilence = needsSilence(when);
+    const needsCounts = tagKeys === undefined && this.measurements.length > 1;
+    this.countColumns = this.measurements.map((name) =>
+      needsCounts && name !== "*" ? this.#addColumn(callOf("count", [seriesNamed(name)])) : undefined,
+    );
+    // A query has a row at the start of its range only if it has an aggregate over intervals.
+    const held = this.columns.flatMap(seriesIn).find(({ holding }) => holding !== undefined);
+    if (held !== undefined) this.#addColumn(callOf("duration", [seriesNamed(held.text)]));
+  }
+
+  /** Returns the query of the run at this time. */
+  selectAt(at: bigint): SelectStatement {
+    const { paths, tagKeys, overTicks } = this.statement;
+    const bound = (comparison: ">" | "<=", value: bigint): Expression =>
+      callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
+    const allCounts = this.measurements.includes("*") ? [callOf("count", [seriesNamed("*")])] : [];
+    return {
+      kind: "select",
+      last: false,
+      items: [...this.columns, ...allCounts].map((expression) => ({ expression, alias: undefined })),
+      from: paths,
+      where: callOf("and", [bound(">", at - overTicks), bound("<=", at)]),
+      keepsMissing: true,
+      groupBy: undefined,
+      groupByLevels: undefined,
+      fill: [],
+      alignByDevice: tagKeys === undefined,
+      ...(tagKeys && { alignByTags: { keys: tagKeys } }),
+      descending: false,
+      limit: undefined,
+      offset: 0,
+    };
+  }
+
+  #addCondition(expression: Expression, isNegated: boolean): Condition {
+    const { function: name, inputs } = expression as Call;
+    if (name === "not") return this.#addCondition(inputs[0] as Expression, !isNegated);
+    if (name === "and" || name === "or") {
+      const kind = (name === "and") === isNegated ? "or" : "and";
+      return { kind, operands: inputs.map((input) => this.#addCondition(input, isNegated)) };
+    }
+    const measurementMask = this.#maskOf(expression);
+    if (silentMeasurement(expression) === "*")
+      return { kind: "comparison", isNegated, column: undefined, aggregates: [], measurementMask };
+    const aggregates: Aggregate[] = [];
+    const value = mapAggregates(expression, (call) => {
+      const aggregate = this.#addAggregate(call);
+      aggregates.push(aggregate);
+      return aggregate.expression;
+    });
+    // The comparison makes the query check that the series in `WHEN last_value(open)` is BOOLEAN.
+    const test = entryOf(name).result === "BOOLEAN" ? value : callOf("=", [value, TRUE]);
+    return { kind: "comparison", isNegated, column: this.#addColumn(test), aggregates, measurementMask };
+  }
+
+  #addAggregate(call: Call): Aggregate {
+    const { place } = call;
+    // Only the count of SILENT has no place in the text.
+    const name = place
+      ? this.#sql.slice(place.offset, place.offset + place.length)
+      : `count(${seriesIn(call)[0]?.text})`;
+    let aggregate = this.aggregates.find((known) => known.name === name);
+    if (aggregate === undefined) {
+      const expression = aggregatesLocf(call) ? withHeldIntervals(call) : call;
+      aggregate = { name, expression, column: this.#addColumn(expression), isCount: isCount(call) };
+      this.aggregates.push(aggregate);
+    }
+    return aggregate;
+  }
+
+  #addColumn(expression: Expression): number {
+    return this.columns.push(expression) - 1;
+  }
+
+  #maskOf(expression: Expression): number {
+    return seriesIn(expression).reduce((mask, { text }) => mask | (1 << this.measurements.indexOf(text)), 0);
+  }
+}
+
+/** `sql` is the text that the statement was parsed from. */
+export function ruleOf(statement: CreateAlertStatement, sql: string): Rule {
+  return new Rule(statement, sql);
+}
+
+const TRUE: Expression = { kind: "constant", value: { kind: "boolean", value: true } };
+
+function seriesNamed(text: string): Expression {
+  return { kind: "series", path: { text, place: { offset: 0, length: 0 } } };
+}
+
+function isCount(aggregate: Call): boolean {
+  return aggregate.function.startsWith("count");
+}
+
+function needsSilence(condition: Expression): boolean {
+  if (condition.kind === "call" && condition.function === "and") return condition.inputs.some(needsSilence);
+  if (condition.kind === "call" && condition.function === "or") return condition.inputs.every(needsSilence);
+  return silentMeasurement(condition) !== undefined;
+}
+
+function mapAggregates(expression: Expression, map: (aggregate: Call) => Expression): Expression {
+  if (expression.kind !== "call") return expression;
+  if (isAggregate(expression.function)) return map(expression);
+  return { ...expression, inputs: expression.inputs.map((input) => mapAggregates(input, map)) };
+}
+
+/** Replaces each aggregate with its value for an empty window. */
+export function withoutPoints(expression: Expression): Expression {
+  return mapAggregates(expression, (call) => ({
+    kind: "constant",
+    value: isCount(call) ? { kind: "integer", value: 0n } : { kind: "null" },
+  }));
+}

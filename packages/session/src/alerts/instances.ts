@@ -1,0 +1,170 @@
+/* Decides from the rows of a rule's query which instances fire and which resolve. */
+import { valuesOfSet } from "@ringtide/query";
+import { type Column, DataType, hasBit, valueAt } from "@ringtide/tsfile";
+import type { Aggregate, Comparison, Condition, Rule } from "./definition.ts";
+
+/** A device or tag set whose state changes. */
+export interface Instance {
+  /** The path of the device, or the `TagSet`. */
+  readonly key: string;
+  /** For people: the path, or `host=web1, region=eu`. */
+  readonly name: string;
+  /** `device`, or the tags that the set has. */
+  readonly labels: Readonly<Record<string, string>>;
+  /** The rule's aggregates that are not null, by name. */
+  readonly values: Readonly<Record<string, string>>;
+  /** True if WHEN holds only because points are missing. */
+  readonly isSilent: boolean;
+}
+
+export interface VerdictOptions {
+  /** The keys of the instances that fire before the run. */
+  readonly firing: ReadonlySet<string>;
+  readonly maxFired: number;
+  /** If true, no instance begins to fire because points are missing. */
+  readonly ignoresSilence: boolean;
+}
+
+export interface Verdicts {
+  /** The number of instances. */
+  readonly matched: number;
+  /** The instances that begin to fire. */
+  readonly fired: readonly Instance[];
+  /** How many more would begin to fire without `maxFired`. */
+  readonly overflow: number;
+  readonly resolved: readonly Instance[];
+  /** The keys in `firing` that are no longer in the schema. */
+  readonly removed: readonly string[];
+}
+
+/* In this order, AND is the minimum and OR is the maximum. */
+const FALSE = 0;
+const UNKNOWN = 1;
+const TRUE = 2;
+/** A comparison of a measurement that the instance lacks. If it were unknown, the instance could never resolve. */
+const ABSENT = -1;
+
+type Clause = "when" | "when without silence" | "until";
+
+const MAX_VALUE_LENGTH = 100;
+
+/** Collects the verdicts of one run. It creates objects only for the instances that change. */
+export class VerdictBuilder {
+  readonly #rule: Rule;
+  readonly #options: VerdictOptions;
+  readonly #unseen: Set<string>;
+  readonly #fired: Instance[] = [];
+  readonly #resolved: Instance[] = [];
+  #matched = 0;
+  #overflow = 0;
+  /** The arguments of the current `add`. */
+  #columns: readonly Column[] = [];
+  #row = 0;
+  #measurementMask = 0;
+
+  constructor(rule: Rule, options: VerdictOptions) {
+    this.#rule = rule;
+    this.#options = options;
+    this.#unseen = new Set(options.firing);
+  }
+
+  /** `measurementMask` has a bit for each of the rule's measurements that the device or tag set has. */
+  add(key: string, measurementMask: number, columns: readonly Column[], row: number): void {
+    const { when, until, whenMask } = this.#rule;
+    if ((measurementMask & whenMask) === 0) return;
+    this.#columns = columns;
+    this.#row = row;
+    this.#measurementMask = measurementMask;
+    this.#matched++;
+    const truth = this.#truthOf(when, "when");
+    if (this.#unseen.size > 0 && this.#unseen.delete(key)) {
+      const ends = until === undefined ? truth === FALSE : truth !== TRUE && this.#truthOf(until, "until") === TRUE;
+      if (ends) this.#resolved.push(this.#instance(key, false));
+    } else if (truth === TRUE) {
+      const isSilent = this.#truthOf(when, "when without silence") !== TRUE;
+      if (isSilent && this.#options.ignoresSilence) return;
+      if (this.#fired.length < this.#options.maxFired) this.#fired.push(this.#instance(key, isSilent));
+      else this.#overflow++;
+    }
+  }
+
+  finish(): Verdicts {
+    return {
+      matched: this.#matched,
+      fired: this.#fired,
+      overflow: this.#overflow,
+      resolved: this.#resolved,
+      removed: [...this.#unseen],
+    };
+  }
+
+  #truthOf(condition: Condition, clause: Clause): number {
+    if (condition.kind === "comparison") return this.#truthOfComparison(condition, clause);
+    let result = ABSENT;
+    for (const operand of condition.operands) {
+      const truth = this.#truthOf(operand, clause);
+      if (result === ABSENT) result = truth;
+      else if (truth !== ABSENT) result = condition.kind === "and" ? Math.min(result, truth) : Math.max(result, truth);
+    }
+    return result;
+  }
+
+  #truthOfComparison(comparison: Comparison, clause: Clause): number {
+    const { column, aggregates, measurementMask, isNegated } = comparison;
+    const value = column === undefined ? this.#hasNoPoints(comparison) : this.#value(column);
+    const lacksMeasurement = (measurementMask & ~this.#measurementMask) !== 0;
+    // A tag set has a count of 0 even for a measurement that it lacks.
+    if (lacksMeasurement && (value === null || (aggregates.some(isCount) && this.#hasNoPoints(comparison))))
+      return clause === "until" ? ABSENT : FALSE;
+    if (value === null) return UNKNOWN;
+    if (clause === "when without silence" && !lacksMeasurement && this.#hasNoPoints(comparison)) return UNKNOWN;
+    return value === isNegated ? FALSE : TRUE;
+  }
+
+  #hasNoPoints({ column, aggregates }: Comparison): boolean {
+    if (column === undefined)
+      for (let at = this.#rule.columns.length; at < this.#columns.length; at++) if (this.#isPositive(at)) return false;
+    for (const { column: at, isCount } of aggregates)
+      if (isCount ? this.#isPositive(at) : hasBit((this.#columns[at] as Column).present, this.#row)) return false;
+    return true;
+  }
+
+  #isPositive(column: number): boolean {
+    return Number(this.#value(column)) > 0;
+  }
+
+  #value(column: number): ReturnType<typeof valueAt> {
+    return valueAt(this.#columns[column] as Column, this.#row);
+  }
+
+  #instance(key: string, isSilent: boolean): Instance {
+    const { aggregates, statement } = this.#rule;
+    const values: Record<string, string> = {};
+    for (const { name, column } of aggregates) {
+      const text = textOf(this.#columns[column] as Column, this.#row);
+      if (text !== undefined) values[name] = text;
+    }
+    if (this.#rule.measurements.includes("*")) {
+      const counts = this.#columns.slice(this.#rule.columns.length);
+      values["count(*)"] = String(counts.reduce((sum, column) => sum + Number(valueAt(column, this.#row)), 0));
+    }
+    if (statement.tagKeys === undefined) return { key, name: key, labels: { device: key }, values, isSilent };
+    const tagValues = valuesOfSet(key);
+    const tags = statement.tagKeys.map((tag, at) => [tag, tagValues[at] ?? ""] as const);
+    const name = tags.map(([tag, value]) => `${tag}=${value}`).join(", ") || "all devices";
+    return { key, name, labels: Object.fromEntries(tags.filter(([, value]) => value !== "")), values, isSilent };
+  }
+}
+
+function isCount(aggregate: Aggregate): boolean {
+  return aggregate.isCount;
+}
+
+function textOf(column: Column, row: number): string | undefined {
+  const value = valueAt(column, row);
+  if (value === null) return undefined;
+  // Further digits are rounding errors.
+  if (typeof value === "number") return String(Number(value.toPrecision(column.type === DataType.FLOAT ? 7 : 15)));
+  const text = String(value);
+  return text.length > MAX_VALUE_LENGTH ? `${text.slice(0, MAX_VALUE_LENGTH).toWellFormed()}…` : text;
+}

@@ -1,0 +1,89 @@
+import type { ParserMethod } from "chevrotain";
+import { nameOf } from "./access.ts";
+import { buildAlert, checkedCondition, type WrittenLabel } from "./alerts.ts";
+import type { Expression, Statement } from "./ast.ts";
+import { ContinuousRules } from "./continuous-rules.ts";
+import { placeBetween } from "./operand.ts";
+import { checkTagKeys } from "./tag-groups.ts";
+import { CloseRound, Comma, Equal, K, OpenRound, refuse } from "./tokens.ts";
+
+/** Grammar rules for alerts. */
+export class AlertRules extends ContinuousRules {
+  protected readonly createAlert: ParserMethod<[], Statement> = this.RULE("createAlert", () => {
+    this.CONSUME(K.ALERT);
+    const name = this.SUBRULE(this.accessName);
+    this.CONSUME(K.ON);
+    const paths = this.SUBRULE(this.pathsFromRoot);
+    const tagKeys = this.OPTION(() => this.SUBRULE(this.alertTags));
+    this.CONSUME(K.WHEN);
+    const when = this.SUBRULE(this.alertCondition);
+    const until = this.OPTION1(() => {
+      this.CONSUME(K.UNTIL);
+      return this.SUBRULE1(this.alertCondition);
+    });
+    this.CONSUME(K.OVER);
+    const over = this.SUBRULE(this.span);
+    const every = this.OPTION2(() => {
+      this.CONSUME(K.EVERY);
+      return this.SUBRULE1(this.span);
+    });
+    const labels: WrittenLabel[] = [];
+    this.OPTION3(() => {
+      this.CONSUME(K.LABELS);
+      this.CONSUME(OpenRound);
+      this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => labels.push(this.SUBRULE(this.alertLabel)) });
+      this.CONSUME(CloseRound);
+    });
+    this.CONSUME(K.NOTIFY);
+    const receiver = this.SUBRULE1(this.accessName);
+    return this.ACTION(() =>
+      buildAlert({ name, paths, tagKeys, when, until, over, every, labels, receiver }, this.options),
+    );
+  });
+
+  private readonly alertTags: ParserMethod<[], readonly string[]> = this.RULE("alertTags", () => {
+    const keys: string[] = [];
+    const first = this.CONSUME(K.BY);
+    this.CONSUME(K.TAGS);
+    this.CONSUME(OpenRound);
+    this.MANY_SEP({ SEP: Comma, DEF: () => keys.push(this.SUBRULE(this.tagText)) });
+    const last = this.CONSUME(CloseRound);
+    return this.ACTION(() => {
+      const place = placeBetween(first, last);
+      if (keys.includes("*")) refuse(place, "BY TAGS takes keys, not *: omit it to watch each device");
+      return checkTagKeys("BY TAGS", keys, place);
+    });
+  });
+
+  private readonly alertCondition: ParserMethod<[], Expression> = this.RULE("alertCondition", () => {
+    const first = this.LA(1);
+    const condition = this.SUBRULE(this.condition);
+    return this.ACTION(() => checkedCondition(condition, placeBetween(first, this.LA(0))));
+  });
+
+  private readonly alertLabel: ParserMethod<[], WrittenLabel> = this.RULE("alertLabel", () => {
+    const name = this.SUBRULE(this.accessName);
+    this.CONSUME(Equal);
+    const value = this.SUBRULE(this.tagText);
+    return this.ACTION(() => ({ name: nameOf(name), value, place: placeBetween(name, this.LA(0)) }));
+  });
+
+  protected readonly dropAlert: ParserMethod<[], Statement> = this.RULE("dropAlert", () => {
+    this.CONSUME(K.ALERT);
+    const name = this.SUBRULE(this.accessName);
+    return this.ACTION((): Statement => ({ kind: "dropAlert", name: nameOf(name) }));
+  });
+
+  protected readonly testAlert: ParserMethod<[], Statement> = this.RULE("testAlert", () => {
+    this.CONSUME(K.TEST);
+    this.CONSUME(K.ALERT);
+    const name = this.SUBRULE(this.accessName);
+    return this.ACTION((): Statement => ({ kind: "testAlert", name: nameOf(name) }));
+  });
+
+  protected readonly showAlerts: ParserMethod<[], Statement> = this.RULE("showAlerts", (): Statement => {
+    const firing = this.OPTION(() => this.CONSUME(K.FIRING));
+    this.CONSUME(K.ALERTS);
+    return { kind: firing === undefined ? "showAlerts" : "showFiringAlerts" };
+  });
+}

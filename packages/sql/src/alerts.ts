@@ -1,0 +1,155 @@
+/* Validates CREATE ALERT, and builds its syntax tree. */
+import { TICKS_PER_MS } from "@ringtide/common";
+import type { IToken } from "chevrotain";
+import type { Call, CreateAlertStatement, Expression, ParseOptions, PathText, Place } from "./ast.ts";
+import { operandOf } from "./calls.ts";
+import { newName, type WrittenSpan } from "./continuous.ts";
+import { callOf, callsIn, seriesIn } from "./expressions.ts";
+import type { Arguments } from "./function-calls.ts";
+import { entryOf, type FunctionName, isAggregate, OF_ROWS } from "./functions.ts";
+import { checkRows } from "./items.ts";
+import { type Operand, pathOf, placeOf } from "./operand.ts";
+import { nodesOfTarget } from "./targets.ts";
+import { quote, refuse } from "./tokens.ts";
+
+export interface WrittenLabel {
+  readonly name: string;
+  readonly value: string;
+  readonly place: Place;
+}
+
+interface WrittenAlert extends Pick<CreateAlertStatement, "paths" | "tagKeys" | "when" | "until"> {
+  readonly name: IToken;
+  readonly over: WrittenSpan;
+  readonly every: WrittenSpan | undefined;
+  readonly labels: readonly WrittenLabel[];
+  readonly receiver: IToken;
+}
+
+/** A run keeps the measurements of an instance in a bit mask, so this must stay below 32. */
+const MAX_MEASUREMENTS = 16;
+const MAX_LABELS = 16;
+const MAX_LABEL_LENGTH = 256;
+const MAX_OVER_DAYS = 366n;
+
+export function buildAlert(written: WrittenAlert, { precision }: ParseOptions): CreateAlertStatement {
+  const { paths, tagKeys, when, until, over, every } = written;
+  const second = 1000n * TICKS_PER_MS[precision];
+  const overTicks = fixedTicks(over);
+  if (overTicks < 2n * second || overTicks > MAX_OVER_DAYS * 86_400n * second)
+    refuse(over.place, `OVER must be between 2s and ${MAX_OVER_DAYS}d`);
+  const defaultSeconds = Math.min(60, Number(overTicks / second / 2n));
+  const everyTicks = every === undefined ? BigInt(defaultSeconds) * second : fixedTicks(every);
+  if (every !== undefined && (everyTicks < second || 2n * everyTicks > overTicks))
+    refuse(every.place, "EVERY must be at least 1s, and at most half of OVER so that consecutive windows overlap");
+  if (new Set([when, until].flatMap(seriesIn).map(({ text }) => text)).size > MAX_MEASUREMENTS)
+    refuse(placeOf(written.name), `an alert can read at most ${MAX_MEASUREMENTS} measurements: create several alerts`);
+  return {
+    kind: "createAlert",
+    name: newName(written.name),
+    paths,
+    tagKeys,
+    when,
+    until,
+    overTicks,
+    everyTicks,
+    labels: checkedLabels(written),
+    receiver: newName(written.receiver),
+  };
+}
+
+function fixedTicks({ duration, place }: WrittenSpan): bigint {
+  return duration.months === 0 ? duration.ticks : refuse(place, "months and years vary in length: use days, as in 30d");
+}
+
+function checkedLabels({ labels, tagKeys }: WrittenAlert): CreateAlertStatement["labels"] {
+  const taken = new Set(["alertname", "cluster", ...(tagKeys ?? ["device"])]);
+  for (const [at, { name, value, place }] of labels.entries()) {
+    if (at === MAX_LABELS) refuse(place, `an alert can have at most ${MAX_LABELS} labels`);
+    if (!/^[a-z]\w{0,63}$/i.test(name))
+      refuse(place, "a label name has up to 64 ASCII letters, digits and underscores, and begins with a letter");
+    if (taken.has(name)) refuse(place, `the alert already has the label ${quote(name)}: choose another name`);
+    if (value === "" || value.length > MAX_LABEL_LENGTH)
+      refuse(place, `a label value needs 1 to ${MAX_LABEL_LENGTH} characters`);
+    taken.add(name);
+  }
+  return Object.fromEntries(labels.map(({ name, value }) => [name, value]));
+}
+
+/** Builds `SILENT(x)` as `count(x) = 0`. */
+export function silentCallOf({ inputs: [input, ...others], parameters, type }: Arguments, place: Place): Operand {
+  const path = input && pathOf(input);
+  if (path === undefined || others.length > 0 || parameters.length > 0 || type !== undefined)
+    refuse(place, "SILENT takes one measurement or *, and OVER sets the time: SILENT(temperature) OVER 10m");
+  const count = callOf("count", [{ kind: "series", path }]);
+  const zero: Expression = { kind: "constant", value: { kind: "integer", value: 0n } };
+  return operandOf(callOf("=", [count, zero]), place, "BOOLEAN", []);
+}
+
+/** Returns x for `SILENT(x)` or `count(x) = 0`, and otherwise undefined. */
+export function silentMeasurement(condition: Expression): string | undefined {
+  if (condition.kind !== "call" || condition.function !== "=") return undefined;
+  const [count, zero] = condition.inputs;
+  const isZero = zero?.kind === "constant" && zero.value.kind === "integer" && zero.value.value === 0n;
+  const input = isZero && count?.kind === "call" && count.function === "count" ? count.inputs[0] : undefined;
+  return input?.kind === "series" ? input.path.text : undefined;
+}
+
+/** True for an aggregate such as `min_value(locf(x))`. In an alert, it includes the value from before the window. */
+export function aggregatesLocf(aggregate: Call): boolean {
+  const held = callsIn(aggregate).filter((call) => call.function === "locf" && call.inputs[0]?.kind === "series");
+  return entryOf(aggregate.function).reads === undefined && held.length === seriesIn(aggregate).length;
+}
+
+/** The aggregates whose result does not depend on how often a held value is repeated. */
+const TAKES_LOCF: readonly FunctionName[] = ["min_value", "max_value", "first_value", "last_value", "spread"];
+
+export function checkedCondition(condition: Expression, place: Place): Expression {
+  if (condition.kind === "call" && ["and", "or", "not"].includes(condition.function))
+    for (const input of condition.inputs) checkedCondition(input, place);
+  else if (silentMeasurement(condition) !== "*") {
+    const series = seriesIn(condition);
+    for (const path of series) checkMeasurement(path);
+    checkOperands(condition, place);
+    if (series.length === 0) refuse(place, "each comparison needs an aggregate, as in max_value(temperature) > 90");
+    checkRows([{ expression: condition }]);
+  }
+  return condition;
+}
+
+function checkMeasurement({ text, place }: PathText): void {
+  if (text === "root" || nodesOfTarget(text).length > 1)
+    refuse(place, `an alert takes measurement names, not ${quote(text)}: put the devices after ON`);
+  if (/^[^"]*\*/.test(text)) refuse(place, "only SILENT(*) takes a wildcard: name a measurement");
+}
+
+/** Throws unless the expression consists of aggregates, constants and scalar functions. */
+function checkOperands(expression: Expression, whole: Place): void {
+  if (expression.kind === "constant") return;
+  if (expression.kind === "time") refuse(whole, "an alert cannot test the time of a row: OVER sets its time range");
+  if (expression.kind === "series") {
+    const { text, place } = expression.path;
+    const name = /^\w{1,40}$/.test(text) ? text : "x";
+    refuse(
+      place,
+      `${quote(text)} needs an aggregate over the window, such as last_value(${name}), min_value(${name}) or max_value(${name})`,
+    );
+  }
+  const { function: name, inputs, place = whole } = expression;
+  if (name === "locf") refuse(place, "locf needs an aggregate over the window, as in last_value(locf(state))");
+  if (!isAggregate(name)) {
+    if (!OF_ROWS.includes(name))
+      refuse(place, `${name} needs several rows, but an alert computes one row for each device or tag set`);
+    for (const input of inputs) checkOperands(input, whole);
+    return;
+  }
+  const unsupported = callsIn(expression).find(
+    (call) => call.function === "time_shift" || entryOf(call.function).kind === "choice",
+  );
+  if (unsupported !== undefined) refuse(place, `an alert cannot use ${unsupported.function}`);
+  if (aggregatesLocf(expression) && !TAKES_LOCF.includes(name))
+    refuse(
+      place,
+      `${name} ignores how long a value holds: use time_weighted_avg, duration_if, ${TAKES_LOCF.join(", ")}`,
+    );
+}
