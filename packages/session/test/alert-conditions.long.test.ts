@@ -1,0 +1,202 @@
+import { parse } from "@ringtide/sql";
+import { beforeAll, describe, expect, it } from "vitest";
+import { backingUp, refusal } from "../../../test/support/backing-up.ts";
+import { Guard } from "../src/access/guard.ts";
+import { type Rule, ruleOf } from "../src/alerts/definition.ts";
+import { type EvaluationParts, evaluate } from "../src/alerts/evaluate.ts";
+import { checkNewRule } from "../src/alerts/evaluate-new.ts";
+import type { VerdictOptions } from "../src/alerts/instances.ts";
+import type { SessionServiceOptions } from "../src/options.ts";
+import { Queries } from "../src/queries.ts";
+import { QueryGate } from "../src/query-gate.ts";
+import { Session } from "../src/session.ts";
+
+/** The window is (10000, 20000]. */
+const AT = 20_000n;
+const POINTS = [
+  "hot(time, t) VALUES (10000, 0), (10001, 95.5), (20000, 97), (20001, 0)",
+  "warm(time, t, p) VALUES (5000, 20, 1), (15000, 88, 9)",
+  "cool(time, t) VALUES (5000, 99), (15000, 20)",
+  "old(time, t, p) VALUES (10000, 99, 1)",
+  "future(time, t) VALUES (9000000000000, 99)",
+  "half(time, t, p) VALUES (5000, 20, 1), (15000, 20, null)",
+  "door(time, open, state) VALUES (5000, true, 'fault'), (15000, true, null)",
+  "gate(time, open, state) VALUES (5000, true, 'fault'), (15000, false, 'ok')",
+];
+const HOSTS = POINTS.map((points) => points.replace(/\(.*/, ""));
+
+const { signal } = new AbortController();
+const request = { sql: "", statementId: 1, numbering: undefined, timeoutMs: 0, consistency: undefined, signal };
+const principal = { name: "root", credential: undefined, from: "", door: "client" } as const;
+const session = new Session({ session: 1, principal, zone: "UTC" }, 0);
+let site: Awaited<ReturnType<typeof backingUp>>;
+let options: SessionServiceOptions;
+let parts: EvaluationParts;
+
+beforeAll(async () => {
+  site = await backingUp({ nodes: 3 });
+  await site.cluster.run(2000);
+  const { node, machine, config } = site.cluster.node(0);
+  const { queryMemoryBytes } = config;
+  options = {
+    ...config,
+    ...machine.process,
+    cluster: node?.cluster,
+    precision: "ms",
+    allQueriesMemoryBytes: queryMemoryBytes,
+    perUser: { sessions: 0, statements: 0, bytes: 0 },
+    audit: () => undefined,
+  } as unknown as SessionServiceOptions;
+  const gate = new QueryGate({
+    clock: options.clock,
+    queryMemoryBytes,
+    allMemoryBytes: queryMemoryBytes,
+    maxWorking: 1,
+  });
+  parts = { guard: new Guard(options), queries: new Queries(options, gate) };
+  await site.sql(
+    "CREATE TIMESERIES root.p.m.host:cool.t INT32",
+    ...POINTS.map((points) => `INSERT INTO root.p.m.host:${points}`),
+    "INSERT INTO root.p.m.host:old.part(time, t) VALUES (15000, 1)",
+    "INSERT INTO root.odd.m.host:a(time, t) VALUES (15000, 99)",
+    "INSERT INTO root.odd.m.host:b(time, t) VALUES (15000, 'n/a')",
+    "INSERT INTO root.odd.m.host:c(time, t) VALUES (15000, 'n/a')",
+  );
+});
+
+function compile(text: string): Rule {
+  const sql = `CREATE ALERT a ON ${text} OVER 10s NOTIFY ops`;
+  const statement = parse(sql, { precision: "ms", zone: "UTC" });
+  if (statement.kind !== "createAlert") throw new Error(statement.kind);
+  return ruleOf(statement, sql);
+}
+
+function run(text: string, changes: Partial<VerdictOptions> = {}): ReturnType<typeof evaluate> {
+  const defaults = { firing: new Set<string>(), maxFired: 100, ignoresSilence: false };
+  return site.during(evaluate(parts, compile(text), { session, request, at: AT, ...defaults, ...changes }));
+}
+
+function hostsOf(instances: readonly { readonly key: string }[]): string {
+  return instances
+    .map(({ key }) => key.replace(/.*:/, ""))
+    .sort()
+    .join(" ");
+}
+
+describe.each([
+  ["devices", "", "root.p.m.host:"],
+  ["tag sets", "BY TAGS(host)", ""],
+])("a rule over %s", (_, by, prefix) => {
+  const on = `root.p.m.* ${by} WHEN`;
+  const firing = new Set(HOSTS.map((host) => prefix + host));
+
+  it.each([
+    ["min_value(t) > 90", "hot", "cool half warm"],
+    ["median(t * 2) > 180", "hot", "cool half warm"],
+    ["min(t) > 90 UNTIL max(t) < 85", "hot", "cool half"],
+    ["min(t) > 90 UNTIL max(t) > 0", "hot", "cool half warm"],
+    ["min(t) > 90 UNTIL SILENT(t)", "hot", "future old"],
+    ["SILENT(t)", "future old", "cool half hot warm"],
+    ["SILENT(*)", "future old", "cool door gate half hot warm"],
+    ["count(t) < 2", "cool future half old warm", "hot"],
+    ["SILENT(t) OR SILENT(p)", "future half old", "cool hot warm"],
+    ["SILENT(t) OR max(t) > 90", "future hot old", "cool half warm"],
+    ["SILENT(*) OR max(t) > 90", "future hot old", "cool door gate half warm"],
+    ["SILENT(*) OR min(locf(t)) > 90", "future hot old", "cool door gate half warm"],
+    ["SILENT(p) AND NOT SILENT(*)", "half", "cool door future gate hot old warm"],
+    ["max(t) > 90 OR max(p) > 5", "hot warm", "cool"],
+    ["NOT (max(t + 0) <= 90 AND max(p) <= 5)", "hot warm", "cool"],
+    ["max(t) > 90 OR max(p) > 5 UNTIL max(t) < 85 AND max(p) < 4", "hot warm", "cool"],
+    ["max(t) > 90 OR last(unknown) = 'x'", "hot", "cool half warm"],
+    ["max(t) > 80 AND last(p) IS NULL", "hot", "cool half warm"],
+    ["last(open)", "door", "gate"],
+    ["last(state) IN ('fault')", "", "gate"],
+    ["last(locf(state)) = 'fault'", "door", "gate"],
+    ["last(locf(state)) LIKE 'f%' OR max(t) > 90", "door hot", "cool gate half warm"],
+    ["min(locf(t)) > 80", "hot old", "cool half warm"],
+    ["max(locf(t)) > 98", "cool old", "half hot warm"],
+    ["max(locf(t, 2s)) > 98", "old", "cool half hot warm"],
+    ["duration_if(open) >= 10", "door", "gate"],
+    ["duration_if(t <= 80) = 0", "hot old", "cool half warm"],
+    ["time_weighted_avg(t) > 98 OR SILENT(p)", "half old", "cool hot warm"],
+    ["increase(t) > 60", "hot warm", "cool half old"],
+  ])("WHEN %s fires for '%s' and resolves for '%s'", async (condition, fired, resolved) => {
+    expect(hostsOf((await run(`${on} ${condition}`)).fired)).toBe(fired);
+    expect(hostsOf((await run(`${on} ${condition}`, { firing })).resolved)).toBe(resolved);
+  });
+
+  it("fires only thresholds while silence is ignored", async () => {
+    for (const silence of ["SILENT(t)", "SILENT(*)", "count(t) < 1"])
+      expect(hostsOf((await run(`${on} ${silence} OR max(t) > 90`, { ignoresSilence: true })).fired)).toBe("hot");
+  });
+
+  it("removes only the instances that are not in the schema", async () => {
+    expect((await run(`${on} max(t) > 90`, { firing })).removed).toEqual([`${prefix}door`, `${prefix}gate`]);
+    for (const condition of ["max(t) > 90", "SILENT(*)", "min(locf(t)) > 1"])
+      expect((await run(`root.gone.d ${by} WHEN ${condition}`, { firing })).removed).toEqual([...firing]);
+  });
+
+  it("counts the instances beyond the limit", async () => {
+    expect(await run(`${on} max(t) > 0`, { maxFired: 1 })).toMatchObject({ matched: 6, fired: [{}], overflow: 3 });
+  });
+
+  it("keeps values apart from labels", async () => {
+    const [hot] = (await run(`${on} MIN(t) > 90 AND NOT SILENT(t)`)).fired;
+    expect(hot?.labels).toEqual(by === "" ? { device: "root.p.m.host:hot" } : { host: "hot" });
+    expect(hot?.values).toEqual({ "MIN(t)": "95.5", "count(t)": "2" });
+  });
+
+  it("reports series of another type, and does not take them for silent", async () => {
+    for (const condition of ["last(t) > 90", "SILENT(t) OR max(t) > 90", "SILENT(*) OR min(locf(t)) > 90"]) {
+      const { fired, warnings } = await run(`root.odd.** ${by} WHEN ${condition}`);
+      expect(hostsOf(fired), condition).toBe("a");
+      expect(String(warnings)).toContain("skipped 2 TEXT series");
+    }
+    expect(await run(`root.odd.** ${by} WHEN SILENT(t)`)).toMatchObject({ matched: 3, fired: [], warnings: [] });
+  });
+});
+
+it("a tag set is silent only if all its devices are", async () => {
+  expect(hostsOf((await run("root.p.** BY TAGS(host) WHEN SILENT(t)")).fired)).toBe("future");
+  expect((await run("root.p.** BY TAGS() WHEN SILENT(t)")).fired).toEqual([]);
+  expect((await run("root.a.* BY TAGS() WHEN SILENT(*)")).fired).toMatchObject([{ name: "all devices" }]);
+});
+
+describe("CREATE ALERT", () => {
+  const check = (text: string) => site.during(checkNewRule(options, parts, compile(text), session, request));
+
+  it("says how many instances match and would fire", async () => {
+    expect(await check("root.p.m.* BY TAGS(host) WHEN SILENT(t)")).toEqual([
+      "the alert matches 6 tag sets, and 6 would fire now: host=cool; host=future; host=half and 3 more",
+    ]);
+    expect(await check("root.p.m.host:hot WHEN max(t) > 1")).toEqual([
+      "the alert matches 1 device, and 0 would fire now",
+    ]);
+  });
+
+  it.each([
+    ["root.p.** WHEN SILENT(stat)", "has the measurement stat: did you mean state?"],
+    ["root.p WHEN SILENT(*)", "write ON root.p.** for the devices below"],
+    ["root.p.* WHEN SILENT(t)", "write ON root.p.*.** for the devices below"],
+    ["root.p.m.host:hot.* WHEN SILENT(t)", "leaves out root.p.m.host:hot itself"],
+    ["root.p.** BY TAGS(hosts) WHEN SILENT(t)", "did you mean host?"],
+    ["root.later.d WHEN SILENT(t)", "no device of root.later.d has the measurement t"],
+  ])("warns about ON %s", async (text, warning) => {
+    expect((await check(text))[1]).toContain(warning);
+  });
+
+  it.each([
+    ["root.p.**.t WHEN max(t) > 1", "ON takes devices, not series: write ON root.p.**,"],
+    ["root.p.m.host:hot.t WHEN SILENT(*)", "ON takes devices, not series"],
+    ["root.p.** WHEN avg(state) > 1", "TEXT"],
+    ["root.p.** WHEN last(t) = 'hot'", "last(t)"],
+    ["root.p.** WHEN last(state)", "TEXT"],
+  ])("refuses ON %s", async (text, message) => {
+    expect(await refusal(check(text))).toContain(message);
+  });
+
+  it("refuses a window that is longer than a TTL", async () => {
+    await site.sql("CREATE DATABASE root.brief WITH TTL=5000");
+    expect(await refusal(check("root.** WHEN SILENT(t)"))).toContain("longer than the TTL of root.brief");
+  });
+});
