@@ -25,6 +25,8 @@ export const STALL_MS = 10_000;
 export const KEEP_ALIVE_MS = 120_000;
 /** InfluxDB's clients use this instead of their own backoff, and drop a batch after five attempts. */
 export const RETRY_AFTER_SECONDS = 10;
+/** How long an endless response may take to send its last bytes when the server drains. */
+export const END_STREAMS_MS = 200;
 /** How long the rest of a refused body is discarded, so that a client that sends before it reads gets the response. */
 export const LINGER_MS = 30_000;
 

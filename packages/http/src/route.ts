@@ -70,6 +70,11 @@ export interface UserRoute<Caller> extends RouteBase {
   readonly hasDeadline?: boolean;
   /** Replaces the port's login. The rules for foreign pages and for requests without a password still apply. */
   readonly logIn?: (request: HttpRequest) => Promise<LoggedIn<Caller>>;
+  /**
+   * Set if the responses never end by themselves. The server calls it when it drains, and closes their connections soon
+   * after. It takes a half-close for a disconnect, because a quiet stream would notice that only much later.
+   */
+  endStreams?(reason: RingtideError): void;
   handle(request: HttpRequest, caller: Caller): HttpResponse | Promise<HttpResponse>;
 }
 

@@ -16,6 +16,7 @@ import { type Connection, Connections } from "./connections.ts";
 import { allowHalfClose, DisconnectProbe } from "./half-close.ts";
 import { HeadBudget } from "./head-budget.ts";
 import {
+  END_STREAMS_MS,
   type HttpLimits,
   KEEP_ALIVE_MS,
   MAX_HEAD_BYTES,
@@ -26,7 +27,7 @@ import {
 import { refuseMalformed, refusePlain } from "./raw-responses.ts";
 import { IncomingRequest } from "./request.ts";
 import { ResponseWriter, textResponse } from "./response.ts";
-import type { HttpRequest, HttpResponse, LoggedIn, Route } from "./route.ts";
+import type { HttpRequest, HttpResponse, LoggedIn, Route, UserRoute } from "./route.ts";
 import { Router } from "./router.ts";
 import { statusOf } from "./status.ts";
 import { type Target, targetOf } from "./target.ts";
@@ -51,6 +52,10 @@ interface Exchange {
   readonly probe: DisconnectProbe;
 }
 
+function shuttingDown(): RingtideError {
+  return new RingtideError("SHUTTING_DOWN", "this node is stopping: use another node");
+}
+
 /** Serves routes on one port. */
 export class HttpServer<Caller> {
   readonly #options: HttpServerOptions<Caller>;
@@ -61,6 +66,8 @@ export class HttpServer<Caller> {
   readonly #heads: HeadBudget;
   /** The requests in progress on routes that need a login. */
   readonly #admitted = new Set<Exchange>();
+  /** Those of them whose responses never end by themselves. */
+  readonly #endless = new Map<Exchange, { readonly route: UserRoute<Caller>; readonly close: () => void }>();
   /** Set once the server drains. Resolves when no admitted request is left. */
   #drained: Deferred<void> | undefined;
 
@@ -116,7 +123,12 @@ export class HttpServer<Caller> {
     const { promise, resolve } = this.#drained;
     if (this.#admitted.size === 0) return;
     const timer = this.#options.clock.setTimer(graceMs, resolve);
+    for (const { route } of this.#endless.values()) route.endStreams?.(shuttingDown());
+    const streamTimer = this.#options.clock.setTimer(END_STREAMS_MS, () => {
+      for (const { close } of this.#endless.values()) close();
+    });
     await promise;
+    streamTimer.cancel();
     timer.cancel();
     for (const { connection } of this.#admitted) this.#connections.close(connection);
   }
@@ -201,7 +213,8 @@ export class HttpServer<Caller> {
       const refusal = this.#access.foreignPage(request);
       if (refusal !== undefined) throw refusal;
       this.#admit(exchange);
-      if (route.hasDeadline !== true) probe.start();
+      if (route.endStreams !== undefined) this.#addEndless(exchange, route);
+      else if (route.hasDeadline !== true) probe.start();
       const login = await (route.logIn ?? this.#options.logIn)(request, route.hasDeadline === true);
       const distrust = login.hasPassword ? undefined : this.#access.untrusted(request, socket);
       if (distrust !== undefined) throw login.refusal?.() ?? distrust;
@@ -231,8 +244,7 @@ export class HttpServer<Caller> {
   }
 
   #admit(exchange: Exchange): void {
-    if (this.#drained !== undefined)
-      throw new RingtideError("SHUTTING_DOWN", "this node is stopping: use another node");
+    if (this.#drained !== undefined) throw shuttingDown();
     const { maxRequests } = this.#options.limits;
     if (this.#admitted.size >= maxRequests) {
       this.#port.reports.aboveLimit(exchange.connection.socket.remoteAddress);
@@ -246,8 +258,19 @@ export class HttpServer<Caller> {
     this.#connections.setBusy(exchange.connection);
   }
 
+  #addEndless(exchange: Exchange, route: UserRoute<Caller>): void {
+    const { socket } = exchange.response.req;
+    const close = (): void => this.#connections.close(exchange.connection);
+    this.#endless.set(exchange, { route, close });
+    if (socket.readableEnded) close();
+    else socket.once("end", close);
+  }
+
   #dismiss(exchange: Exchange): void {
     if (!this.#admitted.delete(exchange)) return;
+    const endless = this.#endless.get(exchange);
+    if (endless !== undefined) exchange.response.req.socket.off("end", endless.close);
+    this.#endless.delete(exchange);
     this.#connections.setIdle(exchange.connection);
     if (this.#admitted.size === 0) this.#drained?.resolve();
   }

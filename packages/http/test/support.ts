@@ -27,9 +27,9 @@ class HeldClock {
     return Array.from(this.#timers, ({ delayMs }) => delayMs);
   }
 
-  fire(): void {
-    const due = [...this.#timers];
-    this.#timers.clear();
+  fire(upToMs = Number.POSITIVE_INFINITY): void {
+    const due = [...this.#timers].filter(({ delayMs }) => delayMs <= upToMs);
+    for (const timer of due) this.#timers.delete(timer);
     for (const { callback } of due) callback();
   }
 }
