@@ -66,10 +66,11 @@ export type { Insertable, Inserted } from "./inserts.ts";
 export { RawTablet, rawTabletFromArrays } from "./raw-tablet.ts";
 export { beginRemoval, type Removal } from "./removal.ts";
 export type { NamedRow, NamedRowOptions, NamedRows, Result, ResultColumn, ResultValue, Row } from "./result.ts";
-export type { ClusterInfo, ExecuteOptions, InsertOptions, Session } from "./session.ts";
+export type { ClusterInfo, ExecuteOptions, InsertOptions, Session, WatchOptions } from "./session.ts";
 export { type SqlParameter, type SqlStatement, sql } from "./sql.ts";
 export { Tablet, type TabletColumn, type TabletInput, type Times, tabletFromArrays, type Values } from "./tablet.ts";
 export type { Precision, TimeInput, TimeUnit } from "./time.ts";
+export type { WatchEvent, WatchRow } from "./watch.ts";
 export type {
   RowValue,
   RowWriter,

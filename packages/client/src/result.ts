@@ -214,13 +214,23 @@ export class Result implements AsyncIterable<Row> {
     return this.#readAll((batch) => Array.from({ length: batch.rows }, (_, i) => rowOf(batch, i, this.columns)));
   }
 
+  /** Like `toArray`, for batches. Stops after the batch that exceeds `maxRows`. Not part of the public API. */
+  static readBatches(result: Result, maxRows: number): Promise<ColumnBatch[]> {
+    return result.#readAll((batch) => [batch], maxRows);
+  }
+
   /** As long as the application has seen no row, another node's result can take the place of this one. */
-  async #readAll<T>(rowsOf: (batch: ColumnBatch) => readonly T[]): Promise<T[]> {
+  async #readAll<T>(rowsOf: (batch: ColumnBatch) => readonly T[], maxRows = Number.POSITIVE_INFINITY): Promise<T[]> {
     const read = async (result: Result): Promise<{ rows: T[]; reader: ResultReader }> => {
       if (result !== this && headerText(result) !== headerText(this))
         throw new RingtideError("NET_CLOSED", "the repeated query has other columns or notes");
       const rows: T[] = [];
-      for await (const batch of result.batches()) for (const row of rowsOf(batch)) rows.push(row);
+      let count = 0;
+      for await (const batch of result.batches()) {
+        for (const row of rowsOf(batch)) rows.push(row);
+        count += batch.rows;
+        if (count > maxRows) break;
+      }
       return { rows, reader: result.#reader };
     };
     const isUnread = this.#first !== undefined;

@@ -21,6 +21,7 @@ import { type Attempt, openFirst, withRetries } from "./retries.ts";
 import { Sequences } from "./sequences.ts";
 import { bindStatement, bindText, type SqlParameter, SqlStatement, withQuotedDashes } from "./sql.ts";
 import { type Precision, precisionOf } from "./time.ts";
+import { type WatchEvent, watchEvents } from "./watch.ts";
 import { RowWriter, type WriterOptions } from "./writer/row-writer.ts";
 
 export interface ExecuteOptions {
@@ -31,6 +32,12 @@ export interface ExecuteOptions {
   readonly signal?: AbortSignal;
   /** Consistency level of a read. Default: the node's `consistency_level`. */
   readonly consistency?: "strong" | "mid" | "weak";
+}
+
+/** `timeoutMs` applies to each query. */
+export interface WatchOptions extends ExecuteOptions {
+  /** The time between two queries, from 100 ms to an hour. Default: 1000. */
+  readonly everyMs?: number;
 }
 
 export interface InsertOptions {
@@ -92,6 +99,7 @@ export class Session {
   #lastStatement = 0;
   readonly #lastNames = new KeptLastNames();
   #closed = false;
+  readonly #endWatches = new AbortController();
   readonly #writers = new Set<RowWriter>();
 
   constructor(settings: SessionSettings) {
@@ -168,6 +176,23 @@ export class Session {
     } finally {
       if (!isRead) this.#sequences.answered(sequence);
     }
+  }
+
+  /**
+   * Repeats a SELECT LAST, and yields all rows, then what changes. Values between two queries are skipped. Each query is
+   * retried like any other. The loop ends when the session closes, and throws if a query fails or `signal` is aborted.
+   *
+   * ```ts
+   * for await (const event of session.watch("SELECT LAST * FROM root.home", { everyMs: 500 })) console.log(event);
+   * ```
+   */
+  watch(statement: string | SqlStatement, options: WatchOptions = {}): AsyncGenerator<WatchEvent, void, undefined> {
+    const { parameters, everyMs, signal, ...others } = options;
+    const { clock } = this.#policy(signal);
+    const sql = this.#bound(statement, parameters);
+    const execute = (ofQuery: AbortSignal): Promise<Result> => this.execute(sql, { ...others, signal: ofQuery });
+    const notesFallback = options.consistency !== "weak";
+    return watchEvents({ sql, everyMs, signal, notesFallback, clock, sessionClosed: this.#endWatches.signal, execute });
   }
 
   #bound(statement: string | SqlStatement, parameters: readonly SqlParameter[] | undefined): string {
@@ -302,6 +327,7 @@ export class Session {
     if (this.#writers.size > 0) await Promise.all(Array.from(this.#writers, (writer) => writer.close()));
     if (this.#closed) return;
     this.#closed = true;
+    this.#endWatches.abort();
     await Promise.all(this.#pool.links.map((link) => link.close()));
   }
 }

@@ -80,6 +80,7 @@ export {
 export { type LostRows, SALVAGE_FILE, type Salvaged, salvageFile } from "./file/salvage.ts";
 export type { SeriesOwners } from "./file/salvaged-directory.ts";
 export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";
+export * from "./last-changes.ts";
 export * from "./last-points.ts";
 export { mergeBatches } from "./merging.ts";
 export * from "./plain-rows.ts";
