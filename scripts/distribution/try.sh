@@ -58,6 +58,8 @@ const read = await fetch(`http://${http}/sql?format=csv`, { method: "POST", body
 const csv = await read.text();
 console.log(`write: ${written.status}, read: ${read.status}\n${csv.trim()}`);
 if (written.status !== 204 || !/room:cellar\.temperature\s+\S+,11\.5\s*$/.test(csv)) process.exit(1);
+const workbook = await fetch(`http://${http}/sql?format=xlsx`, { method: "POST", body: "SHOW VERSION" });
+if (!(await workbook.text()).includes("xl/workbook.xml")) process.exit(1);
 JS
 say node lines.mjs "$(address_of influx)" "$(address_of http)"
 

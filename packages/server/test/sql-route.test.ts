@@ -1,10 +1,13 @@
 import { type Precision, RingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import type { HttpResponse } from "@ringtide/http";
+import { SeededRandom } from "@ringtide/testkit";
+import { letTimePass } from "@ringtide/testkit/testing";
 import { type ColumnBatch, columnFromValues, DataType, timesFromBigints } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import type { ResultStyle } from "../src/sql-route/formats.ts";
 import { responseOf } from "../src/sql-route/response.ts";
+import { workbookResponse } from "../src/sql-route/workbook.ts";
 
 /** Tests how results become responses. test/e2e/http/sql.test.ts sends requests to real nodes. */
 
@@ -34,7 +37,7 @@ function query(steps: readonly (ColumnBatch | (() => void))[], notes: readonly s
   const columns = [{ name: "s", type: DataType.TEXT }];
   const shape = { columns, hasTime: true, descending: false, timesOrdered: true, operation: "QUERY", notes } as const;
   const respond = (style: Partial<ResultStyle> = {}) =>
-    responseOf(
+    (style.format === "xlsx" ? workbookResponse : responseOf)(
       { kind: "rows", rows: { ...shape, batches: batches() }, served: () => state.served },
       {
         clock: systemClock,
@@ -109,4 +112,23 @@ it.each<[Precision, ResultStyle["timeFormat"], bigint, string]>([
   const { respond } = query([batchOf("a", time)]);
   expect((await respond({ precision, timeFormat })).body).toBe(`Time,s\n${text},a\n`);
   expect((await respond({ precision, timeFormat, format: "json" })).body).toContain(`\n[${text},"a"]\n`);
+});
+
+it("never completes the workbook of a failed query", async () => {
+  const { state, respond } = query([LONG, fail]);
+  await expect(Array.fromAsync(streamOf(await respond({ format: "xlsx" })))).rejects.toThrow("too long");
+  expect(state.lateErrors).toEqual(["QUERY_TIMEOUT"]);
+});
+
+it("reads the rows of a workbook no faster than the client, and ends the query with the download", async () => {
+  const random = batchOf(Buffer.from(new SeededRandom(1).bytes(24_000)).toString("base64"));
+  const other = batchOf(Buffer.from(new SeededRandom(2).bytes(24_000)).toString("base64"));
+  const { state, respond } = query(Array.from({ length: 1000 }, (_, at) => (at % 2 === 0 ? random : other)));
+  const pieces = streamOf(await respond({ format: "xlsx" }))[Symbol.asyncIterator]();
+  await pieces.next();
+  await pieces.next();
+  await letTimePass(200);
+  expect(state.read).toBeLessThan(20);
+  await pieces.return?.();
+  expect(state.hasEnded).toBe(true);
 });

@@ -194,6 +194,8 @@ const REQUESTS: readonly Request[] = [
   ["/rest/v2/fastLastQuery", JSON.stringify({ prefix_paths: ["root", "a"] })],
   ...iotdbRequests("grafana", GRAFANA_BODIES),
 ];
+/** Only on http_port. Its response never ends. */
+const LIVE: Request = ["/live?q=SELECT+LAST+s+FROM+root.a.d", undefined];
 const INFLUXQL_READS = [
   "SHOW RETENTION POLICIES",
   "SHOW SERIES CARDINALITY",
@@ -218,7 +220,15 @@ function whoMaySend(address: string | undefined, [path, body]: Request): Promise
 }
 
 async function rowsOfRoutes(): Promise<string[][]> {
-  const rows: string[][] = [];
+  const mayWatch = await whoMay(async (user) => {
+    const { status } = await fetch(`http://${node().http}${LIVE[0]}`, {
+      method: "HEAD",
+      headers: basic(user, PASSWORD),
+    });
+    expect([200, 403]).toContain(status);
+    return status === 200;
+  });
+  const rows: string[][] = [["http_port: GET /live", mayWatch, "–"]];
   for (const request of REQUESTS) {
     const [, body, statement] = request;
     const name = `${body === undefined ? "GET" : "POST"} ${routeOf(request)}${statement ? `: ${statement}` : ""}`;
@@ -245,13 +255,13 @@ it("the table has every HTTP route, except those that only refuse the table mode
   const { text } = await send(`http://${node().http}/unknown`);
   const listed = text.match(/(?<=\s)\/[\w/-]+(?:\.json)?/g) ?? [];
   const mounted = listed.filter((path) => !/^\/(?:unknown|rest\/table\/|api\/v2\/query|api\/v1\/prom\/)/.test(path));
-  expect(new Set(mounted)).toEqual(new Set([...PAGES, ...REQUESTS.map(routeOf)]));
+  expect(new Set(mounted)).toEqual(new Set([...PAGES, ...REQUESTS.map(routeOf), routeOf(LIVE)]));
 });
 
 it("each HTTP route rejects a wrong password, audits it, and delays further guesses", async () => {
   const guess = async (user: string, [path, body]: Request) =>
     expect((await send(`http://${node().http}${path}`, body, basic(user, "wrong"))).status, path).toBe(401);
-  for (const [at, request] of REQUESTS.entries()) {
+  for (const [at, request] of [...REQUESTS, LIVE].entries()) {
     const user = `guesser${at}`;
     await guess(user, request);
     const isAudited = (line: string) => ["log-in refused", user, "http_port"].every((part) => line.includes(part));

@@ -26,6 +26,9 @@ it("a node that waits for its seeds answers 503 with Retry-After on both ports",
     const { status, headers, text } = await send(url, SELECT);
     expect([status, headers.get("retry-after"), text]).toEqual([503, "10", expect.stringContaining("waiting")]);
   }
+  // An EventSource would not reconnect after 503.
+  const live = await send(sql.replace("/sql", "/live"), undefined, { accept: "text/event-stream" });
+  expect([live.status, live.text]).toEqual([200, expect.stringMatching(/event: error\n.*waiting/)]);
   expect((await send(`${influx}/metrics`)).status).toBe(404);
 });
 

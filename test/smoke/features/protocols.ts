@@ -41,6 +41,17 @@ export function protocolScenarios(cluster: Cluster): void {
     ]);
     const [, json] = await post(one.http, "/rest/v2/query", '{"sql": "SELECT temperature FROM root.mqtt.kitchen"}');
     expect(JSON.parse(json)).toMatchObject({ timestamps: [1_767_225_600_000], values: [[21.5]] });
+    expect(await post(three.http, "/sql?format=xlsx", tagged)).toEqual([
+      200,
+      expect.stringContaining("xl/workbook.xml"),
+    ]);
+    const live = await fetch(`http://${three.http}/live?q=SELECT+LAST+*+FROM+root.mqtt.kitchen`);
+    let events = "";
+    for await (const piece of live.body?.pipeThrough(new TextDecoderStream()) ?? []) {
+      events += piece;
+      if (events.includes("\n\n")) break;
+    }
+    expect(events).toMatch(/event: snapshot\n.*"value":21.5/);
     expect((await post(two.http, "/sql", "SELEKT 1"))[0]).toBe(400);
 
     const report = () => operate<ProtocolsReport>(addressOf(one.rpc), { do: "protocols" });

@@ -21,6 +21,7 @@ export const NOT_IN_CI: readonly string[] = [
   "test/e2e/console/{sql-deletion,sql-editor,sql-outage,sql-results,tree}.test.ts",
   "test/e2e/continuous/tag-sets.test.ts",
   "test/e2e/export/{programs,to-directory}.test.ts",
+  "test/e2e/http/{live,workbook}.test.ts",
   "test/e2e/influxql/{deletions,limits,moving}.test.ts",
   "test/e2e/import-influxdb/{access,interrupted,losses}.test.ts",
   "test/e2e/iotdb/{iotdb-door,iotdb-upkeep,moving-from-iotdb,undo}.test.ts",

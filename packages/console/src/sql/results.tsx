@@ -25,6 +25,8 @@ const VIEWS: Readonly<Record<Step["kind"], readonly View[]>> = {
 };
 const VIEW_NAMES = { table: "Table", plot: "Plot", plan: "Plan" };
 const TICK_MS = 200;
+/** Before a download for Excel, the node runs the query to count its rows. Its query timeout usually comes first. */
+const COUNT_ROWS_MS = 600_000;
 
 interface ResultsProps {
   readonly workspace: Workspace;
@@ -86,7 +88,7 @@ export function Results({ workspace, tab, run }: ResultsProps): JSX.Element {
             ))}
           </select>
         )}
-        {hasTable && kind !== "change" && <Download sql={step.sql} zone={run.request.zone} />}
+        {hasTable && kind !== "change" && <Download key={step.sql} sql={step.sql} zone={run.request.zone} />}
       </div>
       <Messages run={run} step={step} />
       {hasTable && <Rows key={`${result.startMs} ${step.from}`} run={run} step={step} view={view} />}
@@ -194,18 +196,34 @@ function Rows({ run, step, view }: StepProps & { readonly view: View | undefined
 
 function Download({ sql, zone }: { readonly sql: string; readonly zone: string }): JSX.Element {
   const [error, setError] = useState<CallError | undefined>(undefined);
-  useEffect(() => setError(undefined), [sql]);
-  const download = (): void => {
+  const [pending, setPending] = useState<"csv" | "xlsx" | undefined>(undefined);
+  useEffect(() => {
+    if (pending === undefined) return undefined;
+    const abort = new AbortController();
+    const { signal } = abort;
+    const body = { q: sql, zone, format: pending };
     setError(undefined);
-    call<ConsoleDownload>("download", { body: { q: sql, zone } }).then(
-      ({ url }) => Object.assign(document.createElement("a"), { href: url, download: "" }).click(),
-      (thrown: unknown) => setError(asCallError(thrown)),
+    call<ConsoleDownload>("download", { body, signal, ...(pending === "xlsx" && { timeoutMs: COUNT_ROWS_MS }) }).then(
+      ({ url }) => {
+        setPending(undefined);
+        Object.assign(document.createElement("a"), { href: url, download: "" }).click();
+      },
+      (thrown: unknown) => {
+        if (signal.aborted) return;
+        setPending(undefined);
+        setError(asCallError(thrown));
+      },
     );
-  };
+    return () => abort.abort();
+  }, [pending]);
+  const title = "Runs the query again, and saves all rows";
   return (
     <>
-      <button type="button" class="button" title="Runs the query again, and saves all rows" onClick={download}>
+      <button type="button" class="button" title={title} onClick={() => setPending("csv")}>
         <Icon name="download" /> Download CSV
+      </button>
+      <button type="button" class="button" title={title} onClick={() => setPending("xlsx")}>
+        <Icon name="download" /> {pending === "xlsx" ? "Counting rows…" : "Download Excel"}
       </button>
       {error !== undefined && <ErrorNotice error={error} />}
     </>

@@ -5,7 +5,7 @@ import type { HttpRequest, UserRoute } from "@ringtide/http";
 import type { ConsoleDownload } from "@ringtide/proto";
 import type { Caller, DoorHost, Principal } from "@ringtide/session";
 import { requestOfFields, type SqlRequest } from "../sql-route/request.ts";
-import { changesNothing, SqlRoute } from "../sql-route/sql-route.ts";
+import { changesNothing, checkWorkbook, SqlRoute } from "../sql-route/sql-route.ts";
 import { bodyOf, errorResponse, jsonResponse } from "./call.ts";
 import { tokensOf } from "./cookie.ts";
 import { type ConsoleLogins, loggedIn } from "./login.ts";
@@ -61,7 +61,7 @@ export class Downloads {
         this.#tickets.delete(request.query.get("ticket") ?? "");
         const response = await this.#sql.run(asked, request, caller);
         const time = new Date(this.#host.clock.wallMs()).toISOString().replaceAll(/[-:]|\.\d+/g, "");
-        const attachment = { "content-disposition": `attachment; filename="ringtide-${time}.csv"` };
+        const attachment = { "content-disposition": `attachment; filename="ringtide-${time}.${asked.format}"` };
         return { ...response, headers: { ...response.headers, ...attachment } };
       },
       // Status 401 would open the browser's own login dialog.
@@ -70,16 +70,18 @@ export class Downloads {
     return [prepare, stream];
   }
 
-  async #prepare(request: HttpRequest, { node: { sessions }, principal }: Caller): Promise<ConsoleDownload> {
+  async #prepare(request: HttpRequest, caller: Caller): Promise<ConsoleDownload> {
     const { clock, random } = this.#host;
-    const asked = requestOfFields({
-      ...(await bodyOf(request, MAX_BODY_BYTES)),
-      format: "csv",
-      for_spreadsheets: true,
-    });
+    const { principal } = caller;
+    const { sessions } = caller.node;
+    const fields = await bodyOf(request, MAX_BODY_BYTES);
+    const isWorkbook = fields["format"] === "xlsx";
+    const asked = requestOfFields(isWorkbook ? fields : { ...fields, format: "csv", for_spreadsheets: true });
     const session = sessions.requestSession({ session: 0, principal, zone: asked.zone });
     if (!changesNothing(await sessions.parse(session, asked.sql)))
       throw new RingtideError("REQUEST_INVALID", "only a statement that changes nothing can be downloaded");
+    // The page can show an error of this call, but not one of the download itself.
+    if (isWorkbook) await checkWorkbook(asked, request, caller);
     const nowMs = clock.monotonicMs();
     for (const [id, { untilMs }] of this.#tickets) if (untilMs <= nowMs) this.#tickets.delete(id);
     const own = [...this.#tickets.values()].filter((ticket) => ticket.principal.name === principal.name);

@@ -1,4 +1,4 @@
-/* The two formats of a result: CSV and JSON lines. */
+/* The text formats of a result: CSV and JSON lines. */
 
 import { csvLines, headerOf, type ResultRows, type ShownRow, shownRow, textOf } from "@ringtide/bulk";
 import { detailsJson, type Precision, printable, type RingtideError } from "@ringtide/common";
@@ -80,7 +80,7 @@ function jsonFormat(shape: ResultShape, style: ResultStyle): ResultFormat {
 }
 
 /** INT64 is a string, because many parsers round it. So are NaN and the infinities, which JSON lacks. */
-function jsonOf(value: Value | null): string {
+export function jsonOf(value: Value | null): string {
   if (typeof value === "string" || value === null) return JSON.stringify(value);
   const isBare = typeof value === "boolean" || Number.isFinite(value);
   return isBare ? textOf(value) : `"${textOf(value)}"`;
@@ -94,7 +94,7 @@ export function errorJson(error: RingtideError): string {
 const DECIMALS: Readonly<Record<Exclude<TimeFormat, "iso">, number>> = { s: 0, ms: 3, us: 6, ns: 9 };
 
 /** A unit that is coarser than the cluster's precision gets decimals, so that no digit is lost. */
-function timeWriter({ timeFormat, precision, zone }: ResultStyle): (time: bigint) => Value {
+export function timeWriter({ timeFormat, precision, zone }: ResultStyle): (time: bigint) => Value {
   if (timeFormat === "iso") return (time) => formatTimestamp(time, precision, zone);
   const decimals = DECIMALS[precision] - DECIMALS[timeFormat];
   const scale = 10n ** BigInt(Math.abs(decimals));

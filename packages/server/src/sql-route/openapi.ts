@@ -1,6 +1,8 @@
 /* The OpenAPI description of http_port. docs/openapi.json is generated from it. */
 
-import { CHOICES, MAX_TIMEOUT_MS, type Parameter } from "./request.ts";
+import { WATCH_LIMITS } from "@ringtide/tsfile";
+import { CHOICES, LIVE_PARAMETERS, MAX_TIMEOUT_MS, type Parameter } from "./request.ts";
+import { WORKBOOK_TYPE } from "./workbook.ts";
 
 type Part = Readonly<Record<string, unknown>>;
 
@@ -12,7 +14,7 @@ const text = (description: string): Part => ({ description, content: content("te
 
 const SQL_PARAMETERS: Readonly<Record<Parameter, readonly [description: string, schema: Part]>> = {
   q: ["The statement, if it is not in the body.", TEXT],
-  format: ["CSV (default) or JSON lines.", choice(CHOICES.format)],
+  format: ["CSV (default), JSON lines or an Excel workbook.", choice(CHOICES.format)],
   time_format: ["ISO 8601 (default), or numbers in this unit since 1970.", choice(CHOICES.time_format)],
   zone: ["The time zone of the statement and the result. Default: the node's.", TEXT],
   consistency: ["The read consistency. Default: the node's.", choice(CHOICES.consistency)],
@@ -35,12 +37,12 @@ const SQL_ERROR: Part = {
 const SQL_RESPONSES: Part = {
   200: {
     description:
-      "The result. JSON lines are an object with the columns, an array per row, and an object with the summary or an error. CSV that fails later ends with a broken connection.",
+      "The result. JSON lines are an object with the columns, an array per row, and an object with the summary or an error. CSV or a workbook that fails later ends with a broken connection.",
     headers: {
       "Ringtide-Notes": { description: "A JSON array of notes. Later notes are in a trailer.", schema: TEXT },
       "Ringtide-Affected": { description: "Set for a statement without a result set.", schema: { type: "integer" } },
     },
-    content: { ...content("text/csv"), ...content("application/x-ndjson") },
+    content: { ...content("text/csv"), ...content("application/x-ndjson"), [WORKBOOK_TYPE]: {} },
   },
   default: {
     description: "An error. 503 has Retry-After. For invalid SQL, the details have the line and column.",
@@ -57,6 +59,29 @@ function sql(operationId: string, summary: string, needsQ: boolean): Part {
     ...(needsQ && name === "q" && { required: true }),
   }));
   return { operationId, summary, parameters, responses: SQL_RESPONSES };
+}
+
+function live(): Part {
+  const { minEveryMs, maxEveryMs, defaultEveryMs } = WATCH_LIMITS;
+  const interval = { type: "integer", minimum: minEveryMs, maximum: maxEveryMs, default: defaultEveryMs };
+  const described = {
+    ...SQL_PARAMETERS,
+    q: ["A SELECT LAST statement.", TEXT],
+    every_ms: ["The time between two queries.", interval],
+  };
+  const parameters = LIVE_PARAMETERS.map((name) => {
+    const [description, schema] = described[name];
+    return { name, in: "query", description, schema, required: name === "q" };
+  });
+  const responses = {
+    200: {
+      description:
+        "Server-sent events with JSON data: snapshot, then change, remove and notes. An error event ends the stream.",
+      content: content("text/event-stream"),
+    },
+    default: SQL_RESPONSES["default"],
+  };
+  return { operationId: "live", summary: "Repeats a SELECT LAST, and streams what changes.", parameters, responses };
 }
 
 const WRITES = {
@@ -147,6 +172,7 @@ export const OPENAPI = {
         requestBody: { description: "One statement, in UTF-8.", content: content("text/plain") },
       },
     },
+    "/live": { get: live() },
     "/query": {
       get: influxql("influxqlQuery", "Runs SELECT and SHOW in InfluxQL."),
       post: {

@@ -1,8 +1,9 @@
-/* Reads the statement and the parameters of a request to /sql. */
+/* Reads the statement and the parameters of a request to /sql or /live. */
 
 import type { Consistency } from "@ringtide/cluster";
 import { RingtideError } from "@ringtide/common";
 import type { HttpRequest } from "@ringtide/http";
+import { WATCH_LIMITS } from "@ringtide/tsfile";
 import type { Fields } from "../fields.ts";
 
 /** Holds the longest statement that the parser accepts, in any script. */
@@ -12,7 +13,7 @@ export const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** The parameters that have a fixed set of values. */
 export const CHOICES = {
-  format: ["csv", "json"],
+  format: ["csv", "json", "xlsx"],
   time_format: ["iso", "s", "ms", "us", "ns"],
   consistency: ["strong", "mid", "weak"],
   for_spreadsheets: ["false", "true"],
@@ -20,6 +21,7 @@ export const CHOICES = {
 
 const PARAMETERS = ["q", "format", "time_format", "zone", "consistency", "timeout_ms", "for_spreadsheets"] as const;
 export type Parameter = (typeof PARAMETERS)[number];
+export const LIVE_PARAMETERS = ["q", "every_ms", "time_format", "zone", "consistency", "timeout_ms"] as const;
 /** The login has already used these. */
 const CREDENTIALS = ["u", "p"];
 
@@ -43,7 +45,7 @@ export interface SqlRequest {
 /** Throws REQUEST_INVALID, naming the parameter, for anything that it would otherwise have to ignore. */
 export async function readRequest(request: HttpRequest): Promise<SqlRequest> {
   const given = new Map<string, string>();
-  add(given, new URLSearchParams([...request.query].filter(([name]) => !CREDENTIALS.includes(name))));
+  add(given, withoutCredentials(request));
   const type = request.header("content-type")?.toLowerCase() ?? "";
   if (type.startsWith("multipart/"))
     throw invalid("/sql takes no multipart forms: send the statement as the body, as curl --data-binary does");
@@ -67,6 +69,22 @@ export function requestOfFields({ q, ...others }: Fields): SqlRequest {
   return requestOf(given);
 }
 
+export interface LiveRequest extends SqlRequest {
+  readonly everyMs: number;
+}
+
+export function readLiveRequest(request: HttpRequest): LiveRequest {
+  const given = new Map<string, string>();
+  add(given, withoutCredentials(request), "/live");
+  if (!given.has("q")) throw invalid("the statement is missing: send a SELECT LAST in the parameter q");
+  const { minEveryMs, maxEveryMs, defaultEveryMs } = WATCH_LIMITS;
+  return { ...requestOf(given), everyMs: wholeNumber(given, "every_ms", minEveryMs, maxEveryMs) ?? defaultEveryMs };
+}
+
+function withoutCredentials({ query }: HttpRequest): URLSearchParams {
+  return new URLSearchParams([...query].filter(([name]) => !CREDENTIALS.includes(name)));
+}
+
 function requestOf(given: ReadonlyMap<string, string>): SqlRequest {
   const sql = given.get("q");
   if (sql === undefined)
@@ -74,6 +92,8 @@ function requestOf(given: ReadonlyMap<string, string>): SqlRequest {
   const format = choice(given, "format") ?? "csv";
   const forSpreadsheets = choice(given, "for_spreadsheets") === "true";
   if (forSpreadsheets && format !== "csv") throw invalid("the parameter for_spreadsheets needs format=csv");
+  if (format === "xlsx" && given.has("time_format"))
+    throw invalid("the parameter time_format needs format=csv or format=json");
   return {
     sql,
     format,
@@ -81,19 +101,21 @@ function requestOf(given: ReadonlyMap<string, string>): SqlRequest {
     // In a URL, the plus sign of an offset such as +08:00 means a space.
     zone: (given.get("zone") ?? "").replace(/^ (?=\d)/, "+"),
     consistency: choice(given, "consistency"),
-    timeoutMs: timeoutOf(given.get("timeout_ms")),
+    timeoutMs: wholeNumber(given, "timeout_ms", 0, MAX_TIMEOUT_MS) ?? 0,
     forSpreadsheets,
   };
 }
 
-function add(given: Map<string, string>, parameters: URLSearchParams): void {
+function add(given: Map<string, string>, parameters: URLSearchParams, path: "/sql" | "/live" = "/sql"): void {
+  const known: readonly string[] = path === "/sql" ? PARAMETERS : LIVE_PARAMETERS;
   for (const [name, value] of parameters) {
-    if (!PARAMETERS.some((known) => known === name))
-      throw invalid(`${quoted(name)} is not a parameter of /sql: use ${PARAMETERS.join(", ")}`);
+    if (!known.includes(name)) throw invalid(`${quoted(name)} is not a parameter of ${path}: use ${known.join(", ")}`);
     if (given.has(name)) throw invalid(`the parameter ${name} is given twice`);
     // Decoding replaces invalid bytes, which must not be stored in place of the user's text.
     if (name === "q" && value.includes("\ufffd"))
-      throw invalid("the parameter q is not UTF-8, or contains U+FFFD: send the statement as the body, in UTF-8");
+      throw invalid(
+        `the parameter q is not UTF-8, or contains U+FFFD: send the statement ${path === "/sql" ? "as the body, " : ""}in UTF-8`,
+      );
     given.set(name, value);
   }
 }
@@ -117,10 +139,11 @@ function choice<Name extends keyof typeof CHOICES>(
   return value;
 }
 
-function timeoutOf(text: string | undefined): number {
-  if (text === undefined) return 0;
-  if (/^\d+$/.test(text) && Number(text) <= MAX_TIMEOUT_MS) return Number(text);
-  throw invalid(`the parameter timeout_ms is ${quoted(text)}: use a whole number from 0 to ${MAX_TIMEOUT_MS}`);
+function wholeNumber(given: ReadonlyMap<string, string>, name: string, min: number, max: number): number | undefined {
+  const text = given.get(name);
+  if (text === undefined) return undefined;
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+  throw invalid(`the parameter ${name} is ${quoted(text)}: use a whole number from ${min} to ${max}`);
 }
 
 function quoted(text: string): string {

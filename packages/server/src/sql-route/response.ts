@@ -4,7 +4,7 @@ import { asRingtideError, type Clock, Pacer, type RingtideError } from "@ringtid
 import { type HttpResponse, notesHeader } from "@ringtide/http";
 import type { StatementResult } from "@ringtide/session";
 import { type ColumnBatch, seriesTypeOf, typeName } from "@ringtide/tsfile";
-import { formatOf, type ResultFormat, type ResultStyle } from "./formats.ts";
+import { formatOf, type ResultFormat, type ResultShape, type ResultStyle } from "./formats.ts";
 
 /** The size of a piece of the body. The status waits for the first piece, so a short result never fails after it. */
 const PIECE_CHARACTERS = 64 * 1024;
@@ -20,6 +20,18 @@ export interface ResponseParts {
   readonly onLateError: (error: RingtideError) => void;
 }
 
+export type RowsResult = Extract<StatementResult, { kind: "rows" }>;
+
+export function shapeOf({ rows }: RowsResult): ResultShape {
+  const columns = rows.columns.map((column) => ({ name: column.name, type: typeName(seriesTypeOf(column)) }));
+  return { columns, hasTime: rows.hasTime };
+}
+
+/** Says whether the rows that were read so far may be stale. */
+export function fallbackNotes({ served }: RowsResult): readonly string[] {
+  return served() === "local" || served() === "replica" ? [FALLBACK_NOTE] : [];
+}
+
 /** Throws the errors that happen within the first piece of the result. */
 export async function responseOf(result: StatementResult, parts: ResponseParts): Promise<HttpResponse> {
   if (result.kind === "done") {
@@ -32,13 +44,9 @@ export async function responseOf(result: StatementResult, parts: ResponseParts):
     };
     return { status: 200, headers, body: format.head + format.end({ rows: 0, affected, notes }) };
   }
-  const { rows, served } = result;
-  const columns = rows.columns.map((column) => ({ name: column.name, type: typeName(seriesTypeOf(column)) }));
-  const format = formatOf({ columns, hasTime: rows.hasTime }, parts.style);
-  const notes = () => {
-    const isFallback = parts.notesFallback && (served() === "local" || served() === "replica");
-    return [...(isFallback ? [FALLBACK_NOTE] : []), ...format.notes(), ...(rows.notes ?? [])];
-  };
+  const { rows } = result;
+  const format = formatOf(shapeOf(result), parts.style);
+  const notes = () => [...(parts.notesFallback ? fallbackNotes(result) : []), ...format.notes(), ...(rows.notes ?? [])];
   const pieces = piecesOf(rows.batches, format, notes, new Pacer(parts.clock));
   const first = await pieces.next();
   const sent = notes();

@@ -4,13 +4,35 @@ import type { Caller, DoorHost, StatementResult } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { errorJson } from "./formats.ts";
 import { readRequest, type SqlRequest } from "./request.ts";
-import { responseOf } from "./response.ts";
+import { type ResponseParts, responseOf } from "./response.ts";
+import { requireOneSheet, workbookResponse } from "./workbook.ts";
 
 /** The kinds of statement that GET may run. EXPLAIN cannot have INTO, and SELECT INTO is a kind of its own. */
 export const READS_ONLY = /^(select|explain|explainDeletion|(show|count|list)[A-Z]\w*)$/;
 
 export function changesNothing({ kind }: Statement): boolean {
   return READS_ONLY.test(kind);
+}
+
+/**
+ * Throws unless the result fits on an Excel sheet. This runs the query an extra time, because a workbook that is already
+ * being sent has no place for an error message.
+ */
+export async function checkWorkbook(
+  asked: SqlRequest,
+  { signal }: HttpRequest,
+  { node, principal }: Caller,
+): Promise<void> {
+  const { sessions, cluster } = node;
+  const { sql, timeoutMs, consistency } = asked;
+  const session = sessions.requestSession({ session: 0, principal, zone: asked.zone });
+  const statement = await sessions.parse(session, sql);
+  if (!changesNothing(statement))
+    throw new RingtideError("REQUEST_INVALID", "format=xlsx runs only statements that change nothing");
+  const how = { sql, statementId: 1, numbering: undefined, timeoutMs, consistency, mixesDevices: true, signal };
+  const result = await sessions.perform(session, statement, how);
+  if (result.kind === "rows")
+    await requireOneSheet(result, { ...asked, zone: session.zone, precision: cluster.record.precision });
 }
 
 /** A session id and its last request number. One statement at a time uses them. */
@@ -32,7 +54,9 @@ export class SqlRoute implements UserRoute<Caller> {
   }
 
   async handle(request: HttpRequest, caller: Caller): Promise<HttpResponse> {
-    return this.run(await readRequest(request), request, caller);
+    const asked = await readRequest(request);
+    if (asked.format === "xlsx") await checkWorkbook(asked, request, caller);
+    return this.run(asked, request, caller);
   }
 
   async run(
@@ -63,12 +87,14 @@ export class SqlRoute implements UserRoute<Caller> {
       };
       const result = await sessions.perform(session, statement, how);
       this.#countWritten(statement, result);
-      const response = await responseOf(result, {
+      const parts: ResponseParts = {
         clock,
         style: { ...asked, zone: session.zone, precision: cluster.record.precision },
         notesFallback: consistency !== "weak",
         onLateError: (error) => this.#countFailed(error, request),
-      });
+      };
+      const isWorkbook = asked.format === "xlsx" && result.kind === "rows";
+      const response = await (isWorkbook ? workbookResponse(result, parts) : responseOf(result, parts));
       calls.done(
         result.kind === "rows" ? "query" : "write",
         sinceMs,

@@ -13,6 +13,7 @@ import { FENCE_MUTATIONS } from "./catalogue/fence.ts";
 import { FOOTPRINT_MUTATIONS, FOOTPRINT_TEST_MUTATIONS } from "./catalogue/footprint.ts";
 import { GROWTH_MUTATIONS } from "./catalogue/growth.ts";
 import { HEAL_MUTATIONS } from "./catalogue/heal.ts";
+import { LIVE_MUTATIONS } from "./catalogue/live.ts";
 import { MEMBERSHIP_MUTATIONS, SNAPSHOT_MUTATIONS } from "./catalogue/membership.ts";
 import { ONE_NODE_MUTATIONS } from "./catalogue/one-node.ts";
 import { PACK_MUTATIONS } from "./catalogue/packs.ts";
@@ -70,6 +71,7 @@ export const ALL_MUTATIONS: readonly Mutation[] = [
   ...QUERY_MUTATIONS,
   ...ONE_NODE_MUTATIONS,
   ...UNDO_ACCESS_MUTATIONS,
+  ...LIVE_MUTATIONS,
   ...ARCHIVE_MUTATIONS,
   ...ROW_MUTATIONS,
   ...FOOTPRINT_TEST_MUTATIONS,

@@ -3,6 +3,7 @@ import { influxqlRoutes, withWriteErrorFormats } from "@ringtide/influxql";
 import { influxProbes, lineRoutes } from "@ringtide/ingest";
 import { restRoutes } from "@ringtide/iotdb";
 import type { Caller, DoorHost } from "@ringtide/session";
+import { LiveRoute } from "../../live/live-route.ts";
 import type { Pages } from "../../monitoring/pages.ts";
 import { sqlRoutes } from "../../sql-route/index.ts";
 
@@ -22,6 +23,7 @@ export function httpPortRoutes(host: DoorHost, pages: Pages): Routes {
   return [
     ...Object.entries(pages).map(([path, page]) => pageRoute(path, page)),
     ...dataRoutes(host).map((route) => (route.path === "/ping" && route.isPublic ? withInfluxVersion(route) : route)),
+    new LiveRoute(host),
   ];
 }
 
