@@ -62,13 +62,24 @@ export { NEAR_MAX_SERIES } from "./health/node-series.ts";
 export { Peers } from "./health/peers.ts";
 export { Access, type GrantedPath, ROOT_USER } from "./meta/access.ts";
 export type { AccessCommand, PrivilegeChange } from "./meta/access-command.ts";
+export {
+  type AlertChange,
+  type Episode,
+  FAILING_INSTANCE,
+  firingOf,
+  InstanceBudget,
+  type InstanceChanges,
+  isOwnInstance,
+  OVERFLOW_INSTANCE,
+  type StoredAlert,
+} from "./meta/alerts.ts";
 export { decodeMetaCommand, type MetaCommand } from "./meta/command.ts";
 export {
   type ContinuousOrder,
   MAX_CONTINUOUS_ERROR_LENGTH,
   MAX_CONTINUOUS_SQL_LENGTH,
 } from "./meta/continuous-command.ts";
-export { type ContinuousQuery, isNews, withEarlierProgress } from "./meta/continuous-queries.ts";
+export { type ContinuousQuery, isNews, type StoredRule, withEarlierProgress } from "./meta/continuous-queries.ts";
 export { MAX_MQTT_RULE_LENGTH } from "./meta/mqtt-rules.ts";
 export { RestoredMeta } from "./meta/restored-meta.ts";
 export type { SourcePlan } from "./meta/sources.ts";

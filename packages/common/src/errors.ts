@@ -143,7 +143,18 @@ export const ERRORS = {
   ),
   CONTINUOUS_QUERY_EXISTS: wrongData(2020, 300, "The continuous query already exists."),
   CONTINUOUS_QUERY_NOT_FOUND: wrongData(2021, 300, "The continuous query does not exist."),
-  CONTINUOUS_QUERY_LIMIT: wrongData(2022, 411, "The limit of 1,000 continuous queries is reached. Drop some."),
+  CONTINUOUS_QUERY_LIMIT: wrongData(
+    2022,
+    411,
+    "The limit of 1,000 continuous queries and alerts is reached. Drop some.",
+  ),
+  ALERT_EXISTS: wrongData(2023, 300, "The alert already exists. To change it, drop it and create it again."),
+  ALERT_NOT_FOUND: wrongData(2024, 300, "The alert does not exist."),
+  ALERT_NOT_DELIVERED: wrongData(
+    2025,
+    300,
+    "The receiver did not accept the test message. Check `alert_receivers_file`.",
+  ),
   TEMPLATE_NOT_FOUND: wrongData(2030, 321, "The template does not exist."),
   TEMPLATE_NOT_SET: wrongData(2031, 324, "The template is not set on that path, or no device there uses it."),
   TEMPLATE_IN_USE: wrongData(

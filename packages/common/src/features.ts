@@ -136,6 +136,8 @@ export const FEATURES = {
   wholeNames: 5,
   /** Continuous queries whose text is InfluxQL, and which belong to a database. */
   influxContinuousQueries: 5,
+  /** The meta group keeps alert rules and their firing instances, and nodes run them. */
+  alerts: 5,
   /** A repair can copy a replica that has damaged files: `repair --from N --allow-damaged`. */
   damagedSnapshots: 5,
   /** The meta group keeps rules by MQTT topic. */

@@ -10,6 +10,7 @@ import { AccessStatements } from "./access/statements.ts";
 import { bytesOfRows } from "./access/user-limits.ts";
 import { type ColumnsWritten, type Encoded, type SentRows, writeColumns } from "./column-writes.ts";
 import { ContinuousQueries } from "./continuous/continuous-queries.ts";
+import { Runner } from "./continuous/runner.ts";
 import { expiredNote } from "./expired-rows.ts";
 import { type SentImport, takeImport } from "./imports.ts";
 import { SelectInto } from "./into/select-into.ts";
@@ -41,6 +42,7 @@ export class SessionService {
   readonly #executors: Executors;
   readonly #logIns: LogIns;
   readonly #guard: Guard;
+  readonly #runner: Runner;
   #sweep: Timer;
 
   constructor(options: SessionServiceOptions) {
@@ -74,13 +76,19 @@ export class SessionService {
     });
     const queries = new Queries(options, gate);
     const into = new SelectInto(options, queries, this.#guard);
+    this.#runner = new Runner(options);
     this.#executors = {
       cluster: options.cluster,
       guard: this.#guard,
       queries,
       into,
       tags: new TagChanges(options, queries, this.#guard),
-      continuous: new ContinuousQueries(options, { guard: this.#guard, queries, into }, this.quotesKeywords),
+      continuous: new ContinuousQueries(
+        options,
+        { guard: this.#guard, queries, into },
+        this.#runner,
+        this.quotesKeywords,
+      ),
       writes: new Writes(options.cluster),
       undo: new UndoStatements(options, this.#guard, queries.running),
       storageGroups: new StorageGroupStatements(options),
@@ -327,7 +335,7 @@ export class SessionService {
 
   shutdown(): void {
     this.#sweep.cancel();
-    this.#executors.continuous.stop();
+    this.#runner.stop();
     this.#sessions.closeAll();
   }
 }

@@ -23,6 +23,10 @@ export interface ContinuousProgress {
   };
   /** Set while the next run fails: `passing` if the cause is transient, `lasting` if it needs operator action. */
   readonly trouble?: "passing" | "lasting";
+  /** For an alert rule: in runs before this time, no instance fires because it is silent. */
+  readonly silentFrom?: string;
+  /** For an alert rule: why the last delivery failed. */
+  readonly deliveryError?: string;
 }
 
 /** A node's progress report for a query that it runs. `serial` increases with each report of an attempt. */

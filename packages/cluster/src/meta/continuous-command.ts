@@ -1,6 +1,7 @@
 import { MAX_CONTINUOUS_QUERIES, type NodeId } from "@ringtide/common";
 import type { ProgressNote } from "../base/progress.ts";
-import type { CommandFields } from "./part.ts";
+import { type AlertChange, readAlertChange } from "./alerts.ts";
+import { type CommandFields, isTicks, readEach } from "./part.ts";
 
 /** These limits bound the state that each node holds in memory. */
 export const MAX_CONTINUOUS_SQL_LENGTH = 40_960;
@@ -35,15 +36,19 @@ export type ContinuousCommand =
   | { readonly kind: "assignContinuousQueries"; readonly assignments: readonly Assignment[] }
   /** Gives all of the node's queries a new attempt number, which is returned as the outcome. */
   | { readonly kind: "renewContinuousQueries"; readonly node: NodeId }
-  | { readonly kind: "noteContinuousProgress"; readonly notes: readonly ProgressNote[] };
+  | { readonly kind: "noteContinuousProgress"; readonly notes: readonly ProgressNote[] }
+  /** This command and the next two require the feature `alerts`. */
+  | { readonly kind: "createAlert"; readonly order: ContinuousOrder; readonly salt: string; readonly receiver: string }
+  | { readonly kind: "dropAlert"; readonly name: string; readonly at: string }
+  /** Affects 1 rule, or 0 if the attempt or the change is outdated. */
+  | { readonly kind: "changeAlert"; readonly place: number; readonly attempt: number; readonly change: AlertChange };
 
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 const isText = (value: unknown, maxLength = MAX_CONTINUOUS_SQL_LENGTH): value is string =>
   typeof value === "string" && value.length <= maxLength;
-const isTicks = (value: unknown): value is string => typeof value === "string" && /^-?\d{1,20}$/.test(value);
 
 export function readContinuousCommand(fields: CommandFields): ContinuousCommand | undefined {
-  const { kind, name, node, salt } = fields;
+  const { kind, name, node, salt, receiver, at, place, attempt } = fields;
   switch (kind) {
     case "createContinuousQuery": {
       const order = readOrder(Object(fields["order"]));
@@ -52,24 +57,28 @@ export function readContinuousCommand(fields: CommandFields): ContinuousCommand 
     case "dropContinuousQuery":
       return isText(name) ? { kind, name } : undefined;
     case "assignContinuousQueries": {
-      const assignments = readEach(fields["assignments"], readAssignment);
+      const assignments = readEach(fields["assignments"], readAssignment, MAX_CONTINUOUS_QUERIES);
       return assignments && { kind, assignments };
     }
     case "renewContinuousQueries":
       return isCount(node) ? { kind, node } : undefined;
     case "noteContinuousProgress": {
-      const notes = readEach(fields["notes"], readNote);
+      const notes = readEach(fields["notes"], readNote, MAX_CONTINUOUS_QUERIES);
       return notes && { kind, notes };
+    }
+    case "createAlert": {
+      const order = readOrder(Object(fields["order"]));
+      return order && isText(salt) && isText(receiver) ? { kind, order, salt, receiver } : undefined;
+    }
+    case "dropAlert":
+      return isText(name) && isTicks(at) ? { kind, name, at } : undefined;
+    case "changeAlert": {
+      const change = readAlertChange(Object(fields["change"]));
+      return change && isCount(place) && isCount(attempt) ? { kind, place, attempt, change } : undefined;
     }
     default:
       return undefined;
   }
-}
-
-function readEach<T>(list: unknown, read: (fields: CommandFields) => T | undefined): readonly T[] | undefined {
-  if (!Array.isArray(list) || list.length > MAX_CONTINUOUS_QUERIES) return undefined;
-  const items = list.map((item) => read(Object(item)));
-  return items.every((item) => item !== undefined) ? items : undefined;
 }
 
 function readOrder({
@@ -102,7 +111,8 @@ function readAssignment({ place, before, node }: CommandFields): Assignment | un
 }
 
 function readNote({ place, attempt, serial, progress }: CommandFields): ProgressNote | undefined {
-  const { next, last, skipped, output, error, omission, trouble }: CommandFields = Object(progress);
+  const { next, last, skipped, output, error, omission, trouble, silentFrom, deliveryError }: CommandFields =
+    Object(progress);
   const { text, until, isRemark }: CommandFields = Object(omission);
   const { points, targets, emptyRuns }: CommandFields = Object(output);
   if (!isCount(place) || !isCount(attempt) || !isCount(serial) || !isCount(skipped)) return undefined;
@@ -117,6 +127,8 @@ function readNote({ place, attempt, serial, progress }: CommandFields): Progress
       ...(isText(text, MAX_CONTINUOUS_ERROR_LENGTH) &&
         isTicks(until) && { omission: { text, until, ...(isRemark === true && { isRemark }) } }),
       ...((trouble === "passing" || trouble === "lasting") && { trouble }),
+      ...(isTicks(silentFrom) && { silentFrom }),
+      ...(isText(deliveryError, MAX_CONTINUOUS_ERROR_LENGTH) && { deliveryError }),
     },
   };
 }

@@ -3,6 +3,7 @@ import type { ApplyOutcome } from "@ringtide/engine";
 import type { DeletionRecord, ListedDeletions } from "../base/deletion-record.ts";
 import type { ContinuousProgress, ProgressNote } from "../base/progress.ts";
 import { type Access, ROOT_USER } from "./access.ts";
+import { type AlertChange, changedAlert, droppedAlert, type StoredAlert } from "./alerts.ts";
 import type { Assignment, ContinuousCommand, ContinuousOrder } from "./continuous-command.ts";
 import type { MetaPart } from "./part.ts";
 
@@ -22,6 +23,16 @@ export interface ContinuousQuery {
   /** The serial of this attempt's report that `progress` comes from, or 0 if there was none. */
   readonly serial: number;
   readonly progress: ContinuousProgress;
+  /** Set if the query is an alert rule. Rules and other queries may have the same names. */
+  readonly alert?: StoredAlert;
+}
+
+export interface StoredRule extends ContinuousQuery {
+  readonly alert: StoredAlert;
+}
+
+function isRule(query: ContinuousQuery): query is StoredRule {
+  return query.alert !== undefined;
 }
 
 /** A query that was dropped with its database. */
@@ -40,7 +51,7 @@ interface StoredQueries {
 
 const NO_PROGRESS: ContinuousProgress = { skipped: 0 };
 
-/** The continuous queries, with their definitions, assignments and progress. */
+/** The continuous queries and alert rules, with their definitions, assignments and progress. */
 export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQueries> {
   readonly #access: Access;
   /** By place. */
@@ -48,6 +59,8 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   #dropped: readonly DroppedQuery[] = [];
   #lastAttempt = 0;
   #list: readonly ContinuousQuery[] | undefined;
+  #withoutRules: readonly ContinuousQuery[] | undefined;
+  #rules: readonly StoredRule[] | undefined;
 
   constructor(access: Access) {
     this.#access = access;
@@ -57,6 +70,22 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   get list(): readonly ContinuousQuery[] {
     this.#list ??= Array.from(this.#queries.values());
     return this.#list;
+  }
+
+  get withoutRules(): readonly ContinuousQuery[] {
+    this.#withoutRules ??= this.list.filter((query) => !isRule(query));
+    return this.#withoutRules;
+  }
+
+  get rules(): readonly StoredRule[] {
+    this.#rules ??= this.list.filter(isRule);
+    return this.#rules;
+  }
+
+  /** Returns the current state of a rule, or undefined if that attempt is over. */
+  alertOf(place: number, attempt: number): StoredAlert | undefined {
+    const query = this.#queries.get(place);
+    return query?.attempt === attempt ? query.alert : undefined;
   }
 
   execute(command: ContinuousCommand): ApplyOutcome {
@@ -74,6 +103,14 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
       case "noteContinuousProgress":
         for (const note of command.notes) this.#note(note);
         return { ok: true, affected: 0 };
+      case "createAlert": {
+        const alert = { receiver: command.receiver, episodes: [], revision: 0, skipped: 0 };
+        return this.#create(command.order, command.salt, alert);
+      }
+      case "dropAlert":
+        return this.#dropRule(command.name, command.at);
+      case "changeAlert":
+        return this.#changeRule(command.place, command.attempt, command.change);
     }
   }
 
@@ -116,25 +153,29 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     this.#dropped = waiting;
   }
 
-  #create(order: ContinuousOrder, salt: string): ApplyOutcome {
+  #create(order: ContinuousOrder, salt: string, alert?: StoredAlert): ApplyOutcome {
     const { user } = order;
     const credential = this.#access.credentialOf(user);
     if (user !== ROOT_USER && (credential === undefined || saltOf(credential) !== salt))
       return { ok: false, code: "UNAUTHENTICATED", message: "the user was dropped or has a new password" };
-    return this.#add(order, NO_PROGRESS);
+    return this.#add(order, NO_PROGRESS, alert);
   }
 
-  #add(order: ContinuousOrder, progress: ContinuousProgress): ApplyOutcome {
+  #add(order: ContinuousOrder, progress: ContinuousProgress, alert?: StoredAlert): ApplyOutcome {
     const { name } = order;
-    if (this.#named(name) !== undefined)
+    if (alert !== undefined && this.#ruleNamed(name) !== undefined)
+      return { ok: false, code: "ALERT_EXISTS", message: `alert ${name} already exists: drop it first` };
+    if (alert === undefined && this.#named(name) !== undefined)
       return { ok: false, code: "CONTINUOUS_QUERY_EXISTS", message: `continuous query ${name} exists already` };
     if (this.#queries.size >= MAX_CONTINUOUS_QUERIES) {
-      const message = `the limit of ${MAX_CONTINUOUS_QUERIES} continuous queries is reached: drop some, or combine them with wildcards`;
+      const what =
+        alert === undefined && this.rules.length === 0 ? "continuous queries" : "continuous queries and alerts";
+      const message = `the limit of ${MAX_CONTINUOUS_QUERIES} ${what} is reached: drop some, or combine them with wildcards`;
       return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
     }
     let place = 0;
     while (this.#queries.has(place)) place++;
-    this.#set({ place, order, node: 0, attempt: ++this.#lastAttempt, serial: 0, progress });
+    this.#set({ place, order, node: 0, attempt: ++this.#lastAttempt, serial: 0, progress, ...(alert && { alert }) });
     return { ok: true, affected: 1 };
   }
 
@@ -142,8 +183,26 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     const query = this.#named(name);
     if (query === undefined)
       return { ok: false, code: "CONTINUOUS_QUERY_NOT_FOUND", message: `there is no continuous query ${name}` };
-    this.#queries.delete(query.place);
-    this.#list = undefined;
+    this.#delete(query);
+    return { ok: true, affected: 1 };
+  }
+
+  #dropRule(name: string, at: string): ApplyOutcome {
+    const rule = this.#ruleNamed(name);
+    if (rule === undefined) return { ok: false, code: "ALERT_NOT_FOUND", message: `there is no alert ${name}` };
+    return this.#setAlert(rule, droppedAlert(rule.alert, at));
+  }
+
+  #changeRule(place: number, attempt: number, change: AlertChange): ApplyOutcome {
+    const rule = this.#queries.get(place);
+    if (rule?.alert === undefined || rule.attempt !== attempt) return { ok: true, affected: 0 };
+    const alert = changedAlert(rule.alert, change, this.rules);
+    return alert === undefined ? { ok: true, affected: 0 } : this.#setAlert(rule, alert);
+  }
+
+  #setAlert(rule: ContinuousQuery, alert: StoredAlert): ApplyOutcome {
+    if (alert.droppedAt !== undefined && alert.episodes.length === 0) this.#delete(rule);
+    else this.#set({ ...rule, alert });
     return { ok: true, affected: 1 };
   }
 
@@ -163,12 +222,27 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   }
 
   #named(name: string): ContinuousQuery | undefined {
-    return this.list.find(({ order }) => order.name === name);
+    return this.withoutRules.find(({ order }) => order.name === name);
+  }
+
+  #ruleNamed(name: string): StoredRule | undefined {
+    return this.rules.find(({ order, alert }) => order.name === name && alert.droppedAt === undefined);
   }
 
   #set(query: ContinuousQuery): void {
     this.#queries.set(query.place, query);
+    this.#invalidateLists(query);
+  }
+
+  #delete(query: ContinuousQuery): void {
+    this.#queries.delete(query.place);
+    this.#invalidateLists(query);
+  }
+
+  #invalidateLists(changed: ContinuousQuery): void {
     this.#list = undefined;
+    if (isRule(changed)) this.#rules = undefined;
+    else this.#withoutRules = undefined;
   }
 
   store(): StoredQueries {
@@ -184,6 +258,8 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     this.#queries = new Map(continuous?.queries.map((query) => [query.place, query]));
     this.#lastAttempt = continuous?.lastAttempt ?? 0;
     this.#list = undefined;
+    this.#withoutRules = undefined;
+    this.#rules = undefined;
   }
 }
 

@@ -26,6 +26,7 @@ const NEWER_PARTS = {
   mode: "cannot be read-only",
   templates: "does not support templates",
   continuousQueries: "does not support continuous queries",
+  alerts: "does not support alerts",
   mqttRules: "does not support MQTT rules",
   deletions: "cannot undo deletions",
 } as const;
@@ -106,6 +107,7 @@ export class MetaGroup implements GroupReplica {
       case RequestKind.WRITE: {
         // A command that cannot be decoded must not enter the log: applying it would stop the group.
         const { part, command } = decodeMetaCommand(payload);
+        if (command.kind === "createAlert" || command.kind === "dropAlert") this.#requireKnown("alerts");
         // `dropDone` is accepted even on a full disk, so that a deletion in progress can finish.
         if (isNewer(part)) this.#requireKnown(part);
         if (command.kind !== "dropDone" && this.raft.status().role === "leader") this.#room.require(2);

@@ -18,3 +18,18 @@ export interface MetaPart<Command, Stored extends object> {
   /** Replaces the current state. Fields may be missing if an older node stored them. */
   restore(stored: Partial<Stored>): void;
 }
+
+export function isTicks(value: unknown): value is string {
+  return typeof value === "string" && /^-?\d{1,20}$/.test(value);
+}
+
+/** Validates a list in a command. */
+export function readEach<T>(
+  list: unknown,
+  read: (fields: CommandFields) => T | undefined,
+  maxLength: number,
+): readonly T[] | undefined {
+  if (!Array.isArray(list) || list.length > maxLength) return undefined;
+  const items = list.map((item) => read(Object(item)));
+  return items.every((item) => item !== undefined) ? items : undefined;
+}

@@ -19,6 +19,7 @@ import type { ListedDeletions } from "../base/deletion-record.ts";
 import type { FormationRecord, NodeRecord } from "../base/members.ts";
 import type { ClusterVersion } from "../base/version.ts";
 import { Access } from "./access.ts";
+import type { StoredAlert } from "./alerts.ts";
 import { Backups } from "./backups.ts";
 import { ClusterPlan } from "./cluster-plan.ts";
 import {
@@ -28,7 +29,7 @@ import {
   type PartCommand,
   type PartName,
 } from "./command.ts";
-import { ContinuousQueries, type ContinuousQuery } from "./continuous-queries.ts";
+import { ContinuousQueries, type ContinuousQuery, type StoredRule } from "./continuous-queries.ts";
 import { Deletions } from "./deletions.ts";
 import { Exports } from "./exports.ts";
 import { Feeds } from "./feeds.ts";
@@ -144,7 +145,22 @@ export class MetaState {
 
   /** Returns the same array until a query changes. */
   get continuousQueries(): readonly ContinuousQuery[] {
+    return this.#parts.continuousQueries.withoutRules;
+  }
+
+  /** Includes dropped rules that still have undelivered messages. */
+  get alertRules(): readonly StoredRule[] {
+    return this.#parts.continuousQueries.rules;
+  }
+
+  /** The continuous queries and the alert rules. Returns the same array until one of them changes. */
+  get scheduledQueries(): readonly ContinuousQuery[] {
     return this.#parts.continuousQueries.list;
+  }
+
+  /** Returns the current state of a rule, or undefined if the given attempt is over. */
+  alertOf({ place, attempt }: ContinuousQuery): StoredAlert | undefined {
+    return this.#parts.continuousQueries.alertOf(place, attempt);
   }
 
   get templates(): Pick<Templates, "isEmpty" | "all" | "named" | "pathsOf" | "setOn"> {

@@ -7,7 +7,7 @@ import type { MetaState } from "../meta/state.ts";
 
 interface AssignQueriesParts {
   readonly self: NodeId;
-  readonly state: Pick<MetaState, "continuousQueries" | "members">;
+  readonly state: Pick<MetaState, "scheduledQueries" | "members">;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly peers: Pick<Peers, "sinceHeartbeatMs" | "hasHungDisk">;
   readonly clock: Clock;
@@ -20,7 +20,7 @@ const AWAY_MS = 5000;
 /** A node takes over queries from healthy nodes only after it has been up for this long. */
 const STEADY_MS = 60_000;
 
-/** Assigns each continuous query to a node, and reassigns it when that node is down. Runs on the meta leader. */
+/** Assigns continuous queries and alert rules to nodes, and again when a node is down. Runs on the meta leader. */
 export class AssignQueriesTask {
   readonly #parts: AssignQueriesParts;
   readonly #startedMs: number;
@@ -38,7 +38,7 @@ export class AssignQueriesTask {
 
   tick(): void {
     const { state, clock } = this.#parts;
-    const queries = state.continuousQueries;
+    const queries = state.scheduledQueries;
     if (queries.length === 0 || this.#isWriting) return;
     const nowMs = clock.monotonicMs();
     if (nowMs < this.#nextMs) return;

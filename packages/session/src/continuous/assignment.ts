@@ -6,7 +6,7 @@ import {
 } from "@ringtide/cluster";
 import { FIRST_RESERVED_SESSION, type RingtideError } from "@ringtide/common";
 import { WriteNumbers } from "../into/write-numbers.ts";
-import type { RunSchedule } from "./schedule.ts";
+import type { RunTimes } from "./schedule.ts";
 
 /** A request number has the attempt in its high bits and a write counter in its low bits. 53 bits last for decades. */
 const WRITES_PER_ATTEMPT = 2 ** 26;
@@ -26,6 +26,7 @@ export interface RunOutcome {
 export class Assignment {
   /** The query as it was when the attempt began. */
   readonly query: ContinuousQuery;
+  readonly kind: "continuous query" | "alert";
   readonly session: number;
   /** Once a group has accepted one of these writes, it rejects writes from all earlier attempts. */
   readonly numbers: WriteNumbers;
@@ -50,6 +51,7 @@ export class Assignment {
   constructor(query: ContinuousQuery, notes: ClusterFront["progressNotes"]) {
     const { place, attempt, progress, serial } = query;
     this.query = query;
+    this.kind = query.alert === undefined ? "continuous query" : "alert";
     this.session = FIRST_RESERVED_SESSION + place;
     this.numbers = new WriteNumbers(this.session, attempt * WRITES_PER_ATTEMPT);
     this.#notes = notes;
@@ -64,7 +66,7 @@ export class Assignment {
   }
 
   /** Records a run as complete. Call it only after all its points are written. */
-  done(border: bigint, schedule: RunSchedule, { output, isIncomplete, warning, omission }: RunOutcome = {}): void {
+  done(border: bigint, schedule: RunTimes, { output, isIncomplete, warning, omission }: RunOutcome = {}): void {
     const { trouble: _, omission: earlier, ...progress } = this.#progress;
     // A run without output has not looked at the series.
     const isOver = earlier !== undefined && output !== undefined && BigInt(earlier.until) < border;
@@ -87,7 +89,7 @@ export class Assignment {
   }
 
   /** Skips the runs scheduled before `border`. */
-  skipTo(border: bigint, schedule: RunSchedule): void {
+  skipTo(border: bigint, schedule: RunTimes): void {
     const runs = schedule.runsBetween(this.next ?? schedule.first, border);
     if (runs > 0) this.#note({ ...this.#progress, next: String(border), skipped: this.#progress.skipped + runs });
   }
@@ -96,6 +98,23 @@ export class Assignment {
   goBackTo(border: bigint): void {
     const { last: _, ...progress } = this.#progress;
     this.#note({ ...progress, next: String(border) });
+  }
+
+  get progress(): ContinuousProgress {
+    return this.#progress;
+  }
+
+  ignoreSilenceBefore(time: bigint): void {
+    this.#note({ ...this.#progress, silentFrom: String(time) });
+  }
+
+  /** Records why a delivery failed, or that it succeeded. Returns false if the previous one ended the same way. */
+  noteDelivery(error: string | undefined): boolean {
+    const { deliveryError: before, ...progress } = this.#progress;
+    const deliveryError = error === undefined ? undefined : shortened(error);
+    if (deliveryError === before) return false;
+    this.#note({ ...progress, ...(deliveryError !== undefined && { deliveryError }) });
+    return true;
   }
 
   /** Records a failure. If the previous run failed the same way, returns false and saves no progress note. */
@@ -126,7 +145,7 @@ export class Assignment {
   }
 }
 
-function shortened(text: string): string {
+export function shortened(text: string): string {
   return text.slice(0, MAX_CONTINUOUS_ERROR_LENGTH).toWellFormed();
 }
 

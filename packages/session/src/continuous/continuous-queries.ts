@@ -29,8 +29,9 @@ import { MAX_LISTED } from "../ttl/scope.ts";
 import { Chains } from "./chains.ts";
 import { type Definition, Definitions } from "./definition.ts";
 import { FEEDS_ITSELF, notesOnIntegral } from "./inexactness.ts";
+import { type QueryParts, QueryRuns } from "./query-runs.ts";
 import type { RunParts } from "./run.ts";
-import { Runner, type RunnerParts } from "./runner.ts";
+import type { Runner } from "./runner.ts";
 import { showContinuous } from "./show.ts";
 import { type ContinuousState, statesOf } from "./states.ts";
 import { tryQuery } from "./trial.ts";
@@ -48,15 +49,13 @@ const HIDDEN_TTL_NOTE =
 /** Creates, drops and lists continuous queries, and runs those assigned to this node. */
 export class ContinuousQueries {
   readonly #options: SessionServiceOptions;
-  readonly #parts: RunnerParts;
-  readonly #runner: Runner;
+  readonly #parts: QueryParts;
 
-  constructor(options: SessionServiceOptions, parts: RunParts, quotesKeywords: boolean) {
+  constructor(options: SessionServiceOptions, parts: RunParts, runner: Runner, quotesKeywords: boolean) {
     this.#options = options;
     const definitions = new Definitions({ precision: options.precision, quotesKeywords }, options.translator);
     this.#parts = { ...parts, definitions, chains: new Chains(options, definitions) };
-    this.#runner = new Runner(options, this.#parts);
-    options.cluster.whileRunning(this.#runner);
+    runner.register("continuous query", new QueryRuns(options, this.#parts, runner));
   }
 
   async create(
@@ -71,7 +70,7 @@ export class ContinuousQueries {
     await requireFeature(cluster, "continuousQueries", "continuous queries can be created");
     const hasWholeNames = ambiguity?.hint !== undefined;
     await this.#requireKnownText(sql, hasWholeNames);
-    const nowMs = await this.#agreedMs();
+    const nowMs = await requireAgreedMs(this.#options);
     const { principal, dialect, zone } = session;
     const created = String(cluster.time.nowTicks());
     const order = {
@@ -131,7 +130,7 @@ export class ContinuousQueries {
     requireLength(sql);
     requireWritable(cluster.metaState);
     await requireFeature(cluster, "influxContinuousQueries", "continuous queries can be created in InfluxQL");
-    await this.#agreedMs();
+    await requireAgreedMs(this.#options);
     const created = String(cluster.time.nowTicks());
     const order = { ...asked, dialect: "influxql", zone: "UTC", user: principal.name, created };
     const definition = definitions.of(order);
@@ -155,15 +154,6 @@ export class ContinuousQueries {
     }
     const loss = lossByTtl(definition, chains, cluster);
     return loss === undefined ? [] : [`continuous query ${name} ${loss}`];
-  }
-
-  async #agreedMs(): Promise<number> {
-    const { cluster } = this.#options;
-    await cluster.time.known;
-    const nowMs = cluster.time.agreedMs;
-    if (nowMs === undefined)
-      throw new RingtideError("NO_LEADER", "this node has not yet received the time from a majority of the nodes");
-    return nowMs;
   }
 
   /** Throws UNSUPPORTED while some node would reject the stored text, or read other names in it. */
@@ -200,7 +190,7 @@ export class ContinuousQueries {
       const definition = this.#parts.definitions.of(query.order);
       if (definition instanceof RingtideError) continue;
       const found = ttlNotesOf(`continuous query ${query.order.name}`, definition, chains, cluster, path);
-      for (const note of found) notes.add(this.#maySee(session, query) ? note : HIDDEN_TTL_NOTE);
+      for (const note of found) notes.add(maySee(this.#options, session, query) ? note : HIDDEN_TTL_NOTE);
     }
     const more = notes.size - MAX_TTL_NOTES;
     const rest = more > 0 ? [`${more} more such notes on continuous queries are omitted`] : [];
@@ -226,34 +216,42 @@ export class ContinuousQueries {
   /** Returns the queries that the user may see, in order of creation. */
   visibleTo(session: Session): readonly ContinuousOrder[] {
     const { continuousQueries } = this.#options.cluster.metaState;
-    return continuousQueries.filter((query) => this.#maySee(session, query)).map(({ order }) => order);
-  }
-
-  /** Queries reveal paths, so only users who manage queries or monitor the cluster see those of other users. */
-  #maySee({ principal: { name } }: Session, { order, isOrphan }: ContinuousQuery): boolean {
-    const { access } = this.#options.cluster.metaState;
-    const isOwn = order.user === name && isOrphan !== true;
-    return isOwn || access.may(name, "MONITOR") || access.may(name, "DROP_CONTINUOUS_QUERY");
+    return continuousQueries.filter((query) => maySee(this.#options, session, query)).map(({ order }) => order);
   }
 
   #nameFor(session: Session, query: ContinuousQuery): string {
-    return this.#maySee(session, query) ? query.order.name : "(of another user)";
+    return maySee(this.#options, session, query) ? query.order.name : "(of another user)";
   }
 
   /** Returns the state of all queries, from this node's meta state and the progress in the nodes' `statuses`. */
   states(statuses: Iterable<NodeStatus | undefined>): Promise<readonly ContinuousState[]> {
     return statesOf(this.#options, this.#parts, statuses);
   }
-
-  stop(): void {
-    this.#runner.stop();
-  }
 }
 
-function requireLength(sql: string): void {
+export async function requireAgreedMs({ cluster }: SessionServiceOptions): Promise<number> {
+  await cluster.time.known;
+  const nowMs = cluster.time.agreedMs;
+  if (nowMs === undefined)
+    throw new RingtideError("NO_LEADER", "this node has not yet received the time from a majority of the nodes");
+  return nowMs;
+}
+
+/** Queries reveal paths, so only users who manage queries or monitor the cluster see those of other users. */
+export function maySee(
+  { cluster }: SessionServiceOptions,
+  { principal: { name } }: Session,
+  { order, isOrphan }: ContinuousQuery,
+): boolean {
+  const { access } = cluster.metaState;
+  const isOwn = order.user === name && isOrphan !== true;
+  return isOwn || access.may(name, "MONITOR") || access.may(name, "DROP_CONTINUOUS_QUERY");
+}
+
+export function requireLength(sql: string, what = "continuous query"): void {
   if (sql.length > MAX_CONTINUOUS_SQL_LENGTH)
     throw new RingtideError(
       "SQL_SEMANTIC",
-      `the continuous query has ${sql.length} characters, but at most ${MAX_CONTINUOUS_SQL_LENGTH} are allowed: use wildcards`,
+      `the ${what} has ${sql.length} characters, but at most ${MAX_CONTINUOUS_SQL_LENGTH} are allowed: use wildcards`,
     );
 }

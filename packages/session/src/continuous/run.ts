@@ -101,7 +101,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
 export function creatorOf(
   options: SessionServiceOptions,
   assignment: Assignment,
-  { dialect }: Definition,
+  { dialect }: Pick<Definition, "dialect">,
 ): { readonly session: Session; readonly request: StatementRequest } {
   const { user: name, zone, sql } = assignment.query.order;
   const credential = options.cluster.metaState.access.credentialOf(name);
@@ -109,7 +109,7 @@ export function creatorOf(
   const session = new Session({ session: assignment.session, principal, zone, dialect: dialect.name }, 0);
   const { signal } = assignment.over;
   const how = { statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong" } as const;
-  const request = { ...how, sql, signal, origin: `continuous query ${assignment.query.order.name}` };
+  const request = { ...how, sql, signal, origin: `${assignment.kind} ${assignment.query.order.name}` };
   return { session, request };
 }
 

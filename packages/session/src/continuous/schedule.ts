@@ -123,3 +123,6 @@ export class Schedule {
     return before === NONE ? time : earlier(time, this.#time(number));
   }
 }
+
+/** The part of a schedule that alert rules have too. */
+export type RunTimes = Pick<RunSchedule, "first" | "after" | "upTo" | "runsBetween">;

@@ -42,7 +42,7 @@ export interface ContinuousState {
   readonly inexactness: string | undefined;
 }
 
-const LATE_MS = 60_000;
+export const LATE_MS = 60_000;
 
 /** Returns the states, sorted by name. `statuses` supply the progress that the meta group has not stored yet. */
 export async function statesOf(
@@ -52,12 +52,7 @@ export async function statesOf(
 ): Promise<readonly ContinuousState[]> {
   await chains.follow();
   const { continuousQueries, isReadOnly } = cluster.metaState;
-  const notes = Map.groupBy(
-    Array.from(statuses, (status) => status?.unsavedProgress ?? []).flat(),
-    ({ place }) => place,
-  );
-  const progressOf = (query: ContinuousQuery) =>
-    (notes.get(query.place)?.find((note) => isNews(note, query)) ?? query).progress;
+  const progressOf = latestProgress(statuses);
   const now = cluster.time.nowTicks();
   const msOf = (ticks: bigint) => Number(ticks / TICKS_PER_MS[precision]);
   const pacer = new Pacer(clock);
@@ -88,6 +83,17 @@ export async function statesOf(
     });
   }
   return states.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Returns a function that finds the newest progress of a query, in `statuses` or else in the meta state. */
+export function latestProgress(
+  statuses: Iterable<NodeStatus | undefined>,
+): (query: ContinuousQuery) => ContinuousProgress {
+  const notes = Map.groupBy(
+    Array.from(statuses, (status) => status?.unsavedProgress ?? []).flat(),
+    ({ place }) => place,
+  );
+  return (query) => (notes.get(query.place)?.find((note) => isNews(note, query)) ?? query).progress;
 }
 
 function inexactnessNow(definition: Definition, chains: Chains, cluster: ClusterFront): string | undefined {

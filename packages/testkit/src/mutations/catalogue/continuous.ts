@@ -1,11 +1,12 @@
 import type { Mutation } from "../mutation.ts";
 
 const RUNNER = "packages/session/src/continuous/runner.ts";
+const RUNS = "packages/session/src/continuous/query-runs.ts";
 
 const ALL: readonly Mutation[] = [
   {
     name: "progress-before-points",
-    file: RUNNER,
+    file: RUNS,
     pattern: "    const outcome = await computeRun(",
     replacement: "    assignment.done(border, schedule);\n    const outcome = await computeRun(",
     what: "a continuous query run is marked done before its points are written",
@@ -19,7 +20,7 @@ const ALL: readonly Mutation[] = [
   },
   {
     name: "no-wait-for-sources",
-    file: RUNNER,
+    file: RUNS,
     pattern: "const slowest = this.#upstream.slowestFor(definition);",
     replacement: "const slowest = [this.#upstream.slowestFor(definition)].at(1);",
     what: "a continuous query runs before the query that writes its source",

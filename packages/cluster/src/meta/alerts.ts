@@ -1,0 +1,221 @@
+import { utf8Bytes } from "@ringtide/common";
+import { type CommandFields, isTicks, readEach } from "./part.ts";
+
+/** The keys of the two instances with which a rule reports on itself. No device or tag set has such a key. */
+export const FAILING_INSTANCE = "(rule failing)";
+export const OVERFLOW_INSTANCE = "(overflow)";
+
+const MAX_RULE_INSTANCES = 1000;
+const MAX_INSTANCES = 10_000;
+const MAX_RULE_BYTES = 1024 * 1024;
+const MAX_BYTES = 8 * 1024 * 1024;
+
+type Texts = Readonly<Record<string, string>>;
+
+/** The time from when an instance fires until it resolves. It is stored until its end is delivered. Times are ticks. */
+export interface Episode {
+  /** The device or tag set. */
+  readonly key: string;
+  readonly labels: Texts;
+  readonly values: Texts;
+  readonly startsAt: string;
+  /** The receiver has accepted the message that the instance is firing. */
+  readonly isAnnounced?: true;
+  readonly end?: EpisodeEnd;
+  /** The number of later episodes of the instance that began and ended while this one was undelivered. */
+  readonly skipped?: number;
+}
+
+interface EpisodeEnd {
+  readonly at: string;
+  /** The instance or its rule no longer exists. */
+  readonly isRemoved?: true;
+}
+
+/** What an alert rule stores in addition to the state of a continuous query. */
+export interface StoredAlert {
+  readonly receiver: string;
+  /** An instance has at most one that has ended and, later in the list, one that is firing. */
+  readonly episodes: readonly Episode[];
+  /** Counts the changes by runs, so that a delayed command cannot apply after a later one. */
+  readonly revision: number;
+  /** The time of the last run that changed an instance. */
+  readonly changedAt?: string;
+  /** The number of all episodes that were only counted. */
+  readonly skipped: number;
+  /** A dropped rule has no runs, and remains only until its episodes are delivered. */
+  readonly droppedAt?: string;
+}
+
+export interface InstanceChanges {
+  /** An instance that is already firing only gets the new values. */
+  readonly fired: readonly Episode[];
+  readonly resolved: readonly (EpisodeEnd & { readonly key: string })[];
+}
+
+export type AlertChange =
+  /** `at` is the time of the run. A failed run has none, because it may be repeated. */
+  | ({ readonly kind: "evaluated"; readonly revision: number; readonly at?: string } & InstanceChanges)
+  | { readonly kind: "delivered"; readonly messages: readonly DeliveredMessage[] }
+  /** Discards the undelivered episodes of a dropped rule. */
+  | { readonly kind: "abandoned" };
+
+interface DeliveredMessage {
+  readonly key: string;
+  readonly startsAt: string;
+  readonly isResolved: boolean;
+}
+
+export function isOwnInstance(key: string): boolean {
+  return key === FAILING_INSTANCE || key === OVERFLOW_INSTANCE;
+}
+
+/** Returns the episodes that have not ended, by key. */
+export function firingOf({ episodes }: StoredAlert): Map<string, Episode> {
+  return new Map(episodes.filter(({ end }) => end === undefined).map((episode) => [episode.key, episode]));
+}
+
+interface Usage {
+  readonly keys: ReadonlySet<string>;
+  readonly bytes: number;
+}
+
+const USAGES = new WeakMap<StoredAlert, Usage>();
+
+function usageOf(alert: StoredAlert): Usage {
+  let usage = USAGES.get(alert);
+  if (usage === undefined) {
+    const counted = alert.episodes.filter(({ key }) => !isOwnInstance(key));
+    usage = { keys: new Set(counted.map(({ key }) => key)), bytes: bytesOf(counted) };
+    USAGES.set(alert, usage);
+  }
+  return usage;
+}
+
+function bytesOf(value: object): number {
+  return utf8Bytes(JSON.stringify(value)).length;
+}
+
+/** How many more instances, and bytes of them, one rule may store. */
+export class InstanceBudget {
+  readonly #stored: ReadonlySet<string>;
+  #instances = MAX_INSTANCES;
+  #bytes = MAX_BYTES;
+
+  constructor(alert: StoredAlert, rules: readonly { readonly alert: StoredAlert }[]) {
+    for (const rule of rules) {
+      const { keys, bytes } = usageOf(rule.alert);
+      this.#instances -= keys.size;
+      this.#bytes -= bytes;
+    }
+    const { keys, bytes } = usageOf(alert);
+    this.#stored = keys;
+    this.#instances = Math.min(this.#instances, MAX_RULE_INSTANCES - keys.size);
+    this.#bytes = Math.min(this.#bytes, MAX_RULE_BYTES - bytes);
+  }
+
+  /** Reserves space for a new episode. Returns false if it does not fit. */
+  take(episode: Episode): boolean {
+    if (isOwnInstance(episode.key)) return true;
+    const instances = this.#stored.has(episode.key) ? 0 : 1;
+    if (instances > this.#instances) return false;
+    const bytes = bytesOf(episode);
+    if (bytes > this.#bytes) return false;
+    this.#instances -= instances;
+    this.#bytes -= bytes;
+    return true;
+  }
+}
+
+/** Returns the new state of one of `rules`, or undefined if the change was decided on a state that is outdated. */
+export function changedAlert(
+  alert: StoredAlert,
+  change: AlertChange,
+  rules: readonly { readonly alert: StoredAlert }[],
+): StoredAlert | undefined {
+  switch (change.kind) {
+    case "evaluated": {
+      if (change.revision !== alert.revision || alert.droppedAt !== undefined) return undefined;
+      const budget = new InstanceBudget(alert, rules);
+      if (!change.fired.every((episode) => budget.take(episode))) return undefined;
+      return { ...withChanges(alert, change), ...(change.at !== undefined && { changedAt: change.at }) };
+    }
+    case "delivered":
+      return withDelivered(alert, change.messages);
+    case "abandoned":
+      return alert.droppedAt === undefined ? undefined : { ...alert, episodes: [] };
+  }
+}
+
+export function droppedAlert(alert: StoredAlert, at: string): StoredAlert {
+  const resolved = Array.from(firingOf(alert).keys(), (key) => ({ key, at, isRemoved: true as const }));
+  return { ...withChanges(alert, { fired: [], resolved }), droppedAt: at };
+}
+
+function withChanges(alert: StoredAlert, { fired, resolved }: InstanceChanges): StoredAlert {
+  const firing = firingOf(alert);
+  const ended = new Map(alert.episodes.filter(({ end }) => end !== undefined).map((one) => [one.key, one]));
+  let { skipped } = alert;
+  for (const { key, ...end } of resolved) {
+    const episode = firing.get(key);
+    if (episode === undefined) continue;
+    firing.delete(key);
+    const undelivered = ended.get(key);
+    if (undelivered === undefined) {
+      // The clocks may have been set back, and Alertmanager rejects an alert that ends before it starts.
+      const at = BigInt(end.at) < BigInt(episode.startsAt) ? episode.startsAt : end.at;
+      ended.set(key, { ...episode, end: { ...end, at } });
+    } else {
+      // An episode is sent only after the one before it is gone, so the receiver does not know this one.
+      ended.set(key, { ...undelivered, skipped: (undelivered.skipped ?? 0) + 1 });
+      skipped++;
+    }
+  }
+  for (const episode of fired)
+    firing.set(episode.key, { ...(firing.get(episode.key) ?? episode), values: episode.values });
+  return { ...alert, episodes: [...ended.values(), ...firing.values()], revision: alert.revision + 1, skipped };
+}
+
+function withDelivered(alert: StoredAlert, messages: readonly DeliveredMessage[]): StoredAlert {
+  const byKey = new Map(messages.map((message) => [message.key, message]));
+  const episodes = alert.episodes.flatMap((episode): readonly Episode[] => {
+    const message = byKey.get(episode.key);
+    if (message?.startsAt !== episode.startsAt) return [episode];
+    if (!message.isResolved) return [{ ...episode, isAnnounced: true }];
+    return episode.end === undefined ? [episode] : [];
+  });
+  return { ...alert, episodes };
+}
+
+function isTexts(value: unknown): value is Texts {
+  return typeof value === "object" && value !== null && Object.values(value).every((one) => typeof one === "string");
+}
+
+export function readAlertChange(fields: CommandFields): AlertChange | undefined {
+  const { kind, revision, at } = fields;
+  // Each list names an instance at most once, including the rule's own two.
+  const maxLength = MAX_RULE_INSTANCES + 2;
+  if (kind === "abandoned") return { kind };
+  if (kind === "delivered") {
+    const messages = readEach(fields["messages"], readMessage, maxLength);
+    return messages && { kind, messages };
+  }
+  if (kind !== "evaluated" || typeof revision !== "number") return undefined;
+  const fired = readEach(fields["fired"], readFired, maxLength);
+  const resolved = readEach(fields["resolved"], readResolved, maxLength);
+  return fired && resolved && { kind, revision, fired, resolved, ...(isTicks(at) && { at }) };
+}
+
+function readFired({ key, labels, values, startsAt }: CommandFields): Episode | undefined {
+  const isValid = typeof key === "string" && isTexts(labels) && isTexts(values) && isTicks(startsAt);
+  return isValid ? { key, labels, values, startsAt } : undefined;
+}
+
+function readResolved({ key, at, isRemoved }: CommandFields): InstanceChanges["resolved"][number] | undefined {
+  return typeof key === "string" && isTicks(at) ? { key, at, ...(isRemoved === true && { isRemoved }) } : undefined;
+}
+
+function readMessage({ key, startsAt, isResolved }: CommandFields): DeliveredMessage | undefined {
+  const isValid = typeof key === "string" && isTicks(startsAt) && typeof isResolved === "boolean";
+  return isValid ? { key, startsAt, isResolved } : undefined;
+}
