@@ -70,6 +70,8 @@ export {
   InstanceBudget,
   type InstanceChanges,
   isOwnInstance,
+  isUndelivered,
+  MAX_RULE_INSTANCES,
   OVERFLOW_INSTANCE,
   type StoredAlert,
 } from "./meta/alerts.ts";

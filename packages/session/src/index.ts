@@ -5,6 +5,7 @@ export { NEEDS } from "./access/needs.ts";
 export type { Principal } from "./access/principal.ts";
 export { HttpReceivers, type ReceiversConfig } from "./alerts/receivers/http-receivers.ts";
 export { parseReceivers } from "./alerts/receivers/parse.ts";
+export type { AlertState } from "./alerts/states.ts";
 export { asBatch, type ColumnsWritten, type DeviceRows, type Encoded, type SentRows } from "./column-writes.ts";
 export type { ContinuousState } from "./continuous/states.ts";
 export type { Dialect, DialectName } from "./dialects/dialect.ts";

@@ -8,6 +8,7 @@ import type { Need } from "./access/needs.ts";
 import type { Principal } from "./access/principal.ts";
 import { AccessStatements } from "./access/statements.ts";
 import { bytesOfRows } from "./access/user-limits.ts";
+import { Alerts } from "./alerts/alerts.ts";
 import { type ColumnsWritten, type Encoded, type SentRows, writeColumns } from "./column-writes.ts";
 import { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { Runner } from "./continuous/runner.ts";
@@ -89,6 +90,7 @@ export class SessionService {
         this.#runner,
         this.quotesKeywords,
       ),
+      alerts: new Alerts(options, { guard: this.#guard, queries, runner: this.#runner }),
       writes: new Writes(options.cluster),
       undo: new UndoStatements(options, this.#guard, queries.running),
       storageGroups: new StorageGroupStatements(options),
@@ -112,6 +114,10 @@ export class SessionService {
 
   get continuous(): Pick<ContinuousQueries, "states" | "createTranslated" | "visibleTo"> {
     return this.#executors.continuous;
+  }
+
+  get alerts(): Pick<Alerts, "states"> {
+    return this.#executors.alerts;
   }
 
   get sessionCount(): number {

@@ -6,6 +6,7 @@ import type { Guard } from "./access/guard.ts";
 import type { StatementOf } from "./access/needs.ts";
 import type { AccessChange, AccessStatements } from "./access/statements.ts";
 import { notesOn } from "./access/view.ts";
+import type { Alerts } from "./alerts/alerts.ts";
 import type { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { Deleter } from "./deleter.ts";
 import { expiredNote } from "./expired-rows.ts";
@@ -40,6 +41,7 @@ export interface Executors {
   readonly into: SelectInto;
   readonly tags: TagChanges;
   readonly continuous: ContinuousQueries;
+  readonly alerts: Alerts;
   readonly writes: Writes;
   readonly undo: UndoStatements;
   readonly storageGroups: StorageGroupStatements;
@@ -375,11 +377,18 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     affected: await continuous.drop(id, name),
   })),
   showContinuousQueries: (_, execution) => fromMeta(execution, () => execution.continuous.show(execution.session)),
-  createAlert: () => done(),
-  testAlert: () => done(),
-  dropAlert: () => done(),
-  showAlerts: () => done(),
-  showFiringAlerts: () => done(),
+
+  createAlert: numbered(
+    (statement, id, { session, request, alerts }) => alerts.create(session, id, statement, request),
+    IN_ANY_MODE,
+  ),
+  dropAlert: numbered(async ({ name }, id, { alerts }) => ({ affected: await alerts.drop(id, name) }), IN_ANY_MODE),
+  testAlert: async (statement, { session, request, guard, alerts }) => {
+    const run = () => alerts.test(session, statement.name, request);
+    return shown(await guard.limited(session, 0, () => guard.audited(session, statement, request.sql, run)));
+  },
+  showAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.show(execution.session)),
+  showFiringAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.showFiring(execution.session)),
 
   createUser: access,
   dropUser: access,

@@ -2,10 +2,10 @@ import { utf8Bytes } from "@ringtide/common";
 import { type CommandFields, isTicks, readEach } from "./part.ts";
 
 /** The keys of the two instances with which a rule reports on itself. No device or tag set has such a key. */
-export const FAILING_INSTANCE = "(rule failing)";
-export const OVERFLOW_INSTANCE = "(overflow)";
+export const FAILING_INSTANCE = "\u0001!failing";
+export const OVERFLOW_INSTANCE = "\u0001!overflow";
 
-const MAX_RULE_INSTANCES = 1000;
+export const MAX_RULE_INSTANCES = 1000;
 const MAX_INSTANCES = 10_000;
 const MAX_RULE_BYTES = 1024 * 1024;
 const MAX_BYTES = 8 * 1024 * 1024;
@@ -28,6 +28,7 @@ export interface Episode {
 
 interface EpisodeEnd {
   readonly at: string;
+  readonly values?: Texts;
   /** The instance or its rule no longer exists. */
   readonly isRemoved?: true;
 }
@@ -35,6 +36,7 @@ interface EpisodeEnd {
 /** What an alert rule stores in addition to the state of a continuous query. */
 export interface StoredAlert {
   readonly receiver: string;
+  readonly labels: Texts;
   /** An instance has at most one that has ended and, later in the list, one that is firing. */
   readonly episodes: readonly Episode[];
   /** Counts the changes by runs, so that a delayed command cannot apply after a later one. */
@@ -68,6 +70,10 @@ interface DeliveredMessage {
 
 export function isOwnInstance(key: string): boolean {
   return key === FAILING_INSTANCE || key === OVERFLOW_INSTANCE;
+}
+
+export function isUndelivered({ isAnnounced, end }: Episode): boolean {
+  return isAnnounced !== true || end !== undefined;
 }
 
 /** Returns the episodes that have not ended, by key. */
@@ -118,10 +124,14 @@ export class InstanceBudget {
   take(episode: Episode): boolean {
     if (isOwnInstance(episode.key)) return true;
     const instances = this.#stored.has(episode.key) ? 0 : 1;
-    if (instances > this.#instances) return false;
-    const bytes = bytesOf(episode);
-    if (bytes > this.#bytes) return false;
+    if (instances > this.#instances || !this.takeBytes(episode)) return false;
     this.#instances -= instances;
+    return true;
+  }
+
+  takeBytes(value: object): boolean {
+    const bytes = bytesOf(value);
+    if (bytes > this.#bytes) return false;
     this.#bytes -= bytes;
     return true;
   }
@@ -138,6 +148,7 @@ export function changedAlert(
       if (change.revision !== alert.revision || alert.droppedAt !== undefined) return undefined;
       const budget = new InstanceBudget(alert, rules);
       if (!change.fired.every((episode) => budget.take(episode))) return undefined;
+      if (!change.resolved.every(({ values }) => values === undefined || budget.takeBytes(values))) return undefined;
       return { ...withChanges(alert, change), ...(change.at !== undefined && { changedAt: change.at }) };
     }
     case "delivered":
@@ -187,7 +198,7 @@ function withDelivered(alert: StoredAlert, messages: readonly DeliveredMessage[]
   return { ...alert, episodes };
 }
 
-function isTexts(value: unknown): value is Texts {
+export function isTexts(value: unknown): value is Texts {
   return typeof value === "object" && value !== null && Object.values(value).every((one) => typeof one === "string");
 }
 
@@ -211,8 +222,10 @@ function readFired({ key, labels, values, startsAt }: CommandFields): Episode | 
   return isValid ? { key, labels, values, startsAt } : undefined;
 }
 
-function readResolved({ key, at, isRemoved }: CommandFields): InstanceChanges["resolved"][number] | undefined {
-  return typeof key === "string" && isTicks(at) ? { key, at, ...(isRemoved === true && { isRemoved }) } : undefined;
+function readResolved({ key, at, values, isRemoved }: CommandFields): InstanceChanges["resolved"][number] | undefined {
+  return typeof key === "string" && isTicks(at)
+    ? { key, at, ...(isTexts(values) && { values }), ...(isRemoved === true && { isRemoved }) }
+    : undefined;
 }
 
 function readMessage({ key, startsAt, isResolved }: CommandFields): DeliveredMessage | undefined {

@@ -1,6 +1,6 @@
 import { MAX_CONTINUOUS_QUERIES, type NodeId } from "@ringtide/common";
 import type { ProgressNote } from "../base/progress.ts";
-import { type AlertChange, readAlertChange } from "./alerts.ts";
+import { type AlertChange, isTexts, readAlertChange, type StoredAlert } from "./alerts.ts";
 import { type CommandFields, isTicks, readEach } from "./part.ts";
 
 /** These limits bound the state that each node holds in memory. */
@@ -38,7 +38,13 @@ export type ContinuousCommand =
   | { readonly kind: "renewContinuousQueries"; readonly node: NodeId }
   | { readonly kind: "noteContinuousProgress"; readonly notes: readonly ProgressNote[] }
   /** This command and the next two require the feature `alerts`. */
-  | { readonly kind: "createAlert"; readonly order: ContinuousOrder; readonly salt: string; readonly receiver: string }
+  | {
+      readonly kind: "createAlert";
+      readonly order: ContinuousOrder;
+      readonly salt: string;
+      readonly receiver: string;
+      readonly labels: StoredAlert["labels"];
+    }
   | { readonly kind: "dropAlert"; readonly name: string; readonly at: string }
   /** Affects 1 rule, or 0 if the attempt or the change is outdated. */
   | { readonly kind: "changeAlert"; readonly place: number; readonly attempt: number; readonly change: AlertChange };
@@ -48,7 +54,7 @@ const isText = (value: unknown, maxLength = MAX_CONTINUOUS_SQL_LENGTH): value is
   typeof value === "string" && value.length <= maxLength;
 
 export function readContinuousCommand(fields: CommandFields): ContinuousCommand | undefined {
-  const { kind, name, node, salt, receiver, at, place, attempt } = fields;
+  const { kind, name, node, salt, receiver, labels, at, place, attempt } = fields;
   switch (kind) {
     case "createContinuousQuery": {
       const order = readOrder(Object(fields["order"]));
@@ -68,7 +74,9 @@ export function readContinuousCommand(fields: CommandFields): ContinuousCommand 
     }
     case "createAlert": {
       const order = readOrder(Object(fields["order"]));
-      return order && isText(salt) && isText(receiver) ? { kind, order, salt, receiver } : undefined;
+      return order && isText(salt) && isText(receiver) && isTexts(labels)
+        ? { kind, order, salt, receiver, labels }
+        : undefined;
     }
     case "dropAlert":
       return isText(name) && isTicks(at) ? { kind, name, at } : undefined;

@@ -104,7 +104,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
         for (const note of command.notes) this.#note(note);
         return { ok: true, affected: 0 };
       case "createAlert": {
-        const alert = { receiver: command.receiver, episodes: [], revision: 0, skipped: 0 };
+        const alert = { receiver: command.receiver, labels: command.labels, episodes: [], revision: 0, skipped: 0 };
         return this.#create(command.order, command.salt, alert);
       }
       case "dropAlert":

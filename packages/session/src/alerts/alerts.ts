@@ -1,0 +1,182 @@
+import { firingOf, isOwnInstance, type NodeStatus, requireFeature, type StoredRule } from "@ringtide/cluster";
+import { asRingtideError, listed, Pacer, type RequestId, RingtideError, saltOf, TICKS_PER_MS } from "@ringtide/common";
+import type { ResultSet } from "@ringtide/query";
+import { formatTimestamp } from "@ringtide/sql";
+import { DataType } from "@ringtide/tsfile";
+import { on, type StatementOf } from "../access/needs.ts";
+import { maySee, requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
+import { latestProgress } from "../continuous/states.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import type { StatementRequest } from "../requests.ts";
+import type { Session } from "../session.ts";
+import { showRows } from "../show-rows.ts";
+import { ruleOf } from "./definition.ts";
+import { receiversOf } from "./delivery.ts";
+import { checkNewRule } from "./evaluate-new.ts";
+import { type AlertParts, RuleRuns } from "./runs.ts";
+import { type AlertState, type FiringInstance, showAlerts, showFiring, stateOf } from "./states.ts";
+import { StoredRules } from "./stored-rules.ts";
+
+const MAX_LISTED = 10;
+
+/** Creates, drops, tests and lists alert rules, and runs those assigned to this node. */
+export class Alerts {
+  readonly #options: SessionServiceOptions;
+  readonly #parts: AlertParts;
+
+  constructor(options: SessionServiceOptions, parts: Omit<AlertParts, "rules">) {
+    this.#options = options;
+    this.#parts = { ...parts, rules: new StoredRules(options.precision) };
+    // Rules write no points, so they continue in read-only mode.
+    parts.runner.register("alert", {
+      isPaused: false,
+      jobOf: (assignment) => new RuleRuns(options, this.#parts, assignment),
+    });
+  }
+
+  async create(
+    session: Session,
+    id: RequestId | undefined,
+    statement: StatementOf<"createAlert">,
+    request: StatementRequest,
+  ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
+    const { cluster, precision } = this.#options;
+    const { principal, dialect, zone } = session;
+    const { name, receiver, labels } = statement;
+    const { sql } = request;
+    requireLength(sql, "alert");
+    await requireFeature(cluster, "alerts", "alerts can be created");
+    await requireAgreedMs(this.#options);
+    const notes = await checkNewRule(this.#options, this.#parts, ruleOf(statement, sql), session, request);
+    const warnings = await this.#checkReceiver(session, receiver);
+    const order = {
+      name,
+      sql,
+      dialect: dialect.name,
+      zone,
+      user: principal.name,
+      created: String(cluster.time.nowTicks()),
+    };
+    const salt = saltOf(principal.credential ?? "");
+    const { affected } = await cluster.coordinator.writeMeta(id, {
+      kind: "createAlert",
+      order,
+      salt,
+      receiver,
+      labels,
+    });
+    const first = formatTimestamp(this.#parts.rules.of(order).schedule.first, precision, zone);
+    return { affected, notes: [...notes, ...warnings, `its first run is at ${first}`] };
+  }
+
+  /** Returns a warning that names the nodes without the receiver, because a rule can move to any node. */
+  async #checkReceiver({ principal }: Session, receiver: string): Promise<readonly string[]> {
+    const { cluster } = this.#options;
+    const lacking = [...(await cluster.clusterStatus())].filter(
+      ([, status]) => status !== undefined && status.alertReceivers?.names.includes(receiver) !== true,
+    );
+    if (lacking.length === 0) return [];
+    const nodes = `${lacking.length === 1 ? "node" : "nodes"} ${listed(
+      lacking.map(([node]) => String(node)),
+      MAX_LISTED,
+    )}`;
+    const { names = [], file, error } = lacking[0]?.[1]?.alertReceivers ?? {};
+    const isOperator = cluster.metaState.access.may(principal.name, "MONITOR");
+    const where = isOperator && file !== undefined ? file : "alert_receivers_file";
+    const advice = isOperator && error !== undefined ? `correct ${where} (${error})` : `add it to ${where}`;
+    const others = names.length === 0 ? "" : `, or use one of: ${listed(names, MAX_LISTED)}`;
+    return [
+      `warning: receiver ${receiver} is not defined on ${nodes}, which cannot deliver the alert: ${advice}${others}`,
+    ];
+  }
+
+  async drop(id: RequestId | undefined, name: string): Promise<number> {
+    const { cluster } = this.#options;
+    await requireFeature(cluster, "alerts", "alerts can be dropped");
+    await requireAgreedMs(this.#options);
+    const at = String(cluster.time.nowTicks());
+    return (await cluster.coordinator.writeMeta(id, { kind: "dropAlert", name, at })).affected;
+  }
+
+  /** Sends a message from this node. It has the rule's name and labels, so that it is routed like a real one. */
+  async test(session: Session, name: string, { signal }: StatementRequest): Promise<ResultSet> {
+    const { cluster, precision } = this.#options;
+    await cluster.coordinator.catchUpMetaForWrite();
+    const rule = this.#visibleTo(session).find(
+      ({ order, alert }) => order.name === name && alert.droppedAt === undefined,
+    );
+    if (rule === undefined) throw new RingtideError("ALERT_NOT_FOUND", `there is no alert ${name}`);
+    const { receiver, labels } = rule.alert;
+    const annotations = { reason: `TEST ALERT by ${session.principal.name}` };
+    const startsAtMs = Number(cluster.time.nowTicks() / TICKS_PER_MS[precision]);
+    const deliveries = await receiversOf(this.#options)
+      .send(receiver, [{ name, instance: { test: "true" }, labels, annotations, startsAtMs }], signal)
+      .catch((cause: unknown) => {
+        // Clients would take a network error for the loss of this node, and retry on the others.
+        const { message, details } = asRingtideError(cause);
+        throw new RingtideError(
+          "ALERT_NOT_DELIVERED",
+          `node ${cluster.self} could not deliver the test message: ${message}`,
+          { details, cause },
+        );
+      });
+    const rows = showRows(
+      ["receiver", DataType.TEXT, deliveries.map(() => receiver)],
+      ["node", DataType.INT32, deliveries.map(() => cluster.self)],
+      ["status", DataType.INT32, deliveries.map(({ status }) => status)],
+    );
+    const failures = deliveries.flatMap(({ error }) => (error === undefined ? [] : [`warning: ${error}`]));
+    return { ...rows, notes: [...failures, ...(await this.#checkReceiver(session, receiver))] };
+  }
+
+  async show(session: Session): Promise<ResultSet> {
+    const { cluster, precision } = this.#options;
+    const statuses = this.#visibleTo(session).length > 0 ? (await cluster.clusterStatus()).values() : [];
+    const states = this.#statesOf(this.#visibleTo(session), statuses);
+    return showAlerts(states, (ticks) => formatTimestamp(ticks, precision, session.zone));
+  }
+
+  async showFiring(session: Session): Promise<ResultSet> {
+    const { clock, precision } = this.#options;
+    const pacer = new Pacer(clock);
+    const firing: FiringInstance[] = [];
+    const hidden = new Set<string>();
+    for (const rule of this.#visibleTo(session)) {
+      if (pacer.isDue) await pacer.pace();
+      const { name } = rule.order;
+      const episodes = [...firingOf(rule.alert).values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+      const mayRead = episodes.length > 0 && this.#mayRead(session, rule);
+      for (const episode of episodes) {
+        if (mayRead || isOwnInstance(episode.key)) firing.push({ name, episode });
+        else hidden.add(name);
+      }
+    }
+    const note = `the instances of these alerts are hidden, because you lack READ_TIMESERIES on their paths: ${listed([...hidden], MAX_LISTED)}`;
+    const rows = showFiring(firing, (ticks) => formatTimestamp(ticks, precision, session.zone));
+    return { ...rows, notes: hidden.size > 0 ? [note] : [] };
+  }
+
+  /** Instances reveal devices and their values, which MONITOR alone does not allow. */
+  #mayRead({ principal }: Session, { order }: StoredRule): boolean {
+    const { rule } = this.#parts.rules.of(order);
+    const paths = rule instanceof RingtideError ? ["root"] : rule.statement.paths.map(({ text }) => text);
+    return this.#parts.guard.rights.missing(principal.name, on("READ_TIMESERIES", paths)) === undefined;
+  }
+
+  /** Sorted by name. */
+  #visibleTo(session: Session): readonly StoredRule[] {
+    return this.#options.cluster.metaState.alertRules
+      .filter((rule) => maySee(this.#options, session, rule))
+      .sort((a, b) => (a.order.name < b.order.name ? -1 : 1));
+  }
+
+  /** Returns the state of all rules, from this node's meta state and the progress in the nodes' `statuses`. */
+  states(statuses: Iterable<NodeStatus | undefined>): readonly AlertState[] {
+    return this.#statesOf(this.#options.cluster.metaState.alertRules, statuses);
+  }
+
+  #statesOf(rules: readonly StoredRule[], statuses: Iterable<NodeStatus | undefined>): readonly AlertState[] {
+    const progressOf = latestProgress(statuses);
+    return rules.map((rule) => stateOf(this.#options, this.#parts.rules, rule, progressOf(rule)));
+  }
+}

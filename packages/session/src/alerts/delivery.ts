@@ -1,0 +1,164 @@
+import { type AlertChange, type Episode, FAILING_INSTANCE, isUndelivered, type StoredAlert } from "@ringtide/cluster";
+import { asRingtideError, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import type { Assignment } from "../continuous/assignment.ts";
+import type { Runner } from "../continuous/runner.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import type { AlertMessage, Receivers } from "../receivers.ts";
+
+const FIRST_BACKOFF_MS = 1000;
+const MAX_BACKOFF_MS = 60_000;
+/** Alertmanager forgets its alerts when it restarts, and resolves those that are not repeated. */
+const REPEAT_MS = 60_000;
+/** A dropped rule counts against the limits, so it cannot wait forever for a receiver that may be gone too. */
+const ABANDON_AFTER_MS = 3_600_000;
+/** How long a new rule lets a dropped one with the same name deliver first. */
+const PREDECESSOR_WAIT_MS = 120_000;
+
+/** Sends the committed changes of one rule to its receiver, one request at a time, and then marks them as delivered. */
+export class RuleDelivery {
+  readonly #options: SessionServiceOptions;
+  readonly #runner: Runner;
+  readonly #assignment: Assignment;
+  /** Kept until it is committed, so that an unavailable meta group does not cause repeated messages. */
+  #mark: AlertChange | undefined;
+  #notBeforeMs = 0;
+  #backoffMs = FIRST_BACKOFF_MS;
+  #repeatAtMs = 0;
+
+  constructor(options: SessionServiceOptions, runner: Runner, assignment: Assignment) {
+    this.#options = options;
+    this.#runner = runner;
+    this.#assignment = assignment;
+  }
+
+  poll(): void {
+    const { cluster, clock } = this.#options;
+    if (clock.monotonicMs() < this.#notBeforeMs) return;
+    const alert = cluster.metaState.alertOf(this.#assignment.query);
+    if (alert === undefined || alert.episodes.length === 0) return;
+    const isDue = this.#mustRepeat(alert) || alert.episodes.some(isUndelivered);
+    if (isDue && !this.#waitsForPredecessor(alert)) void this.#deliver();
+  }
+
+  #mustRepeat({ receiver }: StoredAlert): boolean {
+    const { receivers, clock } = this.#options;
+    return clock.monotonicMs() >= this.#repeatAtMs && receivers?.kind(receiver) === "alertmanager";
+  }
+
+  /** Users change a rule with DROP and CREATE. The labels stay the same, so a late `resolved` would end the new alert. */
+  #waitsForPredecessor({ receiver, droppedAt }: StoredAlert): boolean {
+    const { name } = this.#assignment.query.order;
+    return (
+      droppedAt === undefined &&
+      this.#options.cluster.metaState.alertRules.some(
+        ({ order, alert }) =>
+          order.name === name &&
+          alert.receiver === receiver &&
+          alert.droppedAt !== undefined &&
+          this.#msSince(alert.droppedAt) < PREDECESSOR_WAIT_MS,
+      )
+    );
+  }
+
+  /** Never rejects. */
+  async #deliver(): Promise<void> {
+    const { cluster, clock } = this.#options;
+    const { place, attempt } = this.#assignment.query;
+    this.#notBeforeMs = Number.POSITIVE_INFINITY;
+    try {
+      // A node that is cut off, or is still replaying its log, must not send outdated states.
+      if (!(await this.#runner.confirm(this.#assignment))) return;
+      const pauseMs = this.#mark === undefined ? await this.#send() : 0;
+      if (this.#mark !== undefined) {
+        await cluster.coordinator.writeMeta(undefined, { kind: "changeAlert", place, attempt, change: this.#mark });
+        this.#mark = undefined;
+      }
+      if (pauseMs === 0) this.#assignment.noteDelivery(undefined);
+      this.#notBeforeMs = clock.monotonicMs() + pauseMs;
+    } catch (error) {
+      this.#report(`the meta group is unavailable: ${asRingtideError(error).code}`);
+      this.#notBeforeMs = clock.monotonicMs() + FIRST_BACKOFF_MS;
+    }
+  }
+
+  /** Tries one request, and sets `#mark`. Returns the pause before the next request, which is 0 after a success. */
+  async #send(): Promise<number> {
+    const { cluster, clock } = this.#options;
+    const { query, over } = this.#assignment;
+    const alert = cluster.metaState.alertOf(query);
+    if (alert === undefined) return 0;
+    const repeats = this.#mustRepeat(alert);
+    const episodes = oldestEpisodes(alert).filter((episode) => repeats || isUndelivered(episode));
+    if (episodes.length === 0) return 0;
+    const alerts = episodes.map((episode) => this.#messageOf(alert, episode));
+    const messages = episodes
+      .filter(isUndelivered)
+      .map(({ key, startsAt, isAnnounced }) => ({ key, startsAt, isResolved: isAnnounced === true }));
+    try {
+      await receiversOf(this.#options).send(alert.receiver, alerts, over.signal);
+    } catch (error) {
+      over.signal.throwIfAborted();
+      return this.#failed(alert, asRingtideError(error).message);
+    }
+    if (messages.length > 0) this.#mark = { kind: "delivered", messages };
+    if (repeats) this.#repeatAtMs = clock.monotonicMs() + REPEAT_MS;
+    this.#backoffMs = FIRST_BACKOFF_MS;
+    return 0;
+  }
+
+  #failed({ droppedAt, episodes }: StoredAlert, reason: string): number {
+    const pauseMs = this.#backoffMs;
+    this.#backoffMs = Math.min(pauseMs * 2, MAX_BACKOFF_MS);
+    this.#report(reason);
+    // After a long shutdown the receiver may still be starting, so one failure is not enough.
+    if (droppedAt !== undefined && pauseMs === MAX_BACKOFF_MS && this.#msSince(droppedAt) > ABANDON_AFTER_MS) {
+      const { name } = this.#assignment.query.order;
+      this.#options.logger.warn("discarding the undelivered messages of a dropped alert", {
+        name,
+        episodes: episodes.length,
+        reason,
+      });
+      this.#mark = { kind: "abandoned" };
+    }
+    return pauseMs;
+  }
+
+  #report(reason: string): void {
+    const { query, over } = this.#assignment;
+    if (!over.signal.aborted && this.#assignment.noteDelivery(reason))
+      this.#options.logger.warn("alert delivery failed; retrying", { name: query.order.name, reason });
+  }
+
+  #messageOf({ labels }: StoredAlert, episode: Episode): AlertMessage {
+    const { key, values, startsAt, end, isAnnounced, skipped } = episode;
+    const name = key === FAILING_INSTANCE ? "RingtideAlertFailing" : this.#assignment.query.order.name;
+    const firing = { name, instance: episode.labels, labels, annotations: values, startsAtMs: this.#msOf(startsAt) };
+    if (end === undefined || isAnnounced !== true) return firing;
+    const annotations = {
+      ...end.values,
+      ...(end.isRemoved && { reason: "removed" }),
+      ...(skipped !== undefined && { skipped_episodes: String(skipped) }),
+    };
+    return { ...firing, annotations, endsAtMs: this.#msOf(end.at) };
+  }
+
+  #msOf(ticks: string | bigint): number {
+    return Number(BigInt(ticks) / TICKS_PER_MS[this.#options.precision]);
+  }
+
+  #msSince(ticks: string): number {
+    return this.#msOf(this.#options.cluster.time.nowTicks() - BigInt(ticks));
+  }
+}
+
+/** A request has one message per instance, because receivers need not process its messages in order. */
+function oldestEpisodes({ episodes }: StoredAlert): readonly Episode[] {
+  const oldest = new Map<string, Episode>();
+  for (const episode of episodes) if (!oldest.has(episode.key)) oldest.set(episode.key, episode);
+  return [...oldest.values()];
+}
+
+export function receiversOf({ receivers }: SessionServiceOptions): Receivers {
+  if (receivers === undefined) throw new RingtideError("ALERT_NOT_DELIVERED", "this node has no alert receivers");
+  return receivers;
+}

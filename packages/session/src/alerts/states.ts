@@ -1,0 +1,142 @@
+/* The state of alert rules, for SHOW, `nodetool doctor` and metrics. */
+import {
+  type ContinuousProgress,
+  type Episode,
+  FAILING_INSTANCE,
+  firingOf,
+  isOwnInstance,
+  isUndelivered,
+  OVERFLOW_INSTANCE,
+  type StoredRule,
+} from "@ringtide/cluster";
+import { type NodeId, TICKS_PER_MS } from "@ringtide/common";
+import { earlier, type ResultSet } from "@ringtide/query";
+import { DataType, type Value } from "@ringtide/tsfile";
+import { LATE_MS } from "../continuous/states.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import { showRows } from "../show-rows.ts";
+import { overflowOf } from "./changes.ts";
+import type { StoredRules } from "./stored-rules.ts";
+
+const { TEXT, INT32, INT64 } = DataType;
+
+export interface AlertState {
+  readonly name: string;
+  readonly user: string;
+  readonly sql: string;
+  readonly receiver: string;
+  /** 0 if the rule is not assigned yet. */
+  readonly node: NodeId;
+  /** These values are a public interface. */
+  readonly state: "active" | "behind" | "retrying" | "failing";
+  readonly lastRun: bigint | undefined;
+  /** How long the next run has been due. */
+  readonly lagMs: number;
+  /** The devices or tag sets that are firing, including `overflow`. */
+  readonly firing: number;
+  /** The instances that are only counted, because they exceed the limits. */
+  readonly overflow: number;
+  /** The number of episodes with an undelivered message, and the age of the oldest such message. */
+  readonly undelivered: number;
+  readonly undeliveredMs: number;
+  readonly skippedEpisodes: number;
+  /** Why its runs are failing. */
+  readonly error: string | undefined;
+  readonly deliveryError: string | undefined;
+  /** What the last run could not watch. */
+  readonly warning: string | undefined;
+  /** A dropped rule only delivers its last messages. Another rule may have its name. */
+  readonly isDropped: boolean;
+}
+
+export function stateOf(
+  { cluster, precision }: SessionServiceOptions,
+  rules: StoredRules,
+  { order, node, alert }: StoredRule,
+  progress: ContinuousProgress,
+): AlertState {
+  const now = cluster.time.nowTicks();
+  const msSince = (time: bigint): number => Math.max(0, Number((now - time) / TICKS_PER_MS[precision]));
+  const isDropped = alert.droppedAt !== undefined;
+  const lagMs = isDropped ? 0 : msSince(BigInt(progress.next ?? rules.of(order).schedule.first));
+  const trouble = isDropped ? undefined : progress.trouble;
+  const firing = firingOf(alert);
+  const failing = firing.get(FAILING_INSTANCE);
+  const undelivered = alert.episodes.filter(isUndelivered);
+  const changeTimes = undelivered.map(({ isAnnounced, startsAt, end }) =>
+    BigInt(isAnnounced && end ? end.at : startsAt),
+  );
+  let state: AlertState["state"] = lagMs > LATE_MS ? "behind" : "active";
+  if (trouble === "passing") state = "retrying";
+  if (trouble === "lasting" || failing !== undefined) state = "failing";
+  return {
+    name: order.name,
+    user: order.user,
+    sql: order.sql,
+    receiver: alert.receiver,
+    node,
+    state,
+    lastRun: progress.last === undefined ? undefined : BigInt(progress.last),
+    lagMs,
+    firing: [...firing.keys()].filter((key) => !isOwnInstance(key)).length + overflowOf(firing),
+    overflow: overflowOf(firing),
+    undelivered: undelivered.length,
+    undeliveredMs: msSince(changeTimes.reduce(earlier, now)),
+    skippedEpisodes: alert.skipped,
+    error: trouble === undefined ? failing?.values["error"] : progress.error,
+    deliveryError: alert.episodes.length === 0 ? undefined : progress.deliveryError,
+    warning: isDropped ? undefined : progress.omission?.text,
+    isDropped,
+  };
+}
+
+type FormatTime = (ticks: bigint) => string;
+
+export function showAlerts(states: readonly AlertState[], time: FormatTime): ResultSet {
+  const current = states.filter(({ isDropped }) => !isDropped);
+  const column = (name: string, type: DataType, of: (state: AlertState) => Value | undefined) =>
+    [name, type, current.map(of)] as const;
+  const rows = showRows(
+    column("name", TEXT, ({ name }) => name),
+    column("statement", TEXT, ({ sql }) => sql),
+    column("user", TEXT, ({ user }) => user),
+    column("node", INT32, ({ node }) => (node === 0 ? undefined : node)),
+    column("state", TEXT, ({ state }) => state),
+    column("last run", TEXT, ({ lastRun }) => (lastRun === undefined ? undefined : time(lastRun))),
+    column("firing", INT32, ({ firing }) => firing),
+    column("undelivered", INT32, ({ undelivered }) => undelivered),
+    column("last error", TEXT, ({ error, deliveryError, warning }) => error ?? deliveryError ?? warning),
+    column("receiver", TEXT, ({ receiver }) => receiver),
+    column("skipped episodes", INT64, ({ skippedEpisodes }) => BigInt(skippedEpisodes)),
+  );
+  const notes = states
+    .filter(({ isDropped, deliveryError }) => isDropped && deliveryError !== undefined)
+    .map(({ name, deliveryError }) => `the dropped alert ${name} still has undelivered messages: ${deliveryError}`);
+  return { ...rows, notes };
+}
+
+export interface FiringInstance {
+  readonly name: string;
+  readonly episode: Episode;
+}
+
+export function showFiring(firing: readonly FiringInstance[], time: FormatTime): ResultSet {
+  return showRows(
+    ["name", TEXT, firing.map(({ name }) => name)],
+    ["instance", TEXT, firing.map(({ episode }) => instanceText(episode))],
+    ["since", TEXT, firing.map(({ episode }) => time(BigInt(episode.startsAt)))],
+    ["values", TEXT, firing.map(({ episode }) => pairsText(episode.values, " = "))],
+  );
+}
+
+function instanceText({ key, labels }: Episode): string {
+  if (key === FAILING_INSTANCE) return "(rule failing)";
+  if (key === OVERFLOW_INSTANCE) return "(overflow)";
+  return labels["device"] === key ? key : pairsText(labels, "=") || "(no tags)";
+}
+
+function pairsText(pairs: Episode["labels"], separator: string): string {
+  return Object.entries(pairs)
+    .map((pair) => pair.join(separator))
+    .join(", ");
+}

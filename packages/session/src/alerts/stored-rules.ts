@@ -1,0 +1,58 @@
+import type { ContinuousOrder } from "@ringtide/cluster";
+import { asRingtideError, assert, type Precision, RingtideError, ticksOf } from "@ringtide/common";
+import { parse } from "@ringtide/sql";
+import type { RunTimes } from "../continuous/schedule.ts";
+import { DIALECTS } from "../dialects/index.ts";
+import { type Rule, ruleOf } from "./definition.ts";
+
+export interface ParsedRule {
+  /** An error if this node cannot parse the rule, for example because it lacks the time zone. */
+  readonly rule: Rule | RingtideError;
+  readonly every: bigint;
+  readonly schedule: RunTimes;
+}
+
+/** A rule that cannot be parsed has runs too, so that it reports its failure. */
+const FALLBACK_EVERY_MS = 60_000;
+
+/** Parses the text of each stored rule once. */
+export class StoredRules {
+  readonly #precision: Precision;
+  readonly #parsed = new WeakMap<ContinuousOrder, ParsedRule>();
+
+  constructor(precision: Precision) {
+    this.#precision = precision;
+  }
+
+  of(order: ContinuousOrder): ParsedRule {
+    let parsed = this.#parsed.get(order);
+    if (parsed === undefined) {
+      const rule = this.#parse(order);
+      const every =
+        rule instanceof RingtideError ? ticksOf(FALLBACK_EVERY_MS, this.#precision) : rule.statement.everyTicks;
+      parsed = { rule, every, schedule: multiplesOf(every, BigInt(order.created)) };
+      this.#parsed.set(order, parsed);
+    }
+    return parsed;
+  }
+
+  #parse({ sql, zone }: ContinuousOrder): Rule | RingtideError {
+    try {
+      const statement = parse(sql, { precision: this.#precision, zone, syntax: DIALECTS.ringtide.syntax });
+      assert(statement.kind === "createAlert", "the text of an alert rule is a CREATE ALERT statement");
+      return ruleOf(statement, sql);
+    } catch (error) {
+      return asRingtideError(error);
+    }
+  }
+}
+
+function multiplesOf(every: bigint, created: bigint): RunTimes {
+  const upTo = (time: bigint): bigint => time - (time % every);
+  return {
+    first: upTo(created) + every,
+    upTo,
+    after: (time) => upTo(time) + every,
+    runsBetween: (from, to) => Number((to - from) / every),
+  };
+}

@@ -1,0 +1,252 @@
+import { parseReceivers } from "@ringtide/session";
+import { describe, expect, it } from "vitest";
+import { backingUp, refusal } from "../../../test/support/backing-up.ts";
+import { EPOCH_MS, type SimCluster, type SimClusterOptions } from "../src/index.ts";
+
+interface Message {
+  readonly status: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly annotations: Readonly<Record<string, string>>;
+  readonly startsAt: string;
+}
+
+const RECEIVERS = parseReceivers('{"ops": {"webhook": "http://hook/"}, "am": {"alertmanager": "http://am/"}}');
+const hot = (name = "hot", receiver = "ops") =>
+  `CREATE ALERT ${name} ON root.p.* WHEN last_value(t) > 90 OVER 4s EVERY 2s NOTIFY ${receiver}`;
+
+/** A simulated cluster with a webhook that records what it accepts. */
+async function alerting(options: Partial<SimClusterOptions> = {}) {
+  const at = await backingUp({ nodes: 1, ...options });
+  const { cluster, during } = at;
+  const hook = { status: 200, messages: [] as Message[] };
+  const configure = ({ nodes }: SimCluster) => {
+    for (const node of nodes) node.receivers = RECEIVERS;
+  };
+  configure(cluster);
+  cluster.world.httpServers.set("hook", ({ body }) => {
+    if (hook.status === 200) hook.messages.push(...(JSON.parse(body) as { alerts: Message[] }).alerts);
+    return hook.status;
+  });
+  const execute = async (sql: string, as = {}) => {
+    const result = await during((await during(cluster.connect(as))).session.execute(sql));
+    const rows = (await during(result.toArray())).map(({ values }) =>
+      Object.fromEntries(result.columns.map(({ name }, i) => [name, values[i]])),
+    );
+    return { rows, notes: result.notes.join("\n") };
+  };
+  /** Writes each value, and waits for the run that sees it. */
+  const measure = async (...values: number[]) => {
+    for (const value of values) {
+      await at.sql(`INSERT INTO root.p.oven(time, t) VALUES (now(), ${value})`);
+      await cluster.run(3000);
+    }
+  };
+  const restart = async (afterMs: number) => {
+    for (const node of cluster.nodes) node.kill();
+    await cluster.run(afterMs);
+    await cluster.form();
+  };
+  return {
+    ...at,
+    hook,
+    configure,
+    execute,
+    measure,
+    restart,
+    received: () => hook.messages.map(({ status, labels }) => `${status} ${labels["alertname"]}`),
+    show: async () => (await execute("SHOW ALERTS")).rows,
+    stored: () => cluster.node(0).node?.cluster.metaState.alertRules,
+  };
+}
+
+describe("an alert rule", () => {
+  it("fires once, stays while it has no values, and resolves", async () => {
+    const at = await alerting();
+    await at.sql(hot());
+    expect(await refusal(at.sql(hot()))).toMatch(/^ALERT_EXISTS/);
+    await at.measure(20, 95, 96);
+    await at.restart(10_000);
+    await at.cluster.run(5000);
+    expect(await at.show()).toMatchObject([
+      { state: "active", node: 1, firing: 1, undelivered: 0, "last error": null },
+    ]);
+    expect((await at.execute("SHOW FIRING ALERTS")).rows).toMatchObject([
+      { name: "hot", instance: "root.p.oven", values: "last_value(t) = 95" },
+    ]);
+    await at.measure(30, 99);
+    await at.sql("DELETE TIMESERIES root.p.oven.t");
+    await at.cluster.run(3000);
+    expect(at.hook.messages).toMatchObject([
+      { status: "firing", annotations: { last_value_t: "95" } },
+      { status: "resolved", annotations: { last_value_t: "30" }, startsAt: at.hook.messages[0]?.startsAt },
+      { status: "firing" },
+      { status: "resolved", annotations: { reason: "removed" } },
+    ]);
+    expect(await at.show()).toMatchObject([{ "last error": expect.stringContaining("no device") }]);
+  });
+
+  it("is no continuous query, and works in read-only mode", async () => {
+    const at = await alerting();
+    await at.sql("INSERT INTO root.p.oven(time, t) VALUES (now() + 2s, 95)", "SET SYSTEM TO READONLY", hot());
+    await at.cluster.run(5000);
+    expect(at.received()).toEqual(["firing hot"]);
+    await at.sql("SET SYSTEM TO WRITABLE");
+    expect(await at.rows("SHOW CONTINUOUS QUERIES")).toEqual([]);
+    expect(await refusal(at.sql("DROP CQ hot"))).toMatch(/^CONTINUOUS_QUERY_NOT_FOUND/);
+    await at.sql(
+      "CREATE CQ hot BEGIN SELECT count(s) INTO root.t.d(n) FROM root.a.d0 GROUP BY (1s) END",
+      "DROP ALERT hot",
+    );
+    expect(await refusal(at.sql("DROP ALERT hot"))).toMatch(/^ALERT_NOT_FOUND/);
+    expect(await at.rows("SHOW CONTINUOUS QUERIES")).toHaveLength(1);
+  });
+
+  it("keeps the first and the current episode for a failing receiver, and counts the others", async () => {
+    const at = await alerting();
+    at.hook.status = 503;
+    await at.sql(hot());
+    await at.measure(91, 1, 92, 2, 93, 3, 94);
+    expect(await at.show()).toMatchObject([
+      { undelivered: 2, "skipped episodes": 2n, "last error": expect.stringContaining("503") },
+    ]);
+    expect(await refusal(at.sql("TEST ALERT hot"))).toMatch(/^ALERT_NOT_DELIVERED.*503/);
+    at.hook.status = 200;
+    await at.cluster.run(20_000);
+    expect(await at.rows("TEST ALERT hot")).toEqual(["ops 1 200"]);
+    expect(at.hook.messages).toMatchObject([
+      { status: "firing", annotations: { last_value_t: "91" } },
+      { status: "resolved", annotations: { skipped_episodes: "2" } },
+      { status: "firing", annotations: { last_value_t: "94" } },
+      { labels: { alertname: "hot", test: "true" } },
+    ]);
+    expect(await at.show()).toMatchObject([{ undelivered: 0, "last error": null }]);
+  });
+
+  it("delivers every episode of the last hour that it missed", async () => {
+    const at = await alerting();
+    const startMs = Math.ceil(EPOCH_MS + at.cluster.world.nowMs);
+    const minutes = [5, 6, 70, 71, 72, 73, 74, 75];
+    const rows = minutes.map((minute, i) => `(${startMs + minute * 60_000}, ${i % 2 === 0 ? 95 : 20})`);
+    await at.sql(`INSERT INTO root.p.oven(time, t) VALUES ${rows.join()}`, hot().replace("4s EVERY 2s", "2m"));
+    await at.restart(80 * 60_000);
+    await at.cluster.run(10_000);
+    expect(at.received()).toEqual([1, 2, 3].flatMap(() => ["firing hot", "resolved hot"]));
+  });
+
+  it.each(["SILENT(t)", "SILENT(t) OR max_value(t) > 90"])(
+    "with %s waits for a window after an outage, across a restart",
+    async (when) => {
+      const at = await alerting();
+      await at.measure(20);
+      await at.sql(`CREATE ALERT quiet ON root.p.* WHEN ${when} OVER 1m EVERY 5s NOTIFY ops`);
+      await at.restart(180_000);
+      await at.cluster.run(25_000);
+      await at.restart(0);
+      await at.cluster.run(20_000);
+      expect(at.received()).toEqual([]);
+      await at.cluster.run(25_000);
+      expect(at.received()).toEqual(["firing quiet"]);
+    },
+  );
+
+  it("resolves when it is dropped, before a new rule with its name fires", async () => {
+    const at = await alerting();
+    await at.sql(hot());
+    await at.measure(95);
+    at.hook.status = 500;
+    await at.sql("DROP ALERT hot", hot());
+    await at.measure(95, 95, 95);
+    expect(await at.execute("SHOW ALERTS")).toMatchObject({
+      rows: [{ firing: 1 }],
+      notes: expect.stringContaining("dropped alert hot"),
+    });
+    at.hook.status = 200;
+    await at.cluster.run(10_000);
+    expect(at.received()).toEqual(["firing hot", "resolved hot", "firing hot"]);
+    expect(at.stored()).toHaveLength(1);
+  });
+
+  it("names the nodes without its receiver, and is forgotten an hour after it was dropped", async () => {
+    const at = await alerting();
+    expect((await at.execute(hot("hot", "opps"))).notes).toMatch(/receiver opps is not defined on node 1.*ops, am/);
+    await at.measure(95);
+    await at.sql("DROP ALERT hot");
+    await at.restart(3_600_000);
+    await at.cluster.run(10_000);
+    expect(at.stored()).toHaveLength(1);
+    await at.cluster.run(60_000);
+    expect(at.stored()).toEqual([]);
+  });
+
+  it("reports that its creator has lost a privilege or was dropped, and hides values from others", async () => {
+    const at = await alerting();
+    const read = "USER anna PRIVILEGES 'READ_TIMESERIES' ON root.p";
+    const anna = { user: "anna", password: "secret" };
+    await at.sql(
+      "CREATE USER anna 'secret'",
+      `GRANT ${read}`,
+      "GRANT USER anna PRIVILEGES 'CREATE_CONTINUOUS_QUERY' ON root",
+    );
+    await at.execute(hot(), anna);
+    await at.measure(95);
+    await at.sql(`REVOKE ${read}`);
+    await at.cluster.run(12_000);
+    expect(await at.execute("SHOW FIRING ALERTS", anna)).toMatchObject({
+      rows: [{ instance: "(rule failing)" }],
+      notes: expect.stringContaining("hidden"),
+    });
+    await at.sql(`GRANT ${read}`);
+    await at.cluster.run(12_000);
+    await at.sql("DROP USER anna", "CREATE USER anna 'secret'", `GRANT ${read}`);
+    await at.cluster.run(12_000);
+    expect(at.received()).toEqual([
+      "firing hot",
+      "firing RingtideAlertFailing",
+      "resolved RingtideAlertFailing",
+      "firing RingtideAlertFailing",
+    ]);
+    expect(await at.show()).toMatchObject([{ state: "failing", "last error": expect.stringContaining("was dropped") }]);
+    expect((await at.execute("SHOW ALERTS", anna)).rows).toEqual([]);
+  });
+
+  it("counts the instances beyond its limit, and fires them when there is space", async () => {
+    const at = await alerting();
+    await at.sql(...Array.from({ length: 1003 }, (_, i) => `CREATE TIMESERIES root.p.d${i}.t DOUBLE`));
+    await at.sql("CREATE ALERT quiet ON root.p.* WHEN SILENT(t) OVER 4s NOTIFY ops");
+    await at.cluster.run(5000);
+    expect(at.hook.messages).toHaveLength(1001);
+    expect(at.hook.messages.at(-1)).toMatchObject({ labels: { overflow: "true" }, annotations: { instances: "3" } });
+    expect(await at.show()).toMatchObject([{ firing: 1003 }]);
+    await at.sql("DELETE TIMESERIES root.p.d0.t, root.p.d1.t, root.p.d2.t");
+    await at.cluster.run(5000);
+    expect(at.hook.messages).toHaveLength(1001 + 3 + 3 + 1);
+    expect(await at.rows("SHOW FIRING ALERTS")).toHaveLength(1000);
+  });
+
+  it("repeats firing instances to an Alertmanager every minute", async () => {
+    const at = await alerting();
+    const starts: string[] = [];
+    at.cluster.world.httpServers.set("am", ({ body }) => {
+      starts.push(...(JSON.parse(body) as Message[]).map(({ startsAt }) => startsAt));
+      return 200;
+    });
+    await at.sql(hot("hot", "am"));
+    await at.measure(95);
+    await at.cluster.run(125_000);
+    expect(starts).toEqual([starts[0], starts[0], starts[0]]);
+  });
+
+  it("continues its episodes in a restored cluster", async () => {
+    const at = await alerting();
+    await at.sql(hot());
+    await at.measure(95, 20, 95);
+    await at.backUp();
+    at.cluster.node(0).kill();
+    const restored = await at.restored(1);
+    at.configure(restored);
+    await (await at.connect(restored)).sql("INSERT INTO root.p.oven(time, t) VALUES (now(), 20)");
+    await restored.run(10_000);
+    expect(at.received()).toEqual(["firing hot", "resolved hot", "firing hot", "resolved hot"]);
+    expect(at.hook.messages[3]?.startsAt).toBe(at.hook.messages[2]?.startsAt);
+  });
+});
