@@ -82,6 +82,9 @@ export interface ConsoleNode {
   readonly release?: string;
   readonly diskFreeBytes?: number;
   readonly disk?: "ok" | "low" | "full";
+  /** The numbers of data groups that it hosts and leads, as in `nodetool status`. */
+  readonly replicas?: number;
+  readonly leads?: number;
   readonly fileBytes?: number;
   readonly logBytes?: number;
 }

@@ -121,6 +121,7 @@ it("has the numbers of nodetool", async () => {
       const [status, ring] = [await statusOf([nodeOf(1).rpc]), await fetchRing(addressOf(nodeOf(1).rpc))];
       const { nodes, groups, slots, moves, problems } = await report("cluster", 2)();
       expect(problems).toEqual([]);
+      expect(nodes).toMatchObject(status.nodes.map(({ replicas, leads }) => ({ replicas, leads })));
       expect(nodes).toMatchObject(
         status.nodes.map(({ node, fileBytes, version, host, clientPort }) => {
           return { node, fileBytes, release: version, address: `${host}:${clientPort}`, state: "up" };

@@ -61,7 +61,6 @@ export function ClusterPage(): JSX.Element {
 
 function Nodes({ cluster, atMs }: { readonly cluster: ConsoleCluster; readonly atMs: number }): JSX.Element {
   const { zone } = useConsole();
-  const groupsOf = (node: number) => cluster.groups.filter(({ replicas }) => replicas.some((its) => its.node === node));
   const size = (bytes: number | undefined): string => (bytes === undefined ? "" : bytesText(bytes));
   const columns: readonly TableColumn<ConsoleNode>[] = [
     {
@@ -99,8 +98,7 @@ function Nodes({ cluster, atMs }: { readonly cluster: ConsoleCluster; readonly a
     {
       title: "Leads",
       kind: "number",
-      cell: ({ node }) =>
-        `${cluster.groups.filter(({ leader }) => leader === node).length} of ${groupsOf(node).length}`,
+      cell: ({ leads, replicas }) => (leads === undefined ? "" : `${leads} of ${replicas}`),
     },
     { title: "Data files", kind: "number", cell: ({ fileBytes }) => size(fileBytes) },
     { title: "Log", kind: "number", cell: ({ logBytes }) => size(logBytes) },

@@ -83,13 +83,15 @@ function nodeOf({ peers }: RunningCluster, { statuses, groups }: ClusterFacts, r
   }
   const { version, diskFreeBytes, diskLevel } = status;
   const { isLeaving, isJoining } = placeOf(record, groups);
-  const { drains, fileBytes, logBytes } = loadOf(status);
+  const { drains, replicas, leads, fileBytes, logBytes } = loadOf(status);
   return {
     ...named,
     state: isLeaving ? "leaving" : isJoining ? "joining" : drains === true ? "drained" : "up",
     ...(version !== undefined && { release: version }),
     ...(diskFreeBytes !== null && { diskFreeBytes }),
     disk: DISK_STATES[diskLevel] ?? "full",
+    replicas,
+    leads,
     fileBytes,
     ...(logBytes !== undefined && { logBytes }),
   };
