@@ -70,6 +70,13 @@ export class ConsoleLogins {
         errorResponse,
       },
       {
+        path: "/console/renew",
+        methods: ["POST"],
+        logIn: (request) => this.#logInFromMemory(request),
+        handle: async (request, { node }) => jsonResponse({}, await this.#renew(request, node)),
+        errorResponse,
+      },
+      {
         path: "/console/logout",
         methods: ["POST"],
         logIn: (request) => this.#logInFromMemory(request),
@@ -120,6 +127,16 @@ export class ConsoleLogins {
     if (principal.credential === undefined) return undefined;
     node.sessions.noteLogIn(principal);
     return cookieHeader(request, await this.#tokens.issue(principal.name, principal.credential), LIFETIME_MS);
+  }
+
+  /** Keeps a wall screen logged in. The cookie is set again, because it expires too. */
+  async #renew(request: HttpRequest, node: ServingNode): Promise<HttpResponse["headers"]> {
+    for (const token of tokensOf(request)) {
+      if ((await this.userOf([token], node)) === undefined) continue;
+      await this.#tokens.renew(token);
+      return cookieHeader(request, token, LIFETIME_MS);
+    }
+    return undefined;
   }
 
   async #revoke(request: HttpRequest): Promise<void> {

@@ -22,6 +22,8 @@ interface Login {
   readonly createdMs: number;
   /** Updated once per hour, so that polling does not write to the disk. */
   usedMs: number;
+  /** When a wall screen last renewed the login, also to the hour. */
+  renewedMs?: number;
 }
 
 type Environment = Pick<DoorHost, "clock" | "random" | "logger">;
@@ -68,6 +70,17 @@ export class Tokens {
       void this.#save(logins);
     }
     return login.user;
+  }
+
+  /** Lets a valid login last for `LIFETIME_MS` from now, even without use: a wall screen may be off over a weekend. */
+  async renew(token: string): Promise<void> {
+    const logins = await this.#loaded();
+    const login = logins.get(hashOf(token));
+    const nowMs = this.#environment.clock.wallMs();
+    if (login === undefined || isExpired(login, nowMs)) return;
+    if (login.renewedMs !== undefined && nowMs - login.renewedMs < HOUR_MS) return;
+    login.renewedMs = nowMs;
+    await this.#save(logins);
   }
 
   async revoke(token: string): Promise<void> {
@@ -120,7 +133,8 @@ export class Tokens {
   }
 }
 
-function isExpired({ createdMs, usedMs }: Login, nowMs: number): boolean {
+function isExpired({ createdMs, usedMs, renewedMs }: Login, nowMs: number): boolean {
+  if (renewedMs !== undefined) return nowMs - renewedMs >= LIFETIME_MS;
   return nowMs - usedMs >= IDLE_MS || nowMs - createdMs >= LIFETIME_MS;
 }
 

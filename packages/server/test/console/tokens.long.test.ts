@@ -52,6 +52,19 @@ it("ends a login after a day without use, and after a week in any case", async (
   await tokens.revoke(used);
 });
 
+it("keeps a wall screen logged in until a week after its last renewal, also across restarts", async () => {
+  const { start, time } = setUp();
+  const token = await start().issue("ann", CREDENTIAL);
+  for (; time.nowMs < 30 * 24 * HOUR_MS; time.nowMs += 6 * 24 * HOUR_MS) {
+    const tokens = start();
+    expect(await tokens.userOf(token, unchanged)).toBe("ann");
+    await tokens.renew(token);
+  }
+  time.nowMs += 24 * HOUR_MS;
+  await start().renew(token);
+  expect(await start().userOf(token, unchanged)).toBeUndefined();
+});
+
 it("keeps the newest 20 logins of a user, and 1,000 in all", async () => {
   const tokens = setUp().start();
   const issue = (users: readonly string[]) => Promise.all(users.map((user) => tokens.issue(user, CREDENTIAL)));
