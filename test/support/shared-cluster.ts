@@ -7,6 +7,7 @@
  */
 import { isNodeRunning, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
+import type { ConsoleDashboards } from "@ringtide/proto";
 import { eventually } from "@ringtide/testkit/testing";
 import {
   caughtUp,
@@ -68,6 +69,7 @@ async function empty(cluster: LocalClusterState): Promise<void> {
     await session.close();
   }
   await dropEmptyDatabases(cluster);
+  await deleteDashboards(cluster);
   await caughtUp(addresses);
   await Promise.all(addresses.map(emptyAt));
 }
@@ -78,6 +80,13 @@ async function dropEmptyDatabases({ nodes }: LocalClusterState): Promise<void> {
     (await fetch(`http://${nodes[0]?.http}/query`, { method: "POST", body: new URLSearchParams({ q }) })).text();
   const rows: readonly string[][] = JSON.parse(await ask("SHOW DATABASES")).results[0].series[0].values ?? [];
   for (const [name] of rows) await ask(`DROP DATABASE ${JSON.stringify(name)}`);
+}
+
+async function deleteDashboards({ nodes }: LocalClusterState): Promise<void> {
+  const url = `http://${nodes[0]?.http}/console`;
+  const { dashboards } = (await (await fetch(`${url}/dashboards`)).json()) as ConsoleDashboards;
+  for (const { id, revision } of dashboards)
+    await fetch(`${url}/delete-dashboard`, { method: "POST", body: JSON.stringify({ id, revision }) });
 }
 
 /** Returns the number of objects that it removed. */

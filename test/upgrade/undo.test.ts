@@ -50,6 +50,13 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   ])
     expect(await refusal(rows(sql))).toMatch(/^UNSUPPORTED/);
 
+  const saveDashboard = async (): Promise<unknown> => {
+    const dashboard = { name: "Hall", range: { lastMs: 1000 }, panels: [] };
+    const body = JSON.stringify({ id: "hall", revision: 0, dashboard });
+    return (await fetch(`http://${first.http}/console/save-dashboard`, { method: "POST", body })).json();
+  };
+  expect(await saveDashboard()).toMatchObject({ error: { code: "UNSUPPORTED" } });
+
   const setUp = "CREATE DATABASE early WITH NAME raw";
   const newDefault = "ALTER RETENTION POLICY raw ON early DEFAULT";
   const early = new InfluxClient(`http://${first.http}`, "early");
@@ -77,6 +84,7 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   await expect.poll(() => read(bits)).toContain('"values"');
   expect(await read(recent)).not.toContain('"values"');
   await expect.poll(() => refusal(rows("UNDO DELETION 1"))).toMatch(/^DELETION_NOT_FOUND/);
+  expect(await saveDashboard()).toMatchObject({ revision: 1 });
   expect(await notes("DROP DATABASE root.a")).toContain("UNDO DELETION 1");
   await rows("UNDO DELETION 1");
   expect(await rows()).toHaveLength(DEVICES);

@@ -82,6 +82,8 @@ export {
   MAX_CONTINUOUS_SQL_LENGTH,
 } from "./meta/continuous-command.ts";
 export { type ContinuousQuery, isNews, type StoredRule, withEarlierProgress } from "./meta/continuous-queries.ts";
+export { checkedPanel, checkedRange } from "./meta/dashboard-format.ts";
+export { type DashboardCommand, readDashboardCommand } from "./meta/dashboards.ts";
 export { MAX_MQTT_RULE_LENGTH } from "./meta/mqtt-rules.ts";
 export { RestoredMeta } from "./meta/restored-meta.ts";
 export type { SourcePlan } from "./meta/sources.ts";

@@ -198,6 +198,11 @@ export const ERRORS = {
     "PURGE DELETIONS emptied the list, but deleted points may remain on disk. The error names the nodes and the reasons.",
   ),
   TYPE_CHANGED: spec(2069, 700, "An integer series was widened to DOUBLE while the query was running. Run it again."),
+  DASHBOARD_INVALID: wrongData(2090, 700, "The JSON is not a valid dashboard. The error names the property."),
+  DASHBOARD_NOT_FOUND: wrongData(2091, 700, "The dashboard does not exist, or the user may not run any of its panels."),
+  DASHBOARD_EXISTS: wrongData(2092, 700, "The owner already has a dashboard of this name."),
+  DASHBOARD_CONFLICT: wrongData(2093, 700, "The dashboard was changed after it was opened. Nothing was overwritten."),
+  DASHBOARD_LIMIT: wrongData(2094, 700, "The user or the cluster has no room for more dashboards. Delete some."),
 
   NOT_LEADER: spec(3001, 702, "This replica is not the group's leader. The error names the leader, if known.", {
     retryable: true,

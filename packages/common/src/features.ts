@@ -142,6 +142,8 @@ export const FEATURES = {
   damagedSnapshots: 5,
   /** The meta group keeps rules by MQTT topic. */
   mqttRules: 5,
+  /** The meta group keeps the console's dashboards. */
+  dashboards: 5,
   /** Replicas count series by type and skip those of given types. A continuous query's progress says what it skipped. */
   skippedSeries: 5,
   /** Row batches, between nodes and in the log, where they name devices by id. */

@@ -1,3 +1,4 @@
+import type { DashboardSave } from "./console-dashboards.ts";
 import type { CopyNotices, CopyRefusal, CopySettings } from "./copies.ts";
 import type { ExportCommand } from "./exports.ts";
 import type { JobOrder } from "./jobs.ts";
@@ -8,6 +9,8 @@ import type { ProtocolTotals } from "./protocols.ts";
 export type OperatorCommand =
   | ExportCommand
   | MqttCommand
+  /** Saves a dashboard of the console, without checking its statements. Returns its `revision`. */
+  | ({ readonly do: "saveDashboard" } & DashboardSave)
   /** Lists the data groups, with their slots, replicas and sizes. Returns `GroupsReport`. */
   | { readonly do: "groups" }
   /** Lists the running queries of all nodes, and at most `slow` (default 100) slow ones. Returns `QueriesReport`. */

@@ -1,3 +1,4 @@
+export type { TimeRange } from "@ringtide/engine";
 export {
   type AnswerStyle,
   OWN_ANSWERS,
@@ -27,6 +28,7 @@ export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";
 export type { PartitionedBatch } from "./partitions.ts";
 export { clockWindowAt } from "./plan/clock.ts";
 export { usesHeldValues } from "./plan/held.ts";
+export { predicateOf, splitByTime, withinRange } from "./plan/range.ts";
 export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";
 export { earlier, floorDivide, later } from "./ranges.ts";

@@ -1,7 +1,7 @@
 export type { Audit, AuditEvent } from "./access/audit.ts";
 export { callerOf } from "./access/caller.ts";
 export type { LogInRequest } from "./access/log-ins.ts";
-export { NEEDS } from "./access/needs.ts";
+export { NEEDS, needsOf } from "./access/needs.ts";
 export type { Principal } from "./access/principal.ts";
 export { HttpReceivers, type ReceiversConfig } from "./alerts/receivers/http-receivers.ts";
 export { parseReceivers } from "./alerts/receivers/parse.ts";

@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter, type RequestId } from "@ringtide/common";
 import { type AccessCommand, readAccessCommand } from "./access-command.ts";
 import { type BackupNote, readBackupNote } from "./backups.ts";
 import { type ContinuousCommand, readContinuousCommand } from "./continuous-command.ts";
+import { type DashboardCommand, readDashboardCommand } from "./dashboards.ts";
 import { type DeletionCommand, readDeletionCommand } from "./deletions.ts";
 import { type ExportCommand, readExportCommand } from "./exports.ts";
 import { type FeedCommand, readFeedCommand } from "./feeds.ts";
@@ -31,6 +32,7 @@ export interface CommandsByPart {
   readonly mqttRules: MqttRuleCommand;
   readonly deletions: DeletionCommand;
   readonly widenings: WideningNote;
+  readonly dashboards: DashboardCommand;
 }
 
 export type PartName = keyof CommandsByPart;
@@ -71,6 +73,7 @@ const READERS: { readonly [Part in PartName]: ReadCommand<CommandsByPart[Part]> 
   mqttRules: readMqttRuleCommand,
   deletions: readDeletionCommand,
   widenings: readWideningNote,
+  dashboards: readDashboardCommand,
 };
 
 /** A command and the part of the state that executes it. */
@@ -92,7 +95,7 @@ export function encodeMetaCommand(request: RequestId | undefined, command: MetaC
   return writer.text(JSON.stringify(command)).finish();
 }
 
-/** Decodes and validates the output of encodeMetaCommand. Throws FRAME_MALFORMED or PATH_INVALID. */
+/** Decodes and validates the output of encodeMetaCommand. Throws FRAME_MALFORMED, PATH_INVALID or DASHBOARD_INVALID. */
 export function decodeMetaCommand(payload: Uint8Array): PartCommand & { readonly request: RequestId | undefined } {
   const reader = new ByteReader(payload, "meta command");
   const request = {

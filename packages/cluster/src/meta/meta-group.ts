@@ -28,6 +28,7 @@ const NEWER_PARTS = {
   continuousQueries: "does not support continuous queries",
   alerts: "does not support alerts",
   mqttRules: "does not support MQTT rules",
+  dashboards: "does not support dashboards",
   deletions: "cannot undo deletions",
 } as const;
 

@@ -30,6 +30,7 @@ import {
   type PartName,
 } from "./command.ts";
 import { ContinuousQueries, type ContinuousQuery, type StoredRule } from "./continuous-queries.ts";
+import { Dashboards } from "./dashboards.ts";
 import { Deletions } from "./deletions.ts";
 import { Exports } from "./exports.ts";
 import { Feeds } from "./feeds.ts";
@@ -72,6 +73,7 @@ function makeParts(formation: FormationRecord) {
     mqttRules: new MqttRules(),
     deletions: new Deletions(storageGroups, templates),
     widenings: new Widenings(),
+    dashboards: new Dashboards(access),
   } satisfies AnyParts;
 }
 
@@ -170,6 +172,10 @@ export class MetaState {
   /** Returns the same array until a rule changes. */
   get mqttRules(): readonly MqttRule[] {
     return this.#parts.mqttRules.list;
+  }
+
+  get dashboards(): Pick<Dashboards, "list" | "find" | "mayChange"> {
+    return this.#parts.dashboards;
   }
 
   get deletions(): ListedDeletions {
@@ -328,7 +334,10 @@ export class MetaState {
     }
     if (command.kind === "markUndone" || command.kind === "expireDeletions" || command.kind === "purgeDeletions")
       continuousQueries.deletionsChanged(hasDatabase, deletions);
-    if (command.kind === "dropUser") continuousQueries.userDropped(command.user);
+    if (command.kind === "dropUser") {
+      continuousQueries.userDropped(command.user);
+      this.#parts.dashboards.userDropped(command.user);
+    }
   }
 
   /** The whole state at `appliedIndex`, for a checkpoint or a snapshot. `groupState` belongs to the same index. */

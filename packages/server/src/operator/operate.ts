@@ -4,6 +4,7 @@ import type { Changed, ReplicasReport } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
 import { type Fields, fieldsOf, flagOf, numberOf, optionalText, textOf } from "../fields.ts";
 import type { Serving } from "../readiness.ts";
+import { changeDashboard, dashboardCommand } from "./dashboards.ts";
 import { disksReport, moveDisk } from "./disks.ts";
 import { examine } from "./doctor.ts";
 import { EXPORT_COMMANDS } from "./export-commands.ts";
@@ -80,6 +81,11 @@ const ORDERS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["setLeaderSites", ({ cluster }, fields) => setLeaderSites(cluster, fields)],
   ["setMqttRule", ({ cluster }, fields) => setMqttRule(cluster, fields)],
   ["deleteMqttRule", ({ cluster }, fields) => deleteMqttRule(cluster, fields)],
+  [
+    "saveDashboard",
+    ({ cluster }, fields, principal) =>
+      changeDashboard(cluster, dashboardCommand("saveDashboard", cluster, fields, principal)),
+  ],
   ["moveDisk", ({ cluster }, fields) => moveDisk(cluster, fields)],
   ["pauseSync", ({ cluster }, fields) => pauseCopy(cluster, textOf(fields, "name"), flagOf(fields, "isPaused"))],
   ["acknowledgeSync", ({ cluster }, fields) => acknowledgeLosses(cluster, textOf(fields, "name"))],

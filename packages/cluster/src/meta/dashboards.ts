@@ -1,0 +1,119 @@
+import type { ApplyOutcome } from "@ringtide/engine";
+import type { DashboardRevision, DashboardSave, SavedDashboard } from "@ringtide/proto";
+import { type Access, ROOT_USER } from "./access.ts";
+import { checkedDashboard, dashboardBytes } from "./dashboard-format.ts";
+import type { CommandFields, MetaPart } from "./part.ts";
+
+/** These limits bound the state that each node holds in memory. They decide outcomes, so all nodes must agree on them. */
+const CLUSTER_LIMIT = { holder: "the cluster", count: 200, kiB: 2048 };
+/** Any user may create dashboards, so only root may use all the room. */
+const USER_LIMIT = { holder: "a user", count: 50, kiB: 512 };
+
+type SaveCommand = { readonly kind: "saveDashboard"; readonly user: string; readonly atMs: number } & DashboardSave;
+
+/** Requires the feature `dashboards`. After a save, `affected` is the dashboard's revision. */
+export type DashboardCommand =
+  | SaveCommand
+  | ({ readonly kind: "deleteDashboard"; readonly user: string } & DashboardRevision);
+
+/** Throws DASHBOARD_INVALID if only the dashboard itself is invalid. */
+export function readDashboardCommand(fields: CommandFields): DashboardCommand | undefined {
+  const { kind, id, revision, user, atMs, dashboard } = fields;
+  if (typeof id !== "string" || !/^[\w-]{1,40}$/.test(id) || typeof user !== "string") return undefined;
+  if (typeof revision !== "number" || !Number.isSafeInteger(revision) || revision < 0) return undefined;
+  if (kind === "deleteDashboard") return { kind, id, revision, user };
+  if (kind !== "saveDashboard" || typeof atMs !== "number") return undefined;
+  return { kind, id, revision, user, atMs, dashboard: checkedDashboard(dashboard) };
+}
+
+interface StoredDashboards {
+  /** Absent until the first one is saved. */
+  readonly dashboards?: { readonly lastRevision: number; readonly list: readonly SavedDashboard[] };
+}
+
+/** The console's dashboards. Their statements are only text here: the server checks them whenever it runs one. */
+export class Dashboards implements MetaPart<DashboardCommand, StoredDashboards> {
+  readonly #access: Access;
+  #list: readonly SavedDashboard[] = [];
+  /** Shared by all dashboards, so that one that is deleted and created again repeats no revision. */
+  #lastRevision = 0;
+
+  constructor(access: Access) {
+    this.#access = access;
+  }
+
+  get list(): readonly SavedDashboard[] {
+    return this.#list;
+  }
+
+  find(id: unknown): SavedDashboard | undefined {
+    return this.#list.find((saved) => saved.id === id);
+  }
+
+  mayChange(user: string, { owner }: SavedDashboard): boolean {
+    return user === owner || user === ROOT_USER || this.#access.may(user, "MAINTAIN", undefined);
+  }
+
+  execute(command: DashboardCommand): ApplyOutcome {
+    const { id, user, revision } = command;
+    const old = this.find(id);
+    if (!this.#access.hasUser(user) || (old !== undefined && !this.mayChange(user, old))) {
+      const message = "only its owner and users with the privilege MAINTAIN may change a dashboard: save a copy";
+      return { ok: false, code: "NO_PERMISSION", message };
+    }
+    const isSave = command.kind === "saveDashboard";
+    // A retry has an outdated revision, but overwrites nothing.
+    if (isSave && old !== undefined && JSON.stringify(old.dashboard) === JSON.stringify(command.dashboard))
+      return { ok: true, affected: old.revision };
+    if (old !== undefined && old.revision !== revision) {
+      const message = `user ${old.changedBy} has changed the dashboard since you opened it`;
+      return { ok: false, code: "DASHBOARD_CONFLICT", message };
+    }
+    if (isSave) return this.#save(command, old);
+    this.#list = this.#list.filter((saved) => saved !== old);
+    return { ok: true, affected: old === undefined ? 0 : 1 };
+  }
+
+  #save({ id, revision, user, atMs, dashboard }: SaveCommand, old: SavedDashboard | undefined): ApplyOutcome {
+    if (old === undefined && revision !== 0)
+      return { ok: false, code: "DASHBOARD_NOT_FOUND", message: "the dashboard was deleted after you opened it" };
+    const owner = old?.owner ?? user;
+    const saved = { id, revision: this.#lastRevision + 1, owner, changedBy: user, changedMs: atMs, dashboard };
+    const list = [...this.#list.filter((other) => other !== old), saved];
+    const owned = list.filter((other) => other.owner === owner);
+    const { name } = dashboard;
+    if (name !== old?.dashboard.name && owned.some((other) => other !== saved && other.dashboard.name === name)) {
+      const message = `user ${owner} already has a dashboard named '${name}': choose another name`;
+      return { ok: false, code: "DASHBOARD_EXISTS", message };
+    }
+    const refusal = overLimit(list, CLUSTER_LIMIT) ?? (owner === ROOT_USER ? undefined : overLimit(owned, USER_LIMIT));
+    if (refusal !== undefined) return refusal;
+    this.#list = list;
+    this.#lastRevision = saved.revision;
+    return { ok: true, affected: saved.revision };
+  }
+
+  /** Wall screens keep their dashboards, and a later user of the same name does not inherit them. */
+  userDropped(user: string): void {
+    this.#list = this.#list.map((saved) => (saved.owner === user ? { ...saved, owner: ROOT_USER } : saved));
+  }
+
+  store(): StoredDashboards {
+    return this.#lastRevision === 0 ? {} : { dashboards: { lastRevision: this.#lastRevision, list: this.#list } };
+  }
+
+  restore({ dashboards }: StoredDashboards): void {
+    this.#list = dashboards?.list ?? [];
+    this.#lastRevision = dashboards?.lastRevision ?? 0;
+  }
+}
+
+function overLimit(
+  list: readonly SavedDashboard[],
+  { holder, count, kiB }: typeof USER_LIMIT,
+): ApplyOutcome | undefined {
+  const bytes = list.reduce((sum, { dashboard }) => sum + dashboardBytes(dashboard), 0);
+  if (list.length <= count && bytes <= kiB * 1024) return undefined;
+  const message = `${holder} can have at most ${count} dashboards, with ${kiB} KiB in total: delete some`;
+  return { ok: false, code: "DASHBOARD_LIMIT", message };
+}

@@ -1,0 +1,72 @@
+/* Traces the columns of a result to their series, to find their units and their values before the time range. */
+
+import { splitSeries } from "@ringtide/common";
+import type { PanelResult } from "@ringtide/proto";
+import type { SelectStatement } from "@ringtide/sql";
+
+type Rows = PanelResult["rows"];
+
+/** The functions whose result has the unit of their first argument. */
+const KEEPS_UNIT =
+  /^((min|max|first|last)(_value)?|(min|max)_by|avg|mean|median|percentile|mode|extreme|sum|spread|stddev\w*|time_weighted_avg|increase|locf|lag|time_shift|abs|round|ceil|floor|diff|(non_negative_)?difference|moving_average|cumulative_sum|(top|bottom)_k|m4)$/;
+
+/** Captures the functions and the series of a name such as `round(avg(root.a.d.s), 1)`. */
+const NESTED_CALLS = /^((?:\w+\()*)((?:"[^"]*"|[^\s(),"])+)(?:(?:,[^()]*)?\))*$/;
+
+interface Origin {
+  /** The functions that are applied to the series. */
+  readonly functions: readonly string[];
+  readonly matches: (path: string) => boolean;
+}
+
+function originOf(column: string, { items, from }: SelectStatement): Origin {
+  let expression = items.find(({ alias }) => alias === column)?.expression;
+  const [, calls = "", named = ""] = (expression === undefined && NESTED_CALLS.exec(column)) || [];
+  const functions = calls.split("(").slice(0, -1);
+  for (; expression?.kind === "call"; expression = expression.inputs[0]) functions.push(expression.function);
+  const series = expression?.kind === "series" ? expression.path.text : named;
+  const patterns = series.startsWith("root.") ? [series] : from.map(({ text }) => `${text}.${series}`);
+  // Only paths that the statement reads are tested, so the part after the last wildcard tells them apart.
+  const endings = patterns.map((pattern) => pattern.slice(pattern.lastIndexOf("*") + 1));
+  return { functions, matches: (path) => endings.some((ending) => path.endsWith(ending)) };
+}
+
+/** Reads the rows of SHOW TIMESERIES. Returns the attribute `unit` by the path, and by the alias, of each series. */
+export function unitsIn(listed: Rows): ReadonlyMap<string, string> {
+  const units = new Map<string, string>();
+  for (const [path, alias, , , , , , attributes] of listed) {
+    const { unit } = JSON.parse(String(attributes ?? "{}")) as { readonly unit?: string };
+    if (unit === undefined) continue;
+    units.set(String(path), unit);
+    if (alias) units.set(`${splitSeries(String(path)).device}.${alias}`, unit);
+  }
+  return units;
+}
+
+/** A column of several series has a unit only if they agree on it. */
+export function unitOf(column: string, select: SelectStatement, units: ReadonlyMap<string, string>): string | null {
+  if (units.has(column)) return units.get(column) ?? null;
+  const { functions, matches } = originOf(column, select);
+  if (!functions.every((name) => KEEPS_UNIT.test(name))) return null;
+  const [unit = null, other] = new Set([...units.keys()].filter(matches).map((path) => units.get(path)));
+  return other === undefined ? unit : null;
+}
+
+/** Converts the rows of SELECT LAST to rows with the given columns. Computed columns stay null. */
+export function lastAsRows(last: Rows, select: SelectStatement, columns: PanelResult["columns"]): Rows {
+  const origins = columns
+    .slice(select.alignByDevice ? 2 : 1)
+    .map(({ name, type }) => ({ type, ...originOf(name, select) }));
+  return last.flatMap(([time = null, path, value]) => {
+    const cells = origins.map(({ type, functions, matches }) =>
+      functions.every((name) => name === "locf") && matches(String(path)) ? cellOf(String(value), type) : null,
+    );
+    const keys = select.alignByDevice ? [splitSeries(String(path)).device] : [];
+    return cells.some((cell) => cell !== null) ? [[time, ...keys, ...cells]] : [];
+  });
+}
+
+function cellOf(text: string, type: string): string | number | boolean {
+  if (type === "BOOLEAN") return text === "true";
+  return ["INT32", "FLOAT", "DOUBLE"].includes(type) && Number.isFinite(Number(text)) ? Number(text) : text;
+}

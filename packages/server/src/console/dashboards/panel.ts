@@ -1,0 +1,123 @@
+/* Answers `console/panel`. The browser sends the statement, so this call trusts it no more than `/sql` does. */
+
+import { checkedPanel, checkedRange } from "@ringtide/cluster";
+import { RingtideError, TICKS_PER_MS, ticksOf } from "@ringtide/common";
+import type { Panel, PanelResult } from "@ringtide/proto";
+import { readPaths, type TimeRange } from "@ringtide/query";
+import type { Session, SessionService } from "@ringtide/session";
+import { type ParsedStatement, parseTimestamp, type SelectStatement, type Statement } from "@ringtide/sql";
+import { MIN_TIME } from "@ringtide/tsfile";
+import { changesNothing } from "../../sql-route/sql-route.ts";
+import type { ConsoleRequest } from "../call.ts";
+import { lastAsRows, unitOf, unitsIn } from "./columns.ts";
+import { MAX_ROWS, PanelReader, type Table } from "./reader.ts";
+import { forKind, lastOf, NEWEST_FIRST, ownRangeOf, selectsWholeSeries, withRange } from "./statement.ts";
+
+/** A sensor's clock may be ahead by this much. Later points are ignored, because one would hide that it is silent. */
+const CLOCK_SKEW_MS = 60_000;
+/** Each path costs a query. */
+const MAX_UNIT_PATHS = 24;
+
+export async function parsePanel(sessions: SessionService, session: Session, sql: string): Promise<ParsedStatement> {
+  const statement = await sessions.parse(session, sql);
+  if (changesNothing(statement)) return statement;
+  throw new RingtideError(
+    "REQUEST_INVALID",
+    "a panel runs only statements that change nothing, such as SELECT and SHOW",
+  );
+}
+
+export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
+  const { serving, principal, body } = request;
+  const { sessions, cluster } = serving;
+  const { precision } = cluster.record;
+  const { kind, sql } = checkedPanel({ title: "", kind: body["kind"], sql: body["sql"] }, "the panel");
+  const period = checkedRange(body["range"]);
+  const { zone = "" } = body;
+  if (typeof zone !== "string") throw new RingtideError("REQUEST_INVALID", "zone must be a string");
+  const session = sessions.requestSession({ session: 0, principal, zone });
+  const statement = await parsePanel(sessions, session, sql);
+  const reader = new PanelReader(request, session, sql);
+  const now = cluster.time.nowTicks();
+  const nowMs = Number(now / TICKS_PER_MS[precision]);
+  if (statement.kind !== "select") {
+    const table = await reader.read(statement);
+    return { ...table, before: [], units: table.columns.map(() => null), nowMs, hasOwnRange: false };
+  }
+
+  const ticks = (ms: number): bigint => ticksOf(ms, precision);
+  const dashboardRange =
+    "lastMs" in period
+      ? { from: now - ticks(period.lastMs), to: now }
+      : { from: ticks(period.fromMs), to: ticks(period.toMs) - 1n };
+  const ownRange = ownRangeOf(statement, now);
+  const range = ownRange ?? dashboardRange;
+  const isCurrent = range.to + 1n >= now;
+  const untilEnd = { from: MIN_TIME, to: isCurrent ? now + ticks(CLOCK_SKEW_MS) : range.to };
+  const select = adapted(statement, kind, ownRange === undefined ? { range, untilEnd } : undefined);
+  const hasLength = range.from <= range.to;
+  const table = await reader.read(select, kind !== "table" && !select.last && hasLength ? range : undefined);
+
+  const notes = new Set(table.notes);
+  const lookUp: LookUp = async (subject, query) => {
+    try {
+      return (await reader.read(query)).rows;
+    } catch (error) {
+      if (!(error instanceof RingtideError)) throw error;
+      notes.add(`${subject} could not be read: ${error.message}`);
+      return [];
+    }
+  };
+  const last = lastOf(select);
+  const newestQuery = { ...withRange(last, untilEnd), orderBy: NEWEST_FIRST, limit: 1 };
+  const [newest] = isCurrent && last.items.length > 0 ? await lookUp("the age of the values", newestQuery) : [];
+  const newestTime = newest && parseTimestamp(String(newest[0]), { precision, zone: session.zone });
+  const looksBack = kind === "plot" && hasLength && selectsWholeSeries(select);
+  const beforeQuery = withRange(last, { from: MIN_TIME, to: range.from - 1n });
+  const before = looksBack ? await lookUp("the values before the range", beforeQuery) : [];
+  return {
+    ...table,
+    ...(await unitsOf(select, table, lookUp)),
+    before: lastAsRows(before, select, table.columns),
+    nowMs,
+    ...(hasLength && { range: { from: String(range.from), to: String(range.to + 1n) } }),
+    hasOwnRange: ownRange !== undefined,
+    ...(newestTime !== undefined && { newestMs: Number(newestTime / TICKS_PER_MS[precision]) }),
+    notes: [...notes],
+  };
+}
+
+/** Runs a query for details. If it fails, the panel gets a note and keeps its rows. */
+type LookUp = (subject: string, query: Statement) => Promise<Table["rows"]>;
+
+type ParsedSelect = ParsedStatement & SelectStatement;
+
+/** SELECT LAST ignores the start of the range, so that a silent sensor is shown as stale instead of disappearing. */
+function adapted(
+  statement: ParsedSelect,
+  kind: Panel["kind"],
+  ranges: { readonly range: TimeRange; readonly untilEnd: TimeRange } | undefined,
+): ParsedSelect {
+  const shaped = forKind(statement, kind);
+  const select = ranges === undefined ? shaped : withRange(shaped, shaped.last ? ranges.untilEnd : ranges.range);
+  const { ambiguity } = statement;
+  if (ambiguity?.alternative?.kind !== "select") return select;
+  return { ...select, ambiguity: { ...ambiguity, alternative: adapted(ambiguity.alternative, kind, ranges) } };
+}
+
+async function unitsOf(
+  select: SelectStatement,
+  table: Table,
+  lookUp: LookUp,
+): Promise<Pick<PanelResult, "units" | "rowUnits">> {
+  const listed: Table["rows"][number][] = [];
+  const paths = select.subquery === undefined ? readPaths(lastOf(select)) : [];
+  for (const text of paths.slice(0, MAX_UNIT_PATHS)) {
+    const path = { text, place: { offset: 0, length: 0 } };
+    listed.push(...(await lookUp("the units", { kind: "showTimeseries", path, limit: MAX_ROWS, offset: 0 })));
+  }
+  const known = unitsIn(listed);
+  const units = table.columns.map(({ name }) => (select.last ? null : unitOf(name, select, known)));
+  if (!select.last) return { units };
+  return { units, rowUnits: table.rows.map(([, series]) => unitOf(String(series), select, known)) };
+}

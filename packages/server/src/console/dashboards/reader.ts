@@ -1,0 +1,123 @@
+/* Runs the queries of one panel as its viewer, within one time limit, and bounds their results. */
+
+import { assert, counted, Deadline, Pacer, RingtideError } from "@ringtide/common";
+import type { PanelResult } from "@ringtide/proto";
+import type { ResultSet, TimeRange } from "@ringtide/query";
+import type { Session } from "@ringtide/session";
+import { hasValueGroups, type SelectStatement, type Statement } from "@ringtide/sql";
+import { type ColumnBatch, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import { formatOf } from "../../sql-route/formats.ts";
+import { FALLBACK_NOTE } from "../../sql-route/response.ts";
+import type { ConsoleRequest } from "../call.ts";
+import { Downsampler, MAX_PLOT_ROWS, MAX_RESULT_BYTES } from "./downsample.ts";
+
+const TIMEOUT_MS = 20_000;
+export const MAX_ROWS = 1000;
+const MAX_COLUMNS = 100;
+const MAX_PLOT_COLUMNS = 24;
+
+export type Table = Pick<PanelResult, "columns" | "rows" | "isReduced" | "isTruncated" | "notes">;
+
+export class PanelReader {
+  readonly #request: ConsoleRequest;
+  readonly #session: Session;
+  readonly #sql: string;
+  readonly #deadline: Deadline;
+  readonly #pacer: Pacer;
+  #statementId = 0;
+
+  constructor(request: ConsoleRequest, session: Session, sql: string) {
+    const { clock, sessions } = request.serving;
+    this.#request = request;
+    this.#session = session;
+    this.#sql = sql;
+    this.#deadline = new Deadline(clock, Math.min(TIMEOUT_MS, sessions.queryTimeoutMs));
+    this.#pacer = new Pacer(clock);
+  }
+
+  /** With `plotted`, a long result with times is downsampled over that range before it is truncated. */
+  async read(statement: Statement, plotted?: TimeRange): Promise<Table> {
+    const { serving, signal } = this.#request;
+    const result = await serving.sessions.perform(this.#session, statement, {
+      sql: this.#sql,
+      statementId: ++this.#statementId,
+      numbering: undefined,
+      timeoutMs: this.#leftMs(),
+      consistency: undefined,
+      mixesDevices: true,
+      signal,
+    });
+    assert(result.kind === "rows", "a statement that only reads returns rows");
+    const { hasTime } = result.rows;
+    const all = result.rows.columns.map((column) => ({ name: column.name, type: typeName(seriesTypeOf(column)) }));
+    const isPlot = plotted !== undefined && hasTime && statement.kind === "select";
+    const columns = all.slice(0, isPlot ? MAX_PLOT_COLUMNS : MAX_COLUMNS);
+    const sampler = isPlot
+      ? new Downsampler(plotted.to - plotted.from + 1n, keyColumnsOf(statement, columns))
+      : undefined;
+    const style = { zone: this.#session.zone, precision: serving.cluster.record.precision, forSpreadsheets: false };
+    const format = formatOf({ columns, hasTime }, { ...style, format: "json", timeFormat: "iso" });
+    const rows: Table["rows"][number][] = [];
+    let characters = 0;
+    let lacksRows = false;
+    let batches: AsyncIterable<ColumnBatch> | Iterable<ColumnBatch> = this.#batches(result.rows, columns.length);
+    if (sampler !== undefined) {
+      lacksRows = !(await sampler.addAll(batches));
+      batches = sampler.batches;
+    }
+    for await (const batch of batches) {
+      let row = 0;
+      for (; row < batch.rows && rows.length < (isPlot ? MAX_PLOT_ROWS : MAX_ROWS); row++) {
+        if (this.#pacer.isDue) await this.#pacer.pace();
+        const json = format.row(batch, row);
+        characters += json.length;
+        // As JSON, a number takes up to three times its bytes.
+        if (characters > 3 * MAX_RESULT_BYTES) break;
+        rows.push(JSON.parse(json) as Table["rows"][number]);
+      }
+      lacksRows ||= row < batch.rows;
+      if (row < batch.rows) break;
+    }
+    const limits: string[] = [];
+    if (lacksRows) limits.push(counted(rows.length, "row"));
+    if (columns.length < all.length) limits.push(`${columns.length} of ${counted(all.length, "column")}`);
+    const notes =
+      limits.length > 0 ? [`the result is too large: only its first ${limits.join(" and ")} are shown`] : [];
+    if (result.served() === "local" || result.served() === "replica") notes.push(FALLBACK_NOTE);
+    return {
+      columns: hasTime ? [{ name: "Time", type: "TIMESTAMP" }, ...columns] : columns,
+      rows,
+      isReduced: sampler?.isReduced === true,
+      isTruncated: limits.length > 0,
+      notes: [...notes, ...(result.rows.notes ?? [])],
+    };
+  }
+
+  async *#batches({ batches }: ResultSet, columnCount: number): AsyncGenerator<ColumnBatch> {
+    for await (const { rows, times, columns } of batches) {
+      yield { rows, times, columns: columns.slice(0, columnCount) };
+      await this.#pacer.pace();
+      // The query's own timer pauses while its rows are processed here.
+      this.#leftMs();
+    }
+  }
+
+  /** Throws if no time is left, or if the browser has disconnected. */
+  #leftMs(): number {
+    const { leftMs, timeoutMs } = this.#deadline;
+    if (this.#request.signal.aborted) throw new RingtideError("QUERY_CANCELLED", "the client disconnected");
+    if (leftMs > 0) return Math.ceil(leftMs);
+    const advice = "choose a shorter time range, or aggregate with GROUP BY time()";
+    throw new RingtideError("QUERY_TIMEOUT", `the panel took longer than ${timeoutMs / 1000} s: ${advice}`);
+  }
+}
+
+/** Counts the leading columns that tell the lines of a plot apart. */
+function keyColumnsOf(select: SelectStatement, columns: Table["columns"]): number {
+  if (select.subquery !== undefined || hasValueGroups(select))
+    return Math.max(
+      0,
+      columns.findIndex(({ type }, at) => type !== "TEXT" || at === columns.length - 1),
+    );
+  return select.alignByDevice ? 1 : ((select.alignByTags?.keys ?? select.groupByTags)?.length ?? 0);
+}

@@ -1,0 +1,83 @@
+/* Adapts the syntax tree of a SELECT to its panel, and to the dashboard's time range. */
+
+import type { Panel } from "@ringtide/proto";
+import { predicateOf, splitByTime, type TimeRange, withinRange } from "@ringtide/query";
+import {
+  callsIn,
+  type Expression,
+  fixTime,
+  isAggregate,
+  isTimeName,
+  type SelectStatement,
+  seriesIn,
+} from "@ringtide/sql";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+
+export const NEWEST_FIRST: NonNullable<SelectStatement["orderBy"]> = [
+  { expression: { kind: "time" }, descending: true, nullsFirst: false, place: { offset: 0, length: 0 } },
+];
+
+/** Returns the statement's own range, if it or a subquery says where that begins. An open range ends now. */
+export function ownRangeOf({ groupBy, where, subquery }: SelectStatement, now: bigint): TimeRange | undefined {
+  if (groupBy !== undefined) {
+    const end = fixTime(groupBy.end, now);
+    return { from: fixTime(groupBy.start, now), to: groupBy.bounds === "[)" ? end - 1n : end };
+  }
+  const { from, to } = splitByTime(where && predicateOf(where, { now, expand: (series) => [series] })).range;
+  if (from === MIN_TIME) return subquery && ownRangeOf(subquery.select, now);
+  return { from, to: to === MAX_TIME ? now : to };
+}
+
+/** The range goes into the innermost query, because an outer condition would not reduce what is read. */
+export function withRange(select: SelectStatement, range: TimeRange): SelectStatement {
+  if (select.subquery === undefined) return { ...select, where: withinRange(select.where, range) };
+  return { ...select, subquery: { ...select.subquery, select: withRange(select.subquery.select, range) } };
+}
+
+/** True if the result has a row for each timestamp of stored series, and the statement does not choose their order. */
+export function selectsPoints({ last, subquery, items, orderBy, limit, offset }: SelectStatement): boolean {
+  if (last || subquery !== undefined || orderBy !== undefined || limit !== undefined || offset > 0) return false;
+  return !items.some(({ expression }) => callsIn(expression).some((call) => isAggregate(call.function)));
+}
+
+/** True if, in addition, no condition on values removes points, and no tag set mixes them. */
+export function selectsWholeSeries(select: SelectStatement): boolean {
+  const { where, alignByTags, withoutNull } = select;
+  return (
+    selectsPoints(select) && seriesIn(where).length === 0 && alignByTags === undefined && withoutNull === undefined
+  );
+}
+
+/** One plain SELECT suits all kinds of panel: a value shows its last points, and a table its newest rows. */
+export function forKind(select: SelectStatement, kind: Panel["kind"]): SelectStatement {
+  if (kind === "table" && selectsPoints(select)) return { ...select, descending: true, orderBy: NEWEST_FIRST };
+  const { items, where, columnLimit, columnOffset } = select;
+  const isPlain = items.every(({ expression }) => isStored(expression)) && (columnLimit ?? columnOffset) === undefined;
+  return kind === "value" && isPlain && selectsWholeSeries(select) ? { ...lastOf(select), items, where } : select;
+}
+
+/** Returns SELECT LAST for the series that the statement selects or aggregates. */
+export function lastOf({ items, from, tagCondition, subquery }: SelectStatement): SelectStatement {
+  if (subquery !== undefined) return lastOf(subquery.select);
+  const paths = items.flatMap(({ expression }) => seriesIn(expression));
+  const series = paths.map((path): Expression => ({ kind: "series", path })).filter(isStored);
+  return {
+    kind: "select",
+    last: true,
+    items: series.map((expression) => ({ expression, alias: undefined })),
+    from,
+    ...(tagCondition && { tagCondition }),
+    where: undefined,
+    groupBy: undefined,
+    groupByLevels: undefined,
+    fill: [],
+    alignByDevice: false,
+    descending: false,
+    limit: undefined,
+    offset: 0,
+  };
+}
+
+function isStored(expression: Expression): boolean {
+  return expression.kind === "series" && expression.path.isTag !== true && !isTimeName(expression);
+}

@@ -1,0 +1,30 @@
+/* Changes dashboards, for the console and for the demo plant. */
+
+import { type DashboardCommand, type RunningCluster, readDashboardCommand, requireFeature } from "@ringtide/cluster";
+import { RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import type { Principal } from "@ringtide/session";
+import type { Fields } from "../fields.ts";
+
+export function dashboardCommand<Kind extends DashboardCommand["kind"]>(
+  kind: Kind,
+  { time, record }: RunningCluster,
+  fields: Fields,
+  principal: Principal,
+): DashboardCommand & { readonly kind: Kind } {
+  const atMs = Number(time.nowTicks() / TICKS_PER_MS[record.precision]);
+  const command = readDashboardCommand({ ...fields, kind, user: principal.name, atMs });
+  if (command !== undefined) return command as DashboardCommand & { readonly kind: Kind };
+  throw new RingtideError(
+    "REQUEST_INVALID",
+    "a dashboard needs an id of 1 to 40 letters, digits, - or _, and a revision",
+  );
+}
+
+export async function changeDashboard(
+  cluster: RunningCluster,
+  command: DashboardCommand,
+): Promise<{ revision: number }> {
+  await requireFeature(cluster, "dashboards", "dashboards can be saved");
+  const { affected } = await cluster.coordinator.writeMeta(undefined, command);
+  return { revision: affected };
+}

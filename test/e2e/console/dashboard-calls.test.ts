@@ -1,0 +1,192 @@
+/** Saved dashboards and their panels, without a browser. */
+import { readFileSync } from "node:fs";
+import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
+import { connect, type Session, tabletFromArrays } from "@ringtide/client";
+import type { ConsoleDashboard, ConsoleDashboards, DashboardRange, PanelResult } from "@ringtide/proto";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { type Answer, send, urlOf } from "../http/support.ts";
+
+const PASSWORD = "a secret";
+const RANGE: DashboardRange = { fromMs: 100, toMs: 200 };
+
+let cluster: LocalClusterState;
+let root: Session;
+const cookies = new Map<string, string>();
+
+const request = (name: string, body?: object, user = "root"): Promise<Answer> =>
+  send(`${urlOf(cluster)}/console/${name}`, body && JSON.stringify(body), {
+    "ringtide-console": "1",
+    cookie: cookies.get(user) ?? "",
+  });
+
+async function call<T>(name: string, body?: object, user = "root"): Promise<T> {
+  const { status, text } = await request(name, body, user);
+  if (status !== 200) throw new Error(text);
+  return JSON.parse(text) as T;
+}
+
+const panel = (kind: string, sql: string, range: DashboardRange = RANGE, user = "root"): Promise<PanelResult> =>
+  call("panel", { kind, sql, range, zone: "UTC" }, user);
+const withMs = (rows: PanelResult["rows"]) => rows.map(([time, ...cells]) => [Date.parse(String(time)), ...cells]);
+
+function save(user: string, id: string, revision: number, ...statements: string[]): Promise<ConsoleDashboard> {
+  const panels = statements.map((sql) => ({ title: "", kind: "table", sql }));
+  return call("save-dashboard", { id, revision, dashboard: { name: id, range: RANGE, panels } }, user);
+}
+
+beforeAll(async () => {
+  cluster = await startTestCluster({ nodes: 1 });
+  root = await connect({ addresses: rpcAddresses(cluster), ...NO_TIMEOUTS });
+  for (const sql of [
+    "CREATE TIMESERIES root.a.d.t(heat) DOUBLE TAGS(line='x') ATTRIBUTES(unit='°C')",
+    "CREATE TIMESERIES root.a.e.t DOUBLE TAGS(line='x') ATTRIBUTES(unit='K')",
+    "INSERT INTO root.a.d(time, t) VALUES (10, 0), (99, 1), (100, 2), (199, 3), (200, 4), (now() + 1d, 5)",
+    "INSERT INTO root.a.d(time, state, running) VALUES (20, 'idle', false)",
+    "INSERT INTO root.a.e(time, t) VALUES (30, 7)",
+    "INSERT INTO root.secret.d(time, s) VALUES (150, 1)",
+  ])
+    await root.execute(sql);
+  for (const user of ["ann", "bob"]) {
+    await root.execute(`CREATE USER ${user} '${PASSWORD}'`);
+    await root.execute(`GRANT READ ON root.a TO USER ${user}`);
+    const { headers } = await request("login", { user, password: PASSWORD });
+    cookies.set(user, headers.get("set-cookie")?.split(";")[0] ?? "");
+  }
+});
+
+afterAll(async () => {
+  await root?.close();
+  await endTestCluster(cluster);
+});
+
+describe("a panel", () => {
+  it.each(["DELETE FROM root.a.d", "SELECT t INTO root.a.f(t) FROM root.a.d", "KILL ALL QUERIES", "TEST ALERT hot"])(
+    "is neither run nor saved with %s",
+    async (sql) => {
+      await expect(panel("table", sql)).rejects.toThrow("only statements that change nothing");
+      await expect(save("root", "x", 0, "SHOW VERSION", sql)).rejects.toThrow("panel 2: a panel runs only");
+    },
+  );
+
+  it("runs with the privileges of its viewer", async () => {
+    await expect(panel("plot", "SELECT s FROM root.secret.d", RANGE, "bob")).rejects.toThrow("NO_PERMISSION");
+    expect(JSON.stringify(await panel("plot", "SELECT * FROM root.**", RANGE, "bob"))).not.toContain("secret");
+  });
+
+  it.each([
+    ["SELECT sum(t) FROM root.a.d", [5], false],
+    ["SELECT sum(t) FROM root.a.d WHERE t < 3 OR t > 3", [2], false],
+    ["SELECT sum(t) FROM root.a.d WHERE time < 150", [2], false],
+    ["SELECT sum(t) FROM root.a.d GROUP BY time(50ms)", [2, 3], false],
+    ["SELECT max(s) FROM (SELECT sum(t) AS s FROM root.a.d)", [5], false],
+    ["SELECT t FROM root.a.d", [3, 2], false],
+    ["SELECT sum(t) FROM root.a.d WHERE time >= 99 AND time < now()", [10], true],
+    ["SELECT sum(t) FROM root.a.d GROUP BY ([0, 100), 100ms)", [1], true],
+    ["SELECT sum(t) FROM (SELECT t FROM root.a.d WHERE time = 200)", [4], true],
+  ])("gets the dashboard's range unless it has its own: %s", async (sql, values, hasOwnRange) => {
+    const result = await panel("table", sql);
+    expect(result.rows.map((row) => row.at(-1))).toEqual(values);
+    expect(result).toMatchObject({ hasOwnRange, notes: [] });
+  });
+
+  it("shows the last value up to the end of the range, however old, and is not misled by a future point", async () => {
+    const past = await panel("value", "SELECT t FROM root.a.*");
+    expect(withMs(past.rows).map(([time]) => time)).toEqual([199, 30]);
+    expect(past.rowUnits).toEqual(["°C", "K"]);
+    const current = await panel("value", "SELECT LAST t FROM root.a.*", { lastMs: 1000 });
+    expect(withMs(current.rows).map(([time]) => time)).toEqual([200, 30]);
+    expect(await panel("plot", "SELECT state, t FROM root.a.*", { lastMs: 1000 })).toMatchObject({ newestMs: 200 });
+  });
+
+  it.each([
+    [
+      "SELECT running, state AS s, t, t * 2 FROM root.a.d",
+      [
+        [20, false, null, null, null],
+        [20, null, "idle", null, null],
+        [99, null, null, 1, null],
+      ],
+    ],
+    ["SELECT heat FROM root.a.d", [[99, 1]]],
+    ["SELECT t FROM root.a.e ALIGN BY DEVICE", [[30, "root.a.e", 7]]],
+    ["SELECT t FROM root.a.d WHERE t > 1", []],
+  ])("has the values before the range: %s", async (sql, before) => {
+    expect(withMs((await panel("plot", sql)).before)).toEqual(before);
+  });
+
+  it.each([
+    ["SELECT t FROM root.a.*", [null, "°C", "K"]],
+    ["SELECT heat FROM root.a.d", [null, "°C"]],
+    [
+      "SELECT count(t), count(t) AS t, max(t) AS m, round(avg(t)), avg(t) * 2 FROM root.a.d",
+      [null, null, "°C", "°C", null],
+    ],
+    ["SELECT max(t) FROM root.a.d ALIGN BY DEVICE", [null, "°C"]],
+    ["SELECT max(t) FROM root.a.* ALIGN BY TAGS(line)", [null, null]],
+  ])("has units only where they are certain: %s", async (sql, units) => {
+    expect(await panel("table", sql)).toMatchObject({ units, notes: [] });
+  });
+
+  it("reduces a long plot without losing a spike or a short state, and says that it truncates a table", async () => {
+    const times = Array.from({ length: 60_000 }, (_, at) => at);
+    const range = { fromMs: 0, toMs: times.length };
+    const spikes = new Map([
+      [777, 1e6],
+      [778, Number.POSITIVE_INFINITY],
+      [41_234, -1e6],
+    ]);
+    for (const scale of [1, 2]) {
+      const columns = [
+        { name: "v", type: "DOUBLE", values: times.map((time) => scale * (spikes.get(time) ?? Math.sin(time))) },
+        { name: "state", type: "TEXT", values: times.map((time) => (time === 30_303 ? "fault" : "ok")) },
+      ] as const;
+      await root.insert(tabletFromArrays({ device: `root.long.d${scale}`, times, columns }));
+    }
+    for (const alignment of ["", "ALIGN BY DEVICE"]) {
+      const { rows, ...result } = await panel("plot", `SELECT state, v FROM root.long.* ${alignment}`, range);
+      expect(result).toMatchObject({ isReduced: true, isTruncated: false });
+      expect(rows.length).toBeLessThanOrEqual(10_000);
+      const timed = withMs(rows);
+      const found = [1e6, 2e6, -1e6, -2e6, "fault"].map((value) => timed.find((row) => row.includes(value))?.[0]);
+      expect([...found, timed.at(-1)?.[0]]).toEqual([777, 777, 41_234, 41_234, 30_303, 59_999]);
+    }
+    const notes = ["the result is too large: only its first 1,000 rows are shown"];
+    expect(await panel("table", "SELECT v FROM root.long.d1", range)).toMatchObject({ isTruncated: true, notes });
+    expect(await panel("table", "SELECT v FROM root.long.d1 LIMIT 1000", range)).toMatchObject({ notes: [] });
+  });
+});
+
+describe("a dashboard", () => {
+  it("shows other users only the panels that they may run", async () => {
+    await save("root", "mixed", 0, "SELECT t FROM root.a.d", "SELECT s FROM root.secret.d", "SHOW CLUSTER");
+    await save("root", "hidden", 0, "SELECT t FROM root.a.d WHERE root.secret.d.s > 0");
+    const { dashboards } = await call<ConsoleDashboards>("dashboards", undefined, "bob");
+    expect(dashboards).toMatchObject([{ id: "mixed", mayChange: false, hiddenPanels: 2 }]);
+    expect(JSON.stringify(dashboards)).not.toContain("secret");
+    await expect(call("dashboard?id=hidden", undefined, "bob")).rejects.toThrow("DASHBOARD_NOT_FOUND");
+  });
+
+  it("is changed by its owner or with MAINTAIN, by one of them at a time, and outlives its owner", async () => {
+    const { id, revision } = await save("ann", "hall", 0);
+    await expect(save("bob", id, revision)).rejects.toThrow("NO_PERMISSION");
+    await expect(call("delete-dashboard", { id, revision }, "bob")).rejects.toThrow("NO_PERMISSION");
+    await root.execute("GRANT USER bob PRIVILEGES MAINTAIN ON root");
+    expect(await save("bob", id, revision, "SHOW VERSION")).toMatchObject({ owner: "ann", changedBy: "bob" });
+    await expect(save("ann", id, revision, "SHOW DEVICES")).rejects.toThrow(/DASHBOARD_CONFLICT.*user bob/);
+    await Promise.all(Array.from({ length: 49 }, (_, at) => save("ann", `copy${at}`, 0)));
+    await expect(save("ann", "more", 0)).rejects.toThrow("a user can have at most 50");
+    await root.execute("DROP USER ann");
+    expect(await call("dashboard?id=hall")).toMatchObject({ owner: "root" });
+    await expect.poll(() => readFileSync(cluster.nodes[0]?.logFile ?? "", "utf8")).toMatch(/bob.*save dashboard hall/);
+  });
+
+  it("survives a crash, as does the login of a wall screen", async () => {
+    const saved = await save("bob", "wall", 0, "SHOW VERSION");
+    const { headers } = await request("renew", {}, "bob");
+    expect(headers.get("set-cookie")).toContain(`${cookies.get("bob")}; Max-Age=604800`);
+    await killNode(cluster.directory, 1);
+    await restartNode(cluster.directory, 1);
+    await expect.poll(() => call("dashboard?id=wall", undefined, "bob")).toEqual(saved);
+  });
+});
