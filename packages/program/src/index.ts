@@ -1,7 +1,7 @@
 export { type Append, writeWhole } from "./atomic-file.ts";
 export { checkCount, checkPort, commandLine, isPort, SESSION_FLAGS, withHelpLast } from "./command-line.ts";
 export { isOtherDataDirectory, requireFirstDataDirectory } from "./data-directory.ts";
-export { openSession, type SessionFlags, withSession } from "./open-session.ts";
+export { type Operate, openSession, type SessionFlags, withSession } from "./open-session.ts";
 export { isClosedPipe, print, say, sayLines } from "./output.ts";
 export { ownerOf } from "./owner-key.ts";
 export { byteProgress, Progress, rateText } from "./progress.ts";

@@ -1,4 +1,4 @@
-import { connect, type Session } from "@ringtide/client";
+import { connect, type OperatorCommand, operate, type Session } from "@ringtide/client";
 import { addressText, asRingtideError, hasCode, RingtideError } from "@ringtide/common";
 import {
   type Credentials,
@@ -36,16 +36,36 @@ export async function openSession(
 export type SessionFlags = NodeFlags & Parameters<typeof readCredentials>[0] & Parameters<typeof readTls>[0];
 
 /** Logs in with the credentials in the flags, runs `work`, and closes the session. */
-export async function withSession(flags: SessionFlags, signal: AbortSignal, work: (session: Session) => Promise<void>) {
+export async function withSession(
+  flags: SessionFlags,
+  signal: AbortSignal,
+  work: (session: Session, operate: Operate) => Promise<void>,
+) {
   const credentials = await readCredentials(flags);
-  const session = await openSession(flags, credentials, readTls(flags));
+  const tls = readTls(flags);
+  const session = await openSession(flags, credentials, tls);
+  const operateAnywhere: Operate = async (command) => {
+    let failure: unknown;
+    for (const address of nodesToAsk(flags)) {
+      try {
+        return await operate(address, command, { ...credentials, tls });
+      } catch (error) {
+        if (!hasCode(error, "NET_UNREACHABLE")) throw error;
+        failure = error;
+      }
+    }
+    throw failure;
+  };
   // Closing the session also ends a call that waits for a cluster without a majority.
   signal.addEventListener("abort", () => void session.close());
   try {
-    await work(session);
+    await work(session, operateAnywhere);
   } catch (error) {
     throw explainRefusal(error, credentials);
   } finally {
     await session.close();
   }
 }
+
+/** Sends an operator command to the first node that can be reached, as the user of the session. */
+export type Operate = (command: OperatorCommand) => Promise<unknown>;

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { connect, type Session } from "@ringtide/client";
+import type { ConsoleDashboard, PanelResult } from "@ringtide/proto";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { NO_TIMEOUTS, rpcAddresses } from "../../support/cluster.ts";
 import { formatted, readRecipes, type Table, writeResult } from "../../support/recipes.ts";
@@ -8,11 +9,14 @@ import { sharedCluster } from "../../support/shared-cluster.ts";
 
 const ZONE = "Europe/Berlin";
 
+let consoleUrl: string;
 let session: Session;
 let flags: readonly string[];
 
 beforeAll(async () => {
-  const addresses = rpcAddresses(await sharedCluster());
+  const cluster = await sharedCluster();
+  const addresses = rpcAddresses(cluster);
+  consoleUrl = `http://${cluster.nodes[0]?.http}/console`;
   flags = ["-h", addresses.join()];
   session = await connect({ addresses, zone: ZONE, ...NO_TIMEOUTS });
   expect(await runScript("demo-plant.sh", flags)).toMatchObject({ code: 0, err: "" });
@@ -39,6 +43,19 @@ it.each(readRecipes())("$question", async (recipe) => {
   const table = await tableOf(recipe.sql);
   if (process.env["UPDATE_GENERATED"] === "1") writeResult(recipe, table);
   else expect(formatted(table, recipe.table)).toEqual(recipe.table);
+});
+
+it("the demo plant has a dashboard, whose panels have rows and units", async () => {
+  const { dashboard } = (await (await fetch(`${consoleUrl}/dashboard?id=demo-plant`)).json()) as ConsoleDashboard;
+  const units: string[] = [];
+  for (const panel of dashboard.panels) {
+    const body = JSON.stringify({ ...panel, range: dashboard.range });
+    const result = (await (await fetch(`${consoleUrl}/panel`, { method: "POST", body })).json()) as PanelResult;
+    expect(result, panel.sql).toMatchObject({ notes: [] });
+    expect(result.rows).not.toEqual([]);
+    units.push((result.rowUnits ?? result.units).filter(Boolean).join());
+  }
+  expect(units).toEqual(["°C", "", "", "kWh", "°C,°C", "", "bar", "kWh", "kWh,°C"]);
 });
 
 it("the demo plant is not loaded into an existing database", async () => {

@@ -22,6 +22,15 @@ export const TYPES = {
   amps: "DOUBLE",
 } as const;
 
+export const UNITS: Readonly<Record<string, string>> = {
+  pressure: "bar",
+  power: "kW",
+  temperature: "°C",
+  kwh: "kWh",
+  volts: "V",
+  amps: "A",
+};
+
 type Measurement = keyof typeof TYPES;
 
 /** An interval of time, without its end. */
