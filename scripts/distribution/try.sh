@@ -68,7 +68,7 @@ say ls lake/root.home
 
 console="http://$(address_of http)/"
 cat >console.mjs <<'JS'
-for (const path of ["", "console/app.js", "console/sql.js", "console/app.css"]) {
+for (const path of ["", "console/app.js", "console/shared.js", "console/sql.js", "console/app.css"]) {
   const { status, url } = await fetch(process.argv[2] + path);
   console.log(status, url);
   if (status !== 200) process.exit(1);

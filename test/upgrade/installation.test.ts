@@ -159,7 +159,9 @@ describe("the installed command", () => {
     const cluster = JSON.parse(readFileSync(`${directory}/ringtide-local/cluster.json`, "utf8"));
     const page = await openConsole(cluster, { fragment: "#/sql?q=SHOW+DATABASES" });
     await page.getByRole("textbox").getByText("DATABASES").waitFor();
-    const files = ["app.js", "sql.js"].map((name) => readFileSync(`${installed}/dist/console/${name}`, "utf8"));
+    const files = ["app.js", "shared.js", "sql.js"].map((name) =>
+      readFileSync(`${installed}/dist/console/${name}`, "utf8"),
+    );
     expect(files.join().match(/\b(?:nodetool|start-node|set-root-password)[.]sh/g)).toBeNull();
   });
 

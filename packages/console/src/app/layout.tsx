@@ -9,7 +9,7 @@ import { useConsole } from "../ui/context.ts";
 import { Code } from "../ui/copy.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { Empty, ErrorNotice } from "../ui/parts.tsx";
-import { href, useRoute } from "../ui/route.ts";
+import { href, isWall, useRoute } from "../ui/route.ts";
 import { NoPasswordBanner, OutageBanner } from "./banners.tsx";
 import { PAGES, type Page, StartPage } from "./pages.tsx";
 import { SettingField, type Settings } from "./settings.tsx";
@@ -28,6 +28,12 @@ export function Layout({ session, settings }: LayoutProps): JSX.Element {
     document.title = `${page?.title ?? "Console"} · ${clusterName} · Ringtide`;
     main.current?.scrollTo(0, 0);
   }, [page, clusterName]);
+  if (page !== undefined && isWall(route))
+    return (
+      <main class="wall">
+        <PageView page={page} />
+      </main>
+    );
   return (
     <div class="layout">
       <header class="side">

@@ -25,10 +25,12 @@ export interface Page {
 }
 
 const SqlPage = lazy("The editor", async () => (await import("../sql/page.tsx")).SqlPage);
+const DashboardsPage = lazy("The page", async () => (await import("../dashboards/page.tsx")).DashboardsPage);
 
 export const PAGES: readonly Page[] = [
   { name: "overview", title: "Overview", View: OverviewPage, needs: "monitor" },
   { name: "cluster", title: "Cluster", View: ClusterPage, needs: "monitor" },
+  { name: "dashboards", title: "Dashboards", View: DashboardsPage },
   { name: "explorer", title: "Explorer", View: ExplorerPage },
   { name: "sql", title: "SQL", View: SqlPage },
   { name: "queries", title: "Queries", View: QueriesPage, needs: "listQueries" },

@@ -1,7 +1,9 @@
 import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
+import { AddToDashboard } from "../dashboards/add-button.tsx";
 import { type Lines, MAX_CURVES, seriesColor } from "../plot/curve.ts";
 import { PlotOptions } from "../plot/legend.tsx";
+import { shortLabels } from "../plot/names.ts";
 import { Plot } from "../plot/plot.tsx";
 import { useConsole } from "../ui/context.ts";
 import { countText } from "../ui/format.ts";
@@ -9,6 +11,7 @@ import { Empty, Loaded, Notes, Notice } from "../ui/parts.tsx";
 import { Controls, fixedView } from "./controls.tsx";
 import { extentText, resolutionText, SeriesList, SqlDetails } from "./details.tsx";
 import { type Drawing, useDrawing } from "./drawing.ts";
+import { panelSql } from "./statements.ts";
 import { SeriesTree } from "./tree/tree.tsx";
 import { queryOf, useView, type View } from "./view.ts";
 
@@ -68,6 +71,7 @@ function Picture({ drawing, colors, lines, isLoading, onChange }: PictureProps):
       }),
     [traces, colors],
   );
+  const paths = traces.filter(({ drawn, error }) => drawn && !error).map(({ path }) => path);
   const resolution = useMemo(() => resolutionText(drawing, clock), [drawing]);
   const notes = [...new Set(traces.flatMap((trace) => [...trace.notes]))];
   const more = notes.length > MAX_NOTES ? [`${notes.length - MAX_NOTES} more notes are not shown`] : [];
@@ -97,6 +101,12 @@ function Picture({ drawing, colors, lines, isLoading, onChange }: PictureProps):
           isSeparate={isSeparate}
           onSeparate={onSeparate}
         />
+        {paths.length > 0 && (
+          <AddToDashboard
+            panel={{ title: shortLabels(paths).join(", "), kind: "plot", sql: panelSql(paths), lines }}
+            range={range}
+          />
+        )}
         <button type="button" class="button" onClick={() => onChange({ paths: [] })}>
           Remove all
         </button>

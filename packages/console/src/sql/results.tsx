@@ -4,6 +4,7 @@ import type { ConsoleDownload } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { asCallError, type CallError, call } from "../api/calls.ts";
+import { AddToDashboard } from "../dashboards/add-button.tsx";
 import { ResultPlot } from "../plot/result-plot.tsx";
 import { bytesText, counted, countText, durationText, sentence } from "../ui/format.ts";
 import { Icon } from "../ui/icon.tsx";
@@ -87,6 +88,11 @@ export function Results({ workspace, tab, run }: ResultsProps): JSX.Element {
               </option>
             ))}
           </select>
+        )}
+        {hasTable && (kind === "select" || kind === "read") && (
+          <AddToDashboard
+            panel={{ title: "", kind: view === "plot" ? "plot" : "table", sql: withoutPasswords(step.sql) }}
+          />
         )}
         {hasTable && kind !== "change" && <Download key={step.sql} sql={step.sql} zone={run.request.zone} />}
       </div>

@@ -21,6 +21,7 @@ const PATHS = {
   close: "M6 6l12 12M18 6L6 18",
   plus: "M12 5v14M5 12h14",
   edit: "M4 20l1-5L16 4l4 4L9 19zM13 7l4 4",
+  table: "M4 5h16v14H4zM4 10h16M10 5v14",
   screen: "M3 5h18v11H3zM8 20h8M12 16v4",
   play: "M7 4l13 8-13 8z",
   stop: "M6 6h12v12H6z",

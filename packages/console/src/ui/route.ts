@@ -33,6 +33,11 @@ export function replaceRoute(page: PageName, parameters?: Parameters): void {
   dispatchEvent(new Event("hashchange"));
 }
 
+/** Whether the route shows a dashboard in wall mode, without the frame of the console. */
+export function isWall({ page, parameters }: Route): boolean {
+  return page === "dashboards" && parameters.has("id") && parameters.has("wall");
+}
+
 function currentRoute(): Route {
   const [, page = "", query = ""] = /^#\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
   return { page, parameters: new URLSearchParams(query) };

@@ -1,0 +1,20 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { Icon } from "../ui/icon.tsx";
+import { lazy } from "../ui/lazy.tsx";
+import type { AddProps } from "./panel-form.tsx";
+
+const AddDialog = lazy("The form", async () => (await import("./page.tsx")).AddDialog);
+
+/** For other pages. The rest of this folder is loaded when the button is pressed. */
+export function AddToDashboard(props: AddProps): JSX.Element {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <button type="button" class="button board-add" onClick={() => setOpen(true)}>
+        <Icon name="dashboards" /> Add to dashboard
+      </button>
+      {isOpen && <AddDialog {...props} onClose={() => setOpen(false)} />}
+    </>
+  );
+}

@@ -1,0 +1,42 @@
+/* The time ranges of dashboards. */
+
+import type { DashboardRange } from "@ringtide/proto";
+import { type Clock, type Range, ticksOf, timeText } from "../plot/time.ts";
+import { counted } from "../ui/format.ts";
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const DAY_MS = 24 * HOUR_MS;
+
+export const DEFAULT_RANGE: DashboardRange = { lastMs: HOUR_MS };
+export const RECENT_MS = [5 * MINUTE_MS, 15 * MINUTE_MS, HOUR_MS, 8 * HOUR_MS, DAY_MS, 7 * DAY_MS, 30 * DAY_MS];
+
+export function millisecondsOf(ticks: bigint, clock: Clock): number {
+  return Number(ticks / ticksOf(1, clock));
+}
+
+/** `2026-03-29 14:03:09`. Unlike `clockText`, it does not depend on the browser's date. */
+export function dateText(ms: number, clock: Clock): string {
+  return timeText(ticksOf(Math.floor(ms / 1000) * 1000, clock), clock);
+}
+
+/** `90 seconds`, `24 hours`: exact, in the largest unit that fits. */
+export function periodText(ms: number): string {
+  if (ms > DAY_MS && ms % DAY_MS === 0) return counted(ms / DAY_MS, "day");
+  if (ms % HOUR_MS === 0) return counted(ms / HOUR_MS, "hour");
+  if (ms % MINUTE_MS === 0) return counted(ms / MINUTE_MS, "minute");
+  return ms % 1000 === 0 ? counted(ms / 1000, "second") : `${ms} ms`;
+}
+
+export function rangeText(range: DashboardRange, clock: Clock): string {
+  if ("lastMs" in range) return `Last ${periodText(range.lastMs).replace(/^1 /, "")}`;
+  return `${dateText(range.fromMs, clock)} to ${dateText(range.toMs, clock)}`;
+}
+
+/** Suggests a range for a new dashboard that includes what a plot shows. It follows the present unless the data is old. */
+export function rangeAround({ from, to }: Range, clock: Clock): DashboardRange {
+  const fromMs = millisecondsOf(from, clock);
+  // The plot was drawn a while ago.
+  const lastMs = RECENT_MS.find((ms) => 1.5 * ms >= Date.now() - fromMs);
+  return lastMs === undefined ? { fromMs, toMs: millisecondsOf(to, clock) + 1 } : { lastMs };
+}

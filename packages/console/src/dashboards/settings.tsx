@@ -1,0 +1,79 @@
+/* The dialogs for a dashboard as a whole. */
+
+import type { ConsoleDashboard, Dashboard, DashboardRange } from "@ringtide/proto";
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { CallError, call } from "../api/calls.ts";
+import { parseTime, ticksOf, timeText } from "../plot/time.ts";
+import { useConsole } from "../ui/context.ts";
+import { counted } from "../ui/format.ts";
+import { href } from "../ui/route.ts";
+import { newId, saveDashboard } from "./changes.ts";
+import { Dialog, Select, TextField } from "./dialog.tsx";
+import { millisecondsOf, RECENT_MS, rangeText } from "./ranges.ts";
+
+interface SettingsProps {
+  readonly title: string;
+  readonly initial: Dashboard;
+  /** Without it, the dialog creates a dashboard and opens it. */
+  readonly save?: (dashboard: Dashboard) => Promise<void>;
+  readonly onClose: () => void;
+}
+
+const FIXED = 0;
+
+export function SettingsDialog({ title, initial, save, onClose }: SettingsProps): JSX.Element {
+  const clock = useConsole();
+  const old = initial.range;
+  const [id] = useState(newId);
+  const [name, setName] = useState(initial.name);
+  const [lastMs, setLastMs] = useState("lastMs" in old ? old.lastMs : FIXED);
+  const [from, setFrom] = useState("fromMs" in old ? timeText(ticksOf(old.fromMs, clock), clock) : "");
+  const [to, setTo] = useState("toMs" in old ? timeText(ticksOf(old.toMs, clock), clock) : "");
+  const options = [...new Set([...RECENT_MS, lastMs, FIXED])].map(
+    (ms) => [ms, ms === FIXED ? "Fixed" : rangeText({ lastMs: ms }, clock)] as const,
+  );
+  const msOf = (label: string, text: string): number => {
+    const time = parseTime(text.trim(), clock);
+    if (time !== undefined) return millisecondsOf(time, clock);
+    throw new CallError({
+      code: "DASHBOARD_INVALID",
+      message: `${label} is not a time. Write it as 2026-01-31 or 2026-01-31 14:30:00`,
+    });
+  };
+  const submit = async (): Promise<void> => {
+    const range: DashboardRange = lastMs === FIXED ? { fromMs: msOf("From", from), toMs: msOf("To", to) } : { lastMs };
+    const dashboard = { ...initial, name: name.trim(), range };
+    if (save !== undefined) return save(dashboard);
+    await saveDashboard(id, 0, dashboard);
+    location.hash = href("dashboards", { id });
+  };
+  return (
+    <Dialog title={title} action={save ? "Save" : "Create"} onSubmit={submit} onClose={onClose}>
+      <TextField label="Name" value={name} set={setName} />
+      <Select label="Time range" options={options} value={lastMs} set={setLastMs} />
+      {lastMs === FIXED && (
+        <div class="board-fields">
+          <TextField label="From" value={from} set={setFrom} />
+          <TextField label="To" value={to} set={setTo} />
+        </div>
+      )}
+    </Dialog>
+  );
+}
+
+export function DeleteDialog(props: { readonly base: ConsoleDashboard; readonly onClose: () => void }): JSX.Element {
+  const { id, revision, dashboard } = props.base;
+  const remove = async (): Promise<void> => {
+    await call("delete-dashboard", { body: { id, revision } });
+    location.hash = href("dashboards");
+  };
+  return (
+    <Dialog title="Delete this dashboard?" action="Delete" onSubmit={remove} onClose={props.onClose}>
+      <p>
+        <strong>{dashboard.name}</strong> and its {counted(dashboard.panels.length, "panel")} will be deleted for all
+        users. The series are not affected.
+      </p>
+    </Dialog>
+  );
+}
