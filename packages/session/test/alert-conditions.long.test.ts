@@ -58,6 +58,10 @@ beforeAll(async () => {
     "CREATE TIMESERIES root.p.m.host:cool.t INT32",
     ...POINTS.map((points) => `INSERT INTO root.p.m.host:${points}`),
     "INSERT INTO root.p.m.host:old.part(time, t) VALUES (15000, 1)",
+    'INSERT INTO root.names.m.host:a(time, "a.b *") VALUES (15000, 2)',
+    'ALTER TIMESERIES root.names.m.host:a."a.b *" UPSERT ALIAS=nick',
+    "INSERT INTO root.mixed.m.host:a(time, t, u) VALUES (15000, 1, 2)",
+    "INSERT INTO root.mixed.m.host:b(time, t, u) VALUES (5000, 'n/a', 2), (15000, 'n/a', null)",
     "INSERT INTO root.odd.m.host:a(time, t) VALUES (15000, 99)",
     "INSERT INTO root.odd.m.host:b(time, t) VALUES (15000, 'n/a')",
     "INSERT INTO root.odd.m.host:c(time, t) VALUES (15000, 'n/a')",
@@ -146,6 +150,23 @@ describe.each([
     expect(hot?.values).toEqual({ "MIN(t)": "95.5", "count(t)": "2" });
   });
 
+  it("reads quoted names and aliases", async () => {
+    for (const name of ['"a.b *"', "`a.b *`", "nick"]) {
+      const rule = `root.names.** ${by} WHEN`;
+      expect(hostsOf((await run(`${rule} max(${name}) > 1`)).fired), name).toBe("a");
+      expect(await run(`${rule} SILENT(${name}) OR SILENT(*)`), name).toMatchObject({ matched: 1, fired: [] });
+    }
+  });
+
+  it("does not take a device for silent whose only new points are skipped", async () => {
+    for (const condition of [
+      "SILENT(*) OR max(t) > 90",
+      "SILENT(*) OR min(locf(t)) > 90",
+      "SILENT(t) OR max(t) > max(u)",
+    ])
+      expect((await run(`root.mixed.** ${by} WHEN ${condition}`)).fired, condition).toEqual([]);
+  });
+
   it("reports series of another type, and does not take them for silent", async () => {
     for (const condition of ["last(t) > 90", "SILENT(t) OR max(t) > 90", "SILENT(*) OR min(locf(t)) > 90"]) {
       const { fired, warnings } = await run(`root.odd.** ${by} WHEN ${condition}`);
@@ -180,6 +201,7 @@ describe("CREATE ALERT", () => {
     ["root.p.* WHEN SILENT(t)", "write ON root.p.*.** for the devices below"],
     ["root.p.m.host:hot.* WHEN SILENT(t)", "leaves out root.p.m.host:hot itself"],
     ["root.p.** BY TAGS(hosts) WHEN SILENT(t)", "did you mean host?"],
+    ["root WHEN SILENT(t)", "write ON root.** for the devices below"],
     ["root.later.d WHEN SILENT(t)", "no device of root.later.d has the measurement t"],
   ])("warns about ON %s", async (text, warning) => {
     expect((await check(text))[1]).toContain(warning);

@@ -26,7 +26,7 @@ interface WrittenAlert extends Pick<CreateAlertStatement, "paths" | "tagKeys" | 
   readonly receiver: IToken;
 }
 
-/** A run keeps the measurements of an instance in a bit mask, so this must stay below 32. */
+/** A run keeps the measurements of an instance in a bit mask, so this must not exceed 24. */
 const MAX_MEASUREMENTS = 16;
 const MAX_LABELS = 16;
 const MAX_LABEL_LENGTH = 256;

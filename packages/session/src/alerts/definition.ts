@@ -1,5 +1,5 @@
 /*
- * Translates CREATE ALERT into one SELECT, which computes the comparisons and their aggregates. AND, OR and NOT stay
+ * Translates CREATE ALERT into a SELECT, which computes the comparisons and their aggregates. AND, OR and NOT stay
  * outside of it, because they must tell a measurement that a device lacks from one that has no points.
  */
 import { withHeldIntervals } from "@ringtide/query";
@@ -48,7 +48,7 @@ export class Rule {
   /** True if WHEN cannot hold without a SILENT. */
   readonly isOnlySilence: boolean;
   readonly aggregates: Aggregate[] = [];
-  /** The columns of the SELECT. With SILENT(*), a count of every measurement follows them. */
+  /** The columns of the SELECT. SILENT(*) has none, but a query of its own. */
   readonly columns: Expression[] = [];
   /** For each measurement, a column that is null if a device lacks it. Undefined where no device can lack it. */
   readonly countColumns: readonly (number | undefined)[];
@@ -63,7 +63,7 @@ export class Rule {
     this.when = this.#addCondition(when, false);
     this.until = until && this.#addCondition(until, false);
     this.isOnlySilence = needsSilence(when);
-    const needsCounts = tagKeys === undefined && this.measurements.length > 1;
+    const needsCounts = tagKeys === undefined && this.measurements.filter((name) => name !== "*").length > 1;
     this.countColumns = this.measurements.map((name) =>
       needsCounts && name !== "*" ? this.#addColumn(callOf("count", [seriesNamed(name)])) : undefined,
     );
@@ -72,16 +72,15 @@ export class Rule {
     if (held !== undefined) this.#addColumn(callOf("duration", [seriesNamed(held.text)]));
   }
 
-  /** Returns the query of the run at this time. */
-  selectAt(at: bigint): SelectStatement {
+  /** Returns a query over the window of the run at this time. */
+  selectAt(at: bigint, columns: readonly Expression[]): SelectStatement {
     const { paths, tagKeys, overTicks } = this.statement;
     const bound = (comparison: ">" | "<=", value: bigint): Expression =>
       callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
-    const allCounts = this.measurements.includes("*") ? [callOf("count", [seriesNamed("*")])] : [];
     return {
       kind: "select",
       last: false,
-      items: [...this.columns, ...allCounts].map((expression) => ({ expression, alias: undefined })),
+      items: columns.map((expression) => ({ expression, alias: undefined })),
       from: paths,
       where: callOf("and", [bound(">", at - overTicks), bound("<=", at)]),
       keepsMissing: true,
@@ -145,6 +144,8 @@ export class Rule {
 export function ruleOf(statement: CreateAlertStatement, sql: string): Rule {
   return new Rule(statement, sql);
 }
+
+export const COUNT_ALL: Expression = callOf("count", [seriesNamed("*")]);
 
 const TRUE: Expression = { kind: "constant", value: { kind: "boolean", value: true } };
 

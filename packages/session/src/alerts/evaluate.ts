@@ -1,14 +1,22 @@
-/* Runs the query of an alert rule for one window. */
-import { Pacer } from "@ringtide/common";
-import { type AnswerStyle, columnOfConstant, findTagSets, OWN_ANSWERS, type PartitionedBatch } from "@ringtide/query";
-import { type Column, hasBit } from "@ringtide/tsfile";
+/* Runs the queries of an alert rule for one window. */
+import { Pacer, RingtideError } from "@ringtide/common";
+import {
+  type AnswerStyle,
+  columnOfConstant,
+  findTagSets,
+  OWN_ANSWERS,
+  type PartitionedBatch,
+  type QueryResult,
+} from "@ringtide/query";
+import type { Expression } from "@ringtide/sql";
+import { type Column, hasBit, valueAt } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import { on } from "../access/needs.ts";
 import type { Queries, WorkingQuery } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { type Rule, withoutPoints } from "./definition.ts";
-import { VerdictBuilder, type VerdictOptions, type Verdicts } from "./instances.ts";
+import { COUNT_ALL, type Rule, withoutPoints } from "./definition.ts";
+import { HAS_POINTS, VerdictBuilder, type VerdictOptions, type Verdicts } from "./instances.ts";
 
 export interface EvaluationParts {
   readonly guard: Guard;
@@ -30,40 +38,15 @@ export interface Evaluation extends Verdicts {
 /** The `*` of SILENT must not match the devices below those of ON, and notes would cost requests in every run. */
 const ANSWERS: AnswerStyle = { ...OWN_ANSWERS, fixesDepth: true, hasNotes: false };
 
-const SETS_PER_STEP = 4096;
+const INSTANCES_PER_STEP = 4096;
+/** The memory of a pending instance, excluding the characters of its key. */
+const PENDING_BYTES = 64;
 
 export const NO_INSTANCES = "no device matches the rule";
 
 /** Evaluates a rule at `strong` consistency. A query that fails midway gives no verdicts at all. */
 export function evaluate(parts: EvaluationParts, rule: Rule, run: RuleRun & VerdictOptions): Promise<Evaluation> {
-  return withRuleQuery(parts, rule, run, async (query) => {
-    const select = rule.selectAt(run.at);
-    const result = await query.open(select, {
-      answers: ANSWERS,
-      takesSets: true,
-      takesDevices: true,
-      mixesDevices: true,
-    });
-    // ALIGN BY TAGS omits the sets without points, so they come from the schema.
-    const listing = { ...select, ...(result.skipped && { skipped: result.skipped }) };
-    const options = { ...query.options, answers: ANSWERS };
-    const sets =
-      select.alignByTags &&
-      (await query.askLeaders((cluster) => findTagSets(listing, rule.measurements, cluster, options)));
-    const builder = new VerdictBuilder(rule, run);
-    for await (const batch of result.batches) {
-      const { partitions, columns } = batch as PartitionedBatch;
-      for (let row = 0; row < batch.rows; row++) {
-        const key = partitions[row] as string;
-        builder.add(key, sets === undefined ? maskOfDevice(rule, columns, row) : (sets.get(key) ?? 0), columns, row);
-        sets?.delete(key);
-      }
-    }
-    if (sets !== undefined && sets.size > 0) await addEmptySets(builder, rule, sets, query);
-    query.check();
-    const verdicts = builder.finish();
-    return { ...verdicts, warnings: [...(result.skipNotes ?? []), ...(verdicts.matched === 0 ? [NO_INSTANCES] : [])] };
-  });
+  return withRuleQuery(parts, rule, run, (query) => new Evaluator(rule, run, query).run());
 }
 
 /** Calls `read` within the limits of a query. Throws NO_PERMISSION unless the user may read everything in ON. */
@@ -75,7 +58,7 @@ export async function withRuleQuery<T>(
 ): Promise<T> {
   const paths = rule.statement.paths.map(({ text }) => text);
   await guard.require(session.principal, on("READ_TIMESERIES", paths), request.sql);
-  const statement = rule.selectAt(at);
+  const statement = rule.selectAt(at, [...rule.columns, COUNT_ALL]);
   // Nothing holds from now() on, so without this tick a duration could never equal OVER.
   const now = at + 1n;
   return await queries.use(
@@ -93,17 +76,97 @@ function maskOfDevice({ countColumns }: Rule, columns: readonly Column[], row: n
   return mask;
 }
 
-async function addEmptySets(
-  builder: VerdictBuilder,
-  rule: Rule,
-  sets: ReadonlyMap<string, number>,
-  { options }: WorkingQuery,
-): Promise<void> {
-  const pacer = new Pacer(options.deadline.clock);
-  const columns = rule.columns.map((expression) => columnOfConstant(withoutPoints(expression), options.now));
-  let count = 0;
-  for (const [key, mask] of sets) {
-    builder.add(key, mask, columns, 0);
-    if (++count % SETS_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+function hasPoints(counts: readonly Column[], row: number): boolean {
+  for (const count of counts) if (Number(valueAt(count, row)) > 0) return true;
+  return false;
+}
+
+type RowVisitor = (key: string, columns: readonly Column[], row: number) => void;
+
+async function forEachRow({ batches }: QueryResult, visit: RowVisitor): Promise<void> {
+  for await (const batch of batches) {
+    const { rows, partitions, columns } = batch as PartitionedBatch;
+    for (let row = 0; row < rows; row++) visit(partitions[row] as string, columns, row);
+  }
+}
+
+class Evaluator {
+  readonly #rule: Rule;
+  readonly #at: bigint;
+  readonly #query: WorkingQuery;
+  readonly #builder: VerdictBuilder;
+  readonly #isByTags: boolean;
+  /** The masks of the known instances for which the rule's SELECT has not returned a row yet. */
+  #pending = new Map<string, number>();
+
+  constructor(rule: Rule, run: RuleRun & VerdictOptions, query: WorkingQuery) {
+    this.#rule = rule;
+    this.#at = run.at;
+    this.#query = query;
+    this.#builder = new VerdictBuilder(rule, run);
+    this.#isByTags = rule.statement.tagKeys !== undefined;
+  }
+
+  async run(): Promise<Evaluation> {
+    const { columns, measurements } = this.#rule;
+    const result = columns.length === 0 ? undefined : await this.#open(columns);
+    if (this.#isByTags) await this.#listTagSets(result?.skipped);
+    if (measurements.includes("*")) await this.#countAllPoints();
+    if (result !== undefined) await forEachRow(result, (key, values, row) => this.#addRow(key, values, row));
+    await this.#addPending();
+    this.#query.check();
+    const verdicts = this.#builder.finish();
+    return { ...verdicts, warnings: [...(result?.skipNotes ?? []), ...(verdicts.matched === 0 ? [NO_INSTANCES] : [])] };
+  }
+
+  #open(columns: readonly Expression[]): Promise<QueryResult> {
+    const forms = { answers: ANSWERS, takesSets: true, takesDevices: true, mixesDevices: true };
+    return this.#query.open(this.#rule.selectAt(this.#at, columns), forms);
+  }
+
+  /** ALIGN BY TAGS omits the sets without points. A skipped series has no rows either, but is not silent. */
+  async #listTagSets(skipped: QueryResult["skipped"]): Promise<void> {
+    const { measurements } = this.#rule;
+    const select = { ...this.#rule.selectAt(this.#at, []), ...(skipped && { skipped }) };
+    const { options, askLeaders } = this.#query;
+    this.#pending = await askLeaders((cluster) => findTagSets(select, measurements, cluster, options));
+  }
+
+  /** Beside other aggregates, count(*) might read raw rows, and would then skip series of unusual types. */
+  async #countAllPoints(): Promise<void> {
+    const bit = 1 << this.#rule.measurements.indexOf("*");
+    const isWholeRule = !this.#isByTags && this.#rule.columns.length === 0;
+    let bytes = 0;
+    await forEachRow(await this.#open([COUNT_ALL]), (key, counts, row) => {
+      const mask = hasPoints(counts, row) ? bit | HAS_POINTS : bit;
+      if (isWholeRule) return this.#builder.add(key, mask, counts, row);
+      bytes += PENDING_BYTES + key.length;
+      if (bytes > this.#query.options.maxMemoryBytes)
+        throw new RingtideError(
+          "QUERY_TOO_LARGE",
+          "the alert has too many devices: use a separate alert for SILENT(*)",
+        );
+      this.#pending.set(key, mask | (this.#pending.get(key) ?? 0));
+    });
+  }
+
+  #addRow(key: string, columns: readonly Column[], row: number): void {
+    const known = this.#pending.size === 0 ? undefined : this.#pending.get(key);
+    if (known !== undefined) this.#pending.delete(key);
+    // An instance that was deleted between two of the queries must not count as silent.
+    const mask = (known ?? HAS_POINTS) | (this.#isByTags ? 0 : maskOfDevice(this.#rule, columns, row));
+    this.#builder.add(key, mask, columns, row);
+  }
+
+  async #addPending(): Promise<void> {
+    if (this.#pending.size === 0) return;
+    const { deadline, now } = this.#query.options;
+    const pacer = new Pacer(deadline.clock);
+    const columns = this.#rule.columns.map((expression) => columnOfConstant(withoutPoints(expression), now));
+    let count = 0;
+    for (const [key, mask] of this.#pending) {
+      this.#builder.add(key, mask, columns, 0);
+      if (++count % INSTANCES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+    }
   }
 }

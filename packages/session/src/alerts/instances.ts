@@ -13,8 +13,6 @@ export interface Instance {
   readonly labels: Readonly<Record<string, string>>;
   /** The rule's aggregates that are not null, by name. */
   readonly values: Readonly<Record<string, string>>;
-  /** True if WHEN holds only because points are missing. */
-  readonly isSilent: boolean;
 }
 
 export interface VerdictOptions {
@@ -45,6 +43,9 @@ const TRUE = 2;
 const ABSENT = -1;
 
 type Clause = "when" | "when without silence" | "until";
+
+/** A further bit in the mask of an instance, for SILENT(*): any of its series has a point in the window. */
+export const HAS_POINTS = 1 << 24;
 
 const MAX_VALUE_LENGTH = 100;
 
@@ -79,11 +80,10 @@ export class VerdictBuilder {
     const truth = this.#truthOf(when, "when");
     if (this.#unseen.size > 0 && this.#unseen.delete(key)) {
       const ends = until === undefined ? truth === FALSE : truth !== TRUE && this.#truthOf(until, "until") === TRUE;
-      if (ends) this.#resolved.push(this.#instance(key, false));
+      if (ends) this.#resolved.push(this.#instance(key));
     } else if (truth === TRUE) {
-      const isSilent = this.#truthOf(when, "when without silence") !== TRUE;
-      if (isSilent && this.#options.ignoresSilence) return;
-      if (this.#fired.length < this.#options.maxFired) this.#fired.push(this.#instance(key, isSilent));
+      if (this.#options.ignoresSilence && this.#truthOf(when, "when without silence") !== TRUE) return;
+      if (this.#fired.length < this.#options.maxFired) this.#fired.push(this.#instance(key));
       else this.#overflow++;
     }
   }
@@ -122,8 +122,7 @@ export class VerdictBuilder {
   }
 
   #hasNoPoints({ column, aggregates }: Comparison): boolean {
-    if (column === undefined)
-      for (let at = this.#rule.columns.length; at < this.#columns.length; at++) if (this.#isPositive(at)) return false;
+    if (column === undefined) return (this.#measurementMask & HAS_POINTS) === 0;
     for (const { column: at, isCount } of aggregates)
       if (isCount ? this.#isPositive(at) : hasBit((this.#columns[at] as Column).present, this.#row)) return false;
     return true;
@@ -137,22 +136,19 @@ export class VerdictBuilder {
     return valueAt(this.#columns[column] as Column, this.#row);
   }
 
-  #instance(key: string, isSilent: boolean): Instance {
+  #instance(key: string): Instance {
     const { aggregates, statement } = this.#rule;
     const values: Record<string, string> = {};
     for (const { name, column } of aggregates) {
       const text = textOf(this.#columns[column] as Column, this.#row);
       if (text !== undefined) values[name] = text;
     }
-    if (this.#rule.measurements.includes("*")) {
-      const counts = this.#columns.slice(this.#rule.columns.length);
-      values["count(*)"] = String(counts.reduce((sum, column) => sum + Number(valueAt(column, this.#row)), 0));
-    }
-    if (statement.tagKeys === undefined) return { key, name: key, labels: { device: key }, values, isSilent };
+    if (this.#rule.measurements.includes("*") && (this.#measurementMask & HAS_POINTS) === 0) values["count(*)"] = "0";
+    if (statement.tagKeys === undefined) return { key, name: key, labels: { device: key }, values };
     const tagValues = valuesOfSet(key);
     const tags = statement.tagKeys.map((tag, at) => [tag, tagValues[at] ?? ""] as const);
     const name = tags.map(([tag, value]) => `${tag}=${value}`).join(", ") || "all devices";
-    return { key, name, labels: Object.fromEntries(tags.filter(([, value]) => value !== "")), values, isSilent };
+    return { key, name, labels: Object.fromEntries(tags.filter(([, value]) => value !== "")), values };
   }
 }
 
