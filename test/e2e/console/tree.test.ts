@@ -103,6 +103,22 @@ describe.skipIf(!hasChromium)("the explorer's tree", () => {
     expect(await drawn(page)).toHaveLength(50);
   });
 
+  it("opens at the series of a link, also beyond the shown part of a level", async () => {
+    const page = await openConsole(cluster, { fragment: "#/explorer?series=root.fleet.d3400.c" });
+    const isInView = async (path: string): Promise<boolean> => {
+      const box = await page.getByRole("treeitem", { checked: true }).and(page.getByTitle(path)).boundingBox();
+      return box !== null && box.y > 0 && box.y < 800;
+    };
+    await eventually("the series is in view", () => isInView("root.fleet.d3400.c"));
+    await node(page, "d DOUBLE").waitFor();
+    await node(page, "fleet").click();
+    const sent: string[] = [];
+    page.on("request", (request) => sent.push(request.postData() ?? ""));
+    await page.evaluate(`location.hash = "#/explorer?series=root.fleet.d1050.a&series=root.fleet.x LIMIT 77"`);
+    await eventually("the series of the next link is in view", () => isInView("root.fleet.d1050.a"));
+    expect(sent.join()).not.toContain("LIMIT 77");
+  });
+
   it.each<[string, (page: Page) => Promise<void>]>([
     ["the tree", (page) => node(page, "house").click()],
     ["the search", (page) => page.getByPlaceholder("Search series").fill("roof temperature")],

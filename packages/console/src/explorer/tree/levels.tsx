@@ -6,7 +6,18 @@ import type { Polled } from "../../api/poll.ts";
 import { countText, sentence } from "../../ui/format.ts";
 import { Empty, Loaded, Notes } from "../../ui/parts.tsx";
 import { href } from "../../ui/route.ts";
-import { type Child, childrenAmong, childrenOf, count, type Listing, nodesOf, PAGE, sqlPath } from "./listings.ts";
+import { isSeriesPath } from "../statements.ts";
+import {
+  type Child,
+  childrenAmong,
+  childrenLeadingTo,
+  childrenOf,
+  count,
+  type Listing,
+  nodesOf,
+  PAGE,
+  sqlPath,
+} from "./listings.ts";
 import { NodeRow, Row, Tree } from "./rows.tsx";
 import { TreeContext, useRead } from "./state.ts";
 
@@ -21,7 +32,7 @@ interface Level extends Polled<Listing<Child>> {
 }
 
 function useLevel(path: string): Level {
-  const { shown } = useContext(TreeContext);
+  const { shown } = useContext(TreeContext).memory;
   const [limit, setLimit] = useState(shown.get(path) || PAGE);
   const showMore = (): void => {
     shown.set(path, Math.min(2 * limit, MAX_SHOWN));
@@ -65,18 +76,46 @@ function Children({ of: { path, data, showMore } }: { readonly of: Level }): JSX
         <Branch key={child.path} child={child} isOnly={items.length === 1} />
       ))}
       {hasMore && <More path={path} shown={items.length} onClick={showMore} />}
+      {hasMore && <LinkedChildren parent={path} listed={items} />}
+    </>
+  );
+}
+
+/** The children that lead to the series of a link, but are not among the listed ones. */
+function LinkedChildren({
+  parent,
+  listed,
+}: {
+  readonly parent: string;
+  readonly listed: readonly Child[];
+}): JSX.Element {
+  const { linked } = useContext(TreeContext).memory;
+  const missing = linked.filter(
+    (path) =>
+      isSeriesPath(path) &&
+      path.startsWith(`${parent}.`) &&
+      !listed.some((child) => `${path}.`.startsWith(`${child.path}.`)),
+  );
+  const { data = [] } = useRead((signal) => childrenLeadingTo(parent, missing, signal), JSON.stringify(missing));
+  return (
+    <>
+      {data.map((child) => (
+        <Branch key={child.path} child={child} isOnly={false} />
+      ))}
     </>
   );
 }
 
 function Branch({ child, isOnly }: { readonly child: Child; readonly isOnly: boolean }): JSX.Element {
   const { path, series, isParent, below } = child;
-  const { shown } = useContext(TreeContext);
+  const { shown } = useContext(TreeContext).memory;
   // The default is taken once, so that a refresh does not close what the user is looking at.
-  const [isOpen, setOpen] = useState((shown.get(path) ?? Number(isOnly || below !== undefined)) > 0);
+  const [isOpenByDefault] = useState(isOnly || below !== undefined);
+  const [, setClicks] = useState(0);
+  const isOpen = (shown.get(path) ?? Number(isOpenByDefault)) > 0;
   const onOpen = (): void => {
     shown.set(path, isOpen ? 0 : PAGE);
-    setOpen(!isOpen);
+    setClicks((clicks) => clicks + 1);
   };
   const known = isParent && isOpen && below !== undefined ? childrenAmong(path, below).items : [];
   const level = nodesOf(path).length - 1;

@@ -106,6 +106,19 @@ export async function childrenOf(parent: string, limit: number, signal: AbortSig
   return inOrder({ ...paths, items });
 }
 
+/** Returns the children of `parent` that are or contain the given series, as far as these exist. */
+export async function childrenLeadingTo(
+  parent: string,
+  paths: readonly string[],
+  signal: AbortSignal,
+): Promise<Child[]> {
+  const found: Series[] = [];
+  // A second row shows that a series is also a parent.
+  for (const path of paths)
+    found.push(...(await list(`SHOW TIMESERIES ${sqlPath(path)}`, 2, signal)).items.map(seriesOf));
+  return childrenAmong(parent, found).items.map(({ path, series, isParent }) => ({ path, series, isParent }));
+}
+
 /** Finds the series that are also parents, among at least the first `limit` children. */
 async function withSeveralSeries(parent: string, limit: number, signal: AbortSignal): Promise<ReadonlySet<string>> {
   const sql = `COUNT TIMESERIES ${sqlPath(parent)} GROUP BY LEVEL = ${nodesOf(parent).length}`;

@@ -1,7 +1,7 @@
 /* An ARIA tree whose rows are siblings with a level. The focus stays on the tree, so rows may come and go. */
 
 import type { ComponentChildren, HTMLAttributes, JSX } from "preact";
-import { useContext, useId, useRef } from "preact/hooks";
+import { useContext, useEffect, useId, useRef } from "preact/hooks";
 import { Icon } from "../../ui/icon.tsx";
 import { nodesOf, type Series } from "./listings.ts";
 import { TreeContext } from "./state.ts";
@@ -101,9 +101,21 @@ interface NodeProps {
   readonly words?: readonly string[];
 }
 
+/** `scrollIntoView` would also scroll the page. */
+function centerInTree(element: Element): void {
+  const tree = element.closest(".tree");
+  tree?.scrollBy(0, element.getBoundingClientRect().top - tree.getBoundingClientRect().top - tree.clientHeight / 2);
+}
+
 /** A click draws a series, and opens any other node. */
 export function NodeRow({ path, level, series, isOpen, onOpen, words }: NodeProps): JSX.Element {
-  const { chosen, onToggle } = useContext(TreeContext);
+  const { chosen, onToggle, memory } = useContext(TreeContext);
+  const names = useRef<HTMLSpanElement>(null);
+  useEffect(() => {
+    if (memory.scrollTo !== path || names.current === null) return;
+    memory.scrollTo = undefined;
+    centerInTree(names.current);
+  }, [memory.linked]);
   const color = chosen.get(path);
   const name = nodesOf(path).at(-1) ?? "";
   const start = path.length - name.length;
@@ -131,7 +143,7 @@ export function NodeRow({ path, level, series, isOpen, onOpen, words }: NodeProp
           {color !== undefined && <Icon name="check" />}
         </span>
       )}
-      <span class="names">
+      <span class="names" ref={names}>
         <span class={isTag ? "tag" : "name"}>{marked(path, words, start)}</span>{" "}
         {series?.alias !== undefined && <span class="muted">({marked(series.alias, words)}) </span>}
         {series?.unit !== undefined && <span class="muted">{series.unit} </span>}

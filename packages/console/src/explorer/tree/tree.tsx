@@ -5,7 +5,7 @@ import { Icon } from "../../ui/icon.tsx";
 import { Paths } from "./levels.tsx";
 import type { Filter } from "./listings.ts";
 import { Results, TagPicker } from "./search.tsx";
-import { memoryOf, type SeriesTreeProps, TreeContext } from "./state.ts";
+import { memoryOf, openLinked, type SeriesTreeProps, TreeContext } from "./state.ts";
 
 const TYPING_PAUSE_MS = 150;
 
@@ -19,7 +19,14 @@ export function SeriesTree({ chosen, onToggle }: SeriesTreeProps): JSX.Element {
     memory.filter = filter;
   }, [filter]);
   const round = `${refreshes} ${isConnected}`;
-  const state = useMemo(() => ({ chosen, onToggle, shown: memory.shown, round }), [chosen, onToggle, round]);
+  const drawn = [...chosen.keys()];
+  // Not an effect, because the rows read the result while they render.
+  useMemo(() => openLinked(memory, drawn), [JSON.stringify(drawn)]);
+  const toggle: SeriesTreeProps["onToggle"] = (paths, isChosen, matches) => {
+    memory.known = new Set([...drawn, ...paths]);
+    onToggle(paths, isChosen, matches);
+  };
+  const state = useMemo(() => ({ chosen, onToggle: toggle, memory, round }), [chosen, onToggle, round]);
   return (
     <TreeContext.Provider value={state}>
       <div class="series-tree">
