@@ -7,7 +7,11 @@ import { readStored, writeStored } from "../ui/storage.ts";
 const DARK = matchMedia("(prefers-color-scheme: dark)");
 const LOCAL_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone || "UTC";
 
-const ZONES = [...new Set([LOCAL_ZONE, "UTC"])].map((zone) => [zone, zone] as const);
+/** A longer name, such as America/Argentina/Rio_Gallegos, would be cut off, so the menu shows only its city. */
+const MAX_ZONE_LENGTH = 20;
+const ZONES = [...new Set([LOCAL_ZONE, "UTC"])].map(
+  (zone) => [zone, zone.length > MAX_ZONE_LENGTH ? zone.replace(/.*\//, "") : zone] as const,
+);
 const THEMES = [
   ["system", "System"],
   ["light", "Light"],
