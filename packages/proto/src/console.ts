@@ -31,6 +31,19 @@ export interface ConsoleLogin {
   readonly nodes: readonly ConsoleAddresses[];
   /** The ports of the serving node that use TLS. */
   readonly tlsPorts: readonly ConsolePort[];
+  readonly alerts: ConsoleAlerts;
+}
+
+export interface ConsoleAlerts {
+  /** Also covers TEST ALERT. */
+  readonly mayCreate: boolean;
+  readonly mayDrop: boolean;
+  /** Those of the serving node. Empty unless the user may create alerts. */
+  readonly receivers: readonly string[];
+  /** Needs MONITOR too, and so does the error. */
+  readonly receiversFile: string | undefined;
+  /** Why that file cannot be loaded. */
+  readonly receiversError: string | undefined;
 }
 
 export type ConsolePort = "client" | "iotdb" | "http" | "influx" | "mqtt";

@@ -24,6 +24,7 @@ export interface Page {
   readonly needs?: keyof ConsoleLogin["may"];
 }
 
+const AlertsPage = lazy("The page", async () => (await import("../alerts/page.tsx")).AlertsPage);
 const SqlPage = lazy("The editor", async () => (await import("../sql/page.tsx")).SqlPage);
 const DashboardsPage = lazy("The page", async () => (await import("../dashboards/page.tsx")).DashboardsPage);
 
@@ -33,6 +34,7 @@ export const PAGES: readonly Page[] = [
   { name: "dashboards", title: "Dashboards", View: DashboardsPage },
   { name: "explorer", title: "Explorer", View: ExplorerPage },
   { name: "sql", title: "SQL", View: SqlPage },
+  { name: "alerts", title: "Alerts", View: AlertsPage },
   { name: "queries", title: "Queries", View: QueriesPage, needs: "listQueries" },
   { name: "tasks", title: "Tasks", View: TasksPage, needs: "monitor" },
   { name: "deletions", title: "Deletions", View: DeletionsPage },

@@ -7,7 +7,9 @@ import { shortLabels } from "../plot/names.ts";
 import { Plot } from "../plot/plot.tsx";
 import { useConsole } from "../ui/context.ts";
 import { countText } from "../ui/format.ts";
+import { Icon } from "../ui/icon.tsx";
 import { Empty, Loaded, Notes, Notice } from "../ui/parts.tsx";
+import { href } from "../ui/route.ts";
 import { Controls, fixedView } from "./controls.tsx";
 import { extentText, resolutionText, SeriesList, SqlDetails } from "./details.tsx";
 import { type Drawing, useDrawing } from "./drawing.ts";
@@ -59,6 +61,16 @@ function NothingDrawn({ drawing: { traces }, onChange }: Pick<PictureProps, "dra
   );
 }
 
+function CreateAlertLink({ paths }: { readonly paths: readonly string[] }): JSX.Element | null {
+  if (!useConsole().alerts.mayCreate) return null;
+  const parameters = paths.map((path) => ["series", path]);
+  return (
+    <a class="button" href={href("alerts", parameters)}>
+      <Icon name="alerts" /> Create alert
+    </a>
+  );
+}
+
 function Picture({ drawing, colors, lines, isLoading, onChange }: PictureProps): JSX.Element {
   const clock = useConsole();
   const [isSeparate, onSeparate] = useState<boolean | undefined>(undefined);
@@ -107,6 +119,7 @@ function Picture({ drawing, colors, lines, isLoading, onChange }: PictureProps):
             range={range}
           />
         )}
+        <CreateAlertLink paths={[...colors.keys()]} />
         <button type="button" class="button" onClick={() => onChange({ paths: [] })}>
           Remove all
         </button>

@@ -19,6 +19,7 @@ import { bytesText, counted, countText, durationText, nodesText, sentence, short
 import { Card, Empty, Loaded, Notes, Notice } from "../ui/parts.tsx";
 import { href } from "../ui/route.ts";
 import { Table, type TableColumn } from "../ui/table.tsx";
+import { FiringSummary } from "./firing-alerts.tsx";
 
 /** The problems that affect reads, writes or stored data now. They come first, in red. */
 const URGENT =
@@ -39,6 +40,7 @@ export function OverviewPage(): JSX.Element {
   return (
     <>
       <Loaded of={cluster}>{(data) => <Health cluster={data} />}</Loaded>
+      <FiringSummary />
       <Remarks remarks={cluster.data?.remarks ?? []} />
       {cluster.data?.sites && <Sites sites={cluster.data.sites} />}
       <Loaded of={history}>{(data) => <LastHour history={data} atMs={history.atMs ?? 0} />}</Loaded>

@@ -2,7 +2,7 @@
 
 import type { DoorAddresses, RunningCluster } from "@ringtide/cluster";
 import { type NodeId, sleep, VERSION } from "@ringtide/common";
-import type { ConsoleAddresses, ConsolePort, ConsoleSession } from "@ringtide/proto";
+import type { ConsoleAddresses, ConsoleAlerts, ConsolePort, ConsoleSession } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
 import type { Serving } from "../readiness.ts";
 
@@ -13,6 +13,20 @@ const REFRESH_MS = 60_000;
 const RETRY_MS = 5000;
 /** How long the first response waits for the addresses, so that the page can offer the other nodes from the start. */
 const FIRST_WAIT_MS = 300;
+
+function alertsOf({ cluster, sessions }: Serving, principal: Principal): ConsoleAlerts {
+  const mayCreate = sessions.may(principal, [{ privilege: "CREATE_CONTINUOUS_QUERY" }]);
+  const mayDrop = sessions.may(principal, [{ privilege: "DROP_CONTINUOUS_QUERY" }]);
+  const status = mayCreate ? cluster.localStatus().alertReceivers : undefined;
+  const details = sessions.may(principal, [{ privilege: "MONITOR" }]) ? status : undefined;
+  return {
+    mayCreate,
+    mayDrop,
+    receivers: status?.names ?? [],
+    receiversFile: details?.file,
+    receiversError: details?.error,
+  };
+}
 
 export class SessionReports {
   /** The ports that each member had open when it last responded. */
@@ -34,6 +48,7 @@ export class SessionReports {
       nodes,
       // With tls=optional, the ports accept both, and the browser stays with what works for it.
       tlsPorts: config.tls === "required" || isTls ? PORTS : [],
+      alerts: alertsOf(serving, principal),
     };
     return { release: VERSION, login };
   }
