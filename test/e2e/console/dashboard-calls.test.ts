@@ -40,8 +40,8 @@ beforeAll(async () => {
   root = await connect({ addresses: rpcAddresses(cluster), ...NO_TIMEOUTS });
   for (const sql of [
     "CREATE TIMESERIES root.a.d.t(heat) DOUBLE TAGS(line='x') ATTRIBUTES(unit='°C')",
-    "CREATE TIMESERIES root.a.e.t DOUBLE TAGS(line='x') ATTRIBUTES(unit='K')",
-    "INSERT INTO root.a.d(time, t) VALUES (10, 0), (99, 1), (100, 2), (199, 3), (200, 4), (now() + 1d, 5)",
+    "CREATE TIMESERIES root.a.e.t DOUBLE TAGS(line='x', unit='K')",
+    "INSERT INTO root.a.d(time, t) VALUES (10, 0), (99, 1), (100, 2), (199, 3), (200, 4)",
     "INSERT INTO root.a.d(time, state, running) VALUES (20, 'idle', false)",
     "INSERT INTO root.a.e(time, t) VALUES (30, 7)",
     "INSERT INTO root.secret.d(time, s) VALUES (150, 1)",
@@ -90,13 +90,16 @@ describe("a panel", () => {
     expect(result).toMatchObject({ hasOwnRange, notes: [] });
   });
 
-  it("shows the last value up to the end of the range, however old, and is not misled by a future point", async () => {
+  it("shows the last value up to the end of the range, however old", async () => {
     const past = await panel("value", "SELECT t FROM root.a.*");
     expect(withMs(past.rows).map(([time]) => time)).toEqual([199, 30]);
     expect(past.rowUnits).toEqual(["°C", "K"]);
     const current = await panel("value", "SELECT LAST t FROM root.a.*", { lastMs: 1000 });
     expect(withMs(current.rows).map(([time]) => time)).toEqual([200, 30]);
     expect(await panel("plot", "SELECT state, t FROM root.a.*", { lastMs: 1000 })).toMatchObject({ newestMs: 200 });
+    await root.execute("INSERT INTO root.ahead.d(time, t) VALUES (now(), 1), (now() + 2h, 2)");
+    const { rows, nowMs } = await panel("value", "SELECT t FROM root.ahead.d", { lastMs: 1000 });
+    expect(withMs(rows)[0]?.[0], "the console marks a wrong clock").toBeGreaterThan(nowMs);
   });
 
   it.each([
@@ -111,6 +114,8 @@ describe("a panel", () => {
     ["SELECT heat FROM root.a.d", [[99, 1]]],
     ["SELECT t FROM root.a.e ALIGN BY DEVICE", [[30, "root.a.e", 7]]],
     ["SELECT t FROM root.a.d WHERE t > 1", []],
+    ["SELECT locf(t) FROM root.a.e", [[30, 7]]],
+    ["SELECT locf(t, 5ms) FROM root.a.e", []],
   ])("has the values before the range: %s", async (sql, before) => {
     expect(withMs((await panel("plot", sql)).before)).toEqual(before);
   });
@@ -151,6 +156,8 @@ describe("a panel", () => {
       const found = [1e6, 2e6, -1e6, -2e6, "fault"].map((value) => timed.find((row) => row.includes(value))?.[0]);
       expect([...found, timed.at(-1)?.[0]]).toEqual([777, 777, 41_234, 41_234, 30_303, 59_999]);
     }
+    const unordered = await panel("plot", "SELECT v FROM root.long.d1 ORDER BY v", range);
+    expect(unordered).toMatchObject({ isTruncated: true, notes: [expect.stringContaining("too large")] });
     const notes = ["the result is too large: only its first 1,000 rows are shown"];
     expect(await panel("table", "SELECT v FROM root.long.d1", range)).toMatchObject({ isTruncated: true, notes });
     expect(await panel("table", "SELECT v FROM root.long.d1 LIMIT 1000", range)).toMatchObject({ notes: [] });

@@ -2,7 +2,7 @@ import type { Route } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { Readiness } from "../readiness.ts";
 import { type ConsoleCall, callRoute } from "./call.ts";
-import { DASHBOARD_CALLS } from "./dashboards/calls.ts";
+import { dashboardCalls } from "./dashboards/calls.ts";
 import { Downloads } from "./download.ts";
 import { EDITOR_CALLS } from "./editor.ts";
 import { consoleFileRoutes } from "./files.ts";
@@ -11,7 +11,7 @@ import { reportCalls } from "./reports.ts";
 
 /** Returns the routes of the web console, which only `http_port` serves. */
 export function consoleRoutes(host: DoorHost, readiness: Readiness, logins: ConsoleLogins): readonly Route<Caller>[] {
-  const calls: readonly ConsoleCall[] = [...EDITOR_CALLS, ...DASHBOARD_CALLS, ...reportCalls()];
+  const calls: readonly ConsoleCall[] = [...EDITOR_CALLS, ...dashboardCalls(host.calls), ...reportCalls()];
   return [
     ...consoleFileRoutes(),
     ...logins.routes(readiness),

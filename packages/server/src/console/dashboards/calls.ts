@@ -1,20 +1,34 @@
 /* Lists, saves and deletes dashboards. */
 
 import { asRingtideError, Pacer, RingtideError } from "@ringtide/common";
-import type { ConsoleDashboard, ConsoleDashboards, Panel, SavedDashboard } from "@ringtide/proto";
-import { needsOf } from "@ringtide/session";
+import type { ConsoleDashboard, ConsoleDashboards, Panel, PanelResult, SavedDashboard } from "@ringtide/proto";
+import { type CallCounts, needsOf } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { changeDashboard, dashboardCommand } from "../../operator/dashboards.ts";
 import type { ConsoleCall, ConsoleRequest } from "../call.ts";
 import { parsePanel, runPanel } from "./panel.ts";
 
-export const DASHBOARD_CALLS: readonly ConsoleCall[] = [
-  { name: "dashboards", method: "GET", needs: [], answer: list },
-  { name: "dashboard", method: "GET", needs: [], answer: find },
-  { name: "save-dashboard", method: "POST", needs: [], answer: save },
-  { name: "delete-dashboard", method: "POST", needs: [], answer: remove },
-  { name: "panel", method: "POST", needs: [], answer: runPanel },
-];
+export function dashboardCalls(counts: CallCounts): readonly ConsoleCall[] {
+  // Wall screens are a steady load, which the metrics of queries must show.
+  const countedPanel = async (request: ConsoleRequest): Promise<PanelResult> => {
+    const sinceMs = counts.nowMs;
+    try {
+      const result = await runPanel(request);
+      counts.done("query", sinceMs);
+      return result;
+    } catch (error) {
+      counts.failed(error);
+      throw error;
+    }
+  };
+  return [
+    { name: "dashboards", method: "GET", needs: [], answer: list },
+    { name: "dashboard", method: "GET", needs: [], answer: find },
+    { name: "save-dashboard", method: "POST", needs: [], answer: save },
+    { name: "delete-dashboard", method: "POST", needs: [], answer: remove },
+    { name: "panel", method: "POST", needs: [], answer: countedPanel },
+  ];
+}
 
 async function list(request: ConsoleRequest): Promise<ConsoleDashboards> {
   const { cluster, clock } = request.serving;

@@ -2,7 +2,7 @@
 
 import { splitSeries } from "@ringtide/common";
 import type { PanelResult } from "@ringtide/proto";
-import type { SelectStatement } from "@ringtide/sql";
+import { callsIn, type SelectStatement } from "@ringtide/sql";
 
 type Rows = PanelResult["rows"];
 
@@ -19,24 +19,25 @@ interface Origin {
   readonly matches: (path: string) => boolean;
 }
 
-function originOf(column: string, { items, from }: SelectStatement): Origin {
+function originOf(column: string, { items, from, alignByDevice, alignByTags }: SelectStatement): Origin {
   let expression = items.find(({ alias }) => alias === column)?.expression;
   const [, calls = "", named = ""] = (expression === undefined && NESTED_CALLS.exec(column)) || [];
   const functions = calls.split("(").slice(0, -1);
   for (; expression?.kind === "call"; expression = expression.inputs[0]) functions.push(expression.function);
   const series = expression?.kind === "series" ? expression.path.text : named;
-  const patterns = series.startsWith("root.") ? [series] : from.map(({ text }) => `${text}.${series}`);
+  const parents = alignByDevice || alignByTags ? ["*"] : from.map(({ text }) => text);
+  const patterns = series.startsWith("root.") ? [series] : parents.map((parent) => `${parent}.${series}`);
   // Only paths that the statement reads are tested, so the part after the last wildcard tells them apart.
   const endings = patterns.map((pattern) => pattern.slice(pattern.lastIndexOf("*") + 1));
   return { functions, matches: (path) => endings.some((ending) => path.endsWith(ending)) };
 }
 
-/** Reads the rows of SHOW TIMESERIES. Returns the attribute `unit` by the path, and by the alias, of each series. */
-export function unitsIn(listed: Rows): ReadonlyMap<string, string> {
-  const units = new Map<string, string>();
-  for (const [path, alias, , , , , , attributes] of listed) {
-    const { unit } = JSON.parse(String(attributes ?? "{}")) as { readonly unit?: string };
-    if (unit === undefined) continue;
+/** Reads the rows of SHOW TIMESERIES. Returns the tag or attribute `unit` by the path and alias of each series. */
+export function unitsIn(listed: Rows): ReadonlyMap<string, string | null> {
+  const units = new Map<string, string | null>();
+  for (const [path, alias, , , , , tags, attributes] of listed) {
+    const [tag, attribute] = [tags, attributes].map((json) => JSON.parse(String(json ?? "{}")) as { unit?: string });
+    const unit = tag?.unit || attribute?.unit || null;
     units.set(String(path), unit);
     if (alias) units.set(`${splitSeries(String(path)).device}.${alias}`, unit);
   }
@@ -44,7 +45,11 @@ export function unitsIn(listed: Rows): ReadonlyMap<string, string> {
 }
 
 /** A column of several series has a unit only if they agree on it. */
-export function unitOf(column: string, select: SelectStatement, units: ReadonlyMap<string, string>): string | null {
+export function unitOf(
+  column: string,
+  select: SelectStatement,
+  units: ReadonlyMap<string, string | null>,
+): string | null {
   if (units.has(column)) return units.get(column) ?? null;
   const { functions, matches } = originOf(column, select);
   if (!functions.every((name) => KEEPS_UNIT.test(name))) return null;
@@ -57,9 +62,12 @@ export function lastAsRows(last: Rows, select: SelectStatement, columns: PanelRe
   const origins = columns
     .slice(select.alignByDevice ? 2 : 1)
     .map(({ name, type }) => ({ type, ...originOf(name, select) }));
+  // With a maximum age, `locf` may not hold that value anymore.
+  const calls = select.items.flatMap(({ expression }) => callsIn(expression));
+  const holds = !calls.some((call) => call.function === "locf" && (call.parameters?.size ?? 0) > 0);
   return last.flatMap(([time = null, path, value]) => {
     const cells = origins.map(({ type, functions, matches }) =>
-      functions.every((name) => name === "locf") && matches(String(path)) ? cellOf(String(value), type) : null,
+      functions.every((name) => holds && name === "locf") && matches(String(path)) ? cellOf(String(value), type) : null,
     );
     const keys = select.alignByDevice ? [splitSeries(String(path)).device] : [];
     return cells.some((cell) => cell !== null) ? [[time, ...keys, ...cells]] : [];

@@ -90,38 +90,56 @@ export class Downsampler {
 function reduce(batch: ColumnBatch, keyColumns: number, windowTicks: number): ColumnBatch {
   if (batch.times === undefined) return batch;
   const { offsets } = batch.times;
-  const base = Number(batch.times.base);
-  const windowOf = (row = 0): number => Math.floor((base + (offsets[row] as number)) / windowTicks);
+  const phase = Number(batch.times.base) % windowTicks;
   const columns = batch.columns.slice(keyColumns);
   const kept = new Set<number>();
   for (const rows of linesOf(batch, keyColumns))
     for (let from = 0, to = 0; from < rows.length; from = to) {
-      const window = windowOf(rows[from]);
-      while (to < rows.length && windowOf(rows[to]) === window) to++;
-      const inWindow = rows.slice(from, to);
+      const start = Math.floor((phase + (offsets[rows[from] as number] as number)) / windowTicks) * windowTicks - phase;
+      for (to++; to < rows.length; to++) {
+        const offset = offsets[rows[to] as number] as number;
+        if (offset < start || offset >= start + windowTicks) break;
+      }
+      const inWindow = rows.subarray(from, to);
       for (const column of columns) for (const row of shapingRows(column, inWindow)) kept.add(row);
     }
   return takeRows(batch, Uint32Array.from(kept).sort());
 }
 
 /** Groups the numbers of the rows by their keys. */
-function linesOf({ rows, columns }: ColumnBatch, keyColumns: number): Iterable<readonly number[]> {
+function linesOf({ rows, columns }: ColumnBatch, keyColumns: number): readonly Uint32Array[] {
+  if (columns.slice(0, keyColumns).every((column) => isConstant(column, rows))) {
+    const all = new Uint32Array(rows);
+    for (let row = 0; row < rows; row++) all[row] = row;
+    return [all];
+  }
   const keys = columns.slice(0, keyColumns).map(valuesIn);
   const lines = new Map<string, number[]>();
   let line: number[] = [];
   for (let row = 0; row < rows; row++) {
-    if (row === 0 || (keyColumns > 0 && keys.some((key) => key[row] !== key[row - 1]))) {
+    if (row === 0 || keys.some((key) => key[row] !== key[row - 1])) {
       const name = keys.map((key) => key[row]).join("\0");
       line = lines.get(name) ?? [];
       lines.set(name, line);
     }
     line.push(row);
   }
-  return lines.values();
+  return Array.from(lines.values(), (numbers) => Uint32Array.from(numbers));
+}
+
+/** Most batches are of one device, which shows without decoding its name in each row. */
+function isConstant(column: Column, rows: number): boolean {
+  if (!hasBytes(column)) return false;
+  const { offsets, bytes } = column.values;
+  const [start = 0, second = 0] = offsets;
+  const length = second - start;
+  for (let row = 2; row <= rows; row++) if (offsets[row] !== start + row * length) return false;
+  const end = start + rows * length;
+  return Buffer.compare(bytes.subarray(start, end - length), bytes.subarray(second, end)) === 0;
 }
 
 /** Returns the rows with the first and the last value, and with the finite extremes or the first of each text. */
-function shapingRows(column: Column, window: readonly number[]): readonly number[] {
+function shapingRows(column: Column, window: Uint32Array): Iterable<number> {
   const rows = column.present === undefined ? window : window.filter((row) => isPresent(column, row));
   if (rows.length <= 2) return rows;
   const first = rows[0] as number;
@@ -137,8 +155,10 @@ function shapingRows(column: Column, window: readonly number[]): readonly number
   }
   const min = { row: first, value: Number.POSITIVE_INFINITY };
   const max = { row: first, value: Number.NEGATIVE_INFINITY };
-  for (const row of rows) {
-    const value = Number(column.values[row]);
+  const { values } = column;
+  for (let at = 0; at < rows.length; at++) {
+    const row = rows[at] as number;
+    const value = Number(values[row]);
     if (!Number.isFinite(value)) continue;
     if (value < min.value) {
       min.row = row;

@@ -13,8 +13,6 @@ import { lastAsRows, unitOf, unitsIn } from "./columns.ts";
 import { MAX_ROWS, PanelReader, type Table } from "./reader.ts";
 import { forKind, lastOf, NEWEST_FIRST, ownRangeOf, selectsWholeSeries, withRange } from "./statement.ts";
 
-/** A sensor's clock may be ahead by this much. Later points are ignored, because one would hide that it is silent. */
-const CLOCK_SKEW_MS = 60_000;
 /** Each path costs a query. */
 const MAX_UNIT_PATHS = 24;
 
@@ -53,8 +51,7 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
   const ownRange = ownRangeOf(statement, now);
   const range = ownRange ?? dashboardRange;
   const isCurrent = range.to + 1n >= now;
-  const untilEnd = { from: MIN_TIME, to: isCurrent ? now + ticks(CLOCK_SKEW_MS) : range.to };
-  const select = adapted(statement, kind, ownRange === undefined ? { range, untilEnd } : undefined);
+  const select = adapted(statement, kind, ownRange === undefined ? range : undefined, isCurrent);
   const hasLength = range.from <= range.to;
   const table = await reader.read(select, kind !== "table" && !select.last && hasLength ? range : undefined);
 
@@ -69,7 +66,7 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
     }
   };
   const last = lastOf(select);
-  const newestQuery = { ...withRange(last, untilEnd), orderBy: NEWEST_FIRST, limit: 1 };
+  const newestQuery = { ...last, orderBy: NEWEST_FIRST, limit: 1 };
   const [newest] = isCurrent && last.items.length > 0 ? await lookUp("the age of the values", newestQuery) : [];
   const newestTime = newest && parseTimestamp(String(newest[0]), { precision, zone: session.zone });
   const looksBack = kind === "plot" && hasLength && selectsWholeSeries(select);
@@ -92,17 +89,23 @@ type LookUp = (subject: string, query: Statement) => Promise<Table["rows"]>;
 
 type ParsedSelect = ParsedStatement & SelectStatement;
 
-/** SELECT LAST ignores the start of the range, so that a silent sensor is shown as stale instead of disappearing. */
+/**
+ * SELECT LAST ignores the start of the range, so that a silent sensor is marked as stale instead of disappearing. It
+ * ignores an end that is not in the past, or a sensor whose clock is ahead would show old values as current.
+ */
 function adapted(
   statement: ParsedSelect,
   kind: Panel["kind"],
-  ranges: { readonly range: TimeRange; readonly untilEnd: TimeRange } | undefined,
+  range: TimeRange | undefined,
+  isCurrent: boolean,
 ): ParsedSelect {
-  const shaped = forKind(statement, kind);
-  const select = ranges === undefined ? shaped : withRange(shaped, shaped.last ? ranges.untilEnd : ranges.range);
+  let select = forKind(statement, kind);
+  if (range !== undefined && !select.last) select = withRange(select, range);
+  else if (range !== undefined && !isCurrent) select = withRange(select, { from: MIN_TIME, to: range.to });
   const { ambiguity } = statement;
   if (ambiguity?.alternative?.kind !== "select") return select;
-  return { ...select, ambiguity: { ...ambiguity, alternative: adapted(ambiguity.alternative, kind, ranges) } };
+  const alternative = adapted(ambiguity.alternative, kind, range, isCurrent);
+  return { ...select, ambiguity: { ...ambiguity, alternative } };
 }
 
 async function unitsOf(
