@@ -127,6 +127,7 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "testMqtt", topic: "t", payload: "1" },
   { do: "setMqttRule", topics: "unused/#", settings: ["ignore"] },
   { do: "deleteMqttRule", topics: "unused/#" },
+  { do: "saveDashboard", id: "a", revision: 0, dashboard: { name: "a", range: { lastMs: 1 }, panels: [] } },
   { do: "queries" },
   { do: "usage" },
   { do: "disks" },

@@ -63,6 +63,15 @@ it("a retention policy gets default_ttl unless it has a duration, and INF overri
   expect(state.policies.find("b")?.policies).toMatchObject([{ ttlMs: undefined }]);
 });
 
+it("a backup keeps dashboards", () => {
+  const { state, apply } = hall();
+  const dashboard = { name: "Hall", range: { lastMs: HOUR_MS }, panels: [] };
+  apply({ kind: "saveDashboard", id: "a", revision: 0, user: "root", atMs: 1, dashboard });
+  const backup = new RestoredMeta(utf8Text(state.encode(new Uint8Array(0))));
+  const { dashboards } = new MetaState(state.formation, backup.encode(new Uint8Array(0)));
+  expect(dashboards.list).toMatchObject([{ id: "a", revision: 1, dashboard }]);
+});
+
 it("a backup keeps retention policies, their default, and a database without policies", () => {
   const { state, apply } = hall();
   apply({ ...newDatabase, path: "root.z/raw", ttlMs: HOUR_MS, replication: 2 });
