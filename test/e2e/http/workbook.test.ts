@@ -61,9 +61,10 @@ async function opened(...responses: readonly Response[]): Promise<string[][]> {
 }
 
 it.skipIf(!hasLibreOffice)("has dates in the chosen zone, numbers as numbers, and texts as texts", async () => {
-  const [rows, last, empty] = await opened(
+  const [rows, last, outer, empty] = await opened(
     await download('SELECT f AS "=f", i, t, day, b FROM root.x.d', "Europe/Berlin"),
     await download("SELECT LAST f, t FROM root.x.d"),
+    await download("SELECT value FROM (SELECT LAST t FROM root.x.d)"),
     await download("SELECT f FROM root.x.d WHERE time = 0"),
   );
   expect(rows?.map((line) => line.replace(/x{100,}/, ({ length }) => `${length} x`))).toEqual([
@@ -76,6 +77,7 @@ it.skipIf(!hasLibreOffice)("has dates in the chosen zone, numbers as numbers, an
     '2026-10-25 01:30:00.001,"root.x.d.f",0.1,"FLOAT"',
     '2026-10-25 01:30:00.001,"root.x.d.t","=1+1","TEXT"',
   ]);
+  expect(outer?.[1]).toMatch(/,"=1\+1"$/);
   expect(empty).toEqual(['"Time (UTC)","root.x.d.f"']);
 });
 

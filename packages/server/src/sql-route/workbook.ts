@@ -85,6 +85,9 @@ export async function workbookResponse(result: RowsResult, parts: ResponseParts)
     } catch (error) {
       parts.onLateError(asRingtideError(error));
       throw error;
+    } finally {
+      // The library does not end rows that it has not begun to read.
+      await result.rows.batches[Symbol.asyncIterator]().return?.();
     }
   }
   const fallback = (): readonly string[] => (parts.notesFallback ? fallbackNotes(result) : []);
