@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe } from "vitest";
 import { accessScenarios } from "./features/access.ts";
+import { alertScenarios } from "./features/alerts.ts";
 import { backupScenarios } from "./features/backup.ts";
 import { clientScenarios } from "./features/client.ts";
 import { csvScenarios } from "./features/csv.ts";
@@ -35,6 +36,7 @@ describe("smoke: three nodes", () => {
   describe("disks", () => diskScenarios(cluster));
   describe("schema", () => schemaScenarios(cluster));
   describe("SELECT INTO", () => selectIntoScenarios(cluster));
+  describe("alerts", () => alertScenarios(cluster));
   describe("IoTDB protocol", () => iotdbScenarios(cluster));
   describe("HTTP and MQTT", () => protocolScenarios(cluster));
   describe("shell", () => shellScenarios(cluster));

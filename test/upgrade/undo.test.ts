@@ -10,6 +10,7 @@ import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /** Enough devices that every group has some. */
 const DEVICES = 12;
+const CREATE_ALERT = "CREATE ALERT quiet ON root.a.* WHEN SILENT(s) OVER 2s NOTIFY ops";
 const MARKER = "secret-7f3a91";
 
 it("deletions work beside nodes of 0.4.0, and can be undone and purged only after the last upgrade", async () => {
@@ -41,7 +42,11 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   expect(await notes("SET TTL TO root.b 1d")).toContain("cannot be undone");
   expect(await notes("SET TTL TO root.b 2d")).not.toContain("undo");
   expect(await rows("SHOW DELETIONS")).toEqual([]);
+  expect(await rows("SHOW ALERTS")).toEqual([]);
+  expect(await rows("SHOW FIRING ALERTS")).toEqual([]);
   for (const sql of [
+    CREATE_ALERT,
+    "DROP ALERT quiet",
     "UNDO DELETION 1",
     "PURGE DELETIONS",
     "ALTER TIMESERIES root.a.** SET DATA TYPE DOUBLE",
@@ -88,6 +93,7 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   expect(await notes("DROP DATABASE root.a")).toContain("UNDO DELETION 1");
   await rows("UNDO DELETION 1");
   expect(await rows()).toHaveLength(DEVICES);
+  await session.execute(CREATE_ALERT);
 
   expect(await early.rows(`${emptying}; ${grant}`)).toEqual([["early", "READ"]]);
   expect(await early.rows(`${setUp}; SELECT v FROM m`)).toEqual([[1, 1]]);
@@ -101,5 +107,6 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   expect(nodes.filter(storesMarker)).toHaveLength(0);
   expect(await rows("SHOW DELETIONS")).toEqual([]);
   expect(await rows()).toHaveLength(DEVICES);
+  await expect.poll(() => rows("SHOW FIRING ALERTS")).toHaveLength(DEVICES);
   await session.close();
 });

@@ -101,6 +101,27 @@ describe("an alert rule", () => {
     expect(await at.rows("SHOW CONTINUOUS QUERIES")).toHaveLength(1);
   });
 
+  it("fires while low disk space rejects inserts", async () => {
+    const at = await alerting();
+    await at.measure(20);
+    const { disk } = at.cluster.node(0).machine;
+    disk.totalBytes = disk.usedBytes + 3 * 1024 * 1024;
+    await at.cluster.run(2000);
+    await at.sql("CREATE ALERT quiet ON root.p.* WHEN SILENT(t) OVER 4s NOTIFY ops");
+    await at.cluster.run(3000);
+    expect(at.received()).toEqual(["firing quiet"]);
+    expect(await refusal(at.measure(20))).toMatch(/^DISK_FULL/);
+  });
+
+  it("resolves after all clocks were set back", async () => {
+    const at = await alerting();
+    await at.sql(hot());
+    await at.measure(95);
+    at.cluster.node(0).machine.jumpWall(-3_600_000);
+    await at.measure(20, 20, 95);
+    expect(at.received()).toEqual(["firing hot", "resolved hot", "firing hot"]);
+  });
+
   it("keeps the first and the current episode for a failing receiver, and counts the others", async () => {
     const at = await alerting();
     at.hook.status = 503;

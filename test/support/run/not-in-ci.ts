@@ -37,6 +37,7 @@ export const NOT_IN_CI: readonly string[] = [
   "packages/testkit/test/{seed-pool,sim-command}.e2e.test.ts",
 
   // These are long examples on simulated nodes. CI runs a simulator mode for each of their subjects.
+  "packages/testkit/test/alert-rules.long.test.ts",
   "packages/backup/test/backup-faults.long.test.ts",
   "packages/cluster/test/repair/{comparison,jobs,replacing,scrub,state-repair}.long.test.ts",
   "packages/export/test/{archive,export-faults,export-reports,export-tasks}.long.test.ts",

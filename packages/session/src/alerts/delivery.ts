@@ -35,14 +35,18 @@ export class RuleDelivery {
     const { cluster, clock } = this.#options;
     if (clock.monotonicMs() < this.#notBeforeMs) return;
     const alert = cluster.metaState.alertOf(this.#assignment.query);
-    if (alert === undefined || alert.episodes.length === 0) return;
-    const isDue = this.#mustRepeat(alert) || alert.episodes.some(isUndelivered);
+    if (alert === undefined) return;
+    // A mark may have been committed although its write failed. The next try then only clears the error.
+    const hasFailed = this.#assignment.progress.deliveryError !== undefined;
+    const isDue = hasFailed || this.#mustRepeat(alert) || alert.episodes.some(isUndelivered);
     if (isDue && !this.#waitsForPredecessor(alert)) void this.#deliver();
   }
 
-  #mustRepeat({ receiver }: StoredAlert): boolean {
+  #mustRepeat({ receiver, episodes }: StoredAlert): boolean {
     const { receivers, clock } = this.#options;
-    return clock.monotonicMs() >= this.#repeatAtMs && receivers?.kind(receiver) === "alertmanager";
+    return (
+      episodes.length > 0 && clock.monotonicMs() >= this.#repeatAtMs && receivers?.kind(receiver) === "alertmanager"
+    );
   }
 
   /** Users change a rule with DROP and CREATE. The labels stay the same, so a late `resolved` would end the new alert. */
@@ -76,7 +80,7 @@ export class RuleDelivery {
       if (pauseMs === 0) this.#assignment.noteDelivery(undefined);
       this.#notBeforeMs = clock.monotonicMs() + pauseMs;
     } catch (error) {
-      this.#report(`the meta group is unavailable: ${asRingtideError(error).code}`);
+      this.#report(`failed to read or update the meta state: ${asRingtideError(error).code}`);
       this.#notBeforeMs = clock.monotonicMs() + FIRST_BACKOFF_MS;
     }
   }

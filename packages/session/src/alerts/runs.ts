@@ -166,7 +166,8 @@ export class RuleRuns implements Job {
     });
     // Deliveries may have freed space meanwhile.
     const budget = new InstanceBudget(metaState.alertOf(assignment.query) ?? alert, metaState.alertRules);
-    const changes = changesOfRun(verdicts, { at, now, firing, budget, omitsSilent: ignoresSilence });
+    const canBeSilent = rule.measurements.includes("*") || rule.aggregates.some(({ isCount }) => isCount);
+    const changes = changesOfRun(verdicts, { at, now, firing, budget, omitsSilent: ignoresSilence && canBeSilent });
     if (!(await this.#commit(alert, changes, at))) {
       assignment.notBeforeMs = this.#options.clock.monotonicMs() + LOOK_EVERY_MS;
       return;

@@ -84,7 +84,7 @@ export function stateOf(
     undeliveredMs: msSince(changeTimes.reduce(earlier, now)),
     skippedEpisodes: alert.skipped,
     error: trouble === undefined ? failing?.values["error"] : progress.error,
-    deliveryError: alert.episodes.length === 0 ? undefined : progress.deliveryError,
+    deliveryError: progress.deliveryError,
     warning: isDropped ? undefined : progress.omission?.text,
     isDropped,
   };

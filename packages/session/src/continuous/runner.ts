@@ -116,8 +116,11 @@ export class Runner {
       if (job.poll !== undefined && this.#hasFreshNumbers(assignment, nowMs)) job.poll();
       if (!isIdle || this.#runs[assignment.kind] >= MAX_RUNS) continue;
       const { schedule } = job;
-      if (setBack !== undefined && assignment.last !== undefined && assignment.last > setBack)
-        assignment.goBackTo(now < schedule.first ? schedule.first : schedule.after(now));
+      if (setBack !== undefined && assignment.last !== undefined && assignment.last > setBack) {
+        // A query writes no windows from before its creation, but a rule must not stop watching.
+        const waitsForFirst = now < schedule.first && assignment.kind !== "alert";
+        assignment.goBackTo(waitsForFirst ? schedule.first : schedule.after(now));
+      }
       if ((assignment.next ?? schedule.first) <= now && this.#hasFreshNumbers(assignment, nowMs))
         void this.#take(assignment, job, now);
     }

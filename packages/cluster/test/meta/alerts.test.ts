@@ -1,0 +1,74 @@
+import { describe, expect, it } from "vitest";
+import { Access } from "../../src/meta/access.ts";
+import type { AlertChange } from "../../src/meta/alerts.ts";
+import { type ContinuousCommand, readContinuousCommand } from "../../src/meta/continuous-command.ts";
+import { ContinuousQueries } from "../../src/meta/continuous-queries.ts";
+
+/** Rule number `place` begins with the attempt `place + 1`. */
+function withRules(count: number) {
+  const queries = new ContinuousQueries(new Access());
+  const accepts = (command: ContinuousCommand): boolean => {
+    const outcome = queries.execute(readContinuousCommand({ ...command }) as ContinuousCommand);
+    return outcome.ok && outcome.affected > 0;
+  };
+  for (let place = 0; place < count; place++) {
+    const order = { name: `r${place}`, sql: "…", dialect: "ringtide", zone: "UTC", user: "root", created: "1" };
+    accepts({ kind: "createAlert", order, salt: "", receiver: "ops", labels: {} });
+  }
+  const change = (change: AlertChange, place = 0) =>
+    accepts({ kind: "changeAlert", place, attempt: place + 1, change });
+  return { queries, accepts, change };
+}
+
+function firing(revision: number, keys: readonly string[], startsAt = "10"): AlertChange {
+  return {
+    kind: "evaluated",
+    revision,
+    fired: keys.map((key) => ({ key, labels: {}, values: {}, startsAt })),
+    resolved: [],
+  };
+}
+
+describe("alert rules in the meta state", () => {
+  it("refuse a delayed change, and any change by an earlier attempt", () => {
+    const { queries, accepts, change } = withRules(1);
+    expect(change(firing(0, ["a"]))).toBe(true);
+    expect(change(firing(0, ["b"]))).toBe(false);
+    accepts({ kind: "assignContinuousQueries", assignments: [{ place: 0, before: 1, node: 2 }] });
+    expect(change(firing(1, ["b"]))).toBe(false);
+    expect(queries.rules[0]?.alert.episodes).toMatchObject([{ key: "a" }]);
+  });
+
+  it("do not apply the delivery of one episode to the next", () => {
+    const { queries, change } = withRules(1);
+    change(firing(0, ["a"]));
+    change({ kind: "evaluated", revision: 1, fired: [], resolved: [{ key: "a", at: "20" }] });
+    change(firing(2, ["a"], "30"));
+    for (const isResolved of [false, true, false, true])
+      change({ kind: "delivered", messages: [{ key: "a", startsAt: "10", isResolved }] });
+    expect(queries.rules[0]?.alert.episodes).toEqual([{ key: "a", labels: {}, values: {}, startsAt: "30" }]);
+  });
+
+  it.each([
+    { limit: "instances", rules: 10, keys: Array.from({ length: 1000 }, (_, i) => `d${i}`) },
+    { limit: "bytes", rules: 8, keys: ["é".repeat(524_000)] },
+  ])("limit the $limit of each rule and of all", ({ rules, keys }) => {
+    const { accepts, change } = withRules(rules + 1);
+    const more = ["x".repeat(10_000)];
+    for (let place = 0; place < rules; place++) {
+      expect(change(firing(0, keys), place)).toBe(true);
+      expect(change(firing(1, more), place)).toBe(false);
+    }
+    expect(change(firing(0, more), rules)).toBe(false);
+    accepts({ kind: "dropAlert", name: "r0", at: "20" });
+    change({ kind: "abandoned" });
+    expect(change(firing(0, more), rules)).toBe(true);
+  });
+
+  it.each([null, firing(0, ["a"], "soon"), { kind: "delivered", messages: [{}] }])(
+    "reject the malformed change %j",
+    (change) => {
+      expect(readContinuousCommand({ kind: "changeAlert", place: 0, attempt: 1, change })).toBeUndefined();
+    },
+  );
+});
