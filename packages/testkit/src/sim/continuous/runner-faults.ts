@@ -1,3 +1,4 @@
+import type { RunningCluster } from "@ringtide/cluster";
 import { hasCode, sleep } from "@ringtide/common";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import type { PlainFaultsOptions } from "../plain-cluster.ts";
@@ -65,9 +66,7 @@ export class RunnerFaults {
     const { world } = this.#cluster;
     const write = data.write.bind(data);
     data.write = async (what, request) => {
-      const isAimedAt =
-        what.kind === "blocks" && what.blocks.some(({ device }) => device.startsWith(`root.${OVERLAPPING}`));
-      if (!isAimedAt || this.#isOver) return write(what, request);
+      if (!insertsInto(what, `root.${OVERLAPPING}`) || this.#isOver) return write(what, request);
       Reflect.deleteProperty(data, "write");
       this.#options.say(`${name} is paused before the write of a run`);
       this.#options.coverage.add("pause before the write of a run");
@@ -88,4 +87,10 @@ export class RunnerFaults {
 function runsOverlapping({ node }: SimNode): boolean {
   const queries = node?.cluster.metaState.continuousQueries ?? [];
   return queries.some((query) => query.node === node?.cluster.self && query.order.name.startsWith(OVERLAPPING));
+}
+
+/** A run writes a few rows as a batch, and more as blocks. */
+export function insertsInto(write: Parameters<RunningCluster["data"]["write"]>[0], prefix: string): boolean {
+  if (write.kind === "batch") return write.batch.devices.some((device) => device.startsWith(prefix));
+  return write.kind === "blocks" && write.blocks.some(({ device }) => device.startsWith(prefix));
 }
