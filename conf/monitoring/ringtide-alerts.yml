@@ -313,6 +313,15 @@ groups:
             Check the log of the backup job, for example with journalctl -u ringtide-backup. If this cluster no longer
             needs backups, set the key to 0.
 
+      - alert: RingtideAlertsUndelivered
+        expr: max by (job) (ringtide_alert_undelivered_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Rules made with CREATE ALERT cannot reach their receiver"
+          description: >-
+            SHOW ALERTS and nodetool doctor give the reason. The messages are kept and retried.
+
       - alert: RingtideVersionsMixed
         expr: count by (job) (count by (job, version) (ringtide_build_info)) > 1
         for: 1d

@@ -15,6 +15,7 @@ export const NOT_IN_CI: readonly string[] = [
 
   // These start many programs, several clusters or a browser, or write much data.
   "test/e2e/access/{credentials,first-password,root-password,tls-scripts}.test.ts",
+  "test/e2e/alerts/receivers-file.test.ts",
   "test/e2e/backup/{backup,carried-properties}.test.ts",
   "test/e2e/client/{bad-input,unread-results}.test.ts",
   "test/e2e/console/{access,dashboards,deletions,explorer,login,outages,pages,plot,reports,sites}.test.ts",

@@ -2,6 +2,7 @@ import type { RunningCluster } from "@ringtide/cluster";
 import { type Clock, type Config, type Gauge, type Metrics, memoryShares, VERSION } from "@ringtide/common";
 import type { FragmentMemory } from "@ringtide/query";
 import type { Readiness, Serving } from "../readiness.ts";
+import { AlertMetrics } from "./alert-metrics.ts";
 import { BackupMetrics } from "./backup-metrics.ts";
 import { CopyMetrics } from "./copy-metrics.ts";
 import { DiskMetrics } from "./disk-metrics.ts";
@@ -173,6 +174,7 @@ export class NodeMetrics {
         readonly disks: DiskMetrics;
         readonly copies: CopyMetrics;
         readonly backups: BackupMetrics;
+        readonly alerts: AlertMetrics;
         readonly health: HealthMetrics;
       }
     | undefined;
@@ -218,6 +220,7 @@ export class NodeMetrics {
         disks: new DiskMetrics(metrics),
         copies: new CopyMetrics(metrics),
         backups: new BackupMetrics(metrics),
+        alerts: new AlertMetrics(metrics),
         health: new HealthMetrics(metrics, clock, readiness.serving.cluster),
       };
       this.#ofCluster.serving.read(readiness.serving);
@@ -225,6 +228,7 @@ export class NodeMetrics {
       this.#ofCluster.disks.read(readiness.serving.cluster.localStatus());
       this.#ofCluster.copies.read(readiness.serving.cluster);
       this.#ofCluster.backups.read(readiness.serving);
+      this.#ofCluster.alerts.read(readiness.serving);
       await this.#ofCluster.health.read();
     }
     return metrics.render();

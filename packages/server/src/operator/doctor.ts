@@ -2,6 +2,7 @@ import { sleep } from "@ringtide/common";
 import type { DoctorReport, Problem, Remark } from "@ringtide/proto";
 import { toleranceOf } from "../health/sites.ts";
 import type { Serving, Statuses } from "../readiness.ts";
+import { alertProblems } from "./alert-problems.ts";
 import { backupProblems } from "./backup-problems.ts";
 import { installationOf } from "./commands.ts";
 import { continuousProblems, continuousRemarks } from "./continuous-problems.ts";
@@ -63,6 +64,7 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
     mqttRules: cluster.metaState.mqttRules,
     clusterVersion: cluster.metaState.clusterVersion,
     isReadOnly: cluster.metaState.isReadOnly,
+    alerts: sessions.alerts.states(facts.statuses.values()),
     continuousQueries: await sessions.continuous.states(facts.statuses.values()),
   };
 }
@@ -85,6 +87,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     exportProblems,
     backupProblems,
     continuousProblems,
+    alertProblems,
     protocolProblems,
     mqttProblems,
     settingProblems,

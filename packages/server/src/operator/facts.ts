@@ -9,7 +9,7 @@ import {
 } from "@ringtide/cluster";
 import { type GroupNumber, groupName, META_GROUP, type NodeId, type Precision, RingtideError } from "@ringtide/common";
 import type { CopyFeed, DeletedExport, ExportTask, LastBackup, MqttRule, NodeNotice } from "@ringtide/proto";
-import type { ContinuousState } from "@ringtide/session";
+import type { AlertState, ContinuousState } from "@ringtide/session";
 import { nodeNotices } from "../health/node-notices.ts";
 import { wantedMetaVoters } from "../health/replication.ts";
 import type { Statuses } from "../readiness.ts";
@@ -48,6 +48,7 @@ export interface Evidence extends ClusterFacts {
   /** The statuses from at least one second earlier, to distinguish progress from a stall. */
   readonly earlier: Statuses;
   readonly continuousQueries?: readonly ContinuousState[];
+  readonly alerts?: readonly AlertState[];
   readonly lastBackup?: LastBackup | undefined;
   /** The setting of the queried node. */
   readonly backupMaxAgeHours?: number;

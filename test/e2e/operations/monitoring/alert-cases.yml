@@ -189,6 +189,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="RingtideBackupOld", job="stopped"}', value: 1 }
 
+  - name: a receiver of alerts that stays down, and one that restarts
+    interval: 1m
+    input_series:
+      - { series: 'ringtide_alert_undelivered_seconds{job="down", instance="a"}', values: "0+60x10" }
+      - { series: 'ringtide_alert_undelivered_seconds{job="fine", instance="a"}', values: "0x7 60 120 180" }
+    promql_expr_test:
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RingtideAlertsUndelivered", job="down"}', value: 1 }
+
   - name: replicas that keep differing, one that stays out of service, a replaced state, and a stale data directory
     interval: 1m
     input_series:

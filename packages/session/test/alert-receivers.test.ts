@@ -1,0 +1,92 @@
+import { describe, expect, it } from "vitest";
+import { parseReceivers } from "../src/alerts/receivers/parse.ts";
+import { alertmanagerBody, webhookBody } from "../src/alerts/receivers/payloads.ts";
+import type { AlertMessage } from "../src/receivers.ts";
+
+describe("the file of receivers", () => {
+  const urlsOf = (text: string) => parseReceivers(text).get("ops")?.urls.map(String);
+
+  it("may have comments and trailing commas, which are kept inside strings", () => {
+    const text = '// "old\r\n{ /* a */ "ops": {"webhook": " http://a.test/x,]/*y*/#z ",}, # b\r\n}';
+    expect(urlsOf(text)).toEqual(["http://a.test/x,]/*y*/#z"]);
+    expect(parseReceivers("\n").size).toBe(0);
+  });
+
+  it.each(["", "/", "/api/v2/alerts", "/api/v1/alerts/"])("accepts an Alertmanager URL that ends in '%s'", (end) => {
+    expect(urlsOf(`{"ops": {"alertmanager": "http://a.test/am${end}"}}`)).toEqual(["http://a.test/am/api/v2/alerts"]);
+  });
+
+  it.each([
+    ['{"ops": {"webhook": SECRET}}', "invalid JSON"],
+    ['{"ops":\n{“webhook”: "SECRET"}}', "line 2 column 2"],
+    ['{"ops": "http://a.test/SECRET"}', "ops must be an object"],
+    ['{"ops": {"url": "SECRET"}}', 'unknown key "url"'],
+    ['{"ops": {"http://a.test/SECRET": 1}}', "an unknown key"],
+    ['{"ops": {"webhook": "a.test:80/SECRET"}}', "invalid URL"],
+    ['{"ops": {"webhook": "http://u:SECRET%@a.test"}}', "percent-encoded"],
+    ['{"ops": {"webhook": "SECRET", "alertmanager": []}}', "either"],
+    ['{"ops": {"alertmanager": []}}', "1 to 10 URLs"],
+    ['{"ops": {"webhook": "http://a.test", "headers": {"A": "SECRET\\nB: c"}}}', "header A"],
+    ['{"ops": {"webhook": "http://a.test"},\n"ops": {"webhook": "http://b.test"}}', "line 2 repeats"],
+  ])("refuses %j without quoting a secret", (text, reason) => {
+    expect(() => parseReceivers(text)).toThrow(reason);
+    expect(() => parseReceivers(text)).not.toThrow("SECRET");
+  });
+});
+
+describe("messages", () => {
+  const HOT: AlertMessage = {
+    name: "hot",
+    instance: { device: "root.a.oven" },
+    labels: { severity: "page" },
+    annotations: { "max_value(t)": "93" },
+    startsAtMs: 1000,
+  };
+  const webhook = (...alerts: AlertMessage[]) =>
+    JSON.parse(webhookBody("c", alerts, "ops")) as { text: string; alerts: { labels: object; fingerprint: string }[] };
+
+  it("keep their identity when values change or the alert resolves", () => {
+    const body = webhook(HOT, { ...HOT, annotations: {}, endsAtMs: 2000 });
+    expect(body).toMatchObject({
+      status: "firing",
+      text: "FIRING `hot` `device = root.a.oven` `max_value(t) = 93`\nRESOLVED `hot` `device = root.a.oven`",
+      commonLabels: { alertname: "hot", cluster: "c", device: "root.a.oven", severity: "page" },
+      alerts: [
+        { status: "firing", annotations: { max_value_t: "93" } },
+        { status: "resolved", endsAt: "1970-01-01T00:00:02.000Z", fingerprint: body.alerts[0]?.fingerprint },
+      ],
+    });
+    expect(JSON.parse(alertmanagerBody("c", [HOT], 5000))).toMatchObject([{ endsAt: "1970-01-01T00:15:05.000Z" }]);
+  });
+
+  it("give every tag a valid label name of its own", () => {
+    const keys = [
+      "a-b",
+      "a_b",
+      "U__a_2d_b",
+      "1",
+      "车间",
+      "产线",
+      "cluster",
+      "exported_cluster",
+      "severity",
+      "__proto__",
+    ];
+    const instance = Object.fromEntries(keys.map((key) => [key, key]));
+    const labels = webhook({ ...HOT, instance }).alerts[0]?.labels ?? {};
+    expect(labels).toMatchObject({ cluster: "c", severity: "page", a_b: "a_b", exported_severity: "severity" });
+    expect(Object.keys(labels).filter((name) => /^[a-z_]\w*$/i.test(name))).toHaveLength(keys.length + 3);
+  });
+
+  it("show markup and mentions as text", () => {
+    const { text } = webhook({ ...HOT, instance: { host: "`<!channel> @all\n# *b* [x](http://a.test)" } });
+    expect(text.replaceAll(/`[^`\n]*`/g, "").trim()).toBe("FIRING");
+    expect(text).not.toMatch(/[<>]|@all|:\/\//);
+  });
+
+  it("shorten the text of many alerts, but not their list", () => {
+    const { text, alerts } = webhook(...Array.from({ length: 100 }, () => HOT));
+    expect(text).toMatch(/^.{3000,4000}\nand 38 more, 38 of them firing$/s);
+    expect(alerts).toHaveLength(100);
+  });
+});
