@@ -1,4 +1,5 @@
 import { AGE_MUTATIONS } from "./catalogue/ages.ts";
+import { ALERT_MUTATIONS } from "./catalogue/alerts.ts";
 import { AVAILABILITY_MUTATIONS } from "./catalogue/availability.ts";
 import { BACKUP_MUTATIONS } from "./catalogue/backup.ts";
 import { BATCH_MUTATIONS } from "./catalogue/batches.ts";
@@ -51,6 +52,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...EXPORT_MUTATIONS,
   ...BACKUP_MUTATIONS,
   ...CONTINUOUS_MUTATIONS,
+  ...ALERT_MUTATIONS,
   ...SERIES_MUTATIONS,
   ...FALLBACK_MUTATIONS,
   ...EXPIRY_MUTATIONS,

@@ -133,6 +133,20 @@ export const CONTINUOUS_FLOORS: Floors = {
   "late write refused": 15,
 };
 
+/** The minimums for `--alerts`. */
+export const ALERTS_FLOORS: Floors = {
+  "episode compared": 1200,
+  "spike during a failover": 35,
+  kill: 40,
+  partition: 20,
+  "rejected request": 100,
+  "lost response": 40,
+  "hanging request": 40,
+  "late commit refused": 8,
+  "busy node": 8,
+  "shutdown of an hour": 8,
+};
+
 /** The minimums for `--reads`. */
 export const READS_FLOORS: Floors = {
   pause: 90,

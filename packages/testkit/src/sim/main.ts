@@ -3,6 +3,7 @@ import yargs from "yargs";
 import { MUTATIONS, mutationNamed } from "../mutations/catalogue.ts";
 import { runMain } from "../run-main.ts";
 import {
+  ALERTS_FLOORS,
   AVAILABILITY_FLOORS,
   BACKUP_FLOORS,
   BATCHES_FLOORS,
@@ -39,6 +40,7 @@ const FLOORS_BY_FLAG = {
   sync: SYNC_FLOORS,
   export: EXPORT_FLOORS,
   backup: BACKUP_FLOORS,
+  alerts: ALERTS_FLOORS,
   continuous: CONTINUOUS_FLOORS,
   repair: REPAIR_FLOORS,
   reads: READS_FLOORS,

@@ -7,6 +7,7 @@ export const MODES = {
   export: "simulate an export to tables",
   backup: "simulate creating, pruning and restoring backups",
   continuous: "simulate continuous queries",
+  alerts: "simulate alert rules and their receivers",
   reads: "simulate reads at the default consistency level",
   expiry: "simulate late rows, deletions and changing TTLs",
   series: "simulate series that expire, and max_series",

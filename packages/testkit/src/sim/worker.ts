@@ -1,6 +1,7 @@
 import { flushCompileCache } from "node:module";
 import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
+import { runAlertsSeed } from "./alerts/run-alerts-seed.ts";
 import { runAvailabilitySeed } from "./availability/run-availability-seed.ts";
 import { runBackupSeed } from "./backup/run-backup-seed.ts";
 import { runBatchesSeed } from "./batches/run-batches-seed.ts";
@@ -28,6 +29,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   sync: runSyncSeed,
   export: runExportSeed,
   backup: runBackupSeed,
+  alerts: runAlertsSeed,
   continuous: runContinuousSeed,
   repair: runRepairSeed,
   reads: runReadsSeed,

@@ -1,0 +1,82 @@
+import type { Mutation } from "../mutation.ts";
+
+const DELIVERY = "packages/session/src/alerts/delivery.ts";
+const RUNS = "packages/session/src/alerts/runs.ts";
+const SEND = "await receiversOf(this.#options).send(";
+
+const ALL: readonly Mutation[] = [
+  {
+    name: "alert-marked-before-sent",
+    file: DELIVERY,
+    pattern: SEND,
+    replacement: `this.#mark = { kind: "delivered", messages };\n${SEND}`,
+    what: "an alert is marked as delivered before the receiver has accepted it",
+  },
+  {
+    name: "alert-of-an-old-attempt",
+    file: "packages/cluster/src/meta/continuous-queries.ts",
+    pattern: "rule?.alert === undefined || rule.attempt !== attempt",
+    replacement: "rule?.alert === undefined",
+    what: "a node that has lost a rule can still change its instances",
+  },
+  {
+    name: "null-resolves-an-alert",
+    file: "packages/session/src/alerts/instances.ts",
+    pattern: "? truth === FALSE",
+    replacement: "? truth !== TRUE",
+    what: "a window without points resolves a firing instance",
+  },
+  {
+    name: "failover-restarts-an-alert",
+    file: DELIVERY,
+    pattern: "startsAtMs: this.#msOf(startsAt)",
+    replacement: "startsAtMs: Math.max(this.#msOf(startsAt), this.#msOf(this.#assignment.query.alert.changedAt ?? 0))",
+    what: "a node that takes over a rule gives its firing instances a new start time",
+  },
+  {
+    name: "alert-value-as-a-label",
+    file: "packages/session/src/alerts/receivers/payloads.ts",
+    pattern: "alert.labels, alert.instance]",
+    replacement: "alert.labels, alert.instance, alert.annotations]",
+    what: "values are labels, so an alert resolves under another identity",
+  },
+  {
+    name: "delivery-in-a-run-slot",
+    file: RUNS,
+    pattern: "    this.#ranAt = now;\n",
+    replacement: `    this.#ranAt = now;
+    if (changes.fired.length > 0) await this.#options.receivers.send(alert.receiver, [], assignment.over.signal);\n`,
+    what: "a run waits for its receiver, so a hanging one delays other rules",
+  },
+  {
+    name: "alerts-share-run-slots",
+    file: "packages/session/src/continuous/runner.ts",
+    pattern: "this.#runs[assignment.kind] >= MAX_RUNS",
+    replacement: 'this.#runs.alert + this.#runs["continuous query"] >= MAX_RUNS',
+    what: "long continuous queries delay alert rules",
+  },
+  {
+    name: "alerts-do-not-catch-up",
+    file: RUNS,
+    pattern: "const CATCH_UP_MS = 3_600_000;",
+    replacement: "const CATCH_UP_MS = 0;",
+    what: "missed runs are skipped, so a spike during a failover goes unnoticed",
+  },
+  {
+    name: "alert-run-repeated",
+    file: RUNS,
+    pattern: "BigInt(changedAt) >= next()",
+    replacement: "false",
+    what: "a new attempt repeats the runs before the last stored change",
+  },
+  {
+    name: "silent-after-a-shutdown",
+    file: RUNS,
+    pattern: "const OUTAGE_MS = 60_000;",
+    replacement: "const OUTAGE_MS = 60_000_000;",
+    what: "sensors count as silent although the database was down",
+  },
+];
+
+/** Bugs in the runs, the stored state and the delivery of alerts. */
+export const ALERT_MUTATIONS = ALL.map((mutation): Mutation => ({ ...mutation, scenario: "alerts" }));

@@ -1,0 +1,130 @@
+import { Violation } from "../checks/violation.ts";
+import type { FaultKind } from "../faults/fault.ts";
+import { type PlainFaultsOptions, plainNemesis, settle } from "../plain-cluster.ts";
+import type { SimNode } from "../sim-node.ts";
+import type { AlertSite } from "./alert-site.ts";
+import { LIMIT, PlantModel, type ThresholdRule } from "./plant-model.ts";
+
+const FAULTS_MS = 45_000;
+/** Longer than a node may be silent before it loses its rules. */
+const FAILOVER_MS = 9000;
+const LONGEST_OVER_MS = 4000;
+const KINDS: readonly FaultKind[] = [
+  "kill",
+  "kill",
+  "power loss",
+  "power loss of all",
+  "clean restart",
+  "pause",
+  "partition",
+  "one-way partition",
+  "isolated node",
+  "reset connections",
+  "slow link",
+  "leader transfer",
+];
+
+const RULES: readonly ThresholdRule[] = [
+  { name: "hot", aggregate: "max", until: 85, overMs: 2000, everyMs: 1000, receiver: "flaky" },
+  { name: "sustained", aggregate: "min", overMs: 4000, everyMs: 2000, receiver: "healthy" },
+  { name: "paged", aggregate: "max", overMs: 4000, everyMs: 2000, receiver: "managers" },
+];
+
+/** Runs rules while nodes, links and receivers fail, and compares the delivered episodes with the model's. */
+export async function randomFaults(
+  site: AlertSite,
+  options: Pick<PlainFaultsOptions, "say" | "isElastic">,
+): Promise<void> {
+  const { cluster, random, coverage } = site;
+  const fromMs = Math.ceil(site.wallMs / 1000) * 1000 + 4000;
+  const toMs = fromMs + FAULTS_MS;
+  const model = new PlantModel(random, fromMs, toMs);
+  await createPlant(site, model);
+  const join = (node: SimNode, how: SimNode["join"]) => {
+    node.renew(how);
+    site.prepare(node);
+    node.start();
+  };
+  const plan = { kinds: KINDS, meanGapMs: random.between(2500, 8000) };
+  const nemesis = plainNemesis(cluster, random.fork(), join, { ...options, coverage, plan });
+  await cluster.run(fromMs - site.wallMs);
+  site.failureChance = random.between(0.1, 0.5);
+  nemesis.start();
+
+  // The spike has left the rule's window before another node takes over.
+  await cluster.run(model.spikeMs - random.between(0, 1000) - site.wallMs);
+  const killed = site.runnersOf("hot");
+  for (const node of killed) node.kill();
+  coverage.add("spike during a failover", killed.length);
+  await cluster.run(FAILOVER_MS);
+  for (const node of killed) if (node.state === "off" && !node.isRemoved) node.start();
+
+  await cluster.run(toMs - site.wallMs);
+  nemesis.stop();
+  site.failureChance = 0;
+  await settle(cluster);
+  const endMs = toMs + LONGEST_OVER_MS;
+  const states = () => {
+    const statuses = cluster.nodes.map(({ node }) => node?.cluster.localStatus());
+    return cluster.nodes[0]?.node?.sessions.alerts.states(statuses) ?? [];
+  };
+  await site.until("rules catch up", () => states().every(({ lastRun = 0n }) => lastRun >= endMs));
+  await cluster.run(1000);
+  await site.until("all changes are delivered", () => states().every(({ undelivered }) => undelivered === 0));
+  for (const rule of RULES)
+    compare(site, model, rule, states().find(({ name }) => name === rule.name)?.skippedEpisodes ?? 0);
+  await checkSilence(site, model);
+  if (site.inbox.episodesOf("RingtideAlertFailing").some(({ endsAtMs }) => endsAtMs === undefined))
+    throw new Violation("a rule that runs again says so", "RingtideAlertFailing is still firing");
+  for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
+  coverage.add("repeated message", site.inbox.repetitions);
+}
+
+async function createPlant(site: AlertSite, model: PlantModel): Promise<void> {
+  for (const [device, values] of model.points) {
+    const rows = Array.from(values, ([time, value]) => `(${time}, ${value})`);
+    await site.execute(`INSERT INTO ${device}(time, t) VALUES ${rows.join(", ")}`);
+  }
+  for (const { name, aggregate, until, overMs, everyMs, receiver } of RULES) {
+    const value = `${aggregate}_value(t)`;
+    await site.execute(
+      `CREATE ALERT ${name} ON root.plant.* WHEN ${value} > ${LIMIT} ${until === undefined ? "" : `UNTIL ${value} < ${until}`}
+       OVER ${overMs}ms EVERY ${everyMs}ms NOTIFY ${receiver}`,
+    );
+  }
+  await site.execute(`CREATE ALERT quiet ON root.plant.* WHEN SILENT(t) OVER ${LONGEST_OVER_MS}ms NOTIFY flaky`);
+}
+
+/** An episode may be missing only if it has ended, follows another one of its device, and the rule has counted it. */
+function compare(
+  { inbox, coverage, wallMs }: AlertSite,
+  model: PlantModel,
+  rule: ThresholdRule,
+  skipped: number,
+): void {
+  const violation = (text: string) => new Violation("delivered episodes equal the model's", `${rule.name}: ${text}`);
+  const delivered = new Set(inbox.episodesOf(rule.name).map((episode) => JSON.stringify(episode)));
+  const missing: string[] = [];
+  for (const device of model.points.keys())
+    for (const [index, episode] of model.episodesOf(rule, device, wallMs).entries()) {
+      const text = JSON.stringify(episode);
+      if (delivered.delete(text)) coverage.add("episode compared");
+      else if (index > 0 && episode.endsAtMs !== undefined) missing.push(text);
+      else throw violation(`${text} is not among ${[...delivered].join()}`);
+    }
+  if (delivered.size > 0) throw violation(`the model lacks ${[...delivered].join()}`);
+  if (missing.length !== skipped)
+    throw violation(`${skipped} are counted as skipped, but these are missing: ${missing.join()}`);
+  coverage.add("episode only counted", skipped);
+}
+
+/** SILENT does not catch up, so its episodes depend on the faults. Each must still be true at both ends. */
+async function checkSilence(site: AlertSite, model: PlantModel): Promise<void> {
+  const firing = () => site.inbox.episodesOf("quiet").filter(({ endsAtMs }) => endsAtMs === undefined);
+  await site.until("each silent device fires once", () => firing().length === model.points.size);
+  for (const episode of site.inbox.episodesOf("quiet")) {
+    const isSilent = (atMs: number) => model.window(episode.device, atMs, LONGEST_OVER_MS).length === 0;
+    if (!isSilent(episode.startsAtMs) || (episode.endsAtMs !== undefined && isSilent(episode.endsAtMs)))
+      throw new Violation("only silent devices fire", JSON.stringify(episode));
+  }
+}
