@@ -189,6 +189,8 @@ describe.skipIf(!hasChromium)("the explorer", () => {
     await page.getByText("The first 50 are drawn, and 9,950 more are not").waitFor();
     await page.getByText("50 points").waitFor();
     expect(await legendOf(page).count()).toBe(50);
+    const list = page.getByRole("list", { name: "Chosen series" });
+    expect(await list.evaluate((element) => element.scrollHeight - element.clientHeight)).toBe(0);
     expect(await readAfter(page, "Home")).toContain("and 42 more");
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
     expect(await accessibilityProblems(page)).toEqual([]);
@@ -196,21 +198,23 @@ describe.skipIf(!hasChromium)("the explorer", () => {
 
   it("says why a series is not drawn, and draws the others", async () => {
     const markup = "<img src=x onerror=alert(1)>";
-    await session.execute(`INSERT INTO root.home.door(time, "${markup}") VALUES (1, '${markup}')`);
+    await session.execute(`INSERT INTO root.home.door(time, "${markup}", raw) VALUES (1, '${markup}', X'CAFE')`);
     await session.execute("INSERT INTO root.home.door(time, fast) VALUES (now() - 2h, 1), (2100-01-01T00:00:00Z, 2)");
     await session.execute("CREATE TIMESERIES root.home.door.unused DOUBLE");
-    const names = [`"${markup}"`, "fast", "unused", "gone", "* WHERE time > 0 --"];
+    const names = [`"${markup}"`, "fast", "unused", "gone", "* WHERE time > 0 --", "raw"];
     const paths = [TEMPERATURE, ...names.map((name) => `root.home.door.${name}`)];
     const page = await open(paths, "", { expectedErrors: [/status of 40[04]/] });
     await page.getByText("21 points").waitFor();
     expect(await legendOf(page).allTextContents()).toEqual([
-      `${paths[1]} is TEXT, which cannot be drawn. Last value, at 1970-01-01 00:00:00.001: ${markup}`,
+      `${paths[1]} has no point in this range, and keeps its value of 1970-01-01 00:00:00.001`,
       `${paths[2]} also has points in the future, until 2100-01-01 00:00:00`,
       `${paths[3]} has no points`,
       expect.stringMatching(/gone.*PATH_NOT_FOUND$/),
       expect.stringMatching(/not the path of a series.*PATH_INVALID$/),
+      `${paths[6]} is BLOB, which cannot be drawn. Last value, at 1970-01-01 00:00:00.001: 0xcafe`,
       `${TEMPERATURE} `,
     ]);
+    await page.getByRole("list", { name: "Values of the bands" }).getByText(markup).waitFor();
     expect([await plotOf(page).count(), await page.locator("main img").count()]).toEqual([1, 0]);
     expect(await accessibilityProblems(page)).toEqual([]);
   });

@@ -70,3 +70,12 @@ export async function dragOver(page: Page, from: number, to: number): Promise<vo
   await page.mouse.move(x + to * width, y + height / 2, { steps: 3 });
   await page.mouse.up();
 }
+
+/** Points at a fraction of the time axis, and returns the readout. */
+export async function readAt(page: Page, fraction: number): Promise<string> {
+  const area = plotOf(page).locator(".u-over");
+  const { width = 0, height = 0 } = (await area.boundingBox()) ?? {};
+  await area.hover({ position: { x: fraction * width, y: height / 2 } });
+  await page.evaluate("new Promise(requestAnimationFrame)");
+  return readout(page);
+}

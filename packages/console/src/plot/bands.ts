@@ -48,7 +48,8 @@ function spansOf({ xs, ys, states, breaks, end }: Curve, { x }: Pen): Spans[] {
     const left = Math.round(x(xs[at] ?? 0));
     const right = breaks.has(at + 1) ? left : Math.round(x(xs[at + 1] ?? end));
     const last = spans.list.at(-1);
-    if (last?.right === left) last.right = right;
+    // A wide span ends at even the shortest other value, which would otherwise cross its label.
+    if (last?.right === left && (ys[at] === ys[at - 1] || last.left === left)) last.right = right;
     else spans.list.push({ left, right });
     spans.width += right - left;
   }

@@ -33,6 +33,8 @@ const DOT_SPACING_PIXELS = 8;
 const LEAST_SELECTION_PIXELS = 4;
 /** Fifty dense curves take several frames, so that the page keeps responding. */
 const SLICE_MS = 20;
+/** This many curves are always drawn in the first frame, so that a dashboard on a slow computer does not flicker. */
+const CURVES_AT_ONCE = 12;
 
 export function axisWidth({ layout: { marks }, fontSize }: Picture): number {
   const letters = Math.max(4, ...marks.map(([, label]) => label.length));
@@ -78,7 +80,7 @@ function draw(plot: uPlot, picture: Picture, first: number): number {
     };
     if (isBand(curve.kind)) drawBand(curve, pen, { of: colorOf, text: resolve("var(--text)", plot) });
     else drawCurve(curve, pen);
-    if (performance.now() > endMs) break;
+    if (next >= CURVES_AT_ONCE && performance.now() > endMs) break;
   }
   context.restore();
   return next;

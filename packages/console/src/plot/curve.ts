@@ -70,9 +70,9 @@ export function valuesOf(
   kind: Curve["kind"],
 ): Pick<Curve, "ys" | "states" | "origin" | "low" | "high"> & { readonly skipped: number } {
   if (isBand(kind)) {
-    const distinct = [...new Set(cells)];
-    const indexes = new Map(distinct.map((cell, at) => [cell, at]));
-    const ys = cells.map((cell) => indexes.get(cell) ?? 0);
+    const distinct = [...new Set(cells)].filter((cell) => cell !== null);
+    const indexes = new Map<Cell, number>(distinct.map((cell, at) => [cell, at]));
+    const ys = cells.map((cell) => indexes.get(cell) ?? Number.NaN);
     return { ys, states: distinct.map(String), origin: 0n, low: 0, high: 0, skipped: 0 };
   }
   const first = cells.find((cell) => cell !== null);
@@ -107,9 +107,9 @@ function usualInterval(xs: readonly number[], from: number, to: number): number 
 }
 
 /** Compares each interval with those on both sides, so that a series stays connected when its rate changes. */
-export function outagesOf(xs: readonly number[]): Set<number> {
+export function outagesOf(xs: readonly number[], minOutage = 0): Set<number> {
   const breaks = new Set<number>();
-  const least = OUTAGE_FACTOR * usualInterval(xs, 1, xs.length);
+  const least = Math.max(minOutage, OUTAGE_FACTOR * usualInterval(xs, 1, xs.length));
   if (xs.length < NEIGHBORS) return breaks;
   for (let at = 1; at < xs.length; at++) {
     const interval = (xs[at] ?? 0) - (xs[at - 1] ?? 0);
@@ -146,6 +146,16 @@ export function holds(kind: Curve["kind"], xs: readonly number[], cells: readonl
   return lines === "auto" && !isFirstPoint && !isPeriodic(xs);
 }
 
+/**
+ * Describes a series of which only the extremes and ends of windows are left. If it is periodic, its shortest intervals
+ * are still alike, because each fourth one leads to the next window. Its longer ones span at least a third of a window.
+ */
+export function reducedTiming(xs: readonly number[]): { readonly isPeriodic: boolean; readonly minOutage: number } {
+  const intervals = Float64Array.from(xs.slice(1), (x, at) => x - (xs[at] ?? 0)).sort();
+  const quantile = (share: number): number => intervals[Math.floor(share * intervals.length)] ?? 0;
+  return { isPeriodic: xs.length > 50 && quantile(0.2) < JITTER_FACTOR * quantile(0.03), minOutage: 3 * quantile(0.9) };
+}
+
 /** The index of the first point to draw. Steps and bands begin with the last point before the range. */
 export function firstDrawn({ kind, isHeld, xs }: Pick<Curve, "kind" | "isHeld" | "xs">): number {
   const first = firstFrom(xs, 0);
@@ -167,6 +177,7 @@ export function pointCurve(
   head: Pick<Curve, "label" | "color" | "unit" | "kind" | "isHeld" | "xs" | "end">,
   cells: readonly Cell[],
   timeOf: (at: number) => bigint,
+  minOutage = 0,
 ): Curve & { readonly skipped: number } {
   const first = firstDrawn(head);
   const xs = head.xs.slice(first).map((x) => Math.max(0, x));
@@ -175,8 +186,8 @@ export function pointCurve(
     ...valuesOf(cells.slice(first), head.kind),
     xs,
     end: lastValueEnd(head),
-    breaks: head.isHeld ? new Set() : outagesOf(xs),
-    read: (at) => [timeOf(first + at), String(cells[first + at])],
+    breaks: head.isHeld ? new Set() : outagesOf(xs, minOutage),
+    read: (at) => [timeOf(first + at), String(cells[first + at] ?? "no value")],
   };
 }
 

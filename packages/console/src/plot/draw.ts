@@ -77,9 +77,7 @@ export function drawCurve(curve: Curve, pen: Pen): void {
       const { x, first, low, high } = column;
       // Rectangles are many times faster than a path that zigzags through dense points.
       context.fillRect(x - width / 2, y(high) - width / 2, width, y(low) - y(high) + width);
-      // A value from before the range is no point at its start.
-      const isCarried = curve.isHeld && x === Math.round(pen.x(0));
-      if ((pen.hasDots || run.length === 1) && !isCarried) {
+      if (!curve.isHeld && (pen.hasDots || run.length === 1)) {
         dots.moveTo(x, y(high));
         dots.arc(x, y(high), (pen.hasDots ? 2.5 : 1.5) * ratio, 0, 2 * Math.PI);
       }
@@ -90,7 +88,12 @@ export function drawCurve(curve: Curve, pen: Pen): void {
       line.lineTo(x, y(first));
     });
   }
-  if (curve.isHeld) addOpenSteps(curve, pen, line);
+  if (curve.isHeld) {
+    addOpenSteps(curve, pen, line);
+    // Only the last point has a dot, which shows since when the series has been silent.
+    const last = curve.xs.at(-1) ?? 0;
+    if (last > 0) dots.arc(pen.x(last), y(curve.ys.at(-1) ?? 0), 2.5 * ratio, 0, 2 * Math.PI);
+  }
   context.lineWidth = width;
   context.stroke(line);
   context.fill(dots);

@@ -13,7 +13,7 @@ export interface Layout extends Scale {
 
 const MAX_AUTOMATIC_LANES = 8;
 /** Heights in multiples of the font size. */
-const HEIGHTS = { title: 2, scale: 4, band: 2, bandAlone: 5 };
+const HEIGHTS = { title: 2, scale: 6, band: 2, bandAlone: 5 };
 
 /** Unless the user has chosen, each unit gets a scale, and so do curves that a common scale would flatten. */
 export function scaleLanes(curves: readonly Curve[], isSeparate: boolean | undefined): Lane[] {

@@ -77,7 +77,7 @@ export function Readout({ picture, cursor, clock, area }: ReadoutProps): JSX.Ele
         ))}
       <div class="readout" role="status" style={corner}>
         <strong>
-          {title.isHeld && title.distance > 0 && "Since "}
+          {title.isHeld && title.distance > 0 && "As of "}
           {timeText(title.time, clock)}
         </strong>
         {shown.map(({ label, color, index, time, value, remark, isHeld }) => (
@@ -85,7 +85,7 @@ export function Readout({ picture, cursor, clock, area }: ReadoutProps): JSX.Ele
             <Swatch color={color} />
             <span class="name">{label}</span> <strong>{value}</strong>
             {remark !== undefined && <small> ({remark})</small>}
-            {time !== title.time && <small>{` ${isHeld ? "since" : "at"} ${timeText(time, clock)}`}</small>}
+            {time !== title.time && <small>{` ${isHeld ? "as of" : "at"} ${timeText(time, clock)}`}</small>}
           </p>
         ))}
         {near.length > shown.length && <small>and {near.length - shown.length} more</small>}

@@ -1,7 +1,17 @@
 /* Turns the result of any query into curves. */
 
 import type { Cell, Column, Row } from "../api/sql.ts";
-import { type Curve, holds, isBand, kindOf, type Lines, MAX_CURVES, pointCurve, seriesColor } from "./curve.ts";
+import {
+  type Curve,
+  holds,
+  isBand,
+  kindOf,
+  type Lines,
+  MAX_CURVES,
+  pointCurve,
+  reducedTiming,
+  seriesColor,
+} from "./curve.ts";
 import { type Clock, parseTime, type Range } from "./time.ts";
 import type { Units } from "./units.ts";
 
@@ -25,6 +35,30 @@ export interface ResultCurves {
   readonly skipped: number;
   /** The columns whose type cannot be drawn. */
   readonly otherColumns: readonly string[];
+}
+
+interface Points {
+  readonly times: bigint[];
+  readonly cells: Cell[];
+}
+
+/** The column with the end of each row's episode, or -1. */
+function endColumn(columns: readonly Column[]): number {
+  return columns.findIndex(({ name, type }) => name === "__endTime" && type === "TIMESTAMP");
+}
+
+/** Adds a null after each episode that no other follows at once, so that a list of stops is not drawn as one long stop. */
+function withEnds({ times, cells }: Points, ends: readonly bigint[]): Points {
+  const points: Points = { times: [], cells: [] };
+  ends.forEach((end, at) => {
+    points.times.push(times[at] ?? 0n);
+    points.cells.push(cells[at] ?? null);
+    const next = times[at + 1];
+    if (next !== undefined && next <= end + 1n) return;
+    points.times.push(end);
+    points.cells.push(null);
+  });
+  return points;
 }
 
 /** Groups the numbers of the rows by their keys. Yields whenever the page may need to handle input. */
@@ -53,7 +87,7 @@ function* keyColumns(columns: readonly Column[], rows: readonly Row[]): Generato
   for (; keys > min; keys--) {
     const merged = yield* groupsOf(rows, keys - 1);
     if (merged.some((group) => new Set(group.map((at) => rows[at]?.[0])).size < group.length)) break;
-    if (min > 0 || /^root\.|\(/.test(columns[keys]?.name ?? "")) continue;
+    if (min > 0 || endColumn(columns) > 0 || /^root\.|\(/.test(columns[keys]?.name ?? "")) continue;
     // Tag sets need not share a time, but the rows of each are adjacent.
     const groups = yield* groupsOf(rows, keys);
     if (groups.every((group) => (group.at(-1) ?? 0) - (group[0] ?? 0) < group.length)) break;
@@ -79,11 +113,14 @@ export function* resultCurves(
   options: CurveOptions,
 ): Generator<void, ResultCurves> {
   const times: bigint[] = [];
+  const ends: bigint[] = [];
+  const endAt = endColumn(columns);
   for (const row of rows) {
     if (times.length % 1000 === 0) yield;
     times.push(parseTime(String(row[0]), clock) ?? 0n);
+    if (endAt > 0) ends.push(parseTime(String(row[endAt]), clock) ?? times.at(-1) ?? 0n);
   }
-  const { range = rangeOf(times), now = range.to } = options;
+  const { range = rangeOf(times.concat(ends)), now = range.to, lines = "auto" } = options;
   const end = Math.min(Number(now - range.from), Number(range.to - range.from));
   const offsets = times.map((time) => Number(time - range.from));
   const inRange = rows.filter((_, at) => (offsets[at] ?? 0) >= 0);
@@ -106,21 +143,25 @@ export function* resultCurves(
         continue;
       }
       const own = set.filter((row) => cellOf(row) !== null);
-      const xs = own.map((row) => offsets[row] ?? 0);
-      const cells = own.map(cellOf);
+      const starts = { times: own.map((row) => times[row] ?? 0n), cells: own.map(cellOf) };
+      const ownEnds = endAt > 0 ? own.map((row) => ends[row] ?? 0n) : undefined;
+      const points = ownEnds === undefined ? starts : withEnds(starts, ownEnds);
+      const xs = points.times.map((time) => Number(time - range.from));
       yield;
+      const reduced = options.isReduced ? reducedTiming(xs) : undefined;
+      const detected = endAt > 0 ? "steps" : reduced?.isPeriodic ? "lines" : "auto";
       const head = {
         label: prefix.join("") + name,
         color: seriesColor(curves.filter((curve) => !isBand(curve.kind)).length),
         unit: options.units?.[at] || undefined,
         kind,
-        isHeld: holds(kind, xs, cells, options.lines ?? "auto"),
+        isHeld: holds(kind, xs, points.cells, lines === "auto" ? detected : lines),
         xs,
         end,
       };
-      curves.push(pointCurve(head, cells, (point) => times[own[point] ?? 0] ?? 0n));
+      curves.push(pointCurve(head, points.cells, (point) => points.times[point] ?? 0n, reduced?.minOutage));
     }
   }
-  const otherColumns = values.filter(({ kind }) => kind === undefined).map(({ name }) => name);
+  const otherColumns = values.filter(({ kind, at }) => kind === undefined && at !== endAt).map(({ name }) => name);
   return { curves, range, omitted, otherColumns, skipped: curves.reduce((sum, { skipped }) => sum + skipped, 0) };
 }

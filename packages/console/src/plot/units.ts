@@ -15,8 +15,11 @@ export async function readUnit(path: string, signal: AbortSignal): Promise<strin
   const nodes = nodesIn(path);
   if (nodes[0] !== "root" || nodes.join(".") !== path) return undefined;
   const quoted = nodes.slice(1).map((node) => (node.startsWith('"') ? node : `\`${node}\``));
-  const { rows } = await querySql(`SHOW TIMESERIES ${["root", ...quoted].join(".")} LIMIT 1`, { signal });
-  const [found, alias, , , , , tags, attributes] = rows[0] ?? [];
+  const sql = `SHOW TIMESERIES ${["root", ...quoted].join(".")} LIMIT 1`;
+  // The plot is still correct without a unit, so a failure is not worth a message.
+  const result = await querySql(sql, { signal, parameters: { consistency: "mid" } }).catch(() => undefined);
+  signal.throwIfAborted();
+  const [found, alias, , , , , tags, attributes] = result?.rows[0] ?? [];
   // SHOW also lists the series below a path.
   if (found !== path && alias !== nodes.at(-1)) return undefined;
   const [tag, attribute] = [tags, attributes].map((json) => JSON.parse(String(json ?? "{}")) as { unit?: string });
@@ -62,7 +65,6 @@ export function useUnits(columns: readonly Column[], rows: readonly Row[], sql: 
   useEffect(() => {
     if (sql === undefined) return undefined;
     const abort = new AbortController();
-    // The plot is still correct without units, so a failure is not worth a message.
     readUnits(seriesByColumn(columns, rows, sql), abort.signal).then(setUnits, () => setUnits([]));
     return () => abort.abort();
   }, [sql, JSON.stringify(columns)]);

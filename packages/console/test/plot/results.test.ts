@@ -1,0 +1,125 @@
+import { describe, expect, it } from "vitest";
+import type { Cell, Column, Row } from "../../src/api/sql.ts";
+import { type Curve, heldAt } from "../../src/plot/curve.ts";
+import { layoutOf, scaleLanes } from "../../src/plot/lanes.ts";
+import { unitSource } from "../../src/plot/names.ts";
+import { resultBars } from "../../src/plot/result-bars.ts";
+import { type CurveOptions, resultCurves } from "../../src/plot/result-curves.ts";
+
+const range = { from: 1000n, to: 2000n };
+
+/** `a b:TEXT` are a DOUBLE and a TEXT column. */
+function columnsOf(text: string): Column[] {
+  return text.split(" ").map((column) => {
+    const [name = "", type = "DOUBLE"] = column.split(":");
+    return { name, type };
+  });
+}
+
+function curvesOf(columns: string, rows: readonly Row[], options: CurveOptions = {}): readonly Curve[] {
+  const work = resultCurves(columnsOf(`Time:TIMESTAMP ${columns}`), rows, { zone: "UTC", precision: "ms" }, options);
+  for (let step = work.next(); ; step = work.next()) if (step.done) return step.value.curves;
+}
+
+function curveAt(times: readonly number[], options: CurveOptions, state?: Cell): Curve {
+  const rows = times.map((time, at) => [time, state ?? at]);
+  return curvesOf(state === undefined ? "s" : "s:TEXT", rows, options)[0] as Curve;
+}
+
+const table = (...rows: string[]): Row[] => rows.map((row) => row.split(" "));
+
+describe("steps", () => {
+  it("begin with the value before the range, and end now", () => {
+    const curve = curveAt([10, 900, 1100, 1110, 1500], { range, now: 1800n });
+    expect(curve).toMatchObject({ isHeld: true, xs: [0, 100, 110, 500], ys: [1, 2, 3, 4], end: 800 });
+    expect(curve.read(0)).toEqual([900n, "1"]);
+    expect([99, 100, 499, 800, 801].map((x) => heldAt(curve, x))).toEqual([0, 1, 2, 3, -1]);
+  });
+
+  it("show a value that has not changed in the range, but not a periodic sensor that has stopped", () => {
+    expect(curveAt([10], { range })).toMatchObject({ xs: [0], end: 1000 });
+    expect(curveAt([10, 20, 30], { range }).xs).toEqual([]);
+  });
+
+  it("are drawn for a periodic series with jitter and an outage only on request", () => {
+    const times = [991, 1001, 1010, 1021, 1030, 1041, 1500, 1511, 1520, 1530];
+    expect(curveAt(times, { range })).toMatchObject({ isHeld: false, low: 1, breaks: new Set([5]) });
+    expect(curveAt(times, { range, lines: "steps" })).toMatchObject({ isHeld: true, low: 0, breaks: new Set() });
+    expect(curveAt([1100, 1110, 1500], { range, lines: "lines" }).isHeld).toBe(false);
+  });
+
+  it.each([[[0, 99]], [[0, 1, 98, 99]], [[0, 20, 70, 99]]])("are not drawn for windows reduced to %j", (kept) => {
+    const windows = Array.from({ length: 100 }, (_, at) => 100 * (at < 50 ? at : at + 20));
+    const times = windows.flatMap((start) => kept.map((offset) => start + offset));
+    expect(curveAt(times, { isReduced: true })).toMatchObject({ isHeld: false, breaks: new Set([50 * kept.length]) });
+  });
+});
+
+describe("bands", () => {
+  it("have a gap between episodes", () => {
+    const rows = table("1100 fault 1200", "1200 idle 1300", "1500 fault 1600");
+    expect(curvesOf("state:TEXT __endTime:TIMESTAMP", rows, { range })).toMatchObject([
+      { states: ["fault", "idle"], xs: [100, 200, 300, 500, 600], ys: [0, 1, Number.NaN, 0, Number.NaN] },
+    ]);
+  });
+
+  it("end when a periodic state is no longer sent", () => {
+    expect(curveAt([995, 1005, 1015, 1025], { range }, "on")).toMatchObject({ xs: [0, 5, 15, 25], end: 35 });
+    expect(curveAt([995, 1005, 1100], { range }, "on").end).toBe(1000);
+  });
+
+  it.each([
+    ["Device:TEXT state:TEXT", table("1 a on", "2 a off", "1 b on"), ["a.state", "b.state"]],
+    ["Device:TEXT state:TEXT s", table("1 a on 1", "2 a off 1"), ["a.state", "a.s"]],
+    ["Device:TEXT state:TEXT s", table("1 a on 1", "1 a off 1"), ["a.state=on s", "a.state=off s"]],
+    ["line:TEXT s", table("1 a 1", "3 a 1", "2 b 1"), ["line=a s", "line=b s"]],
+    ["state:TEXT s", table("1 on 1", "2 off 1", "3 on 1"), ["state", "s"]],
+    ["root.d.state:TEXT root.d.s", table("1 on 1"), ["root.d.state", "root.d.s"]],
+  ])("are told from the keys of lines in %s", (columns, rows, labels) => {
+    expect(curvesOf(columns, rows).map(({ label }) => label)).toEqual(labels);
+  });
+});
+
+describe("scales", () => {
+  it("are shared by the series of a unit", () => {
+    const curves = curvesOf("a b c", table("1 1 1 1", "2 2 2 2"), { units: [null, "bar", "kW", "bar"] });
+    expect(scaleLanes(curves, undefined).map((lane) => lane.map(({ label }) => label))).toEqual([["a", "c"], ["b"]]);
+    expect([true, false].map((choice) => scaleLanes(curves, choice).length)).toEqual([3, 1]);
+  });
+
+  it("each have a title and at least two labels, even in a low plot", () => {
+    for (let high = 12; high < 200; high += 3) {
+      const curves = curvesOf("a b", table("1 11 0.5", `2 ${high} 0.5`), { units: [null, "kW", "bar"] });
+      const options = { height: 110, fontSize: 11, isFromZero: false, format: undefined };
+      const { marks, titles } = layoutOf(curves, scaleLanes(curves, true), options);
+      expect(titles).toHaveLength(2);
+      for (const unit of ["kW", "bar"])
+        expect(marks.filter(([, text]) => text.endsWith(unit)).length).toBeGreaterThan(1);
+    }
+  });
+});
+
+it("gives a column the unit of its series only if its function keeps the unit", () => {
+  for (const name of ["root.d.s", "AVG(root.d.s)", "percentile(locf(root.d.s, 5m), 95)"])
+    expect(unitSource(name)).toBe("root.d.s");
+  for (const name of ["count(s)", "max(count(s))", "rate(s)", "avg(s) * 2", "avg(s) / avg(t)", "avg(s * t)"])
+    expect(unitSource(name)).toBeUndefined();
+});
+
+describe("bars", () => {
+  it.each([
+    ["Device:TEXT s", table("root.p.a 2", "root.p.b 1"), ["a 2", "b 1"]],
+    ["avg(root.p.a.s) avg(root.p.b.s)", table("2 1"), ["avg(a.s) 2", "avg(b.s) 1"]],
+    ["batch:INT32 s", table("7 2", "8 1"), ["7 2", "8 1"]],
+    ["Time:TIMESTAMP timeseries:TEXT value:TEXT dataType:TEXT", table("1 root.a 2 INT32", "1 root.b 3 TEXT"), ["a 2"]],
+    ["Device:TEXT state:TEXT", table("root.p.a on"), []],
+  ])("are labeled for %s", (columns, rows, expected) => {
+    const result = resultBars(columnsOf(columns), rows, []);
+    expect(result.rows.map(({ label, bars }) => `${label} ${bars.map(({ value }) => value).join()}`)).toEqual(expected);
+  });
+
+  it("count the values beyond their limit", () => {
+    const rows = Array.from({ length: 60 }, (_, at) => [`d${at}`, at]);
+    expect(resultBars(columnsOf("Device:TEXT s"), rows, []).omitted).toBe(10);
+  });
+});
