@@ -16,8 +16,10 @@ import { type Clock, parseTime, type Range } from "./time.ts";
 import type { Units } from "./units.ts";
 
 export interface CurveOptions {
-  /** By default, that of the rows. Earlier rows give steps and bands their first value. */
+  /** By default, that of the rows. */
   readonly range?: Range | undefined;
+  /** Rows with each series' last values before the range, with which steps and bands begin. */
+  readonly before?: readonly Row[] | undefined;
   /** No value holds beyond this time. */
   readonly now?: bigint | undefined;
   /** Whether the rows have only the extremes and ends of short windows. */
@@ -95,12 +97,14 @@ function* keyColumns(columns: readonly Column[], rows: readonly Row[]): Generato
   return keys;
 }
 
-function rangeOf(times: readonly bigint[]): Range {
-  let [from = 0n, last = 0n] = [times[0], times[0]];
+function rangeOf(times: readonly bigint[], wanted: Range | undefined): Range {
+  let [from = 0n, last = 0n] = [wanted?.from ?? times[0], times[0]];
   for (const time of times) {
     if (time < from) from = time;
     if (time > last) last = time;
   }
+  // The first window of GROUP BY may begin before the wanted range.
+  if (wanted !== undefined) return { from, to: wanted.to };
   const margin = (last - from) / 100n + 1n;
   return { from: from - margin, to: last + margin };
 }
@@ -108,10 +112,12 @@ function rangeOf(times: readonly bigint[]): Range {
 /** The first column must be the time. Yields as `groupsOf` does. */
 export function* resultCurves(
   columns: readonly Column[],
-  rows: readonly Row[],
+  inRange: readonly Row[],
   clock: Clock,
   options: CurveOptions,
 ): Generator<void, ResultCurves> {
+  const { before = [], lines = "auto" } = options;
+  const rows = before.concat(inRange);
   const times: bigint[] = [];
   const ends: bigint[] = [];
   const endAt = endColumn(columns);
@@ -120,10 +126,10 @@ export function* resultCurves(
     times.push(parseTime(String(row[0]), clock) ?? 0n);
     if (endAt > 0) ends.push(parseTime(String(row[endAt]), clock) ?? times.at(-1) ?? 0n);
   }
-  const { range = rangeOf(times.concat(ends)), now = range.to, lines = "auto" } = options;
+  const range = rangeOf(times.slice(before.length).concat(ends), options.range);
+  const { now = range.to } = options;
   const end = Math.min(Number(now - range.from), Number(range.to - range.from));
   const offsets = times.map((time) => Number(time - range.from));
-  const inRange = rows.filter((_, at) => (offsets[at] ?? 0) >= 0);
   const keys = yield* keyColumns(columns, inRange);
   const values = columns.map(({ name, type }, at) => ({ name, at, kind: kindOf(type) })).slice(1 + keys);
   const curves: (Curve & { readonly skipped: number })[] = [];

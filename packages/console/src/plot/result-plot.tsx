@@ -17,8 +17,6 @@ import { type Units, useUnits } from "./units.ts";
 interface ResultPlotProps extends CurveOptions {
   readonly columns: readonly Column[];
   readonly rows: readonly Row[];
-  /** Rows with each series' last values before the range. */
-  readonly before?: readonly Row[] | undefined;
   /** The units of SELECT LAST, by the index of the row. */
   readonly rowUnits?: Units | undefined;
   /** The statement of the result. With it and without `units`, the plot looks the units up. */
@@ -49,11 +47,11 @@ function remarksOf({ curves, range, omitted, skipped, otherColumns }: ResultCurv
 
 /** The previous curves stay until the next ones are complete, so that new rows cause no flicker. */
 function useCurves(props: ResultPlotProps): ResultCurves | undefined {
-  const { columns, rows, before, range, now, lines, units } = props;
+  const { columns, rows, range, now, lines, units } = props;
   const clock = useConsole();
   const [result, setResult] = useState<ResultCurves | undefined>(undefined);
   useEffect(() => {
-    const work = resultCurves(columns, before?.concat(rows) ?? rows, clock, props);
+    const work = resultCurves(columns, rows, clock, props);
     const proceed = (): void => {
       const end = performance.now() + SLICE_MS;
       let step = work.next();

@@ -23,10 +23,15 @@ function curvesOf(columns: string, rows: readonly Row[], options: CurveOptions =
 
 function curveAt(times: readonly number[], options: CurveOptions, state?: Cell): Curve {
   const rows = times.map((time, at) => [time, state ?? at]);
-  return curvesOf(state === undefined ? "s" : "s:TEXT", rows, options)[0] as Curve;
+  const before = rows.splice(0, times.filter((time) => time < (options.range?.from ?? 0)).length);
+  return curvesOf(state === undefined ? "s" : "s:TEXT", rows, { ...options, before })[0] as Curve;
 }
 
 const table = (...rows: string[]): Row[] => rows.map((row) => row.split(" "));
+
+it("draws a window that begins before the range", () => {
+  expect(curvesOf("avg(s)", table("800 1", "1200 2", "1600 3"), { range })).toMatchObject([{ xs: [0, 400, 800] }]);
+});
 
 describe("steps", () => {
   it("begin with the value before the range, and end now", () => {
