@@ -147,13 +147,20 @@ export function holds(kind: Curve["kind"], xs: readonly number[], cells: readonl
 }
 
 /**
- * Describes a series of which only the extremes and ends of windows are left. If it is periodic, its shortest intervals
- * are still alike, because each fourth one leads to the next window. Its longer ones span at least a third of a window.
+ * Describes a series of which only the ends of windows are left, and the extremes of each of `columns` columns. If it is
+ * periodic, its shortest intervals are still alike, because one in each window leads to the next window.
  */
-export function reducedTiming(xs: readonly number[]): { readonly isPeriodic: boolean; readonly minOutage: number } {
+export function reducedTiming(
+  xs: readonly number[],
+  columns: number,
+): { readonly isPeriodic: boolean; readonly minOutage: number } {
   const intervals = Float64Array.from(xs.slice(1), (x, at) => x - (xs[at] ?? 0)).sort();
   const quantile = (share: number): number => intervals[Math.floor(share * intervals.length)] ?? 0;
-  return { isPeriodic: xs.length > 50 && quantile(0.2) < JITTER_FACTOR * quantile(0.03), minOutage: 3 * quantile(0.9) };
+  const shortest = 0.8 / (2 + 2 * columns);
+  return {
+    isPeriodic: shortest * xs.length > 10 && quantile(shortest) < JITTER_FACTOR * quantile(shortest / 7),
+    minOutage: (2 + columns) * quantile(0.9),
+  };
 }
 
 /** The index of the first point to draw. Steps and bands begin with the last point before the range. */

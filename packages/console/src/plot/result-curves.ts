@@ -154,7 +154,7 @@ export function* resultCurves(
       const points = ownEnds === undefined ? starts : withEnds(starts, ownEnds);
       const xs = points.times.map((time) => Number(time - range.from));
       yield;
-      const reduced = options.isReduced ? reducedTiming(xs) : undefined;
+      const reduced = options.isReduced ? reducedTiming(xs, values.length) : undefined;
       const detected = endAt > 0 ? "steps" : reduced?.isPeriodic ? "lines" : "auto";
       const head = {
         label: prefix.join("") + name,
