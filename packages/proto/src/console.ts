@@ -38,6 +38,8 @@ export interface ConsoleAlerts {
   /** Also covers TEST ALERT. */
   readonly mayCreate: boolean;
   readonly mayDrop: boolean;
+  /** Needs MONITOR. The overview lists alerts only then, because its own statements count in its chart of queries. */
+  readonly isAnyFiring: boolean;
   /** Those of the serving node. Empty unless the user may create alerts. */
   readonly receivers: readonly string[];
   /** Needs MONITOR too, and so does the error. */

@@ -54,6 +54,7 @@ export function sqlName(name: string): string {
 export function problemOf({ name, condition, value, window, receiver }: Draft, type: string): string | undefined {
   if (condition !== "silent" && NUMERIC.test(type) && !/^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(value.trim()))
     return "Enter the value as a number, such as 90 or -0.5.";
+  if (condition === "equals" && value === "") return "Enter a value.";
   if (!/^(\d+(ms|[smhdw]))+$/.test(window.trim())) return "Enter the window as a duration, such as 30s, 5m or 2h.";
   if (name.trim() === "") return "Enter a name.";
   return receiver === "" ? "The rule needs a receiver." : undefined;

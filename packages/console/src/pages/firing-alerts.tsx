@@ -58,11 +58,10 @@ export function FiringTable({ alerts, notes }: Firing): JSX.Element {
   );
 }
 
-/** Takes no space while nothing fires. */
 export function FiringSummary(): JSX.Element | null {
   const firing = useFiringAlerts();
   const { alerts = [], notes = [] } = firing.data ?? {};
-  if (alerts.length === 0 && notes.length === 0) return null;
+  if (alerts.length === 0 && notes.length === 0 && firing.error === undefined) return null;
   const aside = (
     <>
       {alerts.length > OVERVIEW_ROWS && `The newest ${OVERVIEW_ROWS} are listed. `}
@@ -70,7 +69,10 @@ export function FiringSummary(): JSX.Element | null {
     </>
   );
   return (
-    <Card title={notes.length > 0 ? "Firing alerts" : counted(alerts.length, "firing alert")} aside={aside}>
+    <Card
+      title={alerts.length === 0 || notes.length > 0 ? "Firing alerts" : counted(alerts.length, "firing alert")}
+      aside={aside}
+    >
       <Loaded of={firing}>{() => <FiringTable notes={notes} alerts={alerts.slice(0, OVERVIEW_ROWS)} />}</Loaded>
     </Card>
   );

@@ -14,6 +14,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { report } from "../api/calls.ts";
 import { usePoll } from "../api/poll.ts";
 import { Chart } from "../plot/chart.tsx";
+import { useConsole } from "../ui/context.ts";
 import { Code } from "../ui/copy.tsx";
 import { bytesText, counted, countText, durationText, nodesText, sentence, shortText } from "../ui/format.ts";
 import { Card, Empty, Loaded, Notes, Notice } from "../ui/parts.tsx";
@@ -31,6 +32,7 @@ const GIB = 2 ** 30;
 const MIN_STEPS = 30;
 
 export function OverviewPage(): JSX.Element {
+  const { alerts } = useConsole();
   const cluster = usePoll((signal) => report("cluster", signal), 3000);
   // The first sample of a new cluster should not have to wait for the next step too.
   const [isNew, setNew] = useState(false);
@@ -39,8 +41,8 @@ export function OverviewPage(): JSX.Element {
   const usage = usePoll((signal) => report("usage", signal), 15_000);
   return (
     <>
+      {alerts.isAnyFiring && <FiringSummary />}
       <Loaded of={cluster}>{(data) => <Health cluster={data} />}</Loaded>
-      <FiringSummary />
       <Remarks remarks={cluster.data?.remarks ?? []} />
       {cluster.data?.sites && <Sites sites={cluster.data.sites} />}
       <Loaded of={history}>{(data) => <LastHour history={data} atMs={history.atMs ?? 0} />}</Loaded>

@@ -14,14 +14,17 @@ const RETRY_MS = 5000;
 /** How long the first response waits for the addresses, so that the page can offer the other nodes from the start. */
 const FIRST_WAIT_MS = 300;
 
-function alertsOf({ cluster, sessions }: Serving, principal: Principal): ConsoleAlerts {
+function alertsOf({ cluster, sessions }: Serving, principal: Principal, mayMonitor: boolean): ConsoleAlerts {
   const mayCreate = sessions.may(principal, [{ privilege: "CREATE_CONTINUOUS_QUERY" }]);
   const mayDrop = sessions.may(principal, [{ privilege: "DROP_CONTINUOUS_QUERY" }]);
   const status = mayCreate ? cluster.localStatus().alertReceivers : undefined;
-  const details = sessions.may(principal, [{ privilege: "MONITOR" }]) ? status : undefined;
+  const details = mayMonitor ? status : undefined;
   return {
     mayCreate,
     mayDrop,
+    isAnyFiring:
+      mayMonitor &&
+      cluster.metaState.alertRules.some(({ alert }) => alert.episodes.some(({ end }) => end === undefined)),
     receivers: status?.names ?? [],
     receiversFile: details?.file,
     receiversError: details?.error,
@@ -48,7 +51,7 @@ export class SessionReports {
       nodes,
       // With tls=optional, the ports accept both, and the browser stays with what works for it.
       tlsPorts: config.tls === "required" || isTls ? PORTS : [],
-      alerts: alertsOf(serving, principal),
+      alerts: alertsOf(serving, principal, monitor),
     };
     return { release: VERSION, login };
   }
