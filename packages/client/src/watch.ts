@@ -1,6 +1,6 @@
 /* Live values: repeats a SELECT LAST, and yields what changed. */
 
-import { type Clock, hasInto, RingtideError, SqlScanner } from "@ringtide/common";
+import { type Clock, hasInto, hexBytes, RingtideError, SqlScanner } from "@ringtide/common";
 import { type LastResult, type LastRow, WATCH_LIMITS, watchLast } from "@ringtide/tsfile";
 import { Result, type ResultValue } from "./result.ts";
 import { jsTime } from "./time.ts";
@@ -81,7 +81,7 @@ async function query({ execute, notesFallback }: Watch, signal: AbortSignal): Pr
 }
 
 function watchRow({ series, time, value, type }: LastRow): WatchRow {
-  const typed = type === "BLOB" ? new Uint8Array(Buffer.from(String(value).slice("0x".length), "hex")) : value;
+  const typed = type === "BLOB" ? hexBytes(String(value).slice("0x".length)) : value;
   return { series, time: jsTime(time), value: typed, type };
 }
 
