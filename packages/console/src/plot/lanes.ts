@@ -1,6 +1,7 @@
 /* Divides the height of a plot into lanes: one for each scale, and below them one for each band. */
 
 import { type Curve, isBand } from "./curve.ts";
+import { shortLabels } from "./names.ts";
 import { flattensAny, type Scale, type ScaleOptions, scaleOf } from "./scales.ts";
 import type { Mark } from "./time.ts";
 
@@ -12,6 +13,8 @@ export interface Layout extends Scale {
 }
 
 const MAX_AUTOMATIC_LANES = 8;
+const MIN_FONT_SIZE = 9;
+const MAX_AXIS_NAME_LENGTH = 20;
 /** Heights in multiples of the font size. */
 const HEIGHTS = { title: 2, scale: 6, band: 2, bandAlone: 5 };
 
@@ -32,16 +35,36 @@ export function neededHeight(curves: readonly Curve[], scales: readonly Lane[]):
   return scales.length * (HEIGHTS.title + HEIGHTS.scale) + bands * (HEIGHTS.title + HEIGHTS.band);
 }
 
+/** Shrinks the font until the time axis, a line of text for each band, and three for each scale fit into the height. */
+export function fittingFontSize(
+  curves: readonly Curve[],
+  scales: readonly Lane[],
+  size: Pick<ScaleOptions, "height" | "fontSize">,
+): number {
+  const bands = curves.filter(({ kind }) => isBand(kind)).length;
+  if (bands + scales.length < 2) return size.fontSize;
+  const fitting = Math.floor(size.height / (4 + 1.1 * (bands + 3 * scales.length)));
+  return Math.min(size.fontSize, Math.max(MIN_FONT_SIZE, fitting));
+}
+
+function axisName(name = ""): string {
+  return name.length > MAX_AXIS_NAME_LENGTH ? `${name.slice(0, MAX_AXIS_NAME_LENGTH - 1)}…` : name;
+}
+
 export function layoutOf(curves: readonly Curve[], scales: readonly Lane[], options: ScaleOptions): Layout {
   const { height, fontSize } = options;
   const bands = curves.filter(({ kind }) => isBand(kind));
   if (bands.length === 0 && scales.length < 2) return { ...scaleOf(curves, options), titles: [] };
-  // A panel of fixed height may be too low. Its lanes then shrink, and the titles finally overlap them.
+  // A panel of fixed height may be too low. Its lanes then shrink, and the names of its bands move to the axis.
   const em = Math.min(fontSize, height / neededHeight(curves, scales));
-  const titleHeight = em < 0.55 * fontSize ? 2 : Math.max(1.4 * fontSize, HEIGHTS.title * em);
+  const isTight = em < 0.7 * fontSize;
+  const names = shortLabels(bands.map(({ label }) => label));
+  const titleHeight = isTight ? 2 : Math.max(1.4 * fontSize, HEIGHTS.title * em);
   const space = height - (scales.length + bands.length) * titleHeight;
   const bandHeight =
-    scales.length > 0 ? HEIGHTS.band * em : Math.min(HEIGHTS.bandAlone * fontSize, space / bands.length);
+    scales.length > 0
+      ? Math.min(HEIGHTS.band * fontSize, space / (bands.length + 3 * scales.length))
+      : Math.min(HEIGHTS.bandAlone * fontSize, space / bands.length);
   const scaleHeight = (space - bands.length * bandHeight) / scales.length;
   const marks: Mark[] = [];
   const places = new Map<Curve, (y: number) => number>();
@@ -50,13 +73,15 @@ export function layoutOf(curves: readonly Curve[], scales: readonly Lane[], opti
   for (const lane of [...scales, ...bands.map((band) => [band])]) {
     const scale = scales.includes(lane) ? scaleOf(lane, { ...options, height: scaleHeight }) : undefined;
     const own = scale === undefined ? bandHeight : scaleHeight;
-    titles.push({ lane, top: bottom + Math.max(0, titleHeight - 1.5 * fontSize) });
+    const isNamedOnAxis = isTight && scale === undefined;
+    if (!isNamedOnAxis) titles.push({ lane, top: bottom + Math.max(0, titleHeight - 1.5 * fontSize) });
     bottom += titleHeight + own;
     const base = height - bottom;
     const inLane = (at: number): number => (base + at * own) / height;
     if (own >= 1.5 * fontSize) for (const [at, label] of scale?.marks ?? []) marks.push([inLane(at), label]);
     for (const [at, curve] of lane.entries()) {
       const place = scale?.places[at];
+      if (isNamedOnAxis) marks.push([inLane(0.5), axisName(names[bands.indexOf(curve)])]);
       places.set(curve, place === undefined ? inLane : (y) => inLane(place(y)));
     }
   }

@@ -62,7 +62,11 @@ export function LaneTitles({ picture }: { readonly picture: Picture }): JSX.Elem
   if (layout.titles.length === 0) return null;
   const names = namesOf(curves);
   return (
-    <ul class="lane-titles" aria-label="Scales and bands" style={{ left: `${axisWidth(picture)}px` }}>
+    <ul
+      class="lane-titles"
+      aria-label="Scales and bands"
+      style={{ left: `${axisWidth(picture)}px`, fontSize: `${picture.fontSize}px` }}
+    >
       {layout.titles.map(({ lane, top }, at) => (
         <li key={at} style={{ top: `${TOP_PADDING + top}px` }}>
           {lane.slice(0, MAX_TITLE_NAMES).map((curve, index) => (

@@ -5,7 +5,7 @@ import { useConsole } from "../ui/context.ts";
 import { stateColors } from "./bands.ts";
 import { type Cursor, createCanvas, DEFAULT_FONT_SIZE, type Picture, TOP_PADDING, timeAxisHeight } from "./canvas.ts";
 import { type Curve, nearest } from "./curve.ts";
-import { layoutOf, neededHeight, scaleLanes } from "./lanes.ts";
+import { fittingFontSize, layoutOf, neededHeight, scaleLanes } from "./lanes.ts";
 import { LaneTitles, StateLegend } from "./legend.tsx";
 import { Readout } from "./readout.tsx";
 import { type Range, timeMarks } from "./time.ts";
@@ -69,10 +69,10 @@ export function Plot(props: PlotProps): JSX.Element {
   const parent = useRef<HTMLDivElement>(null);
   const canvas = useRef<uPlot | undefined>(undefined);
   const size = useSize(parent);
-  const { fontSize } = size;
   const [cursor, onCursor] = useState<Cursor | undefined>(undefined);
   const clock = { zone, precision };
   const lanes = useMemo(() => scaleLanes(curves, isSeparate), [curves, isSeparate]);
+  const fontSize = fittingFontSize(curves, lanes, size);
   const colors = useMemo(() => stateColors(curves), [curves]);
   const axes = useMemo(() => {
     const inner = Math.max(1, size.height - TOP_PADDING - timeAxisHeight(fontSize, isCompact));
