@@ -49,6 +49,7 @@ export const BENCH: Script = {
       description: "cost of undoable deletions, and of undoing 100 million points",
     },
     churn: { file: "bench/cluster/churn.ts", description: "memory of a node while series arrive and expire" },
+    alerts: { file: "bench/cluster/alerts.ts", description: "CPU time of an alert run over 40,000 devices" },
     continuous: { file: "bench/cluster/continuous.ts", description: "cost of 1,000 idle continuous queries" },
     catchup: {
       file: "bench/cluster/catch-up.ts",
