@@ -42,7 +42,7 @@ describe("the values of a panel", () => {
 
   it("are marked beyond a limit, when old, and when in the future", () => {
     const marks = [-1, 0, null, "NaN", "Infinity"].map((cell) => limitText(cell, "DOUBLE", { ...A, low: 0, high: 0 }));
-    expect(marks).toEqual(["▼ Below 0", undefined, undefined, "Not a number", "▲ Above 0"]);
+    expect(marks).toEqual(["▼ Below 0", undefined, undefined, "? Not a number", "▲ Above 0"]);
     expect([600_000, -5000, -600_000].map((ms) => staleText(ms, A))).toEqual([
       "Stale: 10 min old",
       undefined,

@@ -181,7 +181,7 @@ describe.skipIf(!hasChromium)("dashboards", () => {
     for (const [text, message] of [
       ["{", /not an exported dashboard/],
       ["null", /object/],
-      [exported.replace(sql, "DELETE FROM root.other.d.note"), /read/],
+      [exported.replace(sql, "DELETE FROM root.other.d.note"), /change nothing/],
     ] as const) {
       await upload(text);
       await page.getByRole("alert").getByText(message).waitFor();

@@ -129,7 +129,13 @@ function useChanges({
       .then(() => save(change, undo))
       .catch((thrown: unknown) => setMessage(<ErrorNotice error={asCallError(thrown)} />));
   };
-  return [message, apply];
+  const toast = message && (
+    <div class="board-message">
+      {message}
+      <Button look="quiet" icon="close" label="Dismiss" onClick={() => setMessage(undefined)} />
+    </div>
+  );
+  return [toast, apply];
 }
 
 export function Board(props: BoardProps): JSX.Element {
@@ -154,7 +160,7 @@ export function Board(props: BoardProps): JSX.Element {
         setDialog={setDialog}
         onAdd={() => edit(panels.length)}
       />
-      {isEditing && message && <div class="board-message">{message}</div>}
+      {message}
       {saved.hiddenPanels > 0 && (
         <Notice tone="info">Hidden, because you lack the privileges: {counted(saved.hiddenPanels, "panel")}.</Notice>
       )}

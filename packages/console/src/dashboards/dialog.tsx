@@ -14,12 +14,14 @@ interface DialogProps {
   readonly action: string;
   /** The dialog closes if this succeeds. Otherwise it shows the error, and keeps what the user has typed. */
   readonly onSubmit: () => Promise<void>;
+  /** Shown below the error. */
+  readonly advice?: string | undefined;
   readonly onError?: (error: CallError) => void;
   readonly onClose: () => void;
   readonly children: ComponentChildren;
 }
 
-export function Dialog({ title, action, onSubmit, onError, onClose, children }: DialogProps): JSX.Element {
+export function Dialog({ title, action, advice, onSubmit, onError, onClose, children }: DialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [error, setError] = useState<CallError | undefined>(undefined);
   const [isBusy, setBusy] = useState(false);
@@ -44,6 +46,7 @@ export function Dialog({ title, action, onSubmit, onError, onClose, children }: 
         <h2>{title}</h2>
         {children}
         {error && <ErrorNotice error={error} />}
+        {advice && <p>{advice}</p>}
         <div class="row board-actions">
           <Button label="Cancel" onClick={close} />
           <button type="submit" class={`button ${action === "Delete" ? "danger" : "primary"}`}>

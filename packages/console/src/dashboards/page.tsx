@@ -21,9 +21,11 @@ const INTERVAL_MS = 5000;
 function OpenDashboard({ id, route }: { readonly id: string; readonly route: Route }): JSX.Element {
   const { isConnected } = useConsole();
   const polled = usePoll((signal) => loadDashboard(id, signal), INTERVAL_MS);
-  // The response to a save is shown until the next poll. Refreshing cancels a poll that began before the save.
+  // The response to a save is shown until a poll has it too: the serving node may apply the change later.
   const [written, setWritten] = useState<ConsoleDashboard | undefined>(undefined);
-  useEffect(() => setWritten(undefined), [polled.data]);
+  useEffect(() => {
+    if (written && polled.data && polled.data.revision >= written.revision) setWritten(undefined);
+  }, [polled.data]);
   const onSaved = (response: ConsoleDashboard): void => {
     setWritten(response);
     polled.refresh();

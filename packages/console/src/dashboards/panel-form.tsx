@@ -7,7 +7,7 @@ import { call } from "../api/calls.ts";
 import { usePoll } from "../api/poll.ts";
 import type { Range } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
-import { Choice, Empty, Loaded, Notice } from "../ui/parts.tsx";
+import { Choice, Empty, Loaded } from "../ui/parts.tsx";
 import { href } from "../ui/route.ts";
 import { CONFLICT, insertPanel, keysOf, NOT_FOUND, newId, replacePanel, saveChange, saveDashboard } from "./changes.ts";
 import { Dialog, MAX_NAME_LENGTH, Select, TextField } from "./dialog.tsx";
@@ -155,7 +155,10 @@ interface PanelDialogProps {
 }
 
 const RECOVERIES: Readonly<Record<string, { readonly action: string; readonly advice: string }>> = {
-  [CONFLICT]: { action: "Keep both", advice: "Keep both adds your version of the panel beside the other one." },
+  [CONFLICT]: {
+    action: "Keep both",
+    advice: "You can keep both changes: your version of the panel is then added as a new panel.",
+  },
   [NOT_FOUND]: { action: "Restore and save", advice: "The dashboard was deleted. You can restore it with your panel." },
 };
 
@@ -175,12 +178,12 @@ export function PanelDialog({ base, at, range, onSaved, onClose }: PanelDialogPr
     <Dialog
       title={key === undefined ? "Add panel" : "Edit panel"}
       action={recovery?.action ?? "Save"}
+      advice={recovery?.advice}
       onSubmit={() => save().then(onSaved)}
       onError={({ code }) => setObstacle(code)}
       onClose={onClose}
     >
       <PanelForm panel={panel} range={range} onChange={setPanel} />
-      {recovery && <Notice tone="info">{recovery.advice}</Notice>}
     </Dialog>
   );
 }

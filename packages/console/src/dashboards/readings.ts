@@ -77,13 +77,13 @@ export function valueText(cell: Cell, type: string, { decimals }: Panel, clock: 
   });
 }
 
-/** Says which limit a value violates. */
+/** Says which limit a value violates. A table has room only for the first character. */
 export function limitText(cell: Cell, type: string, { low, high }: Panel): string | undefined {
   if (cell === null || !isNumeric(type) || (low ?? high) === undefined) return undefined;
   const value = Number(cell);
   if (high !== undefined && value > high) return `▲ Above ${high}`;
   if (low !== undefined && value < low) return `▼ Below ${low}`;
-  return Number.isNaN(value) ? "Not a number" : undefined;
+  return Number.isNaN(value) ? "? Not a number" : undefined;
 }
 
 /** A point in the future is marked too, because it hides the points that arrive until then. */

@@ -17,6 +17,8 @@ export interface ContentProps {
 }
 
 const MAX_VALUES = 24;
+/** Short values keep their size when they gain a digit. */
+const MIN_DIGITS = 5;
 const MIN_TILE_EM = { width: 6.5, height: 3.6 };
 /** As in the style sheet. */
 const TABLE_ROW_EM = 2;
@@ -44,22 +46,22 @@ export function Values({ panel, result, isWall }: ContentProps): JSX.Element {
   // Outside wall mode the panel grows with its rows, so their number must not depend on its height.
   const evenRows = isWall ? Math.round(Math.sqrt((shown.length * maxRows) / maxColumns)) : 1;
   const rows = Math.max(evenRows, Math.ceil(shown.length / maxColumns));
-  const style = {
-    "--columns": Math.ceil(shown.length / rows),
-    "--characters": Math.max(4, ...texts.map((text, at) => text.length + (units[at]?.length ?? 0) / 2)),
-  };
+  // Widths in digits. Numbers share one font size, which a long text beside them must not reduce.
+  const widths = texts.map((text, at) => text.length + 0.6 * (units[at]?.length ?? 0));
+  const numberWidth = Math.max(MIN_DIGITS, ...widths.filter((_, at) => isNumeric(shown[at]?.type ?? "")));
   return (
     <div class="panel-content" ref={box}>
-      <ul class="readings" style={style}>
+      <ul class="readings" style={{ "--columns": Math.ceil(shown.length / rows) }}>
         {shown.map((reading, at) => {
           const { name, cell, type, ageMs } = reading;
           const limit = limitText(cell, type, panel);
           const stale = staleText(ageMs, panel);
+          const digits = isNumeric(type) ? numberWidth : Math.max(MIN_DIGITS, 1.15 * (widths[at] ?? 0));
           return (
             <li key={at} title={`${name}: ${cell}`} class={stale ? "stale" : limit ? "beyond" : undefined}>
               {all.length > 1 && <p class="reading-name">{names[all.indexOf(reading)]}</p>}
-              <p class="reading-value">
-                {texts[at]} <small>{units[at]}</small>
+              <p class="reading-value" style={{ "--digits": digits }}>
+                {texts[at]} {units[at] && <small>{units[at]}</small>}
               </p>
               <p class="reading-state">
                 {stale && <Badge tone="warning">{stale}</Badge>} {limit && <strong>{limit}</strong>}
@@ -80,9 +82,16 @@ export function Values({ panel, result, isWall }: ContentProps): JSX.Element {
 
 function ValueCell({ panel, cell, type, unit }: Omit<Reading, "name"> & { readonly panel: Panel }): JSX.Element {
   const limit = limitText(cell, type, panel);
+  const text = valueText(cell, type, panel, useConsole());
   return (
-    <td class={isNumeric(type) ? "number" : undefined} title={String(cell)}>
-      {limit && <Badge tone="bad">{limit}</Badge>} {valueText(cell, type, panel, useConsole())}
+    <td class={isNumeric(type) ? "number" : undefined} title={limit ? `${cell} ${limit}` : String(cell)}>
+      {limit ? (
+        <strong class="beyond">
+          {limit.charAt(0)} {text}
+        </strong>
+      ) : (
+        text
+      )}
       {isNumeric(type) && cell !== null && <span class="muted"> {panel.unit ?? unit}</span>}
     </td>
   );
@@ -156,13 +165,13 @@ export function ResultTable(props: ContentProps): JSX.Element {
   const box = useRef<HTMLDivElement>(null);
   const [wanted, setWanted] = useState(PAGE_ROWS);
   const fitting = Math.floor(useSizeInEm(box).height / TABLE_ROW_EM) - 1;
-  const count = isWall ? Math.max(1, fitting) : wanted;
+  // The note about further rows takes the place of one.
+  const wallRows = result.rows.length <= fitting ? fitting : Math.max(1, fitting - 1);
+  const count = isWall ? wallRows : wanted;
   return (
-    <>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll the table */}
-      <div class="panel-table" ref={box} tabIndex={0}>
-        {result.rowUnits === undefined ? <Rows {...props} count={count} /> : <LastRows {...props} count={count} />}
-      </div>
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll the table
+    <div class="panel-table" ref={box} tabIndex={0} style={{ "--columns": result.columns.length }}>
+      {result.rowUnits === undefined ? <Rows {...props} count={count} /> : <LastRows {...props} count={count} />}
       {result.rows.length > count && (
         <p class="panel-note">
           {countText(count)} of {counted(result.rows.length, "row")} shown{" "}
@@ -173,6 +182,6 @@ export function ResultTable(props: ContentProps): JSX.Element {
           )}
         </p>
       )}
-    </>
+    </div>
   );
 }
