@@ -40,7 +40,8 @@ function Content(props: ContentProps): JSX.Element {
       rows={rows}
       before={before}
       range={range && { from: BigInt(range.from), to: BigInt(range.to) }}
-      now={ticksOf(result.nowMs, clock)}
+      // The last row of a truncated result must not be held until the end of the range.
+      now={result.isTruncated ? 0n : ticksOf(result.nowMs, clock)}
       lines={panel.lines ?? "auto"}
       units={result.units.map((unit) => panel.unit ?? unit)}
       rowUnits={result.rowUnits?.map((unit) => panel.unit ?? unit)}
