@@ -5,7 +5,8 @@ import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import type { Panel } from "@ringtide/proto";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { runScript } from "../../support/scripts.ts";
 import { button, execute, MARKUP, run } from "./sql-support.ts";
 import {
   accessibilityProblems,
@@ -77,7 +78,7 @@ function open(id: string, options: ConsoleOptions = {}): Promise<Page> {
 }
 
 function overflow(page: Page, side: "Width" | "Height"): Promise<number> {
-  const parts = "html, main, dialog, .wall .panel, .wall .panel-table";
+  const parts = "html, main, dialog, .wall .panel, .wall .panel-table, .wall .bars";
   return page.evaluate(
     `Math.max(...[...document.querySelectorAll("${parts}")].map((it) => it.scroll${side} - it.client${side}))`,
   );
@@ -265,6 +266,33 @@ describe.skipIf(!hasChromium)("dashboards", () => {
     await panel(page, "Many").getByText("Above 180").waitFor();
     await inspect(page, "wall-full");
     expect(await overflow(page, "Height")).toBe(0);
+  });
+
+  it("show the demo plant on a wall, and do not call its past stale", async () => {
+    expect(await runScript("demo-plant.sh", ["-h", rpcAddresses(cluster).join()])).toMatchObject({ code: 0 });
+    const page = await open("demo-plant&wall=1", { viewport: SCREEN });
+    await page.getByText("Above 95").waitFor();
+    await inspect(page, "wall-demo");
+    expect(await overflow(page, "Height")).toBe(0);
+    expect(await page.getByText(/Stale|Failed|No data/).count()).toBe(0);
+  });
+
+  it("start empty, and keep a refused statement in the form", async () => {
+    const page = await openConsole(cluster, { fragment: "#/dashboards", expectedErrors: [REFUSED] });
+    await button(page, "New dashboard").click();
+    await field(page, "Name").fill("Empty");
+    await submit(page, "Create");
+    await button(page, "Add panel").click();
+    await field(page, "Title").fill("Databases");
+    await field(page, "Statement").fill("SHOW DATABASEZ");
+    await button(page, "Table").click();
+    await panel(page, "Preview").getByText("Failed").waitFor();
+    await button(page, "Save").click();
+    await page.getByRole("dialog").getByRole("alert").waitFor();
+    expect(await field(page, "Statement").inputValue()).toBe("SHOW DATABASEZ");
+    await field(page, "Statement").fill("SHOW DATABASES");
+    await submit(page, "Save");
+    await panel(page, "Databases").getByRole("cell", { name: "root.hall" }).waitFor();
   });
 
   it("mark a silent sensor whatever the browser's date is, and a panel that fails or hangs", async () => {

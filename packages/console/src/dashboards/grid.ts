@@ -15,6 +15,8 @@ interface Grid {
   readonly spans: readonly string[];
   /** The value of `grid-template-rows` that divides a fixed height. */
   readonly rows: string;
+  /** True if the panels of a screen are too small for its usual font. */
+  readonly isDense: boolean;
 }
 
 function widthOf(panels: readonly Panel[]): number {
@@ -41,6 +43,7 @@ export function gridOf(panels: readonly Panel[], fitsScreen: boolean): Grid {
   return {
     spans: rows.flatMap((row) => row.map((_, at) => `span ${edge(row, at + 1) - edge(row, at)}`)),
     rows: rows.map((row) => `minmax(0, ${row.every(({ kind }) => kind === "value") ? 2 : 3}fr)`).join(" "),
+    isDense: rowWidth > ROW_WIDTH || rows.length === MAX_SCREEN_ROWS,
   };
 }
 

@@ -33,10 +33,12 @@ export function rangeText(range: DashboardRange, clock: Clock): string {
   return `${dateText(range.fromMs, clock)} to ${dateText(range.toMs, clock)}`;
 }
 
-/** Suggests a range for a new dashboard that includes what a plot shows. It follows the present unless the data is old. */
+/** Suggests a range for a new dashboard. It is fixed only for old data, because it would freeze current values. */
 export function rangeAround({ from, to }: Range, clock: Clock): DashboardRange {
   const fromMs = millisecondsOf(from, clock);
-  // The plot was drawn a while ago.
-  const lastMs = RECENT_MS.find((ms) => 1.5 * ms >= Date.now() - fromMs);
-  return lastMs === undefined ? { fromMs, toMs: millisecondsOf(to, clock) + 1 } : { lastMs };
+  const toMs = millisecondsOf(to, clock) + 1;
+  const longestMs = Math.max(...RECENT_MS);
+  if (toMs < Date.now() - longestMs) return { fromMs, toMs };
+  // The margin allows for a plot that was drawn a while ago.
+  return { lastMs: RECENT_MS.find((ms) => 1.5 * ms >= Date.now() - fromMs) ?? longestMs };
 }

@@ -21,7 +21,7 @@ const MAX_VALUES = 24;
 const MIN_DIGITS = 5;
 const MIN_TILE_EM = { width: 6.5, height: 3.6 };
 /** As in the style sheet. */
-const TABLE_ROW_EM = 2;
+const TABLE_ROW_EM = 1.8;
 const PAGE_ROWS = 50;
 
 /** If not all readings fit, those that need attention are kept. */

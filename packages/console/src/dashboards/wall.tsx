@@ -101,13 +101,13 @@ export function Wall(props: WallProps): JSX.Element {
   usePoll((signal) => call("renew", { body: {}, signal }), RENEW_INTERVAL_MS);
   const panels = saved?.dashboard.panels ?? [];
   const keys = keysOf(panels);
-  const { spans, rows } = gridOf(panels, true);
+  const { spans, rows, isDense } = gridOf(panels, true);
   return (
     <>
       <Head {...props} />
       {(saved ?? error) === undefined && <Loading />}
       {saved && panels.length === 0 && <Empty icon="dashboards" title="This dashboard has no panels" />}
-      <div class="board" style={{ "--rows": rows }}>
+      <div class={isDense ? "board dense" : "board"} style={{ "--rows": rows }}>
         {panels.map((panel, at) => (
           <PanelView key={keys[at]} panel={panel} range={range} span={spans[at]} isWall />
         ))}
