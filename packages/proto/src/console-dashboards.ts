@@ -103,3 +103,15 @@ export interface PanelResult {
   readonly isTruncated: boolean;
   readonly notes: readonly string[];
 }
+
+/** The body of `POST console/units`, which gives other plots the units of panels. The statement is not run. */
+export interface UnitsRequest {
+  readonly sql: string;
+  /** At most 200 columns of the result, or series of SELECT LAST. */
+  readonly names: readonly string[];
+}
+
+export interface ResultUnits {
+  /** By the index of the name. */
+  readonly units: readonly (string | null)[];
+}

@@ -130,7 +130,10 @@ describe("a panel", () => {
     ["SELECT max(t) FROM root.a.d ALIGN BY DEVICE", [null, "°C"]],
     ["SELECT max(t) FROM root.a.* ALIGN BY TAGS(line)", [null, null]],
   ])("has units only where they are certain: %s", async (sql, units) => {
-    expect(await panel("table", sql)).toMatchObject({ units, notes: [] });
+    const result = await panel("table", sql);
+    expect(result).toMatchObject({ units, notes: [] });
+    const names = result.columns.map(({ name }) => name);
+    expect(await call("units", { sql, names }), "the editor gets the same").toEqual({ units });
   });
 
   it("reduces a long plot without losing a spike or a short state, and says that it truncates a table", async () => {
@@ -161,6 +164,27 @@ describe("a panel", () => {
     const notes = ["the result is too large: only its first 1,000 rows are shown"];
     expect(await panel("table", "SELECT v FROM root.long.d1", range)).toMatchObject({ isTruncated: true, notes });
     expect(await panel("table", "SELECT v FROM root.long.d1 LIMIT 1000", range)).toMatchObject({ notes: [] });
+  });
+});
+
+describe("the unit of a column", () => {
+  const sql = "SELECT t FROM root.a.d";
+
+  it("is that of its series only if its function keeps the unit", async () => {
+    for (const name of ["root.a.d.t", "AVG(root.a.d.t)", "percentile(locf(root.a.d.t, 5m), 95)"])
+      expect(await call("units", { sql, names: [name] }), name).toEqual({ units: ["°C"] });
+    for (const name of ["count(s)", "max(count(s))", "rate(s)", "avg(s) * 2", "avg(s) / avg(t)", "avg(s * t)"])
+      expect(await call("units", { sql, names: [name] }), name).toEqual({ units: [null] });
+  });
+
+  it("is looked up with the user's privileges, and without running the statement", async () => {
+    await root.execute("ALTER TIMESERIES root.secret.d.s UPSERT ATTRIBUTES(unit='bar')");
+    const body = { sql: "SELECT s FROM root.**", names: ["root.secret.d.s"] };
+    expect(await call("units", body)).toEqual({ units: ["bar"] });
+    expect(await call("units", body, "bob")).toEqual({ units: [null] });
+    expect(await call("units", { ...body, sql: "DELETE DATABASE root.secret" })).toEqual({ units: [null] });
+    expect(await call("units", body)).toEqual({ units: ["bar"] });
+    await expect(call("units", { sql, names: [1] })).rejects.toThrow("REQUEST_INVALID");
   });
 });
 

@@ -6,10 +6,10 @@ import { type Polled, usePoll } from "../api/poll.ts";
 import { type Cell, querySql, type SqlResult } from "../api/sql.ts";
 import { type Curve, kindOf } from "../plot/curve.ts";
 import { type Clock, type Range, roundSteps, ticksOf } from "../plot/time.ts";
-import { readUnit } from "../plot/units.ts";
+import { readUnits } from "../plot/units.ts";
 import { useConsole } from "../ui/context.ts";
 import { curveOf, readSamples, type Samples, sqlOf } from "./samples.ts";
-import { extentSql } from "./statements.ts";
+import { extentSql, panelSql } from "./statements.ts";
 import { type Period, queryOf, RECENT, type View, validRange } from "./view.ts";
 
 /** What is known about one chosen series. */
@@ -110,7 +110,8 @@ async function load({ view, clock, pixels, signal, known }: Request): Promise<Dr
     const { columns, rows } = await ask(trace, extentSql(trace.path));
     const [first = null, last = null, lastValue = null] = rows[0] ?? [];
     trace.type = columns[2]?.type ?? "";
-    trace.unit = old === undefined ? await readUnit(trace.path, signal) : old.unit;
+    const [unit] = old === undefined ? await readUnits(panelSql([trace.path]), [trace.path], signal) : [old.unit];
+    trace.unit = unit ?? undefined;
     if (first !== null && last !== null) trace.extent = { first: BigInt(first), last: BigInt(last), lastValue };
   });
   const now = ticksOf(Math.floor(Date.now() / 1000 + 1) * 1000, clock);

@@ -3,7 +3,7 @@
 import type { Cell, Column, Row } from "../api/sql.ts";
 import { isBand, kindOf } from "./curve.ts";
 import { shortLabels } from "./names.ts";
-import type { Units } from "./units.ts";
+import { isLastResult, type Units } from "./units.ts";
 
 const MAX_BARS = 50;
 const MAX_BAR_COLUMNS = 4;
@@ -24,10 +24,6 @@ export interface ResultBars {
 function isNumeric(type: Cell = null): boolean {
   const kind = kindOf(String(type));
   return kind !== undefined && !isBand(kind);
-}
-
-function isLastResult(columns: readonly Column[]): boolean {
-  return columns[1]?.name === "timeseries" && columns[2]?.name === "value";
 }
 
 export function hasTimeAxis(columns: readonly Column[]): boolean {

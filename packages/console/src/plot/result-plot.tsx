@@ -108,9 +108,9 @@ function TimePlot(props: ResultPlotProps & { readonly label: string }): JSX.Elem
 export function ResultPlot(props: ResultPlotProps): JSX.Element {
   const { columns, rows, sql, label = "Plot of the result" } = props;
   const found = useUnits(columns, rows, props.units === undefined ? sql : undefined);
-  const units = props.units ?? found;
+  const units = props.units ?? found.units;
   if (hasTimeAxis(columns)) return <TimePlot {...props} label={label} units={units} />;
-  const bars = resultBars(columns, rows, units, props.rowUnits);
+  const bars = resultBars(columns, rows, units, props.rowUnits ?? found.rowUnits);
   if (bars.rows.length === 0)
     return <NothingToPlot rows={rows} reason="The result has no numbers. Show it as a table." />;
   return <Bars label={label} result={bars} />;

@@ -2,7 +2,6 @@ import { describe, expect, it } from "vitest";
 import type { Cell, Column, Row } from "../../src/api/sql.ts";
 import { type Curve, heldAt } from "../../src/plot/curve.ts";
 import { layoutOf, scaleLanes } from "../../src/plot/lanes.ts";
-import { unitSource } from "../../src/plot/names.ts";
 import { resultBars } from "../../src/plot/result-bars.ts";
 import { type CurveOptions, resultCurves } from "../../src/plot/result-curves.ts";
 
@@ -102,13 +101,6 @@ describe("scales", () => {
         expect(marks.filter(([, text]) => text.endsWith(unit)).length).toBeGreaterThan(1);
     }
   });
-});
-
-it("gives a column the unit of its series only if its function keeps the unit", () => {
-  for (const name of ["root.d.s", "AVG(root.d.s)", "percentile(locf(root.d.s, 5m), 95)"])
-    expect(unitSource(name)).toBe("root.d.s");
-  for (const name of ["count(s)", "max(count(s))", "rate(s)", "avg(s) * 2", "avg(s) / avg(t)", "avg(s * t)"])
-    expect(unitSource(name)).toBeUndefined();
 });
 
 describe("bars", () => {

@@ -9,7 +9,7 @@ import { formatOf, type ResultFormat, type ResultShape, type ResultStyle } from 
 /** The size of a piece of the body. The status waits for the first piece, so a short result never fails after it. */
 const PIECE_CHARACTERS = 64 * 1024;
 
-export const FALLBACK_NOTE = "served by a replica that may be behind the leader";
+const FALLBACK_NOTE = "served by a replica that may be behind the leader";
 
 export interface ResponseParts {
   readonly clock: Clock;

@@ -7,6 +7,7 @@ import type { Statement } from "@ringtide/sql";
 import { changeDashboard, dashboardCommand } from "../../operator/dashboards.ts";
 import type { ConsoleCall, ConsoleRequest } from "../call.ts";
 import { parsePanel, runPanel } from "./panel.ts";
+import { resultUnits } from "./units.ts";
 
 export function dashboardCalls(counts: CallCounts): readonly ConsoleCall[] {
   // Wall screens are a steady load, which the metrics of queries must show.
@@ -27,6 +28,7 @@ export function dashboardCalls(counts: CallCounts): readonly ConsoleCall[] {
     { name: "save-dashboard", method: "POST", needs: [], answer: save },
     { name: "delete-dashboard", method: "POST", needs: [], answer: remove },
     { name: "panel", method: "POST", needs: [], answer: countedPanel },
+    { name: "units", method: "POST", needs: [], answer: resultUnits },
   ];
 }
 

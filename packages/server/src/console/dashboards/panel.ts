@@ -3,18 +3,16 @@
 import { checkedPanel, checkedRange } from "@ringtide/cluster";
 import { RingtideError, TICKS_PER_MS, ticksOf } from "@ringtide/common";
 import type { Panel, PanelResult } from "@ringtide/proto";
-import { readPaths, type TimeRange } from "@ringtide/query";
+import type { TimeRange } from "@ringtide/query";
 import type { Session, SessionService } from "@ringtide/session";
 import { type ParsedStatement, parseTimestamp, type SelectStatement, type Statement } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { changesNothing } from "../../sql-route/sql-route.ts";
 import type { ConsoleRequest } from "../call.ts";
-import { lastAsRows, unitOf, unitsIn } from "./columns.ts";
-import { MAX_ROWS, PanelReader, type Table } from "./reader.ts";
+import { lastAsRows, unitOf } from "./columns.ts";
+import { PanelReader, type Table } from "./reader.ts";
 import { forKind, lastOf, NEWEST_FIRST, ownRangeOf, selectsWholeSeries, withRange } from "./statement.ts";
-
-/** Each path costs a query. */
-const MAX_UNIT_PATHS = 24;
+import { readUnits } from "./units.ts";
 
 export async function parsePanel(sessions: SessionService, session: Session, sql: string): Promise<ParsedStatement> {
   const statement = await sessions.parse(session, sql);
@@ -113,13 +111,7 @@ async function unitsOf(
   table: Table,
   lookUp: LookUp,
 ): Promise<Pick<PanelResult, "units" | "rowUnits">> {
-  const listed: Table["rows"][number][] = [];
-  const paths = select.subquery === undefined ? readPaths(lastOf(select)) : [];
-  for (const text of paths.slice(0, MAX_UNIT_PATHS)) {
-    const path = { text, place: { offset: 0, length: 0 } };
-    listed.push(...(await lookUp("the units", { kind: "showTimeseries", path, limit: MAX_ROWS, offset: 0 })));
-  }
-  const known = unitsIn(listed);
+  const known = await readUnits(select, (query) => lookUp("the units", query));
   const units = table.columns.map(({ name }) => (select.last ? null : unitOf(name, select, known)));
   if (!select.last) return { units };
   return { units, rowUnits: table.rows.map(([, series]) => unitOf(String(series), select, known)) };

@@ -1,13 +1,14 @@
 /* Runs the queries of one panel as its viewer, within one time limit, and bounds their results. */
 
+import type { Consistency } from "@ringtide/cluster";
 import { assert, counted, Deadline, Pacer, RingtideError } from "@ringtide/common";
 import type { PanelResult } from "@ringtide/proto";
 import type { ResultSet, TimeRange } from "@ringtide/query";
 import type { Session } from "@ringtide/session";
 import { hasValueGroups, type SelectStatement, type Statement } from "@ringtide/sql";
-import { type ColumnBatch, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import type { ColumnBatch } from "@ringtide/tsfile";
 import { formatOf } from "../../sql-route/formats.ts";
-import { FALLBACK_NOTE } from "../../sql-route/response.ts";
+import { fallbackNotes, shapeOf } from "../../sql-route/response.ts";
 import type { ConsoleRequest } from "../call.ts";
 import { Downsampler, MAX_PLOT_ROWS, MAX_RESULT_BYTES } from "./downsample.ts";
 
@@ -22,15 +23,17 @@ export class PanelReader {
   readonly #request: ConsoleRequest;
   readonly #session: Session;
   readonly #sql: string;
+  readonly #consistency: Consistency | undefined;
   readonly #deadline: Deadline;
   readonly #pacer: Pacer;
   #statementId = 0;
 
-  constructor(request: ConsoleRequest, session: Session, sql: string) {
+  constructor(request: ConsoleRequest, session: Session, sql: string, consistency?: Consistency) {
     const { clock, sessions } = request.serving;
     this.#request = request;
     this.#session = session;
     this.#sql = sql;
+    this.#consistency = consistency;
     this.#deadline = new Deadline(clock, Math.min(TIMEOUT_MS, sessions.queryTimeoutMs));
     this.#pacer = new Pacer(clock);
   }
@@ -43,13 +46,12 @@ export class PanelReader {
       statementId: ++this.#statementId,
       numbering: undefined,
       timeoutMs: this.#leftMs(),
-      consistency: undefined,
+      consistency: this.#consistency,
       mixesDevices: true,
       signal,
     });
     assert(result.kind === "rows", "a statement that only reads returns rows");
-    const { hasTime } = result.rows;
-    const all = result.rows.columns.map((column) => ({ name: column.name, type: typeName(seriesTypeOf(column)) }));
+    const { hasTime, columns: all } = shapeOf(result);
     const isPlot = plotted !== undefined && hasTime && statement.kind === "select";
     const columns = all.slice(0, isPlot ? MAX_PLOT_COLUMNS : MAX_COLUMNS);
     const sampler = isPlot
@@ -83,13 +85,12 @@ export class PanelReader {
     if (columns.length < all.length) limits.push(`${columns.length} of ${counted(all.length, "column")}`);
     const notes =
       limits.length > 0 ? [`the result is too large: only its first ${limits.join(" and ")} are shown`] : [];
-    if (result.served() === "local" || result.served() === "replica") notes.push(FALLBACK_NOTE);
     return {
       columns: hasTime ? [{ name: "Time", type: "TIMESTAMP" }, ...columns] : columns,
       rows,
       isReduced: sampler?.isReduced === true,
       isTruncated: limits.length > 0,
-      notes: [...notes, ...(result.rows.notes ?? [])],
+      notes: [...notes, ...fallbackNotes(result), ...(result.rows.notes ?? [])],
     };
   }
 
