@@ -8,6 +8,7 @@ import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cl
 import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
+import { send, urlOf } from "../http/support.ts";
 
 /* Tests that every feature that copies series preserves their aliases, tags, attributes and types. */
 
@@ -80,10 +81,21 @@ it("SELECT INTO keeps the types, and marks aligned devices", async () => {
   expect(await (await session.execute(`SELECT speed FROM ${top}.pump`)).toArray()).toMatchObject([{ values: [1481] }]);
 });
 
-it("a full restore keeps the properties", async () => {
+it("a full restore keeps the properties, dashboards and alert rules", async () => {
   await alter();
-  const restored = await sessionOf(await restoreCluster({ nodes: 1, words: ["--from", await backUp()] }));
+  const panels = [{ title: "Speed", kind: "value", sql: `SELECT speed FROM ${top}.pump`, high: 1500 }];
+  const dashboard = { name: "Hall 7", range: { lastMs: 60_000 }, panels };
+  await send(`${urlOf(state)}/console/save-dashboard`, JSON.stringify({ id: "hall", revision: 0, dashboard }));
+  const rule = `CREATE ALERT fast ON ${top}.pump WHEN max_value(speed) > 1500 OVER 1h NOTIFY ops`;
+  await session.execute(rule);
+
+  const cluster = await restoreCluster({ nodes: 1, words: ["--from", await backUp()] });
+  const restored = await sessionOf(cluster);
   expect(await everything(restored, top)).toBe(await everything(session, top));
+  const { text } = await send(`${urlOf(cluster)}/console/dashboard?id=hall`);
+  expect(JSON.parse(text)).toMatchObject({ owner: "root", revision: 1, dashboard });
+  const rules = await (await restored.execute("SHOW ALERTS")).toArray();
+  expect(rules.map(({ values }) => values.slice(0, 3))).toEqual([["fast", rule, "root"]]);
 });
 
 it("a partial restore keeps the properties, even if inserts have recreated the series", async () => {
