@@ -136,6 +136,27 @@ describe("a panel", () => {
     expect(await call("units", { sql, names }), "the editor gets the same").toEqual({ units });
   });
 
+  it.each([
+    ["value", "SELECT t * 2 FROM root.a.*"],
+    ["value", "SELECT last_value(t) FROM root.a.*"],
+    ["table", "SELECT last_value(t) FROM root.a.* ALIGN BY DEVICE"],
+  ])("names the series that has been silent longest, if a %s shows no times: %s", async (kind, sql) => {
+    const oldest = { series: "root.a.e.t", timeMs: 30 };
+    expect(await panel(kind, sql, { lastMs: 1000 })).toMatchObject({ newestMs: 200, oldest });
+  });
+
+  it.each([
+    ["SELECT t FROM root.a.d", false],
+    ["SELECT t FROM root.a.d WHERE time >= 10 AND time < 150", false],
+    ["SELECT t FROM root.a.d ORDER BY time DESC LIMIT 1", false],
+    ["SELECT t FROM root.a.d WHERE t = 2", true],
+    ["SELECT t FROM root.a.d WHERE time < 150", true],
+    ["SELECT t FROM root.a.d LIMIT 1", true],
+    ["SELECT t FROM (SELECT t FROM root.a.d WHERE t = 2)", true],
+  ])("says whether a value may have changed after the last row: %s", async (sql, mayEndEarly) => {
+    expect(await panel("plot", sql)).toMatchObject({ mayEndEarly });
+  });
+
   it("reduces a long plot without losing a spike or a short state, and says that it truncates a table", async () => {
     const times = Array.from({ length: 60_000 }, (_, at) => at);
     const range = { fromMs: 0, toMs: times.length };
@@ -173,7 +194,7 @@ describe("the unit of a column", () => {
   it("is that of its series only if its function keeps the unit", async () => {
     for (const name of ["root.a.d.t", "AVG(root.a.d.t)", "percentile(locf(root.a.d.t, 5m), 95)"])
       expect(await call("units", { sql, names: [name] }), name).toEqual({ units: ["°C"] });
-    for (const name of ["count(s)", "max(count(s))", "rate(s)", "avg(s) * 2", "avg(s) / avg(t)", "avg(s * t)"])
+    for (const name of ["count(t)", "max(count(t))", "rate(t)", "avg(t) * 2", "avg(t) / avg(t)", "avg(t * t)"])
       expect(await call("units", { sql, names: [name] }), name).toEqual({ units: [null] });
   });
 

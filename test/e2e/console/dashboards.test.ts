@@ -295,6 +295,13 @@ describe.skipIf(!hasChromium)("dashboards", () => {
     await panel(page, "Databases").getByRole("cell", { name: "root.hall" }).waitFor();
   });
 
+  it("mark aggregates of which only one has a silent sensor", async () => {
+    const sql = "SELECT last_value(oven1.temperature), last_value(tank.fill_level) FROM root.hall";
+    await create("partly", [{ ...TANK, sql }]);
+    const tank = panel(await open("partly&wall=1"), "Tank");
+    await expect.poll(() => tank.textContent()).toMatch(/Partly stale.*Stale: 20 h old \(root.hall.tank.fill_level\)/);
+  });
+
   it("mark a silent sensor whatever the browser's date is, and a panel that fails or hangs", async () => {
     await execute(cluster, "INSERT INTO root.other.a(time, s) VALUES (now(), 7.5)");
     await create("marks", [OVEN, TANK, { ...OVEN, title: "Sum", sql: "SELECT sum(s) FROM root.other.a" }]);

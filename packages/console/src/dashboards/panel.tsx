@@ -40,8 +40,8 @@ function Content(props: ContentProps): JSX.Element {
       rows={rows}
       before={before}
       range={range && { from: BigInt(range.from), to: BigInt(range.to) }}
-      // The last row of a truncated result must not be held until the end of the range.
-      now={result.isTruncated ? 0n : ticksOf(result.nowMs, clock)}
+      // The last row of a truncated or filtered result must not be held until the end of the range.
+      now={result.isTruncated || result.mayEndEarly ? 0n : ticksOf(result.nowMs, clock)}
       lines={panel.lines ?? "auto"}
       units={result.units.map((unit) => panel.unit ?? unit)}
       rowUnits={result.rowUnits?.map((unit) => panel.unit ?? unit)}
@@ -65,13 +65,17 @@ export function PanelView({ panel: saved, range, isWall = false, span, children 
   const stale =
     result?.newestMs === undefined || marksEachValue ? undefined : staleText(result.nowMs - result.newestMs, panel);
   const state = outdatedMs !== undefined || error !== undefined ? "outdated" : stale ? "stale" : "";
-  const notes = result?.notes.map(sentence).join(" ");
+  // Sensors that still report must not hide one that is silent.
+  const oldest = state === "" && result?.oldest && staleText(result.nowMs - result.oldest.timeMs, panel);
+  const staleNotes = oldest ? [`${oldest} (${result?.oldest?.series})`] : [];
+  const notes = [...staleNotes, ...(result?.notes ?? [])].map(sentence).join(" ");
   return (
     <article class={`panel panel-of-${panel.kind} ${state}`} style={{ "--span": span }} aria-label={panel.title}>
       <header>
         <h2 title={panel.title}>{panel.title || "Untitled"}</h2>
         {result?.hasOwnRange && <Badge tone="neutral">Own time range</Badge>}
         {state === "stale" && <Badge tone="warning">{stale}</Badge>}
+        {oldest && <Badge tone="warning">Partly stale</Badge>}
         {state === "outdated" && (
           <Badge tone="bad">{outdatedMs === undefined ? "Failed" : `Not updated for ${ageText(outdatedMs)}`}</Badge>
         )}

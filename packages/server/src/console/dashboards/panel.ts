@@ -11,7 +11,7 @@ import { changesNothing } from "../../sql-route/sql-route.ts";
 import type { ConsoleRequest } from "../call.ts";
 import { lastAsRows, unitOf } from "./columns.ts";
 import { PanelReader, type Table } from "./reader.ts";
-import { forKind, lastOf, NEWEST_FIRST, ownRangeOf, selectsWholeSeries, withRange } from "./statement.ts";
+import { forKind, lastOf, mayEndEarly, orderByTime, ownRangeOf, selectsWholeSeries, withRange } from "./statement.ts";
 import { readUnits } from "./units.ts";
 
 export async function parsePanel(sessions: SessionService, session: Session, sql: string): Promise<ParsedStatement> {
@@ -64,9 +64,16 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
     }
   };
   const last = lastOf(select);
-  const newestQuery = { ...last, orderBy: NEWEST_FIRST, limit: 1 };
-  const [newest] = isCurrent && last.items.length > 0 ? await lookUp("the age of the values", newestQuery) : [];
-  const newestTime = newest && parseTimestamp(String(newest[0]), { precision, zone: session.zone });
+  const lastPoint = async (direction: "asc" | "desc"): Promise<PanelResult["oldest"]> => {
+    if (!isCurrent || last.items.length === 0) return undefined;
+    const [row] = await lookUp("the age of the values", { ...last, orderBy: orderByTime(direction), limit: 1 });
+    if (row === undefined) return undefined;
+    const time = parseTimestamp(String(row[0]), { precision, zone: session.zone });
+    return { series: String(row[1]), timeMs: Number(time / TICKS_PER_MS[precision]) };
+  };
+  const newest = await lastPoint("desc");
+  const showsTimes = select.last || (kind !== "value" && table.columns[0]?.name === "Time");
+  const oldest = showsTimes ? undefined : await lastPoint("asc");
   const looksBack = kind === "plot" && hasLength && selectsWholeSeries(select);
   const beforeQuery = withRange(last, { from: MIN_TIME, to: range.from - 1n });
   const before = looksBack ? await lookUp("the values before the range", beforeQuery) : [];
@@ -77,7 +84,9 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
     nowMs,
     ...(hasLength && { range: { from: String(range.from), to: String(range.to + 1n) } }),
     hasOwnRange: ownRange !== undefined,
-    ...(newestTime !== undefined && { newestMs: Number(newestTime / TICKS_PER_MS[precision]) }),
+    ...(newest && { newestMs: newest.timeMs }),
+    ...(oldest && { oldest }),
+    mayEndEarly: mayEndEarly(statement, range.to, now),
     notes: [...notes],
   };
 }

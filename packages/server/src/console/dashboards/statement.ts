@@ -13,9 +13,14 @@ import {
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 
-export const NEWEST_FIRST: NonNullable<SelectStatement["orderBy"]> = [
-  { expression: { kind: "time" }, descending: true, nullsFirst: false, place: { offset: 0, length: 0 } },
-];
+export function orderByTime(direction: "asc" | "desc"): NonNullable<SelectStatement["orderBy"]> {
+  const place = { offset: 0, length: 0 };
+  return [{ expression: { kind: "time" }, descending: direction === "desc", nullsFirst: false, place }];
+}
+
+function boundsOf(where: Expression | undefined, now: bigint): TimeRange {
+  return splitByTime(where && predicateOf(where, { now, expand: (series) => [series] })).range;
+}
 
 /** Returns the statement's own range, if it or a subquery says where that begins. An open range ends now. */
 export function ownRangeOf({ groupBy, where, subquery }: SelectStatement, now: bigint): TimeRange | undefined {
@@ -23,7 +28,7 @@ export function ownRangeOf({ groupBy, where, subquery }: SelectStatement, now: b
     const end = fixTime(groupBy.end, now);
     return { from: fixTime(groupBy.start, now), to: groupBy.bounds === "[)" ? end - 1n : end };
   }
-  const { from, to } = splitByTime(where && predicateOf(where, { now, expand: (series) => [series] })).range;
+  const { from, to } = boundsOf(where, now);
   if (from === MIN_TIME) return subquery && ownRangeOf(subquery.select, now);
   return { from, to: to === MAX_TIME ? now : to };
 }
@@ -48,9 +53,19 @@ export function selectsWholeSeries(select: SelectStatement): boolean {
   );
 }
 
+/** True if the statement can leave out the last points before `end`. */
+export function mayEndEarly(select: SelectStatement, end: bigint, now: bigint): boolean {
+  const { where, having, withoutNull, descending, limit, offset, subquery } = select;
+  if (seriesIn(where).length > 0 || having !== undefined || withoutNull !== undefined) return true;
+  if (descending ? offset > 0 : limit !== undefined) return true;
+  // `time < now()` ends one tick before the range.
+  if (boundsOf(where, now).to + 1n < end) return true;
+  return subquery !== undefined && mayEndEarly(subquery.select, end, now);
+}
+
 /** One plain SELECT suits all kinds of panel: a value shows its last points, and a table its newest rows. */
 export function forKind(select: SelectStatement, kind: Panel["kind"]): SelectStatement {
-  if (kind === "table" && selectsPoints(select)) return { ...select, descending: true, orderBy: NEWEST_FIRST };
+  if (kind === "table" && selectsPoints(select)) return { ...select, descending: true, orderBy: orderByTime("desc") };
   const { items, where, columnLimit, columnOffset } = select;
   const isPlain = items.every(({ expression }) => isStored(expression)) && (columnLimit ?? columnOffset) === undefined;
   return kind === "value" && isPlain && selectsWholeSeries(select) ? { ...lastOf(select), items, where } : select;
