@@ -50,6 +50,7 @@ module.exports = {
         pathNot: [
           "^packages/$1/",
           "^packages/[^/]+/src/(node/|conformance/|testing/|internal/|grpc-js/)?(index|main)[.]ts$",
+          "^packages/common/src/node/http[.]ts$",
           "^packages/bulk/src/(csv|influxdb|load|restore)/index[.]ts$",
           "^packages/testkit/src/sql-model/",
         ],

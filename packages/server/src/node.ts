@@ -110,7 +110,7 @@ export class Node {
 function openReceivers({ config, ports, http, receivers }: NodeOptions, nowMs: () => number): HttpReceivers {
   const requests = ports.metrics.counter({
     name: "ringtide_alert_requests_total",
-    help: "Requests to receivers of alerts, by outcome: `ok` or `failed`",
+    help: "Requests that send alerts, by `receiver` and `outcome`: `ok` or `failed`",
     labels: ["receiver", "outcome"],
   });
   return new HttpReceivers({

@@ -1,3 +1,5 @@
+/* Outgoing HTTP. It is a separate entry point, so that programs that send none do not load `node:https`. */
+
 import { once } from "node:events";
 import { type Agent, type ClientRequest, type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";

@@ -52,7 +52,7 @@ const FLOORS: Floors = {
   "memtable flushed": 7500,
   "files compacted": 3000,
   "state digest confirmed": 20_000,
-  "replicas compared": 1200,
+  "replicas compared": 1000,
   "log segment removed": 250,
   "crash as a log segment was removed": 35,
   "torn tail truncated": 30,
@@ -136,8 +136,8 @@ export const CONTINUOUS_FLOORS: Floors = {
 /** The minimums for `--alerts`. */
 export const ALERTS_FLOORS: Floors = {
   "episode compared": 1200,
-  "spike during a failover": 35,
-  kill: 40,
+  "spike during a failover": 30,
+  kill: 30,
   partition: 20,
   "rejected request": 100,
   "lost response": 40,

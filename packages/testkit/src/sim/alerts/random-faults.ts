@@ -40,6 +40,7 @@ export async function randomFaults(
   const toMs = fromMs + FAULTS_MS;
   const model = new PlantModel(random, fromMs, toMs);
   await createPlant(site, model);
+  const checkOrder = watchChanges(site);
   const join = (node: SimNode, how: SimNode["join"]) => {
     node.renew(how);
     site.prepare(node);
@@ -71,6 +72,7 @@ export async function randomFaults(
   await site.until("rules catch up", () => states().every(({ lastRun = 0n }) => lastRun >= endMs));
   await cluster.run(1000);
   await site.until("all changes are delivered", () => states().every(({ undelivered }) => undelivered === 0));
+  checkOrder();
   for (const rule of RULES)
     compare(site, model, rule, states().find(({ name }) => name === rule.name)?.skippedEpisodes ?? 0);
   await checkSilence(site, model);
@@ -78,6 +80,28 @@ export async function randomFaults(
     throw new Violation("a rule that runs again says so", "RingtideAlertFailing is still firing");
   for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
   coverage.add("repeated message", site.inbox.repetitions);
+}
+
+/** Returns a check that no rule went back in time. To a receiver, that would only look like repeated messages. */
+function watchChanges({ cluster }: AlertSite): () => void {
+  const { scheduler } = cluster.world;
+  const trace = scheduler.onStep;
+  const latest = new Map<string, { readonly revision: number; readonly atMs: number }>();
+  let repeated: string | undefined;
+  scheduler.onStep = (step) => {
+    trace?.(step);
+    for (const { node } of cluster.nodes)
+      for (const { order, alert } of node?.cluster.metaState.alertRules ?? []) {
+        const before = latest.get(order.name) ?? { revision: 0, atMs: 0 };
+        if (alert.revision <= before.revision) continue;
+        const atMs = Number(alert.changedAt ?? 0);
+        if (atMs < before.atMs) repeated ??= `${order.name} ran for ${atMs} after ${before.atMs}`;
+        latest.set(order.name, { revision: alert.revision, atMs });
+      }
+  };
+  return () => {
+    if (repeated !== undefined) throw new Violation("no run before a stored change is repeated", repeated);
+  };
 }
 
 async function createPlant(site: AlertSite, model: PlantModel): Promise<void> {
