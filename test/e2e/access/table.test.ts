@@ -39,6 +39,7 @@ const users = ["none", ...PRIVILEGES];
 /** Users for statements that need several privileges. */
 const WITH_SEVERAL = new Map([
   ["copier", ["READ_TIMESERIES", "INSERT_TIMESERIES"]],
+  ["alerter", ["READ_TIMESERIES", "CREATE_CONTINUOUS_QUERY"]],
   ["scheduler", ["READ_TIMESERIES", "INSERT_TIMESERIES", "CREATE_CONTINUOUS_QUERY"]],
   ["tester", ["MONITOR", "READ_TIMESERIES"]],
   ["restorer", ["DELETE_TIMESERIES", "INSERT_TIMESERIES"]],
@@ -298,6 +299,11 @@ it("each call needs the privilege that the manual names, on every port", async (
         else await (await session?.execute(sql))?.toArray();
       }),
     );
+    // The dialects of IoTDB have no alerts.
+    if (/ ALERTS?\b/.test(sql)) {
+      rows.push([`\`${sql}\``, own, "–"]);
+      continue;
+    }
     const theirs = await whoMay(async (user) => {
       const client = clients.get(user);
       if (sql !== "a tablet") return (await client?.execute(sql))?.status.code !== NO_PERMISSION;
