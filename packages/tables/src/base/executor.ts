@@ -1,0 +1,64 @@
+/* The interface between a connection and the engines. Engines keep no state of a connection between statements. */
+
+/** The settings of a connection that affect a statement. */
+export interface Settings {
+  readonly timeZone: string;
+  /** Undefined for the default: `public`, then all other schemas. */
+  readonly searchPath: readonly string[] | undefined;
+  readonly pushdown: boolean;
+}
+
+/** One query, or the EXPLAIN of one. */
+export interface Statement {
+  readonly sql: string;
+  /** Type OIDs. The type of a parameter is inferred if it is 0 or missing. */
+  readonly parameterTypes: readonly number[];
+  readonly settings: Settings;
+}
+
+export type Format = "text" | "binary";
+
+export interface Parameter {
+  readonly format: Format;
+  readonly bytes: Uint8Array | null;
+}
+
+export interface BoundStatement extends Statement {
+  readonly parameters: readonly Parameter[];
+  /** One format for all columns, or one for each. */
+  readonly formats: readonly Format[];
+}
+
+export interface ResultColumn {
+  readonly name: string;
+  readonly typeOid: number;
+  /** In bytes, or -1 for a type of variable size. */
+  readonly typeSize: number;
+  readonly typeModifier: number;
+}
+
+export interface Description {
+  readonly parameterTypes: readonly number[];
+  readonly columns: readonly ResultColumn[];
+}
+
+/** `columns` comes once, before any rows. `bytes` is a sequence of whole DataRow messages. */
+export type ResultPart =
+  | { readonly kind: "columns"; readonly columns: readonly ResultColumn[] }
+  | { readonly kind: "rows"; readonly count: number; readonly bytes: Uint8Array }
+  | { readonly kind: "notice"; readonly text: string };
+
+/** Runs the statements of one user. Both methods fail with a `SqlError`, or with the reason of their signal. */
+export interface Executor {
+  describe(statement: Statement, signal: AbortSignal): Promise<Description>;
+  /** Produces rows no faster than they are read. Leaving the loop ends the statement. */
+  execute(statement: BoundStatement, signal: AbortSignal): AsyncGenerator<ResultPart>;
+}
+
+/** What a connection holds after its login. */
+export interface Login extends Executor {
+  readonly notices: readonly string[];
+  close(): Promise<void>;
+}
+
+export type LogIn = (user: string, password: string, clientAddress: string) => Promise<Login>;

@@ -1,0 +1,66 @@
+/* Tables, and the scans that read them. Apart from `TableSource`, these are plain data that is sent to the engines. */
+
+/** Named as in PostgreSQL. */
+export type ColumnType = "bool" | "int4" | "int8" | "float4" | "float8" | "text" | "date" | "timestamp" | "timestamptz";
+
+export interface TableColumn {
+  readonly name: string;
+  readonly type: ColumnType;
+  readonly role: "time" | "timeNs" | "device" | "tag" | "field";
+  /** The tag's key or the field's name in the cluster. */
+  readonly key: string;
+}
+
+export interface TableName {
+  readonly schema: string;
+  readonly name: string;
+}
+
+export interface Table extends TableName {
+  readonly kind: "series" | "file" | "query";
+  readonly columns: readonly TableColumn[];
+}
+
+export type TableReference =
+  | { readonly kind: "name"; readonly schema: string | undefined; readonly name: string }
+  | { readonly kind: "query"; readonly sql: string };
+
+/** Inclusive bounds, in microseconds since 1970. */
+export interface TimeRange {
+  readonly fromUs?: bigint;
+  readonly toUs?: bigint;
+}
+
+/** A condition on the tags and `_device`. `column` is an index into the table's columns. */
+export type DeviceFilter =
+  | { readonly kind: "and" | "or"; readonly operands: readonly DeviceFilter[] }
+  | { readonly kind: "in"; readonly column: number; readonly values: readonly string[] };
+
+/** A scan may return rows outside `range` and `filter`, because the engine applies all conditions again. */
+export interface Scan {
+  /** Indexes into the table's columns, in the order of a batch's vectors. */
+  readonly columns: readonly number[];
+  readonly range: TimeRange;
+  readonly filter: DeviceFilter | undefined;
+}
+
+/** Timestamps are in microseconds, and dates in days. Each row of a text column is an index into `texts`. */
+export interface Vector {
+  readonly values: Uint8Array | Int32Array | BigInt64Array | Float32Array | Float64Array;
+  readonly texts?: readonly string[];
+  /** One byte for each row, which is 0 for NULL. Absent if no value is NULL. */
+  readonly present?: Uint8Array;
+}
+
+export interface Batch {
+  readonly rows: number;
+  readonly vectors: readonly Vector[];
+}
+
+/** A table as the gateway reads it for one statement. */
+export interface TableSource {
+  readonly table: Table;
+  read(scan: Scan, signal: AbortSignal, notice: (text: string) => void): AsyncGenerator<Batch>;
+  /** The Ringtide statements that `read` would run. */
+  explain(scan: Scan): readonly string[];
+}

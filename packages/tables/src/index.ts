@@ -1,0 +1,1 @@
+export { SqlError } from "./base/errors.ts";
