@@ -5,7 +5,6 @@ import { availableParallelism } from "node:os";
 
 const CHECKS: Readonly<Record<string, string>> = {
   "types and promises": "oxlint --type-aware --type-check",
-  structure: "depcruise packages bench scripts test --config .dependency-cruiser.cjs",
   "unused code": "knip --no-config-hints",
   "rules of the repository": "vitest run --project rules",
   "format and lint": "biome ci --error-on-warnings .",

@@ -3,7 +3,7 @@ import { join, normalize } from "node:path";
 
 /*
  * Generates docs/internals/structure.md, which shows the packages by level and their imports. The edges are the
- * dependencies in the package.json files; dependency-cruiser and knip check that these match the imports in the source.
+ * dependencies in the package.json files; the rules on imports and knip check that these match the imports in the source.
  */
 
 const ROOT = join(import.meta.dirname, "..");

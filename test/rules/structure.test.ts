@@ -1,9 +1,8 @@
-import { execFile } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
-import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
+import { violationsOf } from "../../scripts/structure/rules.ts";
 import { renderStructure, STRUCTURE_PAGE } from "../../scripts/structure-graph.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
@@ -29,23 +28,31 @@ it("every folder of a large package has a level", () => {
   }
 });
 
+it("imports follow the rules", () => {
+  const files = ["packages", "bench", "scripts", "test"]
+    .flatMap((top) =>
+      readdirSync(join(ROOT, top), { recursive: true, encoding: "utf8" }).map((path) => join(top, path)),
+    )
+    .filter((path) => /\.(tsx?|mjs)$/.test(path) && !/\/(generated|assembly|node_modules)\//.test(path));
+  expect(files).toContain("packages/raft/src/index.ts");
+  expect(violationsOf(ROOT, files)).toEqual([]);
+});
+
 /** Runs the structure check on a tree of these files, given as path and text, and returns its violations. */
-async function violationsIn(files: Readonly<Record<string, string>>) {
+function violationsIn(files: Readonly<Record<string, string>>) {
   const root = mkdtempSync(join(tmpdir(), "ringtide-structure-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);
   }
-  cpSync(join(ROOT, "tsconfig.base.json"), join(root, "tsconfig.base.json"));
-  const program = join(ROOT, "node_modules/.bin/depcruise");
-  const flags = [".", "--config", join(ROOT, ".dependency-cruiser.cjs"), "--output-type", "json"];
-  const { stdout } = await promisify(execFile)(program, flags, { cwd: root });
-  type Violation = { from: string; to: string; rule: { name: string } };
-  return (JSON.parse(stdout) as { summary: { violations: Violation[] } }).summary.violations;
+  return violationsOf(
+    root,
+    Object.keys(files).filter((path) => !path.endsWith(".json")),
+  );
 }
 
-it("the structure check refuses an import against the order of the folders, also one of a type", async () => {
+it("the structure check refuses an import against the order of the folders, also one of a type", () => {
   const fileOf = (room: string) => (room.endsWith(".ts") ? room : `${room}/planted.ts`);
   const files: Record<string, string> = {};
   const wrong = ROOMS.flatMap(([name, levels]) => {
@@ -58,16 +65,16 @@ it("the structure check refuses an import against the order of the folders, also
     files[`${source}/${second}`] = `import { a } from "${up(second)}";\nexport const b = a;\n`;
     return [first, second].map((from) => `${source}/${from} imports ${source}/${top}`);
   });
-  const violations = await violationsIn(files);
+  const violations = violationsIn(files);
   expect(violations.map(({ from, to }) => `${from} imports ${to}`).sort()).toEqual(wrong.sort());
 });
 
-it("the structure check refuses a cycle of type imports, internal client code in the library, and Node's in the console", async () => {
+it("the structure check refuses a cycle of type imports, internal client code in the library, and Node's in the console", () => {
   const cycle = (folder: string) => ({
     [`${folder}/a.ts`]: 'import type { B } from "./b.ts";\nexport type A = B[];\n',
     [`${folder}/b.ts`]: 'import type { A } from "./a.ts";\nexport type B = { a?: A };\n',
   });
-  const violations = await violationsIn({
+  const violations = violationsIn({
     ...cycle("packages/raft/src"),
     ...cycle("test/support"),
     "packages/client/src/index.ts": 'export type { A } from "./internal/index.ts";\n',
@@ -76,10 +83,26 @@ it("the structure check refuses a cycle of type imports, internal client code in
     "packages/console/src/api/type.ts": 'export type { A } from "../../../proto/src/index.ts";\n',
     "packages/console/src/ui/value.tsx": 'export { a } from "../../../proto/src/index.ts";\n',
   });
-  expect(violations.map(({ from, rule }) => `${rule.name} in ${dirname(from)}`).sort()).toEqual([
-    "no-circular in packages/raft/src",
-    "no-circular in test/support",
-    "no-internal-in-client-library in packages/client/src",
-    "only-types-in-console in packages/console/src/ui",
+  expect(violations.map(({ from, rule }) => `${rule} in ${dirname(from)}`).sort()).toEqual([
+    "imports form no cycle in packages/raft/src",
+    "imports form no cycle in test/support",
+    "the client library imports no internal code in packages/client/src",
+    "the console imports only types from other packages in packages/console/src/ui",
   ]);
+});
+
+it.each([
+  ['import "node:fs";', "only adapters and programs import node: modules"],
+  ['import pino from "pino";', "a package declares its dependencies"],
+  ['export * from "@ringtide/sql";', "a package imports only packages of lower levels"],
+  ['await import("@ringtide/sql");', "a package imports only packages of lower levels"],
+  ['type Sql = typeof import("@ringtide/sql");', "a package imports only packages of lower levels"],
+  ['import "../../common/src/errors.ts";', "other packages are imported through their exports"],
+])("the structure check refuses %s in raft", (text, rule) => {
+  const violations = violationsIn({
+    "packages/raft/package.json": '{"dependencies": {"@ringtide/sql": "*"}, "devDependencies": {"pino": "*"}}',
+    "packages/sql/package.json": '{"exports": {".": "./src/index.ts"}}',
+    "packages/raft/src/planted.ts": text,
+  });
+  expect(violations).toMatchObject([{ rule }]);
 });

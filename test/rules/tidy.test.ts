@@ -44,7 +44,7 @@ describe("production code", () => {
   const MACHINE =
     /\b(?:Date\.now|new Date\(\)|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Buffer\.|crypto\.)/;
   const ADAPTERS =
-    /^packages\/(?:common\/src\/(?:node|conformance)|certs|console|iotdb-files|object-store|parquet|rpc|http|server|program|bulk|shell|cli|nodetool|testkit)\//;
+    /^packages\/(?:common\/src\/(?:node|conformance)|certs|console|iotdb-files|object-store|parquet|rpc|http|server|program|bulk|shell|cli|nodetool|tables|testkit)\//;
   const production = paths("packages/*/src/**/*.ts").filter((path) => !ADAPTERS.test(path));
   /** The code without comments and texts, which may mention all of this. */
   const codeOf = (path: string) => read(path).replace(/\/\*[\s\S]*?\*\/|\/\/.*|"(?:[^"\\\n]|\\.)*"/g, "");
