@@ -100,6 +100,16 @@ it("/live runs no query for a stalled reader, skips what it missed, and sends co
   expect(counts.queries).toBeOneOf([16, 17]);
 });
 
+it("/live leaves streams for other users", async () => {
+  const { live, sql } = await started();
+  await sql("CREATE USER viewer 'viewer-secret'", "GRANT USER viewer PRIVILEGES READ_TIMESERIES ON root.p");
+  const open = () => live(LAST, "viewer", "viewer-secret");
+  for (let count = 0; count < 48; count++) await open();
+  expect(await refusal(open())).toMatch(/^OVERLOADED.*user viewer.*48/);
+  const next = await live();
+  expect(await next()).toContain("snapshot");
+});
+
 it("watch survives the loss of its node, and both say when values may be stale", async () => {
   const { live, watch, sql, cluster, during } = await started(3);
   const { session } = await during(cluster.connect({}));

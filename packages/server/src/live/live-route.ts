@@ -1,3 +1,4 @@
+import { ROOT_USER } from "@ringtide/cluster";
 import { asRingtideError, assert, hasCode, RingtideError } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, isFromConsole, type UserRoute } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
@@ -8,6 +9,8 @@ import { fallbackNotes } from "../sql-route/response.ts";
 import { errorEvent, eventStream, RETRY_FIELD } from "./events.ts";
 
 const MAX_STREAMS = 64;
+/** The share of the streams that one user may have. Root is exempt, because everyone is root until there are users. */
+const USER_SHARE = 0.75;
 /** The second header keeps nginx from buffering the events. */
 const HEADERS = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
 
@@ -18,7 +21,8 @@ export class LiveRoute implements UserRoute<Caller> {
   readonly path = "/live";
   readonly methods = ["GET"] as const;
   readonly #host: LiveHost;
-  readonly #streams = new Set<AbortController>();
+  /** The user of each open stream. */
+  readonly #streams = new Map<AbortController, string>();
 
   constructor(host: LiveHost) {
     this.#host = host;
@@ -28,7 +32,7 @@ export class LiveRoute implements UserRoute<Caller> {
     // Such a stream would outlast the logout.
     if (isFromConsole(request)) throw new RingtideError("NO_PERMISSION", "/live does not accept the console's login");
     const live = readLiveRequest(request);
-    const stream = this.#admit(request);
+    const stream = this.#admit(request, caller.principal.name);
     try {
       const pieces = await this.#start(live, caller, stream.signal);
       return { status: 200, headers: HEADERS, body: this.#body(pieces, stream) };
@@ -40,7 +44,7 @@ export class LiveRoute implements UserRoute<Caller> {
   }
 
   endStreams(reason: RingtideError): void {
-    for (const stream of this.#streams) stream.abort(reason);
+    for (const stream of this.#streams.keys()) stream.abort(reason);
   }
 
   /** An EventSource never reconnects after a status other than 200, so it gets an error that may pass as an event. */
@@ -53,14 +57,20 @@ export class LiveRoute implements UserRoute<Caller> {
   }
 
   /** Counts a stream until the returned controller is aborted. */
-  #admit({ signal }: HttpRequest): AbortController {
+  #admit({ signal }: HttpRequest, user: string): AbortController {
     signal.throwIfAborted();
     // Streams count as requests in progress, and must leave room for writes and queries.
     const limit = Math.min(MAX_STREAMS, Math.floor(this.#host.config.maxConcurrentClientNum / 2));
     if (this.#streams.size >= limit)
       throw new RingtideError("OVERLOADED", `this node is at its limit of ${limit} live streams: use another node`);
+    const userLimit = Math.ceil(limit * USER_SHARE);
+    if (user !== ROOT_USER && [...this.#streams.values()].filter((other) => other === user).length >= userLimit)
+      throw new RingtideError(
+        "OVERLOADED",
+        `user ${user} is at the limit of ${userLimit} live streams: use another node`,
+      );
     const stream = new AbortController();
-    this.#streams.add(stream);
+    this.#streams.set(stream, user);
     stream.signal.addEventListener("abort", () => this.#streams.delete(stream));
     signal.addEventListener("abort", () => stream.abort(signal.reason));
     return stream;
