@@ -3,7 +3,7 @@ import { nameOf } from "./access.ts";
 import { buildAlert, checkedCondition, type WrittenLabel } from "./alerts.ts";
 import type { Expression, Statement } from "./ast.ts";
 import { ContinuousRules } from "./continuous-rules.ts";
-import { placeBetween } from "./operand.ts";
+import { placeBetween, placeOf } from "./operand.ts";
 import { checkTagKeys } from "./tag-groups.ts";
 import { CloseRound, Comma, Equal, K, OpenRound, refuse } from "./tokens.ts";
 
@@ -58,7 +58,15 @@ export class AlertRules extends ContinuousRules {
   private readonly alertCondition: ParserMethod<[], Expression> = this.RULE("alertCondition", () => {
     const first = this.LA(1);
     const condition = this.SUBRULE(this.condition);
-    return this.ACTION(() => checkedCondition(condition, placeBetween(first, this.LA(0))));
+    return this.ACTION(() => {
+      // Users of Prometheus write FOR, and the general syntax error would suggest OR.
+      if (this.LA(1).tokenType === K.FOR)
+        refuse(
+          placeOf(this.LA(1)),
+          `expected UNTIL or OVER but found 'FOR': write "above 90 for 5 minutes" as min_value(x) > 90 OVER 5m`,
+        );
+      return checkedCondition(condition, placeBetween(first, this.LA(0)));
+    });
   });
 
   private readonly alertLabel: ParserMethod<[], WrittenLabel> = this.RULE("alertLabel", () => {

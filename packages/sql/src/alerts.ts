@@ -1,6 +1,7 @@
 /* Validates CREATE ALERT, and builds its syntax tree. */
 import { TICKS_PER_MS } from "@ringtide/common";
 import type { IToken } from "chevrotain";
+import { nameOf } from "./access.ts";
 import type { Call, CreateAlertStatement, Expression, ParseOptions, PathText, Place } from "./ast.ts";
 import { operandOf } from "./calls.ts";
 import { newName, type WrittenSpan } from "./continuous.ts";
@@ -31,6 +32,9 @@ const MAX_MEASUREMENTS = 16;
 const MAX_LABELS = 16;
 const MAX_LABEL_LENGTH = 256;
 const MAX_OVER_DAYS = 366n;
+const SILENT_USAGE = "SILENT takes one measurement or *, and OVER sets the time: SILENT(temperature) OVER 10m";
+
+export const RECEIVER_NAME: RegExp = /^[\p{L}\p{M}\p{N}_. -]{1,64}$/u;
 
 export function buildAlert(written: WrittenAlert, { precision }: ParseOptions): CreateAlertStatement {
   const { paths, tagKeys, when, until, over, every } = written;
@@ -54,8 +58,18 @@ export function buildAlert(written: WrittenAlert, { precision }: ParseOptions): 
     overTicks,
     everyTicks,
     labels: checkedLabels(written),
-    receiver: newName(written.receiver),
+    receiver: receiverName(written.receiver),
   };
+}
+
+/** The URL of a webhook is often a secret, and the text of a rule goes into the audit log and backups. */
+function receiverName(token: IToken): string {
+  const name = nameOf(token);
+  if (RECEIVER_NAME.test(name)) return name;
+  return refuse(
+    placeOf(token),
+    "NOTIFY takes the name of a receiver, with 1 to 64 letters, digits, spaces or _ . -; its URL belongs in alert_receivers_file",
+  );
 }
 
 function fixedTicks({ duration, place }: WrittenSpan): bigint {
@@ -80,7 +94,7 @@ function checkedLabels({ labels, tagKeys }: WrittenAlert): CreateAlertStatement[
 export function silentCallOf({ inputs: [input, ...others], parameters, type }: Arguments, place: Place): Operand {
   const path = input && pathOf(input);
   if (path === undefined || others.length > 0 || parameters.length > 0 || type !== undefined)
-    refuse(place, "SILENT takes one measurement or *, and OVER sets the time: SILENT(temperature) OVER 10m");
+    refuse(place, SILENT_USAGE);
   const count = callOf("count", [{ kind: "series", path }]);
   const zero: Expression = { kind: "constant", value: { kind: "integer", value: 0n } };
   return operandOf(callOf("=", [count, zero]), place, "BOOLEAN", []);
@@ -129,10 +143,11 @@ function checkOperands(expression: Expression, whole: Place): void {
   if (expression.kind === "time") refuse(whole, "an alert cannot test the time of a row: OVER sets its time range");
   if (expression.kind === "series") {
     const { text, place } = expression.path;
+    if (text.toUpperCase() === "SILENT") refuse(place, SILENT_USAGE);
     const name = /^\w{1,40}$/.test(text) ? text : "x";
     refuse(
       place,
-      `${quote(text)} needs an aggregate over the window, such as last_value(${name}), min_value(${name}) or max_value(${name})`,
+      `${quote(text)} needs an aggregate over the window, such as last_value(${name}), min_value(${name}) or max_value(${name}); if it is a text, put it in single quotes`,
     );
   }
   const { function: name, inputs, place = whole } = expression;

@@ -1,6 +1,7 @@
 /* The format of alert_receivers_file. Errors quote no value from it, because any of them may be a secret. */
 
 import { RingtideError } from "@ringtide/common";
+import { RECEIVER_NAME } from "@ringtide/sql";
 import type { ReceiverKind } from "../../receivers.ts";
 
 export interface Receiver {
@@ -12,7 +13,6 @@ export interface Receiver {
 const EXAMPLE = '{"ops": {"webhook": "https://HOST/PATH"}}';
 const MAX_RECEIVERS = 100;
 const MAX_ALERTMANAGERS = 10;
-const NAME = /^[\p{L}\p{M}\p{N}_. -]{1,64}$/u;
 const STRING = String.raw`"(?:[^"\\\n]|\\.)*"`;
 const COMMENTS = new RegExp(String.raw`(${STRING})|(?://|#).*|/\*[^]*?\*/`, "g");
 const TRAILING_COMMAS = new RegExp(String.raw`(${STRING})|,(?=\s*[}\]])`, "g");
@@ -60,13 +60,14 @@ function refuseDuplicateKeys(json: string): void {
 }
 
 function parseReceiver(name: string, fields: unknown): Receiver {
-  if (!NAME.test(name)) throw invalid("the name of a receiver must have 1 to 64 letters, digits, spaces or _ . -");
+  if (!RECEIVER_NAME.test(name))
+    throw invalid("the name of a receiver must have 1 to 64 letters, digits, spaces or _ . -");
   const subject = `receiver ${name}`;
   if (!isObject(fields)) throw invalid(`${subject} must be an object, as in ${EXAMPLE}`);
   const { webhook, alertmanager, headers = {}, ...others } = fields;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) {
-    const key = NAME.test(unknown) ? `the unknown key "${unknown}"` : "an unknown key";
+    const key = RECEIVER_NAME.test(unknown) ? `the unknown key "${unknown}"` : "an unknown key";
     throw invalid(`${subject} has ${key}: expected "webhook", "alertmanager" or "headers"`);
   }
   if ((webhook === undefined) === (alertmanager === undefined))
