@@ -85,6 +85,16 @@ describe("an alert rule", () => {
     expect(await at.show()).toMatchObject([{ "last error": expect.stringContaining("no device") }]);
   });
 
+  it("resolves by WHEN if a device lacks all measurements of UNTIL", async () => {
+    const at = await alerting();
+    await at.sql(hot().replace("OVER", "UNTIL last_value(reset) = 1 OVER"));
+    await at.measure(95);
+    await at.cluster.run(6000);
+    expect(at.received()).toEqual(["firing hot"]);
+    await at.measure(20);
+    expect(at.received()).toEqual(["firing hot", "resolved hot"]);
+  });
+
   it("is no continuous query, and works in read-only mode", async () => {
     const at = await alerting();
     await at.sql("INSERT INTO root.p.oven(time, t) VALUES (now() + 2s, 95)", "SET SYSTEM TO READONLY", hot());
@@ -138,7 +148,8 @@ describe("an alert rule", () => {
       { status: "firing", annotations: { last_value_t: "91" } },
       { status: "resolved", annotations: { skipped_episodes: "2" } },
       { status: "firing", annotations: { last_value_t: "94" } },
-      { labels: { alertname: "hot", test: "true" } },
+      { status: "firing", labels: { alertname: "hot", test: "true" } },
+      { status: "resolved", labels: { alertname: "hot", test: "true" }, startsAt: at.hook.messages[3]?.startsAt },
     ]);
     expect(await at.show()).toMatchObject([{ undelivered: 0, "last error": null }]);
   });

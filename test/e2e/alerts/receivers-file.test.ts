@@ -6,7 +6,7 @@ import { startReceiver } from "../../support/alert-receiver.ts";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { runScript } from "../../support/scripts.ts";
 
-it("a node follows its file of receivers, and reports mistakes without their secrets", async () => {
+it("a node follows its file of receivers, audits alert statements, and reports mistakes without their secrets", async () => {
   const receiver = await startReceiver();
   const cluster = await startTestCluster({ nodes: 1 });
   onTestFinished(() => endTestCluster(cluster));
@@ -21,6 +21,11 @@ it("a node follows its file of receivers, and reports mistakes without their sec
   await session.execute("INSERT INTO root.plant.oven(time, t) VALUES (now(), 95)");
   await session.execute("CREATE ALERT hot ON root.plant.* WHEN last_value(t) > 90 OVER 1h EVERY 1s NOTIFY ops");
   expect(await doctor()).toContain(`receiver ops, used by hot, is missing on node 1 (${file})`);
+  // Users without MONITOR see this error too, so it has no path.
+  expect(await errorOf("TEST ALERT hot")).toContain("receiver ops is not in alert_receivers_file");
+  expect(
+    await errorOf(`CREATE ALERT a ON root.plant.* WHEN SILENT(t) OVER 1h NOTIFY 'http://${receiver.host}/SECRET'`),
+  ).toContain("NOTIFY takes the name of a receiver");
 
   // As Windows PowerShell saves it.
   const ops = { webhook: `http://user:SECRET@${receiver.host}/SECRET`, headers: { "X-Key": "SECRET" } };
@@ -40,5 +45,9 @@ it("a node follows its file of receivers, and reports mistakes without their sec
   expect(report.match(/"alert-[a-z-]+"/g)).toEqual(['"alert-receivers-invalid"', '"alert-receiver-failing"']);
   expect(metrics).toMatch(/^ringtide_alert_firing_instances\S* 1$/m);
   expect(metrics).toMatch(/^ringtide_alert_requests_total\{.*outcome="failed".*\} 1$/m);
+
+  await session.execute("DROP ALERT hot");
+  for (const verb of ["CREATE", "TEST", "DROP"])
+    await expect.poll(log).toMatch(new RegExp(`${verb} ALERT hot.*audit: order`));
   expect([reload, test, report, metrics, log()].join()).not.toContain("SECRET");
 });

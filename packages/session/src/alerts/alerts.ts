@@ -7,6 +7,7 @@ import { on, type StatementOf } from "../access/needs.ts";
 import { maySee, requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
+import type { AlertMessage, Delivery } from "../receivers.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
@@ -109,17 +110,11 @@ export class Alerts {
     const { receiver, labels } = rule.alert;
     const annotations = { reason: `TEST ALERT by ${session.principal.name}` };
     const startsAtMs = Number(cluster.time.nowTicks() / TICKS_PER_MS[precision]);
-    const deliveries = await receiversOf(this.#options)
-      .send(receiver, [{ name, instance: { test: "true" }, labels, annotations, startsAtMs }], signal)
-      .catch((cause: unknown) => {
-        // Clients would take a network error for the loss of this node, and retry on the others.
-        const { message, details } = asRingtideError(cause);
-        throw new RingtideError(
-          "ALERT_NOT_DELIVERED",
-          `node ${cluster.self} could not deliver the test message: ${message}`,
-          { details, cause },
-        );
-      });
+    const firing = { name, instance: { test: "true" }, labels, annotations, startsAtMs };
+    const deliveries = await this.#sendTest(receiver, firing, signal);
+    // Alertmanager lets the alert expire, and would notify nobody of one that resolves at once.
+    if (this.#options.receivers?.kind(receiver) === "webhook")
+      await this.#sendTest(receiver, { ...firing, endsAtMs: startsAtMs }, signal);
     const rows = showRows(
       ["receiver", DataType.TEXT, deliveries.map(() => receiver)],
       ["node", DataType.INT32, deliveries.map(() => cluster.self)],
@@ -127,6 +122,24 @@ export class Alerts {
     );
     const failures = deliveries.flatMap(({ error }) => (error === undefined ? [] : [`warning: ${error}`]));
     return { ...rows, notes: [...failures, ...(await this.#checkReceiver(session, receiver))] };
+  }
+
+  async #sendTest(receiver: string, alert: AlertMessage, signal: AbortSignal): Promise<readonly Delivery[]> {
+    try {
+      return await receiversOf(this.#options).send(receiver, [alert], signal);
+    } catch (cause) {
+      // Clients would take a network error for the loss of this node, and retry on the others.
+      const { message, details } = asRingtideError(cause);
+      const action = alert.endsAtMs === undefined ? "deliver the test message" : "resolve the test alert";
+      throw new RingtideError(
+        "ALERT_NOT_DELIVERED",
+        `node ${this.#options.cluster.self} could not ${action}: ${message}`,
+        {
+          details,
+          cause,
+        },
+      );
+    }
   }
 
   async show(session: Session): Promise<ResultSet> {

@@ -79,7 +79,8 @@ export class VerdictBuilder {
     this.#matched++;
     const truth = this.#truthOf(when, "when");
     if (this.#unseen.size > 0 && this.#unseen.delete(key)) {
-      const ends = until === undefined ? truth === FALSE : truth !== TRUE && this.#truthOf(until, "until") === TRUE;
+      const untilTruth = until === undefined ? ABSENT : this.#truthOf(until, "until");
+      const ends = untilTruth === ABSENT ? truth === FALSE : truth !== TRUE && untilTruth === TRUE;
       if (ends) this.#resolved.push(this.#instance(key));
     } else if (truth === TRUE) {
       if (this.#options.ignoresSilence && this.#truthOf(when, "when without silence") !== TRUE) return;

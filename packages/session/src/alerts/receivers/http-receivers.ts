@@ -55,9 +55,9 @@ export class HttpReceivers implements Receivers {
 
   async send(name: string, alerts: readonly AlertMessage[], signal: AbortSignal): Promise<readonly Delivery[]> {
     const { clock, clusterName, config, nowMs, onDelivery } = this.#options;
-    const { receivers, file } = config();
-    const receiver = receivers.get(name);
-    if (receiver === undefined) throw new RingtideError("CONFIG_INVALID_VALUE", `receiver ${name} is not in ${file}`);
+    const receiver = config().receivers.get(name);
+    if (receiver === undefined)
+      throw new RingtideError("CONFIG_INVALID_VALUE", `receiver ${name} is not in alert_receivers_file`);
     const body =
       receiver.kind === "webhook"
         ? webhookBody(clusterName, alerts, name)
