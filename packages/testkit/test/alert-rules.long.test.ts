@@ -238,6 +238,7 @@ describe("an alert rule", () => {
       "firing RingtideAlertFailing",
     ]);
     expect(await at.show()).toMatchObject([{ state: "failing", "last error": expect.stringContaining("was dropped") }]);
+    expect(await at.problems()).toContainEqual(expect.objectContaining({ problem: "alert-failing" }));
     expect((await at.execute("SHOW ALERTS", anna)).rows).toEqual([]);
   });
 
@@ -249,10 +250,31 @@ describe("an alert rule", () => {
     expect(at.hook.messages).toHaveLength(1001);
     expect(at.hook.messages.at(-1)).toMatchObject({ labels: { overflow: "true" }, annotations: { instances: "3" } });
     expect(await at.show()).toMatchObject([{ firing: 1003 }]);
+    expect(await at.problems()).toContainEqual(expect.objectContaining({ problem: "alert-overflow" }));
     await at.sql("DELETE TIMESERIES root.p.d0.t, root.p.d1.t, root.p.d2.t");
     await at.cluster.run(5000);
     expect(at.hook.messages).toHaveLength(1001 + 3 + 3 + 1);
     expect(await at.rows("SHOW FIRING ALERTS")).toHaveLength(1000);
+  });
+
+  it("is named by doctor when a message has waited for a minute", async () => {
+    const at = await alerting();
+    at.hook.status = 503;
+    await at.sql(hot());
+    await at.measure(95);
+    await at.cluster.run(65_000);
+    expect(await at.problems()).toContainEqual(expect.objectContaining({ problem: "alert-undelivered" }));
+  });
+
+  it("is not shown as quiet by a node without a majority", async () => {
+    const at = await alerting({ nodes: 3 });
+    await at.sql(hot());
+    const { session } = await at.during(at.cluster.connect());
+    const notes = async () => (await at.during(session.execute("SHOW FIRING ALERTS", { consistency: "weak" }))).notes;
+    expect(await notes()).toEqual([]);
+    for (const node of at.cluster.nodes.slice(1)) node.kill();
+    await at.cluster.run(15_000);
+    expect(await notes()).toContainEqual(expect.stringContaining("may be outdated"));
   });
 
   it("repeats firing instances to an Alertmanager every minute", async () => {

@@ -18,7 +18,7 @@ interface FiringAlert {
 
 interface Firing {
   readonly alerts: readonly FiringAlert[];
-  /** They name the firing rules whose devices the user may not read. */
+  /** They name the firing rules whose devices the user may not read, and say if the list may be outdated. */
   readonly notes: readonly string[];
 }
 

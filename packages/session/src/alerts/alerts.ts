@@ -150,7 +150,7 @@ export class Alerts {
   }
 
   async showFiring(session: Session): Promise<ResultSet> {
-    const { clock, precision } = this.#options;
+    const { cluster, clock, precision } = this.#options;
     const pacer = new Pacer(clock);
     const firing: FiringInstance[] = [];
     const hidden = new Set<string>();
@@ -166,7 +166,10 @@ export class Alerts {
     }
     const note = `the instances of these alerts are hidden, because you lack READ_TIMESERIES on their paths: ${listed([...hidden], MAX_LISTED)}`;
     const rows = showFiring(firing, (ticks) => formatTimestamp(ticks, precision, session.zone));
-    return { ...rows, notes: hidden.size > 0 ? [note] : [] };
+    const notes = hidden.size > 0 ? [note] : [];
+    if (!cluster.metaFreshness.hearsMajority)
+      notes.push(`warning: node ${cluster.self} cannot reach a majority of the nodes, so this list may be outdated`);
+    return { ...rows, notes };
   }
 
   /** Instances reveal devices and their values, which MONITOR alone does not allow. */
