@@ -166,6 +166,8 @@ export const FEATURES = {
   databaseGrants: 5,
   /** Export tasks that delay expiry, and whose tables lose only visible rows to a deletion. */
   archives: 5,
+  /** SHOW MEASUREMENT COLUMNS, and the scans of `ringtide tables`. */
+  tables: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */
