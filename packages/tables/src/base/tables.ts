@@ -27,8 +27,8 @@ export type TableReference =
 
 /** Inclusive bounds, in microseconds since 1970. */
 export interface TimeRange {
-  readonly fromUs?: bigint;
-  readonly toUs?: bigint;
+  readonly fromUs?: bigint | undefined;
+  readonly toUs?: bigint | undefined;
 }
 
 /** A condition on the tags and `_device`. `column` is an index into the table's columns. */
@@ -36,12 +36,31 @@ export type DeviceFilter =
   | { readonly kind: "and" | "or"; readonly operands: readonly DeviceFilter[] }
   | { readonly kind: "in"; readonly column: number; readonly values: readonly string[] };
 
+/** `rows` and `count` are int8. `sum` is int8 for integers and float8 otherwise. `rows` ignores its column. */
+export interface PartialAggregate {
+  readonly function: "rows" | "count" | "sum" | "min" | "max";
+  readonly column: number;
+}
+
+/**
+ * Asks for one or more rows for each device and window that has points in the scan's range, which is then exact.
+ * A row's time is any instant in both its window and the range. The partials are numbered after the table's columns.
+ */
+export interface Aggregation {
+  /** Undefined for one window over the whole range. */
+  readonly window: { readonly sizeUs: bigint; readonly originUs: bigint } | undefined;
+  /** Before this time, a time zone of the statement does not fit the windows, so they must be one second long. */
+  readonly alignedFromUs?: bigint | undefined;
+  readonly partials: readonly PartialAggregate[];
+}
+
 /** A scan may return rows outside `range` and `filter`, because the engine applies all conditions again. */
 export interface Scan {
   /** Indexes into the table's columns, in the order of a batch's vectors. */
   readonly columns: readonly number[];
   readonly range: TimeRange;
   readonly filter: DeviceFilter | undefined;
+  readonly aggregation?: Aggregation;
 }
 
 /** Timestamps are in microseconds, and dates in days. Each row of a text column is an index into `texts`. */

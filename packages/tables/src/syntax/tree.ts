@@ -21,7 +21,13 @@ interface Expressions {
   COMPARISON: { left: Expression; right: Expression };
   CONJUNCTION: { children: Expression[] };
   CONSTANT: { literal: { kind: "STRING" | "INTEGER" | "NUMERIC" | "BOOLEAN" | "NULL_LITERAL"; text: string } };
-  FUNCTION: Call & { is_operator?: boolean; distinct?: boolean; filter?: Expression | null; order_bys: Modifier };
+  FUNCTION: Call & {
+    is_operator?: boolean;
+    distinct?: boolean;
+    export_state?: boolean;
+    filter?: Expression | null;
+    order_bys: Modifier;
+  };
   LAMBDA: object;
   OPERATOR: { children: Expression[] };
   PARAMETER: { identifier: string };
@@ -53,7 +59,10 @@ export type TableRef<Type extends keyof TableRefs = keyof TableRefs> = {
 }[Type];
 
 type Modifier = { type: string; orders?: Order[]; distinct_on_targets?: Expression[] };
-type QueryBase = { modifiers: Modifier[]; cte_map: { map: { key: string; value: { query_node: QueryNode } }[] } };
+type QueryBase = {
+  modifiers: Modifier[];
+  cte_map: { map: { key: string; value: { query_node: QueryNode; aliases: string[] } }[] };
+};
 
 export interface SelectNode extends QueryBase {
   type: "SELECT_NODE";

@@ -1,0 +1,65 @@
+/*
+ * Plans what the cluster filters and aggregates for each mention of a table. The plan comes from the syntax tree, because
+ * DuckDB's EXPLAIN prints aliases in place of column names, and exclusive bounds as inclusive ones.
+ */
+
+import type { Scan, Table, TableColumn } from "../base/tables.ts";
+import type { Expression, QueryNode, TableRef } from "../syntax/tree.ts";
+import { AggregateAnalysis, mergesRows, NotPushed } from "./aggregates.ts";
+import { allExpressions, CLOCK_KEYWORD, Constants, type Evaluate } from "./expressions.ts";
+import { FilterAnalysis, NO_PRUNING } from "./filters.ts";
+import { rewriteAggregates } from "./partials.ts";
+import { itemsOf, Scope } from "./scope.ts";
+import { WindowChoice } from "./windows.ts";
+
+export interface ScanPlan {
+  /** The table's columns, followed by the partial aggregates. */
+  readonly columns: readonly TableColumn[];
+  readonly scan: Omit<Scan, "columns">;
+  /** For EXPLAIN: why the aggregates are not pushed down. */
+  readonly reason?: string;
+}
+
+export function fullScan(table: Table): ScanPlan {
+  return { columns: table.columns, scan: NO_PRUNING };
+}
+
+/** Rewrites the aggregates of the tree in place. The statement must be valid. */
+export async function planScans(
+  root: QueryNode,
+  tables: ReadonlyMap<TableRef, Table>,
+  evaluate: Evaluate,
+  timeZone: string,
+): Promise<Map<TableRef, ScanPlan>> {
+  const plans = new Map([...tables].map(([mention, table]) => [mention, fullScan(table)]));
+  // A column named "current_date" would be mistaken for a constant.
+  const columnNames = [...tables.values()].flatMap((table) => table.columns.map((column) => column.name));
+  const aliases = allExpressions(root).map((expression) => expression.alias);
+  if ([...columnNames, ...aliases].some((name) => CLOCK_KEYWORD.test(name))) return plans;
+
+  const scope = new Scope(root, tables);
+  const constants = new Constants(evaluate);
+  const prunings = await new FilterAnalysis(scope, constants).run();
+  for (const block of scope.blocks) {
+    let canAggregate = mergesRows(block);
+    for (const mention of itemsOf(block.from_table)) {
+      const table = tables.get(mention);
+      if (table?.kind !== "series") continue;
+      const plan = { columns: table.columns, scan: prunings.get(mention) ?? NO_PRUNING };
+      plans.set(mention, plan);
+      if (!canAggregate) continue;
+      const isTime = (expression: Expression): boolean => scope.originOf(expression, mention)?.column.role === "time";
+      const window = new WindowChoice(isTime, constants, plan.scan.range, timeZone);
+      try {
+        const calls = await new AggregateAnalysis(scope, block, mention, window).run();
+        const { columns, partials } = rewriteAggregates(block, table, calls);
+        plans.set(mention, { columns, scan: { ...plan.scan, aggregation: { ...window.result, partials } } });
+        canAggregate = calls.size === 0;
+      } catch (error) {
+        if (!(error instanceof NotPushed)) throw error;
+        plans.set(mention, { ...plan, reason: `Aggregates are not pushed down: ${error.message}` });
+      }
+    }
+  }
+  return plans;
+}
