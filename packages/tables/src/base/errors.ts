@@ -2,18 +2,31 @@
 export const SqlState = {
   protocolViolation: "08P01",
   featureNotSupported: "0A000",
+  invalidEncoding: "22021",
   invalidParameterValue: "22023",
   badFileFormat: "22P04",
+  activeTransaction: "25001",
   readOnly: "25006",
+  noTransaction: "25P01",
+  failedTransaction: "25P02",
+  undefinedStatement: "26000",
+  invalidAuthorization: "28000",
   invalidPassword: "28P01",
+  undefinedCursor: "34000",
+  undefinedSavepoint: "3B001",
   unknownDatabase: "3D000",
   syntaxError: "42601",
+  undefinedObject: "42704",
   undefinedTable: "42P01",
+  undefinedParameter: "42P02",
+  duplicateCursor: "42P03",
+  duplicateStatement: "42P05",
   outOfMemory: "53200",
   tooManyConnections: "53300",
   limitExceeded: "54000",
   tooManyColumns: "54011",
   queryCanceled: "57014",
+  shutdown: "57P01",
   systemError: "58000",
   internalError: "XX000",
 } as const;
@@ -23,6 +36,7 @@ export interface ErrorDetails {
   readonly hint?: string | undefined;
   /** The place in the statement, in characters from 1. */
   readonly position?: number | undefined;
+  readonly routine?: string;
 }
 
 /** An error that the client receives as an ErrorResponse. */

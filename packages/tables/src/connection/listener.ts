@@ -1,5 +1,25 @@
-import type { Logger } from "@ringtide/common";
+/* Accepts connections, logs them in, and delivers requests to cancel. */
+import { randomBytes, randomInt } from "node:crypto";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { createSecureContext, type SecureContext } from "node:tls";
+import type { Clock, Logger } from "@ringtide/common";
+import { systemClock } from "@ringtide/common/node";
+import { SqlError, SqlState } from "../base/errors.ts";
 import type { LogIn } from "../base/executor.ts";
+import { Channel } from "../protocol/channel.ts";
+import { int32, MessageType, message, noticeResponse } from "../protocol/messages.ts";
+import { readStartup } from "../protocol/startup.ts";
+import { clientError, serveQueries } from "./flow.ts";
+import { DATABASE } from "./local-select.ts";
+import { Runner } from "./runner.ts";
+import { fail, Session } from "./session.ts";
+import { initialSettings } from "./settings.ts";
+import { LoginThrottle } from "./throttle.ts";
+
+const LOGIN_TIMEOUT_MS = 60_000;
+/** Sockets beyond `maxConnections`, so that logins and cancellations still get through. */
+const SPARE_SOCKETS = 500;
 
 export interface ListenOptions {
   readonly host: string;
@@ -17,6 +37,71 @@ export interface Listener {
   close(): Promise<void>;
 }
 
-export function listen(_options: ListenOptions): Promise<Listener> {
-  return Promise.reject(new Error("the listener is not implemented"));
+interface Shared extends ListenOptions {
+  readonly clock: Clock;
+  readonly secureContext: SecureContext | undefined;
+  readonly throttle: LoginThrottle;
+  /** The connections that have logged in, by their cancellation key. */
+  readonly runners: Map<string, Runner>;
+}
+
+export async function listen(options: ListenOptions, clock: Clock = systemClock): Promise<Listener> {
+  const secureContext = options.tls && createSecureContext(options.tls);
+  const shared: Shared = { ...options, clock, secureContext, throttle: new LoginThrottle(), runners: new Map() };
+  const channels = new Set<Channel>();
+  const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 }, (socket) => {
+    const channel = new Channel(socket);
+    if (channels.size >= options.maxConnections + SPARE_SOCKETS) return channel.close(tooManyConnections(options));
+    channels.add(channel);
+    serve(channel, socket.remoteAddress ?? "", shared)
+      .finally(() => channels.delete(channel))
+      .then(() => channel.close())
+      .catch((error: unknown) => channel.close(clientError(error, options.logger)));
+  });
+  await once(server.listen(options.port, options.host), "listening");
+  server.on("error", (error) => options.logger.warn("accepting a connection failed", { error: error.message }));
+  const close = async (): Promise<void> => {
+    for (const channel of channels) channel.close(new SqlError(SqlState.shutdown, "the server is shutting down"));
+    await new Promise((resolve) => server.close(resolve));
+  };
+  return { port: (server.address() as AddressInfo).port, close };
+}
+
+async function serve(channel: Channel, address: string, shared: Shared): Promise<void> {
+  const timer = shared.clock.setTimer(LOGIN_TIMEOUT_MS, () => {
+    channel.close(new SqlError(SqlState.queryCanceled, "the login did not finish within 60 s"));
+  });
+  channel.signal.addEventListener("abort", () => timer.cancel());
+  const startup = await readStartup(channel, shared.secureContext);
+  if ("cancelKey" in startup) {
+    const reason = new SqlError(SqlState.queryCanceled, "the statement was canceled at the user's request");
+    return shared.runners.get(startup.cancelKey)?.cancel(reason);
+  }
+  const user = startup.parameters.get("user") ?? "";
+  const database = startup.parameters.get("database") || DATABASE;
+  if (database !== DATABASE) fail(SqlState.unknownDatabase, `database "${database}" does not exist: use "${DATABASE}"`);
+  const session = new Session(randomInt(1, 2 ** 31), initialSettings(startup.parameters));
+  const login = await shared.throttle.run(`${address} ${user}`, shared.clock, () => {
+    channel.signal.throwIfAborted();
+    return shared.logIn(user, startup.password, address);
+  });
+  timer.cancel();
+  const key = Buffer.concat([int32(session.processId), randomBytes(4)]);
+  try {
+    if (shared.runners.size >= shared.maxConnections) throw tooManyConnections(shared);
+    const runner = new Runner(channel, session, login, shared.clock, shared.timeoutMs);
+    shared.runners.set(key.toString("hex"), runner);
+    channel.send(message(MessageType.authentication, [0]));
+    channel.send(message(MessageType.backendKeyData, [key]));
+    for (const text of login.notices) channel.send(noticeResponse(text));
+    await serveQueries({ channel, session, runner }, shared.logger);
+  } finally {
+    shared.runners.delete(key.toString("hex"));
+    session.closePortals(() => true);
+    await login.close();
+  }
+}
+
+function tooManyConnections({ maxConnections }: ListenOptions): SqlError {
+  return new SqlError(SqlState.tooManyConnections, `too many connections: --max-connections is ${maxConnections}`);
 }

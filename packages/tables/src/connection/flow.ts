@@ -1,0 +1,175 @@
+/* The message flow after the login: simple and extended queries. */
+import type { Logger } from "@ringtide/common";
+import { SqlError, SqlState } from "../base/errors.ts";
+import type { Channel } from "../protocol/channel.ts";
+import { errorResponse, formatAt, int16, MessageType, message, rowDescription } from "../protocol/messages.ts";
+import { ProtocolError, type Reader } from "../protocol/reader.ts";
+import { parseCommand, unsupported } from "./commands.ts";
+import { TEXT } from "./local-select.ts";
+import type { Runner } from "./runner.ts";
+import { fail, type Prepared, type Session } from "./session.ts";
+import { DEFINITIONS, type SettingValues } from "./settings.ts";
+import { splitStatements, type TokenStream } from "./token-stream.ts";
+
+const MAX_PARAMETERS = 65_535;
+
+interface Connection {
+  readonly channel: Channel;
+  readonly session: Session;
+  readonly runner: Runner;
+}
+
+const HANDLERS: Readonly<Record<string, (connection: Connection, body: Reader) => Promise<void> | void>> = {
+  Q: simpleQuery,
+  P: parse,
+  B: bind,
+  D: describe,
+  E: execute,
+  C: close,
+  H: ({ channel }) => channel.flush(),
+  S: (_connection, body) => body.end(),
+  F: () => unsupported("the FunctionCall message"),
+  // A client may send the data of COPY FROM before it sees the refusal.
+  d: () => undefined,
+  c: () => undefined,
+  f: () => undefined,
+};
+
+/** Returns when the client sends Terminate. */
+export async function serveQueries(connection: Connection, logger: Logger): Promise<void> {
+  const { channel, session } = connection;
+  let reported = await sendReady(connection, {});
+  let skipsUntilSync = false;
+  for (let type = await channel.readType(); type !== "X"; type = await channel.readType()) {
+    const handler = HANDLERS[type];
+    if (handler === undefined) throw new ProtocolError(`unknown message type ${type.charCodeAt(0)}`);
+    const body = await channel.readBody();
+    if (skipsUntilSync && type !== "S") continue;
+    const endsCycle = "QSF".includes(type);
+    try {
+      await handler(connection, body);
+      skipsUntilSync = false;
+    } catch (error) {
+      if (error instanceof ProtocolError || channel.signal.aborted) throw error;
+      session.abort();
+      channel.send(errorResponse("ERROR", clientError(error, logger)));
+      skipsUntilSync = !endsCycle;
+    }
+    if (endsCycle) reported = await sendReady(connection, reported);
+    else await (skipsUntilSync ? channel.flush() : channel.flushIfFull());
+  }
+}
+
+export function clientError(error: unknown, logger: Logger): SqlError {
+  if (error instanceof SqlError) return error;
+  logger.error("unexpected error in a connection", { error: error instanceof Error ? error.stack : error });
+  return new SqlError(SqlState.internalError, "internal error: see the log of `ringtide tables`");
+}
+
+/** Ends an implicit transaction, and returns the settings that the client now knows. */
+async function sendReady({ channel, session }: Connection, known: SettingValues): Promise<SettingValues> {
+  if (session.status === "I") session.commit();
+  for (const [name, value] of Object.entries(session.settings))
+    if (value !== known[name] && DEFINITIONS[name]?.reported)
+      channel.send(message(MessageType.parameterStatus, [name, value]));
+  channel.send(message(MessageType.readyForQuery, [Buffer.from(session.status)]));
+  await channel.flush();
+  return session.settings;
+}
+
+function prepare(input: TokenStream, types: readonly number[], maxParameters: number): Prepared {
+  const command = parseCommand(input);
+  let length = types.length;
+  for (const { text } of input.tokens.filter((token) => token.kind === "parameter")) {
+    const number = Number(text.slice(1));
+    if (number < 1 || number > maxParameters) fail(SqlState.undefinedParameter, `there is no parameter ${text}`);
+    length = Math.max(length, number);
+  }
+  return { command, parameterTypes: Array.from({ length }, (_, index) => types[index] ?? 0) };
+}
+
+async function simpleQuery({ channel, session, runner }: Connection, body: Reader): Promise<void> {
+  const sql = body.string();
+  body.end();
+  session.statements.delete("");
+  for (const input of splitStatements(sql)) {
+    const portal = session.bind("", prepare(input, [], 0), [], ["text"]);
+    const { command } = portal.statement;
+    if (command.kind === "fetch" && session.portal(command.name).cursorOptions?.includes("binary"))
+      portal.formats = ["binary"];
+    await runner.cancelable(async () => {
+      const columns = await runner.describePortal(portal);
+      if (columns !== undefined) channel.send(rowDescription(columns, portal.formats));
+      await runner.execute(portal, Number.POSITIVE_INFINITY);
+    });
+    await channel.flushIfFull();
+  }
+}
+
+async function parse({ channel, session, runner }: Connection, body: Reader): Promise<void> {
+  const name = body.string();
+  const sql = body.string();
+  const types = body.list(() => body.int32() >>> 0);
+  body.end();
+  if (name === "") session.statements.delete(name);
+  const [input, second] = splitStatements(sql);
+  if (second !== undefined) fail(SqlState.syntaxError, "a prepared statement can have only one command");
+  const statement = prepare(input, types, MAX_PARAMETERS);
+  session.requireUsable(statement.command);
+  // The unnamed statement is usually executed at once, which finds the same errors with one request to the engine.
+  if (name !== "" && "query" in statement.command) await runner.cancelable(() => runner.describe(statement));
+  session.addStatement(name, statement, sql.length);
+  channel.send(message(MessageType.parseComplete));
+}
+
+function bind({ channel, session }: Connection, body: Reader): void {
+  const name = body.string();
+  const statementName = body.string();
+  const formats = body.formats();
+  const parameters = body.values().map((bytes, index) => ({ bytes, format: formatAt(formats, index) }));
+  const resultFormats = body.formats();
+  body.end();
+  const statement = session.statement(statementName);
+  const expected = statement.parameterTypes.length;
+  if (parameters.length !== expected || (formats.length > 1 && formats.length !== expected))
+    fail(SqlState.protocolViolation, `the statement has ${expected} parameters, but Bind has another number`);
+  session.bind(name, statement, parameters, resultFormats);
+  channel.send(message(MessageType.bindComplete));
+}
+
+async function describe({ channel, session, runner }: Connection, body: Reader): Promise<void> {
+  const { isPortal, name } = readTarget(body);
+  if (isPortal) {
+    const portal = session.portal(name);
+    return channel.send(rowDescription(await runner.cancelable(() => runner.describePortal(portal)), portal.formats));
+  }
+  const statement = session.statement(name);
+  const columns = await runner.cancelable(() => runner.describe(statement));
+  const inferred = statement.description?.parameterTypes ?? [];
+  const types = statement.parameterTypes.map((type, index) => inferred[index] || type || TEXT.typeOid);
+  channel.send(message(MessageType.parameterDescription, [int16(types.length), ...types]));
+  channel.send(rowDescription(columns, ["text"]));
+}
+
+function execute({ session, runner }: Connection, body: Reader): Promise<void> {
+  const name = body.string();
+  const maxRows = body.int32();
+  body.end();
+  return runner.cancelable(() =>
+    runner.execute(session.portal(name), maxRows > 0 ? maxRows : Number.POSITIVE_INFINITY),
+  );
+}
+
+function close({ channel, session }: Connection, body: Reader): void {
+  const { isPortal, name } = readTarget(body);
+  if (isPortal) session.closePortals((_portal, key) => key === name);
+  else session.statements.delete(name);
+  channel.send(message(MessageType.closeComplete));
+}
+
+function readTarget(body: Reader): { isPortal: boolean; name: string } {
+  const target = body.string();
+  body.end();
+  if (!/^[PS]/.test(target)) throw new ProtocolError("Describe and Close must name a statement or a portal");
+  return { isPortal: target.startsWith("P"), name: target.slice(1) };
+}

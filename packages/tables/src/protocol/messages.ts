@@ -1,0 +1,91 @@
+/* The messages that the server sends. */
+import type { SqlError } from "../base/errors.ts";
+import type { Format, ResultColumn } from "../base/executor.ts";
+
+export const MessageType = {
+  authentication: "R",
+  backendKeyData: "K",
+  bindComplete: "2",
+  closeComplete: "3",
+  commandComplete: "C",
+  copyData: "d",
+  copyDone: "c",
+  copyOutResponse: "H",
+  dataRow: "D",
+  emptyQueryResponse: "I",
+  errorResponse: "E",
+  negotiateProtocolVersion: "v",
+  noData: "n",
+  noticeResponse: "N",
+  parameterDescription: "t",
+  parameterStatus: "S",
+  parseComplete: "1",
+  portalSuspended: "s",
+  readyForQuery: "Z",
+  rowDescription: "T",
+} as const;
+
+/** A string is terminated by a zero byte, and a number takes four bytes. */
+export type Field = string | number | Uint8Array;
+
+export function message(type: string, fields: readonly Field[] = []): Buffer {
+  const bytes = Buffer.concat([Buffer.from(type), int32(0), ...fields.map(encodeField)]);
+  bytes.writeInt32BE(bytes.length - 1, 1);
+  return bytes;
+}
+
+function encodeField(field: Field): Uint8Array {
+  if (typeof field === "string") return Buffer.from(`${field.replaceAll("\0", "\\0")}\0`);
+  return typeof field === "number" ? int32(field) : field;
+}
+
+export function int16(value: number): Uint8Array {
+  return Uint8Array.of(value >> 8, value);
+}
+
+export function int32(value: number): Uint8Array {
+  return Uint8Array.of(value >> 24, value >> 16, value >> 8, value);
+}
+
+export function formatAt(formats: readonly Format[], index: number): Format {
+  return formats[index] ?? formats[0] ?? "text";
+}
+
+export function rowDescription(columns: readonly ResultColumn[] | undefined, formats: readonly Format[]): Buffer {
+  if (columns === undefined) return message(MessageType.noData);
+  const fields = columns.flatMap((column, index) => {
+    const format = int16(formatAt(formats, index) === "text" ? 0 : 1);
+    return [column.name, 0, int16(0), column.typeOid, int16(column.typeSize), column.typeModifier, format];
+  });
+  return message(MessageType.rowDescription, [int16(columns.length), ...fields]);
+}
+
+export function dataRow(values: readonly (Uint8Array | null)[]): Buffer {
+  const fields = values.flatMap((value) => (value === null ? [-1] : [value.length, value]));
+  return message(MessageType.dataRow, [int16(values.length), ...fields]);
+}
+
+export function errorResponse(severity: "ERROR" | "FATAL", error: SqlError): Buffer {
+  const { detail, hint, position, routine } = error.details;
+  const all = {
+    S: severity,
+    V: severity,
+    C: error.state,
+    M: error.message,
+    D: detail,
+    H: hint,
+    P: position,
+    R: routine,
+  };
+  const fields = Object.entries(all).flatMap(([code, value]) => (value === undefined ? [] : `${code}${value}`));
+  return message(MessageType.errorResponse, [...fields, ""]);
+}
+
+export function noticeResponse(text: string, severity = "NOTICE", state = "00000"): Buffer {
+  return message(MessageType.noticeResponse, [`S${severity}`, `V${severity}`, `C${state}`, `M${text}`, ""]);
+}
+
+/** The offset after the message that starts at `offset`. */
+export function messageEnd(messages: Buffer, offset: number): number {
+  return offset + 1 + messages.readInt32BE(offset + 1);
+}
