@@ -52,6 +52,7 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
     "ALTER TIMESERIES root.a.** SET DATA TYPE DOUBLE",
     "DELETE FROM root.a WHERE TAGS(k) = ''",
     "EXPLAIN DELETE FROM root.a",
+    "SHOW MEASUREMENT COLUMNS",
   ])
     expect(await refusal(rows(sql))).toMatch(/^UNSUPPORTED/);
 
@@ -93,6 +94,7 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   expect(await notes("DROP DATABASE root.a")).toContain("UNDO DELETION 1");
   await rows("UNDO DELETION 1");
   expect(await rows()).toHaveLength(DEVICES);
+  expect(await rows("SHOW MEASUREMENT COLUMNS root.a")).toHaveLength(1 + DEVICES);
   await session.execute(CREATE_ALERT);
 
   expect(await early.rows(`${emptying}; ${grant}`)).toEqual([["early", "READ"]]);

@@ -1,5 +1,5 @@
 import type { Pacer, Precision } from "@ringtide/common";
-import type { PartitionedBatch, QueryStatement, ResultSet } from "@ringtide/query";
+import type { FieldSeries, PartitionedBatch, QueryStatement, ResultSet } from "@ringtide/query";
 import type { Caller, DoorHost, Session, StatementResult } from "@ringtide/session";
 import type { Statement as SqlStatement, TypeName } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
@@ -38,13 +38,6 @@ export interface StatementContext extends Context {
   warn(text: string): void;
   /** Adds a note to the header Ringtide-Notes, which leaves the body as InfluxDB sends it. */
   note(text: string): void;
-}
-
-export interface FieldSeries {
-  /** The last node of the series' path. */
-  readonly node: string;
-  /** The types that the field has in the devices. Usually there is one. */
-  readonly types: readonly TypeName[];
 }
 
 /** A measurement, as far as the user may see it. */

@@ -37,5 +37,13 @@ export { AGGREGATE_TASK, aggregateTask } from "./replica/pipeline/aggregate-task
 export type { ScanThreads } from "./replica/resolve.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";
 export { type TagSet, tagSetOf, valuesOfSet } from "./set-batch.ts";
-export { keyOfParts, nodesListedAs, partsOfKey, type ShapeEntry, textOfKey } from "./summary-rows.ts";
+export {
+  type FieldSeries,
+  fieldsIn,
+  keyOfParts,
+  nodesListedAs,
+  partsOfKey,
+  type ShapeEntry,
+  textOfKey,
+} from "./summary-rows.ts";
 export type { WindowSteps } from "./window-spec.ts";

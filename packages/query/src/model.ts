@@ -216,7 +216,7 @@ export type Operation =
   /** See `SummaryStatement`. */
   | {
       readonly kind: "summary";
-      readonly of: "names" | "tag values" | "series";
+      readonly of: "names" | "tag values" | "series" | "columns";
       readonly keys: readonly string[];
       readonly limit: number | undefined;
     }

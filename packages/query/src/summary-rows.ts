@@ -1,4 +1,4 @@
-import { isNode, listedName, nameOfNode, plainNode, quotedNode } from "@ringtide/common";
+import { isNode, listedName, nameOfNode, nameOfPlainNode, plainNode, quotedNode } from "@ringtide/common";
 import type { TypeName } from "@ringtide/sql";
 
 /*
@@ -10,6 +10,7 @@ import type { TypeName } from "@ringtide/sql";
  * | names | measurement, its path | a sorted list of `ShapeEntry`, as JSON. Each data group sends its own row |
  * | tag values | measurement, tag | the next values, as a JSON list of keys |
  * | series | measurement | the next series, as a JSON list of keys whose parts are each tag and its value |
+ * | columns | database, policy, measurement (absent for all devices) | a list of `ColumnEntry`, as JSON |
  *
  * Lists are packed into rows because a fleet has as many values as devices, and a row for each costs three times as much.
  */
@@ -19,6 +20,35 @@ import type { TypeName } from "@ringtide/sql";
  * or the user could read it if it became one.
  */
 export type ShapeEntry = "device" | `tag ${string}` | `field ${TypeName} ${string}`;
+
+/** Here `tag` is a tag in a path, and `devices` a pattern for FROM. `more` says that entries were omitted. */
+export type ColumnEntry = `${"devices" | "tag" | "stored tag" | `field ${TypeName}`} ${string}` | "more";
+
+export interface FieldSeries {
+  /** The last node of the series' path. */
+  readonly node: string;
+  /** The types that the field has in the devices. Usually there is one. */
+  readonly types: readonly TypeName[];
+}
+
+/** Returns the fields among the entries, by name. */
+export function fieldsIn(entries: ReadonlySet<ShapeEntry | ColumnEntry>): ReadonlyMap<string, FieldSeries> {
+  const types = new Map<string, TypeName[]>();
+  for (const entry of entries) {
+    const [, type, node] = /^field (\w+) (.*)$/s.exec(entry) ?? [];
+    if (node !== undefined) types.set(node, [...(types.get(node) ?? []), type as TypeName].sort());
+  }
+  // Nodes such as `a` and `"a"` have the same name. The one that line protocol writes keeps it.
+  const isPlain = (node: string) => plainNode(nameOfPlainNode(node)) === node;
+  const nodes = Array.from(types.keys()).sort();
+  const fields = new Map<string, FieldSeries>();
+  for (const node of [...nodes.filter(isPlain), ...nodes.filter((node) => !isPlain(node))]) {
+    let name = listedName(node);
+    for (let number = 1; fields.has(name); number++) name = `${listedName(node)}_${number}`;
+    fields.set(name, { node, types: types.get(node) ?? [] });
+  }
+  return fields;
+}
 
 /** Characters that would not sort like their UTF-8 bytes, or not after the separator. */
 const UNSORTED = /[\0\cA\uD7FF\uE000-\uFFFF]/;

@@ -230,6 +230,7 @@ export interface WorkingQuery extends Pick<BegunQuery, "open" | "options"> {
 /** Names the part of a statement that replicas of earlier releases do not support, if there is one, and its feature. */
 export function newerPartOf(statement: QueryStatement): NewerPart | undefined {
   if (statement.kind === "explain") return newerPartOf(statement.select);
+  if (statement.kind === "summary" && statement.of === "columns") return ["SHOW MEASUREMENT COLUMNS", "tables"];
   if (statement.kind === "summary") return statement.of === "databases" ? undefined : ["InfluxQL", "tagSets"];
   if (statement.kind === "explainDeletion") return ["EXPLAIN DELETE", "deletions"];
   if (statement.kind === "showTags") return ["SHOW TAG", "pathTags"];
@@ -431,7 +432,7 @@ export class Queries {
    * removed TTL must no longer hide rows.
    */
   #needsMeta(statement: QueryStatement): boolean {
-    if (statement.kind === "summary") return statement.of === "databases";
+    if (statement.kind === "summary") return statement.databases.includes("root");
     const hasTtls = this.#options.cluster.metaState.ttls.length > 0;
     return READS_STORAGE_GROUPS.has(statement.kind) || (readsRows(statement) && hasTtls);
   }

@@ -162,12 +162,21 @@ function syntaxFault(tokens: readonly IToken[], index: number, { syntax }: Parse
   const nearest = isWord ? nearestKeyword(found.image, candidates) : undefined;
   const habit = isWord ? adviceOnHabit(found.image, candidates, nearest) : undefined;
   const advice =
+    adviceOnJoin(tokens) ??
     (tokens[1]?.tokenType === K.ALERT
       ? undefined
       : adviceOnStandardSql(`${before?.image} ${found?.image}`.toUpperCase())) ??
     habit ??
     (nearest && `did you mean ${nearest}?`);
   return new Fault("SQL_SYNTAX", place, advice === undefined ? wanted : `${wanted}; ${advice}`, expected);
+}
+
+/** The parser fails before it reaches JOIN, at the name or the alias of the first table. */
+function adviceOnJoin(tokens: readonly IToken[]): string | undefined {
+  const from = tokens.findIndex(({ tokenType }) => tokenType === K.FROM);
+  const next = tokens.slice(from).find(({ image }) => /^(?:JOIN|WHERE|BY)$/i.test(image));
+  if (from < 0 || next?.image.toUpperCase() !== "JOIN") return undefined;
+  return "for JOIN, run `ringtide tables` and connect with a PostgreSQL client";
 }
 
 /** `pair` is the last accepted token and the rejected one, in upper case. */

@@ -89,7 +89,7 @@ const REFUSALS: readonly Refusal[] = [
   ],
   [
     "SET SQL_DIALECT ?= ?TABLE|USE|(?:CREATE|ALTER|DROP) TABLE|SHOW (?:TABLES|CURRENT_DATABASE)",
-    "there is no table model. For SQL with joins, export rows to a table with synctool-helper.sh",
+    "there is no table model. For SQL with joins, run `ringtide tables`, or export rows with synctool-helper.sh",
   ],
 ];
 

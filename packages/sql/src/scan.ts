@@ -53,7 +53,7 @@ export function scan(text: string, options: ScanOptions): Scanned {
 const BEFORE_VALUE: ReadonlySet<TokenType> = new Set([K.BY, K.HAVING, K.CASE, K.WHEN, K.THEN, K.ELSE]);
 
 /** Keywords of SHOW only. Elsewhere they stay names, which released statements may use for properties. */
-const OF_SHOW: ReadonlySet<TokenType> = new Set([K.TAG, K.KEY, K.KEYS, K.USAGE]);
+const OF_SHOW: ReadonlySet<TokenType> = new Set([K.TAG, K.KEY, K.KEYS, K.USAGE, K.MEASUREMENT, K.COLUMNS]);
 
 const BEFORE_ALERT: ReadonlySet<TokenType> = new Set([K.CREATE, K.DROP, K.SHOW, K.TEST]);
 

@@ -1,3 +1,4 @@
+import { listedName, PathPattern } from "@ringtide/common";
 import type { ParserMethod } from "chevrotain";
 import type { PathText, Statement } from "./ast.ts";
 import { placeBetween, placeOf } from "./operand.ts";
@@ -14,6 +15,7 @@ export class ShowRules extends SearchRules {
       { ALT: () => this.SUBRULE(this.showTimeseries) },
       { ALT: () => this.SUBRULE(this.showDevices) },
       { ALT: () => this.SUBRULE(this.showTags) },
+      { ALT: () => this.SUBRULE(this.showColumns) },
       { ALT: () => this.SUBRULE(this.showExtensions) },
       { ALT: () => this.SUBRULE(this.showChildren) },
       { ALT: () => this.SUBRULE(this.showOfCluster) },
@@ -167,6 +169,23 @@ export class ShowRules extends SearchRules {
       });
     });
     return { kind: "showTags", ...listed, ...(tagCondition && { tagCondition }), ...this.SUBRULE(this.part) };
+  });
+
+  private readonly showColumns: ParserMethod<[], Statement> = this.RULE("showColumns", (): Statement => {
+    this.CONSUME(K.MEASUREMENT);
+    this.CONSUME(K.COLUMNS);
+    const path = this.SUBRULE(this.optionalPath);
+    const limit = this.OPTION(() => {
+      this.CONSUME(K.SLIMIT);
+      return this.SUBRULE(this.count, { ARGS: ["SLIMIT", 1] });
+    });
+    return this.ACTION((): Statement => {
+      const { isExact, exactPrefix: nodes } = new PathPattern(path?.text ?? "root");
+      if (path !== undefined && (!isExact || nodes.length > 3))
+        refuse(path.place, "the path must be a database or a measurement without wildcards, such as root.plant.pumps");
+      const measurements = nodes[2] === undefined ? undefined : [listedName(nodes[2])];
+      return { kind: "summary", of: "columns", databases: [nodes.slice(0, 2).join(".")], measurements, limit };
+    });
   });
 
   /** LIMIT and OFFSET of a list. */

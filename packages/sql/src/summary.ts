@@ -1,11 +1,12 @@
 /**
- * Lists the names of the tree as databases, measurements, tags and fields. It has no syntax, and is for front ends. The
- * first node below root is the database, and the second the measurement. The tag `device` is that of `DEVICE_TAG`.
+ * Lists the names of the tree as databases, measurements, tags and fields. The first node below root is the database,
+ * and the second the measurement. `columns` is SHOW MEASUREMENT COLUMNS. The other lists have no syntax, and are for
+ * InfluxQL. Their tag `device` is that of `DEVICE_TAG`.
  */
 export interface Summary<Condition> {
   readonly kind: "summary";
-  readonly of: "databases" | "names" | "tag values" | "series";
-  /** Paths such as `root.a`. For `databases`, it is `root`. */
+  readonly of: "databases" | "names" | "tag values" | "series" | "columns";
+  /** Paths such as `root.a`. For `databases`, it is `root`. For `columns`, it is one path, which may be `root`. */
   readonly databases: readonly string[];
   /** Restricts the list of `databases` to one. */
   readonly databaseName?: string | undefined;
@@ -16,6 +17,6 @@ export interface Summary<Condition> {
   readonly tagCondition?: Condition | undefined;
   /** Lists only the series with a point between these ticks, inclusive. Requires the feature `influxqlReads`. */
   readonly range?: { readonly from: bigint; readonly to: bigint } | undefined;
-  /** Only this many first values of each tag, or series, are needed for each measurement. */
+  /** The number of values of each tag or series of each measurement; for `columns`, of measurements of each policy. */
   readonly limit?: number | undefined;
 }

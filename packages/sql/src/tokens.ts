@@ -174,6 +174,8 @@ const NOT_RESERVED = [
   "TAG",
   "KEY",
   "KEYS",
+  "MEASUREMENT",
+  "COLUMNS",
   "TEMPLATE",
   "CHILD",
   "PATHS",

@@ -158,3 +158,12 @@ it("a mistake in a supported statement is not reported as unsupported", () => {
 it("a refusal shows no password of a pipe", () => {
   expect(errorOf(() => parse("CREATE PIPE p WITH SINK ('password'='secret')", MS)).message).not.toContain("secret");
 });
+
+it.each([
+  ["SHOW TABLES", "UNSUPPORTED"],
+  ["SELECT * FROM root.a.b JOIN root.a.c ON b.s = c.s", "SQL_SYNTAX"],
+  ["select p.flow from pumps p left join assets a using (pump)", "SQL_SYNTAX"],
+])("points from %s to ringtide tables", (sql, code) => {
+  const error = { code, message: expect.stringContaining("`ringtide tables`") };
+  expect(() => parse(sql, { precision: "ms", zone: "UTC" })).toThrow(expect.objectContaining(error));
+});

@@ -4,9 +4,7 @@ import type { Statement } from "@ringtide/sql";
  * An example of each kind of statement. A new kind does not compile until it has an example here and an entry in
  * `NEEDS`, the table of required privileges. The excluded kinds have no syntax, and are tested with InfluxQL.
  */
-export const STATEMENTS: Readonly<
-  Record<Exclude<Statement["kind"], "summary" | "createPolicy" | "alterPolicy">, string>
-> = {
+export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "createPolicy" | "alterPolicy">, string>> = {
   showDeletions: "SHOW DELETIONS",
   undoDeletion: "UNDO DELETION 1",
   purgeDeletions: "PURGE DELETIONS",
@@ -19,6 +17,7 @@ export const STATEMENTS: Readonly<
   showDevices: "SHOW DEVICES root.a",
   showChildPaths: "SHOW CHILD PATHS root.a",
   showChildNodes: "SHOW CHILD NODES root.a",
+  summary: "SHOW MEASUREMENT COLUMNS root.a",
   showTags: "SHOW TAG KEYS root.a",
   countTimeseries: "COUNT TIMESERIES root.a",
   countNodes: "COUNT NODES root.a LEVEL=1",

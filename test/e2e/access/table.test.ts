@@ -279,9 +279,7 @@ it("each HTTP route rejects a wrong password, audits it, and delays further gues
 });
 
 it("each call needs the privilege that the manual names, on every port", async () => {
-  expect([...Object.keys(STATEMENTS), "summary", "createPolicy", "alterPolicy"].sort()).toEqual(
-    Object.keys(NEEDS).sort(),
-  );
+  expect([...Object.keys(STATEMENTS), "createPolicy", "alterPolicy"].sort()).toEqual(Object.keys(NEEDS).sort());
   const sessions = new Map<string, Session>();
   const clients = new Map<string, IotdbClient>();
   for (const user of [...users, ...WITH_SEVERAL.keys()]) {

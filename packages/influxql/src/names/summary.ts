@@ -1,8 +1,8 @@
-import { listedName, nameOfPlainNode, plainNode, splitPath } from "@ringtide/common";
-import { keyOfParts, partsOfKey, type ShapeEntry } from "@ringtide/query";
-import type { SummaryStatement, TypeName } from "@ringtide/sql";
+import { splitPath } from "@ringtide/common";
+import { type FieldSeries, fieldsIn, keyOfParts, partsOfKey, type ShapeEntry } from "@ringtide/query";
+import type { SummaryStatement } from "@ringtide/sql";
 import { valuesIn } from "@ringtide/tsfile";
-import type { Context, FieldSeries, Measurement } from "../context.ts";
+import type { Context, Measurement } from "../context.ts";
 
 export type Asked = Omit<SummaryStatement, "kind">;
 export type Query = Context["query"];
@@ -80,23 +80,10 @@ export class MeasurementReader {
   }
 }
 
-function shapeOf(entries: Iterable<ShapeEntry>): Shape {
+function shapeOf(entries: ReadonlySet<ShapeEntry>): Shape {
   const tags: string[] = [];
-  const types = new Map<string, TypeName[]>();
-  for (const entry of entries) {
-    if (entry.startsWith("tag ")) tags.push(entry.slice("tag ".length));
-    const [, type, node] = /^field (\w+) (.*)$/s.exec(entry) ?? [];
-    if (node !== undefined) types.set(node, [...(types.get(node) ?? []), type as TypeName].sort());
-  }
-  // Nodes such as `a` and `"a"` have the same name. The one that line protocol writes keeps it.
-  const isPlain = (node: string) => plainNode(nameOfPlainNode(node)) === node;
-  const nodes = Array.from(types.keys()).sort();
-  const fields = new Map<string, FieldSeries>();
-  for (const node of [...nodes.filter(isPlain), ...nodes.filter((node) => !isPlain(node))]) {
-    let name = listedName(node);
-    for (let number = 1; fields.has(name); number++) name = `${listedName(node)}_${number}`;
-    fields.set(name, { node, types: types.get(node) ?? [] });
-  }
+  for (const entry of entries) if (entry.startsWith("tag ")) tags.push(entry.slice("tag ".length));
+  const fields = fieldsIn(entries);
   const names = inByteOrder(fields.keys());
   return {
     tags: new Set(inByteOrder(tags)),

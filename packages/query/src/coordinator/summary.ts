@@ -8,12 +8,17 @@ import { choiceByTags } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { nodesListedAs, packed } from "../summary-rows.ts";
 import { type KeyedRow, mergeByKey } from "./keyed-rows.ts";
+import { measurementColumns, policyPaths } from "./measurement-columns.ts";
 import { closingBatches, plainFragment, type QueryRun, showResult } from "./reply.ts";
 
 type Rows = AsyncIterable<readonly KeyedRow[]>;
 
-/** Returns the rows that `summary-rows.ts` describes. */
+/** Returns the rows that `summary-rows.ts` describes, or those of SHOW MEASUREMENT COLUMNS. */
 export function summary(run: QueryRun, statement: SummaryStatement): ResultSet {
+  if (statement.of === "columns") {
+    const paths = statement.databases.flatMap((path) => policyPaths(run, path));
+    return measurementColumns(run, statement, summaryRows(run, { ...statement, databases: paths }));
+  }
   const columns = ["key", "details"].map((name) => ({ name, type: DataType.TEXT }));
   return { ...showResult(columns), batches: closingBatches(run, batchesOf(run, summaryRows(run, statement))) };
 }
@@ -35,7 +40,7 @@ function summaryRows(run: QueryRun, statement: SummaryStatement): Rows {
   const groups = run.cluster.groupsOf([new PathPattern("root.**")]);
   const pathTags = choiceByTags(tagCondition, run.cluster);
   const rows = mergeByKey(run.openAll(groups, { ...fragment, pathTags, needsPoint: range !== undefined }));
-  return of === "names" ? rows : withMergedLists(run, rows, limit);
+  return of === "names" || of === "columns" ? rows : withMergedLists(run, rows, limit);
 }
 
 /** The memory of a listed text, excluding its characters. */

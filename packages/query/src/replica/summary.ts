@@ -1,6 +1,6 @@
-/* Lists measurements, tags and fields: the summaries of InfluxQL, and SHOW TAG. */
+/* Lists measurements, tags and fields: the summaries of InfluxQL, SHOW MEASUREMENT COLUMNS, and SHOW TAG. */
 
-import { findPrefix, listedName, PathPattern, tagOfNode } from "@ringtide/common";
+import { findPrefix, listedName, PathPattern, policyOfPath, tagOfNode } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
 import { DEVICE_TAG } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
@@ -8,7 +8,7 @@ import type { QueryPacer } from "../budget.ts";
 import { textColumn } from "../columns.ts";
 import type { Operation } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
-import { keyOfParts, keyOfText, packed, ROW_CHARACTERS, type ShapeEntry } from "../summary-rows.ts";
+import { type ColumnEntry, keyOfParts, keyOfText, packed, ROW_CHARACTERS, type ShapeEntry } from "../summary-rows.ts";
 import { encodeRows } from "../wire/rows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
 import { DevicePaths, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
@@ -45,7 +45,10 @@ export async function* summarize(context: ReplicaContext, summary: Summary): Asy
 
 async function listingOf(context: ReplicaContext, pattern: string, summary: Summary): Promise<Listing> {
   const { fragment, reader, budget, pacer } = context;
-  const create = () => (summary.of === "names" ? new Shapes(fragment.visible) : new TagLists(summary));
+  const create = (): Listing => {
+    if (summary.of === "columns") return new Columns(summary.limit);
+    return summary.of === "names" ? new Shapes(fragment.visible) : new TagLists(summary);
+  };
   const { exactPrefix } = new PathPattern(pattern);
   const path = exactPrefix.join(".");
   const canUseIndex = pattern.endsWith(".**") && fragment.needsPoint !== true;
@@ -299,6 +302,81 @@ function shapeOf(series: readonly Series[], isDevice: boolean): Shape {
     ...series.map((one) => `field ${typeName(seriesTypeOf(one))} ${one.measurement}` as const),
   ];
   return new Shape(isDevice ? ["device", ...entries] : entries, true);
+}
+
+/** Where each series has a name of its own, a complete list would exceed the query's memory and hide all other lists. */
+const MAX_COLUMN_ENTRIES = 5000;
+
+/** The rows of `columns`. With a limit, their size does not depend on the number of devices, even in a flat fleet. */
+class Columns extends Listing<Set<ColumnEntry>> {
+  readonly #limit: number | undefined;
+  /** By the key of a policy: the sorted keys of its measurements within the limit. */
+  readonly #first = new Map<string, string[]>();
+  #policy = { path: "", key: "" };
+  /** Neighbors usually have the same entries. */
+  #last: (Pick<Neighbor, "outline" | "series"> & { readonly entries: readonly ColumnEntry[] }) | undefined;
+
+  constructor(limit: number | undefined) {
+    super();
+    this.#limit = limit;
+  }
+
+  protected detailsOf(entries: ReadonlySet<ColumnEntry>): readonly string[] {
+    return Array.from(packed(Array.from(entries)));
+  }
+
+  add(device: string, schema: DeviceSource): void {
+    const series = schema.ofDevice(device);
+    if (series.length === 0) return;
+    let last = this.#last;
+    if (last === undefined || !hasOutline(device, last.outline) || !areAlike(series, last.series)) {
+      last = { outline: outlineOf(device), series: series.slice(), entries: columnEntries(device, series) };
+      this.#last = last;
+    }
+    const policyPath = device.slice(0, endOfNode(device, "root.".length));
+    if (policyPath !== this.#policy.path) {
+      const { database, policy } = policyOfPath(policyPath);
+      this.#policy = { path: policyPath, key: keyOfParts([database, policy]) };
+    }
+    this.#put(this.#policy.key, device === policyPath ? device : `${policyPath}.**`, last.entries);
+    const { path, name } = this.measurementOf(device);
+    const key = `${this.#policy.key}\0${keyOfText(name)}`;
+    if (this.entries.has(key) || this.#admit(key))
+      this.#put(key, device === path ? device : `${path}.**`, last.entries);
+  }
+
+  /** Returns whether a new measurement is within the limit, and removes the one that it displaces. */
+  #admit(key: string): boolean {
+    if (this.#limit === undefined) return true;
+    const keys = this.#first.get(this.#policy.key) ?? [];
+    this.#first.set(this.#policy.key, keys);
+    keys.splice(keys.findLastIndex((other) => other < key) + 1, 0, key);
+    if (keys.length <= this.#limit) return true;
+    const surplus = keys.pop() as string;
+    for (const entry of this.entries.get(surplus) ?? []) this.changed(-ENTRY_BYTES - 2 * entry.length);
+    this.entries.delete(surplus);
+    return surplus !== key;
+  }
+
+  #put(key: string, pattern: string, columns: readonly ColumnEntry[]): void {
+    const known = this.entries.get(key) ?? new Set<ColumnEntry>();
+    this.entries.set(key, known);
+    for (const entry of [`devices ${pattern}` as const, ...columns]) {
+      if (known.has(entry) || known.has("more")) continue;
+      const added = known.size < MAX_COLUMN_ENTRIES ? entry : "more";
+      known.add(added);
+      this.changed(ENTRY_BYTES + 2 * added.length);
+    }
+  }
+}
+
+function columnEntries(device: string, series: readonly Series[]): readonly ColumnEntry[] {
+  const storedKeys = differentlyTagged(series).flatMap(({ tags }) => Array.from(tags?.keys() ?? []));
+  return [
+    ...Array.from(tagsOf({ device }).keys(), (key) => `tag ${key}` as const),
+    ...storedKeys.map((key) => `stored tag ${key}` as const),
+    ...series.map((one) => `field ${typeName(seriesTypeOf(one))} ${one.measurement}` as const),
+  ];
 }
 
 interface TagList {

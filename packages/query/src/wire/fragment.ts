@@ -79,7 +79,7 @@ const KINDS = [
   "countTypes",
   "countDeleted",
 ] as const;
-const SUMMARIES = ["names", "tag values", "series"] as const;
+const SUMMARIES = ["names", "tag values", "series", "columns"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
 /** `linear` and `untilLast` require cluster version 3. Before that, FILL(linear) is sent as `weighted`. */
 const METHODS = ["previous", "weighted", "linear", "untilLast"] as const satisfies readonly FillRule["method"][];
