@@ -1,8 +1,12 @@
+export { isMissing, plainNumber } from "./columns/numbers.ts";
 export { exportRows, type Running, requireQuery } from "./export.ts";
 export { BATCH_FIELDS, importFile } from "./import.ts";
 export { REJECTS_SUFFIX } from "./ingest/rejected-rows.ts";
 export { withOwnNames } from "./iotdb-flags.ts";
 export type { ReadOptions } from "./options.ts";
-export { piecesOf, unreadable } from "./parsing/text-file.ts";
+export { newlineOf, SEPARATORS, sampleOf } from "./parsing/layout.ts";
+export { type CsvRecord, type Dialect, isBlank, recordsOf } from "./parsing/records.ts";
+export { encodingOf, piecesOf, type TextFile, unreadable } from "./parsing/text-file.ts";
 export { READ_FLAGS, READ_NAMES, readOptionsOf } from "./read-flags.ts";
+export { isoOf } from "./times/dates.ts";
 export { timeWriter } from "./times/time-writer.ts";

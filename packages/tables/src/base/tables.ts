@@ -83,3 +83,9 @@ export interface TableSource {
   /** The Ringtide statements that `read` would run. */
   explain(scan: Scan): readonly string[];
 }
+
+/** The tables of the catalog, and notices about those that it omits. */
+export interface TableList {
+  readonly tables: readonly Table[];
+  readonly notices: readonly string[];
+}

@@ -1,0 +1,43 @@
+/* Names that both engines accept and tell apart. DuckDB ignores case, and PostgreSQL truncates long names. */
+
+import { hash } from "node:crypto";
+
+/** PostgreSQL's limits. */
+export const MAX_COLUMNS = 1600;
+const MAX_NAME_BYTES = 63;
+
+/** PostgreSQL cannot create a table with a column of such a name. */
+export const SYSTEM_COLUMNS: readonly string[] = ["tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"];
+
+/**
+ * Adds a suffix to each name that is invalid, reserved, or equal to another when case is ignored. None of the colliding
+ * names stays as it is, because a query for `Flow` would otherwise read `flow` as soon as somebody writes that.
+ */
+export function distinctNames(names: readonly string[], reserved: readonly string[] = []): string[] {
+  const alike = Map.groupBy([...reserved, ...names], (name) => name.toLowerCase());
+  return names.map((name) => {
+    const isValid = name !== "" && !name.includes("\0") && Buffer.byteLength(name) <= MAX_NAME_BYTES;
+    if (isValid && alike.get(name.toLowerCase())?.length === 1) return name;
+    let renamed = withSuffix(name);
+    while (alike.has(renamed.toLowerCase())) renamed = withSuffix(renamed);
+    alike.set(renamed.toLowerCase(), []);
+    return renamed;
+  });
+}
+
+/** Users save these names in their queries, so the suffix must never change. */
+function withSuffix(name: string): string {
+  const suffix = `_${hash("sha256", name).slice(0, 6)}`;
+  const { read } = new TextEncoder().encodeInto(name, new Uint8Array(MAX_NAME_BYTES - suffix.length));
+  return name.slice(0, read).replaceAll("\0", "_") + suffix;
+}
+
+/** Returns the original name for one that a statement uses. `listed` has the name in the catalog for each original. */
+export function findName(
+  name: string,
+  originals: readonly string[],
+  listed = distinctNames(originals),
+): string | undefined {
+  if (originals.includes(name)) return name;
+  return originals[listed.findIndex((other) => other.toLowerCase() === name.toLowerCase())];
+}

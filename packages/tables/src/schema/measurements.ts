@@ -1,0 +1,86 @@
+/* Reads the result of SHOW MEASUREMENT COLUMNS, and describes each measurement as a table. */
+
+import type { Result } from "@ringtide/client";
+import type { TypeName } from "@ringtide/sql";
+import { distinctNames, MAX_COLUMNS, SYSTEM_COLUMNS } from "../base/names.ts";
+import type { SeriesTable } from "../base/series-table.ts";
+import type { ColumnType, TableColumn, TableName } from "../base/tables.ts";
+
+interface ColumnRow {
+  readonly database: string;
+  /** Null for all devices of the database. */
+  readonly measurement: string | null;
+  readonly column: string;
+  readonly kind: "tag" | "stored tag" | "field" | "more";
+  readonly dataType: string;
+  readonly node: string;
+  readonly devices: string;
+}
+
+export type Measurement = [ColumnRow, ...ColumnRow[]];
+
+const TYPES: Readonly<Record<TypeName, ColumnType>> = {
+  BOOLEAN: "bool",
+  INT32: "int4",
+  INT64: "int8",
+  FLOAT: "float4",
+  DOUBLE: "float8",
+  TEXT: "text",
+  STRING: "text",
+  BLOB: "text",
+  DATE: "date",
+  TIMESTAMP: "timestamptz",
+};
+
+const BUILT_IN: readonly TableColumn[] = [
+  { name: "time", type: "timestamptz", role: "time", key: "" },
+  { name: "_time_ns", type: "int8", role: "timeNs", key: "" },
+  { name: "_device", type: "text", role: "device", key: "" },
+];
+const RESERVED = [...BUILT_IN.map(({ name }) => name), ...SYSTEM_COLUMNS];
+
+export async function* measurementsIn(result: Result): AsyncGenerator<Measurement> {
+  let open: Measurement | undefined;
+  for await (const { values } of result) {
+    const [database, measurement, column, kind, dataType, node, devices] = values;
+    const row = { database, measurement, column, kind, dataType, node, devices } as ColumnRow;
+    if (open?.[0].database === row.database && open[0].measurement === row.measurement) open.push(row);
+    else {
+      if (open !== undefined) yield open;
+      open = [row];
+    }
+  }
+  if (open !== undefined) yield open;
+}
+
+export function devicesOf([{ devices }]: Measurement): readonly [string, ...string[]] {
+  return JSON.parse(devices) as [string, ...string[]];
+}
+
+/** Returns undefined if the table would have too many columns. */
+export function seriesTable(name: TableName, rows: Measurement, hasNanoseconds: boolean): SeriesTable | undefined {
+  const {
+    tag: tags = [],
+    field: fields = [],
+    "stored tag": stored = [],
+    more,
+  } = Object.groupBy(rows, (row) => row.kind);
+  const columns = BUILT_IN.filter(({ role }) => hasNanoseconds || role !== "timeNs");
+  if (more !== undefined || columns.length + tags.length + fields.length > MAX_COLUMNS) return undefined;
+  // As in InfluxQL, a name that is both a field and a tag means the field.
+  const fieldNames = new Set(fields.map(({ column }) => column));
+  const tagNames = tags.map(({ column }) => (fieldNames.has(column) ? `${column}_tag` : column));
+  const names = distinctNames([...tagNames, ...fieldNames], RESERVED);
+  const fieldTypes = new Map(fields.map(({ node, dataType }) => [node, dataType.split(",") as TypeName[]]));
+  for (const { column: key } of tags) columns.push({ name: names.shift() as string, type: "text", role: "tag", key });
+  for (const [key, types] of fieldTypes)
+    columns.push({ name: names.shift() as string, type: commonType(types), role: "field", key });
+  const storedTags = new Set(stored.map(({ column }) => column));
+  return { table: { ...name, kind: "series", columns }, devices: devicesOf(rows), storedTags, fieldTypes };
+}
+
+function commonType(types: readonly TypeName[]): ColumnType {
+  if (types.length === 1) return TYPES[types[0] as TypeName];
+  if (types.every((type) => type === "INT32" || type === "INT64")) return "int8";
+  return types.every((type) => ["INT32", "INT64", "FLOAT", "DOUBLE"].includes(type)) ? "float8" : "text";
+}

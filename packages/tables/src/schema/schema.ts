@@ -1,0 +1,183 @@
+import type { ExecuteOptions, Session } from "@ringtide/client";
+import { databasePath, hasCode, plainNode, splitBucket, splitPath } from "@ringtide/common";
+import { SqlError, SqlState } from "../base/errors.ts";
+import { distinctNames, findName, MAX_COLUMNS } from "../base/names.ts";
+import type { SeriesTable } from "../base/series-table.ts";
+import type { Table, TableList, TableName, TableReference, TableSource } from "../base/tables.ts";
+import type { FileTables } from "../files/file-tables.ts";
+import { devicesOf, type Measurement, measurementsIn, seriesTable } from "./measurements.ts";
+
+const MAX_MEASUREMENTS = 200;
+const MAX_TABLES = 1000;
+const MAX_NOTICES = 10;
+const KEEP_MS = 3000;
+const RESERVED_SCHEMAS = ["public", "files", "information_schema"];
+
+interface SchemaOptions {
+  readonly session: Session;
+  readonly consistency: ExecuteOptions["consistency"];
+  readonly files: FileTables;
+}
+
+/** A retention policy. The default one has the name of its database, and the others names such as `plant/weekly`. */
+interface Database {
+  readonly path: string;
+  /** The columns of all devices. Undefined if the catalog omits them. */
+  readonly whole: Measurement | undefined;
+  /** Undefined if the catalog omits them. */
+  measurements: Map<string, Measurement> | undefined;
+}
+
+interface Listing {
+  readonly askedAtMs: number;
+  readonly databases: ReadonlyMap<string, Database>;
+  /** The name of the schema for each of `databases`. */
+  readonly schemas: string[];
+}
+
+/** The tables that one user may see. */
+export class Schema {
+  readonly #options: SchemaOptions;
+  #listing: Listing | undefined;
+
+  constructor(options: SchemaOptions) {
+    this.#options = options;
+  }
+
+  /** The schemas are in the order of the default search path. The result may be `KEEP_MS` old. */
+  async list(signal: AbortSignal): Promise<TableList> {
+    const files = await this.#options.files.list();
+    const { databases, schemas } = this.#recentListing() ?? (await this.#readListing(signal));
+    const tables: Table[] = [];
+    const notices = [...files.notices];
+    const add = (schema: string, measurements: ReadonlyMap<string, Measurement | undefined>): void => {
+      const all = Array.from(measurements.values());
+      for (const [at, name] of distinctNames(Array.from(measurements.keys())).entries()) {
+        const series = all[at] && this.#describe({ schema, name }, all[at]);
+        if (series !== undefined) tables.push(series.table);
+        else if (all[at] !== undefined) notices.push(tooWide({ schema, name }).message);
+      }
+    };
+    add("public", new Map(Array.from(databases, ([name, { whole }]) => [name, whole])));
+    for (const [at, { measurements }] of Array.from(databases.values()).entries())
+      if (measurements !== undefined) add(schemas[at] as string, measurements);
+      else notices.push(`schema "${schemas[at]}" has too many tables for the catalog, but they can still be queried`);
+    const room = Math.max(0, MAX_TABLES - files.tables.length);
+    if (tables.length + files.tables.length > MAX_TABLES || databases.size > MAX_TABLES)
+      notices.unshift(`the catalog lists only ${MAX_TABLES} tables, but the others can still be queried`);
+    const surplus = notices.splice(MAX_NOTICES).length;
+    if (surplus > 0) notices.push(`the catalog omits ${surplus} more tables or schemas`);
+    return { tables: [...tables.slice(0, room), ...files.tables.slice(0, MAX_TABLES)], notices };
+  }
+
+  /** The columns are read for each statement, so new fields and changed privileges take effect at once. */
+  async resolve(
+    reference: TableReference,
+    searchPath: readonly string[] | undefined,
+    signal: AbortSignal,
+  ): Promise<TableSource> {
+    if (reference.kind === "query") noScans();
+    const { schema, name } = reference;
+    const schemas = schema === undefined ? searchPath : [schema];
+    // Most names spell their path, and need no listing.
+    let source = await this.#search(schemas?.slice(0, 1) ?? ["public"], name, undefined, signal);
+    const recent = this.#recentListing();
+    if (recent !== undefined) source ??= await this.#search(schemas, name, recent, signal);
+    source ??= await this.#search(schemas, name, await this.#readListing(signal), signal);
+    if (source !== undefined) return source;
+    const shown = schema === undefined ? name : `${schema}.${name}`;
+    const hint = /^root\./i.test(shown) ? `To read a path, write FROM ringtide('SELECT * FROM ${shown}').` : undefined;
+    throw new SqlError(SqlState.undefinedTable, `relation "${shown}" does not exist`, { hint });
+  }
+
+  async #search(
+    schemas: readonly string[] | undefined,
+    name: string,
+    listing: Listing | undefined,
+    signal: AbortSignal,
+  ): Promise<TableSource | undefined> {
+    for (const schema of schemas ?? ["public", ...(listing?.schemas ?? []), "files"]) {
+      const isFile = schema.toLowerCase() === "files";
+      const source = await (isFile ? this.#options.files.find(name) : this.#find({ schema, name }, listing, signal));
+      if (source !== undefined) return source;
+    }
+    return undefined;
+  }
+
+  async #find(table: TableName, listing: Listing | undefined, signal: AbortSignal): Promise<TableSource | undefined> {
+    const isPublic = table.schema.toLowerCase() === "public";
+    const written = isPublic ? table.name : table.schema;
+    const databaseName = listing
+      ? findName(written, Array.from(listing.databases.keys()), isPublic ? undefined : listing.schemas)
+      : written;
+    if (databaseName === undefined) return undefined;
+    const { path, measurements } = listing?.databases.get(databaseName) ?? {};
+    const name = isPublic || !measurements ? table.name : findName(table.name, Array.from(measurements.keys()));
+    if (name === undefined) return undefined;
+    const clauses = (): string =>
+      (path ?? databasePath(databaseName)) + (isPublic ? " SLIMIT 1" : `.${plainNode(name)}`);
+    const [found] = await Array.fromAsync(this.#show(clauses, signal));
+    // A name without a policy means the default policy, which may have another path.
+    if (found === undefined || (found[0].database !== databaseName && splitBucket(databaseName).policy === ""))
+      return undefined;
+    const series = this.#describe(table, found);
+    if (series === undefined) throw tooWide(table);
+    return { table: series.table, read: noScans, explain: noScans };
+  }
+
+  #describe(name: TableName, measurement: Measurement): SeriesTable | undefined {
+    return seriesTable(name, measurement, this.#options.session.cluster.precision === "ns");
+  }
+
+  #recentListing(): Listing | undefined {
+    return this.#listing && performance.now() - this.#listing.askedAtMs < KEEP_MS ? this.#listing : undefined;
+  }
+
+  async #readListing(signal: AbortSignal): Promise<Listing> {
+    const askedAtMs = performance.now();
+    const databases = new Map<string, Database>();
+    let kept = 0;
+    for await (const rows of this.#show(() => `SLIMIT ${MAX_MEASUREMENTS + 1}`, signal)) {
+      const [{ database: name, measurement }] = rows;
+      const database = databases.get(name);
+      if (measurement === null) {
+        const path = splitPath(devicesOf(rows)[0]).slice(0, 2).join(".");
+        databases.set(name, { path, whole: databases.size < MAX_TABLES ? rows : undefined, measurements: new Map() });
+      } else if (database?.measurements !== undefined) {
+        const { size } = database.measurements.set(measurement, rows);
+        if (++kept <= MAX_TABLES && size <= MAX_MEASUREMENTS) continue;
+        kept -= size;
+        database.measurements = undefined;
+      }
+    }
+    // PostgreSQL reserves the prefix pg_ for its own schemas.
+    const names = Array.from(databases.keys(), (name) => name.replace(/^pg_/i, "_$&"));
+    this.#listing = { askedAtMs, databases, schemas: distinctNames(names, RESERVED_SCHEMAS) };
+    return this.#listing;
+  }
+
+  /** Yields nothing for a path that the user may not read, or that `clauses` cannot build from a name. */
+  async *#show(clauses: () => string, signal: AbortSignal): AsyncGenerator<Measurement> {
+    const { session, consistency } = this.#options;
+    try {
+      const options = { signal, ...(consistency && { consistency }) };
+      yield* measurementsIn(await session.execute(`SHOW MEASUREMENT COLUMNS ${clauses()}`, options));
+    } catch (error) {
+      // Nodes of earlier releases cannot parse the statement.
+      if (hasCode(error, "UNSUPPORTED", "SQL_SYNTAX"))
+        throw new SqlError(SqlState.systemError, "tables need cluster version 5: upgrade all nodes", {
+          detail: error.message,
+        });
+      if (!hasCode(error, "NO_PERMISSION", "PATH_INVALID")) throw error;
+    }
+  }
+}
+
+function tooWide({ schema, name }: TableName): SqlError {
+  const message = `table "${schema}.${name}" has more than ${MAX_COLUMNS} columns: select some with ringtide('…')`;
+  return new SqlError(SqlState.tooManyColumns, message);
+}
+
+function noScans(): never {
+  throw new SqlError(SqlState.featureNotSupported, "scans are not supported yet");
+}
