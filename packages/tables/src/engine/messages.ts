@@ -48,3 +48,6 @@ export type EngineOutcome =
   | { readonly kind: "done" }
   | { readonly kind: "catalog" }
   | Failure;
+
+/** Makes a call from the engine. It throws a `SqlError` if the reply is a failure. */
+export type CallGateway = <Call extends EngineCall>(call: Call) => ReplyValues[Call["kind"]];

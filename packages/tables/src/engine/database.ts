@@ -1,0 +1,35 @@
+import { type DuckDBConnection, DuckDBInstance } from "@duckdb/node-api";
+import { installDialect } from "../dialect/dialect.ts";
+import type { EngineOptions } from "./messages.ts";
+import { DATABASE } from "./routing.ts";
+
+/** Opens an empty database without access to files or extensions, and locks its settings. */
+export async function openDatabase({ user, timeZone, memoryBytes }: EngineOptions): Promise<DuckDBConnection> {
+  const instance = await DuckDBInstance.create(":memory:", {
+    // Another thread could call a table function while this process waits for its next request.
+    threads: "1",
+    memory_limit: `${memoryBytes}B`,
+    temp_directory: "",
+    autoinstall_known_extensions: "false",
+    autoload_known_extensions: "false",
+    allow_community_extensions: "false",
+    allow_persistent_secrets: "false",
+    enable_external_access: "false",
+  });
+  const connection = await instance.connect();
+  await installDialect(connection);
+  const quote = (text: string) => `'${text.replaceAll("'", "''")}'`;
+  const macros = (names: string[], body: string) => names.map((name) => `CREATE MACRO "${name}"() AS ${body}`);
+  const statements = [
+    ...macros(["user", "current_user", "session_user", "current_role"], quote(user)),
+    ...macros(["current_database", "current_catalog"], quote(DATABASE)),
+    ...macros(["current_schema"], "error('current_schema is not supported in a statement that reads a table')"),
+    `SET TimeZone = ${quote(timeZone)}`,
+    "SET errors_as_json = true",
+    "SET max_streaming_buffer_size = '1MB'",
+    "SET disabled_filesystems = 'LocalFileSystem'",
+    "SET lock_configuration = true",
+  ];
+  await connection.run(statements.join(";"));
+  return connection;
+}

@@ -1,0 +1,240 @@
+/* Runs a statement: parses and routes it, resolves its tables, rewrites it, and streams DuckDB's result. */
+import type { DuckDBConnection, DuckDBPreparedStatement, DuckDBType } from "@duckdb/node-api";
+import { SqlError, SqlState } from "../base/errors.ts";
+import type { BoundStatement, ResultColumn, Settings } from "../base/executor.ts";
+import type { Table } from "../base/tables.ts";
+import { tokenize } from "../base/tokens.ts";
+import { applyDialect, resultName } from "../dialect/dialect.ts";
+import { fullScan, planScans } from "../pushdown/plan.ts";
+import { parse, print } from "../syntax/parse.ts";
+import { call, type Expression, type Select, type TableRef, walk } from "../syntax/tree.ts";
+import { decodeParameter } from "../values/parameters.ts";
+import { RowEncoder } from "../values/rows.ts";
+import { type Zone, zoneNamed } from "../values/times.ts";
+import { needsCast, oidOf, TYPES, typeFromDuckDB, type ValueType } from "../values/types.ts";
+import { toSqlError } from "./errors.ts";
+import { planLines, withoutExplain } from "./explain.ts";
+import type { CallGateway, EngineCall, EngineOutcome, EngineReply, EngineRequest } from "./messages.ts";
+import { literal, parameterTypes, placeholder, substitute } from "./parameters.ts";
+import { CATALOG_NAME, type Mention, nameOf, positionOf, referenceOf, route } from "./routing.ts";
+import { checkScanCount, type PlannedScan, SCAN_PREFIX, Scans } from "./scans.ts";
+import { readColumn } from "./vectors.ts";
+
+type Column = ValueType & { readonly name: string };
+
+const PLAN_COLUMN: Column = { name: "QUERY PLAN", scalar: TYPES.text, dimensions: 0 };
+const MAX_RESULT_COLUMNS = 1664;
+
+export class Engine {
+  readonly #connection: DuckDBConnection;
+  readonly #zone: Zone;
+  readonly #call: CallGateway;
+  readonly #scans: Scans;
+  #sql = "";
+  #tables: Table[] = [];
+  /** The gateway's error, which would lose its SQLSTATE on the way through DuckDB. */
+  #failure: SqlError | undefined;
+
+  constructor(connection: DuckDBConnection, timeZone: string, exchange: (call: EngineCall) => EngineReply) {
+    this.#connection = connection;
+    this.#zone = zoneNamed(timeZone);
+    this.#call = (request) => {
+      const reply = exchange(request);
+      if (reply.kind === "reply") return reply.value as never;
+      this.#failure = new SqlError(reply.state, reply.message, reply.details);
+      throw this.#failure;
+    };
+    this.#scans = new Scans(connection, this.#call);
+  }
+
+  /** Rejects only if the database has become unusable. */
+  async run(request: EngineRequest): Promise<EngineOutcome> {
+    this.#failure = undefined;
+    try {
+      return await this.#run(request);
+    } catch (error) {
+      // An internal error invalidates the database. The process must then end before it gets another statement.
+      await this.#firstRow("SELECT 1");
+      const { state, message, details } = this.#failure ?? toSqlError(error, this.#sql);
+      return { kind: "error", state, message, details };
+    } finally {
+      this.#scans.use([]);
+    }
+  }
+
+  async #run({ kind, statement }: EngineRequest): Promise<EngineOutcome> {
+    this.#sql = withoutExplain(statement.sql);
+    const isExplain = this.#sql !== statement.sql;
+    const select = await this.#parse();
+    const mentions = select && route(select, this.#sql);
+    if (!select || !mentions) return { kind: "catalog" };
+    this.#resolve(mentions);
+    const types = await parameterTypes(select, statement.parameterTypes, (probe) => this.#probe(probe));
+    // Values of parameters can change DuckDB's types, but the client relies on this description.
+    const generic = substitute(select, (index) => placeholder(types[index] as ValueType));
+    const columns = await this.#prepared(await this.#compile(generic), isExplain ? () => [PLAN_COLUMN] : columnsOf);
+    const description = { parameterTypes: types.map(oidOf), columns: columns.map(resultColumn) };
+    if (kind === "describe") return { kind: "described", description };
+    const values = types.map((type, index) => {
+      const parameter = statement.parameters[index];
+      if (!parameter) throw new SqlError("42P02", `there is no parameter $${index + 1}`);
+      return literal(decodeParameter(parameter, type, index + 1), type);
+    });
+    const bound = substitute(select, (index) => values[index] as Expression);
+    // Within a transaction, pushdown and the query see the same now().
+    await this.#firstRow("BEGIN");
+    try {
+      const sql = await this.#compile(bound, statement.settings);
+      await (isExplain ? this.#explain(sql) : this.#execute(sql, columns, statement));
+    } finally {
+      await this.#firstRow("ROLLBACK");
+    }
+    return { kind: "done" };
+  }
+
+  /** Undefined for a statement on the catalog whose syntax DuckDB does not know. */
+  async #parse(): Promise<Select | undefined> {
+    try {
+      return await parse(this.#connection, this.#sql);
+    } catch (error) {
+      if (tokenize(this.#sql).some(({ kind, text }) => kind !== "string" && CATALOG_NAME.test(text))) return undefined;
+      throw error;
+    }
+  }
+
+  #resolve(mentions: readonly Mention[]): void {
+    checkScanCount(mentions.length);
+    this.#tables = mentions.map((node, table) => {
+      node.table = table;
+      try {
+        return this.#call({ kind: "resolve", table, reference: referenceOf(node) });
+      } catch (error) {
+        const { state, message, details } = toSqlError(error, this.#sql);
+        this.#failure = new SqlError(state, message, { ...details, position: positionOf(node, this.#sql) });
+        throw this.#failure;
+      }
+    });
+  }
+
+  /** Rewrites the tree in place, assigns the table functions, and returns DuckDB's SQL. */
+  async #compile(select: Select, settings?: Settings): Promise<string> {
+    applyDialect(select, this.#sql);
+    const tables = new Map<TableRef, Table>();
+    walk(select, {
+      table: (node) => {
+        if ("table" in node) tables.set(node, this.#tables[node.table as number] as Table);
+      },
+    });
+    const evaluate = (expressions: Expression[]) => this.#evaluate(expressions);
+    const plans = settings?.pushdown ? await planScans(select.node, tables, evaluate, settings.timeZone) : undefined;
+    const planned: PlannedScan[] = [];
+    walk(select, {
+      table(node) {
+        const table = tables.get(node);
+        if (!table) return undefined;
+        const mention = node as Required<Mention>;
+        const scan = call(SCAN_PREFIX + planned.length);
+        planned.push({ ...(plans?.get(node) ?? fullScan(table)), table, tableNumber: mention.table });
+        const alias = node.alias || (node.type === "BASE_TABLE" ? node.table_name : nameOf(mention));
+        return { ...node, type: "TABLE_FUNCTION", function: scan, alias };
+      },
+    });
+    this.#scans.use(planned);
+    return print(this.#connection, select);
+  }
+
+  async #evaluate(expressions: Expression[]): Promise<(string | null)[]> {
+    const select = await parse(this.#connection, "SELECT 1");
+    Object.assign(select.node, { select_list: expressions });
+    return this.#firstRow(await print(this.#connection, select));
+  }
+
+  async #probe(select: Select): Promise<(ValueType | undefined)[] | undefined> {
+    try {
+      return await this.#prepared(await this.#compile(select), (prepared) => {
+        const types: (ValueType | undefined)[] = [];
+        for (let at = 1; at <= prepared.parameterCount; at++) {
+          if (!prepared.parameterTypeId(at)) continue;
+          types[Number(prepared.parameterName(at).slice(1))] = typeFromDuckDB(prepared.parameterType(at));
+        }
+        return types;
+      });
+    } catch {
+      // If no types fit, describing the statement reports the error.
+      return undefined;
+    }
+  }
+
+  async #explain(sql: string): Promise<void> {
+    const [, json] = await this.#firstRow(`EXPLAIN (FORMAT json) ${sql}`);
+    const lines = planLines(JSON.parse(json as string)[0], this.#scans.planned, this.#call);
+    this.#call({ kind: "part", part: { kind: "columns", columns: [resultColumn(PLAN_COLUMN)] } });
+    const encoder = new RowEncoder([PLAN_COLUMN], ["text"], this.#zone);
+    for (const part of encoder.encode([(row) => lines[row]], lines.length)) this.#call({ kind: "part", part });
+  }
+
+  async #execute(sql: string, columns: readonly Column[], { formats }: BoundStatement): Promise<void> {
+    const encoder = new RowEncoder(columns, formats, this.#zone);
+    const stream = async (prepared: DuckDBPreparedStatement) => {
+      const result = await prepared.stream();
+      try {
+        this.#call({ kind: "part", part: { kind: "columns", columns: columns.map(resultColumn) } });
+        for (;;) {
+          const chunk = await result.fetchChunk();
+          if (!chunk?.rowCount) return;
+          const readers = columns.map((_, index) => readColumn(chunk, index));
+          for (const part of encoder.encode(readers, chunk.rowCount)) this.#call({ kind: "part", part });
+          chunk.reset();
+        }
+      } finally {
+        result.closeSync();
+      }
+    };
+    await this.#prepared(sql, (prepared) => {
+      const casts = columns.map((column, index) => castTo(column, prepared.columnType(index)));
+      const list = casts.map((suffix, index) => `#${index + 1}${suffix}`).join(", ");
+      return casts.some(Boolean) ? this.#prepared(`SELECT ${list} FROM (${sql})`, stream) : stream(prepared);
+    });
+  }
+
+  /** If the garbage collector destroyed a prepared statement during a scan, the process would deadlock. */
+  async #prepared<T>(sql: string, use: (prepared: DuckDBPreparedStatement) => T | Promise<T>): Promise<T> {
+    const prepared = await this.#connection.prepare(sql);
+    try {
+      return await use(prepared);
+    } finally {
+      prepared.destroySync();
+    }
+  }
+
+  async #firstRow(sql: string): Promise<(string | null)[]> {
+    const result = await this.#connection.run(sql);
+    const row = result.rowCount > 0 ? result.getChunk(0).getRowValues(0) : [];
+    result.closeSync();
+    return row as (string | null)[];
+  }
+}
+
+function columnsOf(prepared: DuckDBPreparedStatement): Column[] {
+  if (prepared.columnCount > MAX_RESULT_COLUMNS) {
+    throw new SqlError(SqlState.tooManyColumns, `a result can have at most ${MAX_RESULT_COLUMNS} columns`);
+  }
+  return Array.from({ length: prepared.columnCount }, (_, index) => {
+    const name = resultName(prepared.columnName(index));
+    const type = prepared.columnTypeId(index) ? typeFromDuckDB(prepared.columnType(index)) : undefined;
+    if (type) return { ...type, name };
+    throw new SqlError(
+      SqlState.featureNotSupported,
+      `column "${name}" has a composite type; convert it with to_json()`,
+    );
+  });
+}
+
+function castTo(column: Column, actual: DuckDBType): string {
+  return needsCast(actual, column) ? `::${column.scalar.sql}${"[]".repeat(column.dimensions)}` : "";
+}
+
+function resultColumn(column: Column): ResultColumn {
+  const typeSize = column.dimensions === 0 ? column.scalar.size : -1;
+  return { name: column.name, typeOid: oidOf(column), typeSize, typeModifier: -1 };
+}

@@ -1,0 +1,98 @@
+/* Parameters become constants in the syntax tree, so that the dialect and pushdown need no cases for them. */
+import { SqlError, SqlState } from "../base/errors.ts";
+import { argumentsOf, call, cast, constant, type Expression, type Select, walk } from "../syntax/tree.ts";
+import type { ParameterValue } from "../values/parameters.ts";
+import { TYPES, typeFromOid, type ValueType } from "../values/types.ts";
+
+type Types = (ValueType | undefined)[];
+/** Binds a statement, and returns the types that DuckDB found for its parameters. Undefined if it is invalid. */
+type Probe = (select: Select) => Promise<Types | undefined>;
+
+const UNKNOWN_OID = 705;
+const MAX_PARAMETERS = 65_535;
+const TEXT: ValueType = { scalar: TYPES.text, dimensions: 0 };
+const GUESSES = [TYPES.text, TYPES.float8, TYPES.int4, TYPES.interval, TYPES.timestamptz];
+const NULL = { ...constant(""), literal: { kind: "NULL_LITERAL", text: "" } } as Expression;
+
+export async function parameterTypes(select: Select, oids: readonly number[], probe: Probe): Promise<ValueType[]> {
+  const types: Types = oids.map((oid, index) => {
+    const type = typeFromOid(oid);
+    if (type || oid === 0 || oid === UNKNOWN_OID) return type;
+    throw new SqlError(SqlState.featureNotSupported, `parameter $${index + 1} has the unsupported type OID ${oid}`);
+  });
+  const unknown = new Set<number>();
+  const peers = new Map<number, Expression>();
+  walk(select, {
+    expression(node) {
+      if (node.class === "PARAMETER" && !types[indexOf(node)]) unknown.add(indexOf(node));
+      const operands = operandsOfOneType(node);
+      const peer = operands.find((operand) => operand.class !== "PARAMETER");
+      for (const operand of operands) if (peer && operand.class === "PARAMETER") peers.set(indexOf(operand), peer);
+    },
+  });
+  const attempt = (replace: (index: number) => Expression) =>
+    probe(substitute(select, (index) => (types[index] ? placeholder(types[index]) : replace(index))));
+  const bare = (index: number) =>
+    ({ class: "PARAMETER", type: "VALUE_PARAMETER", alias: "", identifier: `p${index}` }) as const;
+  const typedAsPeer = (index: number): Expression => {
+    const peer = peers.get(index);
+    const children = peer && [bare(index), substitute(peer, () => NULL)];
+    return children ? { class: "OPERATOR", type: "OPERATOR_COALESCE", alias: "", children } : bare(index);
+  };
+  const found = unknown.size > 0 ? await attempt(typedAsPeer) : undefined;
+  for (const index of unknown) types[index] = found?.[index];
+  // DuckDB stops at the first parameter that it cannot resolve, so the rest are tried one at a time.
+  for (const index of unknown) {
+    const alone = (value: Expression) => attempt((other) => (other === index ? value : NULL));
+    types[index] ??= (await alone(typedAsPeer(index)))?.[index];
+    for (const scalar of GUESSES) {
+      const guess = { scalar, dimensions: 0 };
+      if (!types[index] && (await alone(placeholder(guess)))) types[index] = guess;
+    }
+  }
+  return Array.from(types, (type) => type ?? TEXT);
+}
+
+/** PostgreSQL gives a parameter the type of the other operand. DuckDB does that only in some of these cases. */
+function operandsOfOneType(node: Expression): Expression[] {
+  if (node.class === "CAST") return [node.child, { ...node, child: NULL }];
+  if (node.class === "COMPARISON") return [node.left, node.right];
+  if (node.class === "BETWEEN") return [node.input, node.lower, node.upper];
+  if (node.class === "FUNCTION" && /^[-+*/%]$/.test(node.function_name)) return argumentsOf(node);
+  if (node.class !== "SUBQUERY" || !node.child || node.subquery.node.type !== "SELECT_NODE") return [];
+  const [item] = node.subquery.node.select_list;
+  const isArray = item?.class === "FUNCTION" && item.function_name.toLowerCase() === "unnest";
+  return isArray ? [call("list_value", node.child), ...argumentsOf(item)] : [];
+}
+
+/** Returns a copy of a tree without its parameters. */
+export function substitute<Tree>(tree: Tree, replace: (index: number) => Expression): Tree {
+  return walk(structuredClone(tree), {
+    expression: (node) => (node.class === "PARAMETER" ? structuredClone(replace(indexOf(node))) : undefined),
+  });
+}
+
+/** Stands for any value of a type. NULL would not do for numbers: arithmetic on a decimal and NULL has no type. */
+export function placeholder(type: ValueType): Expression {
+  return literal(type.dimensions === 0 && /INT$|INTEGER|FLOAT|DOUBLE/.test(type.scalar.sql) ? "1" : null, type);
+}
+
+export function literal(value: ParameterValue, { scalar, dimensions }: ValueType): Expression {
+  if (typeof value === "string") {
+    if (scalar.sql === "VARCHAR") return constant(value);
+    if (scalar !== TYPES.numeric || !/^-?\d+(\.\d+)?$/.test(value)) return cast(constant(value), scalar.sql);
+    // Unlike a double, a decimal constant is exact.
+    return { ...NULL, literal: { kind: "NUMERIC", text: value.includes(".") ? value : `${value}.0` } } as Expression;
+  }
+  if (value?.length) return call("list_value", ...value.map((item) => literal(item, { scalar, dimensions: 0 })));
+  const typed = cast(NULL, scalar.sql);
+  if (dimensions === 0) return typed;
+  const list = cast(value === null ? NULL : call("list_value"), "list");
+  list.type_expr.children.push(typed.type_expr);
+  return list;
+}
+
+function indexOf({ identifier }: Expression<"PARAMETER">): number {
+  if (Number(identifier) >= 1 && Number(identifier) <= MAX_PARAMETERS) return Number(identifier) - 1;
+  throw new SqlError("42P02", `there is no parameter $${identifier}`);
+}
