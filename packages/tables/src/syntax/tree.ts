@@ -10,7 +10,7 @@ interface Located {
 /** DuckDB reads this path, rather than the separate names beside it. */
 type Qualified = { qualified_name: { path: string[] } };
 type Call = Qualified & { function_name: string; arguments: { name: string; expression: Expression }[] };
-type Order = { expression: Expression };
+type Order = { expression: Expression; type: string; null_order: string };
 
 interface Expressions {
   BETWEEN: { input: Expression; lower: Expression; upper: Expression };
@@ -59,10 +59,8 @@ export type TableRef<Type extends keyof TableRefs = keyof TableRefs> = {
 }[Type];
 
 type Modifier = { type: string; orders?: Order[]; distinct_on_targets?: Expression[] };
-type QueryBase = {
-  modifiers: Modifier[];
-  cte_map: { map: { key: string; value: { query_node: QueryNode; aliases: string[] } }[] };
-};
+type Cte = { key: string; value: { query_node: QueryNode; aliases: string[] } };
+type QueryBase = { modifiers: Modifier[]; cte_map: { map: Cte[] } };
 
 export interface SelectNode extends QueryBase {
   type: "SELECT_NODE";
@@ -86,14 +84,15 @@ export type Select = { node: QueryNode };
 
 /** A callback may change its node, or return a replacement. A new expression gets the alias of the old one. */
 interface Visitor {
-  expression?(expression: Expression): Expression | undefined | void;
-  table?(table: TableRef): TableRef | undefined | void;
+  expression?: ((expression: Expression) => Expression | undefined) | ((expression: Expression) => void);
+  table?: ((table: TableRef) => TableRef | undefined) | ((table: TableRef) => void);
   query?(query: QueryNode): void;
+  skipsSubqueries?: boolean;
 }
 
 /** Visits all nodes, children first, and rewrites the tree in place. Returns the root or its replacement. */
 export function walk<T>(root: T, visitor: Visitor): T {
-  if (typeof root !== "object" || root === null) return root;
+  if (typeof root !== "object" || root === null || (visitor.skipsSubqueries && "cte_map" in root)) return root;
   for (const key in root) root[key] = walk(root[key], visitor);
   const node: unknown = root;
   if ("class" in root) {
