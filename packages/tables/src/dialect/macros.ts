@@ -1,16 +1,18 @@
 /**
  * Functions that DuckDB lacks, or defines otherwise than PostgreSQL. Each replaces the function of its name, except
  * those with a leading underscore, which rewrites choose by type. An indented line continues a definition.
+ * A macro evaluates an argument at each mention, even a subquery; `apply` evaluates it once.
  */
 export const MACROS: readonly string[] = String.raw`
-_digits(x) AS if(abs(x) < 1e15, printf('%.15g', x::DOUBLE)::DOUBLE, x)
+_digits(v) AS apply([v], lambda x: if(abs(x) < 1e14, printf('%.15g', x)::DOUBLE, x))[1]
 _round(x, n := 0) AS round(pg._digits(x * 10 ^ n)) / 10 ^ n + 0
 _trunc(x, n := 0) AS trunc(pg._digits(x * 10 ^ n)) / 10 ^ n + 0
-_float_text(x, large) AS CASE WHEN NOT isfinite(x) THEN if(isnan(x), 'NaN', replace(x::TEXT, 'inf', 'Infinity'))
+_float_text(v, large) AS apply([v], lambda x:
+  CASE WHEN NOT isfinite(x) THEN if(isnan(x), 'NaN', replace(x::TEXT, 'inf', 'Infinity'))
   WHEN abs(x) >= large AND abs(x) < 1e16 THEN regexp_replace(rtrim(regexp_replace(replace(x::TEXT, '.', ''),
     '\d', '\0.'), '0'), '\.$', '') || printf('e+%02d', strpos(abs(x)::TEXT, '.') - 2)
-  ELSE regexp_replace(x::TEXT, '\.0$', '') END
-_numeric_text(x) AS if(typeof(x) = 'DOUBLE', pg._float_text(pg._digits(x), 1e16), x::TEXT)
+  ELSE regexp_replace(x::TEXT, '\.0$', '') END)[1]
+_numeric_text(x) AS if(typeof(x) = 'DOUBLE', pg._float_text(pg._digits(x::DOUBLE), 1e16), x::TEXT)
 _interval_text(x) AS regexp_replace(replace(x::TEXT, 'month', 'mon'), '-1 [a-z]+', '\0s', 'g')
 _elapsed(a, b) AS make_timestamp(epoch_us(a::TIMESTAMPTZ)) - make_timestamp(epoch_us(b::TIMESTAMPTZ))
 _sum_intervals(l) AS list_reduce(list_append(l, if(list_count(l) > 0, INTERVAL 0 DAY, NULL)),
@@ -25,9 +27,9 @@ date_part(unit, t) AS date_part(unit, t)::DOUBLE
 _seconds(unit, t) AS microsecond(t) / if(unit ILIKE 'm%', 1e3, 1e6)
 make_interval(years := 0, months := 0, weeks := 0, days := 0, hours := 0, mins := 0, secs := 0) AS
   to_months(12 * years + months) + to_days(7 * weeks + days) + to_minutes(60 * hours + mins) + to_seconds(secs)
-_to_char(t, f) AS format(strftime(t, f), quarter(t), dayofweek(t) + 1, (dayofyear(t) + 6) // 7, (day(t) + 6) // 7,
-  lower(strftime(t, '%p')), monthname(t), upper(monthname(t)), lower(monthname(t)),
-  dayname(t), upper(dayname(t)), lower(dayname(t)))
+_to_char(v, f) AS apply([v], lambda t: format(strftime(t, f), quarter(t), dayofweek(t) + 1, (dayofyear(t) + 6) // 7,
+  (day(t) + 6) // 7, lower(strftime(t, '%p')), monthname(t), upper(monthname(t)), lower(monthname(t)),
+  dayname(t), upper(dayname(t)), lower(dayname(t))))[1]
 width_bucket(x, low, high, n) AS if(n <= 0, error('width_bucket needs a positive count'),
   if(x + low + high + n IS NULL, NULL, least(greatest(floor(n * (x::DOUBLE - low) / (high - low)), -1), n)::INT + 1))
 sign(x) AS sign(x)::DOUBLE

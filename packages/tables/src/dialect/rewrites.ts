@@ -3,7 +3,7 @@ import { argumentsOf, call, cast, constant, type Expression } from "../syntax/tr
 import * as literals from "./literals.ts";
 import { refuse, textOf, timeOperand, translate } from "./literals.ts";
 import { MACROS } from "./macros.ts";
-import { commonType, typeName, typeOf } from "./types.ts";
+import { typeOf } from "./types.ts";
 
 type Call = Expression<"FUNCTION" | "WINDOW">;
 type Operands = [Expression, Expression, ...Expression[]];
