@@ -9,6 +9,11 @@ import type { BlockCounts, StatisticsOf, TimeRange } from "./reads.ts";
 export interface ScannedSeries {
   readonly measurement: string;
   readonly type: SeriesType;
+  /**
+   * Only its times are needed. Where the first series has a point in every row, its column may be empty or absent.
+   * Such series come last, and never first. Not with `descending`.
+   */
+  readonly isOptional?: boolean;
 }
 
 /** Divides the rows of a batch. Run i is the rows [from[i], to[i]), which belong to `ids[i]`. No run is empty. */
@@ -39,6 +44,8 @@ export interface StatisticsUse {
   takesSpan(base: bigint, first: number, last: number): boolean;
   /** Accepts any span within the range, even that of a whole file. */
   readonly isOneWindow: boolean;
+  /** Allows statistics and separate series only where the first series has a point in every row. */
+  readonly countsRows?: boolean;
 }
 
 export interface ScanRequest extends DevicesRequest {

@@ -82,6 +82,8 @@ export interface PathTags {
    * feature `heldValues`.
    */
   readonly companions?: readonly string[];
+  /** See `SelectStatement`. Requires the feature `tables`. */
+  readonly rowMarker?: string;
 }
 
 /** An item of the SELECT clause. */

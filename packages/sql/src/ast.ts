@@ -253,6 +253,8 @@ export interface SelectStatement {
   readonly having?: Expression;
   readonly fill: readonly FillItem[];
   readonly alignByDevice: boolean;
+  /** `ALIGN BY DEVICE ALL AS name`: a virtual BOOLEAN series with a point wherever any series of its device has one. */
+  readonly rowMarker?: string;
   readonly alignByTags?: AlignByTags<SelectStatement, Expression>;
   readonly withoutNull?: WithoutNull;
   readonly orderBy?: readonly OrderItem[];

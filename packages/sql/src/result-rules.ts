@@ -5,7 +5,7 @@ import { selectedOf } from "./items.ts";
 import { placeBetween, placeOf } from "./operand.ts";
 import type { ClauseBody, CountClause } from "./select.ts";
 import { checkTagKeys } from "./tag-groups.ts";
-import { CloseRound, Comma, Fault, K, OpenRound, refuse } from "./tokens.ts";
+import { CloseRound, Comma, Fault, Identifier, K, OpenRound, refuse } from "./tokens.ts";
 
 type NamedColumn = WithoutNull["columns"][number];
 
@@ -79,7 +79,15 @@ export class ResultRules extends GroupingRules {
       {
         ALT: (): ClauseBody => {
           const by = this.OR1([{ ALT: () => this.CONSUME(K.DEVICE) }, { ALT: () => this.CONSUME(K.TIME) }]);
-          return { kind: by.tokenType === K.DEVICE ? "alignByDevice" : "alignByTime" };
+          const rowMarker = this.OPTION({
+            GATE: () => by.tokenType === K.DEVICE && !this.isContinuous,
+            DEF: () => {
+              this.CONSUME(K.ALL);
+              this.CONSUME(K.AS);
+              return this.CONSUME(Identifier).image;
+            },
+          });
+          return by.tokenType === K.DEVICE ? { kind: "alignByDevice", rowMarker } : { kind: "alignByTime" };
         },
       },
       { ALT: () => this.SUBRULE(this.alignByTags) },

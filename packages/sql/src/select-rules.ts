@@ -93,6 +93,8 @@ export class SelectRules extends ResultRules {
       const rows = checkNamedPaths(buildSelect(syntax.groupsByValues ? withGroupKeys(parts) : parts));
       if (subquery !== undefined) checkOuterQuery(rows, subquery.place);
       if (into !== undefined) checkStorable(rows, into.place);
+      if (rows.rowMarker !== undefined && (into !== undefined || this.#subqueryDepth > 0))
+        refuse(placeOf(this.LA(0)), "ALL AS cannot be used with INTO or in a subquery");
       const select = tagCondition === undefined ? rows : { ...rows, tagCondition };
       return into === undefined ? select : buildSelectInto(select, into, this.syntax);
     });

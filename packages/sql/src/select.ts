@@ -54,7 +54,7 @@ export type ClauseBody =
   | CountClause<"offset">
   | CountClause<"columnLimit">
   | CountClause<"columnOffset">
-  | { readonly kind: "alignByDevice" }
+  | { readonly kind: "alignByDevice"; readonly rowMarker?: string | undefined }
   | { readonly kind: "alignByTags"; readonly keys: readonly string[] }
   | { readonly kind: "alignByTime" }
   | { readonly kind: "disableAlign" };
@@ -151,6 +151,7 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
   const groupByClock = clause("groupByTime")?.clock;
   const groupByTags = clause("groupByTags")?.keys;
   const keys = clause("alignByTags")?.keys;
+  const devices = clause("alignByDevice");
   const having = clause("having");
   const withoutNull = clause("withoutNull");
   const orderBy = clause("orderBy")?.items;
@@ -161,6 +162,7 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
     ...(groupByClock !== undefined && { groupByClock }),
     ...(groupByTags !== undefined && { groupByTags }),
     ...(keys !== undefined && { alignByTags: { keys } }),
+    ...(devices?.rowMarker !== undefined && { rowMarker: checkedRowMarker(parts, devices.rowMarker, devices.place) }),
     ...(having !== undefined && { having: checkedHaving(parts, having) }),
     ...(withoutNull !== undefined && {
       withoutNull: { quantifier: withoutNull.quantifier, columns: withoutNull.columns },
@@ -331,6 +333,24 @@ function checkAlignByDevice(parts: SelectParts): void {
   if (level !== undefined)
     refuse(level.place, "GROUP BY LEVEL aggregates across devices, so it cannot be combined with ALIGN BY DEVICE");
   checkMeasurements(parts, CLAUSE_NAMES.alignByDevice);
+}
+
+const WITH_ROW_MARKER: readonly string[] = ["count", "sum", "min_value", "max_value", "min_time"];
+
+function checkedRowMarker({ items, where, clauses, subquery }: SelectParts, name: string, place: Place): string {
+  const inputs = items.map(({ expression: one }) =>
+    one.kind === "call" && WITH_ROW_MARKER.includes(one.function) ? one.inputs[0] : one,
+  );
+  const names = inputs.map((input) => (input?.kind === "series" ? input.path.text : "*"));
+  if (names.some(hasWildcard) || !names.includes(name))
+    refuse(
+      place,
+      `ALL AS must select ${name}, and takes only measurement names or their ${WITH_ROW_MARKER.join(", ")}`,
+    );
+  const isPlain = clauses.every((one) => one.kind === "alignByDevice" || (one.kind === "groupByTime" && !one.clock));
+  if (!isPlain || subquery !== undefined || seriesIn(where).length > 0)
+    refuse(place, "ALL AS can be combined only with conditions on time and tags, and with GROUP BY (…)");
+  return name;
 }
 
 /** What to write instead of the clauses that ALIGN BY TAGS does not take. */

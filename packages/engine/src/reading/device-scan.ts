@@ -69,37 +69,68 @@ export async function* scanOneDevice(
   limits: ReadLimits,
   pacer: Pacer,
 ): AsyncGenerator<ScanOutput> {
-  const { wanted, inMemory, deletions } = device;
-  const { signal, blocks, statistics, needsDevice, descending = false } = request;
+  const { inMemory, deletions } = device;
+  const { signal, blocks, needsDevice, descending = false } = request;
   const range = { from: device.from, to: request.range.to };
   if (pacer.isDue) await pacer.pace();
   signal.throwIfAborted();
   if (device.id === NO_ID || range.from > range.to || needsDevice?.(device.at) === false) return;
   const snapshot = { deviceId: device.id, files, inMemory, deletions };
   const indexes = cachedIndexesOf(snapshot, range) ?? (await indexesOf(snapshot, range));
-  const read: DeviceRead = { device, indexes, request, range, limits, pacer };
-  let left = Array.from(wanted.keys());
-  if (statistics !== undefined) {
-    const found = statisticsOfSeries(read, statistics);
-    for (let at = 0; at < found.entries.length; at += BATCH_STATISTICS)
-      yield { kind: "statistics", entries: found.entries.slice(at, at + BATCH_STATISTICS) };
-    ({ left } = found);
-  }
-  if (left.length === 0) return;
-  const sources = blocksIn(indexes, range).concat(inMemory);
-  const eras = neededEras(read, erasOf(sources, wanted, range, descending));
-  if (blocks !== undefined)
-    for (const counted of statistics === undefined ? [wanted] : left.map((series) => wanted.slice(series, series + 1)))
-      countInRange(blocks, sources, counted, range);
-  if (left.length === wanted.length && isShort(read, eras)) {
-    for (const era of eras) {
-      const loading = era.sources.map((source) => loadShort(read, source));
-      const loaded = loading.some((one) => one instanceof Promise)
-        ? await Promise.all(loading.map((one) => Promise.resolve(one)))
-        : (loading as ColumnBatch[]);
-      for (const batch of resultBatches(read, mergeShort(device, era, loaded))) yield batch;
+  const whole: DeviceRead = { device, indexes, request, range, limits, pacer };
+  const needsAllRows = device.series.at(-1)?.isOptional === true || request.statistics?.countsRows === true;
+  for (const read of needsAllRows ? splitAtGaps(whole) : [whole]) {
+    const { wanted } = read.device;
+    const { statistics } = read.request;
+    let left = Array.from(wanted.keys());
+    if (statistics !== undefined) {
+      const found = statisticsOfSeries(read, statistics);
+      for (let at = 0; at < found.entries.length; at += BATCH_STATISTICS)
+        yield { kind: "statistics", entries: found.entries.slice(at, at + BATCH_STATISTICS) };
+      ({ left } = found);
     }
-  } else yield* statistics === undefined ? scanRows(read, eras) : scanEachSeries(read, sources, left, statistics);
+    if (left.length === 0) continue;
+    const sources = blocksIn(indexes, read.range).concat(inMemory);
+    const eras = neededEras(read, erasOf(sources, wanted, read.range, descending));
+    if (blocks !== undefined)
+      for (const counted of statistics === undefined
+        ? [wanted]
+        : left.map((series) => wanted.slice(series, series + 1)))
+        countInRange(blocks, sources, counted, read.range);
+    if (left.length === wanted.length && isShort(read, eras)) {
+      for (const era of eras) {
+        const loading = era.sources.map((source) => loadShort(read, source));
+        const loaded = loading.some((one) => one instanceof Promise)
+          ? await Promise.all(loading.map((one) => Promise.resolve(one)))
+          : (loading as ColumnBatch[]);
+        for (const batch of resultBatches(read, mergeShort(device, era, loaded))) yield batch;
+      }
+    } else yield* statistics === undefined ? scanRows(read, eras) : scanEachSeries(read, sources, left, statistics);
+  }
+}
+
+/** Reads the optional series only from the first to the last source in which the first series may lack a row. */
+function splitAtGaps(read: DeviceRead): DeviceRead[] {
+  const { device, indexes, request, range } = read;
+  let from = range.to + 1n;
+  let to = range.from - 1n;
+  for (const source of blocksIn(indexes, range).concat(device.inMemory)) {
+    const count = statisticsOfWanted(source, device.wanted[0] as Wanted, 0)?.count;
+    if (count === source.rows && deletionsOf(source, device.deletions).length === 0) continue;
+    const first = source.base + BigInt(source.first);
+    const last = source.base + BigInt(source.last);
+    if (first > range.to || last < range.from) continue;
+    if (first < from) from = first < range.from ? range.from : first;
+    if (last > to) to = last > range.to ? range.to : last;
+  }
+  const narrow = { ...read, device: device.withoutOptionalSeries() };
+  if (from > to) return [narrow];
+  const statistics = request.statistics?.countsRows === true ? undefined : request.statistics;
+  return [
+    { ...narrow, range: { from: range.from, to: from - 1n } },
+    { ...read, range: { from, to }, request: { ...request, statistics } },
+    { ...narrow, range: { from: to + 1n, to: range.to } },
+  ].filter((part) => part.range.from <= part.range.to);
 }
 
 /** Applies the request's block filter. It also rules out a member of a pack that lacks the filter's series. */

@@ -51,6 +51,19 @@ export class CapturedDevice {
     return this.#ids[this.#start + 1 + series] as number;
   }
 
+  withoutOptionalSeries(): CapturedDevice {
+    const device = new CapturedDevice(
+      this.at,
+      this.series.filter((one) => !one.isOptional),
+      this.#ids,
+      this.#start,
+    );
+    device.inMemory = this.inMemory;
+    device.deletions = this.deletions;
+    device.from = this.from;
+    return device;
+  }
+
   /** Creates an object for each series, so loops over a fleet use `seriesId` instead. */
   get wanted(): readonly Wanted[] {
     this.#wanted ??= this.series.map(({ type }, i) => ({ id: this.seriesId(i), type: storedType(type) }));

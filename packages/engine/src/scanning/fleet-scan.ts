@@ -251,15 +251,12 @@ export class FleetScan {
     const { base, starts } = all.pack;
     const from = starts[first] as number;
     const to = starts[end] as number;
-    const emptyOf = emptyColumns(to - from);
     const { allocate } = this.#clearBuffer();
     try {
-      const columns = view.series.map(({ type }, i): Column => {
-        const column = view.columns[i] as number;
-        return column < 0
-          ? emptyOf(storedType(type))
-          : columnAs(all.decodeRows(column, from, to, allocate), storedType(type));
-      });
+      const hasDeletions = view.plans.some(({ device }) => device.deletions.length > 0);
+      const columns = decodeColumns(view.series, view.columns, to - from, hasDeletions, (column) =>
+        all.decodeRows(column, from, to, allocate),
+      );
       return { rows: to - from, times: { base, offsets: all.decodeTimes(first, end, allocate) }, columns };
     } catch (error) {
       throw file.failureOf(error);
@@ -332,11 +329,8 @@ export class FleetScan {
         return undefined;
       }
       const { allocate } = this.#clearBuffer();
-      const emptyOf = emptyColumns(rows);
-      const columns = device.series.map(({ type }, i) =>
-        places[i] === -1
-          ? emptyOf(storedType(type))
-          : columnAs(cursor.column(bodyAt, places[i] as number, allocate), storedType(type)),
+      const columns = decodeColumns(device.series, places, rows, device.deletions.length > 0, (column) =>
+        cursor.column(bodyAt, column, allocate),
       );
       const batch = { rows, times: cursor.times(bodyAt, allocate), columns };
       const runs = rows * columns.length >= LONG_BLOCK_VALUES ? new RunList() : undefined;
@@ -441,4 +435,23 @@ type DeviceTest = (plan: DevicePlan) => boolean;
 /** Overlapping blocks may hide each other's values, so none can be skipped or replaced by its statistics. */
 function isDecoded({ method }: DevicePlan, { action }: BlockPlan): boolean {
   return action === "decode" || (method === "merged" && action !== "ignore");
+}
+
+/** `places` has the stored column of each series, or -1. */
+function decodeColumns(
+  series: readonly ScannedSeries[],
+  places: readonly number[],
+  rows: number,
+  hasDeletions: boolean,
+  decode: (column: number) => Column,
+): Column[] {
+  const emptyOf = emptyColumns(rows);
+  let hasAllRows = false;
+  return series.map(({ type, isOptional }, i) => {
+    const place = places[i] as number;
+    if (place < 0 || (isOptional && hasAllRows)) return emptyOf(storedType(type));
+    const column = columnAs(decode(place), storedType(type));
+    hasAllRows ||= column.present === undefined && !hasDeletions;
+    return column;
+  });
 }

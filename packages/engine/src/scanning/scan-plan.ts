@@ -213,6 +213,7 @@ export class ScanPlan {
     if (statistics === undefined || firstTime < this.#range.from || lastTime > this.#range.to) return "decode";
     if (!statistics.isOneWindow && !statistics.takesSpan(base, firstTime, lastTime)) return "decode";
     if (!series.every((_, i) => statistics.takesSeries(at, i))) return "decode";
+    if (statistics.countsRows === true && statisticsOf(0).count < cursor.rows) return "decode";
     if (deletions.length === 0) return "statistics";
     const touching = deletionsOver(deletions, file.record.index, base + BigInt(firstTime), base + BigInt(lastTime));
     return touching.length === 0 ? "statistics" : "decode";

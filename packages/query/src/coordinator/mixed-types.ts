@@ -52,7 +52,8 @@ export async function withMixedTypes(
   execute: (statement: SelectStatement) => Promise<QueryResult>,
 ): Promise<QueryResult> {
   const maySkip = (options.answers ?? OWN_ANSWERS).mixesTypes || statement.keepsMissing === true;
-  if (!maySkip || statement.last || !knows(cluster, "skippedSeries")) return await execute(statement);
+  if (!maySkip || statement.last || statement.rowMarker !== undefined || !knows(cluster, "skippedSeries"))
+    return await execute(statement);
   const errors: unknown[] = [];
   const attempt = (select: SelectStatement): Promise<QueryResult | undefined> =>
     execute(select).catch((error: unknown) => {

@@ -31,7 +31,7 @@ export function withShortPaths(note: string): string {
 
 /** Adds the notes of a SELECT about the series that it has not found, or has left out. */
 export async function noteSelected(run: QueryRun, source: Source, found: MatchedSeries): Promise<void> {
-  if (!source.answers.hasNotes) return;
+  if (!source.answers.hasNotes || source.pathTags?.rowMarker !== undefined) return;
   const missing = missingNames(source, found);
   const condition = source.pathTags?.condition;
   if (condition !== undefined) return missing.length === 0 ? undefined : noteUnchosen(run, missing, condition);

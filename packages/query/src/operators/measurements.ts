@@ -36,8 +36,8 @@ type MeasurementsStep = Extract<Step, { kind: "measurements" }>;
 /** Matches the path node that the parser creates for a string literal in SELECT; see `Syntax.selectsTexts`. */
 const TEXT_AS_NAME = /^"'.*'"$/s;
 
-/** If `constant` is set, every row has that text. */
-type MeasurementColumn = RowColumn & { readonly constant?: string };
+/** If `constant` is set, every row has that text. With `isOfOneType`, values of narrower types have other columns. */
+type MeasurementColumn = RowColumn & { readonly constant?: string; readonly isOfOneType?: true };
 
 /** Implements ALIGN BY DEVICE: a partition for each device, with a column per measurement of each item. */
 export async function alignMeasurements(
@@ -49,7 +49,7 @@ export async function alignMeasurements(
   const { devices: found = [] } = rows;
   const devices = step.ordersByFrom ? inOrderOfFrom(run.source.items, found) : found;
   if (devices.length === 0 && !run.source.answers.keepsColumns) return noRows();
-  const columns = await columnsOf(run, devices);
+  const columns = await (run.source.pathTags?.rowMarker === undefined ? columnsOf : columnsByType)(run, devices);
   const runs = rows.runs ?? listedRuns(run, devices);
   const project = (one: MergedRun, slice: ColumnBatch) => projectPart(run.source.items, one, slice, columns, step);
   // Joining a device that lacks nearly all columns copies its nulls. That is wasted if the result separates the devices.
@@ -125,6 +125,25 @@ async function columnsOf(
   return columns;
 }
 
+/** With ALL AS, an item has a column for each of its types, so that no series is skipped or converted. */
+async function columnsByType(
+  { source, pacer }: StepContext,
+  devices: readonly DeviceRows[],
+): Promise<readonly MeasurementColumn[]> {
+  const columns: MeasurementColumn[] = [];
+  const byName = Map.groupBy(
+    devices.flatMap(({ series }) => series),
+    ({ measurement }) => measurement,
+  );
+  for (const [at, item] of source.items.entries()) {
+    if (pacer.isDue) await pacer.pace();
+    const { aggregate, text: key, alias: name = nameOfItem(item, key, source.answers) } = item;
+    for (const type of new Set(byName.get(key)?.map((one) => typeOfFunction(item, one))))
+      columns.push({ name, aggregate, item: at, key, type, isOfOneType: true });
+  }
+  return columns;
+}
+
 function typeOfFunction(item: PlannedItem, series: ResolvedSeries): SeriesType {
   const { aggregate } = item;
   const [column] =
@@ -183,7 +202,7 @@ function projectPart(
     const isSelected = one && items[column.item]?.patterns.some((pattern) => one.patterns.includes(pattern));
     // A device that was created during the query may have the measurement with another type.
     const type = one !== undefined && isSelected === true ? typeInColumn(column, one.type) : undefined;
-    if (type === undefined || commonType(column.type, type) !== column.type) {
+    if (type === undefined || (column.isOfOneType ? type : commonType(column.type, type)) !== column.type) {
       const blank = blanks.get(column.type) ?? emptyColumn(column.type, batch.rows);
       blanks.set(column.type, blank);
       return blank;

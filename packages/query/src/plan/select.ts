@@ -57,6 +57,7 @@ function isFull(path: string): boolean {
 export function readPaths(statement: SelectStatement): readonly string[] {
   const { items, from, where, groupByRows, having, withoutNull, orderBy = [] } = statement;
   if (statement.subquery !== undefined) return readPaths(statement.subquery.select);
+  if (statement.rowMarker !== undefined) return from.map(({ text }) => joinPath(text, "*"));
   const subqueries = statement.alignByTags?.subqueries?.selects;
   if (subqueries !== undefined) return [...new Set(subqueries.flatMap(readPaths))];
   const isAlias = (expression: Expression) =>
@@ -138,7 +139,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     ordersByFrom: statement.alignByDevice && answers.ordersByFrom && statement.from.length > 1,
     levels: statement.groupByLevels,
     tagKeys: statement.groupByTags,
-    ...(statement.keepsMissing && { keepsMissing: true }),
+    ...((statement.keepsMissing || statement.rowMarker !== undefined) && { keepsMissing: true }),
     pathTags: pathTags && { ...pathTags, fullPatterns: fullPathsIn(statement.where).flatMap(patternsOf) },
   };
 }
@@ -310,7 +311,11 @@ export function choiceByTags(
  * its earlier meaning in all groups: it sees only stored tags, and a filter must hold for all devices at once.
  */
 export function pathTagsOf(statement: SelectStatement, cluster: QueryCluster): PathTags | undefined {
-  const { items, where, tagCondition, groupByTags, wildcardTypes, skipped } = statement;
+  const { items, where, tagCondition, groupByTags, wildcardTypes, skipped, rowMarker } = statement;
+  if (rowMarker !== undefined) {
+    if (knows(cluster, "tables")) return { ...choiceByTags(tagCondition, cluster, statement), rowMarker };
+    throw new RingtideError("UNSUPPORTED", "ALL AS is not supported until all nodes have this version");
+  }
   const isGrouped = groupByTags !== undefined && knows(cluster, "pathTags");
   if (tagCondition === undefined && !isGrouped && wildcardTypes === undefined && skipped === undefined)
     return undefined;

@@ -1,6 +1,6 @@
 import { splitSeries } from "@ringtide/common";
 import type { ScannedSeries, Series } from "@ringtide/engine";
-import { seriesTypeOf } from "@ringtide/tsfile";
+import { DataType, seriesTypeOf } from "@ringtide/tsfile";
 import type { ResolvedSeries } from "../model.ts";
 import { levelOfNodes } from "../operators/aggregate-columns.ts";
 import { measurementKey } from "../resumed.ts";
@@ -19,7 +19,7 @@ export interface DeviceKind {
   readonly series: readonly ResolvedSeries[];
   /** The number of selected series. */
   readonly selected: number;
-  /** `series` as the engine knows them, without aliases. */
+  /** `series` as the engine knows them, without aliases and without a row marker. */
   readonly stored: readonly ScannedSeries[];
 }
 
@@ -29,6 +29,14 @@ export function storedSeries({ measurement, type, storedPath }: ResolvedSeries):
 
 export function kindBytes({ series }: DeviceKind): number {
   return series.reduce((bytes, one) => bytes + seriesBytes(one), 0);
+}
+
+/** Makes the marker the last selected series. The series after it are read only for their times. */
+function withRowMarker({ series, selected }: DeviceKind, marker: string): DeviceKind {
+  const at = series.findIndex(({ measurement }) => measurement === marker);
+  const real = series.toSpliced(at, 1);
+  const stored = real.map((one, i) => ({ ...storedSeries(one), isOptional: i > 0 && i >= selected - 1 }));
+  return { series: real.toSpliced(selected - 1, 0, series[at] as ResolvedSeries), selected, stored };
 }
 
 /** What decides the kind of a device. */
@@ -73,8 +81,14 @@ export class DeviceKinds {
     const nodes = nodesOf(device);
     const patterns = candidates.filter((one) => one.matchesDevice(nodes));
     if (patterns.length === 0) return undefined;
-    const all = this.#candidates(device, patterns);
+    const marker = this.#context.fragment.pathTags?.rowMarker;
+    const all =
+      marker === undefined
+        ? this.#candidates(device, patterns)
+        : this.#context.reader.schema.ofDevice(device).filter(({ measurement }) => measurement !== marker);
     const series = ids === undefined ? all : all.filter(({ id }) => ids.has(id));
+    if (marker !== undefined && series[0] !== undefined)
+      series.push({ ...series[0], measurement: marker, type: DataType.BOOLEAN, meaning: undefined });
     const count = series.length;
     if (count === 0) return undefined;
     for (const name of this.#filtered) {
@@ -153,9 +167,11 @@ export class DeviceKinds {
     }
     if (byName.size === 0) return undefined;
     const series = Array.from(byName.values()).sort((a, b) => comparePaths(a.measurement, b.measurement));
-    for (const one of found.slice(candidates))
+    const marker = fragment.pathTags?.rowMarker;
+    for (const one of marker === undefined ? found.slice(candidates) : found)
       if (!byName.has(one.measurement)) series.push(resolvedAs(one, [], fragment));
-    const kind = { series, selected: byName.size, stored: series.map(storedSeries) };
+    const plain = { series, selected: byName.size, stored: series.map(storedSeries) };
+    const kind = marker === undefined ? plain : withRowMarker(plain, marker);
     let key = level;
     for (const [at, one] of series.entries())
       key += `\n${one.measurement} ${kind.stored[at]?.measurement} ${one.type} ${one.patterns.join()} ${one.tags}`;

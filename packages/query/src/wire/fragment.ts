@@ -375,6 +375,7 @@ const HAS_TYPES = 2;
 /** These require cluster version 5. */
 const HAS_SKIPPED = 4;
 const HAS_COMPANIONS = 8;
+const HAS_ROW_MARKER = 16;
 
 type Properties = AskedProperties & Pick<Fragment, "pathTags" | "resumed" | "held" | "onlyLastBefore">;
 
@@ -397,11 +398,13 @@ function writeProperties(out: ByteWriter, properties: Properties): void {
 function writePathTags(out: ByteWriter, pathTags: PathTags): void {
   writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
   writeList(out, pathTags.fullPatterns, (text) => out.text(text));
-  const { filtersDevices, wildcardTypes, skipped, companions } = pathTags;
+  const { filtersDevices, wildcardTypes, skipped, companions, rowMarker } = pathTags;
   const lists = (wildcardTypes === undefined ? 0 : HAS_TYPES) + (skipped === undefined ? 0 : HAS_SKIPPED);
-  out.u8((filtersDevices ? FILTERS_DEVICES : 0) + lists + (companions === undefined ? 0 : HAS_COMPANIONS));
+  const names = (companions === undefined ? 0 : HAS_COMPANIONS) + (rowMarker === undefined ? 0 : HAS_ROW_MARKER);
+  out.u8((filtersDevices ? FILTERS_DEVICES : 0) + lists + names);
   writeTypes(out, pathTags);
   if (companions !== undefined) writeList(out, companions, (name) => out.text(name));
+  if (rowMarker !== undefined) out.text(rowMarker);
 }
 
 function writeTypes(out: ByteWriter, { wildcardTypes, skipped }: PathTags): void {
@@ -436,6 +439,7 @@ function readPathTags(input: ByteReader): PathTags {
     ...((flags & HAS_TYPES) !== 0 && { wildcardTypes: readList(input, 4, () => seriesTypeNamed(input.text())) }),
     ...((flags & HAS_SKIPPED) !== 0 && { skipped: new Set(readList(input, 4, () => input.text())) }),
     ...((flags & HAS_COMPANIONS) !== 0 && { companions: readList(input, 4, () => input.text()) }),
+    ...((flags & HAS_ROW_MARKER) !== 0 && { rowMarker: input.text() }),
   };
 }
 

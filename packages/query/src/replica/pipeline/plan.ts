@@ -53,6 +53,8 @@ async function selectSeries(context: ReplicaContext, operation: RawOperation | A
   const levels = operation.kind === "aggregate" ? operation.levels : undefined;
   const alignsDevices = fragment.predicate !== undefined && !filtersEachDevice(fragment);
   const listsSeries = fragment.streamsDevices !== true && (levels === undefined || alignsDevices);
+  if (listsSeries && fragment.pathTags?.rowMarker !== undefined)
+    throw new RingtideError("UNSUPPORTED", "ALL AS is not supported in this kind of query");
   const read = listsSeries ? await seriesToRead(context) : await findDevices(context);
   if (fragment.predicate !== undefined) await checkFilterTypes(context, read);
   if (fragment.held !== undefined) await checkHeldTypes(context, basePlan(context, operation), read);
@@ -201,13 +203,14 @@ function withOwnColumns(shape: Shape, aggregates?: readonly AggregateColumn[]): 
 function basePlan(context: ReplicaContext, operation: RawOperation | AggregateOperation): Omit<ReplicaPlan, "list"> {
   const { fragment } = context;
   const isRaw = operation.kind === "raw";
+  const keepsEmptyWindows = fragment.pathTags?.rowMarker === undefined;
   const aggregates = isRaw ? undefined : aggregatesOf(operation.items, operation.levels !== undefined);
   return {
     shapeOf: shapeCache((kind) => {
       const shape = withOwnColumns(compileShape(context, kind, fragment.predicate), aggregates?.(kind));
       return { ...shape, held: heldInputsOf(fragment, kind.series, shape.aggregates) };
     }),
-    aggregation: isRaw ? undefined : { grid: gridOf(fragment), keepsEmptyWindows: true, pivot: undefined },
+    aggregation: isRaw ? undefined : { grid: gridOf(fragment), keepsEmptyWindows, pivot: undefined },
     maxPartitionRows: isRaw ? operation.offset + (operation.limit ?? UNLIMITED) : UNLIMITED,
     maxRows: UNLIMITED,
     needsOnlyLast: false,

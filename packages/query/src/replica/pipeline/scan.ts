@@ -16,6 +16,7 @@ import { mergeByTime } from "../../operators/merge.ts";
 import type { ReplicaContext, ScanContext } from "../resolve.ts";
 import { scanHeld } from "./held-scan.ts";
 import { scanWithLookBack } from "./look-back.ts";
+import { addRowMarker, forRowMarker } from "./row-marker.ts";
 import type { AlignedDevices, FilteredBatch, Shape, TagLookup } from "./shapes.ts";
 
 /** Batches and hints identify a device by its position in `paths`. */
@@ -31,12 +32,13 @@ export interface DeviceScan
 
 /** Yields the rows that pass the filter, with a column for each selected series. See `EngineReader.scan`. */
 export function scanDevices(context: ScanContext, scan: DeviceScan): AsyncGenerator<FilteredBatch | StatisticsBatch> {
-  const { held, onlyLastBefore } = context.fragment;
+  const { held, onlyLastBefore, pathTags } = context.fragment;
   if (held !== undefined) return scanHeld(context, scan, held);
   const { aligned, filter } = scan.shapes[0] ?? {};
   const request = requestOf(context, scan);
   if (onlyLastBefore !== undefined && aligned === undefined) return scanWithLookBack(context, request, onlyLastBefore);
-  const batches = aligned === undefined ? context.reader.scan(request) : alignByTime(context, aligned, request);
+  const stored = aligned === undefined ? context.reader.scan(request) : alignByTime(context, aligned, request);
+  const batches = pathTags?.rowMarker === undefined ? stored : addRowMarker(stored, scan.shapes, request.statistics);
   return filter === undefined ? batches : filterBatches(batches, scan);
 }
 
@@ -45,7 +47,7 @@ export function scanRows(context: ScanContext, scan: Omit<DeviceScan, "statistic
   return scanDevices(context, scan) as AsyncGenerator<FilteredBatch>;
 }
 
-export function requestOf({ signal }: ScanContext, scan: DeviceScan): ScanRequest {
+export function requestOf({ signal, fragment }: ScanContext, scan: DeviceScan): ScanRequest {
   const { range, descending, needsDevice } = scan;
   const { paths, shapes } = scan.shapes[0]?.aligned ?? scan;
   const isFiltered = scan.shapes[0]?.filter !== undefined;
@@ -57,7 +59,7 @@ export function requestOf({ signal }: ScanContext, scan: DeviceScan): ScanReques
     descending,
     needsDevice,
     maxRows: isFiltered ? undefined : scan.maxRows,
-    statistics: isFiltered ? undefined : scan.statistics,
+    statistics: isFiltered ? undefined : scan.statistics && forRowMarker(scan.statistics, fragment),
     // A filter over aligned devices is not theirs: one device's statistics cannot rule out a row.
     needsBlock: shapes[0]?.filter && ((device, block) => shapes[device]?.filter?.needsBlock(block) !== false),
   };

@@ -1,0 +1,82 @@
+/* ALIGN BY DEVICE ALL AS has the rows of SELECT *, whichever series it selects and wherever they are stored. */
+import { SeededRandom } from "@ringtide/testkit";
+import { amount, seeds } from "@ringtide/testkit/testing";
+import { columnFromValues, DataType, timesFromNumbers } from "@ringtide/tsfile";
+import { expect, it, onTestFinished } from "vitest";
+import { Engines } from "./support/engines.ts";
+import { eagerThreads, type ResultRow, TestCluster } from "./support/test-cluster.ts";
+
+const ALL = "ALIGN BY DEVICE ALL AS r";
+const NAMES = ["a", "b", "z"];
+
+/** Leaves packs, blocks and rows in memory, with gaps, overlaps and deletions. */
+async function write(engines: Engines, random: SeededRandom): Promise<void> {
+  for (let round = 0; round < 4; round++) {
+    for (let number = 0; number < 9; number++) {
+      const device = `root.t.d${number}`;
+      const names = number === 8 ? ["z"] : NAMES.slice(random.below(6) === 0 ? 1 : 0);
+      const start = 1000 * (random.below(6) === 0 ? 1 : round) + random.below(4);
+      const times = Array.from({ length: number < 3 ? 300 : 6 }, (_, row) => start + 2 * row);
+      const gaps = random.below(4) === 0 ? 0.4 : 0;
+      const value = (): number | undefined => (random.unit() < gaps ? undefined : random.below(99));
+      const columns = names.map(() => columnFromValues(DataType.DOUBLE, times.map(value)));
+      engines.insert(device, names, { rows: times.length, times: timesFromNumbers(times), columns });
+      if (random.below(8) > 0) continue;
+      const patterns = [`${device}.${["a", "b", "*"][random.below(3)]}`];
+      const from = BigInt(1000 * random.below(4) + 4);
+      engines.apply(engines.engineOf(device), { kind: "deleteData", patterns, from, to: from + 200n });
+    }
+    if (round < 3) await engines.flush();
+  }
+}
+
+const AGGREGATES: Readonly<Record<string, (rows: readonly ResultRow[]) => number>> = {
+  "count(r)": (rows) => rows.length,
+  "min_time(r)": (rows) => Number(rows[0]?.time),
+  "sum(a)": (rows) => rows.reduce((sum, { values }) => sum + Number(values[1]), 0),
+  "count(b)": (rows) => rows.filter(({ values }) => values[2] !== null).length,
+};
+
+it.each(seeds(amount(1, 30)))("keeps all rows, and only the windows that have some (seed %i)", async (seed) => {
+  const random = new SeededRandom(seed);
+  const engines = await Engines.open();
+  onTestFinished(() => engines.close());
+  await write(engines, random);
+  const cluster = new TestCluster(engines.engines, ["root.t"]);
+  for (const devices of ["*", "d0", "d1", "*"]) {
+    const from = `FROM root.t.${devices} WHERE time >= ${random.below(2) * random.below(2000)}`;
+    const { rows: all } = await cluster.rows(`SELECT a, b, z ${from} ALIGN BY DEVICE`);
+    const { rows: marked } = await cluster.rows(`SELECT a, r ${from} ${ALL}`);
+    expect(marked).toEqual(all.map(({ time, values }) => ({ time, values: [values[0], values[1], true] })));
+    for (const size of [undefined, 70, 1000])
+      for (const marker of ["count(r)", "min_time(r)"]) {
+        cluster.threads = random.below(3) === 0 ? eagerThreads(500) : undefined;
+        const items = [marker, ...["sum(a)", "count(b)"].filter(() => random.below(2) === 0)];
+        const sql = `SELECT ${items} ${from} ${size ? `GROUP BY ([0, 90000000), ${size}ms)` : ""} ${ALL}`;
+        const cells = Map.groupBy(all, ({ time, values }) => `${values[0]} ${size && Math.floor(Number(time) / size)}`);
+        const { rows } = await cluster.rows(sql);
+        expect(
+          rows.map(({ values: [device, ...numbers] }) => [device, ...numbers.map(Number)]),
+          sql,
+        ).toEqual(
+          Array.from(cells.values(), (own) => [own[0]?.values[0], ...items.map((item) => AGGREGATES[item]?.(own))]),
+        );
+      }
+  }
+});
+
+it.each([
+  `SELECT a FROM root.t.* ${ALL}`,
+  `SELECT *, r FROM root.t.* ${ALL}`,
+  `SELECT a + 1, r FROM root.t.* ${ALL}`,
+  `SELECT r FROM root.t.* WHERE a > 1 ${ALL}`,
+  `SELECT r FROM root.t.* ORDER BY TIME DESC ${ALL}`,
+  `SELECT r FROM (SELECT r FROM root.t.* ${ALL})`,
+  `SELECT r INTO root.u.d(r) FROM root.t.d ${ALL}`,
+])("refuses %s", (sql) => expect(TestCluster.naive([], []).rows(sql)).rejects.toThrow("ALL AS"));
+
+it("is refused until all nodes support it", async () => {
+  const cluster = TestCluster.naive([], []);
+  cluster.clusterVersion = 4;
+  await expect(cluster.rows(`SELECT r FROM root.t.* ${ALL}`)).rejects.toMatchObject({ code: "UNSUPPORTED" });
+});
