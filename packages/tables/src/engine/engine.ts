@@ -4,7 +4,7 @@ import { SqlError, SqlState } from "../base/errors.ts";
 import type { BoundStatement, ResultColumn, Settings } from "../base/executor.ts";
 import type { Table } from "../base/tables.ts";
 import { tokenize } from "../base/tokens.ts";
-import { applyDialect, resultName } from "../dialect/dialect.ts";
+import { applyDialect } from "../dialect/dialect.ts";
 import { fullScan, planScans } from "../pushdown/plan.ts";
 import { parse, print } from "../syntax/parse.ts";
 import { call, type Expression, type Select, type TableRef, walk } from "../syntax/tree.ts";
@@ -31,6 +31,7 @@ export class Engine {
   readonly #call: CallGateway;
   readonly #scans: Scans;
   #sql = "";
+  #names: string[] = [];
   #tables: Table[] = [];
   /** The gateway's error, which would lose its SQLSTATE on the way through DuckDB. */
   #failure: SqlError | undefined;
@@ -72,7 +73,9 @@ export class Engine {
     const types = await parameterTypes(select, statement.parameterTypes, (probe) => this.#probe(probe));
     // Values of parameters can change DuckDB's types, but the client relies on this description.
     const generic = substitute(select, (index) => placeholder(types[index] as ValueType));
-    const columns = await this.#prepared(await this.#compile(generic), isExplain ? () => [PLAN_COLUMN] : columnsOf);
+    const columns = await this.#prepared(await this.#compile(generic), (prepared) =>
+      isExplain ? [PLAN_COLUMN] : columnsOf(prepared, this.#names),
+    );
     const description = { parameterTypes: types.map(oidOf), columns: columns.map(resultColumn) };
     if (kind === "describe") return { kind: "described", description };
     const values = types.map((type, index) => {
@@ -118,13 +121,13 @@ export class Engine {
 
   /** Rewrites the tree in place, assigns the table functions, and returns DuckDB's SQL. */
   async #compile(select: Select, settings?: Settings): Promise<string> {
-    applyDialect(select, this.#sql);
     const tables = new Map<TableRef, Table>();
     walk(select, {
       table: (node) => {
         if ("table" in node) tables.set(node, this.#tables[node.table as number] as Table);
       },
     });
+    this.#names = applyDialect(select, this.#sql, tables);
     const evaluate = (expressions: Expression[]) => this.#evaluate(expressions);
     const plans = settings?.pushdown ? await planScans(select.node, tables, evaluate, settings.timeZone) : undefined;
     const planned: PlannedScan[] = [];
@@ -215,18 +218,15 @@ export class Engine {
   }
 }
 
-function columnsOf(prepared: DuckDBPreparedStatement): Column[] {
+function columnsOf(prepared: DuckDBPreparedStatement, names: readonly string[]): Column[] {
   if (prepared.columnCount > MAX_RESULT_COLUMNS) {
     throw new SqlError(SqlState.tooManyColumns, `a result can have at most ${MAX_RESULT_COLUMNS} columns`);
   }
   return Array.from({ length: prepared.columnCount }, (_, index) => {
-    const name = resultName(prepared.columnName(index));
+    const name = (names.length === prepared.columnCount && names[index]) || prepared.columnName(index);
     const type = prepared.columnTypeId(index) ? typeFromDuckDB(prepared.columnType(index)) : undefined;
     if (type) return { ...type, name };
-    throw new SqlError(
-      SqlState.featureNotSupported,
-      `column "${name}" has a composite type; convert it with to_json()`,
-    );
+    throw new SqlError(SqlState.featureNotSupported, `column "${name}" has a composite type; cast it to json`);
   });
 }
 
