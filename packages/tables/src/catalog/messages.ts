@@ -1,0 +1,21 @@
+/* The messages of a PGlite process. It answers a request like an engine, but its only call is `part`. */
+import type { Table } from "../base/tables.ts";
+import type { EngineRequest } from "../engine/messages.ts";
+
+/** The first message to the process. */
+export interface CatalogOptions {
+  readonly user: string;
+  /** An archive of an unused data directory. It saves running initdb, which takes most of the start. */
+  readonly template: Uint8Array | undefined;
+}
+
+export interface CatalogStarted {
+  /** Set if the process received none. */
+  readonly template: Uint8Array | undefined;
+}
+
+export interface CatalogRequest {
+  readonly request: EngineRequest;
+  /** Undefined if they are those of the previous request. */
+  readonly tables: readonly Table[] | undefined;
+}
