@@ -1,1 +1,1 @@
-export { SqlError } from "./base/errors.ts";
+export { type GatewayOptions, startGateway } from "./gateway.ts";

@@ -4,8 +4,8 @@ import { DefaultSerializer, deserialize } from "node:v8";
 /** The child's descriptor. Standard output is unsuitable, because libraries print to it. */
 export const PIPE_FD = 3;
 export const HEADER_BYTES = 4;
-/** What a child prints to standard error before it kills itself for exceeding its memory limit. */
-export const OUT_OF_MEMORY = "the process is out of memory";
+/** What the watchdog or V8 prints to standard error before it ends a child that uses too much memory. */
+export const OUT_OF_MEMORY = "out of memory";
 
 export function encodeFrame(message: unknown): Buffer {
   const serializer = new DefaultSerializer();

@@ -1,0 +1,129 @@
+import { SqlError, SqlState } from "../base/errors.ts";
+import type { Child } from "./child.ts";
+
+export interface PoolOptions {
+  readonly maxProcesses: number;
+  readonly idleMs: number;
+  /** How long a statement waits for a busy process of its key before another one is started. */
+  readonly startDelayMs: number;
+}
+
+interface Member {
+  readonly key: string;
+  /** Set while the process is idle. */
+  idleTimer: NodeJS.Timeout | undefined;
+}
+
+interface Waiter {
+  readonly key: string;
+  readonly sinceMs: number;
+  readonly start: () => Child;
+  readonly resolve: (child: Child) => void;
+  readonly reject: (reason: unknown) => void;
+  isDelayOver: boolean;
+}
+
+const MAX_WAITERS = 10_000;
+/** A process is expensive to replace, so statements that can reuse it overtake the others for this long. */
+const MAX_OVERTAKEN_MS = 2000;
+
+/** Lends child processes to one statement at a time. A process only ever serves one key, which includes the user. */
+export class Pool {
+  readonly #options: PoolOptions;
+  /** The least recently used process comes first. */
+  readonly #members = new Map<Child, Member>();
+  readonly #waiters = new Set<Waiter>();
+  #isClosed = false;
+
+  constructor(options: PoolOptions) {
+    this.#options = options;
+  }
+
+  async acquire(key: string, start: () => Child, signal: AbortSignal): Promise<Child> {
+    signal.throwIfAborted();
+    if (this.#waiters.size >= MAX_WAITERS)
+      throw new SqlError(SqlState.tooManyConnections, "too many statements are waiting; raise --max-engines");
+    const { promise, resolve, reject } = Promise.withResolvers<Child>();
+    const waiter: Waiter = { key, sinceMs: performance.now(), start, resolve, reject, isDelayOver: false };
+    const leave = (): void => {
+      this.#waiters.delete(waiter);
+      reject(signal.reason);
+    };
+    const timer = setTimeout(() => {
+      waiter.isDelayOver = true;
+      this.#dispatch();
+    }, this.#options.startDelayMs);
+    signal.addEventListener("abort", leave);
+    this.#waiters.add(waiter);
+    this.#dispatch();
+    try {
+      return await promise;
+    } finally {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", leave);
+    }
+  }
+
+  release(child: Child): void {
+    const member = this.#members.get(child);
+    if (member === undefined) return;
+    member.idleTimer = setTimeout(() => this.#remove(child), this.#options.idleMs);
+    this.#members.delete(child);
+    this.#members.set(child, member);
+    this.#dispatch();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    const children = [...this.#members.keys()];
+    for (const child of children) this.#remove(child);
+    this.#dispatch();
+    await Promise.all(children.map((child) => child.ended));
+  }
+
+  #dispatch(): void {
+    for (const waiter of this.#waiters) {
+      try {
+        const child = this.#take(waiter);
+        if (child === undefined) continue;
+        waiter.resolve(child);
+      } catch (error) {
+        waiter.reject(error);
+      }
+      this.#waiters.delete(waiter);
+    }
+  }
+
+  #take({ key, sinceMs, start, isDelayOver }: Waiter): Child | undefined {
+    if (this.#isClosed) throw new SqlError(SqlState.systemError, "the gateway is shutting down");
+    const idle = [...this.#members].filter(([child, member]) => member.idleTimer !== undefined && child.isAlive);
+    // Preferring the most recently used process lets the surplus ones expire.
+    const reusable = idle.findLast(([, member]) => member.key === key);
+    if (reusable !== undefined) {
+      const [child, member] = reusable;
+      clearTimeout(member.idleTimer);
+      member.idleTimer = undefined;
+      return child;
+    }
+    if (!isDelayOver && this.#members.values().some((member) => member.key === key)) return undefined;
+    if (this.#members.size >= this.#options.maxProcesses) {
+      const unwanted = idle.find(([, member]) => !this.#waiters.values().some((other) => other.key === member.key));
+      const evicted = unwanted ?? (performance.now() - sinceMs > MAX_OVERTAKEN_MS ? idle[0] : undefined);
+      if (evicted === undefined) return undefined;
+      this.#remove(evicted[0]);
+    }
+    const child = start();
+    this.#members.set(child, { key, idleTimer: undefined });
+    void child.ended.then(() => {
+      this.#remove(child);
+      this.#dispatch();
+    });
+    return child;
+  }
+
+  #remove(child: Child): void {
+    clearTimeout(this.#members.get(child)?.idleTimer);
+    this.#members.delete(child);
+    child.kill();
+  }
+}
