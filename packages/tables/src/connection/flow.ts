@@ -1,23 +1,16 @@
 /* The message flow after the login: simple and extended queries. */
 import type { Logger } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
-import type { Channel } from "../protocol/channel.ts";
 import { errorResponse, formatAt, int16, MessageType, message, rowDescription } from "../protocol/messages.ts";
 import { ProtocolError, type Reader } from "../protocol/reader.ts";
-import { parseCommand, unsupported } from "./commands.ts";
+import { parseCommand } from "./commands.ts";
 import { TEXT } from "./local-select.ts";
-import type { Runner } from "./runner.ts";
-import { fail, type Prepared, type Session } from "./session.ts";
+import { type Connection, describePortal, describeStatement, runPortal, withTimeout } from "./runner.ts";
+import { fail, type Prepared } from "./session.ts";
 import { DEFINITIONS, type SettingValues } from "./settings.ts";
 import { splitStatements, type TokenStream } from "./token-stream.ts";
 
 const MAX_PARAMETERS = 65_535;
-
-interface Connection {
-  readonly channel: Channel;
-  readonly session: Session;
-  readonly runner: Runner;
-}
 
 const HANDLERS: Readonly<Record<string, (connection: Connection, body: Reader) => Promise<void> | void>> = {
   Q: simpleQuery,
@@ -28,11 +21,6 @@ const HANDLERS: Readonly<Record<string, (connection: Connection, body: Reader) =
   C: close,
   H: ({ channel }) => channel.flush(),
   S: (_connection, body) => body.end(),
-  F: () => unsupported("the FunctionCall message"),
-  // A client may send the data of COPY FROM before it sees the refusal.
-  d: () => undefined,
-  c: () => undefined,
-  f: () => undefined,
 };
 
 /** Returns when the client sends Terminate. */
@@ -42,10 +30,10 @@ export async function serveQueries(connection: Connection, logger: Logger): Prom
   let skipsUntilSync = false;
   for (let type = await channel.readType(); type !== "X"; type = await channel.readType()) {
     const handler = HANDLERS[type];
-    if (handler === undefined) throw new ProtocolError(`unknown message type ${type.charCodeAt(0)}`);
+    if (handler === undefined) throw new ProtocolError(`unsupported message type ${type.charCodeAt(0)}`);
     const body = await channel.readBody();
     if (skipsUntilSync && type !== "S") continue;
-    const endsCycle = "QSF".includes(type);
+    const endsCycle = type === "Q" || type === "S";
     try {
       await handler(connection, body);
       skipsUntilSync = false;
@@ -68,7 +56,7 @@ export function clientError(error: unknown, logger: Logger): SqlError {
 
 /** Ends an implicit transaction, and returns the settings that the client now knows. */
 async function sendReady({ channel, session }: Connection, known: SettingValues): Promise<SettingValues> {
-  if (session.status === "I") session.commit();
+  if (session.status === "I") session.end("commit");
   for (const [name, value] of Object.entries(session.settings))
     if (value !== known[name] && DEFINITIONS[name]?.reported)
       channel.send(message(MessageType.parameterStatus, [name, value]));
@@ -88,25 +76,24 @@ function prepare(input: TokenStream, types: readonly number[], maxParameters: nu
   return { command, parameterTypes: Array.from({ length }, (_, index) => types[index] ?? 0) };
 }
 
-async function simpleQuery({ channel, session, runner }: Connection, body: Reader): Promise<void> {
+async function simpleQuery(connection: Connection, body: Reader): Promise<void> {
+  const { channel, session } = connection;
   const sql = body.string();
   body.end();
   session.statements.delete("");
   for (const input of splitStatements(sql)) {
     const portal = session.bind("", prepare(input, [], 0), [], ["text"]);
-    const { command } = portal.statement;
-    if (command.kind === "fetch" && session.portal(command.name).cursorOptions?.includes("binary"))
-      portal.formats = ["binary"];
-    await runner.cancelable(async () => {
-      const columns = await runner.describePortal(portal);
+    await withTimeout(connection, async () => {
+      const columns = await describePortal(connection, portal);
       if (columns !== undefined) channel.send(rowDescription(columns, portal.formats));
-      await runner.execute(portal, Number.POSITIVE_INFINITY);
+      channel.send(await runPortal(connection, portal, 0));
     });
     await channel.flushIfFull();
   }
 }
 
-async function parse({ channel, session, runner }: Connection, body: Reader): Promise<void> {
+async function parse(connection: Connection, body: Reader): Promise<void> {
+  const { channel, session } = connection;
   const name = body.string();
   const sql = body.string();
   const types = body.list(() => body.int32() >>> 0);
@@ -117,7 +104,7 @@ async function parse({ channel, session, runner }: Connection, body: Reader): Pr
   const statement = prepare(input, types, MAX_PARAMETERS);
   session.requireUsable(statement.command);
   // The unnamed statement is usually executed at once, which finds the same errors with one request to the engine.
-  if (name !== "" && "query" in statement.command) await runner.cancelable(() => runner.describe(statement));
+  if (name !== "") await withTimeout(connection, () => describeStatement(connection, statement));
   session.addStatement(name, statement, sql.length);
   channel.send(message(MessageType.parseComplete));
 }
@@ -137,32 +124,33 @@ function bind({ channel, session }: Connection, body: Reader): void {
   channel.send(message(MessageType.bindComplete));
 }
 
-async function describe({ channel, session, runner }: Connection, body: Reader): Promise<void> {
+async function describe(connection: Connection, body: Reader): Promise<void> {
+  const { channel, session } = connection;
   const { isPortal, name } = readTarget(body);
   if (isPortal) {
     const portal = session.portal(name);
-    return channel.send(rowDescription(await runner.cancelable(() => runner.describePortal(portal)), portal.formats));
+    const columns = await withTimeout(connection, () => describePortal(connection, portal));
+    return channel.send(rowDescription(columns, portal.formats));
   }
   const statement = session.statement(name);
-  const columns = await runner.cancelable(() => runner.describe(statement));
+  const columns = await withTimeout(connection, () => describeStatement(connection, statement));
   const inferred = statement.description?.parameterTypes ?? [];
   const types = statement.parameterTypes.map((type, index) => inferred[index] || type || TEXT.typeOid);
   channel.send(message(MessageType.parameterDescription, [int16(types.length), ...types]));
   channel.send(rowDescription(columns, ["text"]));
 }
 
-function execute({ session, runner }: Connection, body: Reader): Promise<void> {
-  const name = body.string();
-  const maxRows = body.int32();
+async function execute(connection: Connection, body: Reader): Promise<void> {
+  const { channel, session } = connection;
+  const portal = session.portal(body.string());
+  const maxRows = Math.max(0, body.int32());
   body.end();
-  return runner.cancelable(() =>
-    runner.execute(session.portal(name), maxRows > 0 ? maxRows : Number.POSITIVE_INFINITY),
-  );
+  channel.send(await withTimeout(connection, () => runPortal(connection, portal, maxRows)));
 }
 
 function close({ channel, session }: Connection, body: Reader): void {
   const { isPortal, name } = readTarget(body);
-  if (isPortal) session.closePortals((_portal, key) => key === name);
+  if (isPortal) session.closePortal(name);
   else session.statements.delete(name);
   channel.send(message(MessageType.closeComplete));
 }

@@ -1,5 +1,5 @@
 /* Accepts connections, logs them in, and delivers requests to cancel. */
-import { randomBytes, randomInt } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
@@ -12,7 +12,7 @@ import { int32, MessageType, message, noticeResponse } from "../protocol/message
 import { readStartup } from "../protocol/startup.ts";
 import { clientError, serveQueries } from "./flow.ts";
 import { DATABASE } from "./local-select.ts";
-import { Runner } from "./runner.ts";
+import type { Connection } from "./runner.ts";
 import { fail, Session } from "./session.ts";
 import { initialSettings } from "./settings.ts";
 import { LoginThrottle } from "./throttle.ts";
@@ -42,12 +42,12 @@ interface Shared extends ListenOptions {
   readonly secureContext: SecureContext | undefined;
   readonly throttle: LoginThrottle;
   /** The connections that have logged in, by their cancellation key. */
-  readonly runners: Map<string, Runner>;
+  readonly connections: Map<string, Connection>;
 }
 
 export async function listen(options: ListenOptions, clock: Clock = systemClock): Promise<Listener> {
   const secureContext = options.tls && createSecureContext(options.tls);
-  const shared: Shared = { ...options, clock, secureContext, throttle: new LoginThrottle(), runners: new Map() };
+  const shared: Shared = { ...options, clock, secureContext, throttle: new LoginThrottle(), connections: new Map() };
   const channels = new Set<Channel>();
   const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 }, (socket) => {
     const channel = new Channel(socket);
@@ -68,35 +68,37 @@ export async function listen(options: ListenOptions, clock: Clock = systemClock)
 }
 
 async function serve(channel: Channel, address: string, shared: Shared): Promise<void> {
-  const timer = shared.clock.setTimer(LOGIN_TIMEOUT_MS, () => {
+  const { clock, timeoutMs } = shared;
+  const timer = clock.setTimer(LOGIN_TIMEOUT_MS, () => {
     channel.close(new SqlError(SqlState.queryCanceled, "the login did not finish within 60 s"));
   });
   channel.signal.addEventListener("abort", () => timer.cancel());
   const startup = await readStartup(channel, shared.secureContext);
   if ("cancelKey" in startup) {
     const reason = new SqlError(SqlState.queryCanceled, "the statement was canceled at the user's request");
-    return shared.runners.get(startup.cancelKey)?.cancel(reason);
+    return shared.connections.get(startup.cancelKey)?.running?.abort(reason);
   }
   const user = startup.parameters.get("user") ?? "";
   const database = startup.parameters.get("database") || DATABASE;
   if (database !== DATABASE) fail(SqlState.unknownDatabase, `database "${database}" does not exist: use "${DATABASE}"`);
-  const session = new Session(randomInt(1, 2 ** 31), initialSettings(startup.parameters));
-  const login = await shared.throttle.run(`${address} ${user}`, shared.clock, () => {
+  const session = new Session(initialSettings(startup.parameters));
+  const login = await shared.throttle.run(`${address} ${user}`, clock, () => {
     channel.signal.throwIfAborted();
     return shared.logIn(user, startup.password, address);
   });
   timer.cancel();
   const key = Buffer.concat([int32(session.processId), randomBytes(4)]);
   try {
-    if (shared.runners.size >= shared.maxConnections) throw tooManyConnections(shared);
-    const runner = new Runner(channel, session, login, shared.clock, shared.timeoutMs);
-    shared.runners.set(key.toString("hex"), runner);
+    if (shared.connections.size >= shared.maxConnections) throw tooManyConnections(shared);
+    const connection: Connection = { channel, session, executor: login, clock, timeoutMs };
+    channel.signal.addEventListener("abort", () => connection.running?.abort(channel.signal.reason));
+    shared.connections.set(key.toString("hex"), connection);
     channel.send(message(MessageType.authentication, [0]));
     channel.send(message(MessageType.backendKeyData, [key]));
     for (const text of login.notices) channel.send(noticeResponse(text));
-    await serveQueries({ channel, session, runner }, shared.logger);
+    await serveQueries(connection, shared.logger);
   } finally {
-    shared.runners.delete(key.toString("hex"));
+    shared.connections.delete(key.toString("hex"));
     session.closePortals(() => true);
     await login.close();
   }

@@ -1,7 +1,7 @@
 /* The SELECT statements that need the connection's state, or that drivers send so often that no engine should start. */
 import { VERSION } from "@ringtide/common";
-import type { Format, Parameter, ResultColumn } from "../base/executor.ts";
-import { int32 } from "../protocol/messages.ts";
+import type { BoundStatement, Parameter, ResultColumn } from "../base/executor.ts";
+import { dataRow, formatAt, int32 } from "../protocol/messages.ts";
 import { decodeText } from "../protocol/reader.ts";
 import { engineSettings, findSetting, onOrOff, SERVER_VERSION, type SettingValues, settingName } from "./settings.ts";
 import type { TokenStream } from "./token-stream.ts";
@@ -20,6 +20,7 @@ interface Context {
 
 /** Undefined is NULL. */
 type Value = string | undefined;
+type Binding = Pick<BoundStatement, "parameters" | "formats">;
 type Evaluate = (context: Context, values: readonly Value[]) => Value;
 
 export interface SelectItem {
@@ -29,6 +30,7 @@ export interface SelectItem {
   readonly evaluate: Evaluate;
 }
 
+const isTrue = (value: Value): boolean => onOrOff(value ?? "") === "on";
 const user: Evaluate = ({ settings }) => settings["session_authorization"];
 const schema: Evaluate = ({ settings }) => (engineSettings(settings).searchPath ?? ["public"])[0];
 const getSetting: Evaluate = ({ settings }, [name = "", mayBeMissing]) =>
@@ -78,24 +80,18 @@ function parseOperand(input: TokenStream): string | number | undefined {
   return parameter ? Number(parameter.slice(1)) - 1 : (input.take("string") ?? input.accept("true", "false"));
 }
 
-export function evaluateItem(
-  item: SelectItem,
-  context: Context,
-  parameters: readonly Parameter[],
-  format: Format,
-): Uint8Array | null {
-  const values = item.operands.map((operand) => (typeof operand === "string" ? operand : textOf(parameters[operand])));
-  const value = item.evaluate(context, values);
-  if (value === undefined) return null;
-  return format === "binary" && item.column.typeOid === INT4.typeOid ? int32(Number(value)) : Buffer.from(value);
+export function selectRow(items: readonly SelectItem[], context: Context, { parameters, formats }: Binding): Buffer {
+  const values = items.map(({ column, operands, evaluate }, index) => {
+    const texts = operands.map((operand) => (typeof operand === "string" ? operand : textOf(parameters[operand])));
+    const value = evaluate(context, texts);
+    if (column.typeOid === INT4.typeOid && formatAt(formats, index) === "binary") return int32(Number(value));
+    return value === undefined ? null : Buffer.from(value);
+  });
+  return dataRow(values);
 }
 
 function textOf(parameter: Parameter | undefined): Value {
   if (!parameter?.bytes) return undefined;
   const isBinaryBoolean = parameter.bytes.length === 1 && Number(parameter.bytes[0]) <= 1;
   return isBinaryBoolean ? String(parameter.bytes[0]) : decodeText(parameter.bytes);
-}
-
-function isTrue(value: Value): boolean {
-  return onOrOff(value ?? "") === "on";
 }

@@ -2,12 +2,12 @@ import { EventEmitter, once } from "node:events";
 import type { Clock, Timer } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { ResultColumn, ResultPart } from "../base/executor.ts";
-import { messageEnd } from "../protocol/messages.ts";
+import type { Channel } from "../protocol/channel.ts";
+import { messageEnd, noticeResponse } from "../protocol/messages.ts";
 
 const READ_AHEAD_BYTES = 512 * 1024;
 const MAX_UNREAD_MS = 60_000;
 
-type Part = { readonly count: number; readonly rows: Buffer } | { readonly notice: string };
 type Source = (signal: AbortSignal) => AsyncIterable<ResultPart>;
 
 export function timeoutError(limit: string, ms: number): SqlError {
@@ -19,7 +19,8 @@ export class Result {
   readonly #clock: Clock;
   readonly #aborter = new AbortController();
   readonly #events = new EventEmitter();
-  readonly #parts: Part[] = [];
+  /** DataRow messages, and notices. */
+  readonly #parts: (Buffer | string)[] = [];
   #bufferedBytes = 0;
   #columns: readonly ResultColumn[] | undefined;
   #isComplete = false;
@@ -38,20 +39,25 @@ export class Result {
     return this.#columns ?? [];
   }
 
-  /** Returns a notice, or at most `maxRows` rows. Undefined means that the result is complete. */
-  async read(maxRows: number): Promise<Part | undefined> {
-    await this.#until(() => this.#parts.length > 0);
-    const part = this.#parts.shift();
-    if (part === undefined || "notice" in part) return part;
-    let end = part.rows.length;
-    if (part.count > maxRows) {
-      end = 0;
-      for (let row = 0; row < maxRows; row++) end = messageEnd(part.rows, end);
-      this.#parts.unshift({ count: part.count - maxRows, rows: part.rows.subarray(end) });
+  /** Returns the number of rows sent, which is below `maxRows` only at the end of the result. */
+  async sendRows(channel: Channel, maxRows: number, encode = (rows: Buffer): Buffer => rows): Promise<number> {
+    let count = 0;
+    while (count < maxRows) {
+      await this.#until(() => this.#parts.length > 0);
+      const part = this.#parts.shift();
+      if (part === undefined) break;
+      if (typeof part === "string") channel.send(noticeResponse(part));
+      else {
+        let end = 0;
+        for (; end < part.length && count < maxRows; count++) end = messageEnd(part, end);
+        if (end < part.length) this.#parts.unshift(part.subarray(end));
+        this.#bufferedBytes -= end;
+        this.#events.emit("change");
+        channel.send(encode(part.subarray(0, end)));
+      }
+      await channel.flushIfFull();
     }
-    this.#bufferedBytes -= end;
-    this.#events.emit("change");
-    return { count: Math.min(part.count, maxRows), rows: part.rows.subarray(0, end) };
+    return count;
   }
 
   /** Ends the query. A read beyond the buffered rows fails with `reason`. */
@@ -66,11 +72,10 @@ export class Result {
     const { signal } = this.#aborter;
     for await (const part of source(signal)) {
       if (part.kind === "columns") this.#columns = part.columns;
-      else if (part.kind === "notice") this.#parts.push({ notice: part.text });
+      else if (part.kind === "notice") this.#parts.push(part.text);
       else {
-        const { buffer, byteOffset, length } = part.bytes;
-        this.#parts.push({ count: part.count, rows: Buffer.from(buffer, byteOffset, length) });
-        this.#bufferedBytes += length;
+        this.#parts.push(Buffer.from(part.bytes.buffer, part.bytes.byteOffset, part.bytes.length));
+        this.#bufferedBytes += part.bytes.length;
       }
       this.#events.emit("change");
       while (this.#bufferedBytes > READ_AHEAD_BYTES && !signal.aborted) await once(this.#events, "change");

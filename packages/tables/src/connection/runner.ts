@@ -1,184 +1,126 @@
+/* Describes and executes statements. */
 import type { Clock } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { Executor, ResultColumn, ResultPart } from "../base/executor.ts";
 import type { Channel } from "../protocol/channel.ts";
-import { CopyEncoder } from "../protocol/copy.ts";
-import { dataRow, formatAt, MessageType, message, noticeResponse } from "../protocol/messages.ts";
-import { type Query, type SessionCommand, unsupported } from "./commands.ts";
-import { evaluateItem, TEXT } from "./local-select.ts";
+import { copyEncoder } from "../protocol/copy.ts";
+import { MessageType, message } from "../protocol/messages.ts";
+import { unsupported } from "./commands.ts";
+import { selectRow } from "./local-select.ts";
 import { Result, timeoutError } from "./result.ts";
-import { fail, type Portal, type Prepared, type Session } from "./session.ts";
+import { fail, type Portal, type Prepared, type Query, type Session } from "./session.ts";
 import { durationMs, engineSettings } from "./settings.ts";
 
 /** Undefined for a statement that returns no rows. */
 type Columns = readonly ResultColumn[] | undefined;
 
-/** Describes and executes the statements of one connection. */
-export class Runner {
-  readonly #channel: Channel;
-  readonly #session: Session;
-  readonly #executor: Executor;
-  readonly #clock: Clock;
-  readonly #timeoutMs: number;
-  /** What the client is waiting for. */
-  #running: { abort(reason: unknown): void } | undefined;
+export interface Connection {
+  readonly channel: Channel;
+  readonly session: Session;
+  readonly executor: Executor;
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  /** What the client is waiting for. A timeout, a cancellation or a disconnect aborts it. */
+  running?: { abort(reason: unknown): void } | undefined;
+}
 
-  constructor(channel: Channel, session: Session, executor: Executor, clock: Clock, timeoutMs: number) {
-    this.#channel = channel;
-    this.#session = session;
-    this.#executor = executor;
-    this.#clock = clock;
-    this.#timeoutMs = timeoutMs;
-    channel.signal.addEventListener("abort", () => this.cancel(channel.signal.reason));
+export function withTimeout<T>(connection: Connection, work: () => Promise<T>): Promise<T> {
+  const { channel, session, clock, timeoutMs } = connection;
+  const ms = Math.min(durationMs(session.settings["statement_timeout"] ?? "0") || timeoutMs, timeoutMs);
+  const limit = ms === timeoutMs ? "--timeout" : "statement_timeout";
+  channel.signal.throwIfAborted();
+  const timer = clock.setTimer(ms, () => connection.running?.abort(timeoutError(limit, ms)));
+  return work().finally(() => {
+    timer.cancel();
+    connection.running = undefined;
+  });
+}
+
+export async function describeStatement(connection: Connection, statement: Prepared): Promise<Columns> {
+  const { session, executor } = connection;
+  const { command, parameterTypes } = statement;
+  session.requireUsable(command);
+  if ("items" in command) return command.items.map((item) => item.column);
+  if (command.kind === "fetch") return describePortal(connection, cursorOf(session, command.name));
+  if (!("query" in command)) return undefined;
+  const { kind, query } = command;
+  const aborter = new AbortController();
+  connection.running = aborter;
+  const request = { sql: query.sql, parameterTypes, settings: engineSettings(session.settings) };
+  statement.description ??= await executor.describe(request, aborter.signal).catch((error) => rethrow(error, query));
+  return kind === "query" || kind === "explain" ? statement.description.columns : undefined;
+}
+
+/** Starts a query whose columns are not known yet, so that the engine plans it only once. */
+export async function describePortal(connection: Connection, portal: Portal): Promise<Columns> {
+  const { command, description } = portal.statement;
+  if (command.kind === "query" && description === undefined) return open(connection, portal).columns();
+  return command.kind === "copy" ? undefined : describeStatement(connection, portal.statement);
+}
+
+/** Sends all rows if `maxRows` is 0. Returns the message that ends the response. */
+export async function runPortal(connection: Connection, portal: Portal, maxRows: number): Promise<Buffer> {
+  const { session, channel } = connection;
+  const { command } = portal.statement;
+  const complete = (tag: string): Buffer => message(MessageType.commandComplete, [tag]);
+  session.requireUsable(command);
+  if (command.kind === "empty") return message(MessageType.emptyQueryResponse);
+  if (command.kind === "change") {
+    const tag = session.status === "E" ? "ROLLBACK" : command.tag;
+    command.apply(session);
+    return complete(tag);
   }
-
-  cancel(reason: unknown): void {
-    this.#running?.abort(reason);
+  if (command.kind === "declare") {
+    if (!command.hold && session.status === "I") fail(SqlState.noTransaction, "DECLARE CURSOR needs a transaction");
+    await describeStatement(connection, portal.statement);
+    const statement: Prepared = { ...portal.statement, command: { kind: "query", query: command.query } };
+    session.bind(command.name, statement, portal.parameters, ["text"]).hold = command.hold;
+    return complete("DECLARE CURSOR");
   }
-
-  /** Runs `work` so that a timeout, a cancellation or a disconnect ends it. */
-  cancelable<T>(work: () => Promise<T>): Promise<T> {
-    const ownMs = durationMs(this.#session.settings["statement_timeout"] ?? "0");
-    const ms = Math.min(ownMs || this.#timeoutMs, this.#timeoutMs);
-    const limit = ms === ownMs ? "statement_timeout" : "--timeout";
-    this.#channel.signal.throwIfAborted();
-    const timer = this.#clock.setTimer(ms, () => this.cancel(timeoutError(limit, ms)));
-    return work().finally(() => {
-      timer.cancel();
-      this.#running = undefined;
-    });
+  if (command.kind === "copy") {
+    portal.formats = [command.options.format === "binary" ? "binary" : "text"];
+    const names = (await open(connection, portal).columns()).map((column) => column.name);
+    const encoder = copyEncoder(command.options, names);
+    channel.send(encoder.start);
+    const count = await open(connection, portal).sendRows(channel, Number.POSITIVE_INFINITY, encoder.rows);
+    return Buffer.concat([encoder.end(), complete(`COPY ${count}`)]);
   }
-
-  async describe(statement: Prepared): Promise<Columns> {
-    const { command, parameterTypes } = statement;
-    this.#session.requireUsable(command);
-    if ("items" in command) return command.items.map((item) => item.column);
-    if (command.kind === "showAll") return ["name", "setting"].map((name) => ({ ...TEXT, name }));
-    if (command.kind === "fetch") return this.describePortal(this.#cursor(command.name));
-    if (!("query" in command)) return undefined;
-    const aborter = new AbortController();
-    this.#running = aborter;
-    const request = { sql: command.query.sql, parameterTypes, settings: engineSettings(this.#session.settings) };
-    statement.description ??= await this.#executor.describe(request, aborter.signal).catch((error: unknown) => {
-      throw inClientText(error, command.query);
-    });
-    return command.kind === "query" || command.kind === "explain" ? statement.description.columns : undefined;
+  if (command.kind === "fetch") {
+    const cursor = cursorOf(session, command.name);
+    if (cursor.result === undefined) cursor.formats = portal.formats;
+    if (cursor.formats.join() !== portal.formats.join()) unsupported("changing the format of a cursor's rows");
+    if (maxRows > 0 && maxRows < command.count) unsupported("a row limit below the count of FETCH");
+    return complete(`FETCH ${await open(connection, cursor).sendRows(channel, command.count)}`);
   }
+  const count = await open(connection, portal).sendRows(channel, maxRows || Number.POSITIVE_INFINITY);
+  if (maxRows > 0 && count === maxRows) return message(MessageType.portalSuspended);
+  return complete(["query", "select"].includes(command.kind) ? `SELECT ${count}` : command.kind.toUpperCase());
+}
 
-  /** Starts a query whose columns are not known yet, so that the engine plans it only once. */
-  async describePortal(portal: Portal): Promise<Columns> {
-    const { command, description } = portal.statement;
-    if (command.kind === "copy") return undefined;
-    return command.kind === "query" && !description ? this.#open(portal).columns() : this.describe(portal.statement);
-  }
+function cursorOf(session: Session, name: string): Portal {
+  const portal = session.portal(name);
+  return portal.statement.command.kind === "query" ? portal : unsupported("FETCH from a portal without a query");
+}
 
-  async execute(portal: Portal, maxRows: number): Promise<void> {
-    const { command } = portal.statement;
-    this.#session.requireUsable(command);
-    if (command.kind === "empty") return this.#channel.send(message(MessageType.emptyQueryResponse));
-    const tag = "tag" in command ? this.#apply(command) : await this.#run(portal, maxRows);
-    this.#channel.send(tag ? message(MessageType.commandComplete, [tag]) : message(MessageType.portalSuspended));
-  }
+function open(connection: Connection, portal: Portal): Result {
+  portal.result ??= new Result((signal) => produce(connection, portal, signal), connection.clock, connection.timeoutMs);
+  connection.running = portal.result;
+  return portal.result;
+}
 
-  #apply(command: SessionCommand): string {
-    const { status } = this.#session;
-    this.#session.apply(command);
-    if (status === "T" && command.kind === "begin")
-      this.#channel.send(noticeResponse("a transaction is already open", "WARNING", SqlState.activeTransaction));
-    if (status === "I" && ["commit", "rollback", "setLocal"].includes(command.kind))
-      this.#channel.send(noticeResponse("no transaction is open", "WARNING", SqlState.noTransaction));
-    return status === "E" ? "ROLLBACK" : command.tag;
-  }
-
-  /** Returns the command tag, or undefined after `maxRows` rows. */
-  async #run(portal: Portal, maxRows: number): Promise<string | undefined> {
-    const { command } = portal.statement;
-    if (command.kind === "declare") {
-      if (!command.options.includes("with hold")) this.#session.requireTransaction("DECLARE CURSOR");
-      await this.describe(portal.statement);
-      const statement: Prepared = { ...portal.statement, command: { kind: "query", query: command.query } };
-      const format = command.options.includes("binary") ? "binary" : "text";
-      this.#session.bind(command.name, statement, portal.parameters, [format]).cursorOptions = command.options;
-      return "DECLARE CURSOR";
+async function* produce(connection: Connection, portal: Portal, signal: AbortSignal): AsyncGenerator<ResultPart> {
+  const { parameters, formats, settings } = portal;
+  const { command, parameterTypes, description } = portal.statement;
+  if ("items" in command) yield { kind: "rows", count: 1, bytes: selectRow(command.items, connection.session, portal) };
+  if (!("query" in command)) return;
+  const request = { sql: command.query.sql, parameterTypes, parameters, formats, settings: engineSettings(settings) };
+  try {
+    for await (const part of connection.executor.execute(request, signal)) {
+      if (part.kind === "columns") checkColumns(part.columns, description?.columns, formats.length);
+      yield part;
     }
-    if (command.kind === "copy") {
-      const encoder = new CopyEncoder(command.options);
-      portal.formats = [command.options.format === "binary" ? "binary" : "text"];
-      this.#channel.send(encoder.start((await this.#open(portal).columns()).map((column) => column.name)));
-      const count = await this.#sendRows(portal, Number.POSITIVE_INFINITY, (rows) => encoder.rows(rows));
-      this.#channel.send(encoder.end());
-      return `COPY ${count}`;
-    }
-    if (command.kind === "move")
-      return `MOVE ${await this.#sendRows(this.#cursor(command.name), command.count, () => Buffer.alloc(0))}`;
-    if (command.kind === "fetch") {
-      const cursor = this.#cursor(command.name);
-      if (cursor.result === undefined) cursor.formats = portal.formats;
-      if (
-        [...cursor.formats, ...portal.formats].some(
-          (_, at) => formatAt(cursor.formats, at) !== formatAt(portal.formats, at),
-        )
-      )
-        unsupported("fetching both text and binary rows from one cursor");
-      const count = await this.#sendRows(cursor, Math.min(maxRows, command.count - portal.sentRows));
-      portal.sentRows += count;
-      return count === maxRows ? undefined : `FETCH ${count}`;
-    }
-    const count = await this.#sendRows(portal, maxRows);
-    if (count === maxRows) return undefined;
-    if (command.kind === "query" || command.kind === "select") return `SELECT ${count}`;
-    return command.kind === "explain" ? "EXPLAIN" : "SHOW";
-  }
-
-  async #sendRows(portal: Portal, maxRows: number, encode?: (rows: Buffer) => Buffer): Promise<number> {
-    const result = this.#open(portal);
-    let count = 0;
-    while (count < maxRows) {
-      const part = await result.read(maxRows - count);
-      if (part === undefined) break;
-      if ("rows" in part) count += part.count;
-      this.#channel.send("rows" in part ? (encode?.(part.rows) ?? part.rows) : noticeResponse(part.notice));
-      await this.#channel.flushIfFull();
-    }
-    return count;
-  }
-
-  #cursor(name: string): Portal {
-    const portal = this.#session.portal(name);
-    return portal.statement.command.kind === "query" ? portal : unsupported("FETCH from a portal without a query");
-  }
-
-  #open(portal: Portal): Result {
-    portal.result ??= new Result((signal) => this.#produce(portal, signal), this.#clock, this.#timeoutMs);
-    this.#running = portal.result;
-    return portal.result;
-  }
-
-  async *#produce(
-    { statement, parameters, formats, settings }: Portal,
-    signal: AbortSignal,
-  ): AsyncGenerator<ResultPart> {
-    const { command, parameterTypes, description } = statement;
-    if (!("query" in command)) {
-      const rows =
-        "items" in command
-          ? [
-              command.items.map((item, index) =>
-                evaluateItem(item, this.#session, parameters, formatAt(formats, index)),
-              ),
-            ]
-          : Object.entries(settings).map((entry) => entry.map((text) => Buffer.from(text)));
-      return yield { kind: "rows", count: rows.length, bytes: Buffer.concat(rows.map(dataRow)) };
-    }
-    const request = { sql: command.query.sql, parameterTypes, parameters, formats, settings: engineSettings(settings) };
-    try {
-      for await (const part of this.#executor.execute(request, signal)) {
-        if (part.kind === "columns") checkColumns(part.columns, description?.columns, formats.length);
-        yield part;
-      }
-    } catch (error) {
-      throw inClientText(error, command.query);
-    }
+  } catch (error) {
+    rethrow(error, command.query);
   }
 }
 
@@ -193,8 +135,8 @@ function checkColumns(columns: readonly ResultColumn[], described: Columns, form
     fail(SqlState.protocolViolation, `Bind has ${formats} result formats for ${columns.length} columns`);
 }
 
-function inClientText(error: unknown, { prefix }: Query): unknown {
-  if (!(error instanceof SqlError) || error.details.position === undefined) return error;
-  const position = prefix === undefined ? undefined : Array.from(prefix).length + error.details.position;
-  return new SqlError(error.state, error.message, { ...error.details, position });
+function rethrow(error: unknown, { prefix }: Query): never {
+  if (!(error instanceof SqlError) || error.details.position === undefined) throw error;
+  const position = Array.from(prefix).length + error.details.position;
+  throw new SqlError(error.state, error.message, { ...error.details, position });
 }

@@ -1,13 +1,27 @@
+import { randomInt } from "node:crypto";
 import { RecentlyUsed } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { Description, Format, Parameter } from "../base/executor.ts";
-import type { Command, SessionCommand } from "./commands.ts";
+import type { CopyOptions } from "../protocol/copy.ts";
+import type { SelectItem } from "./local-select.ts";
 import type { Result } from "./result.ts";
 import { acceptedValue, type SettingValues, settingName } from "./settings.ts";
 
 const MAX_STATEMENT_BYTES = 32 * 1024 * 1024;
 const MAX_PORTALS = 64;
 const MAX_SAVEPOINTS = 1000;
+
+/** `prefix` is the text before the query in the client's message. */
+export type Query = { readonly sql: string; readonly prefix: string };
+
+export type Command =
+  | { readonly kind: "empty" }
+  | { readonly kind: "change"; readonly tag: string; readonly apply: (session: Session) => unknown }
+  | { readonly kind: "select" | "show"; readonly items: readonly SelectItem[] }
+  | { readonly kind: "query" | "explain"; readonly query: Query }
+  | { readonly kind: "copy"; readonly query: Query; readonly options: CopyOptions }
+  | { readonly kind: "declare"; readonly query: Query; readonly name: string; readonly hold: boolean }
+  | { readonly kind: "fetch"; readonly name: string; readonly count: number };
 
 export interface Prepared {
   readonly command: Command;
@@ -23,8 +37,7 @@ export interface Portal {
   /** Orders portals and savepoints by their creation. */
   readonly serial: number;
   formats: readonly Format[];
-  sentRows: number;
-  cursorOptions?: readonly string[];
+  hold?: boolean;
   result?: Result;
 }
 
@@ -37,7 +50,7 @@ interface Savepoint {
 
 /** The state of a connection. Transactions cover only its settings and portals. */
 export class Session {
-  readonly processId: number;
+  readonly processId: number = randomInt(1, 2 ** 31);
   readonly statements = new RecentlyUsed<Prepared>();
   /** As in ReadyForQuery: idle, in a transaction, or in a failed one. */
   status: "I" | "T" | "E" = "I";
@@ -50,12 +63,11 @@ export class Session {
   #savepoints: Savepoint[] = [];
   #serial = 0;
 
-  constructor(processId: number, initial: SettingValues) {
-    this.processId = processId;
+  constructor(initial: SettingValues) {
     this.settings = initial;
     this.#initial = initial;
     this.#settingsAfterCommit = initial;
-    this.#save();
+    this.savepoint(undefined);
   }
 
   set(givenName: string, givenValue: string | undefined, isLocal: boolean): string {
@@ -67,9 +79,7 @@ export class Session {
   }
 
   statement(name: string): Prepared {
-    return (
-      this.statements.get(name) ?? fail(SqlState.undefinedStatement, `prepared statement "${name}" does not exist`)
-    );
+    return this.statements.get(name) ?? fail(SqlState.undefinedStatement, `statement "${name}" does not exist`);
   }
 
   addStatement(name: string, statement: Prepared, sqlLength: number): void {
@@ -87,38 +97,39 @@ export class Session {
 
   bind(name: string, statement: Prepared, parameters: readonly Parameter[], formats: readonly Format[]): Portal {
     this.requireUsable(statement.command);
-    if (name === "") this.closePortals((_portal, key) => key === "");
+    if (name === "") this.closePortal(name);
     else if (this.#portals.has(name)) fail(SqlState.duplicateCursor, `cursor "${name}" already exists`);
-    else if (this.#portals.size > MAX_PORTALS)
-      fail(SqlState.limitExceeded, `${MAX_PORTALS} cursors are open: CLOSE some`);
-    const portal = { statement, parameters, formats, settings: this.settings, serial: ++this.#serial, sentRows: 0 };
+    else if (this.#portals.size > MAX_PORTALS) fail(SqlState.limitExceeded, "too many cursors: CLOSE some");
+    const portal = { statement, parameters, formats, settings: this.settings, serial: ++this.#serial };
     this.#portals.set(name, portal);
     return portal;
   }
 
-  closePortals(matches: (portal: Portal, name: string) => boolean): void {
-    for (const [name, portal] of this.#portals) {
-      if (!matches(portal, name)) continue;
-      portal.result?.abort();
-      this.#portals.delete(name);
-    }
+  closePortal(name: string): void {
+    this.#portals.get(name)?.result?.abort();
+    this.#portals.delete(name);
   }
 
-  requireUsable({ kind }: Command): void {
-    if (this.status === "E" && !["commit", "rollback", "rollbackTo", "empty"].includes(kind))
+  closePortals(matches: (portal: Portal) => boolean): void {
+    for (const [name, portal] of this.#portals) if (matches(portal)) this.closePortal(name);
+  }
+
+  requireUsable(command: Command): void {
+    if (this.status === "E" && !["COMMIT", "ROLLBACK", "empty"].includes("tag" in command ? command.tag : command.kind))
       fail(SqlState.failedTransaction, "the current transaction is aborted: end it with ROLLBACK");
   }
 
-  requireTransaction(subject: string): void {
-    if (this.status === "I") fail(SqlState.noTransaction, `${subject} needs a transaction: start one with BEGIN`);
+  begin(): void {
+    this.status = "T";
   }
 
-  commit(): void {
-    this.closePortals((portal) => !portal.cursorOptions?.includes("with hold"));
+  end(outcome: "commit" | "rollback"): void {
+    if (outcome === "rollback" || this.status === "E") this.#restore(0);
+    this.closePortals((portal) => !portal.hold);
     this.status = "I";
     this.settings = this.#settingsAfterCommit;
     this.#savepoints = [];
-    this.#save();
+    this.savepoint(undefined);
   }
 
   abort(): void {
@@ -126,62 +137,37 @@ export class Session {
     if (this.status === "T") this.status = "E";
   }
 
-  apply(command: SessionCommand): void {
-    switch (command.kind) {
-      case "begin":
-      case "set":
-      case "setLocal":
-        for (const [name, value] of command.assignments) this.set(name, value, command.kind !== "set");
-        if (command.kind === "begin") this.status = "T";
-        break;
-      case "commit":
-      case "rollback":
-        if (command.chain) this.requireTransaction("AND CHAIN");
-        if (command.kind === "rollback" || this.status === "E") this.#restore(0);
-        this.commit();
-        if (command.chain) this.status = "T";
-        break;
-      case "savepoint":
-        this.requireTransaction("SAVEPOINT");
-        this.#save(command.name);
-        break;
-      case "release":
-      case "rollbackTo": {
-        this.requireTransaction("a savepoint");
-        const index = this.#savepoints.findLastIndex(({ name }) => name === command.name);
-        if (index < 0) fail(SqlState.undefinedSavepoint, `savepoint "${command.name}" does not exist`);
-        if (command.kind === "release") this.#savepoints.length = index;
-        else this.#restore(index);
-        this.status = "T";
-        break;
-      }
-      case "close": {
-        const cursor = command.name === undefined ? undefined : this.portal(command.name);
-        this.closePortals((portal) => cursor === undefined || portal === cursor);
-        break;
-      }
-      case "deallocate":
-        if (command.name === undefined) this.statements.clear();
-        else if (this.statement(command.name)) this.statements.delete(command.name);
-        break;
-      case "discardAll":
-        if (this.status !== "I") fail(SqlState.activeTransaction, "DISCARD ALL is not allowed in a transaction");
-        this.closePortals(() => true);
-        this.statements.clear();
-        this.apply({ ...command, kind: "resetAll" });
-        break;
-      case "resetAll":
-        this.settings = this.#initial;
-        this.#settingsAfterCommit = this.#initial;
-        break;
-      case "noOperation":
-    }
+  release(name: string): void {
+    this.#savepoints.length = this.#indexOf(name);
   }
 
-  #save(name?: string): void {
+  rollBackTo(name: string): void {
+    this.#restore(this.#indexOf(name));
+    this.status = "T";
+  }
+
+  resetSettings(): void {
+    this.settings = this.#initial;
+    this.#settingsAfterCommit = this.#initial;
+  }
+
+  discardAll(): void {
+    if (this.status !== "I") fail(SqlState.activeTransaction, "DISCARD ALL is not allowed in a transaction");
+    this.closePortals(() => true);
+    this.statements.clear();
+    this.resetSettings();
+  }
+
+  savepoint(name: string | undefined): void {
+    if (name !== undefined && this.status === "I") fail(SqlState.noTransaction, "SAVEPOINT needs a transaction");
     if (this.#savepoints.length > MAX_SAVEPOINTS) fail(SqlState.limitExceeded, "too many savepoints: RELEASE some");
     const settingsAfterCommit = this.#settingsAfterCommit;
     this.#savepoints.push({ name, serial: this.#serial, settings: this.settings, settingsAfterCommit });
+  }
+
+  #indexOf(name: string): number {
+    const index = this.#savepoints.findLastIndex((savepoint) => savepoint.name === name);
+    return index >= 0 ? index : fail(SqlState.undefinedSavepoint, `savepoint "${name}" does not exist`);
   }
 
   #restore(index: number): void {

@@ -72,7 +72,7 @@ export function findSetting(name: string): string | undefined {
 export function settingName(name: string): string {
   const known = findSetting(name);
   if (known !== undefined) return known;
-  const hint = "SHOW ALL lists the settings, and information_schema.tables lists the tables.";
+  const hint = name === "tables" ? "Query information_schema.tables, or use \\dt in psql." : undefined;
   throw new SqlError(SqlState.undefinedObject, `the setting "${name}" is unknown or not supported`, { hint });
 }
 

@@ -26,7 +26,7 @@ export const MessageType = {
 } as const;
 
 /** A string is terminated by a zero byte, and a number takes four bytes. */
-export type Field = string | number | Uint8Array;
+type Field = string | number | Uint8Array;
 
 export function message(type: string, fields: readonly Field[] = []): Buffer {
   const bytes = Buffer.concat([Buffer.from(type), int32(0), ...fields.map(encodeField)]);
@@ -67,22 +67,14 @@ export function dataRow(values: readonly (Uint8Array | null)[]): Buffer {
 
 export function errorResponse(severity: "ERROR" | "FATAL", error: SqlError): Buffer {
   const { detail, hint, position, routine } = error.details;
-  const all = {
-    S: severity,
-    V: severity,
-    C: error.state,
-    M: error.message,
-    D: detail,
-    H: hint,
-    P: position,
-    R: routine,
-  };
-  const fields = Object.entries(all).flatMap(([code, value]) => (value === undefined ? [] : `${code}${value}`));
+  const details = Object.entries({ D: detail, H: hint, P: position, R: routine });
+  const given = details.flatMap(([code, value]) => (value === undefined ? [] : `${code}${value}`));
+  const fields = [`S${severity}`, `V${severity}`, `C${error.state}`, `M${error.message}`, ...given];
   return message(MessageType.errorResponse, [...fields, ""]);
 }
 
-export function noticeResponse(text: string, severity = "NOTICE", state = "00000"): Buffer {
-  return message(MessageType.noticeResponse, [`S${severity}`, `V${severity}`, `C${state}`, `M${text}`, ""]);
+export function noticeResponse(text: string): Buffer {
+  return message(MessageType.noticeResponse, ["SNOTICE", "VNOTICE", "C00000", `M${text}`, ""]);
 }
 
 /** The offset after the message that starts at `offset`. */
