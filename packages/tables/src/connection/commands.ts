@@ -9,7 +9,7 @@ import { keywordOf, type TokenStream } from "./token-stream.ts";
 const READ_ONLY = "this server is read-only: to write, send Ringtide's SQL to /sql on a node";
 const QUERY = /^(select|with|values|table|from|pivot|unpivot|\()$/;
 const EXPLAIN = /^explain (\( (?!select |with |\()[^()]*\) |(analy[sz]e )?(verbose )?)/;
-const WRITE = /^(insert|update|delete|merge|truncate|create|alter|drop|grant|revoke|comment|refresh|vacuum|analyze)$/;
+const WRITE = /^(insert|update|delete|merge|truncate|create|alter|drop|grant|revoke|comment|vacuum|analyze)$/;
 const NESTED_WRITE = /(?<! as| \.) into |^with .*[()] (delete from|update( \S+){1,6} set) | for (no key )?update( |$)/;
 const UNSUPPORTED =
   /^(attach|detach|install|load|pragma|use|export|import|checkpoint|describe|summarize|call|do|prepare|execute|listen|notify|lock|move)$/;
@@ -130,8 +130,7 @@ function parseSettingName(input: TokenStream): string {
   if (input.accept("time zone")) return "TimeZone";
   if (input.accept("transaction isolation level")) return "transaction_isolation";
   if (input.accept("session authorization", "authorization")) return "session_authorization";
-  if (input.accept("names")) return "client_encoding";
-  return input.accept("schema") ? "search_path" : settingName(input.list(".", () => input.name()).join("."));
+  return input.accept("names") ? "client_encoding" : settingName(input.list(".", () => input.name()).join("."));
 }
 
 function parseSet(input: TokenStream): Command {

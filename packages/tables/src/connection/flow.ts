@@ -1,7 +1,7 @@
 /* The message flow after the login: simple and extended queries. */
 import type { Logger } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
-import { errorResponse, formatAt, int16, MessageType, message, rowDescription } from "../protocol/messages.ts";
+import { errorResponse, formatAt, int16, message, rowDescription } from "../protocol/messages.ts";
 import { ProtocolError, type Reader } from "../protocol/reader.ts";
 import { parseCommand } from "./commands.ts";
 import { TEXT } from "./local-select.ts";
@@ -58,10 +58,8 @@ export function clientError(error: unknown, logger: Logger): SqlError {
 async function sendReady({ channel, session }: Connection, known: SettingValues): Promise<SettingValues> {
   if (session.status === "I") session.end("commit");
   for (const [name, value] of Object.entries(session.settings))
-    if (value !== known[name] && DEFINITIONS[name]?.reported)
-      channel.send(message(MessageType.parameterStatus, [name, value]));
-  channel.send(message(MessageType.readyForQuery, [Buffer.from(session.status)]));
-  await channel.flush();
+    if (value !== known[name] && DEFINITIONS[name]?.reported) channel.send(message("S", [name, value])); // ParameterStatus
+  await channel.flush(message("Z", [Buffer.from(session.status)])); // ReadyForQuery
   return session.settings;
 }
 
@@ -106,7 +104,7 @@ async function parse(connection: Connection, body: Reader): Promise<void> {
   // The unnamed statement is usually executed at once, which finds the same errors with one request to the engine.
   if (name !== "") await withTimeout(connection, () => describeStatement(connection, statement));
   session.addStatement(name, statement, sql.length);
-  channel.send(message(MessageType.parseComplete));
+  channel.send(message("1")); // ParseComplete
 }
 
 function bind({ channel, session }: Connection, body: Reader): void {
@@ -121,7 +119,7 @@ function bind({ channel, session }: Connection, body: Reader): void {
   if (parameters.length !== expected || (formats.length > 1 && formats.length !== expected))
     fail(SqlState.protocolViolation, `the statement has ${expected} parameters, but Bind has another number`);
   session.bind(name, statement, parameters, resultFormats);
-  channel.send(message(MessageType.bindComplete));
+  channel.send(message("2")); // BindComplete
 }
 
 async function describe(connection: Connection, body: Reader): Promise<void> {
@@ -136,7 +134,7 @@ async function describe(connection: Connection, body: Reader): Promise<void> {
   const columns = await withTimeout(connection, () => describeStatement(connection, statement));
   const inferred = statement.description?.parameterTypes ?? [];
   const types = statement.parameterTypes.map((type, index) => inferred[index] || type || TEXT.typeOid);
-  channel.send(message(MessageType.parameterDescription, [int16(types.length), ...types]));
+  channel.send(message("t", [int16(types.length), ...types])); // ParameterDescription
   channel.send(rowDescription(columns, ["text"]));
 }
 
@@ -152,7 +150,7 @@ function close({ channel, session }: Connection, body: Reader): void {
   const { isPortal, name } = readTarget(body);
   if (isPortal) session.closePortal(name);
   else session.statements.delete(name);
-  channel.send(message(MessageType.closeComplete));
+  channel.send(message("3")); // CloseComplete
 }
 
 function readTarget(body: Reader): { isPortal: boolean; name: string } {

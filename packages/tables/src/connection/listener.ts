@@ -3,20 +3,20 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
-import type { Clock, Logger } from "@ringtide/common";
+import { ByteCache, type Clock, type Logger, sleep } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { SqlError, SqlState } from "../base/errors.ts";
-import type { LogIn } from "../base/executor.ts";
+import type { LogIn, Login } from "../base/executor.ts";
 import { Channel } from "../protocol/channel.ts";
-import { int32, MessageType, message, noticeResponse } from "../protocol/messages.ts";
+import { int32, message, noticeResponse } from "../protocol/messages.ts";
 import { readStartup } from "../protocol/startup.ts";
 import { clientError, serveQueries } from "./flow.ts";
 import { DATABASE } from "./local-select.ts";
 import type { Connection } from "./runner.ts";
 import { fail, Session } from "./session.ts";
 import { initialSettings } from "./settings.ts";
-import { LoginThrottle } from "./throttle.ts";
 
+const DELAYS_AFTER_FAILURE_MS = [0, 0, 250, 500, 1000, 2000, 4000];
 const LOGIN_TIMEOUT_MS = 60_000;
 /** Sockets beyond `maxConnections`, so that logins and cancellations still get through. */
 const SPARE_SOCKETS = 500;
@@ -40,14 +40,15 @@ export interface Listener {
 interface Shared extends ListenOptions {
   readonly clock: Clock;
   readonly secureContext: SecureContext | undefined;
-  readonly throttle: LoginThrottle;
+  /** By address and user. Resolves to the number of failures in a row when the next login may start. */
+  readonly attempts: ByteCache<Promise<number>>;
   /** The connections that have logged in, by their cancellation key. */
   readonly connections: Map<string, Connection>;
 }
 
 export async function listen(options: ListenOptions, clock: Clock = systemClock): Promise<Listener> {
   const secureContext = options.tls && createSecureContext(options.tls);
-  const shared: Shared = { ...options, clock, secureContext, throttle: new LoginThrottle(), connections: new Map() };
+  const shared: Shared = { ...options, clock, secureContext, attempts: new ByteCache(2 ** 22), connections: new Map() };
   const channels = new Set<Channel>();
   const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 }, (socket) => {
     const channel = new Channel(socket);
@@ -82,7 +83,7 @@ async function serve(channel: Channel, address: string, shared: Shared): Promise
   const database = startup.parameters.get("database") || DATABASE;
   if (database !== DATABASE) fail(SqlState.unknownDatabase, `database "${database}" does not exist: use "${DATABASE}"`);
   const session = new Session(initialSettings(startup.parameters));
-  const login = await shared.throttle.run(`${address} ${user}`, clock, () => {
+  const login = await throttled(shared, `${address} ${user}`, () => {
     channel.signal.throwIfAborted();
     return shared.logIn(user, startup.password, address);
   });
@@ -93,8 +94,8 @@ async function serve(channel: Channel, address: string, shared: Shared): Promise
     const connection: Connection = { channel, session, executor: login, clock, timeoutMs };
     channel.signal.addEventListener("abort", () => connection.running?.abort(channel.signal.reason));
     shared.connections.set(key.toString("hex"), connection);
-    channel.send(message(MessageType.authentication, [0]));
-    channel.send(message(MessageType.backendKeyData, [key]));
+    channel.send(message("R", [0])); // Authentication
+    channel.send(message("K", [key])); // BackendKeyData
     for (const text of login.notices) channel.send(noticeResponse(text));
     await serveQueries(connection, shared.logger);
   } finally {
@@ -102,6 +103,20 @@ async function serve(channel: Channel, address: string, shared: Shared): Promise
     session.closePortals(() => true);
     await login.close();
   }
+}
+
+/** Nodes see only the gateway's address. The delay follows a failure, so a client cannot avoid it by disconnecting. */
+function throttled({ attempts, clock }: Shared, key: string, attempt: () => Promise<Login>): Promise<Login> {
+  const previous = attempts.get(key) ?? Promise.resolve(0);
+  const login = previous.then(attempt);
+  const afterFailure = async (error: unknown): Promise<number> => {
+    if (!(error instanceof SqlError && error.state === SqlState.invalidPassword)) return previous;
+    const delayMs = DELAYS_AFTER_FAILURE_MS[await previous] ?? Math.max(...DELAYS_AFTER_FAILURE_MS);
+    if (delayMs > 0) await sleep(clock, delayMs);
+    return (await previous) + 1;
+  };
+  attempts.put(key, login.then(() => 0).catch(afterFailure), 0);
+  return login;
 }
 
 function tooManyConnections({ maxConnections }: ListenOptions): SqlError {

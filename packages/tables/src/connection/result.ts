@@ -29,9 +29,8 @@ export class Result {
   constructor(source: Source, clock: Clock, timeoutMs: number) {
     this.#clock = clock;
     const timer = clock.setTimer(timeoutMs, () => this.abort(timeoutError("--timeout", timeoutMs)));
-    this.#fill(source)
-      .finally(() => timer.cancel())
-      .catch((error: unknown) => this.abort(error));
+    const filled = this.#fill(source).finally(() => timer.cancel());
+    filled.catch((error: unknown) => this.abort(error));
   }
 
   async columns(): Promise<readonly ResultColumn[]> {

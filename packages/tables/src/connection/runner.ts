@@ -4,7 +4,7 @@ import { SqlError, SqlState } from "../base/errors.ts";
 import type { Executor, ResultColumn, ResultPart } from "../base/executor.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { copyEncoder } from "../protocol/copy.ts";
-import { MessageType, message } from "../protocol/messages.ts";
+import { message } from "../protocol/messages.ts";
 import { unsupported } from "./commands.ts";
 import { selectRow } from "./local-select.ts";
 import { Result, timeoutError } from "./result.ts";
@@ -62,9 +62,9 @@ export async function describePortal(connection: Connection, portal: Portal): Pr
 export async function runPortal(connection: Connection, portal: Portal, maxRows: number): Promise<Buffer> {
   const { session, channel } = connection;
   const { command } = portal.statement;
-  const complete = (tag: string): Buffer => message(MessageType.commandComplete, [tag]);
+  const complete = (tag: string): Buffer => message("C", [tag]); // CommandComplete
   session.requireUsable(command);
-  if (command.kind === "empty") return message(MessageType.emptyQueryResponse);
+  if (command.kind === "empty") return message("I"); // EmptyQueryResponse
   if (command.kind === "change") {
     const tag = session.status === "E" ? "ROLLBACK" : command.tag;
     command.apply(session);
@@ -93,7 +93,7 @@ export async function runPortal(connection: Connection, portal: Portal, maxRows:
     return complete(`FETCH ${await open(connection, cursor).sendRows(channel, command.count)}`);
   }
   const count = await open(connection, portal).sendRows(channel, maxRows || Number.POSITIVE_INFINITY);
-  if (maxRows > 0 && count === maxRows) return message(MessageType.portalSuspended);
+  if (maxRows > 0 && count === maxRows) return message("s"); // PortalSuspended
   return complete(["query", "select"].includes(command.kind) ? `SELECT ${count}` : command.kind.toUpperCase());
 }
 

@@ -1,7 +1,6 @@
 /* The settings of a connection. A value that would change results in PostgreSQL, but not here, is refused. */
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { Settings } from "../base/executor.ts";
-import { tokenize } from "../base/tokens.ts";
 
 export const SERVER_VERSION = "15.0";
 const DEFAULT_SEARCH_PATH = '"$user", public';
@@ -20,17 +19,13 @@ interface Definition {
   readonly reported?: boolean;
 }
 
-const anyValue = (value: string): string => value;
-const ISOLATION: Definition = {
-  initial: "read committed",
-  accept: matching(/^read (un)?committed$/),
-  hint: "Transactions give no snapshot. Use READ COMMITTED.",
-};
+const NO_SNAPSHOT = "Transactions give no snapshot. Use READ COMMITTED.";
+const ISOLATION = { initial: "read committed", accept: matching(/^read (un)?committed$/), hint: NO_SNAPSHOT };
 /** Connection pools ask for READ WRITE whether or not they write. */
 const READ_ONLY: Definition = { initial: "on", accept: (value) => onOrOff(value) && "on" };
 
 export const DEFINITIONS: Readonly<Record<string, Definition>> = {
-  application_name: { initial: "", accept: anyValue, reported: true },
+  application_name: { initial: "", accept: (value) => value, reported: true },
   bytea_output: { initial: "hex" },
   client_encoding: { initial: "UTF8", accept: matching(/^'?(utf[-_]?8|unicode|sql_ascii)'?$/, "UTF8"), reported: true },
   client_min_messages: { initial: "notice", accept: matching(/^(debug[1-5]?|log|info|notice|warning|error)$/) },
@@ -45,7 +40,6 @@ export const DEFINITIONS: Readonly<Record<string, Definition>> = {
   is_superuser: { initial: "off", reported: true },
   jit: { initial: "off", accept: onOrOff },
   lc_collate: { initial: "C" },
-  lc_monetary: { initial: "C" },
   lock_timeout: { initial: "0", accept: duration },
   max_identifier_length: { initial: "63" },
   max_index_keys: { initial: "32" },
@@ -56,13 +50,11 @@ export const DEFINITIONS: Readonly<Record<string, Definition>> = {
   server_version: { initial: SERVER_VERSION, reported: true },
   server_version_num: { initial: String(Number.parseInt(SERVER_VERSION, 10) * 10_000) },
   session_authorization: { initial: "", accept: () => undefined, hint: "Log in as that user.", reported: true },
-  ssl_renegotiation_limit: { initial: "0" },
   standard_conforming_strings: { initial: "on", accept: matching(/^(on|true|yes|1)$/, "on"), reported: true },
   statement_timeout: { initial: "0", accept: duration, hint: "Use milliseconds, or a duration such as '30s'." },
   TimeZone: { initial: "UTC", accept: timeZone, hint: "Use a name such as 'Asia/Kolkata'.", reported: true },
   transaction_isolation: ISOLATION,
   transaction_read_only: READ_ONLY,
-  work_mem: { initial: "4MB", accept: anyValue },
 };
 
 export function findSetting(name: string): string | undefined {
@@ -124,15 +116,14 @@ function duration(value: string): string | undefined {
 
 function schemasOf(path: string): string[] | undefined {
   const items = path.match(/("[^"]*")+|[^\s,"]+/g) ?? [];
-  const names = items.map((item) => (item.startsWith('"') ? (tokenize(item)[0]?.text ?? "") : item.toLowerCase()));
+  const names = items.map((item) => (item[0] === '"' ? item.slice(1, -1).replaceAll('""', '"') : item.toLowerCase()));
   return path.split('"').length % 2 === 1 ? names.filter((name) => name !== "") : undefined;
 }
 
 function timeZone(value: string): string | undefined {
   // A plain number counts hours east of Greenwich. Other offsets count west, as in POSIX and the Etc zones.
-  const hoursWest = /^[-+]?\d+$/.test(value)
-    ? -Number(value)
-    : Number(/^(?:GMT|UTC)?([-+]\d+)(:00)?$/i.exec(value)?.[1]);
+  const offset = /^(?:GMT|UTC)?([-+]\d+)(:00)?$/i.exec(value)?.[1];
+  const hoursWest = /^[-+]?\d+$/.test(value) ? -Number(value) : Number(offset);
   const name = Number.isNaN(hoursWest) ? value : `Etc/GMT${hoursWest < 0 ? "" : "+"}${hoursWest}`;
   // Intl also accepts offsets, with the other sign, and ambiguous abbreviations such as BST.
   if (/^[^a-z]|^(?!GMT|UCT|[CEMW]ET|[EHM]ST)..T$/i.test(name)) return undefined;

@@ -47,9 +47,9 @@ export class Channel {
     this.#outputBytes += bytes.length;
   }
 
-  async flush(): Promise<void> {
+  async flush(...last: readonly Uint8Array[]): Promise<void> {
     this.signal.throwIfAborted();
-    this.#socket.write(Buffer.concat(this.#output));
+    this.#socket.write(Buffer.concat([...this.#output, ...last]));
     this.#output = [];
     this.#outputBytes = 0;
     while (this.#socket.writableNeedDrain) await this.#nextEvent();

@@ -1,4 +1,4 @@
-import { int16, MessageType, message, messageEnd } from "./messages.ts";
+import { int16, message, messageEnd } from "./messages.ts";
 import { Reader } from "./reader.ts";
 
 export interface CopyOptions {
@@ -16,12 +16,12 @@ export function copyEncoder(options: CopyOptions, names: readonly string[]) {
   const isBinary = options.format === "binary";
   // Clients expect the binary header in the same message as the first row.
   const unsentHeader = isBinary ? [BINARY_HEADER] : [];
-  const data = (bytes: Uint8Array): Buffer => message(MessageType.copyData, [...unsentHeader.splice(0), bytes]);
+  const data = (bytes: Uint8Array): Buffer => message("d", [...unsentHeader.splice(0), bytes]); // CopyData
   const line = (values: readonly (Buffer | string | null)[]): Buffer =>
     data(Buffer.from(`${values.map((value) => escaped(value?.toString(), options)).join(options.delimiter)}\n`));
   const formats = [Uint8Array.of(Number(isBinary)), int16(names.length), ...names.map(() => int16(Number(isBinary)))];
   return {
-    start: Buffer.concat([message(MessageType.copyOutResponse, formats), ...(options.header ? [line(names)] : [])]),
+    start: Buffer.concat([message("H", formats), ...(options.header ? [line(names)] : [])]), // CopyOutResponse
     rows: (dataRows: Buffer): Buffer => {
       const messages: Buffer[] = [];
       for (let offset = 0; offset < dataRows.length; offset = messageEnd(dataRows, offset)) {
@@ -30,7 +30,7 @@ export function copyEncoder(options: CopyOptions, names: readonly string[]) {
       }
       return Buffer.concat(messages);
     },
-    end: (): Buffer => Buffer.concat([...(isBinary ? [data(int16(-1))] : []), message(MessageType.copyDone)]),
+    end: (): Buffer => Buffer.concat([...(isBinary ? [data(int16(-1))] : []), message("c")]), // CopyDone
   };
 }
 

@@ -1,29 +1,6 @@
-/* The messages that the server sends. */
+/* The messages that the server sends. Their types are the letters of the protocol's specification. */
 import type { SqlError } from "../base/errors.ts";
 import type { Format, ResultColumn } from "../base/executor.ts";
-
-export const MessageType = {
-  authentication: "R",
-  backendKeyData: "K",
-  bindComplete: "2",
-  closeComplete: "3",
-  commandComplete: "C",
-  copyData: "d",
-  copyDone: "c",
-  copyOutResponse: "H",
-  dataRow: "D",
-  emptyQueryResponse: "I",
-  errorResponse: "E",
-  negotiateProtocolVersion: "v",
-  noData: "n",
-  noticeResponse: "N",
-  parameterDescription: "t",
-  parameterStatus: "S",
-  parseComplete: "1",
-  portalSuspended: "s",
-  readyForQuery: "Z",
-  rowDescription: "T",
-} as const;
 
 /** A string is terminated by a zero byte, and a number takes four bytes. */
 type Field = string | number | Uint8Array;
@@ -52,17 +29,17 @@ export function formatAt(formats: readonly Format[], index: number): Format {
 }
 
 export function rowDescription(columns: readonly ResultColumn[] | undefined, formats: readonly Format[]): Buffer {
-  if (columns === undefined) return message(MessageType.noData);
+  if (columns === undefined) return message("n"); // NoData
   const fields = columns.flatMap((column, index) => {
     const format = int16(formatAt(formats, index) === "text" ? 0 : 1);
     return [column.name, 0, int16(0), column.typeOid, int16(column.typeSize), column.typeModifier, format];
   });
-  return message(MessageType.rowDescription, [int16(columns.length), ...fields]);
+  return message("T", [int16(columns.length), ...fields]);
 }
 
 export function dataRow(values: readonly (Uint8Array | null)[]): Buffer {
   const fields = values.flatMap((value) => (value === null ? [-1] : [value.length, value]));
-  return message(MessageType.dataRow, [int16(values.length), ...fields]);
+  return message("D", [int16(values.length), ...fields]);
 }
 
 export function errorResponse(severity: "ERROR" | "FATAL", error: SqlError): Buffer {
@@ -70,11 +47,11 @@ export function errorResponse(severity: "ERROR" | "FATAL", error: SqlError): Buf
   const details = Object.entries({ D: detail, H: hint, P: position, R: routine });
   const given = details.flatMap(([code, value]) => (value === undefined ? [] : `${code}${value}`));
   const fields = [`S${severity}`, `V${severity}`, `C${error.state}`, `M${error.message}`, ...given];
-  return message(MessageType.errorResponse, [...fields, ""]);
+  return message("E", [...fields, ""]);
 }
 
 export function noticeResponse(text: string): Buffer {
-  return message(MessageType.noticeResponse, ["SNOTICE", "VNOTICE", "C00000", `M${text}`, ""]);
+  return message("N", ["SNOTICE", "VNOTICE", "C00000", `M${text}`, ""]);
 }
 
 /** The offset after the message that starts at `offset`. */

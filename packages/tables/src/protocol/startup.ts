@@ -2,7 +2,7 @@
 import type { SecureContext } from "node:tls";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { Channel } from "./channel.ts";
-import { MessageType, message } from "./messages.ts";
+import { message } from "./messages.ts";
 import { ProtocolError } from "./reader.ts";
 
 const VERSION_3_0 = 0x3_0000;
@@ -20,10 +20,7 @@ export async function readStartup(channel: Channel, tls: SecureContext | undefin
   let code = body.int32();
   while (unusedRequests.delete(code)) {
     if (code === TLS_REQUEST && tls !== undefined) channel.startTls(tls);
-    else {
-      channel.send(Buffer.from("N"));
-      await channel.flush();
-    }
+    else await channel.flush(Buffer.from("N"));
     body = await channel.readBody(MAX_STARTUP_BYTES);
     code = body.int32();
   }
@@ -38,9 +35,8 @@ export async function readStartup(channel: Channel, tls: SecureContext | undefin
   if (!parameters.get("user")) throw new SqlError(SqlState.invalidAuthorization, "the startup message names no user");
   const extensions = [...parameters.keys()].filter((name) => name.startsWith("_pq_."));
   if (code !== VERSION_3_0 || extensions.length > 0)
-    channel.send(message(MessageType.negotiateProtocolVersion, [VERSION_3_0, extensions.length, ...extensions]));
-  channel.send(message(MessageType.authentication, [CLEARTEXT_PASSWORD]));
-  await channel.flush();
+    channel.send(message("v", [VERSION_3_0, extensions.length, ...extensions])); // NegotiateProtocolVersion
+  await channel.flush(message("R", [CLEARTEXT_PASSWORD])); // Authentication
   if ((await channel.readType()) !== "p") throw new ProtocolError("expected a password message");
   return { parameters, password: (await channel.readBody(MAX_STARTUP_BYTES)).string() };
 }
