@@ -5,6 +5,8 @@ import { distinctNames, findName, MAX_COLUMNS } from "../base/names.ts";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { Table, TableList, TableName, TableReference, TableSource } from "../base/tables.ts";
 import type { FileTables } from "../files/file-tables.ts";
+import { openQuery } from "../scans/query-source.ts";
+import { SeriesSource } from "../scans/series-source.ts";
 import { devicesOf, type Measurement, measurementsIn, seriesTable } from "./measurements.ts";
 
 const MAX_MEASUREMENTS = 200;
@@ -76,7 +78,7 @@ export class Schema {
     searchPath: readonly string[] | undefined,
     signal: AbortSignal,
   ): Promise<TableSource> {
-    if (reference.kind === "query") noScans();
+    if (reference.kind === "query") return await openQuery(this.#options, reference.sql, signal);
     const { schema, name } = reference;
     const schemas = schema === undefined ? searchPath : [schema];
     // Most names spell their path, and need no listing.
@@ -122,7 +124,7 @@ export class Schema {
       return undefined;
     const series = this.#describe(table, found);
     if (series === undefined) throw tooWide(table);
-    return { table: series.table, read: noScans, explain: noScans };
+    return new SeriesSource(this.#options, series);
   }
 
   #describe(name: TableName, measurement: Measurement): SeriesTable | undefined {
@@ -176,8 +178,4 @@ export class Schema {
 function tooWide({ schema, name }: TableName): SqlError {
   const message = `table "${schema}.${name}" has more than ${MAX_COLUMNS} columns: select some with ringtide('…')`;
   return new SqlError(SqlState.tooManyColumns, message);
-}
-
-function noScans(): never {
-  throw new SqlError(SqlState.featureNotSupported, "scans are not supported yet");
 }
