@@ -12,6 +12,7 @@ import { abortable, type Results } from "./request.ts";
 export interface LoginsOptions {
   readonly cluster: Omit<ConnectOptions, "user" | "password">;
   readonly consistency: ExecuteOptions["consistency"];
+  readonly timeoutMs: number;
   readonly filesDir: string | undefined;
   /** False lets other machines log in as root while root has no password. */
   readonly needsPassword: boolean;
@@ -88,7 +89,8 @@ export class Logins {
   }
 
   async #loginOf(user: string, session: Session): Promise<Login> {
-    const schema = new Schema({ session, consistency: this.#options.consistency, files: this.#files });
+    const { consistency, timeoutMs } = this.#options;
+    const schema = new Schema({ session, consistency, timeoutMs, files: this.#files });
     const engines = this.#engines;
     async function* run(request: EngineRequest, signal: AbortSignal): Results {
       try {

@@ -55,7 +55,7 @@ async function cancelUnlessDone(child: Child, unanswered: Promise<Message>): Pro
   try {
     let message = await unanswered;
     while (!isOutcome(message)) message = await child.exchange(CANCEL);
-    // After an internal error, DuckDB rejects all further statements.
+    // After an internal error, the state of the process is unreliable.
     if (message.kind === "error" && message.state === SqlState.internalError) child.kill();
   } catch {
     // The process has ended, and the pool replaces it.
