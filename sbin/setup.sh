@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs a node or a nightly backup as a systemd service; see --help.
+# Installs a node, a nightly backup or the tables gateway as a systemd service; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 run_program setup "$@"

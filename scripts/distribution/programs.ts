@@ -10,7 +10,7 @@ const PROGRAMS = join(DIST, "programs");
 /** The bundles for tests. stop-node.sh recognizes a node by the end of this path. */
 const TEST_PROGRAMS = join(ROOT, ".tsbuild/dist/programs");
 
-/** The entry points: programs, named as in `sbin/lib.sh`, and the modules that worker threads load. */
+/** The entry points: programs, named as in `sbin/lib.sh`, and the modules that threads and child processes load. */
 const ENTRIES = {
   ...Object.fromEntries(Object.entries(TABLE).map(([name, { main }]) => [name, main])),
   "compute-worker": "packages/common/src/node/compute-worker.ts",
@@ -22,10 +22,16 @@ const ENTRIES = {
   salvage: "packages/tsfile/src/file/salvage.ts",
   "check-segments": "packages/raftlog/src/check-segments.ts",
   "long-statements": "packages/sql/src/long-statements.ts",
+  "tables-engine": "packages/tables/src/engine/main.ts",
+  "tables-catalog": "packages/tables/src/catalog/main.ts",
 };
 
+/** The engines of the tables gateway are optional dependencies, with native code and data files of their own. */
+const ENGINES = /^@(?:duckdb|electric-sql)\//;
+
 /** Text replacements for modules that locate files by their own URL, so that they find the bundled entry instead. */
-const PLACES: Readonly<Record<string, readonly [string, string]>> = {
+const PLACES: Readonly<Record<string, readonly [string | RegExp, string]>> = {
+  "packages/tables/src/gateway.ts": [/"\.\/(engine|catalog)\/main\.ts"/g, '"./tables-$1.js"'],
   "packages/common/src/node/compute.ts": ['URL("./compute-worker.ts"', 'URL("./compute-worker.js"'],
   "packages/engine/src/writing/compact-task.ts": [
     "import.meta.url",
@@ -73,9 +79,10 @@ const places: Plugin = {
   transform(code, id) {
     if (!isOurs(id) || SELF_LOCATING.includes(id)) return null;
     const place = PLACES[id.slice(ROOT.length + 1)];
-    if (place === undefined ? NAMES_ITSELF.test(code) : !code.includes(place[0]))
+    const replaced = place === undefined ? null : code.replace(...place);
+    if (replaced === null ? NAMES_ITSELF.test(code) : replaced === code)
       throw new Error(`${id} locates files through import.meta, but has no matching entry in PLACES`);
-    return place === undefined ? null : code.replace(...place);
+    return replaced;
   },
 };
 
@@ -105,7 +112,7 @@ async function bundle(
   ...plugins: Plugin[]
 ): Promise<string[]> {
   const levelDbModules = await bundleLevelDb(directory);
-  const build = await rolldown(bundlingOf(entries, levelDb, places, ...plugins));
+  const build = await rolldown({ ...bundlingOf(entries, levelDb, places, ...plugins), external: ENGINES });
   const { output } = await build.write({ dir: directory, format: "esm", minifyInternalExports: false });
   await build.close();
   return [...levelDbModules, ...output.flatMap((file) => (file.type === "chunk" ? file.moduleIds : []))];

@@ -8,6 +8,16 @@ export const HOME = resolve(import.meta.dirname, isInstalled ? "../.." : "../../
 
 export const NODE_PROGRAM = `${HOME}/${isInstalled ? "dist/programs/node.js" : "packages/server/src/main.ts"}`;
 
+/** Whether an optional dependency is installed. */
+export function hasPackage(name: string): boolean {
+  try {
+    import.meta.resolve(name);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 /** The weather measurements for the quickstart. */
 export const WEATHER = `${HOME}/${isInstalled ? "dist/weather" : "node_modules/vega-datasets/data"}`;
 
