@@ -31,7 +31,7 @@ RUN useradd --uid 1000 --home-dir /ringtide --no-create-home ringtide \
   && chown -R ringtide:ringtide .
 USER ringtide
 VOLUME /ringtide/data
-EXPOSE 1883 6667 8086 9003 9004 18080 40010 40011 55560
+EXPOSE 1883 6667 8086 9003 9004 15432 18080 40010 40011 55560
 # Requests /ready, with or without TLS. `docker inspect` shows the response, which names what the node is waiting for.
 HEALTHCHECK --interval=5s --timeout=10s --start-period=1m \
   CMD ["sh", "-c", "cd /opt/ringtide/lib/node_modules/ringtide && exec node_modules/node-linux-*/bin/node bin/container-health.mjs 18080"]

@@ -1,4 +1,4 @@
-# Three nodes, and an optional fourth that joins them. See docs/containers.md.
+# Three nodes, an optional fourth that joins them, and an optional gateway for PostgreSQL clients. See docs/containers.md.
 x-seeds: &seeds node1:9003:40010:55560,node2:9003:40010:55560,node3:9003:40010:55560
 # A node sees even the host as another machine, which needs a password for HTTP and MQTT. These nodes do without,
 # because their ports are published on 127.0.0.1 only. Give root a password before you publish one on another address.
@@ -33,6 +33,14 @@ services:
     command: [add, --cluster_rpc_ip, node4, --seed_nodes, *seeds, --http_needs_password, *needs-password]
     ports: ["127.0.0.1:55563:55560", "127.0.0.1:18083:18080", "127.0.0.1:18089:8086", "127.0.0.1:11886:1883"]
     volumes: ["data4:/ringtide/data"]
+  tables:
+    <<: *node
+    profiles: [tables]
+    command: [tables, -h, "node1,node2,node3", --listen, "0.0.0.0:15432", --files, /files, --needs-password, *needs-password]
+    ports: ["127.0.0.1:15432:15432"]
+    volumes: ["./files:/files:ro"]
+    # The image's health check is that of a node.
+    healthcheck: { disable: true }
 
 volumes:
   data1:

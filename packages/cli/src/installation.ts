@@ -7,6 +7,7 @@ const isInstalled = import.meta.filename.endsWith(".js");
 export const HOME = resolve(import.meta.dirname, isInstalled ? "../.." : "../../..");
 
 export const NODE_PROGRAM = `${HOME}/${isInstalled ? "dist/programs/node.js" : "packages/server/src/main.ts"}`;
+export const TABLES_PROGRAM = `${HOME}/${isInstalled ? "dist/programs/tables.js" : "packages/cli/src/tables/main.ts"}`;
 
 /** Whether an optional dependency is installed. */
 export function hasPackage(name: string): boolean {

@@ -110,7 +110,11 @@ export const ERRORS = {
     "LOSS=SDT requires COMPDEV of at least 0, and COMPMAXTIME above COMPMINTIME.",
   ),
   REQUEST_INVALID: wrongInput(1030, 400, "The parameters, headers or body of an HTTP request are malformed."),
-  SETUP_FAILED: wrongInput(1031, 400, "A systemd service could not be installed or started. See docs/plant.md."),
+  SETUP_FAILED: wrongInput(
+    1031,
+    400,
+    "A systemd service or the tables gateway could not be installed or started. See docs/plant.md.",
+  ),
 
   PATH_NOT_FOUND: wrongData(2001, 304, "The series does not exist."),
   STORAGE_GROUP_NOT_FOUND: wrongData(

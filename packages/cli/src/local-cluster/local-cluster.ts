@@ -42,7 +42,7 @@ export interface StartOptions {
 const DEFAULT_NODES = 3;
 const MAX_NODES = 100;
 const DEFAULT_REPLICAS = 3;
-const HOST = "127.0.0.1";
+export const HOST = "127.0.0.1";
 /** How long a starting node may go without progress. */
 export const READY_MS = 60_000;
 export const STOP_MS = 30_000;
@@ -214,9 +214,10 @@ export function startNode(state: LocalClusterState, node: LocalNode): LocalNode 
   return { ...node, pid, authorities: authoritiesFile(flags, home) };
 }
 
-/** Stops all nodes cleanly, and keeps their data. */
+/** Stops the tables gateway and all nodes cleanly, and keeps their data. */
 export async function stopCluster(directory: string): Promise<LocalClusterState> {
   const state = requireState(resolve(directory));
+  if (state.tables !== undefined) await endNode(state.tables, "SIGTERM", STOP_MS);
   await Promise.all(state.nodes.map((node) => endNode(node, "SIGTERM", STOP_MS)));
   const stopped = { ...state, nodes: state.nodes.map((node) => ({ ...node, pid: 0 })) };
   writeState(stopped);
@@ -262,6 +263,7 @@ export async function restartNode(
 export async function destroyCluster(directory: string): Promise<void> {
   const path = resolve(directory);
   const state = readState(path);
+  if (state?.tables !== undefined) await endNode(state.tables, "SIGKILL", KILL_MS);
   for (const node of state?.nodes ?? []) await endNode(node, "SIGKILL", KILL_MS);
   for (const node of state?.nodes ?? []) rmSync(nodeDirectory(path, node.number), { recursive: true, force: true });
   removeState(path);

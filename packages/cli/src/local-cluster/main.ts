@@ -1,12 +1,14 @@
 import { RingtideError, VERSION } from "@ringtide/common";
 import { asDiskError } from "@ringtide/common/node";
-import { commandLine, print, quoted, runProgram, say, sayLines } from "@ringtide/program";
+import { commandLine, isPort, print, quoted, runProgram, say, sayLines } from "@ringtide/program";
 import { RESTORE_FLAGS } from "../restore/node.ts";
+import { requireEngines, TABLES_PORT } from "../tables/flags.ts";
 import { addNode, removeNode } from "./elastic.ts";
 import { type BackupFlags, fromBackup } from "./from-backup.ts";
 import { consoleUrlOf, dataAddressesOf, killNode, restartNode, startCluster, stopCluster } from "./local-cluster.ts";
 import { isNodeRunning } from "./processes.ts";
 import { type LocalClusterState, nodeOf, portOf } from "./state.ts";
+import { startTables } from "./tables.ts";
 
 function show(state: LocalClusterState, json: boolean): void {
   for (const node of state.nodes) {
@@ -21,13 +23,16 @@ function show(state: LocalClusterState, json: boolean): void {
     .map((node) => consoleUrlOf(state, node))
     .find(Boolean);
   if (url !== undefined) print(`web console: ${url}`);
+  const tables = state.tables && isNodeRunning(state.tables) ? state.tables : undefined;
+  if (tables !== undefined)
+    print(`tables: postgresql://root@${tables.address}/ringtide  CSV files in ${tables.dataDirectory}`);
   if (json) {
     const nodes = state.nodes.map((node) => {
       const { number, pid, dataDirectory, rpc, meta, data, iotdb, sync } = node;
       const web = { ...dataAddressesOf(state, node), console: consoleUrlOf(state, node) };
       return { node: number, pid, dataDirectory, rpc, meta, data, iotdb, sync, ...web };
     });
-    print(JSON.stringify({ directory: state.directory, replicas: state.replicas, nodes }));
+    print(JSON.stringify({ directory: state.directory, replicas: state.replicas, nodes, tables }));
   }
 }
 
@@ -52,6 +57,12 @@ function parse(argv: readonly string[]) {
           array: true,
           default: [],
           describe: "set a configuration key on all nodes: KEY=VALUE",
+        })
+        .option("tables", { type: "boolean", describe: "also start tables.sh, with the CSV files in DIR/files" })
+        .option("tables-port", {
+          type: "number",
+          implies: "tables",
+          describe: `its port (default: the previous one or ${TABLES_PORT}, or else any free port)`,
         })
         .option("from", { type: "string", describe: "restore a backup from this directory or s3://bucket/path" })
         .options(RESTORE_FLAGS),
@@ -101,15 +112,20 @@ async function run(argv: readonly string[]): Promise<void> {
     replicas: number | undefined;
     basePort: number | undefined;
     portsPerNode: number | undefined;
+    tables: boolean | undefined;
+    tablesPort: number | undefined;
     set: string[];
     node: number;
   };
   switch (String(args._[0])) {
     case "start": {
-      const { nodes, replicas, basePort, portsPerNode, from } = given;
+      const { nodes, replicas, basePort, portsPerNode, from, tables, tablesPort } = given;
+      if (tablesPort !== undefined && !isPort(tablesPort))
+        throw new RingtideError("CONFIG_INVALID_VALUE", "--tables-port must be 1 to 65535");
+      if (tables) requireEngines();
       const start = { directory: args.dir, nodes, replicas, basePort, portsPerNode, flags: keyValues(given.set) };
       const state = await startCluster(from === undefined ? start : await fromBackup(start, from, given));
-      show(state, args.json);
+      show(tables ? await startTables(state, tablesPort) : state, args.json);
       const { rpc, authorities = "" } = nodeOf(state, 1);
       const shell = `sbin/start-cli.sh -p ${portOf(rpc)}${authorities && ` --tls-ca ${quoted(authorities)}`}`;
       if (process.stdout.isTTY) process.stderr.write(`to open the SQL shell on node 1: ${shell}\n`);

@@ -50,6 +50,11 @@ export async function choosePorts(
   throw new RingtideError("ADDRESS_IN_USE", `found no ${span} consecutive free ports between ${FIRST} and ${LAST}`);
 }
 
+/** Returns the preferred port if it is free, and otherwise any free port. */
+export async function choosePort(preferred: number): Promise<number> {
+  return (await isFree(preferred)) ? preferred : ((await choosePorts(1, undefined))[0] as NodePorts).meta;
+}
+
 /** Returns the ports for `count` nodes as one range from `basePort`, including those for InfluxDB clients and MQTT. */
 export async function consecutivePorts(count: number, basePort: number): Promise<NodePorts[]> {
   const fixed = count * (PORTS_PER_NODE + PORTS_BEHIND);

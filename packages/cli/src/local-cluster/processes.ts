@@ -3,9 +3,9 @@ import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { msText, RingtideError } from "@ringtide/common";
 import { HOME, NODE_PROGRAM } from "../installation.ts";
-import type { LocalNode } from "./state.ts";
+import type { LocalProcess } from "./state.ts";
 
-const POLL_MS = 50;
+export const POLL_MS = 50;
 /** Index of the flags in /proc/PID/stat, counted from the field after the program name. */
 const FLAGS_FIELD = 6;
 const KERNEL_THREAD = 0x0020_0000;
@@ -23,15 +23,14 @@ export const NODE_ENVIRONMENT = {
  * running cluster unless it is already a member.
  */
 export function spawnNode(logFile: string, flags: Readonly<Record<string, string>>, joins: boolean): number {
+  return spawnProgram(logFile, [NODE_PROGRAM, ...(joins ? ["add"] : []), ...flagArguments(flags)]);
+}
+
+export function spawnProgram(logFile: string, programAndFlags: readonly string[]): number {
   mkdirSync(dirname(logFile), { recursive: true });
   const out = openSync(logFile, "a");
   try {
-    const args = [
-      "--disable-warning=ExperimentalWarning",
-      NODE_PROGRAM,
-      ...(joins ? ["add"] : []),
-      ...flagArguments(flags),
-    ];
+    const args = ["--disable-warning=ExperimentalWarning", ...programAndFlags];
     const nodeOptions = `${NODE_ENVIRONMENT.NODE_OPTIONS} ${process.env["NODE_OPTIONS"] ?? ""}`;
     const child = spawn(process.execPath, args, {
       cwd: HOME, // the directory with the configuration
@@ -39,7 +38,7 @@ export function spawnNode(logFile: string, flags: Readonly<Record<string, string
       stdio: ["ignore", out, out],
       env: { ...NODE_ENVIRONMENT, ...process.env, NODE_OPTIONS: nodeOptions },
     });
-    if (child.pid === undefined) throw new RingtideError("INTERNAL", "the node process could not be started");
+    if (child.pid === undefined) throw new RingtideError("INTERNAL", `${programAndFlags[0]} could not be started`);
     child.unref();
     return child.pid;
   } finally {
@@ -52,7 +51,7 @@ function flagArguments(flags: Readonly<Record<string, string>>): string[] {
 }
 
 /** Whether the node's process is running. Its pid may have been reused by another program or node. */
-export function isNodeRunning({ pid, dataDirectory }: LocalNode): boolean {
+export function isNodeRunning({ pid, dataDirectory }: LocalProcess): boolean {
   if (pid === 0) return false;
   try {
     process.kill(pid, 0);
@@ -76,7 +75,7 @@ export function isNodeProcess(stat: string, commandLine: string, dataDirectory: 
 }
 
 /** Sends the signal to a node, and waits until its process has exited. */
-export async function endNode(node: LocalNode, signal: "SIGTERM" | "SIGKILL", timeoutMs: number): Promise<void> {
+export async function endNode(node: LocalProcess, signal: "SIGTERM" | "SIGKILL", timeoutMs: number): Promise<void> {
   if (!isNodeRunning(node)) return;
   process.kill(node.pid, signal);
   const deadline = Date.now() + timeoutMs;

@@ -26,6 +26,9 @@ export interface LocalNode {
   readonly authorities?: string;
 }
 
+/** The launcher recognizes a process by the directory in its command line. */
+export type LocalProcess = Pick<LocalNode, "pid" | "dataDirectory">;
+
 /** State that must survive the addition and removal of nodes. */
 interface FirstNodes {
   /** The seed list of the first start. */
@@ -41,6 +44,8 @@ export interface LocalClusterState {
   /** Additional configuration keys of every node. */
   readonly flags: Readonly<Record<string, string>>;
   readonly nodes: readonly LocalNode[];
+  /** The tables gateway, if it was ever started. Its directory has the CSV files. */
+  readonly tables?: LocalProcess & { readonly address: string };
   /** Set once a node is added or removed. Until then, `nodes` are those of the first start. */
   readonly first?: FirstNodes;
   /** The program that created the cluster, and the only one that may remove it. Absent if the user created it. */

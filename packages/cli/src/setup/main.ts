@@ -1,8 +1,11 @@
 import { RingtideError } from "@ringtide/common";
 import { commandLine, runProgram, withHelpLast } from "@ringtide/program";
+import type { Argv } from "yargs";
 import { RESTORE_FLAGS } from "../restore/node.ts";
+import { TABLES_FLAGS } from "../tables/flags.ts";
 import { setUpBackup } from "./backup.ts";
 import { setUpNode } from "./node.ts";
+import { setUpTables } from "./tables.ts";
 
 const NODE = `$0 node ADDRESS [--join HOST] [--set KEY=VALUE ...]
 
@@ -16,7 +19,13 @@ const BACKUP = `$0 backup DIRECTORY [--at HH:MM] [--keep LIST]
 
 Installs a systemd timer that backs up the cluster of this machine's node every night, and makes the first backup. The backups are encrypted with the key in /etc/ringtide/backup.key. Run it again to change a setting; the others stay.`;
 
+const TABLES = `$0 tables [-h HOST] [--listen HOST:PORT] [--files DIR]
+
+Installs tables.sh as the systemd service ringtide-tables, under a system user of that name, and starts it. To change a flag, run the command again with all flags.`;
+
 const text = (describe: string) => ({ type: "string", requiresArg: true, describe }) as const;
+
+const tablesFlags = (parser: Argv) => parser.usage(TABLES).options(TABLES_FLAGS).check(onlyOnce);
 
 async function run(argv: readonly string[]): Promise<void> {
   const parser = commandLine("setup.sh", argv, { "duplicate-arguments-array": true, "greedy-arrays": false })
@@ -73,10 +82,11 @@ async function run(argv: readonly string[]): Promise<void> {
           .check(onlyOnce),
       (flags) => setUpBackup(flags),
     )
+    .command("tables", "serve standard SQL to PostgreSQL clients", tablesFlags, setUpTables)
     .example("$0 node 10.0.0.1", "a single node")
     .example("$0 node 10.0.0.2 --join 10.0.0.1", "a further node")
     .example("$0 backup /mnt/backup/ringtide", "a backup at 02:00")
-    .demandCommand(1, "specify a command: node or backup")
+    .demandCommand(1, "specify a command: node, backup or tables")
     .fail((message, error) => {
       throw error instanceof RingtideError || message === null
         ? error

@@ -58,11 +58,13 @@ export function requireSystemd(): void {
     );
 }
 
+export function addSystemUser(name: string, home: string): void {
+  const login = ["--home-dir", home, "--no-create-home", "--shell", "/usr/sbin/nologin"];
+  if (!succeeds("id", name)) command("useradd", "--system", "--user-group", ...login, name);
+}
+
 export function createUser(): void {
-  if (!succeeds("id", USER)) {
-    const home = ["--home-dir", STATE, "--no-create-home", "--shell", "/usr/sbin/nologin"];
-    command("useradd", "--system", "--user-group", ...home, USER);
-  }
+  addSystemUser(USER, STATE);
   command("install", "-d", "-g", USER, "-m", "0750", CONF);
   command("install", "-d", "-o", USER, "-g", USER, "-m", "0750", STATE);
 }
@@ -143,8 +145,10 @@ export function setDropIn(unit: string, name: string, text?: string): void {
 export const propertyOf = (unit: string, name: string): string =>
   command("systemctl", "show", "--value", "--property", name, unit);
 
-/** Returns the last line that one run of a unit has printed. */
-export function lastLineOf(invocation: string): string {
+/** Returns the last lines that one run of a unit has printed. */
+export function outputOf(invocation: string, lines = 1000): string {
   command("journalctl", "--sync");
-  return command("journalctl", "-q", "-o", "cat", "-n", "1", `_SYSTEMD_INVOCATION_ID=${invocation}`);
+  return command("journalctl", "-q", "-o", "cat", "-n", `${lines}`, `_SYSTEMD_INVOCATION_ID=${invocation}`);
 }
+
+export const lastLineOf = (invocation: string): string => outputOf(invocation, 1);

@@ -45,7 +45,7 @@ const invalid = (message: string): RingtideError => new RingtideError("CONFIG_IN
 export function gatewayOptionsOf(flags: TablesFlags): Omit<GatewayOptions, "logger"> {
   for (const name of ["max-connections", "max-engines", "max-scan-rows", "timeout"] as const)
     if (!Number.isSafeInteger(flags[name]) || flags[name] < 1) throw invalid(`--${name} must be a positive integer`);
-  if (flags.timeout > MAX_TIMEOUT_MS) throw invalid(`--timeout must be at most ${MAX_TIMEOUT_MS} ms`);
+  if (flags.timeout > MAX_TIMEOUT_MS) throw invalid(`--timeout must be at most ${MAX_TIMEOUT_MS}`);
   if (flags.files !== undefined && !statSync(flags.files, { throwIfNoEntry: false })?.isDirectory())
     throw invalid(`--files ${flags.files} is not a directory`);
   return {

@@ -3,7 +3,7 @@
 import type { ConsoleLogin, ConsolePort } from "@ringtide/proto";
 import { type Address, addressesOf, httpUrl } from "../ui/addresses.ts";
 
-export const PROGRAMS = ["curl", "Telegraf", "Grafana", "MQTT", "Python", "Java", "Node.js"] as const;
+export const PROGRAMS = ["curl", "Telegraf", "Grafana", "MQTT", "Python", "Java", "Node.js", "psql"] as const;
 export type Program = (typeof PROGRAMS)[number];
 
 /** An instruction, and the text to copy. */
@@ -154,6 +154,20 @@ await session.close();`,
       ],
     ],
   },
+  psql: {
+    ports: ["client"],
+    storageGroup: "root.plant",
+    steps: ({ all, tls, user, password }) => [
+      [
+        "For standard SQL with joins, start the read-only gateway for PostgreSQL clients:",
+        `ringtide tables -h '${all.map(({ host, port }) => `${host}:${port}`).join()}'${tls(" --tls-ca ca.crt")}`,
+      ],
+      [
+        "List the tables from the same machine. The PostgreSQL drivers of pandas and BI tools take the same settings.",
+        `PGPASSWORD='${password}' psql -h 127.0.0.1 -p 15432 -U ${user} -d ringtide -c '\\dt'`,
+      ],
+    ],
+  },
 };
 
 function bare(host: string): string {
@@ -179,7 +193,7 @@ export function stepsOf(program: Program, cluster: ConsoleLogin): readonly Step[
   // With one name for all programs, CREATE USER would fail for the second, and its GRANT would not run.
   const name = program.toLowerCase().replace(".", "");
   const [user, password] = cluster.hasPassword ? [name, "a long password"] : ["root", "root"];
-  const privileges = program === "Grafana" ? "READ_TIMESERIES" : "INSERT_TIMESERIES, READ_TIMESERIES";
+  const privileges = ["Grafana", "psql"].includes(program) ? "READ_TIMESERIES" : "INSERT_TIMESERIES, READ_TIMESERIES";
   const createUser: Step = [
     "Create a user on the SQL page, with a password of your own:",
     `CREATE USER ${user} '${password}';\nGRANT USER ${user} PRIVILEGES ${privileges} ON ${storageGroup};`,

@@ -1,0 +1,38 @@
+import { mkdirSync, rmSync } from "node:fs";
+import { RingtideError, sleep } from "@ringtide/common";
+import { holdingClock } from "@ringtide/common/node";
+import { TABLES_PROGRAM } from "../installation.ts";
+import { READY, TABLES_PORT } from "../tables/flags.ts";
+import { HOST, READY_MS, STOP_MS } from "./local-cluster.ts";
+import { choosePort } from "./ports.ts";
+import { endNode, isNodeRunning, logTail, POLL_MS, spawnProgram } from "./processes.ts";
+import { type LocalClusterState, portOf, writeState } from "./state.ts";
+
+/** Starts the tables gateway of a running cluster, unless it already runs on that port, and waits until it listens. */
+export async function startTables(state: LocalClusterState, port: number | undefined): Promise<LocalClusterState> {
+  const { directory, nodes, tables: previous } = state;
+  const previousPort = previous && Number(portOf(previous.address));
+  if (previous !== undefined && isNodeRunning(previous)) {
+    if (port === undefined || port === previousPort) return state;
+    await endNode(previous, "SIGTERM", STOP_MS);
+  }
+  const address = `${HOST}:${port ?? (await choosePort(previousPort ?? TABLES_PORT))}`;
+  const files = `${directory}/files`;
+  const logFile = `${directory}/tables.log`;
+  mkdirSync(files, { recursive: true });
+  // The log of an earlier start would say that the gateway is ready.
+  rmSync(logFile, { force: true });
+  const args = ["-h", nodes.map(({ rpc }) => rpc).join(), "--listen", address, "--files", files];
+  const pid = spawnProgram(logFile, [TABLES_PROGRAM, ...args, `--tls-ca=${nodes[0]?.authorities ?? ""}`]);
+  const tables = { pid, address, dataDirectory: files };
+  writeState({ ...state, tables });
+  const deadlineMs = holdingClock.monotonicMs() + READY_MS;
+  while (!logTail(logFile, Number.POSITIVE_INFINITY).includes(READY)) {
+    if (!isNodeRunning(tables) || holdingClock.monotonicMs() > deadlineMs) {
+      await endNode(tables, "SIGKILL", STOP_MS);
+      throw new RingtideError("SETUP_FAILED", `the nodes run, but tables.sh did not start:\n${logTail(logFile)}`);
+    }
+    await sleep(holdingClock, POLL_MS);
+  }
+  return { ...state, tables };
+}
