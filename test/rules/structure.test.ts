@@ -2,6 +2,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import PROGRAMS from "../../scripts/programs.json" with { type: "json" };
+import { Project } from "../../scripts/structure/imports.ts";
 import { violationsOf } from "../../scripts/structure/rules.ts";
 import { renderStructure, STRUCTURE_PAGE } from "../../scripts/structure-graph.ts";
 
@@ -36,6 +38,23 @@ it("imports follow the rules", () => {
     .filter((path) => /\.(tsx?|mjs)$/.test(path) && !/\/(generated|assembly|node_modules)\//.test(path));
   expect(files).toContain("packages/raft/src/index.ts");
   expect(violationsOf(ROOT, files)).toEqual([]);
+});
+
+it("no program loads DuckDB or PGlite; only the child processes of the tables gateway do", () => {
+  const project = new Project(ROOT);
+  const enginesOf = (entries: readonly string[]): string[] => {
+    const files = new Set(entries);
+    const importers: string[] = [];
+    for (const file of files)
+      for (const { to, specifier, isType } of project.importsOf(file)) {
+        if (isType) continue;
+        if (/^@(?:duckdb|electric-sql)\//.test(specifier)) importers.push(file);
+        else if (/^packages\/.*\.ts$/.test(to)) files.add(to);
+      }
+    return importers;
+  };
+  expect(enginesOf(Object.values(PROGRAMS).map(({ main }) => main))).toEqual([]);
+  expect(enginesOf(["packages/tables/src/engine/main.ts"])).not.toEqual([]);
 });
 
 /** Runs the structure check on a tree of these files, given as path and text, and returns its violations. */

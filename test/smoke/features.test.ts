@@ -16,6 +16,7 @@ import { selectIntoScenarios } from "./features/select-into.ts";
 import { shellScenarios } from "./features/shell.ts";
 import { storageScenarios } from "./features/storage.ts";
 import { syncScenarios } from "./features/sync.ts";
+import { tablesScenarios } from "./features/tables.ts";
 import { Cluster } from "./support/cluster.ts";
 import { SecuredNode } from "./support/secured-node.ts";
 
@@ -40,6 +41,7 @@ describe("smoke: three nodes", () => {
   describe("IoTDB protocol", () => iotdbScenarios(cluster));
   describe("HTTP and MQTT", () => protocolScenarios(cluster));
   describe("shell", () => shellScenarios(cluster));
+  describe("tables", () => tablesScenarios(cluster));
   describe("CSV", () => csvScenarios(cluster));
   describe("TsFiles", () => loadScenarios(cluster));
   describe("monitoring", () => monitoringScenarios(cluster));

@@ -134,6 +134,11 @@ describe("the installed command", () => {
     expect(exported).toContain("lake/root.home: 1 row in 1 file");
   });
 
+  it("says that the tables gateway lacks its engines, without which the nodes above have run", async () => {
+    for (const command of [["tables"], ["local", "start", "--tables"]])
+      await expect(ringtide(...command)).rejects.toThrow(/ringtide tables needs @duckdb.*--include=optional/);
+  });
+
   it("has the pages, pictures and configuration files that its manual links", () => {
     // These are of use only in a checkout: sources, tests, and the files that build and run an image.
     const ofCheckout = /^(?:packages|test|bench|scripts|deploy)\/|^(?:Dockerfile|docker-compose\.yml)$/;
@@ -172,6 +177,7 @@ describe("the installed command", () => {
       "remove",
       "stop",
       "sql",
+      "tables",
       "nodetool",
       "local",
       "quickstart",

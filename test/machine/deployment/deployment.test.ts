@@ -36,3 +36,12 @@ it.runIf(canRun)(
   },
   MOST_MS,
 );
+
+it.runIf(canRun)(
+  "the tables gateway runs as a service, and a node keeps its Node.js without the gateway's engines",
+  async () => {
+    const out = await follow("docs/tables.md", `${import.meta.dirname}/follow-tables.ts`);
+    expect(out).toContain("without the engines: /usr/local/lib/node_modules/ringtide/node_modules/node-linux-");
+  },
+  MOST_MS,
+);
