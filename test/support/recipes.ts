@@ -8,6 +8,7 @@ export type Table = readonly (readonly (string | number | null)[])[];
 export interface Recipe {
   readonly question: string;
   readonly sql: string;
+  readonly needsGateway: boolean;
   /** The first row has the column names. */
   readonly table: Table;
 }
@@ -16,7 +17,8 @@ export function readRecipes(): readonly Recipe[] {
   const [, ...sections] = readFileSync(PAGE, "utf8").split("\n### ");
   return sections.map((section) => ({
     question: section.slice(0, section.indexOf("\n")),
-    sql: /```sql\n(.*?)```/s.exec(section)?.[1] ?? "",
+    sql: /```(?:pg)?sql\n(.*?)```/s.exec(section)?.[1] ?? "",
+    needsGateway: section.includes("```pgsql"),
     table: Array.from(section.matchAll(/^\| (.*) \|$/gm), ([, row = ""]) => row.split(" | ")),
   }));
 }

@@ -242,4 +242,15 @@ def working_day():
     return [[day, rows.start.min(), rows.end.max()] for day, rows in runs.groupby(runs.start.dt.normalize())]
 
 
+@answers("What is the mean power of the machines in each hall?")
+def power_by_hall():
+    return [["north", pd.concat([PRESS.power, PLANT["press2"].power]).mean()], ["south", PLANT["oven1"].power.mean()]]
+
+
+@answers("What did the energy cost at changing prices?")
+def cost_by_price():
+    periods = {0.25: ("03-24", "03-25 13:00"), 0.31: ("03-25 13:00", "03-31")}
+    return [[price, price * between(steps(PRESS.kwh), *period).sum()] for price, period in periods.items()]
+
+
 json.dump(ANSWERS, sys.stdout)

@@ -21,7 +21,7 @@ export interface Site {
 export async function startSite(directory: string): Promise<Site> {
   execFileSync(ringtideCommand(), ["certs", "--out", directory, "127.0.0.1"], { stdio: "pipe" });
   const tables = await startTables({
-    flags: ["--listen-cert", `${directory}/127.0.0.1/node.crt`, "--listen-key", `${directory}/127.0.0.1/node.key`],
+    flags: ["--listen-cert", `${directory}/127.0.0.1.crt`, "--listen-key", `${directory}/127.0.0.1.key`],
     files: { "assets.csv": "pump,maker\np1,Acme\np2,Acme\np3,Borg\n" },
   });
   for (const pump of [1, 2, 3]) {

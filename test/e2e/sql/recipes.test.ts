@@ -6,22 +6,25 @@ import { NO_TIMEOUTS, rpcAddresses } from "../../support/cluster.ts";
 import { formatted, readRecipes, type Table, writeResult } from "../../support/recipes.ts";
 import { runScript } from "../../support/scripts.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
+import { type Gateway, startGateway } from "../tables/support.ts";
 
 const ZONE = "Europe/Berlin";
 
 let consoleUrl: string;
 let session: Session;
+let addresses: readonly string[];
+let gateway: Gateway | undefined;
 let flags: readonly string[];
 
 beforeAll(async () => {
   const cluster = await sharedCluster();
-  const addresses = rpcAddresses(cluster);
+  addresses = rpcAddresses(cluster);
   consoleUrl = `http://${cluster.nodes[0]?.http}/console`;
   flags = ["-h", addresses.join()];
   session = await connect({ addresses, zone: ZONE, ...NO_TIMEOUTS });
   expect(await runScript("demo-plant.sh", flags)).toMatchObject({ code: 0, err: "" });
 });
-afterAll(() => session.close());
+afterAll(() => Promise.all([session.close(), gateway?.stop()]));
 
 const pageOf = (name: string): string => readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), "utf8");
 const localTime = (ms: unknown): string => new Date(Number(ms)).toLocaleString("sv-SE", { timeZone: ZONE });
@@ -39,8 +42,18 @@ async function tableOf(sql: string): Promise<Table> {
   return [["Time", ...result.columns.map(({ name }) => name)], ...rows].map((row) => row.slice(result.hasTime ? 0 : 1));
 }
 
+/** Runs a recipe in the tables gateway, with the CSV files that the page creates. */
+async function joinedTableOf(text: string): Promise<Table> {
+  const lists = pageOf("recipes").matchAll(/^printf \S+ (.*) >lists\/(.*)/gm);
+  const files = Object.fromEntries(Array.from(lists, ([, rows = "", name = ""]) => [name, rows.replaceAll(" ", "\n")]));
+  gateway ??= await startGateway(addresses, { files });
+  const client = await gateway.connect({ options: `-c TimeZone=${ZONE}` });
+  const { fields, rows } = await client.query({ text, rowMode: "array" });
+  return [fields.map(({ name }) => name), ...rows];
+}
+
 it.each(readRecipes())("$question", async (recipe) => {
-  const table = await tableOf(recipe.sql);
+  const table = await (recipe.needsGateway ? joinedTableOf(recipe.sql) : tableOf(recipe.sql));
   if (process.env["UPDATE_GENERATED"] === "1") writeResult(recipe, table);
   else expect(formatted(table, recipe.table)).toEqual(recipe.table);
 });

@@ -8,7 +8,7 @@ import { check, say } from "./steps.ts";
 /* Installs the service of docs/tables.md beside a node, and then removes the engines as docs/install.md says. */
 
 const SETUP = "ringtide setup tables -h 10.0.0.1 --files '/srv/our lists'";
-const TLS = "--listen-cert certs/10.0.0.1/node.crt --listen-key certs/10.0.0.1/node.key";
+const TLS = "--listen-cert certs/10.0.0.1.crt --listen-key certs/10.0.0.1.key";
 
 prepareSite();
 const machine = new Machine("10.0.0.1");
