@@ -1,5 +1,5 @@
 import type { ExecuteOptions, Session } from "@ringtide/client";
-import { databasePath, hasCode, plainNode, splitBucket, splitPath } from "@ringtide/common";
+import { databasePath, hasCode, PathPattern, plainNode, splitBucket } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
 import { distinctNames, findName, MAX_COLUMNS } from "../base/names.ts";
 import type { SeriesTable } from "../base/series-table.ts";
@@ -143,7 +143,7 @@ export class Schema {
       const [{ database: name, measurement }] = rows;
       const database = databases.get(name);
       if (measurement === null) {
-        const path = splitPath(devicesOf(rows)[0]).slice(0, 2).join(".");
+        const path = new PathPattern(devicesOf(rows)[0]).exactPrefix.slice(0, 2).join(".");
         databases.set(name, { path, whole: databases.size < MAX_TABLES ? rows : undefined, measurements: new Map() });
       } else if (database?.measurements !== undefined) {
         const { size } = database.measurements.set(measurement, rows);
