@@ -16,7 +16,7 @@ export function rewriteAggregates(block: SelectNode, table: Table, calls: Aggreg
 
   function merge(aggregate: Expression<"FUNCTION">, kind: PartialAggregate["function"], type: ColumnType): Expression {
     const origin = calls.get(aggregate);
-    const name = `partial ${kind}(${origin?.column.name ?? ""})`.padEnd(NAME_LENGTH);
+    const name = `partial ${kind}(${origin?.column.name ?? ""})`.padEnd(NAME_LENGTH, "_");
     if (!columns.some((other) => other.name === name)) {
       columns.push({ name, type, role: "field", key: name });
       partials.push({ function: kind, column: origin?.index ?? 0 });

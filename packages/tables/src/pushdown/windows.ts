@@ -92,7 +92,7 @@ export class WindowChoice {
   /** `floor(extract(epoch FROM time) / 300)`, as Grafana writes it, and Superset's forms with `minute` and `second`. */
   async #floor(operand: Expression): Promise<Constraint[]> {
     const [field, divisor] =
-      operand.class === "FUNCTION" && operand.function_name === "/" ? argumentsOf(operand) : [operand];
+      operand.class === "FUNCTION" && operand.function_name === "//" ? argumentsOf(operand) : [operand];
     if (field?.class !== "FUNCTION" || functionName(field) !== "date_part") return NO_WINDOW;
     const [unitName, time] = argumentsOf(field);
     const count = divisor ? await this.#constants.integer(divisor) : 1n;
