@@ -148,7 +148,7 @@ function visitExpressions<T>(root: T, scope: Scope): T {
       type = node.subquery_type === "SCALAR" ? (result?.type ?? "") : "bool";
     } else if (node.class === "COLUMN_REF") {
       type = find(scope.columns, ...node.column_names.toReversed())?.type ?? "";
-      if (!type && /^((current_|session_)?user|current_(role|schema|catalog))$/i.test(source)) refuse(source);
+      if (!type && /^current_schema$/i.test(source)) refuse(source);
     }
     return { ...rewrite(node, type, source), [TYPE]: type };
   };

@@ -23,7 +23,6 @@ export async function openDatabase({ user, timeZone, memoryBytes }: EngineOption
   const statements = [
     ...macros(["user", "current_user", "session_user", "current_role"], quote(user)),
     ...macros(["current_database", "current_catalog"], quote(DATABASE)),
-    ...macros(["current_schema"], "error('current_schema is not supported in a statement that reads a table')"),
     `SET TimeZone = ${quote(timeZone)}`,
     "SET errors_as_json = true",
     "SET max_streaming_buffer_size = '1MB'",

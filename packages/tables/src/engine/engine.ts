@@ -1,5 +1,5 @@
 /* Runs a statement: parses and routes it, resolves its tables, rewrites it, and streams DuckDB's result. */
-import type { DuckDBConnection, DuckDBPreparedStatement, DuckDBType } from "@duckdb/node-api";
+import type { DuckDBConnection, DuckDBPreparedStatement } from "@duckdb/node-api";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { BoundStatement, ResultColumn, Settings } from "../base/executor.ts";
 import type { Table } from "../base/tables.ts";
@@ -11,7 +11,7 @@ import { call, type Expression, type Select, type TableRef, walk } from "../synt
 import { decodeParameter } from "../values/parameters.ts";
 import { RowEncoder } from "../values/rows.ts";
 import { type Zone, zoneNamed } from "../values/times.ts";
-import { needsCast, oidOf, TYPES, typeFromDuckDB, type ValueType } from "../values/types.ts";
+import { castSuffix, oidOf, TYPES, typeFromDuckDB, type ValueType } from "../values/types.ts";
 import { toSqlError } from "./errors.ts";
 import { planLines, withoutExplain } from "./explain.ts";
 import type { CallGateway, EngineCall, EngineOutcome, EngineReply, EngineRequest } from "./messages.ts";
@@ -24,12 +24,14 @@ type Column = ValueType & { readonly name: string };
 
 const PLAN_COLUMN: Column = { name: "QUERY PLAN", scalar: TYPES.text, dimensions: 0 };
 const MAX_RESULT_COLUMNS = 1664;
+const MAX_CACHED_CHARACTERS = 2_000_000;
 
 export class Engine {
   readonly #connection: DuckDBConnection;
   readonly #zone: Zone;
   readonly #call: CallGateway;
   readonly #scans: Scans;
+  #cache = { values: new Map<string, unknown>(), characters: 0 };
   #sql = "";
   #names: string[] = [];
   #tables: Table[] = [];
@@ -70,19 +72,27 @@ export class Engine {
     const mentions = select && route(select, this.#sql);
     if (!select || !mentions) return { kind: "catalog" };
     this.#resolve(mentions);
-    const types = await parameterTypes(select, statement.parameterTypes, (probe) => this.#probe(probe));
-    // Values of parameters can change DuckDB's types, but the client relies on this description.
-    const generic = substitute(select, (index) => placeholder(types[index] as ValueType));
-    const columns = await this.#prepared(await this.#compile(generic), (prepared) =>
-      isExplain ? [PLAN_COLUMN] : columnsOf(prepared, this.#names),
+    const { parameterTypes: oids } = statement;
+    const types = await this.#cached(["parameters", this.#sql, this.#tables, oids], () =>
+      parameterTypes(select, oids, (probe) => this.#probe(probe)),
     );
-    const description = { parameterTypes: types.map(oidOf), columns: columns.map(resultColumn) };
-    if (kind === "describe") return { kind: "described", description };
+    const columnsWith = async (values: readonly Expression[]) => {
+      const sql = await this.#compile(substitute(select, (index) => values[index] as Expression));
+      return this.#prepared(sql, (prepared) => (isExplain ? [PLAN_COLUMN] : columnsOf(prepared, this.#names)));
+    };
+    const describe = () =>
+      this.#cached(["columns", statement.sql, this.#tables, types], () => columnsWith(types.map(placeholder)));
+    if (kind === "describe") {
+      const columns = (await describe()).map(resultColumn);
+      return { kind: "described", description: { parameterTypes: types.map(oidOf), columns } };
+    }
     const values = types.map((type, index) => {
       const parameter = statement.parameters[index];
       if (!parameter) throw new SqlError("42P02", `there is no parameter $${index + 1}`);
       return literal(decodeParameter(parameter, type, index + 1), type);
     });
+    // Values can change DuckDB's types, so the description decides. There is none if, say, a format is a parameter.
+    const columns = await describe().catch(() => columnsWith(values));
     const bound = substitute(select, (index) => values[index] as Expression);
     // Within a transaction, pushdown and the query see the same now().
     await this.#firstRow("BEGIN");
@@ -98,10 +108,12 @@ export class Engine {
   /** Undefined for a statement on the catalog whose syntax DuckDB does not know. */
   async #parse(): Promise<Select | undefined> {
     try {
-      return await parse(this.#connection, this.#sql);
+      return structuredClone(await this.#cached(this.#sql, () => parse(this.#connection, this.#sql)));
     } catch (error) {
       if (tokenize(this.#sql).some(({ kind, text }) => kind !== "string" && CATALOG_NAME.test(text))) return undefined;
-      throw error;
+      if (!/\b(from|join)\s+root\./i.test(this.#sql)) throw error;
+      const hint = "To read a path, write FROM ringtide('SELECT ... FROM root.path').";
+      throw new SqlError(SqlState.undefinedTable, "a path is not a table", { hint });
     }
   }
 
@@ -143,13 +155,24 @@ export class Engine {
       },
     });
     this.#scans.use(planned);
-    return print(this.#connection, select);
+    return this.#cached(select, () => print(this.#connection, select));
   }
 
   async #evaluate(expressions: Expression[]): Promise<(string | null)[]> {
-    const select = await parse(this.#connection, "SELECT 1");
-    Object.assign(select.node, { select_list: expressions });
-    return this.#firstRow(await print(this.#connection, select));
+    const { node } = await this.#cached("SELECT 1", () => parse(this.#connection, "SELECT 1"));
+    const select = { node: { ...node, select_list: expressions } };
+    return this.#firstRow(await this.#cached(select, () => print(this.#connection, select)));
+  }
+
+  /** Each call to DuckDB costs milliseconds, and clients repeat their statements. */
+  async #cached<T>(inputs: unknown, compute: () => Promise<T>): Promise<T> {
+    const key = JSON.stringify(inputs);
+    if (this.#cache.values.has(key)) return this.#cache.values.get(key) as T;
+    const value = await compute();
+    this.#cache.values.set(key, value);
+    this.#cache.characters += key.length + JSON.stringify(value).length;
+    if (this.#cache.characters > MAX_CACHED_CHARACTERS) this.#cache = { values: new Map(), characters: 0 };
+    return value;
   }
 
   async #probe(select: Select): Promise<(ValueType | undefined)[] | undefined> {
@@ -194,7 +217,7 @@ export class Engine {
       }
     };
     await this.#prepared(sql, (prepared) => {
-      const casts = columns.map((column, index) => castTo(column, prepared.columnType(index)));
+      const casts = columns.map((column, index) => castSuffix(prepared.columnType(index), column));
       const list = casts.map((suffix, index) => `#${index + 1}${suffix}`).join(", ");
       return casts.some(Boolean) ? this.#prepared(`SELECT ${list} FROM (${sql})`, stream) : stream(prepared);
     });
@@ -228,10 +251,6 @@ function columnsOf(prepared: DuckDBPreparedStatement, names: readonly string[]):
     if (type) return { ...type, name };
     throw new SqlError(SqlState.featureNotSupported, `column "${name}" has a composite type; cast it to json`);
   });
-}
-
-function castTo(column: Column, actual: DuckDBType): string {
-  return needsCast(actual, column) ? `::${column.scalar.sql}${"[]".repeat(column.dimensions)}` : "";
 }
 
 function resultColumn(column: Column): ResultColumn {

@@ -23,7 +23,7 @@ const STATES: readonly (readonly [RegExp, string])[] = [
   [/^Conversion: Unimplemented type for cast/, "42846"],
   [/^Conversion: .*field value out of range/, "22008"],
   [/^Conversion: .*(field format|to INTERVAL)/, "22007"],
-  [/^Out of Range:|^Conversion: .*(out of range|Could not cast value)/, "22003"],
+  [/^Out of Range:|^Conversion: .*(out of range|Could not cast value|'-?\d+' to INT\d)/, "22003"],
   [/^Conversion:/, "22P02"],
   [/^Invalid Input: More than one row/, "21000"],
   [/^(Invalid|Syntax)/, SqlState.invalidParameterValue],

@@ -58,7 +58,8 @@ function operandsOfOneType(node: Expression): Expression[] {
   if (node.class === "CAST") return [node.child, { ...node, child: NULL }];
   if (node.class === "COMPARISON") return [node.left, node.right];
   if (node.class === "BETWEEN") return [node.input, node.lower, node.upper];
-  if (node.class === "FUNCTION" && /^[-+*/%]$/.test(node.function_name)) return argumentsOf(node);
+  if (node.class === "FUNCTION" && /^[-+*/%]+$/.test(node.function_name)) return argumentsOf(node);
+  if (node.class === "FUNCTION" && node.function_name === "round") return [...argumentsOf(node).slice(1), constant(0)];
   if (node.class !== "SUBQUERY" || !node.child || node.subquery.node.type !== "SELECT_NODE") return [];
   const [item] = node.subquery.node.select_list;
   const isArray = item?.class === "FUNCTION" && item.function_name.toLowerCase() === "unnest";
@@ -82,7 +83,7 @@ export function literal(value: ParameterValue, { scalar, dimensions }: ValueType
     if (scalar.sql === "VARCHAR") return constant(value);
     if (scalar !== TYPES.numeric || !/^-?\d+(\.\d+)?$/.test(value)) return cast(constant(value), scalar.sql);
     // Unlike a double, a decimal constant is exact.
-    return { ...NULL, literal: { kind: "NUMERIC", text: value.includes(".") ? value : `${value}.0` } } as Expression;
+    return { ...NULL, literal: { kind: "NUMERIC", text: value.includes(".") ? value : `${value}.` } } as Expression;
   }
   if (value?.length) return call("list_value", ...value.map((item) => literal(item, { scalar, dimensions: 0 })));
   const typed = cast(NULL, scalar.sql);

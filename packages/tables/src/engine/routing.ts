@@ -59,8 +59,7 @@ export function referenceOf(node: Mention): TableReference {
   }
   const { path } = node.qualified_name;
   const qualifiers = path.slice(path.length > 2 && path[0]?.toLowerCase() === DATABASE ? 1 : 0, -1);
-  if (qualifiers.length <= 1) return { kind: "name", schema: qualifiers[0], name: node.table_name };
-  throw new SqlError(SqlState.undefinedTable, `relation "${path.join(".")}" does not exist`);
+  return { kind: "name", schema: qualifiers.join(".") || undefined, name: node.table_name };
 }
 
 export function positionOf(node: TableRef | Expression, sql: string): number | undefined {

@@ -55,12 +55,23 @@ export function readColumn(chunk: DuckDBDataChunk, column: number): ColumnReader
   const vector = duckdb.data_chunk_get_vector(chunk.chunk, column);
   const mask: Uint8Array | null = duckdb.vector_get_validity(vector, Math.ceil(chunk.rowCount / 64) * 8);
   const words = stringWords(vector, chunk.rowCount);
-  const { buffer } = words;
+  const word = (row: number, index: number) => (words[row * STRING_WORDS + index] as number) >>> 0;
+  const addressOf = (row: number) => word(row, 2) + word(row, 3) * 2 ** 32;
+  const isNull = (row: number) => mask && ((mask[row >> 3] as number) & (1 << (row & 7))) === 0;
+  let span = { start: 0, end: 0, bytes: new Uint8Array() as Uint8Array };
   return (row) => {
-    if (mask && ((mask[row >> 3] as number) & (1 << (row & 7))) === 0) return null;
-    const at = row * STRING_WORDS;
-    const length = words[at] as number;
-    if (length <= INLINE_BYTES) return new Uint8Array(buffer, at * 4 + 4, length);
-    return duckdb.get_data_from_pointer(buffer, at * 4 + 8, length);
+    if (isNull(row)) return null;
+    const length = word(row, 0);
+    if (length <= INLINE_BYTES) return new Uint8Array(words.buffer, row * STRING_WORDS * 4 + 4, length);
+    const start = addressOf(row);
+    if (start < span.start || start + length > span.end) {
+      // Following a pointer is slow, so strings that are adjacent in memory are read together.
+      let end = start + length;
+      for (let next = row + 1; word(next, 0) > INLINE_BYTES && !isNull(next) && addressOf(next) === end; next++) {
+        end += word(next, 0);
+      }
+      span = { start, end, bytes: duckdb.get_data_from_pointer(words.buffer, row * STRING_WORDS * 4 + 8, end - start) };
+    }
+    return new Uint8Array(span.bytes.buffer, span.bytes.byteOffset + start - span.start, length);
   };
 }

@@ -5,6 +5,7 @@ import { type ScalarType, TYPES, type ValueType } from "./types.ts";
 
 export type ParameterValue = string | null | readonly (string | null)[];
 
+const NESTED_ARRAY = "a parameter cannot be an array of several dimensions";
 const ARRAY_ELEMENT = /\s*(?:"((?:[^"\\]|\\.)*)"\s*|((?!\s)(?:[^"\\{},]|\\.)+))(?:,(?!$)|$)/gsy;
 
 export function decodeParameter({ format, bytes }: Parameter, type: ValueType, number: number): ParameterValue {
@@ -53,7 +54,7 @@ function parseArray(text: string): (string | null)[] {
   const literal = text.trim();
   check(literal.startsWith("{") && literal.endsWith("}"));
   const content = literal.slice(1, -1).trim();
-  if (content.startsWith("{")) throw nestedArray();
+  if (content.startsWith("{")) throw new SqlError(SqlState.featureNotSupported, NESTED_ARRAY);
   const matches = Array.from(content.matchAll(ARRAY_ELEMENT));
   check(matches.reduce((length, match) => length + match[0].length, 0) === content.length);
   return matches.map(([, quoted, bare = ""]) =>
@@ -63,7 +64,7 @@ function parseArray(text: string): (string | null)[] {
 
 function decodeArray(bytes: Buffer, type: ScalarType): (string | null)[] {
   const dimensions = bytes.readUInt32BE(0);
-  if (dimensions > 1) throw nestedArray();
+  if (dimensions > 1) throw new SqlError(SqlState.featureNotSupported, NESTED_ARRAY);
   const count = dimensions === 0 ? 0 : bytes.readUInt32BE(12);
   const elements: (string | null)[] = [];
   let at = 12 + 8 * dimensions;
@@ -74,8 +75,4 @@ function decodeArray(bytes: Buffer, type: ScalarType): (string | null)[] {
   }
   check(at === bytes.length && bytes.readUInt32BE(8) === type.oid);
   return elements;
-}
-
-function nestedArray(): SqlError {
-  return new SqlError(SqlState.featureNotSupported, "a parameter cannot be an array of several dimensions");
 }

@@ -2,16 +2,8 @@
 import { type DuckDBType, DuckDBTypeId } from "@duckdb/node-api";
 import { decodeNumeric, float4Text, float8Text, numericWords } from "./numbers.ts";
 import type { Output } from "./output.ts";
-import {
-  dateText,
-  INFINITE_DAYS,
-  INFINITE_US,
-  intervalText,
-  offsetText,
-  timestampText,
-  timeText,
-  type Zone,
-} from "./times.ts";
+import * as times from "./times.ts";
+import { INFINITE_DAYS, INFINITE_US, type Zone } from "./times.ts";
 
 interface Codec<Value> {
   text(value: Value, zone: Zone): string;
@@ -67,9 +59,9 @@ function float(size: 4 | 8): Codec<number> {
 function timestamp(hasZone: boolean): Codec<{ micros: bigint }> {
   const shift = (us: bigint, by: bigint) => (us <= -INFINITE_US ? ~INFINITE_US : us === INFINITE_US ? us : us + by);
   return {
-    text: ({ micros }, zone) => timestampText(micros, hasZone ? zone : undefined),
+    text: ({ micros }, zone) => times.timestampText(micros, hasZone ? zone : undefined),
     binary: ({ micros }, output) => output.int64(shift(micros, -EPOCH_US)),
-    decode: (bytes) => timestampText(shift(bytes.readBigInt64BE(), EPOCH_US), hasZone ? () => 0 : undefined),
+    decode: (bytes) => times.timestampText(shift(bytes.readBigInt64BE(), EPOCH_US), hasZone ? () => 0 : undefined),
   };
 }
 
@@ -111,26 +103,26 @@ export const TYPES = {
     decode: (bytes) => bytes.toString("hex"),
   }),
   date: define<{ days: number }>("DATE", 1082, 1182, 4, {
-    text: ({ days }) => dateText(days),
+    text: ({ days }) => times.dateText(days),
     binary: ({ days }, output) => output.int(shiftDays(days, -EPOCH_DAYS), 4),
-    decode: (bytes) => dateText(shiftDays(bytes.readInt32BE(), EPOCH_DAYS)),
+    decode: (bytes) => times.dateText(shiftDays(bytes.readInt32BE(), EPOCH_DAYS)),
   }),
   time: define<{ micros: bigint }>("TIME", 1083, 1183, 8, {
-    text: ({ micros }) => timeText(micros),
+    text: ({ micros }) => times.timeText(micros),
     binary: ({ micros }, output) => output.int64(micros),
-    decode: (bytes) => timeText(bytes.readBigInt64BE()),
+    decode: (bytes) => times.timeText(bytes.readBigInt64BE()),
   }),
   timetz: define<{ micros: bigint; offset: number }>("TIMETZ", 1266, 1270, 12, {
-    text: ({ micros, offset }) => timeText(micros) + offsetText(offset),
+    text: ({ micros, offset }) => times.timeText(micros) + times.offsetText(offset),
     binary: ({ micros, offset }, output) => output.int64(micros).int(-offset, 4),
-    decode: (bytes) => timeText(bytes.readBigInt64BE()) + offsetText(-bytes.readInt32BE(8)),
+    decode: (bytes) => times.timeText(bytes.readBigInt64BE()) + times.offsetText(-bytes.readInt32BE(8)),
   }),
   timestamp: define("TIMESTAMP", 1114, 1115, 8, timestamp(false)),
   timestamptz: define("TIMESTAMPTZ", 1184, 1185, 8, timestamp(true)),
   interval: define<{ months: number; days: number; micros: bigint }>("INTERVAL", 1186, 1187, 16, {
-    text: ({ months, days, micros }) => intervalText(months, days, micros),
+    text: ({ months, days, micros }) => times.intervalText(months, days, micros),
     binary: ({ months, days, micros }, output) => output.int64(micros).int(days, 4).int(months, 4),
-    decode: (bytes) => intervalText(bytes.readInt32BE(12), bytes.readInt32BE(8), bytes.readBigInt64BE()),
+    decode: (bytes) => times.intervalText(bytes.readInt32BE(12), bytes.readInt32BE(8), bytes.readBigInt64BE()),
   }),
 } as const;
 
@@ -171,8 +163,9 @@ export function oidOf(type: ValueType): number {
   return type.dimensions === 0 ? type.scalar.oid : type.scalar.arrayOid;
 }
 
-/** Whether values must be cast before they are encoded as `target`. The codecs of times expect microseconds. */
-export function needsCast(type: DuckDBType, target: ValueType): boolean {
+/** The cast, if any, that values need to be encoded as `target`. The codecs of times expect microseconds. */
+export function castSuffix(type: DuckDBType, target: ValueType): string {
   const own = typeFromDuckDB(type);
-  return own === undefined || oidOf(own) !== oidOf(target) || /_[MN]?S\b|NULL/.test(type.toString());
+  const fits = own && oidOf(own) === oidOf(target) && !/_[MN]?S\b|NULL/.test(type.toString());
+  return fits ? "" : `::${target.scalar.sql}${"[]".repeat(target.dimensions)}`;
 }
