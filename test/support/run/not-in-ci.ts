@@ -37,6 +37,7 @@ export const NOT_IN_CI: readonly string[] = [
   "test/e2e/tools/{csv,csv-from-influxdb,expired-rows,help,host-flag,load-tsfile,node-choice}.test.ts",
   "test/e2e/tools/{programs,quickstart,shell,signals,text-stays-text}.test.ts",
   "packages/cli/test/local-cluster.e2e.test.ts",
+  "packages/tables/test/engine/values.long.test.ts",
   "packages/testkit/test/{seed-pool,sim-command}.e2e.test.ts",
 
   // These are long examples on simulated nodes. CI runs a simulator mode for each of their subjects.

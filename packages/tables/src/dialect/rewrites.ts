@@ -11,7 +11,7 @@ type Operands = [Expression, Expression, ...Expression[]];
 const MACRO_NAMES = new Set(MACROS.map((macro) => macro.split("(")[0]));
 const SYNONYMS = new Map(Object.entries({ substr: "substring", btrim: "trim", every: "bool_and" }));
 const REFUSED =
-  /^(format|sha256|version|(\w+_)?to_json|json_object|@>|<@|(pg|has|inet|txid)_\w+|current_(database|schemas?|query))$/;
+  /^(format|sha256|version|(\w+_)?to_json|json_object|@>|<@|(pg|has|inet|txid)_\w+|current_(schemas?|query))$/;
 
 /** The operands of `node` are already rewritten. `type` is its type in PostgreSQL. */
 export function rewrite(node: Expression, type: string, source: string): Expression {
