@@ -1,5 +1,5 @@
 import type { ExecuteOptions, Session } from "@ringtide/client";
-import { databasePath, hasCode, PathPattern, plainNode, splitBucket } from "@ringtide/common";
+import { hasCode, PathPattern, plainNode, splitBucket } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
 import { distinctNames, findName, MAX_COLUMNS } from "../base/names.ts";
 import type { SeriesTable } from "../base/series-table.ts";
@@ -7,6 +7,7 @@ import type { Table, TableList, TableName, TableReference, TableSource } from ".
 import type { FileTables } from "../files/file-tables.ts";
 import { openQuery } from "../scans/query-source.ts";
 import { SeriesSource } from "../scans/series-source.ts";
+import { nodeText } from "../scans/statements.ts";
 import { devicesOf, type Measurement, measurementsIn, seriesTable } from "./measurements.ts";
 
 const MAX_MEASUREMENTS = 200;
@@ -23,7 +24,8 @@ interface SchemaOptions {
 
 /** A retention policy. The default one has the name of its database, and the others names such as `plant/weekly`. */
 interface Database {
-  readonly path: string;
+  /** The node below root. */
+  readonly node: string;
   /** The columns of all devices. Undefined if the catalog omits them. */
   readonly whole: Measurement | undefined;
   /** Undefined if the catalog omits them. */
@@ -113,11 +115,11 @@ export class Schema {
       ? findName(written, Array.from(listing.databases.keys()), isPublic ? undefined : listing.schemas)
       : written;
     if (databaseName === undefined) return undefined;
-    const { path, measurements } = listing?.databases.get(databaseName) ?? {};
+    const { node = plainNode(databaseName.replace(/\/autogen$/, "")), measurements } =
+      listing?.databases.get(databaseName) ?? {};
     const name = isPublic || !measurements ? table.name : findName(table.name, Array.from(measurements.keys()));
     if (name === undefined) return undefined;
-    const clauses = (): string =>
-      (path ?? databasePath(databaseName)) + (isPublic ? " SLIMIT 1" : `.${plainNode(name)}`);
+    const clauses = `root.${nodeText(node)}${isPublic ? " SLIMIT 1" : `.${nodeText(plainNode(name))}`}`;
     const [found] = await Array.fromAsync(this.#show(clauses, signal));
     // A name without a policy means the default policy, which may have another path.
     if (found === undefined || (found[0].database !== databaseName && splitBucket(databaseName).policy === ""))
@@ -139,12 +141,12 @@ export class Schema {
     const askedAtMs = performance.now();
     const databases = new Map<string, Database>();
     let kept = 0;
-    for await (const rows of this.#show(() => `SLIMIT ${MAX_MEASUREMENTS + 1}`, signal)) {
+    for await (const rows of this.#show(`SLIMIT ${MAX_MEASUREMENTS + 1}`, signal)) {
       const [{ database: name, measurement }] = rows;
       const database = databases.get(name);
       if (measurement === null) {
-        const path = new PathPattern(devicesOf(rows)[0]).exactPrefix.slice(0, 2).join(".");
-        databases.set(name, { path, whole: databases.size < MAX_TABLES ? rows : undefined, measurements: new Map() });
+        const node = new PathPattern(devicesOf(rows)[0]).exactPrefix[1] as string;
+        databases.set(name, { node, whole: databases.size < MAX_TABLES ? rows : undefined, measurements: new Map() });
       } else if (database?.measurements !== undefined) {
         const { size } = database.measurements.set(measurement, rows);
         if (++kept <= MAX_TABLES && size <= MAX_MEASUREMENTS) continue;
@@ -158,12 +160,12 @@ export class Schema {
     return this.#listing;
   }
 
-  /** Yields nothing for a path that the user may not read, or that `clauses` cannot build from a name. */
-  async *#show(clauses: () => string, signal: AbortSignal): AsyncGenerator<Measurement> {
+  /** Yields nothing for a path that is too long, or that the user may not read. */
+  async *#show(clauses: string, signal: AbortSignal): AsyncGenerator<Measurement> {
     const { session, consistency } = this.#options;
     try {
       const options = { signal, ...(consistency && { consistency }) };
-      yield* measurementsIn(await session.execute(`SHOW MEASUREMENT COLUMNS ${clauses()}`, options));
+      yield* measurementsIn(await session.execute(`SHOW MEASUREMENT COLUMNS ${clauses}`, options));
     } catch (error) {
       // Nodes of earlier releases cannot parse the statement.
       if (hasCode(error, "UNSUPPORTED", "SQL_SYNTAX"))
