@@ -49,6 +49,8 @@ const BATCH_STATISTICS = 2048;
 /** See `isShort`. */
 const SHORT_BYTES = 1024 * 1024;
 const SHORT_SOURCES = 16;
+/** See `gapsOf`. */
+const PART_ROWS = 256;
 
 interface DeviceRead {
   readonly device: CapturedDevice;
@@ -103,34 +105,45 @@ export async function* scanOneDevice(
         const loaded = loading.some((one) => one instanceof Promise)
           ? await Promise.all(loading.map((one) => Promise.resolve(one)))
           : (loading as ColumnBatch[]);
-        for (const batch of resultBatches(read, mergeShort(device, era, loaded))) yield batch;
+        for (const batch of resultBatches(read, mergeShort(read.device, era, loaded))) yield batch;
       }
     } else yield* statistics === undefined ? scanRows(read, eras) : scanEachSeries(read, sources, left, statistics);
   }
 }
 
-/** Reads the optional series only from the first to the last source in which the first series may lack a row. */
-function splitAtGaps(read: DeviceRead): DeviceRead[] {
-  const { device, indexes, request, range } = read;
-  let from = range.to + 1n;
-  let to = range.from - 1n;
-  for (const source of blocksIn(indexes, range).concat(device.inMemory)) {
-    const count = statisticsOfWanted(source, device.wanted[0] as Wanted, 0)?.count;
-    if (count === source.rows && deletionsOf(source, device.deletions).length === 0) continue;
-    const first = source.base + BigInt(source.first);
-    const last = source.base + BigInt(source.last);
-    if (first > range.to || last < range.from) continue;
-    if (first < from) from = first < range.from ? range.from : first;
-    if (last > to) to = last > range.to ? range.to : last;
-  }
+/** Divides a read by time, so that the optional series are read only where the first series may lack a row. */
+function* splitAtGaps(read: DeviceRead): Generator<DeviceRead> {
+  const { device, request, range } = read;
   const narrow = { ...read, device: device.withoutOptionalSeries() };
-  if (from > to) return [narrow];
   const statistics = request.statistics?.countsRows === true ? undefined : request.statistics;
-  return [
-    { ...narrow, range: { from: range.from, to: from - 1n } },
-    { ...read, range: { from, to }, request: { ...request, statistics } },
-    { ...narrow, range: { from: to + 1n, to: range.to } },
-  ].filter((part) => part.range.from <= part.range.to);
+  let { from } = range;
+  for (const gap of gapsOf(read)) {
+    if (from < gap.from) yield { ...narrow, range: { from, to: gap.from - 1n } };
+    yield { ...read, range: gap, request: { ...request, statistics } };
+    from = gap.to + 1n;
+  }
+  if (from <= range.to) yield { ...narrow, range: { from, to: range.to } };
+}
+
+function gapsOf({ device: { wanted, inMemory, deletions }, indexes, range }: DeviceRead): readonly TimeRange[] {
+  const gaps: { readonly from: bigint; to: bigint }[] = [];
+  let fullRows = 0;
+  for (const era of erasOf(blocksIn(indexes, range).concat(inMemory), wanted, range, false))
+    for (const source of era.sources.toSorted((a, b) => a.first - b.first)) {
+      const isFull = statisticsOfWanted(source, wanted[0] as Wanted, 0)?.count === source.rows;
+      if (isFull && deletionsOf(source, deletions).length === 0) {
+        fullRows += source.rows;
+        continue;
+      }
+      const from = era.base + BigInt(Math.max(source.first, era.from));
+      const to = era.base + BigInt(Math.min(source.last, era.to));
+      const last = gaps.at(-1);
+      // Each part has a fixed cost, so further ones must save more and more.
+      if (last === undefined || (from > last.to && fullRows >= PART_ROWS * gaps.length)) gaps.push({ from, to });
+      else if (to > last.to) last.to = to;
+      fullRows = 0;
+    }
+  return gaps;
 }
 
 /** Applies the request's block filter. It also rules out a member of a pack that lacks the filter's series. */

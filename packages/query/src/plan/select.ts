@@ -104,11 +104,13 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
   const patterns = new PatternList();
   const items = statement.items.map((item) => {
     const { text } = selectedSeries(item);
+    // ALL AS takes only measurements, and one may be named `root`.
+    const isFromRoot = isFull(text) && statement.rowMarker === undefined;
     return {
       ...functionOf(item, answers),
       text,
       alias: item.alias,
-      patterns: (isFull(text) ? [text] : prefixes.map((prefix) => joinPath(prefix, text)))
+      patterns: (isFromRoot ? [text] : prefixes.map((prefix) => `${prefix}.${text}`))
         .flatMap(patternsOf)
         .map((pattern) => patterns.indexOf(pattern)),
     };
