@@ -10,7 +10,6 @@ type Probe = (select: Select) => Promise<Types | undefined>;
 
 const UNKNOWN_OID = 705;
 const MAX_PARAMETERS = 65_535;
-const TEXT: ValueType = { scalar: TYPES.text, dimensions: 0 };
 const GUESSES = [TYPES.text, TYPES.float8, TYPES.int4, TYPES.interval, TYPES.timestamptz];
 const NULL = { ...constant(""), literal: { kind: "NULL_LITERAL", text: "" } } as Expression;
 
@@ -30,27 +29,28 @@ export async function parameterTypes(select: Select, oids: readonly number[], pr
       for (const operand of operands) if (peer && operand.class === "PARAMETER") peers.set(indexOf(operand), peer);
     },
   });
-  const attempt = (replace: (index: number) => Expression) =>
-    probe(substitute(select, (index) => (types[index] ? placeholder(types[index]) : replace(index))));
-  const bare = (index: number) =>
-    ({ class: "PARAMETER", type: "VALUE_PARAMETER", alias: "", identifier: `p${index}` }) as const;
   const typedAsPeer = (index: number): Expression => {
+    const bare: Expression = { class: "PARAMETER", type: "VALUE_PARAMETER", alias: "", identifier: `p${index}` };
     const peer = peers.get(index);
-    const children = peer && [bare(index), substitute(peer, () => NULL)];
-    return children ? { class: "OPERATOR", type: "OPERATOR_COALESCE", alias: "", children } : bare(index);
+    const children = peer && [bare, substitute(peer, () => NULL)];
+    return children ? { class: "OPERATOR", type: "OPERATOR_COALESCE", alias: "", children } : bare;
   };
-  const found = unknown.size > 0 ? await attempt(typedAsPeer) : undefined;
-  for (const index of unknown) types[index] = found?.[index];
-  // DuckDB stops at the first parameter that it cannot resolve, so the rest are tried one at a time.
-  for (const index of unknown) {
-    const alone = (value: Expression) => attempt((other) => (other === index ? value : NULL));
-    types[index] ??= (await alone(typedAsPeer(index)))?.[index];
-    for (const scalar of GUESSES) {
-      const guess = { scalar, dimensions: 0 };
-      if (!types[index] && (await alone(placeholder(guess)))) types[index] = guess;
+  // DuckDB stops at the first parameter that it cannot resolve, so the rest are tried in ever smaller groups.
+  const infer = async (group: readonly number[]): Promise<void> => {
+    const attempt = (replace: (index: number) => Expression) =>
+      probe(substitute(select, (at) => (types[at] ? placeholder(types[at]) : group.includes(at) ? replace(at) : NULL)));
+    const found = group.length > 0 ? await attempt(typedAsPeer) : undefined;
+    for (const index of group) types[index] = found?.[index];
+    const rest = group.filter((index) => !types[index]);
+    if (group.length > 1) return infer(rest.splice(0, rest.length >> 1)).then(() => infer(rest));
+    for (const index of rest) {
+      for (const guess of GUESSES.map((scalar) => ({ scalar, dimensions: 0 }))) {
+        if (!types[index] && (await attempt(() => placeholder(guess)))) types[index] = guess;
+      }
     }
-  }
-  return Array.from(types, (type) => type ?? TEXT);
+  };
+  await infer([...unknown]);
+  return Array.from(types, (type) => type ?? { scalar: TYPES.text, dimensions: 0 });
 }
 
 /** PostgreSQL gives a parameter the type of the other operand. DuckDB does that only in some of these cases. */
@@ -85,11 +85,11 @@ export function literal(value: ParameterValue, { scalar, dimensions }: ValueType
     // Unlike a double, a decimal constant is exact.
     return { ...NULL, literal: { kind: "NUMERIC", text: value.includes(".") ? value : `${value}.` } } as Expression;
   }
-  if (value?.length) return call("list_value", ...value.map((item) => literal(item, { scalar, dimensions: 0 })));
-  const typed = cast(NULL, scalar.sql);
-  if (dimensions === 0) return typed;
+  const children = value?.map((item) => literal(item, { scalar, dimensions: 0 }));
+  if (children?.length) return { class: "OPERATOR", type: "ARRAY_CONSTRUCTOR", alias: "", children };
+  if (dimensions === 0) return cast(NULL, scalar.sql);
   const list = cast(value === null ? NULL : call("list_value"), "list");
-  list.type_expr.children.push(typed.type_expr);
+  list.type_expr.children.push(cast(NULL, scalar.sql).type_expr);
   return list;
 }
 

@@ -114,6 +114,11 @@ test("EXPLAIN shows the tables and their statements", async () => {
   expect(rows.flat()).toEqual(["Hash Group By", "  ->  Scan on plant.pumps", "        Ringtide: columns 1,2"]);
 });
 
+test("ANY of an array parameter is a filter, which pushdown can use, and not a join", async () => {
+  const { rows } = await run("EXPLAIN SELECT n FROM pumps WHERE pump = ANY($1)", { values: ["{p1,p2}"] });
+  expect(rows[0]).toEqual(["Filter"]);
+});
+
 test("the database itself refuses files and changes of settings", async () => {
   const database = await openDatabase({ user: "root", timeZone: "UTC", memoryBytes: 2 ** 26 });
   await expect(database.run("SELECT * FROM read_text($1)", [import.meta.filename])).rejects.toThrow("disabled");
