@@ -31,13 +31,3 @@ function withSuffix(name: string): string {
   const { read } = new TextEncoder().encodeInto(name, new Uint8Array(MAX_NAME_BYTES - suffix.length));
   return name.slice(0, read).replaceAll("\0", "_") + suffix;
 }
-
-/** Returns the original name for one that a statement uses. `listed` has the name in the catalog for each original. */
-export function findName(
-  name: string,
-  originals: readonly string[],
-  listed = distinctNames(originals),
-): string | undefined {
-  if (originals.includes(name)) return name;
-  return originals[listed.findIndex((other) => other.toLowerCase() === name.toLowerCase())];
-}

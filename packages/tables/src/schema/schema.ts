@@ -1,7 +1,7 @@
 import type { ExecuteOptions, Session } from "@ringtide/client";
 import { hasCode, PathPattern, plainNode, splitBucket } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
-import { distinctNames, findName, MAX_COLUMNS } from "../base/names.ts";
+import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { Table, TableList, TableName, TableReference, TableSource } from "../base/tables.ts";
 import type { FileTables } from "../files/file-tables.ts";
@@ -169,12 +169,15 @@ export class Schema {
     } catch (error) {
       // Nodes of earlier releases cannot parse the statement.
       if (hasCode(error, "UNSUPPORTED", "SQL_SYNTAX"))
-        throw new SqlError(SqlState.systemError, "tables need cluster version 5: upgrade all nodes", {
-          detail: error.message,
-        });
+        throw new SqlError(SqlState.systemError, "tables need cluster version 5: upgrade all nodes");
       if (!hasCode(error, "NO_PERMISSION", "PATH_INVALID")) throw error;
     }
   }
+}
+
+/** Returns the original of a name in a statement. `listed` has the name in the catalog for each of `names`. */
+function findName(name: string, names: string[], listed = distinctNames(names)): string | undefined {
+  return names.includes(name) ? name : names[listed.findIndex((other) => other.toLowerCase() === name.toLowerCase())];
 }
 
 function tooWide({ schema, name }: TableName): SqlError {
