@@ -1,16 +1,8 @@
 /* Makes DuckDB give PostgreSQL's answers. This file resolves columns, so that the rewrites know their types. */
 import type { DuckDBConnection } from "@duckdb/node-api";
 import type { Table } from "../base/tables.ts";
-import {
-  cast,
-  column,
-  type Expression,
-  type QueryNode,
-  type Select,
-  type SelectNode,
-  type TableRef,
-  walk,
-} from "../syntax/tree.ts";
+import type { Expression, QueryNode, Select, SelectNode, TableRef } from "../syntax/tree.ts";
+import { cast, column, walk } from "../syntax/tree.ts";
 import { refuse } from "./literals.ts";
 import { MACROS } from "./macros.ts";
 import { rewrite } from "./rewrites.ts";
@@ -29,6 +21,7 @@ interface Scope {
 
 /** Stands for the columns of DuckDB's own constructs, such as PIVOT and `* EXCLUDE`. */
 const UNKNOWN: Column = { name: "*", type: "" };
+const REFUSED_TYPE = /^(bit|bpchar|char|character(?!\s+varying))\b|^timestamp\s*\([1245]|^interval\s+[ymdh]/i;
 const CLOCK = Object.entries({ current_date: "date", current_timestamp: "timestamptz", localtimestamp: "timestamp" });
 
 /** Call once for a database, before its settings are locked. */
@@ -80,11 +73,13 @@ function visitSelect(query: SelectNode, outer: Scope): Column[] {
       output.push(...chosen, ...(plain && chosen.length > 0 ? [] : [UNKNOWN]));
       // PostgreSQL puts the columns of USING first.
       const reorders = input.some((each) => each.merged) && !find(output, UNKNOWN.name);
+      const twin = reorders && chosen.find((each) => find(chosen, each.name, each.table ?? "") !== each);
+      if (twin) refuse(`* with USING and two columns named "${twin.name}"`, "Give each column its own alias.");
       return reorders ? chosen.map(({ table, name }) => (table ? column(table, name) : column(name))) : [item];
     }
     const typed = item.class === "CAST" ? typeName(item.type_expr).replaceAll("[]", "") : undefined;
-    const fallback = typed ?? (item.class === "CASE" ? "case" : "?column?");
-    const name = item.alias ? folded(item.alias, scope) : (derived ?? fallback);
+    const fallback = item.class === "SUBQUERY" ? nameOf(item, scope) : item.class === "CASE" ? "case" : typed;
+    const name = item.alias ? folded(item.alias, scope) : (derived ?? fallback ?? "?column?");
     output.push({ name, type: typeOf(rewritten) });
     columns.push({ name, type: typeOf(rewritten) });
     return [item.class === "COLUMN_REF" ? rewritten : { ...rewritten, alias: name }];
@@ -137,8 +132,7 @@ function visitExpressions<T>(root: T, scope: Scope): T {
     if ("qualified_name" in node && same(node.qualified_name.path[0], "pg_catalog")) node.qualified_name.path.shift();
     if (node.class === "TYPE") {
       // The parser does not tell char from varchar, nor float from real.
-      if (/^(bit|bpchar|char|character(?!\s+varying))\b|^timestamp\s*\([1245]/i.test(source))
-        refuse(`the type ${source}`);
+      if (REFUSED_TYPE.test(source)) refuse(`the type ${source}`);
       const isDouble = node.type_name === "FLOAT" && /^float/i.test(source) && Number(/\d+/.exec(source) ?? 53) > 24;
       return isDouble ? cast(node, "DOUBLE").type_expr : node;
     }

@@ -72,7 +72,7 @@ export function arrayOf(text: string): Expression {
     const value = constant(item.replace(/^"|"$|\\(.)/gs, "$1"));
     return /^null$/i.test(item) ? call("nullif", value, value) : value;
   });
-  return { class: "OPERATOR", type: "ARRAY_CONSTRUCTOR", alias: "", children };
+  return call("list_value", ...children);
 }
 
 /** PostgreSQL reads an abbreviation as a fixed offset, and counts offsets westward. DuckDB does neither. */
@@ -81,8 +81,9 @@ export function checkZone(zone = ""): void {
     refuse(`the time zone "${zone}"`, "Use a name such as Europe/Berlin.");
 }
 
-/** Prepares an operand that is about to be read as a date or timestamp of `type`. */
-export function timeOperand(node: Expression, type: string): Expression {
+/** Prepares an operand that DuckDB is about to convert to `type`. Only string constants change. */
+export function readAs(node: Expression, type: string): Expression {
+  if (/^int\d$/.test(type) && textOf(node)?.includes(".")) refuse(`'${textOf(node)}' as an integer`);
   const text = /^(date|timestamp(tz)?)$/.test(type) && textOf(node)?.trim();
   if (!text) return node;
   if (/^\d{1,3}\D/.test(text)) refuse(`the date '${text}'`, "Write dates as YYYY-MM-DD.");

@@ -12,8 +12,13 @@ _float_text(v, large) AS apply([v], lambda x:
   WHEN abs(x) >= large AND abs(x) < 1e16 THEN regexp_replace(rtrim(regexp_replace(replace(x::TEXT, '.', ''),
     '\d', '\0.'), '0'), '\.$', '') || printf('e+%02d', strpos(abs(x)::TEXT, '.') - 2)
   ELSE regexp_replace(x::TEXT, '\.0$', '') END)[1]
+_bool_text(x) AS left(x::TEXT, 1)
 _numeric_text(x) AS if(typeof(x) = 'DOUBLE', pg._float_text(pg._digits(x::DOUBLE), 1e16), x::TEXT)
-_interval_text(x) AS regexp_replace(replace(x::TEXT, 'month', 'mon'), '-1 [a-z]+', '\0s', 'g')
+_interval_text(x) AS regexp_replace(regexp_replace(replace(x::TEXT, 'month', 'mon'), '-1 [a-z]+', '\0s', 'g'),
+  '(-\d+ [a-z]+ )(\d)', '\1+\2', 'g')
+_add(v, i) AS apply([{t: v, i: i, days: date_trunc('day', i)}],
+  lambda x: if(x['days'] = '0s', x['t'], x['t']::TIMESTAMP + x['days']) + (x['i'] - x['days']))[1]
+_subtract(t, i) AS pg._add(t, -i)
 _elapsed(a, b) AS make_timestamp(epoch_us(a::TIMESTAMPTZ)) - make_timestamp(epoch_us(b::TIMESTAMPTZ))
 _sum_intervals(l) AS list_reduce(list_append(l, if(list_count(l) > 0, INTERVAL 0 DAY, NULL)),
   lambda a, b: coalesce(a + b, a, b))
@@ -45,6 +50,7 @@ rtrim(s, c := ' ') AS rtrim(s, c)
 lpad(s, n, c := ' ') AS lpad(s, n, c)
 rpad(s, n, c := ' ') AS rpad(s, n, c)
 upper(s) AS replace(upper(s), 'ẞ', 'ß')
+initcap(s) AS array_to_string([pg.upper(w[1]) || lower(w[2:]) FOR w IN regexp_extract_all(s, '(?s)[\pL\pN]+|.')], '')
 to_hex(n) AS lower(right(to_hex(n), if(typeof(n) = 'INTEGER', 8, 16)))
 array_length(l, n := 1) AS nullif(array_length(l, n), 0)
 array_to_string(l, d) AS if(list_count(l) = 0, '', array_to_string(l, d))

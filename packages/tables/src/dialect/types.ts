@@ -24,8 +24,9 @@ const RESULTS: readonly [RegExp, string][] = [
   [/^(\w*length|strpos|position|ntile|width_bucket)$/, "int4"],
   [/^(a?(sin|cos|tan)[h2]?|cot|cbrt|pi|degrees|radians|random|date_part|percent_rank|cume_dist)$/, "float8"],
   [/^(corr$|covar_|regr_)/, "float8"],
-  [/^(now|\w+_timestamptz|(to|transaction|statement)_timestamp)$/, "timestamptz"],
+  [/^(now|\w+_timestamptz|(to|transaction)_timestamp)$/, "timestamptz"],
   [/^(to|make)_date$/, "date"],
+  [/^make_timestamp$/, "timestamp"],
   [/^(age|make_interval|to_\w+s)$/, "interval"],
   [/~~|^(bool_\w+|every|regexp_matches|starts_with)$/, "bool"],
   [/_to_array$|^array_(append|prepend|cat)$/, "[]"],
@@ -55,16 +56,14 @@ export function inferType(node: Expression, source: string): string {
     return commonType([node.else_expr, ...node.case_checks.map((check) => check.then_expr)].map(typeOf));
   }
   if (node.class === "FUNCTION" || node.class === "WINDOW") {
-    const ordered = node.class === "FUNCTION" && /^(quantile|mode)/.test(node.function_name) && node.order_bys.orders;
-    const operands = ordered && ordered[0] ? [ordered[0].expression] : argumentsOf(node);
-    return /^extract\b/i.test(source) && !("is_operator" in node && node.is_operator)
-      ? "numeric"
-      : resultType(node.function_name, operands.map(typeOf));
+    if (node.function_name === "date_part" && /^extract/i.test(source)) return "numeric";
+    const order = "order_bys" in node && /^(quantile|mode)/.test(node.function_name) && node.order_bys.orders?.[0];
+    return resultType(node.function_name, (order ? [order.expression] : argumentsOf(node)).map(typeOf));
   }
   if (/^(COMPARE|CONJUNCTION|OPERATOR_(NOT|IS))/.test(node.type)) return "bool";
   if (node.class !== "OPERATOR") return "";
-  if (/^ARRAY_(EXTRACT|SLICE)/.test(node.type))
-    return typeOf(node.children[0]).replace(node.children[2] ? "" : "[]", "");
+  if (node.type === "ARRAY_SLICE") return typeOf(node.children[0]);
+  if (node.type === "ARRAY_EXTRACT") return typeOf(node.children[0]).replace("[]", "");
   return commonType(node.children.map(typeOf)) + (node.type === "ARRAY_CONSTRUCTOR" ? "[]" : "");
 }
 
@@ -77,17 +76,18 @@ function resultType(name: string, types: readonly string[]): string {
     if (common === "float4" && types.some((type) => /int|numeric/.test(type))) return "float8";
     return common === "date" && types.includes("interval") ? "timestamp" : common;
   }
-  if (/^(min|max|abs|@|nullif|mode|quantile_disc|first|last|arg_m..|\w+_value)$/.test(name)) return first;
-  if (/^(greatest|least|mod|lag|lead)$/.test(name))
-    return commonType(/^(lag|lead)$/.test(name) ? types.toSpliced(1, 1) : types);
+  if (/^(min|max|abs|@|nullif|mode|quantile_disc|first|last|arg_m..|(?!list)\w+_value)$/.test(name)) return first;
+  if (/^(greatest|least|mod)$/.test(name)) return common;
+  if (/^(lag|lead)$/.test(name)) return commonType(types.toSpliced(1, 1));
   if (name === "sum" && /int[24]/.test(first)) return "int8";
   if (/^(sum|avg|stddev\w*|var(iance|_\w+))$/.test(name)) return first.replace(/int\d/, "numeric").replace("4", "8");
-  if (/^(round|trunc|log|div)$/.test(name) && types.length === 2) return "numeric";
+  if (/^(round|trunc|log)$/.test(name) && types.length === 2) return "numeric";
   if (/^(round|trunc|floor|ceil(ing)?|sign|sqrt|exp|ln|log(10)?|pow(er)?|\^)$/.test(name))
     return common === "numeric" ? common : "float8";
   if (name === "quantile_cont") return first === "interval" ? first : "float8";
   if (/^(date_trunc|date_bin|time_bucket|generate_series)$/.test(name)) return common.replace("date", "timestamptz");
   if (name === "timezone") return second === "timestamp" ? "timestamptz" : "timestamp";
-  if (name === "array_agg" || name === "unnest") return name === "unnest" ? first.replace("[]", "") : `${first}[]`;
+  if (name === "array_agg" || name === "list_value") return `${first}[]`;
+  if (name === "unnest") return first.replace("[]", "");
   return RESULTS.find(([pattern]) => pattern.test(name))?.[1] ?? "";
 }

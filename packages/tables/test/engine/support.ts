@@ -24,9 +24,15 @@ const VECTORS: readonly Vector[] = [
   { values: Int32Array.from(rows) },
 ];
 
+export interface TestTable extends Batch {
+  readonly table: Table;
+}
+
 export interface Options extends Partial<BoundStatement> {
   readonly values?: readonly (string | null)[];
   readonly batches?: number;
+  /** Replace `plant.pumps`. */
+  readonly tables?: readonly TestTable[];
   /** The number of the call that is answered with a cancellation. */
   readonly cancelAt?: number;
 }
@@ -49,9 +55,15 @@ export async function openEngine(timeZone = "UTC"): Promise<Run> {
   return async (sql, options = {}, kind = "execute") => {
     const result: Result = { rows: [], calls: 0 };
     const reads: number[] = [];
+    const resolved: (TestTable | undefined)[] = [];
     answer = (call) => {
       if (++result.calls === options.cancelAt) return { kind: "error", state: "57014", message: "", details: {} };
       if (call.kind === "resolve") {
+        const given = options.tables?.find(
+          ({ table }) => "name" in call.reference && table.name === call.reference.name,
+        );
+        resolved[call.table] = given;
+        if (given) return { kind: "reply", value: given.table };
         if (call.reference.kind === "query" || call.reference.name === "pumps") return { kind: "reply", value: TABLE };
         return { kind: "error", state: "42P01", message: call.reference.name, details: {} };
       }
@@ -59,7 +71,8 @@ export async function openEngine(timeZone = "UTC"): Promise<Run> {
       if (call.kind === "read") {
         const done = reads[call.cursor] ?? 0;
         reads[call.cursor] = done + 1;
-        const batch: Batch = { rows: BATCH_ROWS, vectors: call.scan.columns.map((at) => VECTORS[at] as Vector) };
+        const all = resolved[call.table] ?? { rows: BATCH_ROWS, vectors: VECTORS };
+        const batch: Batch = { rows: all.rows, vectors: call.scan.columns.map((at) => all.vectors[at] as Vector) };
         return { kind: "reply", value: done < (options.batches ?? 1) ? batch : undefined };
       }
       if (call.part.kind === "columns") result.columns = call.part.columns;

@@ -1,0 +1,54 @@
+import { beforeAll, describe, expect, it } from "vitest";
+import { openEngine, type Run } from "../engine/support.ts";
+import { readCases, TIME_ZONE } from "./cases.ts";
+import { compare, tables } from "./compare.ts";
+
+let run: Run;
+beforeAll(async () => {
+  run = await openEngine(TIME_ZONE);
+});
+
+describe("a statement gives PostgreSQL's names and values, unless it is marked", () => {
+  const step = process.env["TESTS"] === "ci" ? 5 : 1;
+  it.each(readCases().filter((_, index) => index % step === 0))("$outcome: $text", async (each) => {
+    const [outcome, detail] = await compare(run, each);
+    expect(outcome, `${each.sql}\n${detail}`).toBe(each.outcome);
+  });
+});
+
+describe("DuckDB's own syntax stays available", () => {
+  it.each([
+    [
+      "SELECT id, maker FROM readings r ASOF JOIN assets a ON r.time >= a.since WHERE id = 4",
+      { id: "4", maker: "borg" },
+    ],
+    [
+      "SELECT * FROM (SELECT pump, d AS since FROM readings WHERE id = 1) r ASOF JOIN assets USING (pump, since)",
+      { pump: "p_1", since: "2024-01-31", maker: "Acme", "Rated Flow": "50" },
+    ],
+    ["SELECT id FROM readings QUALIFY row_number() OVER (ORDER BY round(flow)) = 1", { id: "3" }],
+    [`SELECT * EXCLUDE ("Rated Flow", since) FROM assets LIMIT 1`, { pump: "p_1", maker: "Acme" }],
+    ["SELECT max(COLUMNS('^(id|n)$')) FROM readings", { id: "6", n: "25" }],
+    [
+      "SELECT ok, arg_max(n, time), median(n) FROM readings WHERE ok GROUP BY ALL",
+      { ok: "t", arg_max: "2", median: "4.5" },
+    ],
+    ["SELECT time_bucket('1 hour', time) FROM readings WHERE id = 6", { time_bucket: "2025-01-05 07:00:00+01" }],
+    ["FROM (SELECT pump, n FROM readings) PIVOT (sum(n) FOR pump IN ('P2', 'px1'))", { P2: "25", px1: "2" }],
+    ["SELECT try_cast(note AS numeric) AS x, pump.upper() AS y FROM readings LIMIT 1", { x: null, y: "P_1" }],
+  ])("%s", async (sql, row) => {
+    const { columns, rows } = await run(sql, { tables });
+    expect([columns?.map(({ name }) => name), ...rows]).toEqual([Object.keys(row), Object.values(row)]);
+  });
+});
+
+it("keeps all digits of a bigint that becomes a numeric", async () => {
+  const { rows } = await run("SELECT big::numeric, round(big, 0) FROM readings LIMIT 1", { tables });
+  expect(rows).toEqual([["9007199254740993", "9007199254740993"]]);
+});
+
+it("reads a subquery once, although a rewrite needs its value several times", async () => {
+  const calls = async (item: string) => (await run(`SELECT ${item}`, { tables })).calls;
+  const latest = "(SELECT max(time) FROM readings)";
+  expect(await calls(`to_char(${latest} - interval '1 day', 'YYYY')`)).toBe(await calls(latest));
+});
