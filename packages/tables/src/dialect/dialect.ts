@@ -80,9 +80,10 @@ function visitSelect(query: SelectNode, outer: Scope): Column[] {
     const typed = item.class === "CAST" ? typeName(item.type_expr).replaceAll("[]", "") : undefined;
     const fallback = item.class === "SUBQUERY" ? nameOf(item, scope) : item.class === "CASE" ? "case" : typed;
     const name = item.alias ? folded(item.alias, scope) : (derived ?? fallback ?? "?column?");
-    output.push({ name, type: typeOf(rewritten) });
+    const usesColumnsSyntax = JSON.stringify(item).includes('"columns":true');
+    output.push(usesColumnsSyntax ? UNKNOWN : { name, type: typeOf(rewritten) });
     columns.push({ name, type: typeOf(rewritten) });
-    return [item.class === "COLUMN_REF" ? rewritten : { ...rewritten, alias: name }];
+    return [item.class === "COLUMN_REF" || usesColumnsSyntax ? rewritten : { ...rewritten, alias: name }];
   });
   const { where_clause, group_expressions, having, qualify, modifiers } = query;
   Object.assign(query, visitExpressions({ where_clause, group_expressions, having, qualify, modifiers }, scope));

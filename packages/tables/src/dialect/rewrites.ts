@@ -21,7 +21,7 @@ export function rewrite(node: Expression, type: string, source: string): Express
     // The parser also turns the operator ~ into regexp_matches.
     if (REFUSED.test(name) || /^regexp_matches\s*\(/i.test(source)) refuse(`the function ${name}`);
     if (name === "regexp_full_match") refuse("SIMILAR TO", "Use LIKE or ~.");
-    node.qualified_name.path.splice(-1, 1, ...(MACRO_NAMES.has(name) ? ["pg", name] : [name]));
+    if (node.qualified_name.path.length === 1) node.qualified_name.path = MACRO_NAMES.has(name) ? ["pg", name] : [name];
     if (node.arguments.length === 0) return node;
     return rewriteTime(node, name, type) ?? rewriteNumber(node, name, type) ?? rewriteText(node, name) ?? node;
   }

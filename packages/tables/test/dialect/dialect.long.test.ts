@@ -9,6 +9,7 @@ beforeAll(async () => {
 });
 
 describe("a statement gives PostgreSQL's names and values, unless it is marked", () => {
+  // All cases together need about 20 s.
   const step = process.env["TESTS"] === "ci" ? 5 : 1;
   it.each(readCases().filter((_, index) => index % step === 0))("$outcome: $text", async (each) => {
     const [outcome, detail] = await compare(run, each);
