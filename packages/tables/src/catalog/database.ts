@@ -14,7 +14,8 @@ const OID_STEP = 4;
 
 /**
  * The planner evaluates an immutable function, so the policy raises its error although the table is empty. Without
- * set_config and PL/pgSQL, a query cannot change back to the superuser.
+ * set_config and PL/pgSQL, a query cannot change back to the superuser. The other revoked functions have effects
+ * that outlast a rollback.
  */
 const SETUP = `
   -- Single-user mode leaves this unset, so ROLLBACK would have no value to restore.
@@ -22,7 +23,7 @@ const SETUP = `
   CREATE FUNCTION pg_catalog.rows_are_in_ringtide() RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
     RAISE 'a statement on the catalog cannot read the rows of a table' USING ERRCODE = '${SqlState.featureNotSupported}';
   END $$;
-  REVOKE EXECUTE ON FUNCTION set_config FROM PUBLIC;
+  UPDATE pg_proc SET proacl = '{}' WHERE proname ~ '^(set_config$|binary_upgrade_|pg_(terminate|cancel)_backend$)';
   REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC;
   ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC;
   SELECT binary_upgrade_set_next_pg_authid_oid(${FIRST_OID - 1});
