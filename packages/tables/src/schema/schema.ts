@@ -19,6 +19,7 @@ const RESERVED_SCHEMAS = ["public", "files", "information_schema"];
 interface SchemaOptions {
   readonly session: Session;
   readonly consistency: ExecuteOptions["consistency"];
+  readonly timeoutMs?: number;
   readonly files: FileTables;
 }
 
