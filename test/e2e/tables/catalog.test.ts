@@ -52,7 +52,7 @@ test.skipIf(spawnSync("psql", ["--version"]).status !== 0).each([
 
 test.each([
   ["SELECT query_to_xml('SELECT count(*) FROM plant.pumps', true, true, '')", "0A000"],
-  ["SELECT set_config('session_authorization', 'ringtide', false) FROM pg_database", "42501"],
+  ["SELECT query_to_xml($$SELECT set_config('session_authorization', 'ringtide', false)$$, true, true, '')", "42501"],
   ["SELECT query_to_xml('RESET SESSION AUTHORIZATION', true, true, '')", "0A000"],
   ["SELECT * FROM pg_authid", "42501"],
   ["SELECT pg_read_file('PG_VERSION')", "42501"],

@@ -23,7 +23,8 @@ const SETUP = `
   CREATE FUNCTION pg_catalog.rows_are_in_ringtide() RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN
     RAISE 'a statement on the catalog cannot read the rows of a table' USING ERRCODE = '${SqlState.featureNotSupported}';
   END $$;
-  UPDATE pg_proc SET proacl = '{}' WHERE proname ~ '^(set_config$|binary_upgrade_|pg_(terminate|cancel)_backend$)';
+  UPDATE pg_proc SET proacl = '{postgres=X/postgres}'
+    WHERE proname ~ '^(set_config$|binary_upgrade_|pg_(terminate|cancel)_backend$)';
   REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC;
   ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC;
   SELECT binary_upgrade_set_next_pg_authid_oid(${FIRST_OID - 1});
