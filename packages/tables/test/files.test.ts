@@ -75,7 +75,7 @@ it.each([
 
 it("gives each column a valid name of its own", async () => {
   const names = (await read(`,a,A,a,xmin,${"é".repeat(40)}`)).map(([name]) => name);
-  expect(names.join()).toMatch(/^column1,a_ca9781,A_559aea,a_ca9781_\w{6},xmin_\w{6},é{28}_\w{6}$/);
+  expect(names.join()).toMatch(/^column1,a_ca9781,A_559aea,a_ca9781_\w{6},xmin,é{28}_\w{6}$/);
 });
 
 it.each([

@@ -87,7 +87,7 @@ it("does not find a name that no path can have", async () => {
 
 it("tells colliding and reserved names apart", async () => {
   await tables.write("clash", "a,s=x a=1,A=2,s=3,xmin=4,_device=5 1\nA v=6 1");
-  expect(await columnsOf("clash.a")).toMatch(/^time,_device,s_tag,A_559aea,_device_\w{6},a_ca9781,s,xmin_\w{6}$/);
+  expect(await columnsOf("clash.a")).toMatch(/^time,_device,s_tag,A_559aea,_device_\w{6},a_ca9781,s,xmin$/);
   expect(await rows("SELECT a_559aea, s_tag, s FROM clash.a_ca9781")).toEqual(["2,x,3"]);
   expect(await rows('SELECT v FROM clash."A"')).toEqual(["6"]);
   await tables.write("files", "inside v=7 1");

@@ -6,9 +6,6 @@ import { hash } from "node:crypto";
 export const MAX_COLUMNS = 1600;
 const MAX_NAME_BYTES = 63;
 
-/** PostgreSQL cannot create a table with a column of such a name. */
-export const SYSTEM_COLUMNS: readonly string[] = ["tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"];
-
 /**
  * Adds a suffix to each name that is invalid, reserved, or equal to another when case is ignored. None of the colliding
  * names stays as it is, because a query for `Flow` would otherwise read `flow` as soon as somebody writes that.

@@ -14,7 +14,7 @@ import {
   unreadable,
 } from "@ringtide/bulk/csv";
 import { counted } from "@ringtide/common";
-import { distinctNames, MAX_COLUMNS, SYSTEM_COLUMNS } from "../base/names.ts";
+import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
 import type { Batch, TableColumn, Vector } from "../base/tables.ts";
 import { TypeInference, type ValueFormat } from "./column-types.ts";
 
@@ -52,7 +52,7 @@ export async function readCsvTable(path: string, signal: AbortSignal): Promise<C
     );
     batches.push({ rows: records.length, vectors });
   }
-  const columns = distinctNames(titles, SYSTEM_COLUMNS).map(
+  const columns = distinctNames(titles).map(
     (name, at): TableColumn => ({ name, type: types[at]?.format?.type ?? "text", role: "field", key: name }),
   );
   const notices = types.flatMap(({ whyText }, at) => (whyText ? `"${titles[at]}" is text because ${whyText}` : []));

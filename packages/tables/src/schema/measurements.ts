@@ -2,7 +2,7 @@
 
 import type { Result } from "@ringtide/client";
 import type { TypeName } from "@ringtide/sql";
-import { distinctNames, MAX_COLUMNS, SYSTEM_COLUMNS } from "../base/names.ts";
+import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { ColumnType, TableColumn, TableName } from "../base/tables.ts";
 
@@ -37,7 +37,7 @@ const BUILT_IN: readonly TableColumn[] = [
   { name: "_time_ns", type: "int8", role: "timeNs", key: "" },
   { name: "_device", type: "text", role: "device", key: "" },
 ];
-const RESERVED = [...BUILT_IN.map(({ name }) => name), ...SYSTEM_COLUMNS];
+const RESERVED = BUILT_IN.map(({ name }) => name);
 
 export async function* measurementsIn(result: Result): AsyncGenerator<Measurement> {
   let open: Measurement | undefined;
