@@ -34,10 +34,12 @@ export const NOT_IN_CI: readonly string[] = [
   "test/e2e/sync/{sync-client,three-clusters,two-clusters,waiting-centre}.test.ts",
   "test/e2e/tables/schema.test.ts",
   "test/e2e/tables/command.test.ts",
+  "test/e2e/tables/{catalog,containment}.test.ts",
   "test/e2e/test-runs/interrupted.test.ts",
   "test/e2e/tools/{csv,csv-from-influxdb,expired-rows,help,host-flag,load-tsfile,node-choice}.test.ts",
   "test/e2e/tools/{programs,quickstart,shell,signals,text-stays-text}.test.ts",
   "packages/cli/test/local-cluster.e2e.test.ts",
+  "packages/tables/test/logins.e2e.test.ts",
   "packages/tables/test/engine/values.long.test.ts",
   "packages/testkit/test/{seed-pool,sim-command}.e2e.test.ts",
 
