@@ -35,6 +35,7 @@ export const NOT_IN_CI: readonly string[] = [
   "test/e2e/tables/schema.test.ts",
   "test/e2e/tables/command.test.ts",
   "test/e2e/tables/{catalog,containment}.test.ts",
+  "test/e2e/tables/pushdown/pushdown.test.ts",
   "test/e2e/test-runs/interrupted.test.ts",
   "test/e2e/tools/{csv,csv-from-influxdb,expired-rows,help,host-flag,load-tsfile,node-choice}.test.ts",
   "test/e2e/tools/{programs,quickstart,shell,signals,text-stays-text}.test.ts",
