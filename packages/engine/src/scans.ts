@@ -10,7 +10,7 @@ export interface ScannedSeries {
   readonly measurement: string;
   readonly type: SeriesType;
   /**
-   * Only its times are needed. Where the first series has a point in every row, its column may be empty or absent.
+   * Only its times are needed. Its rows are returned, but its column may be empty or absent.
    * Such series come last, and never first. Not with `descending`.
    */
   readonly isOptional?: boolean;

@@ -22,6 +22,19 @@ const NO_SOURCES: readonly Source[] = [];
 const NO_DELETIONS: readonly Deletion[] = [];
 const DEVICES_PER_STEP = 1024;
 
+const REQUIRED = new WeakMap<readonly ScannedSeries[], readonly ScannedSeries[]>();
+
+/** Leaves out the optional series. The result keeps its identity, by which the rows of devices are collected. */
+export function requiredOf(series: readonly ScannedSeries[]): readonly ScannedSeries[] {
+  if (series.at(-1)?.isOptional !== true) return series;
+  if (!REQUIRED.has(series))
+    REQUIRED.set(
+      series,
+      series.filter((one) => !one.isOptional),
+    );
+  return REQUIRED.get(series) ?? series;
+}
+
 /** The state of one device of a request, apart from its files. Later writes do not change it. */
 export class CapturedDevice {
   /** The position in the request. */
@@ -52,12 +65,7 @@ export class CapturedDevice {
   }
 
   withoutOptionalSeries(): CapturedDevice {
-    const device = new CapturedDevice(
-      this.at,
-      this.series.filter((one) => !one.isOptional),
-      this.#ids,
-      this.#start,
-    );
+    const device = new CapturedDevice(this.at, requiredOf(this.series), this.#ids, this.#start);
     device.inMemory = this.inMemory;
     device.deletions = this.deletions;
     device.from = this.from;

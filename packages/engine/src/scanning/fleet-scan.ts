@@ -20,7 +20,7 @@ import type { ScannedSeries } from "../api.ts";
 import type { ScanBatch, ScanOutput, ScanRequest, StatisticsEntry } from "../scans.ts";
 import { deletionsOver, emptyColumns, withoutDeleted, withoutEmptyRows } from "../sources/source.ts";
 import { DeviceIndexes, type IndexEntry } from "./device-indexes.ts";
-import type { CapturedDevice } from "./device-queue.ts";
+import { type CapturedDevice, requiredOf } from "./device-queue.ts";
 import { MemoryRows } from "./memory-rows.ts";
 import { CONCURRENT_READS, RangeReads } from "./range-reads.ts";
 import { mergeRuns, oneRun, RunCollector, RunList, reverseRuns, scanBatch } from "./run-collector.ts";
@@ -32,6 +32,7 @@ import {
   type OwnBlocksPlan,
   type PackView,
   ScanPlan,
+  seriesToRead,
 } from "./scan-plan.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 
@@ -240,7 +241,13 @@ export class FleetScan {
       yield scanBatch(batch, runs.finish());
     else
       for (let run = 0; run < runs.ids.length; run++) {
-        this.#direct.add(runs.ids[run] as number, view.series, batch, runs.from[run] as number, runs.to[run] as number);
+        this.#direct.add(
+          runs.ids[run] as number,
+          requiredOf(view.series),
+          batch,
+          runs.from[run] as number,
+          runs.to[run] as number,
+        );
         if (this.#direct.sizeBytes >= BATCH_BYTES) yield* this.#direct.take();
       }
     yield;
@@ -313,7 +320,8 @@ export class FleetScan {
       cursor.next();
       if (action === "ignore") return undefined;
       const { rows, base } = cursor;
-      const places = device.series.map((_, i) => cursor.columnOf(device.seriesId(i), i));
+      const read = seriesToRead(device, cursor);
+      const places = read.map((_, i) => cursor.columnOf(device.seriesId(i), i));
       if (this.#request.blocks !== undefined)
         this.#count(places.filter((column) => column >= 0).length, rows, file, bodyAt !== undefined);
       if (bodyAt === undefined) {
@@ -329,7 +337,7 @@ export class FleetScan {
         return undefined;
       }
       const { allocate } = this.#clearBuffer();
-      const columns = decodeColumns(device.series, places, rows, device.deletions.length > 0, (column) =>
+      const columns = decodeColumns(read, places, rows, device.deletions.length > 0, (column) =>
         cursor.column(bodyAt, column, allocate),
       );
       const batch = { rows, times: cursor.times(bodyAt, allocate), columns };
@@ -393,7 +401,9 @@ export class FleetScan {
   }
 
   #addVisible(plan: DevicePlan, batch: ColumnBatch, start: number, end: number, runs: RunList | undefined): number {
-    const { at, series } = plan.device;
+    const { at } = plan.device;
+    // The rows are known to exist by now, so the optional series need not be copied.
+    const series = requiredOf(plan.device.series);
     const { maxRows, descending } = this.#request;
     if (plan.method === "merged") {
       this.#merged.add(at, series, batch, start, end);

@@ -4,7 +4,7 @@ import { type BlockCursor, clampedOffset, EMPTY_STATISTICS, type Pack, statistic
 import type { ScannedSeries, ScanRequest } from "../scans.ts";
 import { columnOfSeries, deletionsOver, type Source } from "../sources/source.ts";
 import type { DeviceIndexes, IndexEntry } from "./device-indexes.ts";
-import { type CapturedDevice, NO_ID } from "./device-queue.ts";
+import { type CapturedDevice, NO_ID, requiredOf } from "./device-queue.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 
 /** A device that needs more memory at once is read by itself. That then adds little, and keeps memory bounded. */
@@ -186,8 +186,9 @@ export class ScanPlan {
     const { base, firstTime, lastTime, rows, bodyOffset } = cursor;
     if (!this.#range.moveTo(device, base).overlaps(firstTime, lastTime)) return IGNORED;
     let bodyBytes = -1;
-    let decodedBytes = rows * VALUE_BYTES * (device.series.length + 1);
-    for (let i = 0, column = -1; i < device.series.length; i++) {
+    const { length } = seriesToRead(device, cursor);
+    let decodedBytes = rows * VALUE_BYTES * (length + 1);
+    for (let i = 0, column = -1; i < length; i++) {
       column = cursor.columnOf(device.seriesId(i), column + 1);
       if (column < 0) continue;
       bodyBytes = Math.max(bodyBytes, cursor.endOf(column));
@@ -237,6 +238,14 @@ export class ScanPlan {
     this.#checkOrder(plan, base, first, last);
     return true;
   }
+}
+
+/** Leaves out the optional series if the first one has all rows of the cursor's block. */
+export function seriesToRead(device: CapturedDevice, cursor: BlockCursor): readonly ScannedSeries[] {
+  const required = requiredOf(device.series);
+  if (required === device.series || device.deletions.length > 0) return device.series;
+  const column = cursor.columnOf(device.seriesId(0), 0);
+  return column >= 0 && cursor.count(column) === cursor.rows ? required : device.series;
 }
 
 /** Finds the view for a member, or adds one. */

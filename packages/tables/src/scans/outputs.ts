@@ -8,15 +8,37 @@ import { runVector, type TypedColumn, tickVector, timeVector, valueVector } from
 
 type PartialFunction = NonNullable<Scan["aggregation"]>["partials"][number]["function"];
 
+/** Each device, and the row at which its run ends. */
+interface DeviceRuns {
+  readonly devices: readonly string[];
+  readonly ends: readonly number[];
+}
+
+function runsOf(names: TextVector, rows: number): DeviceRuns {
+  const devices: string[] = [];
+  const ends: number[] = [];
+  for (let row = 0; row < rows; row++) {
+    const device = textAt(names, row);
+    // A device has only one run, so a galloping search finds its end.
+    for (let step = 1; step >= 1; ) {
+      const isSame = row + step < rows && textAt(names, row + step) === device;
+      if (isSame) row += step;
+      step = isSame ? step * 2 : step >> 1;
+    }
+    devices.push(device);
+    ends.push(row + 1);
+  }
+  return { devices, ends };
+}
+
 /** A batch of ALIGN BY DEVICE. */
 export class DeviceBatch {
   readonly rows: number;
   readonly times: TimeVector;
   readonly precision: Precision;
-  /** Each device, and the row at which its run ends. */
-  readonly devices: string[] = [];
-  readonly ends: number[] = [];
+  readonly #names: TextVector;
   readonly #columnsOf: (item: string) => readonly TypedColumn[];
+  #runs: DeviceRuns | undefined;
   #tags: readonly ReadonlyMap<string, string>[] | undefined;
 
   constructor(
@@ -28,18 +50,12 @@ export class DeviceBatch {
     this.times = times as TimeVector;
     this.precision = precision;
     this.#columnsOf = columnsOf;
-    const names = columns[0]?.values as TextVector;
-    for (let row = 0; row < rows; row++) {
-      const device = textAt(names, row);
-      // A device has only one run, so a galloping search finds its end.
-      for (let step = 1; step >= 1; ) {
-        const isSame = row + step < rows && textAt(names, row + step) === device;
-        if (isSame) row += step;
-        step = isSame ? step * 2 : step >> 1;
-      }
-      this.devices.push(device);
-      this.ends.push(row + 1);
-    }
+    this.#names = columns[0]?.values as TextVector;
+  }
+
+  get runs(): DeviceRuns {
+    this.#runs ??= runsOf(this.#names, this.rows);
+    return this.#runs;
   }
 
   vector(item: string, type: ColumnType): Vector {
@@ -53,7 +69,7 @@ export class DeviceBatch {
   }
 
   tag(key: string): Vector {
-    this.#tags ??= this.devices.map(
+    this.#tags ??= this.runs.devices.map(
       (path) =>
         new Map(
           splitPath(path)
@@ -63,7 +79,7 @@ export class DeviceBatch {
     );
     return runVector(
       this.#tags.map((tags) => tags.get(key) ?? ""),
-      this.ends,
+      this.runs.ends,
     );
   }
 }
@@ -82,7 +98,7 @@ function selected(item: string, type: ColumnType): Output {
 /** An aggregated row has the time of its first point, which is the item `firstTime`. */
 export function columnOutput({ role, key, type }: TableColumn, firstTime: string | undefined): Output {
   if (role === "field") return selected(nodeText(key), type);
-  if (role === "device") return { items: [], vector: ({ devices, ends }) => runVector(devices, ends) };
+  if (role === "device") return { items: [], vector: ({ runs }) => runVector(runs.devices, runs.ends) };
   if (role === "tag") return { items: [], vector: (batch) => batch.tag(key) };
   if (firstTime !== undefined) return selected(firstTime, type);
   return {

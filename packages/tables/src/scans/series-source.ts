@@ -108,10 +108,11 @@ export class SeriesSource implements TableSource {
       );
     for await (const all of result.batches()) {
       const batch = withItems(start ? sliceBatch(all, rowsBefore(withItems(all), start), all.rows) : all);
-      const [device] = batch.devices;
-      if (device === undefined) continue;
-      if (outputs.some((output) => output.isExact?.(batch) === false))
-        return { device, time: batch.vector(items[0] as string, "int8").values[0] as bigint };
+      if (batch.rows === 0) continue;
+      if (outputs.some((output) => output.isExact?.(batch) === false)) {
+        const time = batch.vector(items[0] as string, "int8").values[0] as bigint;
+        return { device: batch.runs.devices[0] as string, time };
+      }
       yield { rows: batch.rows, vectors: outputs.map((output) => output.vector(batch)) };
     }
     return undefined;
@@ -129,7 +130,7 @@ export class SeriesSource implements TableSource {
   }
 }
 
-function rowsBefore({ devices, ends, times }: DeviceBatch, { device, time }: Position): number {
+function rowsBefore({ runs: { devices, ends }, times }: DeviceBatch, { device, time }: Position): number {
   const run = devices.findLastIndex((one) => one < device) + 1;
   const from = ends[run - 1] ?? 0;
   return devices[run] === device ? lowerBound(times.offsets, Number(time - times.base), from, ends[run]) : from;

@@ -117,12 +117,14 @@ export class SlicedDevices {
   async #visit(take: (source: Source, decoded: number, device: number) => boolean): Promise<void> {
     const { range } = this.#request;
     let steps = 0;
-    for (const [at, { device, inFiles }] of this.#devices.entries())
+    for (const [at, { device, inFiles }] of this.#devices.entries()) {
+      const wanted = device.wanted.filter((_, i) => device.series[i]?.isOptional !== true);
       for (const blocks of [...inFiles.map((one) => one.blocks), { sources: () => device.inMemory }])
         for (const source of blocks.sources(range)) {
           if (++steps % BLOCKS_PER_STEP === 0 && this.#pacer.isDue) await this.#pacer.pace();
-          if (isNeeded(source, device, range) && !take(source, this.#decodedValues(source, device.wanted), at)) return;
+          if (isNeeded(source, device, range) && !take(source, this.#decodedValues(source, wanted), at)) return;
         }
+    }
   }
 
   #decodedValues(source: Source, wanted: readonly Wanted[]): number {

@@ -4,7 +4,13 @@ import { type Clock, Pacer } from "@ringtide/common";
 import type { Range } from "@ringtide/tsfile";
 import type { TimeRange } from "../../api.ts";
 import type { DataFile } from "../../files/data-file.ts";
-import { type CapturedDevice, captureDevice, DeviceQueue, type ReadableReplica } from "../../scanning/device-queue.ts";
+import {
+  type CapturedDevice,
+  captureDevice,
+  DeviceQueue,
+  type ReadableReplica,
+  requiredOf,
+} from "../../scanning/device-queue.ts";
 import { hasManyRowsInMemory, MAX_INDEX_BYTES } from "../../scanning/fleet-scan.ts";
 import { IndexLocations } from "../../scanning/index-locations.ts";
 import { MemoryRows } from "../../scanning/memory-rows.ts";
@@ -112,7 +118,7 @@ export class ScanSplitter {
     const { seriesOf, range, statistics } = this.#request;
     if (seriesCount === 0) return 0;
     const usesStatistics = statistics?.isOneWindow === true && this.#takesStatistics(0);
-    const wantedShare = Math.min(1, (seriesOf(0).length * deviceCount) / seriesCount);
+    const wantedShare = Math.min(1, (requiredOf(seriesOf(0)).length * deviceCount) / seriesCount);
     let total = 0;
     for (const file of this.#replica.files()) {
       // A damaged file may have no totals. It fails the scan later, if the scan needs it.
