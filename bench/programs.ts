@@ -48,6 +48,7 @@ export const BENCH: Script = {
       file: "bench/cluster/undo.ts",
       description: "cost of undoable deletions, and of undoing 100 million points",
     },
+    tables: { file: "bench/cluster/tables.ts", description: "CPU time and memory of queries through ringtide tables" },
     churn: { file: "bench/cluster/churn.ts", description: "memory of a node while series arrive and expire" },
     alerts: { file: "bench/cluster/alerts.ts", description: "CPU time of an alert run over 40,000 devices" },
     continuous: { file: "bench/cluster/continuous.ts", description: "cost of 1,000 idle continuous queries" },

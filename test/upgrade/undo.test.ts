@@ -53,6 +53,7 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
     "DELETE FROM root.a WHERE TAGS(k) = ''",
     "EXPLAIN DELETE FROM root.a",
     "SHOW MEASUREMENT COLUMNS",
+    "SELECT r FROM root.a.** ALIGN BY DEVICE ALL AS r",
   ])
     expect(await refusal(rows(sql))).toMatch(/^UNSUPPORTED/);
 
@@ -95,6 +96,7 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   await rows("UNDO DELETION 1");
   expect(await rows()).toHaveLength(DEVICES);
   expect(await rows("SHOW MEASUREMENT COLUMNS root.a")).toHaveLength(1 + DEVICES);
+  expect(await rows("SELECT count(r) FROM root.a.** ALIGN BY DEVICE ALL AS r")).toHaveLength(DEVICES);
   await session.execute(CREATE_ALERT);
 
   expect(await early.rows(`${emptying}; ${grant}`)).toEqual([["early", "READ"]]);

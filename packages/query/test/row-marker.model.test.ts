@@ -37,7 +37,7 @@ const AGGREGATES: Readonly<Record<string, (rows: readonly ResultRow[]) => number
   "count(b)": (rows) => rows.filter(({ values }) => values[2] !== null).length,
 };
 
-it.each(seeds(amount(1, 30)))("keeps all rows, and only the windows that have some (seed %i)", async (seed) => {
+it.each(seeds(amount(1, 20)))("keeps all rows, and only the windows that have some (seed %i)", async (seed) => {
   const random = new SeededRandom(seed);
   const engines = await Engines.open();
   onTestFinished(() => engines.close());

@@ -32,6 +32,7 @@ export const NOT_IN_CI: readonly string[] = [
   "test/e2e/sql/{many-queries,select-into,sql-limits}.test.ts",
   "test/e2e/sync/{changes,copies,encrypted,large-items,mutual,nodetool}.test.ts",
   "test/e2e/sync/{sync-client,three-clusters,two-clusters,waiting-centre}.test.ts",
+  "test/e2e/tables/scans.test.ts",
   "test/e2e/tables/schema.test.ts",
   "test/e2e/tables/command.test.ts",
   "test/e2e/tables/{catalog,containment}.test.ts",

@@ -1,0 +1,178 @@
+/* What the scans of `ringtide tables` return, where Ringtide's own SQL has other rules than PostgreSQL. */
+import type { TabletColumn } from "@ringtide/client";
+import type pg from "pg";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { startTables, type Tables, textRows } from "./support.ts";
+
+let tables: Tables;
+let client: pg.Client;
+
+function useTables(precision: string): void {
+  beforeAll(async () => {
+    tables = await startTables({ settings: { timestamp_precision: precision, allow_times_after_9999: "true" } });
+    client = await tables.connect();
+  });
+  afterAll(() => tables.stop());
+}
+
+/** Also checks that pushdown changes nothing. */
+async function rows(sql: string, connection = client): Promise<string[]> {
+  const pushed = await textRows(connection, sql);
+  await connection.query("SET ringtide.pushdown = off");
+  const plain = await textRows(connection, sql).finally(() => connection.query("SET ringtide.pushdown = on"));
+  expect(pushed, sql).toEqual(plain);
+  return pushed.map((row) => row.join("|"));
+}
+
+const explain = async (sql: string): Promise<string> => (await textRows(client, `EXPLAIN ${sql}`)).join("\n");
+
+/** By default, there is one point every 500 ticks. */
+async function insert(
+  device: string,
+  type: TabletColumn["type"],
+  values: TabletColumn["values"],
+  times = Array.from({ length: values.length }, (_, row) => 500n * BigInt(row)),
+): Promise<void> {
+  await tables.session.insert({ device, times, columns: [{ name: "v", type, values }] });
+}
+
+const BY_SECOND = "GROUP BY date_trunc('second', time) ORDER BY date_trunc('second', time)";
+
+describe("with milliseconds", () => {
+  useTables("ms");
+  beforeAll(() => tables.write("a", "m,k=x v=1 0\nm,k=x w=2 1000\nm,k=y w=3 5000\nm v=4 0"));
+
+  it("has the rows and windows in which only other fields have points", async () => {
+    expect(await rows("SELECT k, v FROM a.m ORDER BY 1, 2")).toEqual(["x|1", "x|", "y|", "|4"]);
+    expect(await rows(`SELECT count(*), count(v), avg(v) FROM a.m ${BY_SECOND}`)).toEqual(["2|2|2.5", "1|0|", "1|0|"]);
+    expect(await rows("SELECT count(v), max(v) FROM a.m WHERE k = 'y'")).toEqual(["0|"]);
+    expect(await rows("SELECT DISTINCT k FROM a.m WHERE time > '1970-01-01 00:00:01'")).toEqual(["y"]);
+    expect(await explain(`SELECT avg(v) FROM a.m WHERE k = 'y' ${BY_SECOND}`)).toMatch(/TAGS.*GROUP BY.*1000ms/);
+  });
+
+  it("reads only the named devices, and none of another table", async () => {
+    await insert("root.a.other", "DOUBLE", [9]);
+    const sql = "SELECT count(*) FROM a.m WHERE _device IN ('root.a.m', 'root.a.other', 'root.a.m.*', 'a b')";
+    expect(await rows(sql)).toEqual(["1"]);
+    expect(await explain(sql)).toContain("FROM root.a.m ALIGN");
+    expect(await rows("SELECT count(*) FROM a.m WHERE _device = 'root.a.m' OR k = 'y'")).toEqual(["2"]);
+    expect(await rows("SELECT v FROM a.m WHERE _device = 'root.a.m.none'")).toEqual([]);
+  });
+
+  it("takes any name and tag value", async () => {
+    const names = [
+      "device",
+      "timestamp",
+      "select",
+      "root",
+      "1d",
+      "7",
+      "a-b",
+      "a--b",
+      "a.b",
+      "a'b",
+      "a`b",
+      "*",
+      "ü",
+      "_row",
+      "c0",
+      "null",
+      "true",
+      "__endTime",
+      "into",
+    ];
+    for (const [at, name] of names.entries()) {
+      await tables.write("odd", `m${at},k${name}=${name} ${name}=1 0\n${name},k=1 v=1 0`);
+      const where = `FROM odd.m${at} WHERE "k${name}" = ${client.escapeLiteral(name)}`;
+      const [[device] = []] = await textRows(client, `SELECT _device FROM odd."${name}"`);
+      expect(await textRows(client, `SELECT v FROM odd."${name}" WHERE _device = $1`, [device])).toEqual([["1"]]);
+      expect.soft(await textRows(client, `SELECT "${name}" ${where}`).catch(String), name).toEqual([["1"]]);
+      const sum = `SELECT sum("${name}") ${where} ${BY_SECOND}`;
+      expect.soft(await textRows(client, sum).catch(String), name).toEqual([["1"]]);
+    }
+  });
+
+  it("widens numbers, and turns other mixtures into text", async () => {
+    await insert("root.a.mix.d1", "INT32", [1]);
+    await insert("root.a.mix.d2", "FLOAT", [2.5]);
+    expect(await rows("SELECT sum(v), min(v), max(v) FROM a.mix")).toEqual(["3.5|1|2.5"]);
+    await insert("root.a.mix.d3", "BOOLEAN", [true]);
+    await insert("root.a.mix.d4", "TEXT", [""]);
+    expect(await rows("SELECT v FROM a.mix ORDER BY _device")).toEqual(["1", "2.5", "true", ""]);
+    expect(await rows("SELECT count(v), max(v) FROM a.mix")).toEqual(["4|true"]);
+  });
+
+  it("converts dates, timestamps and bytes", async () => {
+    await insert("root.a.day", "DATE", ["2026-02-03"]);
+    await insert("root.a.stamp", "TIMESTAMP", [1500n]);
+    await insert("root.a.bytes", "BLOB", [Uint8Array.of(0xca)]);
+    expect(await rows("SELECT d.v, s.v, b.v FROM a.day d, a.stamp s, a.bytes b")).toEqual([
+      "2026-02-03|1970-01-01 00:00:01.5+00|0xca",
+    ]);
+  });
+
+  it("sums integers exactly, also if a large one follows many batches", async () => {
+    const ones = new Array<bigint>(40_000).fill(1n);
+    await insert("root.a.big.d1", "INT64", [1n]);
+    await insert("root.a.big.d2", "INT64", [...ones, 2n ** 62n, 2n ** 62n]);
+    await insert("root.a.big.d3", "INT64", [1n]);
+    const sql = `SELECT sum(s) FROM (SELECT sum(v) s FROM a.big ${BY_SECOND}) seconds`;
+    expect(await rows(sql)).toEqual([String(2n ** 63n + 40_002n)]);
+    expect(await explain(sql)).toContain("1000ms");
+  });
+
+  it("treats NaN as the greatest number", async () => {
+    await insert("root.a.nan1", "DOUBLE", [1, Number.NaN, Number.NaN, Number.NaN, 1, 2]);
+    expect(await rows(`SELECT min(v), max(v) FROM a.nan1 ${BY_SECOND}`)).toEqual(["1|NaN", "NaN|NaN", "1|2"]);
+    await insert("root.a.inf", "FLOAT", [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]);
+    expect(await rows("SELECT max(v) FROM a.inf")).toEqual(["Infinity"]);
+  });
+
+  it("reads the distant past and future, and reports a time that PostgreSQL lacks", async () => {
+    await insert("root.a.far", "INT32", [1, 2, 3], [-1n, 1_700_000_000_000n, 100_000_000_000_000n]);
+    const sql = "SELECT time::date, sum(v) FROM a.far WHERE time < '9000-01-01' GROUP BY 1 ORDER BY 1";
+    const days = ["1969-12-31|1", "2023-11-14|2", "5138-11-16|3"];
+    expect(await rows(sql)).toEqual(days);
+    expect(await rows(`SELECT sum(v) FROM a.far ${BY_SECOND}`)).toEqual(["1", "2", "3"]);
+    await insert("root.a.far", "INT32", [4], [2n ** 60n]);
+    await expect(client.query("SELECT * FROM a.far")).rejects.toMatchObject({ code: "22008" });
+    expect(await textRows(client, sql)).toHaveLength(3);
+  });
+
+  it("presents one SELECT as a table", async () => {
+    expect(await rows("SELECT * FROM ringtide('SELECT LAST v FROM root.a.m')")).toEqual([
+      "1970-01-01 00:00:00+00|root.a.m.v|4.0|DOUBLE",
+    ]);
+    await insert("root.a.long", "DOUBLE", new Float64Array(100_000).fill(1));
+    expect(await rows("SELECT sum(v) FROM ringtide('SELECT v AS v FROM root.a.long')")).toEqual(["100000"]);
+    expect(await rows("SELECT * FROM ringtide('SELECT count(*) FROM root.none')")).toEqual([]);
+    for (const sql of ["DELETE FROM root.a.m.v", "SELECT v INTO root.a.n(v) FROM root.a.m"])
+      await expect(client.query(`SELECT * FROM ringtide('${sql}')`)).rejects.toMatchObject({ code: "25006" });
+  });
+
+  it("has no rows for series that the user may not read", async () => {
+    await tables.session.execute("CREATE USER reader 'a long password'");
+    await tables.session.execute("GRANT USER reader PRIVILEGES READ_TIMESERIES ON root.a.m.k:x.v");
+    const reader = await tables.connect({ user: "reader", password: "a long password" });
+    expect(await rows("SELECT count(*) FROM a.m", reader)).toEqual(["1"]);
+    expect(await rows("SELECT v FROM a.m WHERE _device IN ('root.a.m.k:x', 'root.a.m.k:y')", reader)).toEqual(["1"]);
+  });
+});
+
+describe("with nanoseconds", () => {
+  useTables("ns");
+
+  it("rounds times down to microseconds, in rows and in bounds", async () => {
+    const second = 1_700_000_000_000_000_000n;
+    await insert("root.a.m", "INT32", [1, 2, 4, 8], [-1n, second - 1n, second + 999n, second + 1000n]);
+    expect(await rows("SELECT time, _time_ns FROM a.m ORDER BY v LIMIT 3")).toEqual([
+      "1969-12-31 23:59:59.999999+00|-1",
+      `2023-11-14 22:13:19.999999+00|${second - 1n}`,
+      `2023-11-14 22:13:20+00|${second + 999n}`,
+    ]);
+    expect(await rows("SELECT sum(v) FROM a.m WHERE time = '2023-11-14 22:13:20'")).toEqual(["4"]);
+    const days =
+      "SELECT sum(v) FROM a.m WHERE time BETWEEN '1000-01-01' AND '9000-01-01' GROUP BY time::date ORDER BY 1";
+    expect(await rows(days)).toEqual(["1", "14"]);
+  });
+});
