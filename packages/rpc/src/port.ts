@@ -200,7 +200,7 @@ function isIn(list: BlockList, address: string | undefined): boolean {
   return address !== undefined && list.check(address, address.includes(":") ? "ipv6" : "ipv4");
 }
 
-function listenError(address: Address, error: NodeJS.ErrnoException): RingtideError {
+export function listenError(address: Address, error: NodeJS.ErrnoException): RingtideError {
   const name = `${address.host}:${address.port}`;
   if (error.code === "EADDRINUSE")
     return new RingtideError("ADDRESS_IN_USE", `${name} is in use by another program: stop it or choose another port`);

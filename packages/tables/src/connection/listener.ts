@@ -5,6 +5,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { ByteCache, type Clock, type Logger, sleep } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
+import { listenError } from "@ringtide/rpc";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { LogIn, Login } from "../base/executor.ts";
 import { Channel } from "../protocol/channel.ts";
@@ -59,7 +60,9 @@ export async function listen(options: ListenOptions, clock: Clock = systemClock)
       .then(() => channel.close())
       .catch((error: unknown) => channel.close(clientError(error, options.logger)));
   });
-  await once(server.listen(options.port, options.host), "listening");
+  await once(server.listen(options.port, options.host), "listening").catch((error: Error) => {
+    throw listenError(options, error);
+  });
   server.on("error", (error) => options.logger.warn("accepting a connection failed", { error: error.message }));
   const close = async (): Promise<void> => {
     for (const channel of channels) channel.close(new SqlError(SqlState.shutdown, "the server is shutting down"));
