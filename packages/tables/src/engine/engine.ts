@@ -4,7 +4,8 @@ import { SqlError, SqlState } from "../base/errors.ts";
 import type { BoundStatement, ResultColumn, Settings } from "../base/executor.ts";
 import type { Table } from "../base/tables.ts";
 import { tokenize } from "../base/tokens.ts";
-import { applyDialect } from "../dialect/dialect.ts";
+import { applyDialect, type DialectResult } from "../dialect/dialect.ts";
+import { OVERFLOW_NOTICE } from "../dialect/numbers.ts";
 import { fullScan, planScans } from "../pushdown/plan.ts";
 import { parse, print } from "../syntax/parse.ts";
 import { call, type Expression, type Select, type TableRef, walk } from "../syntax/tree.ts";
@@ -33,7 +34,7 @@ export class Engine {
   readonly #scans: Scans;
   #cache = { values: new Map<string, unknown>(), characters: 0 };
   #sql = "";
-  #names: string[] = [];
+  #dialect: DialectResult = { names: [], notices: new Set() };
   #tables: Table[] = [];
   /** The gateway's error, which would lose its SQLSTATE on the way through DuckDB. */
   #failure: SqlError | undefined;
@@ -78,7 +79,7 @@ export class Engine {
     );
     const columnsWith = async (values: readonly Expression[]) => {
       const sql = await this.#compile(substitute(select, (index) => values[index] as Expression));
-      return this.#prepared(sql, (prepared) => (isExplain ? [PLAN_COLUMN] : columnsOf(prepared, this.#names)));
+      return this.#prepared(sql, (prepared) => (isExplain ? [PLAN_COLUMN] : columnsOf(prepared, this.#dialect.names)));
     };
     const describe = () =>
       this.#cached(["columns", statement.sql, this.#tables, types], () => columnsWith(types.map(placeholder)));
@@ -139,7 +140,7 @@ export class Engine {
         if ("table" in node) tables.set(node, this.#tables[node.table as number] as Table);
       },
     });
-    this.#names = applyDialect(select, this.#sql, tables);
+    this.#dialect = applyDialect(select, this.#sql, tables);
     const evaluate = (expressions: Expression[]) => this.#evaluate(expressions);
     const plans = settings?.pushdown ? await planScans(select.node, tables, evaluate, settings.timeZone) : undefined;
     const planned: PlannedScan[] = [];
@@ -205,10 +206,17 @@ export class Engine {
       const result = await prepared.stream();
       try {
         this.#call({ kind: "part", part: { kind: "columns", columns: columns.map(resultColumn) } });
+        const notices = new Set(this.#dialect.notices);
+        let mayOverflow = notices.delete(OVERFLOW_NOTICE);
+        for (const text of notices) this.#call({ kind: "part", part: { kind: "notice", text } });
         for (;;) {
           const chunk = await result.fetchChunk();
           if (!chunk?.rowCount) return;
           const readers = columns.map((_, index) => readColumn(chunk, index));
+          if (mayOverflow && readers.some((read, index) => hasInfinity(columns[index], read, chunk.rowCount))) {
+            this.#call({ kind: "part", part: { kind: "notice", text: OVERFLOW_NOTICE } });
+            mayOverflow = false;
+          }
           for (const part of encoder.encode(readers, chunk.rowCount)) this.#call({ kind: "part", part });
           chunk.reset();
         }
@@ -251,6 +259,12 @@ function columnsOf(prepared: DuckDBPreparedStatement, names: readonly string[]):
     if (type) return { ...type, name };
     throw new SqlError(SqlState.featureNotSupported, `column "${name}" has a composite type; cast it to json`);
   });
+}
+
+function hasInfinity(column: Column | undefined, read: (row: number) => unknown, rows: number): boolean {
+  if (column?.scalar !== TYPES.float8 && column?.scalar !== TYPES.float4) return false;
+  for (let row = 0; row < rows; row++) if (Math.abs(Number(read(row))) === Infinity) return true;
+  return false;
 }
 
 function resultColumn(column: Column): ResultColumn {

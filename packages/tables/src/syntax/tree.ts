@@ -28,7 +28,7 @@ interface Expressions {
     filter?: Expression | null;
     order_bys: Modifier;
   };
-  LAMBDA: object;
+  LAMBDA: { syntax_type: string };
   OPERATOR: { children: Expression[] };
   PARAMETER: { identifier: string };
   POSITIONAL_REFERENCE: object;

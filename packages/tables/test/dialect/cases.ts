@@ -52,7 +52,7 @@ export interface Case {
   readonly text: string;
   readonly sql: string;
   readonly values: (string | null)[];
-  readonly outcome: "agrees" | "fails" | "differs";
+  readonly outcome: "agrees" | "fails" | "agrees with a notice" | "differs with a notice";
 }
 
 /** `result` is absent if PostgreSQL reports an error. */
@@ -61,17 +61,23 @@ export interface Answer {
   readonly result?: { readonly names: string[]; readonly types: number[]; readonly rows: (string | null)[][] };
 }
 
+const MARKS: Record<string, Case["outcome"]> = {
+  "! ": "fails",
+  "? ": "agrees with a notice",
+  "~ ": "differs with a notice",
+};
+
 export function readCases(): Case[] {
   const lines = readFileSync(new URL("statements.txt", import.meta.url), "utf8").split("\n");
   return lines.filter((line) => line && !line.startsWith("--")).map(parseCase);
 }
 
 function parseCase(line: string): Case {
-  const text = line.replace(/^[!~] /, "");
+  const text = line.replace(/^[!~?] /, "");
   const [body = "", values = "[]"] = text.split(" <- ");
   const query = /^(SELECT|WITH|TABLE) /i.test(body) ? body : `SELECT ${body} FROM readings ORDER BY id`;
   // A statement without a table would go to PGlite.
   const sql = /readings|assets/.test(query) ? query : `WITH unused AS (TABLE assets) SELECT * FROM (${query}) q`;
-  const outcome = text === line ? "agrees" : line.startsWith("!") ? "fails" : "differs";
+  const outcome = MARKS[line.slice(0, 2)] ?? "agrees";
   return { text, sql, values: JSON.parse(values), outcome };
 }

@@ -5,6 +5,9 @@ import type { ColumnType, Vector } from "../../src/base/tables.ts";
 import type { Run, TestTable } from "../engine/support.ts";
 import { ANSWERS, type Answer, type Case, TABLES, type Value } from "./cases.ts";
 
+/** No mark permits "differs": another answer than PostgreSQL's, without a notice. */
+type Outcome = Case["outcome"] | "differs";
+
 const FLOAT8 = 701;
 const NUMERIC = 1700;
 
@@ -36,7 +39,7 @@ function microseconds(time: Value): bigint {
 }
 
 /** Doubles and numerics are compared to 14 digits, and all other values as text. */
-export async function compare(run: Run, { text, sql, values }: Case): Promise<[Case["outcome"], detail: string]> {
+export async function compare(run: Run, { text, sql, values }: Case): Promise<[Outcome, detail: string]> {
   if (!answers.has(text)) throw new Error(`no answer is stored for ${text}`);
   const expected = answers.get(text)?.result;
   const actual = await run(sql, { tables, values }).catch((error: unknown) => {
@@ -44,12 +47,15 @@ export async function compare(run: Run, { text, sql, values }: Case): Promise<[C
     throw error;
   });
   if (actual instanceof SqlError) return [expected ? "fails" : "agrees", `${actual.state} ${actual.message}`];
-  if (!expected) return ["differs", "PostgreSQL reports an error"];
+  const hasNotice = actual.notices.length > 0;
+  if (!expected) return [hasNotice ? "differs with a notice" : "differs", "PostgreSQL reports an error"];
   const rounded = (value: string | null, index: number) =>
     value && [FLOAT8, NUMERIC].includes(expected.types[index] ?? 0)
       ? `${Number(Number(value).toPrecision(14))}`
       : value;
   const ours = JSON.stringify([actual.columns?.map(({ name }) => name), ...actual.rows.map((row) => row.map(rounded))]);
   const theirs = JSON.stringify([expected.names, ...expected.rows.map((row) => row.map(rounded))]);
-  return [ours === theirs ? "agrees" : "differs", `${ours}\nPostgreSQL: ${theirs}`];
+  const detail = [ours, `PostgreSQL: ${theirs}`, ...actual.notices].join("\n");
+  if (ours === theirs) return [hasNotice ? "agrees with a notice" : "agrees", detail];
+  return [hasNotice ? "differs with a notice" : "differs", detail];
 }

@@ -36,6 +36,8 @@ describe("DuckDB's own syntax stays available", () => {
     ],
     ["SELECT time_bucket('1 hour', time) FROM readings WHERE id = 6", { time_bucket: "2025-01-05 07:00:00+01" }],
     ["FROM (SELECT pump, n FROM readings) PIVOT (sum(n) FOR pump IN ('P2', 'px1'))", { P2: "25", px1: "2" }],
+    [`SELECT json_extract_string('{"a": 1}', '$.a') AS x FROM assets LIMIT 1`, { x: "1" }],
+    ["SELECT apply(list_slice([n, 2], 1, 1), lambda v: v + 1) AS x FROM readings LIMIT 1", { x: "{8}" }],
     ["SELECT try_cast(note AS numeric) AS x, pump.upper() AS y FROM readings LIMIT 1", { x: null, y: "P_1" }],
   ])("%s", async (sql, row) => {
     const { columns, rows } = await run(sql, { tables });
@@ -43,9 +45,34 @@ describe("DuckDB's own syntax stays available", () => {
   });
 });
 
+it.each([
+  ["flow * 1e308", "overflow"],
+  ["sum(temp), sum(-temp)", "sum of real"],
+  ["(n / 2.0)::text", "no trailing zeros"],
+  ["floor(n / 0.1)", "can affect floor"],
+  ["substring(note FROM '[a-z]|ab')", "first alternative"],
+])("each execution of %s has one notice", async (items, text) => {
+  for (let execution = 0; execution < 2; execution++) {
+    const { notices } = await run(`SELECT ${items} FROM readings`, { tables });
+    expect(notices).toEqual([expect.stringContaining(text)]);
+  }
+});
+
+it.each([
+  ["'12345678901234567890.5'::numeric", "numeric(38, 6)"],
+  ["regexp_replace(note, ' *', '-', 'g')", "Use +"],
+  ["regexp_split_to_array(note, ' *')", "Use +"],
+  ["note::json ->> 'a'", "json_extract_string"],
+])("%s is refused with a hint", async (item, hint) => {
+  const error = { state: "0A000", details: { hint: expect.stringContaining(hint) } };
+  await expect(run(`SELECT ${item} FROM readings`, { tables })).rejects.toMatchObject(error);
+});
+
 it("keeps all digits of a bigint that becomes a numeric", async () => {
-  const { rows } = await run("SELECT big::numeric, round(big, 0) FROM readings LIMIT 1", { tables });
-  expect(rows).toEqual([["9007199254740993", "9007199254740993"]]);
+  const { rows } = await run("SELECT big::numeric, round(big, 0), round(big::numeric) FROM readings LIMIT 1", {
+    tables,
+  });
+  expect(rows).toEqual([["9007199254740993", "9007199254740993", "9007199254740993"]]);
 });
 
 it("reads a subquery once, although a rewrite needs its value several times", async () => {

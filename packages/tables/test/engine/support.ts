@@ -43,6 +43,7 @@ export interface Result {
   columns?: readonly ResultColumn[];
   /** Binary values are in hexadecimal. */
   readonly rows: (string | null)[][];
+  readonly notices: string[];
   calls: number;
 }
 
@@ -53,7 +54,7 @@ export async function openEngine(timeZone = "UTC"): Promise<Run> {
   const database = await openDatabase({ user: "o'neil", timeZone, memoryBytes: 2 ** 26 });
   const engine = new Engine(database, timeZone, (call) => answer(call));
   return async (sql, options = {}, kind = "execute") => {
-    const result: Result = { rows: [], calls: 0 };
+    const result: Result = { rows: [], notices: [], calls: 0 };
     const reads: number[] = [];
     const resolved: (TestTable | undefined)[] = [];
     answer = (call) => {
@@ -76,6 +77,7 @@ export async function openEngine(timeZone = "UTC"): Promise<Run> {
         return { kind: "reply", value: done < (options.batches ?? 1) ? batch : undefined };
       }
       if (call.part.kind === "columns") result.columns = call.part.columns;
+      if (call.part.kind === "notice") result.notices.push(call.part.text);
       if (call.part.kind === "rows") result.rows.push(...decodeRows(Buffer.from(call.part.bytes), options));
       return { kind: "reply", value: undefined };
     };

@@ -93,6 +93,13 @@ test.each([
   expect((await checkedPlan(sql)).split(condition)).toHaveLength(scans + 1);
 });
 
+test("the dialect's notice about an aggregate reaches the client", async () => {
+  const notices: unknown[] = [];
+  on.once("notice", ({ message }) => notices.push(message));
+  await on.query("SELECT avg(starts)::text FROM pumps");
+  expect(notices).toEqual([expect.stringContaining("no trailing zeros")]);
+});
+
 test("nothing is pushed down with ringtide.pushdown = off", async () => {
   expect(await planOf(off, "SELECT avg(flow) FROM pumps WHERE pump = 'p1' AND time < now()")).not.toMatch(
     /WHERE|sum\(/,

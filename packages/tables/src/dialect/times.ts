@@ -1,0 +1,97 @@
+/* Arithmetic, fields and buckets of times and intervals. */
+import { call, cast, type Expression } from "../syntax/tree.ts";
+import { checkZone, readAs } from "./literals.ts";
+import { byName, type CallSite, macro, mapArguments, type Rules, redirect, refuse, textOf } from "./rules.ts";
+import { typeOf } from "./types.ts";
+
+export const TIME_MACROS: readonly string[] = [
+  // DuckDB applies the parts of an interval in another order, and resolves repeated local times otherwise.
+  `_add(v, i) AS apply([{t: v, i: i, days: date_trunc('day', i)}],
+    lambda x: if(x['days'] = '0s', x['t'], x['t']::TIMESTAMP + x['days']) + (x['i'] - x['days']))[1]`,
+  "_subtract(t, i) AS pg._add(t, -i)",
+  // DuckDB subtracts calendar days, which may have 23 or 25 hours.
+  "_elapsed(a, b) AS make_timestamp(epoch_us(a::TIMESTAMPTZ)) - make_timestamp(epoch_us(b::TIMESTAMPTZ))",
+  // DuckDB merges the two hours that have the same local time when daylight saving time ends.
+  "_shift(unit, t, local) AS make_timestamptz(epoch_us(t) - epoch_us(local) + epoch_us(date_trunc(unit, local)))",
+  "_trunc_clock(unit, t) AS pg._shift(unit, t, t::TIMESTAMP), (unit, t, z) AS pg._shift(unit, t, timezone(z, t))",
+  "_trunc_in_zone(unit, t, z) AS timezone(z, date_trunc(unit, timezone(z, t)))",
+  "_bin(step, t, origin) AS t - to_microseconds(((epoch_us(t) - epoch_us(origin)) % step + step) % step)",
+  `date_bin(step, t, origin) AS pg._bin(if(date_trunc('month', step::INTERVAL) = '0s' AND step::INTERVAL > '0s',
+    epoch_us(step::INTERVAL), error('date_bin needs a positive interval without months or years')), t, origin)`,
+  // DuckDB's fields are integers.
+  "date_part(unit, t) AS date_part(unit, t)::DOUBLE",
+  "_seconds(unit, t) AS microsecond(t) / if(unit ILIKE 'm%', 1e3, 1e6)",
+  // DuckDB has no sum of intervals, and truncates their average.
+  `_sum_intervals(l) AS list_reduce(list_append(l, if(list_count(l) > 0, INTERVAL 0 DAY, NULL)),
+    lambda a, b: coalesce(a + b, a, b))`,
+  `_avg_intervals(l) AS "/"(pg._sum_intervals(l), nullif(list_count(l), 0)::DOUBLE)`,
+  `make_interval(years := 0, months := 0, weeks := 0, days := 0, hours := 0, mins := 0, secs := 0) AS
+    to_months(12 * years + months) + to_days(7 * weeks + days) + to_minutes(60 * hours + mins) + to_seconds(secs)`,
+  // PostgreSQL writes "mon", "-1 days", and a plus sign after a negative part.
+  String.raw`_interval_text(x) AS regexp_replace(regexp_replace(replace(x::TEXT, 'month', 'mon'), '-1 [a-z]+', '\0s', 'g'),
+    '(-\d+ [a-z]+ )(\d)', '\1+\2', 'g')`,
+];
+
+export const TIME_RULES: Rules = byName({
+  "+ -": addOrSubtract,
+  "sum avg": aggregateIntervals,
+  date_part: keepFraction,
+  date_trunc: truncate,
+  date_bin: bin,
+  timezone: atTimeZone,
+  generate_series: generateSeries,
+});
+
+const UNIT_WITH_FRACTION = /^(s|ms|millis)/i;
+const UNIT_BELOW_DAY = /^(h|s|mi|ms|us|m$)/i;
+const CENTURY_OR_MILLENNIUM = /^(c|mil(?!lis))/i;
+
+function unitOf({ name, operands }: CallSite): string {
+  return textOf(operands[0]) ?? refuse(`${name} with a unit that is not a constant`);
+}
+
+function coerced(node: Expression, type: string): Expression {
+  return typeOf(node) === type ? node : cast(readAs(node, type), type);
+}
+
+function addOrSubtract({ node, name, type, operands }: CallSite): Expression | undefined {
+  const types = operands.map(typeOf);
+  if (!types.includes("timestamptz")) return undefined;
+  if (type === "interval") return macro("_elapsed", ...operands);
+  return types[1] === "interval" ? redirect(node, "pg", name === "+" ? "_add" : "_subtract") : undefined;
+}
+
+function aggregateIntervals({ node, name, type }: CallSite): Expression | undefined {
+  return type === "interval" ? macro(`_${name}_intervals`, redirect(node, "list")) : undefined;
+}
+
+function keepFraction(site: CallSite): Expression | undefined {
+  return UNIT_WITH_FRACTION.test(unitOf(site)) ? redirect(site.node, "pg", "_seconds") : undefined;
+}
+
+function truncate(site: CallSite): Expression {
+  const { node, type } = site;
+  const [, time, zone] = site.operands;
+  const unit = unitOf(site);
+  if (CENTURY_OR_MILLENNIUM.test(unit)) refuse(`date_trunc to a ${unit}`);
+  checkZone(textOf(zone));
+  if (zone || typeOf(time) === "date")
+    mapArguments(node, (item) => (item === time ? coerced(item, "timestamptz") : item));
+  if (zone) return redirect(node, "pg", UNIT_BELOW_DAY.test(unit) ? "_trunc_clock" : "_trunc_in_zone");
+  return /^h/i.test(unit) && type === "timestamptz" ? redirect(node, "pg", "_trunc_clock") : node;
+}
+
+function bin({ node, type }: CallSite): Expression {
+  return mapArguments(node, (item, index) => (index > 0 && type.startsWith("time") ? coerced(item, type) : item));
+}
+
+function atTimeZone({ node, operands: [zone] }: CallSite): Expression {
+  checkZone(textOf(zone));
+  return mapArguments(node, (item) => (typeOf(item) === "date" ? cast(item, "timestamptz") : item));
+}
+
+function generateSeries({ node, type }: CallSite): Expression {
+  if (type === "timestamptz") mapArguments(node, (item, index) => coerced(item, index < 2 ? type : "interval"));
+  // A call in FROM has no location. Elsewhere, DuckDB returns an array instead of rows.
+  return node.query_location ? call("unnest", node) : node;
+}
