@@ -21,6 +21,7 @@ export const NOT_IN_CI: readonly string[] = [
   "test/e2e/console/{access,dashboards,deletions,explorer,login,outages,pages,plot,reports,sites}.test.ts",
   "test/e2e/console/{signals,sql-deletion,sql-editor,sql-outage,sql-results,tree}.test.ts",
   "test/e2e/console/{alerts,watch-a-plant}.test.ts",
+  "test/e2e/tables/protocol.test.ts",
   "test/e2e/continuous/tag-sets.test.ts",
   "test/e2e/export/{programs,to-directory}.test.ts",
   "test/e2e/http/{live,workbook}.test.ts",
