@@ -43,9 +43,9 @@ export class Engines {
   }
 
   async *run(user: string, schema: Schema, request: EngineRequest, signal: AbortSignal): Results {
-    const { timeZone, searchPath } = request.statement.settings;
+    const { timeZone } = request.statement.settings;
     const tables = new StatementTables(
-      (reference, closing) => schema.resolve(reference, searchPath, closing),
+      (reference, closing) => schema.resolve(reference, request.statement.settings, closing),
       this.#options.maxScanRows,
     );
     const key = JSON.stringify([user, timeZone]);

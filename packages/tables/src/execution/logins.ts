@@ -18,6 +18,7 @@ export interface LoginsOptions {
   readonly needsPassword: boolean;
 }
 
+const MAX_ZONES = 8;
 const NOTICES_TIMEOUT_MS = 5000;
 const INVALID_AUTHORIZATION = "28000";
 const STATES: Partial<Record<ErrorCode, string>> = {
@@ -56,7 +57,7 @@ export class Logins {
         const message = "until root has a password, other machines can log in only as users that you have created";
         throw new SqlError(INVALID_AUTHORIZATION, message, { hint: "Set one with ringtide set-root-password." });
       }
-      return await this.#loginOf(user, session);
+      return await this.#loginOf(user, password, session);
     } catch (error) {
       await session?.close();
       throw translated(error);
@@ -64,9 +65,9 @@ export class Logins {
   }
 
   /** Returns undefined if the cluster rejects the credentials. */
-  async #connect(user: string, password: string): Promise<Session | undefined> {
+  async #connect(user: string, password: string, zone = "UTC"): Promise<Session | undefined> {
     try {
-      return await connect({ clientName: "ringtide-tables", ...this.#options.cluster, user, password });
+      return await connect({ clientName: "ringtide-tables", ...this.#options.cluster, user, password, zone });
     } catch (error) {
       if (isRingtideError(error, "UNAUTHENTICATED")) return undefined;
       throw error;
@@ -88,9 +89,24 @@ export class Logins {
     }
   }
 
-  async #loginOf(user: string, session: Session): Promise<Login> {
+  async #loginOf(user: string, password: string, session: Session): Promise<Login> {
     const { consistency, timeoutMs } = this.#options;
-    const schema = new Schema({ session, consistency, timeoutMs, files: this.#files });
+    // Dates and windows in ringtide('…') follow the connection's TimeZone, but the zone of a session is fixed.
+    const sessions = new Map([["UTC", session]]);
+    const sessionIn = async (zone: string): Promise<Session> => {
+      if (!sessions.has(zone) && sessions.size >= MAX_ZONES)
+        throw new SqlError(
+          SqlState.limitExceeded,
+          `a connection can use ringtide('…') in only ${MAX_ZONES} time zones`,
+        );
+      const opened = sessions.get(zone) ?? (await this.#connect(user, password, zone));
+      if (opened === undefined) throw new SqlError(INVALID_AUTHORIZATION, "the password has changed: connect again");
+      // Meanwhile, the connection may have closed, or a canceled statement may have opened the same zone.
+      if (sessions.size > 0 && !sessions.has(zone)) sessions.set(zone, opened);
+      if (sessions.get(zone) !== opened) await opened.close();
+      return sessions.get(zone) ?? opened;
+    };
+    const schema = new Schema({ session, sessionIn, consistency, timeoutMs, files: this.#files });
     const engines = this.#engines;
     async function* run(request: EngineRequest, signal: AbortSignal): Results {
       try {
@@ -113,7 +129,11 @@ export class Logins {
         return next.value.description;
       },
       execute: (statement, signal) => run({ kind: "execute", statement }, signal),
-      close: () => session.close(),
+      async close() {
+        const closed = Array.from(sessions.values(), (each) => each.close());
+        sessions.clear();
+        await Promise.all(closed);
+      },
     };
   }
 }

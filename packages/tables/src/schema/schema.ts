@@ -1,6 +1,7 @@
 import type { ExecuteOptions, Session } from "@ringtide/client";
 import { hasCode, PathPattern, plainNode, splitBucket } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
+import type { Settings } from "../base/executor.ts";
 import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { Table, TableList, TableName, TableReference, TableSource } from "../base/tables.ts";
@@ -21,6 +22,7 @@ interface SchemaOptions {
   readonly consistency: ExecuteOptions["consistency"];
   readonly timeoutMs?: number;
   readonly files: FileTables;
+  readonly sessionIn: (timeZone: string) => Promise<Session>;
 }
 
 /** A retention policy. The default one has the name of its database, and the others names such as `plant/weekly`. */
@@ -78,10 +80,15 @@ export class Schema {
   /** The columns are read for each statement, so new fields and changed privileges take effect at once. */
   async resolve(
     reference: TableReference,
-    searchPath: readonly string[] | undefined,
+    { searchPath, timeZone }: Settings,
     signal: AbortSignal,
   ): Promise<TableSource> {
-    if (reference.kind === "query") return await openQuery(this.#options, reference.sql, signal);
+    if (reference.kind === "query")
+      return await openQuery(
+        { ...this.#options, session: await this.#options.sessionIn(timeZone) },
+        reference.sql,
+        signal,
+      );
     const { schema, name } = reference;
     const schemas = schema === undefined ? searchPath : [schema];
     // Most names spell their path, and need no listing.
