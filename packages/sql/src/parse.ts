@@ -24,7 +24,10 @@ export function parse(sql: string, options: ParseOptions): ParsedStatement {
   const { syntax = OWN_SYNTAX } = options;
   try {
     if (sql.length > MAX_LENGTH) throw tooLong(sql);
-    return parseAnyReading(sql, options);
+    const statement = parseAnyReading(sql, options);
+    // A table scan backquotes every field, and must find the series `level` in clusters of any age.
+    const isTableScan = statement.kind === "select" && statement.rowMarker !== undefined;
+    return isTableScan && options.quotesKeywords ? parse(sql, { ...options, quotesKeywords: false }) : statement;
   } catch (error) {
     if (!(error instanceof Fault)) throw error;
     const statement = error.code === "SQL_SYNTAX" ? parseOtherwise(sql, options, syntax) : undefined;
