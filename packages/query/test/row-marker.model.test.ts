@@ -1,9 +1,11 @@
 /* ALIGN BY DEVICE ALL AS has the rows of SELECT *, whichever series it selects and wherever they are stored. */
+import { parse } from "@ringtide/sql";
 import { SeededRandom } from "@ringtide/testkit";
 import { amount, seeds } from "@ringtide/testkit/testing";
 import { columnFromValues, DataType, timesFromNumbers } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
 import { Engines } from "./support/engines.ts";
+import { FailingCluster, onceAfter } from "./support/failing-cluster.ts";
 import { eagerThreads, type ResultRow, TestCluster } from "./support/test-cluster.ts";
 
 const ALL = "ALIGN BY DEVICE ALL AS r";
@@ -48,6 +50,8 @@ it.each(seeds(amount(1, 20)))("keeps all rows, and only the windows that have so
     const { rows: all } = await cluster.rows(`SELECT a, b, z ${from} ALIGN BY DEVICE`);
     const { rows: marked } = await cluster.rows(`SELECT a, r ${from} ${ALL}`);
     expect(marked).toEqual(all.map(({ time, values }) => ({ time, values: [values[0], values[1], true] })));
+    for (const limit of [1 + random.below(20), 1 + random.below(all.length)])
+      expect((await cluster.rows(`SELECT a, r ${from} LIMIT ${limit} ${ALL}`)).rows).toEqual(marked.slice(0, limit));
     for (const size of [undefined, 70, 1000])
       for (const marker of ["count(r)", "min_time(r)"]) {
         cluster.threads = random.below(3) === 0 ? eagerThreads(500) : undefined;
@@ -63,6 +67,34 @@ it.each(seeds(amount(1, 20)))("keeps all rows, and only the windows that have so
         );
       }
   }
+});
+
+it.each(seeds(amount(1, 3)))("continues on another replica after a failure (seed %i)", async (seed) => {
+  const engines = await Engines.open();
+  onTestFinished(() => engines.close());
+  await write(engines, new SeededRandom(seed));
+  const healthy = new TestCluster(engines.engines, ["root.t"]);
+  for (const select of [
+    "SELECT a, r FROM root.t.*",
+    "SELECT r FROM root.t.* LIMIT 2000",
+    "SELECT count(r), sum(a) FROM root.t.*",
+    "SELECT min_time(r), count(r), sum(b) FROM root.t.* GROUP BY ([-900000, 900000), 3ms)",
+  ]) {
+    const { rows } = await healthy.rows(`${select} ${ALL}`);
+    for (let messages = 1; ; messages += amount(messages, 1)) {
+      const cluster = new FailingCluster(healthy, onceAfter(messages));
+      // With little memory, a device needs several passes and messages.
+      cluster.maxMemoryBytes = 200_000;
+      expect((await cluster.rows(`${select} ${ALL}`)).rows, `${select}, after ${messages} messages`).toEqual(rows);
+      if (cluster.failures === 0) break;
+    }
+  }
+});
+
+it("reads a keyword in backquotes as the bare name, also in a cluster formed by Ringtide 0.2", () => {
+  const sql = `SELECT \`level\`, r FROM root.t.* ${ALL}`;
+  const options = { precision: "ms", zone: "UTC" } as const;
+  expect(parse(sql, { ...options, quotesKeywords: true })).toEqual(parse(sql, options));
 });
 
 it.each([

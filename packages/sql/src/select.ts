@@ -347,9 +347,11 @@ function checkedRowMarker({ items, where, clauses, subquery }: SelectParts, name
       place,
       `ALL AS must select ${name}, and takes only measurement names or their ${WITH_ROW_MARKER.join(", ")}`,
     );
-  const isPlain = clauses.every((one) => one.kind === "alignByDevice" || (one.kind === "groupByTime" && !one.clock));
+  const isPlain = clauses.every((one) =>
+    one.kind === "groupByTime" ? !one.clock : ["alignByDevice", "limit"].includes(one.kind),
+  );
   if (!isPlain || subquery !== undefined || seriesIn(where).length > 0)
-    refuse(place, "ALL AS can be combined only with conditions on time and tags, and with GROUP BY (…)");
+    refuse(place, "ALL AS can be combined only with conditions on time and tags, GROUP BY (…) and LIMIT");
   return name;
 }
 

@@ -16,7 +16,7 @@ function filesOf(contents: Record<string, string | Uint8Array>): { files: FileTa
 async function read(content: string | Uint8Array, notices: string[] = []): Promise<unknown[][]> {
   const source = (await filesOf({ "a.csv": content }).files.find("A")) as TableSource;
   const columns = source.table.columns.map(({ name, type }): unknown[] => [name, type]);
-  const scan = { columns: Array.from(columns.keys()), range: {}, filter: undefined };
+  const scan = { columns: Array.from(columns.keys()), range: {}, filters: [] };
   for await (const { vectors } of source.read(scan, new AbortController().signal, (text) => notices.push(text)))
     for (const [at, { values, texts, present }] of vectors.entries())
       for (const [row, value] of values.entries())

@@ -1,5 +1,6 @@
 /* What the scans of `ringtide tables` return, where Ringtide's own SQL has other rules than PostgreSQL. */
 import type { TabletColumn } from "@ringtide/client";
+import { plainNode, tagNode } from "@ringtide/common";
 import type pg from "pg";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startTables, type Tables, textRows } from "./support.ts";
@@ -59,6 +60,22 @@ describe("with milliseconds", () => {
     expect(await rows("SELECT v FROM a.m WHERE _device = 'root.a.m.none'")).toEqual([]);
   });
 
+  it("counts a device once if a condition names it twice", async () => {
+    const sql = "SELECT count(*), sum(v) FROM a.m WHERE _device IN ('root.a.m', 'root.a.m', 'root.a.m.k:x')";
+    expect(await rows(sql)).toEqual(["3|5"]);
+  });
+
+  it.each(["a\\", "a\\n", "a\nb", "a\tb", 'a"b', "a\\'b", "a?", "\\u0041", "a\u00a0", "a/*b", "a;b", "a*"])(
+    "finds the tag value, device and field %j",
+    async (name) => {
+      const device = `root.quoted.m.${tagNode("k", name)}`;
+      const columns = [{ name: plainNode(name), type: "DOUBLE" as const, values: [1] }];
+      await tables.session.insert({ device, times: [0], columns });
+      const sql = `SELECT sum(${client.escapeIdentifier(name)}) FROM quoted.m WHERE k = $1 AND _device = $2`;
+      expect(await textRows(client, sql, [name, device])).toEqual([["1"]]);
+    },
+  );
+
   it("takes any name and tag value", async () => {
     const names = [
       "device",
@@ -100,6 +117,12 @@ describe("with milliseconds", () => {
     await insert("root.a.mix.d4", "TEXT", [""]);
     expect(await rows("SELECT v FROM a.mix ORDER BY _device")).toEqual(["1", "2.5", "true", ""]);
     expect(await rows("SELECT count(v), max(v) FROM a.mix")).toEqual(["4|true"]);
+  });
+
+  it("aggregates mixed numbers like their widened values", async () => {
+    await insert("root.a.wide.d1", "FLOAT", [0.1]);
+    await insert("root.a.wide.d2", "INT64", [2n ** 60n + 1n]);
+    expect(await rows("SELECT sum(v), max(v) FROM a.wide GROUP BY _device ORDER BY 1")).toHaveLength(2);
   });
 
   it("converts dates, timestamps and bytes", async () => {

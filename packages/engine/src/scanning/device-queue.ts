@@ -27,12 +27,9 @@ const REQUIRED = new WeakMap<readonly ScannedSeries[], readonly ScannedSeries[]>
 /** Leaves out the optional series. The result keeps its identity, by which the rows of devices are collected. */
 export function requiredOf(series: readonly ScannedSeries[]): readonly ScannedSeries[] {
   if (series.at(-1)?.isOptional !== true) return series;
-  if (!REQUIRED.has(series))
-    REQUIRED.set(
-      series,
-      series.filter((one) => !one.isOptional),
-    );
-  return REQUIRED.get(series) ?? series;
+  const required = REQUIRED.get(series) ?? series.filter((one) => !one.isOptional);
+  REQUIRED.set(series, required);
+  return required;
 }
 
 /** The state of one device of a request, apart from its files. Later writes do not change it. */

@@ -241,13 +241,8 @@ export class FleetScan {
       yield scanBatch(batch, runs.finish());
     else
       for (let run = 0; run < runs.ids.length; run++) {
-        this.#direct.add(
-          runs.ids[run] as number,
-          requiredOf(view.series),
-          batch,
-          runs.from[run] as number,
-          runs.to[run] as number,
-        );
+        const series = requiredOf(view.series);
+        this.#direct.add(runs.ids[run] as number, series, batch, runs.from[run] as number, runs.to[run] as number);
         if (this.#direct.sizeBytes >= BATCH_BYTES) yield* this.#direct.take();
       }
     yield;

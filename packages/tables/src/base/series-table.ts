@@ -1,4 +1,3 @@
-import type { TypeName } from "@ringtide/sql";
 import type { Table } from "./tables.ts";
 
 /** A table whose rows are the points of some devices. The `key` of a field is its node, as it is written in a path. */
@@ -8,6 +7,4 @@ export interface SeriesTable {
   readonly devices: readonly string[];
   /** The keys of stored tags. A stored tag hides one in the path, so a condition on such a key cannot be pushed down. */
   readonly storedTags: ReadonlySet<string>;
-  /** By key: the types that a field has in the devices. Usually there is one. */
-  readonly fieldTypes: ReadonlyMap<string, readonly TypeName[]>;
 }

@@ -31,10 +31,8 @@ export interface TimeRange {
   readonly toUs?: bigint | undefined;
 }
 
-/** A condition on the tags and `_device`. `column` is an index into the table's columns. */
-export type DeviceFilter =
-  | { readonly kind: "and" | "or"; readonly operands: readonly DeviceFilter[] }
-  | { readonly kind: "in"; readonly column: number; readonly values: readonly string[] };
+/** The values that a tag or `_device` may have. `column` is an index into the table's columns. */
+export type DeviceFilter = { readonly column: number; readonly values: readonly string[] };
 
 /** `rows` and `count` are int8. `sum` is int8 for integers and float8 otherwise. `rows` ignores its column. */
 export interface PartialAggregate {
@@ -47,19 +45,21 @@ export interface PartialAggregate {
  * A row's time is any instant in both its window and the range. The partials are numbered after the table's columns.
  */
 export interface Aggregation {
-  /** Undefined for one window over the whole range. */
-  readonly window: { readonly sizeUs: bigint; readonly originUs: bigint } | undefined;
-  /** Before this time, a time zone of the statement does not fit the windows, so they must be one second long. */
+  /** Whole seconds, counted from 1970. Zero for one window over the whole range. */
+  readonly windowUs: bigint;
+  /** Before this time, a time zone of the statement does not fit the windows, so rows are not merged. */
   readonly alignedFromUs?: bigint | undefined;
   readonly partials: readonly PartialAggregate[];
 }
 
-/** A scan may return rows outside `range` and `filter`, because the engine applies all conditions again. */
+/** A scan may return rows outside `range` and `filters`, because the engine applies all conditions again. */
 export interface Scan {
   /** Indexes into the table's columns, in the order of a batch's vectors. */
   readonly columns: readonly number[];
   readonly range: TimeRange;
-  readonly filter: DeviceFilter | undefined;
+  readonly filters: readonly DeviceFilter[];
+  /** The engine needs only this many rows. */
+  readonly limit?: number | undefined;
   readonly aggregation?: Aggregation;
 }
 

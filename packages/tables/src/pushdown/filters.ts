@@ -3,23 +3,20 @@
  * below an outer join: the rows that the join adds for pruned ones are rejected as well.
  */
 
-import type { DeviceFilter, TimeRange } from "../base/tables.ts";
+import type { DeviceFilter, Scan, TimeRange } from "../base/tables.ts";
 import { argumentsOf, type Expression, type TableRef } from "../syntax/tree.ts";
 import { type Comparison, type Constants, castType, comparisonsOf, functionName } from "./expressions.ts";
 import { isAsofJoin, isPlainJoin, type Origin, type Scope } from "./scope.ts";
 import { DAY_US, rangeOf, UNITS_US } from "./times.ts";
 
-export interface Pruning {
-  readonly range: TimeRange;
-  readonly filter: DeviceFilter | undefined;
-}
+type Pruning = Pick<Scan, "range" | "filters">;
 
 /** Holds for each of `origins`, which are columns with equal values. */
 type Test = { kind: "test"; origins: Origin[]; range: TimeRange; values?: string[] };
 type Condition = Test | { kind: "and" | "or"; operands: Condition[] };
 type Equality = readonly [Origin | undefined, Origin | undefined];
 
-export const NO_PRUNING: Pruning = { range: {}, filter: undefined };
+export const NO_PRUNING: Pruning = { range: {}, filters: [] };
 const ALWAYS: Condition = { kind: "and", operands: [] };
 
 /** More than a conversion to a date or to another time zone can move a time and the constant beside it. */
@@ -47,10 +44,8 @@ export class FilterAnalysis {
     if (from.type !== "JOIN") {
       const origins = originsIn(condition).filter((origin) => origin.item === from);
       for (const mention of new Set(origins.map((origin) => origin.mention))) {
-        this.#found.set(
-          mention,
-          combine("and", [this.#found.get(mention) ?? NO_PRUNING, pruningOf(condition, mention)]),
-        );
+        const known = this.#found.get(mention) ?? NO_PRUNING;
+        this.#found.set(mention, combine("and", [known, pruningOf(condition, mention)]));
       }
       return;
     }
@@ -148,7 +143,7 @@ function pruningOf(condition: Condition, mention: TableRef): Pruning {
   }
   const { origins, range, values } = condition;
   const origin = origins.find((other) => other.mention === mention && other.column.role !== "field");
-  return origin ? { range, filter: values && { kind: "in", column: origin.index, values } } : NO_PRUNING;
+  return origin ? { range, filters: values ? [{ column: origin.index, values }] : [] } : NO_PRUNING;
 }
 
 function combine(kind: "and" | "or", parts: readonly Pruning[]): Pruning {
@@ -159,15 +154,11 @@ function combine(kind: "and" | "or", parts: readonly Pruning[]): Pruning {
   const starts = known(parts.map((part) => part.range.fromUs)).sort(ascending);
   const ends = known(parts.map((part) => part.range.toUs)).sort(ascending);
   const range = { fromUs: starts.at(kind === "and" ? -1 : 0), toUs: ends.at(kind === "and" ? 0 : -1) };
-  const operands = known(parts.map((part) => part.filter));
-  const [first] = operands;
-  const lists = operands.filter((operand) => operand.kind === "in");
-  if (
-    kind === "or" &&
-    first?.kind === "in" &&
-    operands.every((one) => one.kind === "in" && one.column === first.column)
-  ) {
-    return { range, filter: { ...first, values: lists.flatMap((list) => list.values) } };
-  }
-  return { range, filter: operands.length > 1 ? { kind, operands } : first };
+  const filters = parts.flatMap((part) => part.filters);
+  if (kind === "and") return { range, filters };
+  const unions = Array.from(new Set(filters.map(({ column }) => column)), (column): DeviceFilter => {
+    const lists = known(parts.map((part) => part.filters.find((filter) => filter.column === column)?.values));
+    return { column, values: lists.flat() };
+  });
+  return { range, filters: unions.filter(({ values }) => values.length > 0) };
 }

@@ -4,9 +4,9 @@
  */
 
 import type { Scan, Table, TableColumn } from "../base/tables.ts";
-import type { Expression, QueryNode, TableRef } from "../syntax/tree.ts";
+import type { Expression, QueryNode, SelectNode, TableRef } from "../syntax/tree.ts";
 import { AggregateAnalysis, mergesRows, NotPushed } from "./aggregates.ts";
-import { allExpressions, CLOCK_KEYWORD, Constants, type Evaluate } from "./expressions.ts";
+import { allExpressions, CLOCK_KEYWORD, Constants, type Evaluate, isStable } from "./expressions.ts";
 import { FilterAnalysis, NO_PRUNING } from "./filters.ts";
 import { rewriteAggregates } from "./partials.ts";
 import { itemsOf, Scope } from "./scope.ts";
@@ -19,6 +19,9 @@ export interface ScanPlan {
   /** For EXPLAIN: why the aggregates are not pushed down. */
   readonly reason?: string;
 }
+
+/** Beyond this, the rows that a scan reads ahead no longer matter. */
+const MAX_LIMIT = 1_000_000;
 
 export function fullScan(table: Table): ScanPlan {
   return { columns: table.columns, scan: NO_PRUNING };
@@ -45,7 +48,8 @@ export async function planScans(
     for (const mention of itemsOf(block.from_table)) {
       const table = tables.get(mention);
       if (table?.kind !== "series") continue;
-      const plan = { columns: table.columns, scan: prunings.get(mention) ?? NO_PRUNING };
+      const limit = mention === block.from_table ? await limitOf(block, constants) : undefined;
+      const plan = { columns: table.columns, scan: { ...(prunings.get(mention) ?? NO_PRUNING), limit } };
       plans.set(mention, plan);
       if (!canAggregate) continue;
       const isTime = (expression: Expression): boolean => scope.originOf(expression, mention)?.column.role === "time";
@@ -62,4 +66,18 @@ export async function planScans(
     }
   }
   return plans;
+}
+
+/** LIMIT plus OFFSET, if each row of FROM becomes one row of the result, regardless of the others. */
+async function limitOf(block: SelectNode, constants: Constants): Promise<number | undefined> {
+  const [first] = block.modifiers;
+  const dropsRows = block.where_clause || block.having || block.qualify || block.sample || block.from_table.sample;
+  const isGrouped = block.group_sets.length > 0 || block.aggregate_handling !== "STANDARD_HANDLING";
+  const isPerRow = allExpressions(block.select_list).every((part) =>
+    part.class === "FUNCTION" ? isStable(part) : part.class !== "WINDOW",
+  );
+  if (first?.limit_type !== "ROW_COUNT" || !first.limit || dropsRows || isGrouped || !isPerRow) return undefined;
+  const limit = await constants.integer(first.limit);
+  const offset = first.offset ? await constants.integer(first.offset) : 0n;
+  return limit && offset !== undefined && limit + offset <= MAX_LIMIT ? Number(limit + offset) : undefined;
 }

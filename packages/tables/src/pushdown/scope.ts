@@ -5,7 +5,7 @@ import { type Expression, type QueryNode, type SelectNode, type TableRef, walk }
 import { allExpressions, functionName } from "./expressions.ts";
 
 export interface Origin {
-  /** The item of FROM that provides the column: the mention itself, or a subquery or CTE around it. */
+  /** The item of FROM that provides the column: the mention itself, or a subquery around it. */
   readonly item: TableRef;
   readonly mention: TableRef;
   readonly index: number;
@@ -47,33 +47,14 @@ export function isAsofJoin(join: TableRef<"JOIN">): boolean {
 export class Scope {
   readonly blocks = new Set<SelectNode>();
   readonly #tables: ReadonlyMap<TableRef, Table>;
-  /** The references to CTEs that nothing else reads. */
-  readonly #ctes = new Map<TableRef, QueryNode>();
 
   constructor(root: QueryNode, tables: ReadonlyMap<TableRef, Table>) {
     this.#tables = tables;
-    const definitions: QueryNode["cte_map"]["map"] = [];
-    const references: TableRef<"BASE_TABLE">[] = [];
-    const order = new Map<object, number>();
     walk(root, {
       query: (query) => {
         if (query.type === "SELECT_NODE") this.blocks.add(query);
-        definitions.push(...query.cte_map.map);
-        order.set(query, order.size);
-      },
-      table: (table) => {
-        if (table.type === "BASE_TABLE" && !tables.has(table)) references.push(table);
-        order.set(table, order.size);
       },
     });
-    for (const { key, value } of definitions) {
-      const [reference, second] = references.filter((table) => sameName(table.table_name, key));
-      const isUnique = definitions.filter((other) => sameName(other.key, key)).length === 1;
-      if (!reference || second || !isUnique || value.aliases.length > 0) continue;
-      // A reference before the end of its definition could form a cycle.
-      if (Number(order.get(value.query_node)) < Number(order.get(reference)))
-        this.#ctes.set(reference, value.query_node);
-    }
   }
 
   /** Undefined unless the expression is a column, and a condition on it can be applied to its table instead. */
@@ -93,7 +74,7 @@ export class Scope {
       const column = table.columns[index];
       return column && { item: from, mention: from, index, column };
     }
-    const query = from.type === "SUBQUERY" ? from.subquery.node : this.#ctes.get(from);
+    const query = from.type === "SUBQUERY" ? from.subquery.node : undefined;
     const origin = query?.type === "SELECT_NODE" && passesFilters(query) ? this.#resolveOutput(name, query) : undefined;
     return origin && { ...origin, item: from };
   }
@@ -121,10 +102,8 @@ export class Scope {
     for (const output of block.select_list) {
       if (output.class === "STAR") {
         // EXCLUDE, REPLACE, RENAME and COLUMNS change what the names mean.
-        if (
-          Object.values<unknown>({ ...output }).some((part) => (Array.isArray(part) ? part.length > 0 : part === true))
-        )
-          break;
+        const options = Object.values<unknown>({ ...output });
+        if (options.some((option) => (Array.isArray(option) ? option.length > 0 : option === true))) break;
         if (output.relation_name) return this.resolve([output.relation_name, name], block.from_table);
         const origin = this.resolve([name], block.from_table);
         return origin?.item === itemsOf(block.from_table)[0] ? origin : undefined;

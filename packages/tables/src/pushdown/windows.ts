@@ -31,16 +31,15 @@ export class WindowChoice {
   }
 
   get result(): Omit<Aggregation, "partials"> {
-    return {
-      window: this.#sizeUs ? { sizeUs: this.#sizeUs, originUs: 0n } : undefined,
-      alignedFromUs: this.#alignedFromUs,
-    };
+    return { windowUs: this.#sizeUs, alignedFromUs: this.#alignedFromUs };
   }
 
   /** Shortens the window so that the expression is constant within it. False if the expression is no bucket or bound. */
   async fit(expression: Expression): Promise<boolean> {
     const bounds = comparisonsOf(expression).filter((comparison) => this.#isTime(comparison.subject));
-    for (const constraint of bounds.length > 0 ? await this.#bounds(bounds) : await this.#bucket(expression)) {
+    const constraints = bounds.length > 0 ? await this.#bounds(bounds) : await this.#bucket(expression);
+    if (constraints.includes(undefined)) return false;
+    for (const constraint of constraints) {
       const alignment =
         typeof constraint === "string" ? alignmentOf(constraint) : { stepUs: constraint, fromUs: undefined };
       if (alignment?.stepUs === undefined || alignment.stepUs % SECOND_US !== 0n) return false;
@@ -76,17 +75,17 @@ export class WindowChoice {
       // The field `second` includes the fraction.
       if (name === "date_part" && unit === "second") return NO_WINDOW;
       const local = await this.#local(second, DAY_FIELDS.has(unit) ? DAY_US : UNITS_US.get(unit));
-      return third ? all(await this.#constants.text(third), ...local) : local;
+      return third ? [await this.#constants.text(third), ...local] : local;
     }
     if (name !== "date_bin" && name !== "time_bucket") return NO_WINDOW;
     const widthUs = await this.#constants.microseconds(first, "INTERVAL");
     if (!widthUs) return NO_WINDOW;
     const local = await this.#local(second, widthUs);
     if (!third) return local;
-    if (name === "time_bucket") return widthUs % DAY_US ? NO_WINDOW : all(await this.#constants.text(third), ...local);
+    if (name === "time_bucket") return widthUs % DAY_US ? NO_WINDOW : [await this.#constants.text(third), ...local];
     const originUs = await this.#constants.timeUs(third);
-    if (this.#isTime(second)) return all(widthUs, originUs);
-    return all(originUs, await this.#constants.microseconds(third, "TIMESTAMP"), ...local);
+    if (this.#isTime(second)) return [widthUs, originUs];
+    return [originUs, await this.#constants.microseconds(third, "TIMESTAMP"), ...local];
   }
 
   /** `floor(extract(epoch FROM time) / 300)`, as Grafana writes it, and Superset's forms with `minute` and `second`. */
@@ -98,14 +97,14 @@ export class WindowChoice {
     const count = divisor ? await this.#constants.integer(divisor) : 1n;
     if (!unitName || !time || !count) return NO_WINDOW;
     const unit = (await this.#constants.text(unitName))?.toLowerCase();
-    if (unit === "epoch") return all(count * SECOND_US, ...(await this.#shifts(time)));
+    if (unit === "epoch") return [count * SECOND_US, ...(await this.#shifts(time))];
     if (unit !== "second" && unit !== "minute") return NO_WINDOW;
     return this.#local(time, gcd(count, 60n) * (unit === "minute" ? 60n : 1n) * SECOND_US);
   }
 
   /** Buckets that are counted from a midnight, which may be that of the session's time zone. */
   async #local(time: Expression, lengthUs: bigint | undefined): Promise<Constraint[]> {
-    return all(lengthUs, DAY_US, this.#timeZone, ...(await this.#shifts(time)));
+    return [lengthUs, DAY_US, this.#timeZone, ...(await this.#shifts(time))];
   }
 
   /** Accepts the time column, moved by conversions between time zones and by constant intervals. */
@@ -116,12 +115,8 @@ export class WindowChoice {
     const [first, second] = time.class === "FUNCTION" ? argumentsOf(time) : [];
     const name = functionName(time);
     if (!first || !second) return NO_WINDOW;
-    if (name === "timezone") return all(await this.#constants.text(first), ...(await this.#shifts(second)));
+    if (name === "timezone") return [await this.#constants.text(first), ...(await this.#shifts(second))];
     if (name !== "+" && name !== "-") return NO_WINDOW;
     return this.#local(first, await this.#constants.microseconds(second, "INTERVAL"));
   }
-}
-
-function all(...constraints: Constraint[]): Constraint[] {
-  return constraints.includes(undefined) ? NO_WINDOW : constraints;
 }

@@ -2,11 +2,11 @@
 
 import { type Precision, splitPath, tagOfNode } from "@ringtide/common";
 import { type ColumnBatch, type TextVector, type TimeVector, textAt } from "@ringtide/tsfile";
-import type { ColumnType, Scan, TableColumn, Vector } from "../base/tables.ts";
+import type { ColumnType, PartialAggregate, TableColumn, Vector } from "../base/tables.ts";
 import { nodeText } from "./statements.ts";
 import { runVector, type TypedColumn, tickVector, timeVector, valueVector } from "./vectors.ts";
 
-type PartialFunction = NonNullable<Scan["aggregation"]>["partials"][number]["function"];
+type PartialFunction = PartialAggregate["function"];
 
 /** Each device, and the row at which its run ends. */
 interface DeviceRuns {
@@ -36,10 +36,10 @@ export class DeviceBatch {
   readonly rows: number;
   readonly times: TimeVector;
   readonly precision: Precision;
-  readonly #names: TextVector;
+  readonly runs: DeviceRuns;
   readonly #columnsOf: (item: string) => readonly TypedColumn[];
-  #runs: DeviceRuns | undefined;
-  #tags: readonly ReadonlyMap<string, string>[] | undefined;
+  /** For each device, the tag of each node of its path. */
+  #tags: readonly ReturnType<typeof tagOfNode>[][] | undefined;
 
   constructor(
     { rows, times, columns }: ColumnBatch,
@@ -50,12 +50,7 @@ export class DeviceBatch {
     this.times = times as TimeVector;
     this.precision = precision;
     this.#columnsOf = columnsOf;
-    this.#names = columns[0]?.values as TextVector;
-  }
-
-  get runs(): DeviceRuns {
-    this.#runs ??= runsOf(this.#names, this.rows);
-    return this.#runs;
+    this.runs = runsOf(columns[0]?.values as TextVector, rows);
   }
 
   vector(item: string, type: ColumnType): Vector {
@@ -69,18 +64,9 @@ export class DeviceBatch {
   }
 
   tag(key: string): Vector {
-    this.#tags ??= this.runs.devices.map(
-      (path) =>
-        new Map(
-          splitPath(path)
-            .map(tagOfNode)
-            .filter((tag) => tag !== undefined),
-        ),
-    );
-    return runVector(
-      this.#tags.map((tags) => tags.get(key) ?? ""),
-      this.runs.ends,
-    );
+    this.#tags ??= this.runs.devices.map((path) => splitPath(path).map(tagOfNode));
+    const values = this.#tags.map((tags) => tags.findLast((tag) => tag?.[0] === key)?.[1] ?? "");
+    return runVector(values, this.runs.ends);
   }
 }
 

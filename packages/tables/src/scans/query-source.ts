@@ -7,7 +7,7 @@ import { SqlError, SqlState } from "../base/errors.ts";
 import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
 import type { TableColumn, TableSource, Vector } from "../base/tables.ts";
 import { type ClusterAccess, execute } from "./series-source.ts";
-import { CLUSTER_TYPES, tickVector, timeVector, valueVector } from "./vectors.ts";
+import { columnTypeOf, tickVector, timeVector, valueVector } from "./vectors.ts";
 
 /** Only running a query reveals its columns. A result up to this size is kept, so that the scan need not run it again. */
 const MAX_KEPT_BYTES = 1024 * 1024;
@@ -66,9 +66,7 @@ function columnsOf({ hasTime, columns: results }: Result, precision: Precision):
   }
   const reserved = columns.map(({ name }) => name);
   const keys = results.map(({ name }) => name);
-  for (const [at, name] of distinctNames(keys, reserved).entries()) {
-    const type = CLUSTER_TYPES.keys().find((one) => CLUSTER_TYPES.get(one) === results[at]?.type) ?? "text";
-    columns.push({ name, key: keys[at] as string, role: "field", type });
-  }
+  for (const [at, name] of distinctNames(keys, reserved).entries())
+    columns.push({ name, key: keys[at] as string, role: "field", type: columnTypeOf(results[at]?.type) });
   return columns;
 }

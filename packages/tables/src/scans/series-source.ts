@@ -4,7 +4,7 @@ import type { ExecuteOptions, Result, Session } from "@ringtide/client";
 import { hasCode, type Precision } from "@ringtide/common";
 import { type Column, type ColumnBatch, lowerBound, sliceBatch } from "@ringtide/tsfile";
 import type { SeriesTable } from "../base/series-table.ts";
-import type { Batch, DeviceFilter, Scan, Table, TableColumn, TableSource } from "../base/tables.ts";
+import type { Batch, Scan, Table, TableColumn, TableSource } from "../base/tables.ts";
 import { columnOutput, DeviceBatch, type Output, rowPartial, windowPartial } from "./outputs.ts";
 import { markerOf, nodeText, type Span, spansOf, statementOf } from "./statements.ts";
 
@@ -29,7 +29,7 @@ interface Projection {
 }
 
 interface Reading {
-  readonly filter: DeviceFilter | undefined;
+  readonly scan: Scan;
   readonly signal: AbortSignal;
   readonly notice: (text: string) => void;
 }
@@ -54,11 +54,11 @@ export class SeriesSource implements TableSource {
   }
 
   explain(scan: Scan): readonly string[] {
-    return this.#plan(scan).flatMap(([span, { items }]) => statementOf(this.#series, items, span, scan.filter) ?? []);
+    return this.#plan(scan).flatMap(([span, { items }]) => statementOf(this.#series, items, span, scan) ?? []);
   }
 
   async *read(scan: Scan, signal: AbortSignal, notice: (text: string) => void): AsyncGenerator<Batch> {
-    const reading = { filter: scan.filter, signal, notice };
+    const reading = { scan, signal, notice };
     for (const [span, projection] of this.#plan(scan)) {
       const rest = yield* this.#readSpan(reading, span, projection);
       if (rest === undefined) continue;
@@ -119,13 +119,13 @@ export class SeriesSource implements TableSource {
   }
 
   async #open(reading: Reading, span: Span, items: readonly string[]): Promise<Result | undefined> {
-    const sql = statementOf(this.#series, items, span, reading.filter);
+    const sql = statementOf(this.#series, items, span, reading.scan);
     try {
       return sql === undefined ? undefined : await execute(this.#access, sql, reading.signal);
     } catch (error) {
       // The cluster refuses a device that FROM names and the user may not read. In a table, it just has no rows.
-      if (reading.filter === undefined || !hasCode(error, "NO_PERMISSION")) throw error;
-      return await this.#open({ ...reading, filter: undefined }, span, items);
+      if (reading.scan.filters.length === 0 || !hasCode(error, "NO_PERMISSION")) throw error;
+      return await this.#open({ ...reading, scan: { ...reading.scan, filters: [] } }, span, items);
     }
   }
 }

@@ -6,14 +6,10 @@ import type { SeriesTable } from "../base/series-table.ts";
 import type { DeviceFilter, Scan, TableColumn } from "../base/tables.ts";
 import { floorDivide } from "./vectors.ts";
 
-/** Inclusive bounds, in the cluster's precision. */
-interface TickRange {
+/** A part of a scan's range that one statement reads. The bounds are inclusive, and in the cluster's precision. */
+export interface Span {
   readonly from: bigint;
   readonly to: bigint;
-}
-
-/** A part of a scan's range that one statement reads. */
-export interface Span extends TickRange {
   readonly isAggregated?: true;
   readonly groupBy?: string;
 }
@@ -39,14 +35,13 @@ export function spansOf({ range, aggregation }: Scan, aggregates: boolean, preci
   const from = range.fromUs === undefined ? MIN_TIME : max(MIN_TIME, tickFrom(range.fromUs));
   const to = range.toUs === undefined ? MAX_TIME : min(MAX_TIME, tickFrom(range.toUs + 1n) - 1n);
   if (from > to) return [];
-  const window = aggregation?.window;
-  if (!aggregates || ((window?.sizeUs ?? 0n) * perMs) % 1000n !== 0n) return [{ from, to }];
-  if (window === undefined) return [{ from, to, isAggregated: true }];
-  const size = tickFrom(window.sizeUs);
-  const origin = tickFrom(window.originUs);
+  const windowUs = aggregation?.windowUs ?? 0n;
+  if (!aggregates) return [{ from, to }];
+  if (windowUs === 0n) return [{ from, to, isAggregated: true }];
+  const size = tickFrom(windowUs);
   const last = to - from < MAX_WINDOWS * size && to < MAX_TIME ? to : min(to, BigInt(Date.now() + DAY_MS) * perMs);
   const first = max(from, max(last - MAX_WINDOWS * size, tickFrom(aggregation?.alignedFromUs ?? 0n)));
-  const start = origin + floorDivide(first - origin, size) * size;
+  const start = floorDivide(first, size) * size;
   if (first > last || last + size >= MAX_TIME) return [{ from, to }];
   const spans: Span[] = [
     { from, to: first - 1n },
@@ -70,43 +65,39 @@ function literal(text: string): string {
 }
 
 /** Returns a name for ALL AS that hides no field. */
-export function markerOf({ fieldTypes }: SeriesTable): string {
+export function markerOf({ table }: SeriesTable): string {
   let name = "_row";
-  while (fieldTypes.has(name)) name += "_";
+  while (table.columns.some(({ key }) => key === name)) name += "_";
   return name;
 }
 
-/** Item i is named `c` followed by i. Returns undefined if the filter excludes all devices. */
+/** Item i is named `c` followed by i. Returns undefined if the filters exclude all devices. */
 export function statementOf(
   series: SeriesTable,
   items: readonly string[],
   span: Span,
-  filter: DeviceFilter | undefined,
+  { filters, limit }: Scan,
 ): string | undefined {
-  const listed = filter && listedDevices(series, filter);
+  const listed = listedDevices(series, filters);
   if (listed?.length === 0) return undefined;
   const isShort =
     listed && listed.length * items.length <= MAX_PATTERNS && listed.join().length <= MAX_CONDITION_LENGTH;
   const from = (isShort ? listed : series.devices).map(pathText).join(", ");
-  const tags = filter && tagCondition(series, filter);
-  const conditions = tags === undefined || tags.length > MAX_CONDITION_LENGTH ? [] : [tags];
+  const tags = filters.flatMap((filter) => tagCondition(series, filter) ?? []);
+  const conditions = tags.join().length > MAX_CONDITION_LENGTH ? [] : tags;
   if (span.from > MIN_TIME) conditions.push(`time >= ${span.from}`);
   if (span.to < MAX_TIME) conditions.push(`time <= ${span.to}`);
   const where = conditions.length === 0 ? "" : ` WHERE ${conditions.join(" AND ")}`;
   const select = items.map((item, at) => `${item} AS c${at}`).join(", ");
-  return `SELECT ${select} FROM ${from}${where}${span.groupBy ?? ""} ALIGN BY DEVICE ALL AS ${markerOf(series)}`;
+  const clause = span.groupBy ?? (limit === undefined ? "" : ` LIMIT ${limit}`);
+  return `SELECT ${select} FROM ${from}${where}${clause} ALIGN BY DEVICE ALL AS ${markerOf(series)}`;
 }
 
-/** Returns undefined if the filter may hold for other devices than those that it names. */
-function listedDevices(series: SeriesTable, filter: DeviceFilter): readonly string[] | undefined {
-  if (filter.kind === "in") {
-    if (filter.values.length > 0 && series.table.columns[filter.column]?.role !== "device") return undefined;
-    const patterns = series.devices.map((text) => new PathPattern(text));
-    return filter.values.filter((path) => matchesAny(patterns, path));
-  }
-  const lists = filter.operands.map((one) => listedDevices(series, one)).filter((list) => list !== undefined);
-  if (filter.kind === "and") return lists.sort((a, b) => a.length - b.length)[0];
-  return lists.length === filter.operands.length ? lists.flat() : undefined;
+/** Returns undefined if no filter names the devices. */
+function listedDevices({ table, devices }: SeriesTable, filters: Scan["filters"]): readonly string[] | undefined {
+  const filter = filters.find(({ column }) => table.columns[column]?.role === "device");
+  const patterns = devices.map((text) => new PathPattern(text));
+  return filter?.values.filter((path) => matchesAny(patterns, path));
 }
 
 function matchesAny(patterns: readonly PathPattern[], device: string): boolean {
@@ -120,13 +111,8 @@ function matchesAny(patterns: readonly PathPattern[], device: string): boolean {
   }
 }
 
-function tagCondition(series: SeriesTable, filter: DeviceFilter): string | undefined {
-  if (filter.kind === "in") {
-    const { role, key } = series.table.columns[filter.column] as TableColumn;
-    if (role !== "tag" || series.storedTags.has(key) || filter.values.length === 0) return undefined;
-    return `TAGS(${literal(key)}) IN (${filter.values.map(literal).join(", ")})`;
-  }
-  const parts = filter.operands.flatMap((one) => tagCondition(series, one) ?? []);
-  if (filter.kind === "or" && parts.length < filter.operands.length) return undefined;
-  return parts.length <= 1 ? parts[0] : `(${parts.join(` ${filter.kind.toUpperCase()} `)})`;
+function tagCondition({ table, storedTags }: SeriesTable, { column, values }: DeviceFilter): string | undefined {
+  const { role, key } = table.columns[column] as TableColumn;
+  if (role !== "tag" || storedTags.has(key)) return undefined;
+  return `TAGS(${literal(key)}) IN (${values.map(literal).join(", ")})`;
 }

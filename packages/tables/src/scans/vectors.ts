@@ -30,7 +30,7 @@ const MIN_US = -210_866_803_200_000_000n;
 const MAX_US = 9_223_000_000_000_000_000n;
 
 /** The cluster's type for each column type but text. */
-export const CLUSTER_TYPES: ReadonlyMap<ColumnType, string> = new Map([
+const CLUSTER_TYPES: ReadonlyMap<ColumnType, string> = new Map([
   ["bool", "BOOLEAN"],
   ["int4", "INT32"],
   ["int8", "INT64"],
@@ -39,6 +39,10 @@ export const CLUSTER_TYPES: ReadonlyMap<ColumnType, string> = new Map([
   ["date", "DATE"],
   ["timestamptz", "TIMESTAMP"],
 ]);
+
+export function columnTypeOf(clusterType: string | undefined): ColumnType {
+  return CLUSTER_TYPES.keys().find((type) => CLUSTER_TYPES.get(type) === clusterType) ?? "text";
+}
 
 export function floorDivide(a: bigint, b: bigint): bigint {
   return a / b - (a % b < 0n ? 1n : 0n);
@@ -84,11 +88,8 @@ export function valueVector(
 ): Vector {
   const wanted = CLUSTER_TYPES.get(type);
   if (wanted === undefined) return textVector(columns, rows);
-  const column =
-    coalesce(
-      columns.map((one) => widened(one, wanted)),
-      rows,
-    ) ?? emptyColumn(typeOf(wanted), rows);
+  const converted = columns.map((one) => widened(one, wanted));
+  const column = coalesce(converted, rows) ?? emptyColumn(typeOf(wanted), rows);
   const present = column.present && new Uint8Array(rows).map((_, row) => (hasBit(column.present, row) ? 1 : 0));
   let values = column.values as Vector["values"];
   if (type === "date") values = (values as Int32Array).map(daysOf);

@@ -1,10 +1,10 @@
 /* Reads the result of SHOW MEASUREMENT COLUMNS, and describes each measurement as a table. */
 
 import type { Result } from "@ringtide/client";
-import type { TypeName } from "@ringtide/sql";
 import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { ColumnType, TableColumn, TableName } from "../base/tables.ts";
+import { columnTypeOf } from "../scans/vectors.ts";
 
 interface ColumnRow {
   readonly database: string;
@@ -18,19 +18,6 @@ interface ColumnRow {
 }
 
 export type Measurement = [ColumnRow, ...ColumnRow[]];
-
-const TYPES: Readonly<Record<TypeName, ColumnType>> = {
-  BOOLEAN: "bool",
-  INT32: "int4",
-  INT64: "int8",
-  FLOAT: "float4",
-  DOUBLE: "float8",
-  TEXT: "text",
-  STRING: "text",
-  BLOB: "text",
-  DATE: "date",
-  TIMESTAMP: "timestamptz",
-};
 
 const BUILT_IN: readonly TableColumn[] = [
   { name: "time", type: "timestamptz", role: "time", key: "" },
@@ -71,16 +58,15 @@ export function seriesTable(name: TableName, rows: Measurement, hasNanoseconds: 
   const fieldNames = new Set(fields.map(({ column }) => column));
   const tagNames = tags.map(({ column }) => (fieldNames.has(column) ? `${column}_tag` : column));
   const names = distinctNames([...tagNames, ...fieldNames], RESERVED);
-  const fieldTypes = new Map(fields.map(({ node, dataType }) => [node, dataType.split(",") as TypeName[]]));
   for (const { column: key } of tags) columns.push({ name: names.shift() as string, type: "text", role: "tag", key });
-  for (const [key, types] of fieldTypes)
-    columns.push({ name: names.shift() as string, type: commonType(types), role: "field", key });
+  for (const { node: key, dataType } of fields)
+    columns.push({ name: names.shift() as string, type: commonType(dataType.split(",")), role: "field", key });
   const storedTags = new Set(stored.map(({ column }) => column));
-  return { table: { ...name, kind: "series", columns }, devices: devicesOf(rows), storedTags, fieldTypes };
+  return { table: { ...name, kind: "series", columns }, devices: devicesOf(rows), storedTags };
 }
 
-function commonType(types: readonly TypeName[]): ColumnType {
-  if (types.length === 1) return TYPES[types[0] as TypeName];
+function commonType(types: readonly string[]): ColumnType {
+  if (types.length === 1) return columnTypeOf(types[0]);
   if (types.every((type) => type === "INT32" || type === "INT64")) return "int8";
   return types.every((type) => ["INT32", "INT64", "FLOAT", "DOUBLE"].includes(type)) ? "float8" : "text";
 }

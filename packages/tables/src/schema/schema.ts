@@ -1,4 +1,3 @@
-import type { ExecuteOptions, Session } from "@ringtide/client";
 import { hasCode, PathPattern, plainNode, splitBucket } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { Settings } from "../base/executor.ts";
@@ -7,7 +6,7 @@ import type { SeriesTable } from "../base/series-table.ts";
 import type { Table, TableList, TableName, TableReference, TableSource } from "../base/tables.ts";
 import type { FileTables } from "../files/file-tables.ts";
 import { openQuery } from "../scans/query-source.ts";
-import { SeriesSource } from "../scans/series-source.ts";
+import { type ClusterAccess, execute, SeriesSource } from "../scans/series-source.ts";
 import { nodeText } from "../scans/statements.ts";
 import { devicesOf, type Measurement, measurementsIn, seriesTable } from "./measurements.ts";
 
@@ -17,10 +16,7 @@ const MAX_NOTICES = 10;
 const KEEP_MS = 3000;
 const RESERVED_SCHEMAS = ["public", "files", "information_schema"];
 
-interface SchemaOptions {
-  readonly session: Session;
-  readonly consistency: ExecuteOptions["consistency"];
-  readonly timeoutMs?: number;
+interface SchemaOptions extends ClusterAccess {
   readonly files: FileTables;
   readonly sessionIn: (timeZone: string) => Promise<Session>;
 }
@@ -170,10 +166,8 @@ export class Schema {
 
   /** Yields nothing for a path that is too long, or that the user may not read. */
   async *#show(clauses: string, signal: AbortSignal): AsyncGenerator<Measurement> {
-    const { session, consistency } = this.#options;
     try {
-      const options = { signal, ...(consistency && { consistency }) };
-      yield* measurementsIn(await session.execute(`SHOW MEASUREMENT COLUMNS ${clauses}`, options));
+      yield* measurementsIn(await execute(this.#options, `SHOW MEASUREMENT COLUMNS ${clauses}`, signal));
     } catch (error) {
       // Nodes of earlier releases cannot parse the statement.
       if (hasCode(error, "UNSUPPORTED", "SQL_SYNTAX"))

@@ -58,7 +58,8 @@ export type TableRef<Type extends keyof TableRefs = keyof TableRefs> = {
   [T in Type]: Located & { type: T; sample: object | null; column_name_alias?: string[] } & TableRefs[T];
 }[Type];
 
-type Modifier = { type: string; orders?: Order[]; distinct_on_targets?: Expression[] };
+type Limit = { limit?: Expression | null; offset?: Expression | null; limit_type?: string };
+type Modifier = Limit & { type: string; orders?: Order[]; distinct_on_targets?: Expression[] };
 type Cte = { key: string; value: { query_node: QueryNode; aliases: string[] } };
 type QueryBase = { modifiers: Modifier[]; cte_map: { map: Cte[] } };
 

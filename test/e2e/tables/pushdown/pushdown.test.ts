@@ -78,8 +78,10 @@ test.each([
 });
 
 test.each([
-  ["WITH c AS (SELECT site AS pump FROM pumps) SELECT * FROM c WHERE pump = 'p2'", "TAGS('site') IN ('p2')", 1],
+  ["WITH c AS (SELECT site AS pump FROM pumps) SELECT * FROM c WHERE pump = 'p2'", "TAGS", 0],
+  ["SELECT * FROM (SELECT site AS pump FROM pumps) c WHERE pump = 'p2'", "TAGS('site') IN ('p2')", 1],
   ["SELECT flow FROM pumps WHERE pump = ANY('{p1,p2}')", "IN ('p1', 'p2')", 1],
+  ["SELECT flow FROM pumps WHERE (site = 'south' AND pump = 'p1') OR pump = 'p2'", "IN ('p1', 'p2')", 1],
   ["SELECT flow FROM pumps WHERE time::date = '2024-10-27'", "time >=", 1],
   ["SELECT flow FROM pumps WHERE pump = 'P1' COLLATE nocase", "TAGS", 0],
   ["SELECT v.flow FROM pumps LEFT JOIN valves v USING (time) WHERE time > '2024-10-27'", "time >=", 2],
@@ -98,6 +100,25 @@ test("the dialect's notice about an aggregate reaches the client", async () => {
   on.once("notice", ({ message }) => notices.push(message));
   await on.query("SELECT avg(starts)::text FROM pumps");
   expect(notices).toEqual([expect.stringContaining("no trailing zeros")]);
+});
+
+test.each([
+  ["SELECT * FROM pumps LIMIT 5", "5"],
+  ["SELECT upper(pump), flow + 1 FROM pumps LIMIT 5 OFFSET 200", "205"],
+  ["SELECT count(*) FROM (SELECT * FROM pumps LIMIT 300) t WHERE pump = 'p1'", "300"],
+  ["SELECT * FROM pumps LIMIT 0", undefined],
+  ["SELECT flow FROM pumps LIMIT 99999999999", undefined],
+  ["SELECT flow FROM pumps LIMIT 5 OFFSET (SELECT 9)", undefined],
+  ["SELECT flow FROM pumps LIMIT 5%", undefined],
+  ["SELECT flow FROM pumps WHERE flow > 70 LIMIT 5", undefined],
+  ["SELECT flow FROM pumps ORDER BY 1 LIMIT 5", undefined],
+  ["SELECT DISTINCT state FROM pumps LIMIT 5", undefined],
+  ["SELECT state FROM pumps GROUP BY ALL LIMIT 5", undefined],
+  ["SELECT stddev(heat) FROM pumps LIMIT 5", undefined],
+  ["SELECT count(*) OVER () FROM pumps LIMIT 5", undefined],
+  ["SELECT 1 FROM pumps JOIN assets USING (pump) LIMIT 5", undefined],
+])("%s has the limit %s in the cluster", async (sql, limit) => {
+  expect(/LIMIT (\d+)/.exec(await checkedPlan(sql))?.[1]).toBe(limit);
 });
 
 test("nothing is pushed down with ringtide.pushdown = off", async () => {

@@ -93,7 +93,7 @@ class PassReader {
     // The coordinator may need only the first devices, and large ones are better streamed than buffered.
     const readsAllRows = aggregation === undefined && !Number.isFinite(maxPartitionRows);
     let samplePasses = (fragment.byDevice || readsAllRows) && list.paths.length <= FEW_DEVICES ? SAMPLE_PASSES : 0;
-    // The reader of a table applies its LIMIT itself, by canceling the query.
+    // If the reader of a table cannot push its LIMIT down, it cancels the query after the first rows.
     const isLimited = Number.isFinite(maxRows) || (readsAllRows && fragment.pathTags?.rowMarker !== undefined);
     pass.nextPartitions(samplePasses > 0 || isLimited ? 1 : list.paths.length);
     if (aggregation !== undefined && pass.endPartition === 1) {
