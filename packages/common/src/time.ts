@@ -7,6 +7,12 @@ export type Precision = "ms" | "us" | "ns";
 
 export const TICKS_PER_MS: Readonly<Record<Precision, bigint>> = { ms: 1n, us: 1000n, ns: 1_000_000n };
 
+/** Divides and rounds toward negative infinity. `b` must be positive. */
+export function floorDivide(a: bigint, b: bigint): bigint {
+  const quotient = a / b;
+  return a % b < 0n ? quotient - 1n : quotient;
+}
+
 /** Converts fractional milliseconds since 1970 to ticks. */
 export function ticksOf(wallMs: number, precision: Precision): bigint {
   const wholeMs = Math.floor(wallMs);

@@ -31,7 +31,7 @@ export { usesHeldValues } from "./plan/held.ts";
 export { predicateOf, splitByTime, withinRange } from "./plan/range.ts";
 export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";
-export { earlier, floorDivide, later } from "./ranges.ts";
+export { earlier, later } from "./ranges.ts";
 export { compileTagTest, encodeTagCondition } from "./replica/deletions.ts";
 export { AGGREGATE_TASK, aggregateTask } from "./replica/pipeline/aggregate-task.ts";
 export type { ScanThreads } from "./replica/resolve.ts";

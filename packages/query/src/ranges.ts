@@ -11,12 +11,6 @@ export function later(a: bigint, b: bigint): bigint {
   return a;
 }
 
-/** Divides and rounds toward negative infinity. `b` must be positive. */
-export function floorDivide(a: bigint, b: bigint): bigint {
-  const quotient = a / b;
-  return a % b < 0n ? quotient - 1n : quotient;
-}
-
 export const ALL_TIMES: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 export const NO_TIMES: TimeRange = { from: MAX_TIME, to: MIN_TIME };
 

@@ -1,7 +1,7 @@
-import { TICKS_PER_MS } from "@ringtide/common";
+import { floorDivide, TICKS_PER_MS } from "@ringtide/common";
 import { type AddToCalendar, type CalendarOptions, type Call, monthAdder } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import { earlier, floorDivide, later } from "./ranges.ts";
+import { earlier, later } from "./ranges.ts";
 
 /** Clocks change, and local days begin, at multiples of a quarter of an hour. */
 const QUARTER_HOUR_MS = 900_000n;

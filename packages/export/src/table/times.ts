@@ -1,4 +1,4 @@
-import type { Precision } from "@ringtide/common";
+import { floorDivide, type Precision } from "@ringtide/common";
 
 /** Microseconds per tick. A nanosecond tick needs a division instead. */
 const MICROS_IN_TICK = { ms: 1000n, us: 1n, ns: undefined } as const;
@@ -8,13 +8,13 @@ const MICROS_IN_MS = 1000n;
 /** Converts a timestamp to microseconds, rounding toward negative infinity. */
 export function microsOf(ticks: bigint, precision: Precision): bigint {
   const micros = MICROS_IN_TICK[precision];
-  return micros === undefined ? floorDivided(ticks, NANOS_IN_MICRO) : ticks * micros;
+  return micros === undefined ? floorDivide(ticks, NANOS_IN_MICRO) : ticks * micros;
 }
 
 /** Converts microseconds to ticks, rounding down. */
 export function ticksAt(micros: bigint, precision: Precision): bigint {
   if (precision === "ns") return micros * NANOS_IN_MICRO;
-  return precision === "ms" ? floorDivided(micros, MICROS_IN_MS) : micros;
+  return precision === "ms" ? floorDivide(micros, MICROS_IN_MS) : micros;
 }
 
 /** Returns the first tick after the end of a microsecond. */
@@ -24,16 +24,12 @@ export function tickAfter(micros: bigint, precision: Precision): bigint {
 
 /** Converts microseconds to milliseconds, rounding down. */
 export function msBelow(micros: bigint): number {
-  return Number(floorDivided(micros, MICROS_IN_MS));
+  return Number(floorDivide(micros, MICROS_IN_MS));
 }
 
 /** Converts microseconds to milliseconds, rounding up. */
 export function msAbove(micros: bigint): number {
-  return Number(floorDivided(micros + MICROS_IN_MS - 1n, MICROS_IN_MS));
-}
-
-function floorDivided(value: bigint, by: bigint): bigint {
-  return value >= 0n ? value / by : -((-value + by - 1n) / by);
+  return Number(floorDivide(micros + MICROS_IN_MS - 1n, MICROS_IN_MS));
 }
 
 /** A calendar month in UTC, with its ticks as [from, to). */
@@ -52,7 +48,7 @@ const LAST_YEAR = 9999;
 /** Returns the month of a time, or undefined outside the years 1 to 9999. */
 export function monthOf(ticks: bigint, precision: Precision): Month | undefined {
   const perMs = TICKS_IN_MS[precision];
-  const date = new Date(Number(floorDivided(ticks, perMs)));
+  const date = new Date(Number(floorDivide(ticks, perMs)));
   const year = date.getUTCFullYear();
   if (Number.isNaN(year) || year < FIRST_YEAR || year > LAST_YEAR) return undefined;
   const month = date.getUTCMonth();

@@ -1,8 +1,8 @@
 /* InfluxDB's MessagePack form of results: one document, or with `chunked` one for each chunk of a series. */
 
 import { Encoder } from "@msgpack/msgpack";
-import { type Precision, TICKS_PER_MS } from "@ringtide/common";
-import { floorDivide, type PartitionedBatch, type TagSet, valuesOfSet } from "@ringtide/query";
+import { floorDivide, type Precision, TICKS_PER_MS } from "@ringtide/common";
+import { type PartitionedBatch, type TagSet, valuesOfSet } from "@ringtide/query";
 import { type Column, type ColumnBatch, DataType, timeAt } from "@ringtide/tsfile";
 import type { Table } from "../context.ts";
 import { JsonBytes } from "./json-bytes.ts";

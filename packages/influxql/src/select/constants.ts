@@ -1,7 +1,6 @@
 /* Constant expressions. A time is a duration since 1970, in nanoseconds. */
 
-import { asRingtideError, TICKS_PER_MS } from "@ringtide/common";
-import { floorDivide } from "@ringtide/query";
+import { asRingtideError, floorDivide, TICKS_PER_MS } from "@ringtide/common";
 import { parseTimestamp } from "@ringtide/sql";
 import type { Binary, Expression, Literal, Operator } from "../ast.ts";
 import type { Context } from "../context.ts";

@@ -1,3 +1,4 @@
+import { floorDivide } from "@ringtide/common";
 import type { Literal } from "@ringtide/sql";
 import {
   type Column,
@@ -25,7 +26,6 @@ import type { FillRule } from "../fill-rule.ts";
 import { dateOf } from "../functions/value-text.ts";
 import type { RowColumn, Rows } from "../model.ts";
 import { mapBatches, type PartitionedBatch, partitioned, segmentsOf, startOf, withColumns } from "../partitions.ts";
-import { floorDivide } from "../ranges.ts";
 
 /** Returns the rule for this type, or else the rule for its stored type, or else the rule for all types. */
 export function ruleFor<Rule extends Pick<ColumnFill, "type">>(

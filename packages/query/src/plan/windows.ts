@@ -1,4 +1,4 @@
-import { RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { floorDivide, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   type AddToCalendar,
@@ -10,7 +10,7 @@ import {
   monthAdder,
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import { earlier, floorDivide, later } from "../ranges.ts";
+import { earlier, later } from "../ranges.ts";
 import type { PlannedWindows, WindowSpec, WindowSteps } from "../window-spec.ts";
 
 const DAY_MS = 86_400_000;

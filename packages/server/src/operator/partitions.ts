@@ -1,4 +1,4 @@
-import { groupName, RingtideError, splitPath, TICKS_PER_MS } from "@ringtide/common";
+import { floorDivide, groupName, RingtideError, splitPath, TICKS_PER_MS } from "@ringtide/common";
 import type { PartitionsReport } from "@ringtide/proto";
 import { formatTimestamp, parseTimestamp } from "@ringtide/sql";
 import type { Serving } from "../readiness.ts";
@@ -49,8 +49,4 @@ function partitionsIn({ cluster }: Serving, { from, to }: TimeRange, width: bigi
     "TIME_OUT_OF_RANGE",
     `the range covers ${count} time partitions: request at most ${MAX_PARTITIONS}`,
   );
-}
-
-function floorDivide(ticks: bigint, width: bigint): bigint {
-  return (ticks - (((ticks % width) + width) % width)) / width;
 }

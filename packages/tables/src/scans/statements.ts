@@ -1,10 +1,9 @@
 /* Writes the Ringtide statements of a scan. */
 
-import { hasCode, PathPattern, type Precision, splitPath, TICKS_PER_MS } from "@ringtide/common";
+import { floorDivide, hasCode, PathPattern, type Precision, splitPath, TICKS_PER_MS } from "@ringtide/common";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { DeviceFilter, Scan, TableColumn } from "../base/tables.ts";
-import { floorDivide } from "./vectors.ts";
 
 /** A part of a scan's range that one statement reads. The bounds are inclusive, and in the cluster's precision. */
 export interface Span {

@@ -1,6 +1,6 @@
 /* Converts the columns of the cluster's results to the vectors of a table. */
 
-import { type Precision, TICKS_PER_MS } from "@ringtide/common";
+import { floorDivide, type Precision, TICKS_PER_MS } from "@ringtide/common";
 import {
   type Column,
   castColumn,
@@ -42,10 +42,6 @@ const CLUSTER_TYPES: ReadonlyMap<ColumnType, string> = new Map([
 
 export function columnTypeOf(clusterType: string | undefined): ColumnType {
   return CLUSTER_TYPES.keys().find((type) => CLUSTER_TYPES.get(type) === clusterType) ?? "text";
-}
-
-export function floorDivide(a: bigint, b: bigint): bigint {
-  return a / b - (a % b < 0n ? 1n : 0n);
 }
 
 function microsOf(ticks: bigint, precision: Precision): bigint {
