@@ -65,7 +65,7 @@ export class AggregateAnalysis {
     if (join.condition) await this.#check(join.condition);
     if (!itemsOf(join).includes(this.#mention)) return;
     const allowed = itemsOf(join.left).includes(this.#mention) ? ["INNER", "LEFT", "SEMI", "ANTI"] : ["INNER", "RIGHT"];
-    if (!isPlainJoin(join) || join.ref_type === "NATURAL" || !allowed.includes(join.join_type)) {
+    if (!isPlainJoin(join) || !allowed.includes(join.join_type)) {
       throw new NotPushed("this kind of join needs the table's rows");
     }
     for (const name of join.using_columns) this.#checkColumn([name]);

@@ -37,7 +37,7 @@ export function clausesOf(block: SelectNode): unknown[] {
 
 /** Whether two rows match regardless of all other rows. */
 export function isPlainJoin(join: TableRef<"JOIN">): boolean {
-  return ["REGULAR", "CROSS", "NATURAL"].includes(join.ref_type) && !join.sample && !join.alias;
+  return ["REGULAR", "CROSS"].includes(join.ref_type) && !join.sample && !join.alias;
 }
 
 export function isAsofJoin(join: TableRef<"JOIN">): boolean {
@@ -81,8 +81,7 @@ export class Scope {
 
   #resolveInJoin(names: readonly string[], join: TableRef<"JOIN">): Origin | undefined {
     const merges = (other: TableRef<"JOIN">): boolean =>
-      names.length === 1 &&
-      (other.ref_type === "NATURAL" || other.using_columns.some((name) => sameName(name, names.join())));
+      names.length === 1 && other.using_columns.some((name) => sameName(name, names.join()));
     if (!isPlainJoin(join) && !isAsofJoin(join)) return undefined;
     if (["SEMI", "ANTI"].includes(join.join_type)) return this.resolve(names, join.left);
     if (!["INNER", "LEFT", "RIGHT", "FULL"].includes(join.join_type)) return undefined;

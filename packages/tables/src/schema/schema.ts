@@ -1,3 +1,4 @@
+import type { Session } from "@ringtide/client";
 import { hasCode, PathPattern, plainNode, splitBucket } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { Settings } from "../base/executor.ts";
