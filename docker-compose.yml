@@ -36,7 +36,8 @@ services:
   tables:
     <<: *node
     profiles: [tables]
-    command: [tables, -h, "node1,node2,node3", --listen, "0.0.0.0:15432", --files, /files, --needs-password, *needs-password]
+    command:
+      [tables, -h, "node1,node2,node3", --listen, "0.0.0.0:15432", --files, /files, --needs-password, *needs-password]
     ports: ["127.0.0.1:15432:15432"]
     volumes: ["./files:/files:ro"]
     # The image's health check is that of a node.
