@@ -12,7 +12,7 @@ export function frame(type: string, ...fields: (string | Buffer)[]): Buffer {
 export const startup = (database: string, version = 0x3_0000): Buffer =>
   frame("", int32(version), "user", "root", "database", database, "");
 export const LOGIN = [startup("ringtide"), frame("p", "root")];
-export const SYNC = frame("S");
+const SYNC = frame("S");
 export const queries = (...texts: string[]): Buffer[] => texts.map((text) => frame("Q", text));
 const parse = (sql: string, name = ""): Buffer => frame("P", name, sql, int16(0));
 const execute = (portal = "", rows = 0): Buffer => frame("E", portal, int32(rows));

@@ -1,5 +1,6 @@
 import { EventEmitter, once } from "node:events";
 import type { Clock, Timer } from "@ringtide/common";
+import { msText } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { ResultColumn, ResultPart } from "../base/executor.ts";
 import type { Channel } from "../protocol/channel.ts";
@@ -11,7 +12,10 @@ const MAX_UNREAD_MS = 60_000;
 type Source = (signal: AbortSignal) => AsyncIterable<ResultPart>;
 
 export function timeoutError(limit: string, ms: number): SqlError {
-  return new SqlError(SqlState.queryCanceled, `the statement was canceled after ${ms} ms, the limit set by ${limit}`);
+  return new SqlError(
+    SqlState.queryCanceled,
+    `the statement was canceled after ${msText(ms)}, the limit set by ${limit}`,
+  );
 }
 
 /** A running query. It reads ahead, so that a small result releases its engine even if the client fetches slowly. */

@@ -24,7 +24,7 @@ export type EngineCall =
   | { readonly kind: "read"; readonly table: number; readonly scan: Scan; readonly cursor: number }
   | { readonly kind: "part"; readonly part: ResultPart };
 
-export interface ReplyValues {
+interface ReplyValues {
   readonly resolve: Table;
   readonly explain: readonly string[];
   /** Undefined at the end of the scan. */

@@ -39,7 +39,7 @@ export function isStable(expression: Expression<"FUNCTION">): boolean {
   return /^\W/.test(expression.function_name) || STABLE_FUNCTIONS.has(functionName(expression));
 }
 
-export function isConstant(root: Expression): boolean {
+function isConstant(root: Expression): boolean {
   return allExpressions(root).every((expression) => {
     if (expression.class === "COLUMN_REF") return CLOCK_KEYWORD.test(expression.column_names.join("."));
     return expression.class === "FUNCTION" ? isStable(expression) : !ROW_CLASSES.has(expression.class);

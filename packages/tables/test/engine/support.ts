@@ -28,7 +28,7 @@ export interface TestTable extends Batch {
   readonly table: Table;
 }
 
-export interface Options extends Partial<BoundStatement> {
+interface Options extends Partial<BoundStatement> {
   readonly values?: readonly (string | null)[];
   readonly batches?: number;
   /** Replace `plant.pumps`. */
@@ -37,7 +37,7 @@ export interface Options extends Partial<BoundStatement> {
   readonly cancelAt?: number;
 }
 
-export interface Result {
+interface Result {
   outcome?: string;
   description?: Description;
   columns?: readonly ResultColumn[];

@@ -40,7 +40,7 @@ export function withRange(select: SelectStatement, range: TimeRange): SelectStat
 }
 
 /** True if the result has a row for each timestamp of stored series, and the statement does not choose their order. */
-export function selectsPoints({ last, subquery, items, orderBy, limit, offset }: SelectStatement): boolean {
+function selectsPoints({ last, subquery, items, orderBy, limit, offset }: SelectStatement): boolean {
   if (last || subquery !== undefined || orderBy !== undefined || limit !== undefined || offset > 0) return false;
   return !items.some(({ expression }) => callsIn(expression).some((call) => isAggregate(call.function)));
 }
