@@ -16,7 +16,7 @@ const TIMEOUT_MS = 300_000;
 
 /** `TABLE small` has 10 rows, and `TABLE endless` never ends. Other queries wait until they are canceled. */
 async function start(maxConnections = 10) {
-  const state = { running: 0, rows: 0, attempts: 0, logins: 0, columnName: "n" };
+  const state = { running: 0, rows: 0, notices: 0, attempts: 0, logins: 0, columnName: "n" };
   const timers = new Set<{ ms: number; callback: () => void }>();
   const clock: Clock = {
     ...systemClock,
@@ -34,11 +34,13 @@ async function start(maxConnections = 10) {
       state.running++;
       try {
         yield { kind: "columns", columns: columns() };
+        if (sql.includes("huge")) yield { kind: "rows", bytes: dataRow([Buffer.alloc(2 ** 26)]) };
+        while (sql.includes("noisy") && ++state.notices < 10_000) yield { kind: "notice", text: "x".repeat(20_000) };
         if (!/small|endless/.test(sql)) await once(signal, "abort");
         for (let row = 0; row < 10 || sql.includes("endless"); row++) {
           signal.throwIfAborted();
           state.rows++;
-          yield { kind: "rows", count: 1, bytes: dataRow([Buffer.from(`${row}`.padEnd(20_000))]) };
+          yield { kind: "rows", bytes: dataRow([Buffer.from(`${row}`.padEnd(20_000))]) };
         }
       } finally {
         state.running--;
@@ -124,6 +126,16 @@ test("a client that stops reading stops the query", async () => {
   expect(await outcome).toMatch(/^57014/);
 });
 
+test("notices wait for the client as rows do", async () => {
+  const { state, port } = await start();
+  const client = await open(port);
+  const notice = once(client, "notice");
+  void failure(client.query("TABLE noisy"));
+  await notice;
+  expect(state.notices).toBeLessThan(1000);
+  client.connection.stream.destroy();
+});
+
 test("a timeout, a cancellation with the right key, and a disconnect each end a statement", async () => {
   const { state, port, fire } = await start(1);
   const client = await open(port, { options: "-c statement_timeout=2s" });
@@ -197,6 +209,8 @@ test("writes, settings without effect, and statements beyond the limits are refu
       "BEGIN ISOLATION LEVEL SERIALIZABLE",
     ],
     "54000": [
+      "SELECT huge FROM small",
+      `BEGIN; SAVEPOINT ${"s".repeat(1000)}`,
       `BEGIN; ${"SAVEPOINT s;".repeat(1001)}`,
       Array.from({ length: 65 }, (_, index) => `DECLARE c${index} CURSOR WITH HOLD FOR TABLE small`).join(";"),
     ],

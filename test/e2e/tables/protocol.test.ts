@@ -44,6 +44,16 @@ describe.runIf(hasPostgres())("the responses equal PostgreSQL's", () => {
   });
 });
 
+test("a prepared statement keeps the types of its parameters when a column is widened", async () => {
+  const client = await tables.connect();
+  const binaryFive = Buffer.from("0000000000000005", "hex");
+  const query = { name: "s", text: "SELECT count(*) FROM files.sizes WHERE n < $1", values: [binaryFive] };
+  for (const first of ["1", "1.5"]) {
+    writeFileSync(join(tables.filesDirectory, "sizes.csv"), `n\n${first}\n9000000000\n`);
+    expect((await client.query(query)).rows).toEqual([{ count: "1" }]);
+  }
+});
+
 test("with a certificate, clients must use TLS", async () => {
   const validity = { fromMs: Date.now() - 60_000, days: 1 };
   const authority = await createAuthority(validity);

@@ -45,7 +45,7 @@ export interface Description {
 /** `columns` comes once, before any rows. `bytes` is a sequence of whole DataRow messages. */
 export type ResultPart =
   | { readonly kind: "columns"; readonly columns: readonly ResultColumn[] }
-  | { readonly kind: "rows"; readonly count: number; readonly bytes: Uint8Array }
+  | { readonly kind: "rows"; readonly bytes: Buffer }
   | { readonly kind: "notice"; readonly text: string };
 
 /** Runs the statements of one user. Both methods fail with a `SqlError`, or with the reason of their signal. */

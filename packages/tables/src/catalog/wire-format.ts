@@ -86,7 +86,7 @@ export class ResponseDecoder {
   }
 
   #sendRows(): void {
-    if (this.#rows.length > 0) this.#send({ kind: "rows", count: this.#rows.length, bytes: Buffer.concat(this.#rows) });
+    if (this.#rows.length > 0) this.#send({ kind: "rows", bytes: Buffer.concat(this.#rows) });
     this.#rows = [];
     this.#rowBytes = 0;
   }

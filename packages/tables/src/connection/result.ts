@@ -7,6 +7,8 @@ import type { Channel } from "../protocol/channel.ts";
 import { messageEnd, noticeResponse } from "../protocol/messages.ts";
 
 const READ_AHEAD_BYTES = 512 * 1024;
+/** Every open cursor can hold one part. Only a single large row makes a part this long. */
+const MAX_PART_BYTES = 32 * 1024 * 1024;
 const MAX_UNREAD_MS = 60_000;
 
 type Source = (signal: AbortSignal) => AsyncIterable<ResultPart>;
@@ -49,15 +51,15 @@ export class Result {
       await this.#until(() => this.#parts.length > 0);
       const part = this.#parts.shift();
       if (part === undefined) break;
+      let end = typeof part === "string" ? part.length : 0;
       if (typeof part === "string") channel.send(noticeResponse(part));
       else {
-        let end = 0;
         for (; end < part.length && count < maxRows; count++) end = messageEnd(part, end);
         if (end < part.length) this.#parts.unshift(part.subarray(end));
-        this.#bufferedBytes -= end;
-        this.#events.emit("change");
         channel.send(encode(part.subarray(0, end)));
       }
+      this.#bufferedBytes -= end;
+      this.#events.emit("change");
       await channel.flushIfFull();
     }
     return count;
@@ -75,12 +77,14 @@ export class Result {
     const { signal } = this.#aborter;
     for await (const part of source(signal)) {
       if (part.kind === "columns") this.#columns = part.columns;
-      else if (part.kind === "notice") this.#parts.push(part.text);
       else {
-        this.#parts.push(Buffer.from(part.bytes.buffer, part.bytes.byteOffset, part.bytes.length));
-        this.#bufferedBytes += part.bytes.length;
+        const content = part.kind === "notice" ? part.text : part.bytes;
+        if (content.length > MAX_PART_BYTES) throw new SqlError(SqlState.limitExceeded, "a result row exceeds 32 MiB");
+        this.#parts.push(content);
+        this.#bufferedBytes += content.length;
       }
       this.#events.emit("change");
+      if (this.#columns === undefined) continue; // The client cannot read anything yet.
       while (this.#bufferedBytes > READ_AHEAD_BYTES && !signal.aborted) await once(this.#events, "change");
       if (signal.aborted) break;
     }

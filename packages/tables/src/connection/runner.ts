@@ -110,8 +110,10 @@ function open(connection: Connection, portal: Portal): Result {
 
 async function* produce(connection: Connection, portal: Portal, signal: AbortSignal): AsyncGenerator<ResultPart> {
   const { parameters, formats, settings } = portal;
-  const { command, parameterTypes, description } = portal.statement;
-  if ("items" in command) yield { kind: "rows", count: 1, bytes: selectRow(command.items, connection.session, portal) };
+  const { command, description } = portal.statement;
+  // The client encodes values in the described types. After a column is widened, inference would give other types.
+  const { parameterTypes } = description ?? portal.statement;
+  if ("items" in command) yield { kind: "rows", bytes: selectRow(command.items, connection.session, portal) };
   if (!("query" in command)) return;
   const request = { sql: command.query.sql, parameterTypes, parameters, formats, settings: engineSettings(settings) };
   try {

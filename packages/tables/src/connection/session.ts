@@ -10,6 +10,7 @@ import { acceptedValue, type SettingValues, settingName } from "./settings.ts";
 const MAX_STATEMENT_BYTES = 32 * 1024 * 1024;
 const MAX_PORTALS = 64;
 const MAX_SAVEPOINTS = 1000;
+const MAX_SAVEPOINT_NAME = 256;
 
 /** `prefix` is the text before the query in the client's message. */
 export type Query = { readonly sql: string; readonly prefix: string };
@@ -161,6 +162,7 @@ export class Session {
   savepoint(name: string | undefined): void {
     if (name !== undefined && this.status === "I") fail(SqlState.noTransaction, "SAVEPOINT needs a transaction");
     if (this.#savepoints.length > MAX_SAVEPOINTS) fail(SqlState.limitExceeded, "too many savepoints: RELEASE some");
+    if (name && name.length > MAX_SAVEPOINT_NAME) fail(SqlState.limitExceeded, "the savepoint's name is too long");
     const settingsAfterCommit = this.#settingsAfterCommit;
     this.#savepoints.push({ name, serial: this.#serial, settings: this.settings, settingsAfterCommit });
   }

@@ -24,7 +24,7 @@ export class RowEncoder {
   /** The bytes of a part are valid until the next part is requested. */
   *encode(columns: readonly ColumnReader[], rows: number): Generator<ResultPart> {
     const output = this.#output;
-    for (let row = 0, first = 0; row < rows; first = row) {
+    for (let row = 0; row < rows; ) {
       for (; row < rows && output.length < PART_BYTES; row++) {
         const at = output.int(DATA_ROW, 1).reserve(4);
         output.int(columns.length, 2);
@@ -33,7 +33,7 @@ export class RowEncoder {
         }
         output.setLength(at, at);
       }
-      yield { kind: "rows", count: row - first, bytes: output.take() };
+      yield { kind: "rows", bytes: output.take() };
     }
   }
 }
