@@ -31,7 +31,7 @@ const ENGINES = /^@(?:duckdb|electric-sql)\//;
 
 /** Text replacements for modules that locate files by their own URL, so that they find the bundled entry instead. */
 const PLACES: Readonly<Record<string, readonly [string | RegExp, string]>> = {
-  "packages/tables/src/gateway.ts": [/"\.\/(engine|catalog)\/main\.ts"/g, '"./tables-$1.js"'],
+  "packages/tables/src/execution/engines.ts": [/"\.\.\/(engine|catalog)\/main\.ts"/g, '"./tables-$1.js"'],
   "packages/common/src/node/compute.ts": ['URL("./compute-worker.ts"', 'URL("./compute-worker.js"'],
   "packages/engine/src/writing/compact-task.ts": [
     "import.meta.url",

@@ -233,6 +233,16 @@ export function abortWith(controller: AbortController, signal: AbortSignal): () 
   return () => signal.removeEventListener("abort", abort);
 }
 
+/** Settles like `work`, or rejects when the signal is aborted. Use it for work that cannot be canceled. */
+export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(signal.reason);
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    void work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}
+
 interface EachWithinOptions {
   readonly clock: Clock;
   /** Longest wait for the item at this position. */

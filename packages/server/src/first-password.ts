@@ -1,8 +1,7 @@
 import { ROOT_USER, type RunningCluster } from "@ringtide/cluster";
-import { asRingtideError, CLUSTER_SESSION, knows, type RequestId, sleep } from "@ringtide/common";
+import { asRingtideError, CLUSTER_SESSION, knows, type RequestId, sleep, unlessAborted } from "@ringtide/common";
 import type { NodeOptions } from "./node-options.ts";
 import type { Readiness } from "./readiness.ts";
-import { unlessAborted } from "./unless-aborted.ts";
 
 const PAUSE_MS = 200;
 const REPORT_EVERY_MS = 10_000;

@@ -1,7 +1,6 @@
-import { Deadline, hasCode, msText, RingtideError, sleep } from "@ringtide/common";
+import { Deadline, hasCode, msText, RingtideError, sleep, unlessAborted } from "@ringtide/common";
 import type { NodeOptions } from "./node-options.ts";
 import type { Readiness } from "./readiness.ts";
-import { unlessAborted } from "./unless-aborted.ts";
 
 const PAUSE_MS = 300;
 const REPORT_EVERY_MS = 10_000;

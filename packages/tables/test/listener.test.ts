@@ -10,9 +10,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { SqlError } from "../src/base/errors.ts";
 import type { Login } from "../src/base/executor.ts";
 import { listen } from "../src/connection/listener.ts";
-import { dataRow } from "../src/protocol/messages.ts";
+import { message, valueFields } from "../src/protocol/messages.ts";
 
 const TIMEOUT_MS = 300_000;
+const dataRow = (values: Buffer[]): Buffer => message("D", valueFields(values));
 
 /** `TABLE small` has 10 rows, and `TABLE endless` never ends. Other queries wait until they are canceled. */
 async function start(maxConnections = 10) {

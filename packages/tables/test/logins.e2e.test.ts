@@ -25,13 +25,7 @@ async function startNode(): Promise<string> {
 
 test("until root has a password, other machines log in only as created users", async () => {
   const cluster = { addresses: [await startNode()] };
-  const engines = new Engines(
-    { maxEngines: 1, engineMemoryBytes: 2 ** 28, maxScanRows: 1, logger: nullLogger },
-    {
-      engine: new URL("../src/engine/main.ts", import.meta.url),
-      catalog: new URL("../src/catalog/main.ts", import.meta.url),
-    },
-  );
+  const engines = new Engines({ maxEngines: 1, engineMemoryBytes: 2 ** 28, maxScanRows: 1, logger: nullLogger });
   const options = { cluster, consistency: undefined, timeoutMs: 0, filesDir: undefined };
   const strict = new Logins({ ...options, needsPassword: true }, engines);
   const lenient = new Logins({ ...options, needsPassword: false }, engines);

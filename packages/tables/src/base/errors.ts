@@ -31,6 +31,8 @@ export const SqlState = {
   internalError: "XX000",
 } as const;
 
+export const READ_ONLY = "this server is read-only: to write, send Ringtide's SQL to /sql on a node";
+
 export interface ErrorDetails {
   readonly detail?: string | undefined;
   readonly hint?: string | undefined;
@@ -49,4 +51,12 @@ export class SqlError extends Error {
     this.state = state;
     this.details = details;
   }
+}
+
+export function fail(state: string, message: string, details?: ErrorDetails): never {
+  throw new SqlError(state, message, details);
+}
+
+export function unsupported(subject: string, hint?: string): never {
+  return fail(SqlState.featureNotSupported, `${subject} is not supported`, { hint });
 }

@@ -48,15 +48,12 @@ export type ResultPart =
   | { readonly kind: "rows"; readonly bytes: Buffer }
   | { readonly kind: "notice"; readonly text: string };
 
-/** Runs the statements of one user. Both methods fail with a `SqlError`, or with the reason of their signal. */
-export interface Executor {
+/** Runs the statements of one user. They fail with a `SqlError`, or with the reason of their signal. */
+export interface Login {
   describe(statement: Statement, signal: AbortSignal): Promise<Description>;
   /** Produces rows no faster than they are read. Leaving the loop ends the statement. */
   execute(statement: BoundStatement, signal: AbortSignal): AsyncGenerator<ResultPart>;
-}
-
-/** What a connection holds after its login. */
-export interface Login extends Executor {
+  /** Sent to the client after its login. */
   readonly notices: readonly string[];
   close(): Promise<void>;
 }

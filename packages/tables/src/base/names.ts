@@ -2,6 +2,7 @@
 
 import { hash } from "node:crypto";
 
+export const DATABASE = "ringtide";
 /** PostgreSQL's limits. */
 export const MAX_COLUMNS = 1600;
 const MAX_NAME_BYTES = 63;

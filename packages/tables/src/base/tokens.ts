@@ -38,13 +38,18 @@ export function tokenize(sql: string): Token[] {
     const source = sql.slice(start, end);
     if (opening === undefined) {
       const kind = UNQUOTED_KINDS.find((name) => groups[name] !== undefined) ?? "symbol";
-      tokens.push({ kind, text: source.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()), start, end });
+      tokens.push({ kind, text: foldCase(source), start, end });
     } else {
       tokens.push({ kind: opening === '"' ? "name" : "string", text: unquote(source, opening), start, end });
     }
   }
   return tokens;
 }
+
+/** Both engines ignore case only in ASCII. */
+export const foldCase = (name: string): string => name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+export const quoteName = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+export const quoteText = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
 /** Converts an index into the position of an error, which counts code points from 1. */
 export function positionAt(sql: string, index: number): number {

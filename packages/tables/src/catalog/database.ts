@@ -3,6 +3,7 @@ import { PGlite } from "@electric-sql/pglite";
 import { SqlState } from "../base/errors.ts";
 import type { Settings } from "../base/executor.ts";
 import type { Table } from "../base/tables.ts";
+import { quoteName, quoteText } from "../base/tokens.ts";
 
 const BUILT_IN_SCHEMAS = ["public", "pg_catalog", "pg_toast", "information_schema"];
 const SYSTEM_COLUMNS = ["tableoid", "xmin", "xmax", "cmin", "cmax", "ctid"];
@@ -58,7 +59,7 @@ export class CatalogDatabase {
 
   async setUp(): Promise<void> {
     // Updating the catalog also permits the names that CREATE ROLE reserves.
-    const user = literal(this.#user);
+    const user = quoteText(this.#user);
     await this.#postgres.exec(`${SETUP}
       UPDATE pg_authid SET rolname = 'ringtide' WHERE oid = ${OWNER_OID};
       UPDATE pg_authid SET rolname = rolname || '_system' WHERE rolname = ${user};
@@ -71,10 +72,10 @@ export class CatalogDatabase {
     const definitions = new Map(own.map((table) => [qualifiedName(table), this.#definitionOf(table)]));
     const changes: string[] = [];
     for (const [name, sql] of this.#definitions) if (definitions.get(name) !== sql) changes.push(`DROP TABLE ${name}`);
-    for (const name of this.#schemas.difference(schemas)) changes.push(`DROP SCHEMA ${quoted(name)}`);
+    for (const name of this.#schemas.difference(schemas)) changes.push(`DROP SCHEMA ${quoteName(name)}`);
     for (const name of schemas.difference(this.#schemas)) {
-      changes.push(`INSERT INTO pg_namespace VALUES (${this.#oidOf(quoted(name))}, ${literal(name)}, ${OWNER_OID});
-        GRANT USAGE ON SCHEMA ${quoted(name)} TO PUBLIC`);
+      changes.push(`INSERT INTO pg_namespace VALUES (${this.#oidOf(quoteName(name))}, ${quoteText(name)}, ${OWNER_OID});
+        GRANT USAGE ON SCHEMA ${quoteName(name)} TO PUBLIC`);
     }
     for (const [name, sql] of definitions) if (this.#definitions.get(name) !== sql) changes.push(sql);
     for (const sql of changes) await this.#postgres.exec(sql);
@@ -88,9 +89,9 @@ export class CatalogDatabase {
     const searchPath = settings.searchPath ?? ["public", ...this.#schemas];
     try {
       await this.#postgres.exec(`BEGIN READ ONLY;
-        SET LOCAL TimeZone = ${literal(settings.timeZone)};
-        SELECT set_config('search_path', ${literal(searchPath.map(quoted).join(", "))}, true);
-        SET LOCAL SESSION AUTHORIZATION ${quoted(this.#user)}`);
+        SET LOCAL TimeZone = ${quoteText(settings.timeZone)};
+        SELECT set_config('search_path', ${quoteText(searchPath.map(quoteName).join(", "))}, true);
+        SET LOCAL SESSION AUTHORIZATION ${quoteName(this.#user)}`);
       await this.#postgres.execProtocolRawStream(messages, { onRawData });
     } finally {
       await this.#postgres.exec("ROLLBACK");
@@ -102,7 +103,7 @@ export class CatalogDatabase {
     const oid = this.#oidOf(tableName);
     const renames: string[] = [];
     const columns = table.columns.map(({ name, type }, index) => {
-      if (!SYSTEM_COLUMNS.includes(name)) return `${quoted(name)} ${type}`;
+      if (!SYSTEM_COLUMNS.includes(name)) return `${quoteName(name)} ${type}`;
       // CREATE TABLE rejects these names, but xmin and xmax are plausible fields.
       renames.push(`DELETE FROM pg_attribute WHERE attrelid = ${oid} AND attname = '${name}';
         UPDATE pg_attribute SET attname = '${name}' WHERE attrelid = ${oid} AND attnum = ${index + 1};`);
@@ -129,13 +130,5 @@ export class CatalogDatabase {
 }
 
 function qualifiedName({ schema, name }: Table): string {
-  return `${quoted(schema)}.${quoted(name)}`;
-}
-
-function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
-}
-
-function literal(text: string): string {
-  return `'${text.replaceAll("'", "''")}'`;
+  return `${quoteName(schema)}.${quoteName(name)}`;
 }

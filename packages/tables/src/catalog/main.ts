@@ -17,8 +17,8 @@ async function start({ user, template }: CatalogOptions): Promise<CatalogDatabas
   return database;
 }
 
-async function answer(database: CatalogDatabase, { request, tables }: CatalogRequest): Promise<EngineOutcome> {
-  if (tables !== undefined) await database.setTables(tables);
+async function answer(database: CatalogDatabase, request: CatalogRequest): Promise<EngineOutcome> {
+  await database.setTables(request.tables);
   let isCanceled = false;
   const response = new ResponseDecoder((part) => {
     // PGlite cannot be interrupted. If a canceled statement continues for long, the gateway kills the process.

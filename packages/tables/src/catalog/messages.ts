@@ -9,13 +9,7 @@ export interface CatalogOptions {
   readonly template: Uint8Array | undefined;
 }
 
-export interface CatalogStarted {
-  /** Set if the process received none. */
-  readonly template: Uint8Array | undefined;
-}
+/** Has a template if the process received none. */
+export type CatalogStarted = Pick<CatalogOptions, "template">;
 
-export interface CatalogRequest {
-  readonly request: EngineRequest;
-  /** Undefined if they are those of the previous request. */
-  readonly tables: readonly Table[] | undefined;
-}
+export type CatalogRequest = EngineRequest & { readonly tables: readonly Table[] };

@@ -4,6 +4,7 @@ import { SqlState } from "../base/errors.ts";
 import type { BoundStatement, Format, ResultColumn, ResultPart } from "../base/executor.ts";
 import { tokenize } from "../base/tokens.ts";
 import type { EngineOutcome, EngineRequest } from "../engine/messages.ts";
+import { formatCode, int16, message, messageEnd, valueFields } from "../protocol/messages.ts";
 
 /** Clients expect the catalog of the version that the gateway reports, which is older than PGlite's. */
 const RENAMED_COLUMNS = new Map([
@@ -12,7 +13,6 @@ const RENAMED_COLUMNS = new Map([
 ]);
 const HEADER_BYTES = 5;
 const DATA_ROW = "D".charCodeAt(0);
-const PART_BYTES = 64 * 1024;
 
 export function encodeRequest({ kind, statement }: EngineRequest): Uint8Array {
   const { parse, describe, execute, sync } = protocol.serialize;
@@ -33,22 +33,9 @@ function withCurrentColumns(sql: string): string {
 
 /** PGlite's own function cannot choose a format for each column. */
 function bindMessage({ parameters, formats }: BoundStatement): Uint8Array {
-  const codes = (list: readonly Format[]): Buffer[] =>
-    [list.length, ...list.map((format) => Number(format === "binary"))].map((code) => integer(code, 2));
-  const body = Buffer.concat([
-    Buffer.from("\0\0"),
-    ...codes(parameters.map(({ format }) => format)),
-    integer(parameters.length, 2),
-    ...parameters.flatMap(({ bytes }) => (bytes === null ? [integer(-1, 4)] : [integer(bytes.length, 4), bytes])),
-    ...codes(formats),
-  ]);
-  return Buffer.concat([Buffer.from("B"), integer(body.length + 4, 4), body]);
-}
-
-function integer(value: number, size: 2 | 4): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeInt32BE(value);
-  return bytes.subarray(-size);
+  const codes = (list: readonly Format[]) => [int16(list.length), ...list.map(formatCode)];
+  const values = valueFields(parameters.map(({ bytes }) => bytes));
+  return message("B", ["", "", ...codes(parameters.map(({ format }) => format)), ...values, ...codes(formats)]);
 }
 
 /** Decodes the response to one request as it arrives. DataRow messages pass unchanged. */
@@ -63,8 +50,6 @@ export class ResponseDecoder {
   readonly #send: (part: ResultPart) => void;
   readonly #parser = new protocol.Parser();
   #unread = Buffer.alloc(0);
-  #rows: Buffer[] = [];
-  #rowBytes = 0;
   /** Set only in the response to `describe`. */
   #parameterTypes: number[] | undefined;
 
@@ -73,34 +58,27 @@ export class ResponseDecoder {
   }
 
   push(bytes: Uint8Array): void {
+    const rows: Buffer[] = [];
     this.#unread = Buffer.concat([this.#unread, bytes]);
-    while (this.#unread.length >= HEADER_BYTES && this.#unread.length > this.#unread.readInt32BE(1)) {
-      const message = this.#unread.subarray(0, 1 + this.#unread.readInt32BE(1));
-      this.#unread = this.#unread.subarray(message.length);
-      if (message[0] !== DATA_ROW || this.#rowBytes >= PART_BYTES) this.#sendRows();
-      if (message[0] === DATA_ROW) {
-        this.#rows.push(message);
-        this.#rowBytes += message.length;
-      } else this.#parser.parse(new Uint8Array(message), (parsed) => this.#handle(parsed));
+    while (this.#unread.length >= HEADER_BYTES && this.#unread.length >= messageEnd(this.#unread, 0)) {
+      const response = this.#unread.subarray(0, messageEnd(this.#unread, 0));
+      this.#unread = this.#unread.subarray(response.length);
+      if (response[0] === DATA_ROW) rows.push(response);
+      else this.#parser.parse(new Uint8Array(response), (parsed) => this.#handle(parsed));
     }
+    if (rows.length > 0) this.#send({ kind: "rows", bytes: Buffer.concat(rows) });
   }
 
-  #sendRows(): void {
-    if (this.#rows.length > 0) this.#send({ kind: "rows", bytes: Buffer.concat(this.#rows) });
-    this.#rows = [];
-    this.#rowBytes = 0;
-  }
-
-  #handle(message: messages.BackendMessage): void {
-    if (message instanceof messages.ParameterDescriptionMessage) this.#parameterTypes = message.dataTypeIDs;
-    else if (message instanceof messages.RowDescriptionMessage) this.#setColumns(message.fields.map(columnOf));
-    else if (message instanceof messages.NoticeMessage) this.#send({ kind: "notice", text: message.message ?? "" });
-    else if (message instanceof messages.DatabaseError) {
-      const { code = SqlState.internalError, detail, hint, position } = message;
+  #handle(response: messages.BackendMessage): void {
+    if (response instanceof messages.ParameterDescriptionMessage) this.#parameterTypes = response.dataTypeIDs;
+    else if (response instanceof messages.RowDescriptionMessage) this.#setColumns(response.fields.map(columnOf));
+    else if (response instanceof messages.NoticeMessage) this.#send({ kind: "notice", text: response.message ?? "" });
+    else if (response instanceof messages.DatabaseError) {
+      const { code = SqlState.internalError, detail, hint, position } = response;
       const details = { detail, hint, position: position === undefined ? undefined : Number(position) };
-      this.outcome = { kind: "error", state: code, message: message.message, details };
-    } else if (message.name === "noData") this.#setColumns([]);
-    else if (message.name === "commandComplete") this.outcome = { kind: "done" };
+      this.outcome = { kind: "error", state: code, message: response.message, details };
+    } else if (response.name === "noData") this.#setColumns([]);
+    else if (response.name === "commandComplete") this.outcome = { kind: "done" };
   }
 
   #setColumns(columns: ResultColumn[]): void {

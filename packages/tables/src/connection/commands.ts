@@ -1,12 +1,12 @@
 /* Parses the gateway's own statements, and finds the queries that go to an engine. */
-import { SqlState } from "../base/errors.ts";
+import { fail, READ_ONLY, SqlState, unsupported } from "../base/errors.ts";
+import { quoteName } from "../base/tokens.ts";
 import type { CopyOptions } from "../protocol/copy.ts";
 import { parseLocalSelect, type SelectItem, TEXT } from "./local-select.ts";
-import { type Command, fail, type Query, type Session } from "./session.ts";
+import type { Command, Query, Session } from "./session.ts";
 import { acceptedValue, onOrOff, settingName } from "./settings.ts";
 import { keywordOf, type TokenStream } from "./token-stream.ts";
 
-const READ_ONLY = "this server is read-only: to write, send Ringtide's SQL to /sql on a node";
 const QUERY = /^(select|with|values|table|from|pivot|unpivot|\()$/;
 const EXPLAIN = /^explain (\( (?!select |with |\()[^()]*\) |(analy[sz]e )?(verbose )?)/;
 const WRITE = /^(insert|update|delete|merge|truncate|create|alter|drop|grant|revoke|comment|vacuum|analyze)$/;
@@ -143,7 +143,7 @@ function parseSet(input: TokenStream): Command {
   input.accept("to", "=");
   const item = (): string => {
     const text = (input.accept("-", "+") ?? "") + (input.take("string", "number") ?? input.name());
-    return name === "search_path" && !/^[a-z_][a-z_\d]*$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+    return name === "search_path" && !/^[a-z_][a-z_\d]*$/.test(text) ? quoteName(text) : text;
   };
   const isDefault = input.accept("default") ?? (name === "TimeZone" && input.accept("local"));
   const value = isDefault ? undefined : input.list(",", item).join(", ");
@@ -173,8 +173,4 @@ function parseCopy(input: TokenStream): Command {
   delimiter ??= format === "csv" ? "," : "\t";
   if (!/^[^\w\\."\r\n]$/.test(delimiter)) unsupported(`the COPY delimiter "${delimiter}"`);
   return { kind: "copy", query, options: { format, header, delimiter } };
-}
-
-export function unsupported(subject: string): never {
-  return fail(SqlState.featureNotSupported, `${subject} is not supported`);
 }

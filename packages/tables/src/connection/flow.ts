@@ -1,12 +1,12 @@
 /* The message flow after the login: simple and extended queries. */
 import type { Logger } from "@ringtide/common";
-import { SqlError, SqlState } from "../base/errors.ts";
+import { fail, SqlError, SqlState } from "../base/errors.ts";
 import { errorResponse, formatAt, int16, message, rowDescription } from "../protocol/messages.ts";
 import { ProtocolError, type Reader } from "../protocol/reader.ts";
 import { parseCommand } from "./commands.ts";
 import { TEXT } from "./local-select.ts";
 import { type Connection, describePortal, describeStatement, runPortal, withTimeout } from "./runner.ts";
-import { fail, type Prepared } from "./session.ts";
+import type { Prepared } from "./session.ts";
 import { DEFINITIONS, type SettingValues } from "./settings.ts";
 import { splitStatements, type TokenStream } from "./token-stream.ts";
 

@@ -6,15 +6,15 @@ import { createSecureContext, type SecureContext } from "node:tls";
 import { ByteCache, type Clock, type Logger, sleep } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { listenError } from "@ringtide/rpc";
-import { SqlError, SqlState } from "../base/errors.ts";
+import { fail, SqlError, SqlState } from "../base/errors.ts";
 import type { LogIn, Login } from "../base/executor.ts";
+import { DATABASE } from "../base/names.ts";
 import { Channel } from "../protocol/channel.ts";
 import { int32, message, noticeResponse } from "../protocol/messages.ts";
 import { readStartup } from "../protocol/startup.ts";
 import { clientError, serveQueries } from "./flow.ts";
-import { DATABASE } from "./local-select.ts";
 import type { Connection } from "./runner.ts";
-import { fail, Session } from "./session.ts";
+import { Session } from "./session.ts";
 import { initialSettings } from "./settings.ts";
 
 const DELAYS_AFTER_FAILURE_MS = [0, 0, 250, 500, 1000, 2000, 4000];

@@ -1,12 +1,12 @@
 /* The SELECT statements that need the connection's state, or that drivers send so often that no engine should start. */
 import { VERSION } from "@ringtide/common";
 import type { BoundStatement, Parameter, ResultColumn } from "../base/executor.ts";
-import { dataRow, formatAt, int32 } from "../protocol/messages.ts";
+import { DATABASE } from "../base/names.ts";
+import { formatAt, int32, message, valueFields } from "../protocol/messages.ts";
 import { decodeText } from "../protocol/reader.ts";
 import { engineSettings, findSetting, onOrOff, SERVER_VERSION, type SettingValues, settingName } from "./settings.ts";
 import type { TokenStream } from "./token-stream.ts";
 
-export const DATABASE = "ringtide";
 export const TEXT = { typeOid: 25, typeSize: -1, typeModifier: -1 };
 const NAME = { typeOid: 19, typeSize: 64, typeModifier: -1 };
 const INT4 = { typeOid: 23, typeSize: 4, typeModifier: -1 };
@@ -87,7 +87,7 @@ export function selectRow(items: readonly SelectItem[], context: Context, { para
     if (column.typeOid === INT4.typeOid && formatAt(formats, index) === "binary") return int32(Number(value));
     return value === undefined ? null : Buffer.from(value);
   });
-  return dataRow(values);
+  return message("D", valueFields(values)); // DataRow
 }
 
 function textOf(parameter: Parameter | undefined): Value {

@@ -1,14 +1,13 @@
 /* Describes and executes statements. */
 import type { Clock } from "@ringtide/common";
-import { SqlError, SqlState } from "../base/errors.ts";
-import type { Executor, ResultColumn, ResultPart } from "../base/executor.ts";
+import { fail, SqlError, SqlState, unsupported } from "../base/errors.ts";
+import type { Login, ResultColumn, ResultPart } from "../base/executor.ts";
 import type { Channel } from "../protocol/channel.ts";
 import { copyEncoder } from "../protocol/copy.ts";
 import { message } from "../protocol/messages.ts";
-import { unsupported } from "./commands.ts";
 import { selectRow } from "./local-select.ts";
 import { Result, timeoutError } from "./result.ts";
-import { fail, type Portal, type Prepared, type Query, type Session } from "./session.ts";
+import type { Portal, Prepared, Query, Session } from "./session.ts";
 import { durationMs, engineSettings } from "./settings.ts";
 
 /** Undefined for a statement that returns no rows. */
@@ -17,7 +16,7 @@ type Columns = readonly ResultColumn[] | undefined;
 export interface Connection {
   readonly channel: Channel;
   readonly session: Session;
-  readonly executor: Executor;
+  readonly executor: Login;
   readonly clock: Clock;
   readonly timeoutMs: number;
   /** What the client is waiting for. A timeout, a cancellation or a disconnect aborts it. */

@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
 import { RecentlyUsed } from "@ringtide/common";
-import { SqlError, SqlState } from "../base/errors.ts";
+import { fail, SqlState } from "../base/errors.ts";
 import type { Description, Format, Parameter } from "../base/executor.ts";
 import type { CopyOptions } from "../protocol/copy.ts";
 import type { SelectItem } from "./local-select.ts";
@@ -179,8 +179,4 @@ export class Session {
     this.settings = settings;
     this.#settingsAfterCommit = settingsAfterCommit;
   }
-}
-
-export function fail(state: string, text: string): never {
-  throw new SqlError(state, text);
 }

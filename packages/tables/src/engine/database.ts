@@ -1,7 +1,8 @@
 import { type DuckDBConnection, DuckDBInstance } from "@duckdb/node-api";
+import { DATABASE } from "../base/names.ts";
+import { quoteText } from "../base/tokens.ts";
 import { installDialect } from "../dialect/dialect.ts";
 import type { EngineOptions } from "./messages.ts";
-import { DATABASE } from "./routing.ts";
 
 /** Opens an empty database without access to files or extensions, and locks its settings. */
 export async function openDatabase({ user, timeZone, memoryBytes }: EngineOptions): Promise<DuckDBConnection> {
@@ -18,12 +19,11 @@ export async function openDatabase({ user, timeZone, memoryBytes }: EngineOption
   });
   const connection = await instance.connect();
   await installDialect(connection);
-  const quote = (text: string) => `'${text.replaceAll("'", "''")}'`;
   const macros = (names: string[], body: string) => names.map((name) => `CREATE MACRO "${name}"() AS ${body}`);
   const statements = [
-    ...macros(["user", "current_user", "session_user", "current_role"], quote(user)),
-    ...macros(["current_database", "current_catalog"], quote(DATABASE)),
-    `SET TimeZone = ${quote(timeZone)}`,
+    ...macros(["user", "current_user", "session_user", "current_role"], quoteText(user)),
+    ...macros(["current_database", "current_catalog"], quoteText(DATABASE)),
+    `SET TimeZone = ${quoteText(timeZone)}`,
     "SET errors_as_json = true",
     "SET max_streaming_buffer_size = '1MB'",
     "SET disabled_filesystems = 'LocalFileSystem'",

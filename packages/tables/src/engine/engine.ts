@@ -1,6 +1,6 @@
 /* Runs a statement: parses and routes it, resolves its tables, rewrites it, and streams DuckDB's result. */
 import type { DuckDBConnection, DuckDBPreparedStatement } from "@duckdb/node-api";
-import { SqlError, SqlState } from "../base/errors.ts";
+import { fail, SqlError, SqlState, unsupported } from "../base/errors.ts";
 import type { BoundStatement, ResultColumn, Settings } from "../base/executor.ts";
 import type { Table } from "../base/tables.ts";
 import { tokenize } from "../base/tokens.ts";
@@ -10,21 +10,21 @@ import { fullScan, planScans } from "../pushdown/plan.ts";
 import { parse, print } from "../syntax/parse.ts";
 import { call, type Expression, type Select, type TableRef, walk } from "../syntax/tree.ts";
 import { decodeParameter } from "../values/parameters.ts";
-import { RowEncoder } from "../values/rows.ts";
+import { rowEncoder } from "../values/rows.ts";
 import { type Zone, zoneNamed } from "../values/times.ts";
 import { castSuffix, oidOf, TYPES, typeFromDuckDB, type ValueType } from "../values/types.ts";
 import { toSqlError } from "./errors.ts";
 import { planLines, withoutExplain } from "./explain.ts";
 import type { CallGateway, EngineCall, EngineOutcome, EngineReply, EngineRequest } from "./messages.ts";
 import { literal, parameterTypes, placeholder, substitute } from "./parameters.ts";
-import { CATALOG_NAME, type Mention, nameOf, positionOf, referenceOf, route } from "./routing.ts";
+import { CATALOG_NAME, type Mention, nameOf, referenceOf, route } from "./routing.ts";
 import { checkScanCount, type PlannedScan, SCAN_PREFIX, Scans } from "./scans.ts";
 import { readColumn } from "./vectors.ts";
 
 type Column = ValueType & { readonly name: string };
 
-const PLAN_COLUMN: Column = { name: "QUERY PLAN", scalar: TYPES.text, dimensions: 0 };
-const MAX_RESULT_COLUMNS = 1664;
+const PLAN_COLUMN: Column = { name: "QUERY PLAN", scalar: TYPES.text, isArray: false };
+const MAX_COLUMNS = 1664;
 const MAX_CACHED_CHARACTERS = 2_000_000;
 
 export class Engine {
@@ -72,7 +72,11 @@ export class Engine {
     const select = await this.#parse();
     const mentions = select && route(select, this.#sql);
     if (!select || !mentions) return { kind: "catalog" };
-    this.#resolve(mentions);
+    checkScanCount(mentions.length);
+    this.#tables = mentions.map((node, table) => {
+      node.table = table;
+      return this.#call({ kind: "resolve", table, reference: referenceOf(node) });
+    });
     const { parameterTypes: oids } = statement;
     const types = await this.#cached(["parameters", this.#sql, this.#tables, oids], () =>
       parameterTypes(select, oids, (probe) => this.#probe(probe)),
@@ -88,8 +92,7 @@ export class Engine {
       return { kind: "described", description: { parameterTypes: types.map(oidOf), columns } };
     }
     const values = types.map((type, index) => {
-      const parameter = statement.parameters[index];
-      if (!parameter) throw new SqlError("42P02", `there is no parameter $${index + 1}`);
+      const parameter = statement.parameters[index] ?? fail(SqlState.undefinedParameter, `$${index + 1} has no value`);
       return literal(decodeParameter(parameter, type, index + 1), type);
     });
     // Values can change DuckDB's types, so the description decides. There is none if, say, a format is a parameter.
@@ -116,20 +119,6 @@ export class Engine {
       const hint = "To read a path, write FROM ringtide('SELECT ... FROM root.path').";
       throw new SqlError(SqlState.undefinedTable, "a path is not a table", { hint });
     }
-  }
-
-  #resolve(mentions: readonly Mention[]): void {
-    checkScanCount(mentions.length);
-    this.#tables = mentions.map((node, table) => {
-      node.table = table;
-      try {
-        return this.#call({ kind: "resolve", table, reference: referenceOf(node) });
-      } catch (error) {
-        const { state, message, details } = toSqlError(error, this.#sql);
-        this.#failure = new SqlError(state, message, { ...details, position: positionOf(node, this.#sql) });
-        throw this.#failure;
-      }
-    });
   }
 
   /** Rewrites the tree in place, assigns the table functions, and returns DuckDB's SQL. */
@@ -196,12 +185,12 @@ export class Engine {
     const [, json] = await this.#firstRow(`EXPLAIN (FORMAT json) ${sql}`);
     const lines = planLines(JSON.parse(json as string)[0], this.#scans.planned, this.#call);
     this.#call({ kind: "part", part: { kind: "columns", columns: [resultColumn(PLAN_COLUMN)] } });
-    const encoder = new RowEncoder([PLAN_COLUMN], ["text"], this.#zone);
-    for (const part of encoder.encode([(row) => lines[row]], lines.length)) this.#call({ kind: "part", part });
+    const encode = rowEncoder([PLAN_COLUMN], ["text"], this.#zone);
+    for (const part of encode([(row) => lines[row]], lines.length)) this.#call({ kind: "part", part });
   }
 
   async #execute(sql: string, columns: readonly Column[], { formats }: BoundStatement): Promise<void> {
-    const encoder = new RowEncoder(columns, formats, this.#zone);
+    const encode = rowEncoder(columns, formats, this.#zone);
     const stream = async (prepared: DuckDBPreparedStatement) => {
       const result = await prepared.stream();
       try {
@@ -217,7 +206,7 @@ export class Engine {
             this.#call({ kind: "part", part: { kind: "notice", text: OVERFLOW_NOTICE } });
             mayOverflow = false;
           }
-          for (const part of encoder.encode(readers, chunk.rowCount)) this.#call({ kind: "part", part });
+          for (const part of encode(readers, chunk.rowCount)) this.#call({ kind: "part", part });
           chunk.reset();
         }
       } finally {
@@ -250,14 +239,11 @@ export class Engine {
 }
 
 function columnsOf(prepared: DuckDBPreparedStatement, names: readonly string[]): Column[] {
-  if (prepared.columnCount > MAX_RESULT_COLUMNS) {
-    throw new SqlError(SqlState.tooManyColumns, `a result can have at most ${MAX_RESULT_COLUMNS} columns`);
-  }
+  if (prepared.columnCount > MAX_COLUMNS) fail(SqlState.tooManyColumns, `the result exceeds ${MAX_COLUMNS} columns`);
   return Array.from({ length: prepared.columnCount }, (_, index) => {
     const name = (names.length === prepared.columnCount && names[index]) || prepared.columnName(index);
     const type = prepared.columnTypeId(index) ? typeFromDuckDB(prepared.columnType(index)) : undefined;
-    if (type) return { ...type, name };
-    throw new SqlError(SqlState.featureNotSupported, `column "${name}" has a composite type; cast it to json`);
+    return type ? { ...type, name } : unsupported(`the type of column "${name}"`, "Cast it to text or json.");
   });
 }
 
@@ -268,6 +254,6 @@ function hasInfinity(column: Column | undefined, read: (row: number) => unknown,
 }
 
 function resultColumn(column: Column): ResultColumn {
-  const typeSize = column.dimensions === 0 ? column.scalar.size : -1;
+  const typeSize = column.isArray ? -1 : column.scalar.size;
   return { name: column.name, typeOid: oidOf(column), typeSize, typeModifier: -1 };
 }

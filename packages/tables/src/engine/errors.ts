@@ -10,14 +10,10 @@ const STATES: readonly (readonly [RegExp, string])[] = [
   [/^(Permission|Not implemented|Missing Extension|Extension Autoloading):/i, SqlState.featureNotSupported],
   [/^Catalog: .*Function with name|^Binder: (No function matches|Cannot compare|Macro )/, "42883"],
   [/^Catalog: Table with name|^Binder: Referenced table/, SqlState.undefinedTable],
-  [/^Catalog:/, "42704"],
+  [/^Catalog:/, SqlState.undefinedObject],
   [/^Binder: (Referenced column|.* does not have a column|Column .* does not exist)/, "42703"],
-  [/^Binder: Ambiguous reference to table/, "42P09"],
-  [/^Binder: Ambiguous/, "42702"],
-  [/^Binder: Could not choose/, "42725"],
-  [/^Binder: .*term out of range/, "42P10"],
+  [/^Binder: Ambiguous (?!reference to table)/, "42702"],
   [/^Binder: .*(GROUP BY clause|aggregate)/, "42803"],
-  [/^Binder: .*window function/, "42P20"],
   [/^Binder: Cannot (mix|combine|deduce)|^Mismatch Type:/, "42804"],
   [/^Binder:/, "42000"],
   [/^Conversion: Unimplemented type for cast/, "42846"],
@@ -34,9 +30,7 @@ export function toSqlError(error: unknown, sql: string): SqlError {
   const text = error instanceof Error ? error.message : String(error);
   if (text.startsWith("Maximum call stack")) return new SqlError("54001", "the statement is nested too deeply");
   const { exception_type: type, exception_message: report = text, name } = parseError(text);
-  if (type === "Out of Memory") {
-    return new SqlError(SqlState.outOfMemory, "the statement needs more memory than --engine-memory allows");
-  }
+  if (type === "Out of Memory") return new SqlError(SqlState.outOfMemory, "the statement exceeds --engine-memory");
   if (/^division by zero/i.test(report)) return new SqlError("22012", "division by zero");
   // Advice about DuckDB's settings and extensions does not apply, because users cannot change them.
   const [message = "", ...lines] = report.replace(/\s+(Use ["']?SET |Please try |Stack Trace).*/s, "").split("\n");

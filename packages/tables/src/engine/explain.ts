@@ -1,8 +1,10 @@
 /* EXPLAIN shows DuckDB's operators, and the Ringtide statements of each scan. */
-import { SqlError, SqlState } from "../base/errors.ts";
+import { unsupported } from "../base/errors.ts";
 import { tokenize } from "../base/tokens.ts";
 import type { CallGateway } from "./messages.ts";
 import { type PlannedScan, SCAN_PREFIX } from "./scans.ts";
+
+const OPTION = /^(analy[sz]e|verbose|costs|format|buffers|settings|timing|summary|wal)$/;
 
 export interface PlanNode {
   readonly name: string;
@@ -15,9 +17,7 @@ export function withoutExplain(sql: string): string {
   const [first, second, third] = /explain/i.test(sql) ? tokenize(sql) : [];
   if (first?.kind !== "word" || first.text !== "explain") return sql;
   const option = (second?.text === "(" ? third : second)?.text ?? "";
-  if (/^(analy[sz]e|verbose|costs|format|buffers|settings|timing|summary|wal)$/.test(option)) {
-    throw new SqlError(SqlState.featureNotSupported, `the option ${option.toUpperCase()} of EXPLAIN is not supported`);
-  }
+  if (OPTION.test(option)) unsupported(`the option ${option.toUpperCase()} of EXPLAIN`);
   return sql.slice(0, first.start) + " ".repeat(first.text.length) + sql.slice(first.end);
 }
 

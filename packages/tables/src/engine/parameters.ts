@@ -44,13 +44,13 @@ export async function parameterTypes(select: Select, oids: readonly number[], pr
     const rest = group.filter((index) => !types[index]);
     if (group.length > 1) return infer(rest.splice(0, rest.length >> 1)).then(() => infer(rest));
     for (const index of rest) {
-      for (const guess of GUESSES.map((scalar) => ({ scalar, dimensions: 0 }))) {
+      for (const guess of GUESSES.map((scalar) => ({ scalar, isArray: false }))) {
         if (!types[index] && (await attempt(() => placeholder(guess)))) types[index] = guess;
       }
     }
   };
   await infer([...unknown]);
-  return Array.from(types, (type) => type ?? { scalar: TYPES.text, dimensions: 0 });
+  return Array.from(types, (type) => type ?? { scalar: TYPES.text, isArray: false });
 }
 
 /** PostgreSQL gives a parameter the type of the other operand. DuckDB does that only in some of these cases. */
@@ -75,19 +75,19 @@ export function substitute<Tree>(tree: Tree, replace: (index: number) => Express
 
 /** Stands for any value of a type. NULL would not do for numbers: arithmetic on a decimal and NULL has no type. */
 export function placeholder(type: ValueType): Expression {
-  return literal(type.dimensions === 0 && /INT$|INTEGER|FLOAT|DOUBLE/.test(type.scalar.sql) ? "1" : null, type);
+  return literal(!type.isArray && /INT$|INTEGER|FLOAT|DOUBLE/.test(type.scalar.sql) ? "1" : null, type);
 }
 
-export function literal(value: ParameterValue, { scalar, dimensions }: ValueType): Expression {
+export function literal(value: ParameterValue, { scalar, isArray }: ValueType): Expression {
   if (typeof value === "string") {
     if (scalar.sql === "VARCHAR") return constant(value);
     if (scalar !== TYPES.numeric || !/^-?\d+(\.\d+)?$/.test(value)) return cast(constant(value), scalar.sql);
     // Unlike a double, a decimal constant is exact.
     return { ...NULL, literal: { kind: "NUMERIC", text: value.includes(".") ? value : `${value}.` } } as Expression;
   }
-  const children = value?.map((item) => literal(item, { scalar, dimensions: 0 }));
+  const children = value?.map((item) => literal(item, { scalar, isArray: false }));
   if (children?.length) return { class: "OPERATOR", type: "ARRAY_CONSTRUCTOR", alias: "", children };
-  if (dimensions === 0) return cast(NULL, scalar.sql);
+  if (!isArray) return cast(NULL, scalar.sql);
   const list = cast(value === null ? NULL : call("list_value"), "list");
   list.type_expr.children.push(cast(NULL, scalar.sql).type_expr);
   return list;
@@ -95,5 +95,5 @@ export function literal(value: ParameterValue, { scalar, dimensions }: ValueType
 
 function indexOf({ identifier }: Expression<"PARAMETER">): number {
   if (Number(identifier) >= 1 && Number(identifier) <= MAX_PARAMETERS) return Number(identifier) - 1;
-  throw new SqlError("42P02", `there is no parameter $${identifier}`);
+  throw new SqlError(SqlState.undefinedParameter, `there is no parameter $${identifier}`);
 }

@@ -1,13 +1,14 @@
 /* Decides which engine runs a statement, finds its tables, and refuses what DuckDB must not run. */
-import { SqlError, SqlState } from "../base/errors.ts";
+import { fail, READ_ONLY, SqlError, SqlState } from "../base/errors.ts";
+import { DATABASE } from "../base/names.ts";
 import type { TableReference } from "../base/tables.ts";
+import { foldCase } from "../base/tokens.ts";
 import { positionIn } from "../syntax/parse.ts";
 import { argumentsOf, type Expression, type QueryNode, type Select, type TableRef, walk } from "../syntax/tree.ts";
 
 /** A table in a FROM clause. `table` is its number in calls to the gateway, and survives copies of the tree. */
 export type Mention = TableRef<"BASE_TABLE" | "TABLE_FUNCTION"> & { table?: number };
 
-export const DATABASE = "ringtide";
 export const CATALOG_NAME = /^(pg_|information_schema$)/i;
 const QUERY_TYPES = new Set(["SELECT_NODE", "SET_OPERATION_NODE", "RECURSIVE_CTE_NODE"]);
 const SOURCE_TYPES = new Set(["BASE_TABLE", "TABLE_FUNCTION", "EMPTY", "EXPRESSION_LIST", "JOIN", "PIVOT", "SUBQUERY"]);
@@ -29,10 +30,9 @@ export function route(select: Select, sql: string): Mention[] | undefined {
     node.type === "BASE_TABLE" ? !isCatalog(node) : nameOf(node) === "ringtide",
   );
   const readsFiles = sources.some((node) => node.type === "TABLE_FUNCTION" && FILE_FUNCTION.test(nameOf(node)));
-  if (mentions.length === 0 && !readsFiles) return isConstant(select.node) ? [] : undefined;
-  const refuse = (node: TableRef | Expression, message: string): never => {
-    throw new SqlError(SqlState.featureNotSupported, message, { position: positionOf(node, sql) });
-  };
+  if (mentions.length === 0 && !readsFiles) return undefined;
+  const refuse = ({ query_location: offset }: TableRef | Expression, message: string): never =>
+    fail(SqlState.featureNotSupported, message, { position: offset && positionIn(sql, offset) });
   if (catalog[0]) refuse(catalog[0], "one statement cannot read both the system catalog and the rows of a table");
   walk(select, {
     table(node) {
@@ -62,10 +62,6 @@ export function referenceOf(node: Mention): TableReference {
   return { kind: "name", schema: qualifiers.join(".") || undefined, name: node.table_name };
 }
 
-export function positionOf(node: TableRef | Expression, sql: string): number | undefined {
-  return node.query_location === undefined ? undefined : positionIn(sql, node.query_location);
-}
-
 export function nameOf(node: Mention): string {
   return (node.type === "BASE_TABLE" ? node.table_name : node.function.function_name).toLowerCase();
 }
@@ -76,9 +72,7 @@ function findSources(value: unknown, outerNames: readonly string[], found: Menti
   const node = value as QueryNode | TableRef;
   let names = outerNames;
   if ("cte_map" in node) {
-    if (!QUERY_TYPES.has(node.type)) {
-      throw new SqlError(SqlState.readOnly, "this server is read-only; write through a node's /sql route");
-    }
+    if (!QUERY_TYPES.has(node.type)) fail(SqlState.readOnly, READ_ONLY);
     for (const entry of node.cte_map.map) {
       findSources(entry.value, names, found);
       names = [...names, foldCase(entry.key)];
@@ -94,28 +88,10 @@ function findSources(value: unknown, outerNames: readonly string[], found: Menti
   return found;
 }
 
-/** DuckDB ignores case only in ASCII. */
-function foldCase(name: string): string {
-  return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
-}
-
 function isCatalog(node: Mention): boolean {
   if (node.type !== "BASE_TABLE") return false;
   const schema = node.qualified_name.path.at(-2);
   return schema === undefined ? /^pg_/i.test(node.table_name) : /^(pg_catalog|information_schema)$/i.test(schema);
-}
-
-/** Tools test their connections with such statements, which should not wait for PGlite to start. */
-function isConstant(node: QueryNode): boolean {
-  let isSimple = node.type === "SELECT_NODE" && node.from_table.type === "EMPTY" && node.cte_map.map.length === 0;
-  walk(node, {
-    expression(item) {
-      if (item.class === "CONSTANT") isSimple &&= ["STRING", "INTEGER", "BOOLEAN"].includes(item.literal.kind);
-      else if (item.class === "COLUMN_REF") isSimple &&= /^current_(timestamp|date)$/i.test(item.column_names.join());
-      else isSimple &&= item.class === "FUNCTION" && item.function_name === "now";
-    },
-  });
-  return isSimple;
 }
 
 /** Shortens `schema.table.column`, because the table function that replaces a table is in no schema. */

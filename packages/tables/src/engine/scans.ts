@@ -3,6 +3,7 @@ import * as duckdb from "@duckdb/node-api";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { Batch, Table } from "../base/tables.ts";
 import type { ScanPlan } from "../pushdown/plan.ts";
+import { TYPES } from "../values/types.ts";
 import type { CallGateway, EngineCall } from "./messages.ts";
 import { VECTOR_ROWS, writeColumn } from "./vectors.ts";
 
@@ -19,17 +20,6 @@ interface Cursor {
 
 export const SCAN_PREFIX = "ringtide_scan_";
 const MAX_SCANS = 256;
-const COLUMN_TYPES = {
-  bool: duckdb.BOOLEAN,
-  int4: duckdb.INTEGER,
-  int8: duckdb.BIGINT,
-  float4: duckdb.FLOAT,
-  float8: duckdb.DOUBLE,
-  text: duckdb.VARCHAR,
-  date: duckdb.DATE,
-  timestamp: duckdb.TIMESTAMP,
-  timestamptz: duckdb.TIMESTAMPTZ,
-} as const;
 /** These make a join buffer the file and stream the series. */
 const ESTIMATED_ROWS = { series: 10_000_000, query: 100_000, file: 1000 } as const;
 
@@ -59,7 +49,7 @@ export class Scans {
       supportsProjectionPushdown: true,
       bindFunction: (info) => {
         const { columns, table } = this.planned[index] as PlannedScan;
-        for (const column of columns) info.addResultColumn(column.name, COLUMN_TYPES[column.type]);
+        for (const { name, type } of columns) info.addResultColumn(name, TYPES[type].native);
         info.setCardinality(ESTIMATED_ROWS[table.kind], false);
       },
       initFunction: (info) => {

@@ -1,12 +1,11 @@
-import { isDeepStrictEqual } from "node:util";
-import { bytesText, type Logger } from "@ringtide/common";
+import { bytesText, type Logger, unlessAborted } from "@ringtide/common";
 import type { Table } from "../base/tables.ts";
 import type { CatalogOptions, CatalogRequest, CatalogStarted } from "../catalog/messages.ts";
 import type { EngineOptions, EngineRequest } from "../engine/messages.ts";
 import { Child } from "../processes/child.ts";
 import { Pool } from "../processes/pool.ts";
 import type { Schema } from "../schema/schema.ts";
-import { abortable, type Results, runRequest } from "./request.ts";
+import { type Results, runRequest } from "./request.ts";
 import { StatementTables } from "./statement-tables.ts";
 
 export interface EnginesOptions {
@@ -14,11 +13,6 @@ export interface EnginesOptions {
   readonly engineMemoryBytes: number;
   readonly maxScanRows: number;
   readonly logger: Logger;
-}
-
-interface Programs {
-  readonly engine: URL;
-  readonly catalog: URL;
 }
 
 /** The memory of Node.js and of DuckDB's code, which DuckDB's own limit does not count. */
@@ -29,16 +23,13 @@ const IDLE_MS = 5 * 60_000;
 /** Runs each statement in a DuckDB process, or in a PGlite process if the former finds that it is about the catalog. */
 export class Engines {
   readonly #options: EnginesOptions;
-  readonly #programs: Programs;
   readonly #engines: Pool;
   readonly #catalogs = new Pool({ maxProcesses: 2, idleMs: IDLE_MS, startDelayMs: 10_000 });
   readonly #catalogStarts = new WeakMap<Child, Promise<void>>();
-  readonly #catalogTables = new WeakMap<Child, readonly Table[]>();
   #template: Uint8Array | undefined;
 
-  constructor(options: EnginesOptions, programs: Programs) {
+  constructor(options: EnginesOptions) {
     this.#options = options;
-    this.#programs = programs;
     this.#engines = new Pool({ maxProcesses: options.maxEngines, idleMs: IDLE_MS, startDelayMs: 200 });
   }
 
@@ -63,23 +54,20 @@ export class Engines {
     let tables: readonly Table[];
     try {
       // The start continues after a timeout, so that a client with a short one succeeds eventually.
-      await abortable(Promise.resolve(this.#catalogStarts.get(child)), signal);
-      tables = (await abortable(schema.list(signal), signal)).tables;
+      await unlessAborted(Promise.resolve(this.#catalogStarts.get(child)), signal);
+      tables = (await unlessAborted(schema.list(signal), signal)).tables;
     } catch (error) {
       this.#catalogs.release(child);
       throw error;
     }
-    const isKnown = isDeepStrictEqual(this.#catalogTables.get(child), tables);
-    this.#catalogTables.set(child, tables);
-    const message: CatalogRequest = { request, tables: isKnown ? undefined : tables };
-    return yield* runRequest(this.#catalogs, child, message, signal);
+    return yield* runRequest(this.#catalogs, child, { ...request, tables } satisfies CatalogRequest, signal);
   }
 
   #startEngine(user: string, timeZone: string): Child {
     const { engineMemoryBytes: memoryBytes, logger } = this.#options;
     const child = new Child({
       name: "engine",
-      program: this.#programs.engine,
+      program: new URL("../engine/main.ts", import.meta.url),
       nodeFlags: [],
       maxBytes: memoryBytes + ENGINE_OVERHEAD_BYTES,
       outOfMemoryMessage: `the statement needs more than ${bytesText(memoryBytes)} of memory (--engine-memory)`,
@@ -92,7 +80,7 @@ export class Engines {
   #startCatalog(user: string): Child {
     const child = new Child({
       name: "catalog",
-      program: this.#programs.catalog,
+      program: new URL("../catalog/main.ts", import.meta.url),
       // Optimizing PostgreSQL's code costs more time and memory than it saves on catalog statements.
       nodeFlags: ["--liftoff-only"],
       maxBytes: CATALOG_MAX_BYTES,

@@ -1,13 +1,13 @@
 import { networkInterfaces } from "node:os";
 import { type ConnectOptions, connect, type ExecuteOptions, isRingtideError, type Session } from "@ringtide/client";
-import { assert, type ErrorCode, isLoopback, isTransient } from "@ringtide/common";
-import { SqlError, SqlState } from "../base/errors.ts";
+import { assert, type ErrorCode, isLoopback, isTransient, unlessAborted } from "@ringtide/common";
+import { fail, SqlError, SqlState } from "../base/errors.ts";
 import type { Login } from "../base/executor.ts";
 import type { EngineRequest } from "../engine/messages.ts";
 import { FileTables } from "../files/file-tables.ts";
 import { Schema } from "../schema/schema.ts";
 import type { Engines } from "./engines.ts";
-import { abortable, type Results } from "./request.ts";
+import type { Results } from "./request.ts";
 
 export interface LoginsOptions {
   readonly cluster: Omit<ConnectOptions, "user" | "password">;
@@ -20,11 +20,10 @@ export interface LoginsOptions {
 
 const MAX_ZONES = 8;
 const NOTICES_TIMEOUT_MS = 5000;
-const INVALID_AUTHORIZATION = "28000";
 const STATES: Partial<Record<ErrorCode, string>> = {
   SQL_SYNTAX: SqlState.syntaxError,
   UNSUPPORTED: SqlState.featureNotSupported,
-  UNAUTHENTICATED: INVALID_AUTHORIZATION,
+  UNAUTHENTICATED: SqlState.invalidAuthorization,
   NO_PERMISSION: "42501",
   QUERY_TOO_LARGE: SqlState.limitExceeded,
   QUERY_CANCELLED: SqlState.queryCanceled,
@@ -50,12 +49,11 @@ export class Logins {
     let session: Session | undefined;
     try {
       session = await this.#connect(user, password);
-      if (session === undefined)
-        throw new SqlError(SqlState.invalidPassword, `password authentication failed for user "${user}"`);
+      if (session === undefined) fail(SqlState.invalidPassword, `password authentication failed for user "${user}"`);
       const needsPassword = this.#options.needsPassword && !isOwnMachine(clientAddress);
       if (needsPassword && !(await this.#hasPassword(user, session.cluster.clusterUuid))) {
         const message = "until root has a password, other machines can log in only as users that you have created";
-        throw new SqlError(INVALID_AUTHORIZATION, message, { hint: "Set one with ringtide set-root-password." });
+        fail(SqlState.invalidAuthorization, message, { hint: "Set one with ringtide set-root-password." });
       }
       return await this.#loginOf(user, password, session);
     } catch (error) {
@@ -95,12 +93,9 @@ export class Logins {
     const sessions = new Map([["UTC", session]]);
     const sessionIn = async (zone: string): Promise<Session> => {
       if (!sessions.has(zone) && sessions.size >= MAX_ZONES)
-        throw new SqlError(
-          SqlState.limitExceeded,
-          `a connection can use ringtide('…') in only ${MAX_ZONES} time zones`,
-        );
+        fail(SqlState.limitExceeded, `a connection can use ringtide('…') in only ${MAX_ZONES} time zones`);
       const opened = sessions.get(zone) ?? (await this.#connect(user, password, zone));
-      if (opened === undefined) throw new SqlError(INVALID_AUTHORIZATION, "the password has changed: connect again");
+      if (opened === undefined) fail(SqlState.invalidAuthorization, "the password has changed: connect again");
       // Meanwhile, the connection may have closed, or a canceled statement may have opened the same zone.
       if (sessions.size > 0 && !sessions.has(zone)) sessions.set(zone, opened);
       if (sessions.get(zone) !== opened) await opened.close();
@@ -116,7 +111,7 @@ export class Logins {
       }
     }
     const timeout = AbortSignal.timeout(NOTICES_TIMEOUT_MS);
-    const { notices } = await abortable(schema.list(timeout), timeout).catch((error: Error) => ({
+    const { notices } = await unlessAborted(schema.list(timeout), timeout).catch((error: Error) => ({
       notices: [`could not list the tables: ${error.message}`],
     }));
     return {

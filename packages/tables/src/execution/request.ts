@@ -1,4 +1,5 @@
 /* Runs one request in a child process. Both kinds of children follow the protocol of engine/messages.ts. */
+import { unlessAborted } from "@ringtide/common";
 import { SqlError, SqlState } from "../base/errors.ts";
 import type { ResultPart } from "../base/executor.ts";
 import type { EngineCall, EngineOutcome, EngineReply, Failure } from "../engine/messages.ts";
@@ -12,7 +13,6 @@ export type Results = AsyncGenerator<ResultPart, Exclude<EngineOutcome, Failure>
 /** How long a process may take to end a canceled statement before it is killed. */
 const CANCEL_GRACE_MS = 1000;
 const CANCEL: Failure = { kind: "error", state: SqlState.queryCanceled, message: "canceled", details: {} };
-const EMPTY_REPLY: EngineReply = { kind: "reply", value: undefined };
 
 /** Returns the process to its pool at the end. The signal does so even if nobody is reading the results. */
 export async function* runRequest(
@@ -33,15 +33,15 @@ export async function* runRequest(
   signal.addEventListener("abort", end);
   try {
     for (;;) {
-      const message = await abortable(unanswered, signal);
-      for (const text of tables?.takeNotices() ?? []) yield { kind: "notice", text };
+      const message = await unlessAborted(unanswered, signal);
+      for (const text of tables?.notices.splice(0) ?? []) yield { kind: "notice", text };
       if (message.kind === "error") throw new SqlError(message.state, message.message, message.details);
       if (isOutcome(message)) return message;
       const needsTables = message.kind !== "part" && tables !== undefined;
-      const reply = needsTables ? await abortable(tables.answer(message), signal) : EMPTY_REPLY;
+      const value = needsTables ? await unlessAborted(tables.answer(message), signal) : undefined;
       signal.throwIfAborted();
       // Replying first lets the process compute the next part while the client reads this one.
-      unanswered = child.exchange(reply);
+      unanswered = child.exchange({ kind: "reply", value } satisfies EngineReply);
       if (message.kind === "part") yield message.part;
     }
   } finally {
@@ -66,14 +66,4 @@ async function cancelUnlessDone(child: Child, unanswered: Promise<Message>): Pro
 
 function isOutcome(message: Message): message is EngineOutcome {
   return ["described", "done", "catalog", "error"].includes(message.kind);
-}
-
-/** Unlike a race with one promise for the whole statement, this does not retain the values. */
-export function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort);
-    void work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
 }

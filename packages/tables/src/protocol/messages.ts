@@ -24,6 +24,8 @@ export function int32(value: number): Uint8Array {
   return Uint8Array.of(value >> 24, value >> 16, value >> 8, value);
 }
 
+export const formatCode = (format: Format): Uint8Array => int16(format === "text" ? 0 : 1);
+
 export function formatAt(formats: readonly Format[], index: number): Format {
   return formats[index] ?? formats[0] ?? "text";
 }
@@ -31,15 +33,15 @@ export function formatAt(formats: readonly Format[], index: number): Format {
 export function rowDescription(columns: readonly ResultColumn[] | undefined, formats: readonly Format[]): Buffer {
   if (columns === undefined) return message("n"); // NoData
   const fields = columns.flatMap((column, index) => {
-    const format = int16(formatAt(formats, index) === "text" ? 0 : 1);
+    const format = formatCode(formatAt(formats, index));
     return [column.name, 0, int16(0), column.typeOid, int16(column.typeSize), column.typeModifier, format];
   });
   return message("T", [int16(columns.length), ...fields]);
 }
 
-export function dataRow(values: readonly (Uint8Array | null)[]): Buffer {
-  const fields = values.flatMap((value) => (value === null ? [-1] : [value.length, value]));
-  return message("D", [int16(values.length), ...fields]);
+/** The values in a DataRow or Bind message. */
+export function valueFields(values: readonly (Uint8Array | null)[]): Field[] {
+  return [int16(values.length), ...values.flatMap((value) => (value === null ? [-1] : [value.length, value]))];
 }
 
 export function errorResponse(severity: "ERROR" | "FATAL", error: SqlError): Buffer {

@@ -59,5 +59,5 @@ export class Reader {
 
 export function decodeText(bytes: Uint8Array): string {
   if (isUtf8(bytes) && !bytes.includes(0)) return Buffer.from(bytes).toString();
-  throw new SqlError(SqlState.invalidEncoding, "the text is not valid UTF-8");
+  throw new SqlError(SqlState.invalidEncoding, "the text is not valid UTF-8, or contains U+0000");
 }

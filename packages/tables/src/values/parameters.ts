@@ -13,12 +13,12 @@ export function decodeParameter({ format, bytes }: Parameter, type: ValueType, n
   const { scalar } = type;
   const buffer = Buffer.from(bytes);
   try {
-    if (type.dimensions === 0) return normalize(decodeScalar(buffer, scalar, format), scalar);
+    if (!type.isArray) return normalize(decodeScalar(buffer, scalar, format), scalar);
     const elements = format === "text" ? parseArray(TYPES.text.decode(buffer)) : decodeArray(buffer, scalar);
     return elements.map((text) => (text === null ? null : normalize(text, scalar)));
   } catch (error) {
     if (error instanceof SqlError) throw error;
-    const name = Object.entries(TYPES).find(([, known]) => known === scalar)?.[0] + "[]".repeat(type.dimensions);
+    const name = Object.entries(TYPES).find(([, known]) => known === scalar)?.[0] + (type.isArray ? "[]" : "");
     throw new SqlError(format === "text" ? "22P02" : "22P03", `parameter $${number} is not a valid ${name}`);
   }
 }
@@ -34,12 +34,7 @@ function decodeScalar(bytes: Buffer, type: ScalarType, format: Format): string {
 }
 
 function normalize(text: string, type: ScalarType): string {
-  if (text.includes("\0")) throw new SqlError("22021", "a parameter cannot contain the character U+0000");
   if (type.sql === "VARCHAR" || type.sql === "JSON") return text;
-  if (type === TYPES.bytea) {
-    check(/^\\x([\da-f]{2})*$|^[^\\]*$/i.test(text));
-    return (text.startsWith("\\x") ? text.slice(2) : Buffer.from(text).toString("hex")).replace(/../g, "\\x$&");
-  }
   const value = text.trim().replace(/^(\d+-\d+-\d+)(?!\d)(.*) BC$/, "$1 (BC)$2");
   // DuckDB would round a fraction.
   if (type === TYPES.int2 || type === TYPES.int4 || type === TYPES.int8) check(/^[-+]?\d+$/.test(value));

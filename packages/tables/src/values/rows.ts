@@ -1,6 +1,6 @@
 /* Encodes DuckDB's results as DataRow messages. */
-import { SqlError } from "../base/errors.ts";
 import type { Format, ResultPart } from "../base/executor.ts";
+import { formatAt } from "../protocol/messages.ts";
 import { Output } from "./output.ts";
 import type { Zone } from "./times.ts";
 import type { ValueType } from "./types.ts";
@@ -13,29 +13,21 @@ type List = { readonly items: readonly unknown[] };
 const DATA_ROW = 0x44;
 const PART_BYTES = 256 * 1024;
 
-export class RowEncoder {
-  readonly #output = new Output();
-  readonly #encoders: readonly Encode[];
-
-  constructor(types: readonly ValueType[], formats: readonly Format[], zone: Zone) {
-    this.#encoders = types.map((type, index) => encoderOf(type, formats[index] ?? formats[0] ?? "text", zone));
-  }
-
-  /** The bytes of a part are valid until the next part is requested. */
-  *encode(columns: readonly ColumnReader[], rows: number): Generator<ResultPart> {
-    const output = this.#output;
-    for (let row = 0; row < rows; ) {
-      for (; row < rows && output.length < PART_BYTES; row++) {
-        const at = output.int(DATA_ROW, 1).reserve(4);
-        output.int(columns.length, 2);
-        for (let index = 0; index < columns.length; index++) {
-          writeField(columns[index]?.(row), this.#encoders[index] as Encode, output);
-        }
-        output.setLength(at, at);
+/** The bytes of a part are valid until the next part is requested. */
+export function rowEncoder(types: readonly ValueType[], formats: readonly Format[], zone: Zone) {
+  const output = new Output();
+  const encoders = types.map((type, index) => encoderOf(type, formatAt(formats, index), zone));
+  return function* (columns: readonly ColumnReader[], rows: number): Generator<ResultPart> {
+    for (let row = 0; row < rows; row++) {
+      const at = output.int(DATA_ROW, 1).reserve(4);
+      output.int(columns.length, 2);
+      for (let index = 0; index < columns.length; index++) {
+        writeField(columns[index]?.(row), encoders[index] as Encode, output);
       }
-      yield { kind: "rows", bytes: output.take() };
+      output.setLength(at, at);
+      if (output.length >= PART_BYTES || row === rows - 1) yield { kind: "rows", bytes: output.take() };
     }
-  }
+  };
 }
 
 function writeField(value: unknown, encode: Encode, output: Output): void {
@@ -48,35 +40,20 @@ function writeField(value: unknown, encode: Encode, output: Output): void {
   }
 }
 
-function encoderOf({ scalar, dimensions }: ValueType, format: Format, zone: Zone): Encode {
+function encoderOf({ scalar, isArray }: ValueType, format: Format, zone: Zone): Encode {
   const binary: Encode = (value, output) => scalar.binary(value, output);
-  if (dimensions === 0) return format === "binary" ? binary : (value, output) => output.text(scalar.text(value, zone));
-  const arrayText = (value: unknown, depth: number): string => {
+  if (!isArray) return format === "binary" ? binary : (value, output) => output.text(scalar.text(value, zone));
+  const elementText = (value: unknown): string => {
     if (value === null) return "NULL";
-    if (depth > 0) return `{${(value as List).items.map((item) => arrayText(item, depth - 1)).join(",")}}`;
     const text = scalar.text(value, zone);
     return /^(null)?$|[{}",\\ \t-\r]/i.test(text) ? `"${text.replace(/["\\]/g, "\\$&")}"` : text;
   };
   return (value, output) => {
-    const { lengths, elements } = flatten(value, dimensions);
-    if (format === "text") return output.text(elements.length === 0 ? "{}" : arrayText(value, dimensions));
-    for (const field of [lengths.length, Number(elements.includes(null)), scalar.oid]) output.int(field, 4);
-    for (const length of lengths) output.int(length, 4).int(1, 4);
-    for (const element of elements) writeField(element, binary, output);
+    const { items } = value as List;
+    if (format === "text") return output.text(`{${items.map(elementText).join(",")}}`);
+    // An empty array has no dimensions. Any other has one, with a length and a lower bound.
+    for (const field of [Number(items.length > 0), Number(items.includes(null)), scalar.oid]) output.int(field, 4);
+    if (items.length > 0) output.int(items.length, 4).int(1, 4);
+    for (const item of items) writeField(item, binary, output);
   };
-}
-
-function flatten(value: unknown, dimensions: number): { lengths: number[]; elements: unknown[] } {
-  const lengths: number[] = [];
-  let elements = [value];
-  while (lengths.length < dimensions) {
-    const lists = elements as (List | null)[];
-    const length = lists[0]?.items.length ?? 0;
-    if (lists.some((list) => list?.items.length !== length)) {
-      throw new SqlError("2202E", "the arrays within an array must have the same length");
-    }
-    lengths.push(length);
-    elements = lists.flatMap((list) => list?.items);
-  }
-  return { lengths: elements.length === 0 ? [] : lengths, elements };
 }

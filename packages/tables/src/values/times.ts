@@ -66,7 +66,7 @@ export function timeText(us: bigint): string {
   return us < 0n ? `-${timeText(-us)}` : clockText(Number(us / 1_000_000n), Number(us % 1_000_000n));
 }
 
-export function offsetText(seconds: number): string {
+function offsetText(seconds: number): string {
   const size = Math.abs(seconds);
   return (seconds < 0 ? "-" : "+") + (size % 3600 ? clockText(size, 0).replace(/:00$/, "") : twoDigits(size / 3600));
 }

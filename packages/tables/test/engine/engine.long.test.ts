@@ -25,7 +25,6 @@ test.for([
   ["SELECT count(*) FROM a.pumps JOIN b.pumps ON a.pumps.n = b.pumps.n + 500", "2000"],
   ["SELECT max(ringtide.n) FROM ringtide('SELECT')", "2499"],
   ["SELECT current_user || '@' || current_database() FROM pumps LIMIT 1", "o'neil@ringtide"],
-  ["SELECT 'ok' AS a", "ok"],
 ] as const)("resolves the names of %s", async ([sql, value]) => {
   expect((await run(sql)).rows).toEqual([[value]]);
 });
@@ -35,6 +34,7 @@ test.for([
   "SELECT * FROM information_schema.tables FOR SHARE",
   "WITH pumps AS (SELECT 1) SELECT * FROM pumps",
   "SELECT * FROM pg_get_keywords()",
+  "SELECT 'ok' AS a",
   "SELECT 1 / 3.0",
   "EXPLAIN SELECT * FROM pg_catalog.pg_type",
 ])("leaves %s to the catalog", async (sql) => {
@@ -43,7 +43,7 @@ test.for([
 
 test.for<[string, string, number?]>([
   ["EXPLAIN SELECT 'é' FROM pumps a b", "42601", 33],
-  ["SELECT 'é' FROM missing", "42P01", 17],
+  ["SELECT 'é' FROM missing", "42P01"],
   ["SELECT * FROM 'list.csv'", "42P01"],
   ["WITH duckdb_tables AS (SELECT * FROM duckdb_tables) SELECT * FROM duckdb_tables", "42P01"],
   ["SELECT flwo FROM pumps", "42703", 8],
@@ -63,6 +63,9 @@ test.for<[string, string, number?]>([
   ["SELECT * FROM (DESCRIBE pumps)", "0A000"],
   ["SELECT current_query() FROM pumps", "0A000"],
   ["SELECT * FROM ringtide($1)", "0A000"],
+  ["SELECT [[n]] FROM pumps", "0A000"],
+  ["SELECT uuid() FROM pumps", "0A000"],
+  ["SELECT 1 / (400000 - row_number() OVER ()) FROM pumps, range(200)", "22012"],
   ["SELECT pumps FROM pumps", "0A000"],
   ["ATTACH ':memory:' AS other", "0A000"],
   ["EXPLAIN ANALYZE SELECT * FROM pumps", "0A000"],

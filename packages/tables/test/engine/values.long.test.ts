@@ -43,7 +43,7 @@ test.for([
   [23, "text", "3000000000", "22003"],
   [23, "binary", "abcde", "22P03"],
   [25, "text", "a\0b", "22021"],
-  [25, "text", "\xff", "22P02"],
+  [25, "text", "\xff", "22021"],
   [1184, "text", "soon", "22007"],
   [1007, "text", "{1,}", "22P02"],
   [1007, "text", "{{1}}", "0A000"],
@@ -55,8 +55,8 @@ test.for([
 });
 
 test("types that only DuckDB has become the closest type of PostgreSQL", async () => {
-  const list = "255::utinyint, '2024-01-01'::timestamp_ms, [[1, 2], [3, NULL]], NULL";
+  const list = "255::utinyint, '2024-01-01'::timestamp_ms, [3, NULL], NULL";
   const { rows, columns } = await run(`SELECT ${list} FROM pumps LIMIT 1`);
-  expect(rows).toEqual([["255", "2024-01-01 00:00:00", "{{1,2},{3,NULL}}", null]]);
+  expect(rows).toEqual([["255", "2024-01-01 00:00:00", "{3,NULL}", null]]);
   expect(columns?.map((column) => column.typeOid)).toEqual([21, 1114, 1007, 25]);
 });
