@@ -24,7 +24,7 @@ export type EngineCall =
   | { readonly kind: "read"; readonly table: number; readonly scan: Scan; readonly cursor: number }
   | { readonly kind: "part"; readonly part: ResultPart };
 
-interface ReplyValues {
+export interface ReplyValues {
   readonly resolve: Table;
   readonly explain: readonly string[];
   /** Undefined at the end of the scan. */
