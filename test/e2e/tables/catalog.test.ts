@@ -100,7 +100,8 @@ test("a user sees only permitted rows and names, and REVOKE hides both", async (
   expect((await user.query(prepared)).rows).toEqual([{ flow: 1 }]);
 
   await tables.session.execute(`REVOKE ${privilege}`);
+  const revokedMs = performance.now();
   await expect(user.query(prepared)).rejects.toMatchObject({ code: "42P01" });
-  const limit = checksSpeed ? { limitMs: 10_000 } : {};
-  await eventually("the names disappear", async () => !(await seesName(/pumps|plant/)), limit);
+  await eventually("the names disappear", async () => !(await seesName(/pumps|plant/)));
+  if (checksSpeed) expect(performance.now() - revokedMs).toBeLessThan(10_000);
 });
