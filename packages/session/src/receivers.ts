@@ -1,5 +1,7 @@
 /* The destinations of alerts. Statements only name them; their addresses and secrets stay in a file of each node. */
 
+import type { ReceiversStatus } from "@ringtide/cluster";
+
 export type ReceiverKind = "webhook" | "alertmanager";
 
 /** The state of one instance of a rule. Names and values may be any text. */
@@ -30,6 +32,7 @@ export interface Delivery {
 /** The receivers of this node. They change when their file does. */
 export interface Receivers {
   names(): readonly string[];
+  status(): ReceiversStatus;
   /** Returns undefined if this node lacks the receiver. */
   kind(name: string): ReceiverKind | undefined;
   /**

@@ -116,7 +116,7 @@ export class SessionService {
     return this.#executors.continuous;
   }
 
-  get alerts(): Pick<Alerts, "states"> {
+  get alerts(): Pick<Alerts, "states" | "receiversStatus"> {
     return this.#executors.alerts;
   }
 

@@ -17,7 +17,7 @@ const FIRST_WAIT_MS = 300;
 function alertsOf({ cluster, sessions }: Serving, principal: Principal, mayMonitor: boolean): ConsoleAlerts {
   const mayCreate = sessions.may(principal, [{ privilege: "CREATE_CONTINUOUS_QUERY" }]);
   const mayDrop = sessions.may(principal, [{ privilege: "DROP_CONTINUOUS_QUERY" }]);
-  const status = mayCreate ? cluster.localStatus().alertReceivers : undefined;
+  const status = mayCreate ? sessions.alerts.receiversStatus() : undefined;
   const details = mayMonitor ? status : undefined;
   return {
     mayCreate,

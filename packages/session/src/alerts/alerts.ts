@@ -1,4 +1,11 @@
-import { firingOf, isOwnInstance, type NodeStatus, requireFeature, type StoredRule } from "@ringtide/cluster";
+import {
+  firingOf,
+  isOwnInstance,
+  type NodeStatus,
+  type ReceiversStatus,
+  requireFeature,
+  type StoredRule,
+} from "@ringtide/cluster";
 import { asRingtideError, listed, Pacer, type RequestId, RingtideError, saltOf, TICKS_PER_MS } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { formatTimestamp } from "@ringtide/sql";
@@ -33,6 +40,10 @@ export class Alerts {
       isPaused: false,
       jobOf: (assignment) => new RuleRuns(options, this.#parts, assignment),
     });
+  }
+
+  receiversStatus(): ReceiversStatus | undefined {
+    return this.#options.receivers?.status();
   }
 
   async create(
