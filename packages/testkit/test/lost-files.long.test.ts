@@ -156,3 +156,14 @@ it("a loss is accepted although the leader hands over while it salvages the file
   await cluster.runFor(accept(cluster, file, shown.lossId), 60_000);
   await expectRest(cluster, file, shown);
 });
+
+it("a node that has restarted since the last call to it does not count as unreachable", async () => {
+  const { cluster, file } = await withFiles(1, 1);
+  const attempt = () => cluster.runFor(accept(cluster, file), 60_000);
+  await expect(attempt()).rejects.toThrow("node 3 has an intact copy");
+  // A power loss closes no connection, so the next call on an idle one is reset.
+  cluster.node(2).losePower();
+  cluster.node(2).start();
+  await cluster.run(3000);
+  await expect(attempt()).rejects.toThrow("node 3 has an intact copy");
+});

@@ -194,8 +194,10 @@ export class Losses {
 
   /** Returns undefined if the node does not respond. */
   async #look(node: NodeId, file: string): Promise<readonly Look[] | undefined> {
+    const look = () => this.#ask(node, { do: "look", file }) as Promise<readonly Look[]>;
     try {
-      return (await this.#ask(node, { do: "look", file })) as readonly Look[];
+      // If the node has restarted, the first call on an idle connection is reset.
+      return await look().catch((error: unknown) => (hasCode(error, "NET_CLOSED") ? look() : Promise.reject(error)));
     } catch (error) {
       const { code, message } = asRingtideError(error);
       this.#parts.logger.warn("failed to get the state of a file from a node", { node, file, code, reason: message });
