@@ -21,10 +21,10 @@ it.each(PAGES)("$name has the figures of the published run, as npm run generate 
 });
 
 it.each(PAGES)("$name follows a new measurement", ({ fill }) => {
-  const failover = { ...RUN.parts["failover"], "kill / longestPauseMs / median": 77_200 };
+  const failover = { ...RUN.parts["failover"], "kill / longestPauseMs / max": 77_200 };
   const text = fill({ ...RUN, version: "9.9.9", parts: { ...RUN.parts, failover } });
   expect(text).toContain("9.9.9");
-  expect(text).toMatch(/`kill -9`.* 77 /);
+  expect(text).toMatch(/^\| (`kill -9` .*|Ringtide \|) 77 \|/m);
 });
 
 it.each(PAGES)("$name is not written with a missing figure or marker", ({ fill }) => {

@@ -38,7 +38,7 @@ it("each README links the other", () => {
 });
 
 it.each([
-  ["a command in a block", "--base-port 21000", "--base-port 22000"],
+  ["a command in a block", "--home /tmp/node4", "--home /tmp/node5"],
   ["an inline command", "quickstart.sh --stop", "quickstart.sh stop"],
   ["a link", "(docs/sql.md)", "(docs/csv.md)"],
 ])("a change of %s in one README is noticed", (_, from, to) => {

@@ -10,7 +10,7 @@ const SOURCES = {
 const BLOCK = /```(\w+)\n([\s\S]*?)```/g;
 /** Replaced by a constant, because a program must print the same output every time. */
 const NOW = /new Date\(\)/g;
-const ADDRESS = /"127\.0\.0\.1:\d+"/g;
+const ADDRESS = /"127\.0\.[01]\.1:\d+"/g;
 
 const blocksOf = (text: string, language: string): string[] =>
   Array.from(text.matchAll(BLOCK))
