@@ -26,8 +26,9 @@ function cluster(): TestCluster {
 
 function examplesOfFunctions(): readonly string[] {
   const page = readFileSync(join(DOCS, "functions.md"), "utf8");
+  const firstCells = page.match(/^\| `[^|]+/gm) ?? [];
   return Array.from(
-    page.matchAll(/ `([^`]+)` \|$/gm),
+    firstCells.join().matchAll(/`([^`]+)`/g),
     ([, example = ""]) =>
       // A function of the time alone needs a series for its rows.
       `SELECT ${example}${example.endsWith("time)") ? ", s" : ""} FROM root.sg.d1`,
@@ -42,7 +43,7 @@ function queriesIn(name: string): readonly string[] {
 
 it("each function returns values for its example in the manual", async () => {
   const examples = examplesOfFunctions();
-  expect(examples.length).toBeGreaterThan(20);
+  expect(examples.length).toBeGreaterThan(100);
   for (const sql of examples) {
     const { rows } = await cluster().rows(sql);
     expect(

@@ -17,18 +17,34 @@ const TABLES: Readonly<Record<string, FunctionEntry["kind"]>> = {
   Aggregate: "aggregate",
 };
 
+/** Functions that need no description of their own. Each family has one signature, and shares a row. */
+const FAMILIES: Readonly<Record<string, readonly string[]>> = {
+  "rounds up or down": ["ceil", "floor"],
+  "exponential, logarithms and square root": ["exp", "ln", "log10", "log2", "sqrt"],
+  "trigonometric functions, in radians": ["sin", "cos", "tan", "asin", "acos", "atan"],
+  "hyperbolic functions": ["sinh", "cosh", "tanh"],
+  "converts an angle to this unit": ["degrees", "radians"],
+  "converts the case": ["upper", "lower"],
+  "bitwise operations": ["bitwise_and", "bitwise_or", "bitwise_xor"],
+  "this part of the time": ["minute", "hour", "day", "month", "year"],
+  "sample standard deviation": ["stddev", "stddev_samp"],
+  "sample variance": ["variance", "var_samp"],
+};
+
 function tableOf([title, kind]: readonly [string, FunctionEntry["kind"]]): string {
-  const rows = CALLED.filter((name) => entryOf(name).kind === kind).map((name) => {
-    const entry = entryOf(name);
-    const parameters = Object.entries(entry.parameters ?? {}).map(parameterText);
-    const cells = [`\`${name}\``, inputText(entry), resultText(entry), entry.about ?? "", parameters.join("; ")];
-    return `| ${[...cells, `\`${entry.example}\``].join(" | ")} |`;
+  const names = CALLED.filter((name) => entryOf(name).kind === kind);
+  const rows = Array.from(Map.groupBy(names, cellsOf), ([cells, family]) => {
+    const examples = family.map((name) => `\`${entryOf(name).example}\``);
+    return `| ${examples.join(", ")} | ${cells} |`;
   });
-  return [
-    `| ${title} | Arguments | Result | Description | Parameters | Example |`,
-    "|---|---|---|---|---|---|",
-    ...rows,
-  ].join("\n");
+  return [`| ${title} | Arguments | Result | Description |`, "|---|---|---|---|", ...rows].join("\n");
+}
+
+function cellsOf(name: (typeof CALLED)[number]): string {
+  const entry = entryOf(name);
+  const about = Object.keys(FAMILIES).find((text) => FAMILIES[text]?.includes(name)) ?? entry.about;
+  const parameters = Object.entries(entry.parameters ?? {}).map(parameterText);
+  return [[inputText(entry), ...parameters].join("; "), resultText(entry), about].join(" | ");
 }
 
 function inputText({ takes, optional = 0, more }: FunctionEntry): string {
@@ -37,15 +53,14 @@ function inputText({ takes, optional = 0, more }: FunctionEntry): string {
 }
 
 function resultText({ result }: FunctionEntry): string {
-  if (typeof result !== "string") return "depends on its parameters";
-  return result === "input" ? "the same type" : result;
+  if (typeof result !== "string") return "varies";
+  return result === "input" ? "same" : result;
 }
 
 /** Such as `k`: 1 to 1000, or `min` (1). */
-function parameterText([name, { kind, default: fallback = "", least, most, oneOf }]: [string, ParameterEntry]): string {
-  const values = kind === "boolean" ? ["true", "false"] : oneOf;
+function parameterText([name, { default: fallback = "", least, most, oneOf }]: [string, ParameterEntry]): string {
   const range = least === undefined || most === undefined ? undefined : `${least} to ${most}`;
-  const allowed = values?.map((value) => `\`${value}\``).join(", ") ?? range;
+  const allowed = oneOf?.map((value) => `\`${value}\``).join(", ") ?? range;
   // A default this long only means "unlimited", so it is not shown.
   const isLimit = fallback.length > 15;
   return `\`${name}\`${allowed === undefined ? "" : `: ${allowed}`}${fallback === "" || isLimit ? "" : ` (${fallback})`}`;

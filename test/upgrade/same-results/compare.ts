@@ -17,7 +17,7 @@ interface Comparison {
   readonly hasEqualFiles: boolean;
 }
 
-/** The bound of docs/queries.md, relative to the sum of the absolute values. */
+/** The bound of docs/functions.md, relative to the sum of the absolute values. */
 const SUM_ERROR = 1e-12;
 /** About that sum for a long series of fractions, whose values may cancel each other. */
 const ABSOLUTE_SUM = 1000;
