@@ -10,7 +10,7 @@ import { sharedCluster } from "../../support/shared-cluster.ts";
 import { basic, send, urlOf } from "../http/support.ts";
 import { type Cell, InfluxClient, type Result } from "./support.ts";
 
-/** Follows docs/grafana.md, and sends the requests that it lists. */
+/** Follows docs/grafana.md, and sends the requests that Grafana would. */
 
 const PAGE = readFileSync(join(PROJECT, "docs/grafana.md"), "utf8");
 const PROVISIONING = readFileSync(join(PROJECT, "conf/grafana/ringtide.yaml"), "utf8");
