@@ -1,4 +1,4 @@
-/* Prints the table of messages by cluster size in docs/cluster-size.md. */
+/* Prints the table of messages by cluster size in docs/internals/cluster.md. */
 
 import { runMain } from "../run-main.ts";
 import { FIGURES, type Figures, measureScale } from "./measure.ts";
