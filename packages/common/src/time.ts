@@ -20,6 +20,11 @@ export function ticksOf(wallMs: number, precision: Precision): bigint {
   return BigInt(wholeMs) * ticksPerMs + BigInt(Math.floor((wallMs - wholeMs) * Number(ticksPerMs)));
 }
 
+/** Converts ticks to whole milliseconds, rounding toward zero. */
+export function msOfTicks(ticks: bigint, precision: Precision): number {
+  return Number(ticks / TICKS_PER_MS[precision]);
+}
+
 /** A promise that is settled from outside. */
 export interface Deferred<T> {
   readonly promise: Promise<T>;

@@ -2,7 +2,7 @@ import { parse } from "@ringtide/sql";
 import { beforeAll, describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
 import { Guard } from "../src/access/guard.ts";
-import { type Rule, ruleOf } from "../src/alerts/definition.ts";
+import { Rule } from "../src/alerts/definition.ts";
 import { type EvaluationParts, evaluate } from "../src/alerts/evaluate.ts";
 import { checkNewRule } from "../src/alerts/evaluate-new.ts";
 import type { VerdictOptions } from "../src/alerts/instances.ts";
@@ -72,7 +72,7 @@ function compile(text: string): Rule {
   const sql = `CREATE ALERT a ON ${text} OVER 10s NOTIFY ops`;
   const statement = parse(sql, { precision: "ms", zone: "UTC" });
   if (statement.kind !== "createAlert") throw new Error(statement.kind);
-  return ruleOf(statement, sql);
+  return new Rule(statement, sql);
 }
 
 function run(text: string, changes: Partial<VerdictOptions> = {}): ReturnType<typeof evaluate> {

@@ -1,7 +1,7 @@
 /* Changes dashboards, for the console and for the demo plant. */
 
 import { type DashboardCommand, type RunningCluster, readDashboardCommand, requireFeature } from "@ringtide/cluster";
-import { RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { msOfTicks, RingtideError } from "@ringtide/common";
 import type { Principal } from "@ringtide/session";
 import type { Fields } from "../fields.ts";
 
@@ -11,7 +11,7 @@ export function dashboardCommand<Kind extends DashboardCommand["kind"]>(
   fields: Fields,
   principal: Principal,
 ): DashboardCommand & { readonly kind: Kind } {
-  const atMs = Number(time.nowTicks() / TICKS_PER_MS[record.precision]);
+  const atMs = msOfTicks(time.nowTicks(), record.precision);
   const command = readDashboardCommand({ ...fields, kind, user: principal.name, atMs });
   if (command !== undefined) return command as DashboardCommand & { readonly kind: Kind };
   throw new RingtideError(

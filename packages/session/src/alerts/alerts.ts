@@ -6,7 +6,7 @@ import {
   requireFeature,
   type StoredRule,
 } from "@ringtide/cluster";
-import { asRingtideError, listed, Pacer, type RequestId, RingtideError, saltOf, TICKS_PER_MS } from "@ringtide/common";
+import { asRingtideError, listed, msOfTicks, Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { formatTimestamp } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
@@ -18,7 +18,7 @@ import type { AlertMessage, Delivery } from "../receivers.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
-import { ruleOf } from "./definition.ts";
+import { Rule } from "./definition.ts";
 import { receiversOf } from "./delivery.ts";
 import { checkNewRule } from "./evaluate-new.ts";
 import { type AlertParts, RuleRuns } from "./runs.ts";
@@ -59,7 +59,7 @@ export class Alerts {
     requireLength(sql, "alert");
     await requireFeature(cluster, "alerts", "alerts can be created");
     await requireAgreedMs(this.#options);
-    const notes = await checkNewRule(this.#options, this.#parts, ruleOf(statement, sql), session, request);
+    const notes = await checkNewRule(this.#options, this.#parts, new Rule(statement, sql), session, request);
     const warnings = await this.#checkReceiver(session, receiver);
     const order = {
       name,
@@ -120,7 +120,7 @@ export class Alerts {
     if (rule === undefined) throw new RingtideError("ALERT_NOT_FOUND", `there is no alert ${name}`);
     const { receiver, labels } = rule.alert;
     const annotations = { reason: `TEST ALERT by ${session.principal.name}` };
-    const startsAtMs = Number(cluster.time.nowTicks() / TICKS_PER_MS[precision]);
+    const startsAtMs = msOfTicks(cluster.time.nowTicks(), precision);
     const firing = { name, instance: { test: "true" }, labels, annotations, startsAtMs };
     const deliveries = await this.#sendTest(receiver, firing, signal);
     // Alertmanager lets the alert expire, and would notify nobody of one that resolves at once.

@@ -54,6 +54,7 @@ export class Rule {
   readonly countColumns: readonly (number | undefined)[];
   readonly #sql: string;
 
+  /** `sql` is the text that the statement was parsed from. */
   constructor(statement: CreateAlertStatement, sql: string) {
     const { when, until, tagKeys } = statement;
     this.statement = statement;
@@ -138,11 +139,6 @@ export class Rule {
   #maskOf(expression: Expression): number {
     return seriesIn(expression).reduce((mask, { text }) => mask | (1 << this.measurements.indexOf(text)), 0);
   }
-}
-
-/** `sql` is the text that the statement was parsed from. */
-export function ruleOf(statement: CreateAlertStatement, sql: string): Rule {
-  return new Rule(statement, sql);
 }
 
 export const COUNT_ALL: Expression = callOf("count", [seriesNamed("*")]);

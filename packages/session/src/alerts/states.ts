@@ -9,7 +9,7 @@ import {
   OVERFLOW_INSTANCE,
   type StoredRule,
 } from "@ringtide/cluster";
-import { type NodeId, TICKS_PER_MS } from "@ringtide/common";
+import { msOfTicks, type NodeId } from "@ringtide/common";
 import { earlier, type ResultSet } from "@ringtide/query";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { LATE_MS } from "../continuous/states.ts";
@@ -56,7 +56,7 @@ export function stateOf(
   progress: ContinuousProgress,
 ): AlertState {
   const now = cluster.time.nowTicks();
-  const msSince = (time: bigint): number => Math.max(0, Number((now - time) / TICKS_PER_MS[precision]));
+  const msSince = (time: bigint): number => Math.max(0, msOfTicks(now - time, precision));
   const isDropped = alert.droppedAt !== undefined;
   const lagMs = isDropped ? 0 : msSince(BigInt(progress.next ?? rules.of(order).schedule.first));
   const trouble = isDropped ? undefined : progress.trouble;

@@ -3,7 +3,7 @@ import { asRingtideError, assert, type Precision, RingtideError, ticksOf } from 
 import { parse } from "@ringtide/sql";
 import type { RunTimes } from "../continuous/schedule.ts";
 import { DIALECTS } from "../dialects/index.ts";
-import { type Rule, ruleOf } from "./definition.ts";
+import { Rule } from "./definition.ts";
 
 export interface ParsedRule {
   /** An error if this node cannot parse the rule, for example because it lacks the time zone. */
@@ -40,7 +40,7 @@ export class StoredRules {
     try {
       const statement = parse(sql, { precision: this.#precision, zone, syntax: DIALECTS.ringtide.syntax });
       assert(statement.kind === "createAlert", "the text of an alert rule is a CREATE ALERT statement");
-      return ruleOf(statement, sql);
+      return new Rule(statement, sql);
     } catch (error) {
       return asRingtideError(error);
     }
