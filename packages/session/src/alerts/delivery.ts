@@ -1,5 +1,5 @@
 import { type AlertChange, type Episode, FAILING_INSTANCE, isUndelivered, type StoredAlert } from "@ringtide/cluster";
-import { asRingtideError, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { asRingtideError, msOfTicks, RingtideError } from "@ringtide/common";
 import type { Assignment } from "../continuous/assignment.ts";
 import type { Runner } from "../continuous/runner.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -13,6 +13,8 @@ const REPEAT_MS = 60_000;
 const ABANDON_AFTER_MS = 3_600_000;
 /** How long a new rule lets a dropped one with the same name deliver first. */
 const PREDECESSOR_WAIT_MS = 120_000;
+/** How servers reject a body that is too large. Some close the connection instead, which gives no status. */
+const SIZE_STATUSES: readonly unknown[] = [400, 413, 422, 500, undefined];
 
 /** Sends the committed changes of one rule to its receiver, one request at a time, and then marks them as delivered. */
 export class RuleDelivery {
@@ -21,6 +23,10 @@ export class RuleDelivery {
   readonly #assignment: Assignment;
   /** Kept until it is committed, so that an unavailable meta group does not cause repeated messages. */
   #mark: AlertChange | undefined;
+  /** The keys of the instances whose messages are due, in the order of sending. */
+  readonly #queue = new Set<string>();
+  /** Halves after a request that may have been too large, and doubles after a success. */
+  #maxMessages = Number.POSITIVE_INFINITY;
   #notBeforeMs = 0;
   #backoffMs = FIRST_BACKOFF_MS;
   #repeatAtMs = 0;
@@ -38,7 +44,7 @@ export class RuleDelivery {
     if (alert === undefined) return;
     // A mark may have been committed although its write failed. The next try then only clears the error.
     const hasFailed = this.#assignment.progress.deliveryError !== undefined;
-    const isDue = hasFailed || this.#mustRepeat(alert) || alert.episodes.some(isUndelivered);
+    const isDue = hasFailed || this.#queue.size > 0 || this.#mustRepeat(alert) || alert.episodes.some(isUndelivered);
     if (isDue && !this.#waitsForPredecessor(alert)) void this.#deliver();
   }
 
@@ -87,12 +93,11 @@ export class RuleDelivery {
 
   /** Tries one request, and sets `#mark`. Returns the pause before the next request, which is 0 after a success. */
   async #send(): Promise<number> {
-    const { cluster, clock } = this.#options;
+    const { cluster } = this.#options;
     const { query, over } = this.#assignment;
     const alert = cluster.metaState.alertOf(query);
     if (alert === undefined) return 0;
-    const repeats = this.#mustRepeat(alert);
-    const episodes = oldestEpisodes(alert).filter((episode) => repeats || isUndelivered(episode));
+    const episodes = this.#dueEpisodes(alert).slice(0, this.#maxMessages);
     if (episodes.length === 0) return 0;
     const alerts = episodes.map((episode) => this.#messageOf(alert, episode));
     const messages = episodes
@@ -102,12 +107,34 @@ export class RuleDelivery {
       await receiversOf(this.#options).send(alert.receiver, alerts, over.signal);
     } catch (error) {
       over.signal.throwIfAborted();
-      return this.#failed(alert, asRingtideError(error).message);
+      const { message, details } = asRingtideError(error);
+      if (SIZE_STATUSES.includes(details["status"])) this.#reduceRequest(episodes);
+      return this.#failed(alert, message);
     }
     if (messages.length > 0) this.#mark = { kind: "delivered", messages };
-    if (repeats) this.#repeatAtMs = clock.monotonicMs() + REPEAT_MS;
+    for (const { key } of episodes) this.#queue.delete(key);
+    this.#maxMessages = this.#queue.size === 0 ? Number.POSITIVE_INFINITY : this.#maxMessages * 2;
     this.#backoffMs = FIRST_BACKOFF_MS;
     return 0;
+  }
+
+  /** Updates the queue, and returns its episodes. */
+  #dueEpisodes(alert: StoredAlert): readonly Episode[] {
+    const oldest = oldestEpisodes(alert);
+    const repeats = this.#mustRepeat(alert);
+    if (repeats) this.#repeatAtMs = this.#options.clock.monotonicMs() + REPEAT_MS;
+    for (const key of this.#queue) if (!oldest.has(key)) this.#queue.delete(key);
+    for (const [key, episode] of oldest) if (repeats || isUndelivered(episode)) this.#queue.add(key);
+    return Array.from(this.#queue, (key) => oldest.get(key) as Episode);
+  }
+
+  /** The rejected messages go last, so that one that the receiver never accepts does not block the others. */
+  #reduceRequest(rejected: readonly Episode[]): void {
+    this.#maxMessages = Math.ceil(rejected.length / 2);
+    for (const { key } of rejected) {
+      this.#queue.delete(key);
+      this.#queue.add(key);
+    }
   }
 
   #failed({ droppedAt, episodes }: StoredAlert, reason: string): number {
@@ -147,7 +174,7 @@ export class RuleDelivery {
   }
 
   #msOf(ticks: string | bigint): number {
-    return Number(BigInt(ticks) / TICKS_PER_MS[this.#options.precision]);
+    return msOfTicks(BigInt(ticks), this.#options.precision);
   }
 
   #msSince(ticks: string): number {
@@ -156,10 +183,10 @@ export class RuleDelivery {
 }
 
 /** A request has one message per instance, because receivers need not process its messages in order. */
-function oldestEpisodes({ episodes }: StoredAlert): readonly Episode[] {
+function oldestEpisodes({ episodes }: StoredAlert): ReadonlyMap<string, Episode> {
   const oldest = new Map<string, Episode>();
   for (const episode of episodes) if (!oldest.has(episode.key)) oldest.set(episode.key, episode);
-  return [...oldest.values()];
+  return oldest;
 }
 
 export function receiversOf({ receivers }: SessionServiceOptions): Receivers {
