@@ -6,8 +6,10 @@ export const FAILING_INSTANCE = "\u0001!failing";
 export const OVERFLOW_INSTANCE = "\u0001!overflow";
 
 export const MAX_RULE_INSTANCES = 1000;
+const MAX_USER_INSTANCES = 5000;
 const MAX_INSTANCES = 10_000;
 const MAX_RULE_BYTES = 1024 * 1024;
+const MAX_USER_BYTES = 4 * 1024 * 1024;
 const MAX_BYTES = 8 * 1024 * 1024;
 
 type Texts = Readonly<Record<string, string>>;
@@ -102,22 +104,29 @@ function bytesOf(value: object): number {
   return utf8Bytes(JSON.stringify(value)).length;
 }
 
+interface OwnedAlert {
+  readonly order: { readonly user: string };
+  readonly alert: StoredAlert;
+}
+
 /** How many more instances, and bytes of them, one rule may store. */
 export class InstanceBudget {
   readonly #stored: ReadonlySet<string>;
   #instances = MAX_INSTANCES;
   #bytes = MAX_BYTES;
 
-  constructor(alert: StoredAlert, rules: readonly { readonly alert: StoredAlert }[]) {
-    for (const rule of rules) {
-      const { keys, bytes } = usageOf(rule.alert);
-      this.#instances -= keys.size;
-      this.#bytes -= bytes;
-    }
-    const { keys, bytes } = usageOf(alert);
-    this.#stored = keys;
-    this.#instances = Math.min(this.#instances, MAX_RULE_INSTANCES - keys.size);
-    this.#bytes = Math.min(this.#bytes, MAX_RULE_BYTES - bytes);
+  constructor(alert: StoredAlert, user: string, rules: readonly OwnedAlert[]) {
+    const ofUser = rules.filter(({ order }) => order.user === user);
+    this.#stored = usageOf(alert).keys;
+    this.#limit([{ alert }], MAX_RULE_INSTANCES, MAX_RULE_BYTES);
+    this.#limit(ofUser, MAX_USER_INSTANCES, MAX_USER_BYTES);
+    this.#limit(rules, MAX_INSTANCES, MAX_BYTES);
+  }
+
+  #limit(rules: readonly Pick<OwnedAlert, "alert">[], maxInstances: number, maxBytes: number): void {
+    const usages = rules.map(({ alert }) => usageOf(alert));
+    this.#instances = Math.min(this.#instances, maxInstances - usages.reduce((sum, { keys }) => sum + keys.size, 0));
+    this.#bytes = Math.min(this.#bytes, maxBytes - usages.reduce((sum, { bytes }) => sum + bytes, 0));
   }
 
   /** Reserves space for a new episode. Returns false if it does not fit. */
@@ -140,13 +149,14 @@ export class InstanceBudget {
 /** Returns the new state of one of `rules`, or undefined if the change was decided on a state that is outdated. */
 export function changedAlert(
   alert: StoredAlert,
+  user: string,
   change: AlertChange,
-  rules: readonly { readonly alert: StoredAlert }[],
+  rules: readonly OwnedAlert[],
 ): StoredAlert | undefined {
   switch (change.kind) {
     case "evaluated": {
       if (change.revision !== alert.revision || alert.droppedAt !== undefined) return undefined;
-      const budget = new InstanceBudget(alert, rules);
+      const budget = new InstanceBudget(alert, user, rules);
       if (!change.fired.every((episode) => budget.take(episode))) return undefined;
       if (!change.resolved.every(({ values }) => values === undefined || budget.takeBytes(values))) return undefined;
       return { ...withChanges(alert, change), ...(change.at !== undefined && { changedAt: change.at }) };

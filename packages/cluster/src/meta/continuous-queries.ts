@@ -196,7 +196,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   #changeRule(place: number, attempt: number, change: AlertChange): ApplyOutcome {
     const rule = this.#queries.get(place);
     if (rule?.alert === undefined || rule.attempt !== attempt) return { ok: true, affected: 0 };
-    const alert = changedAlert(rule.alert, change, this.rules);
+    const alert = changedAlert(rule.alert, rule.order.user, change, this.rules);
     return alert === undefined ? { ok: true, affected: 0 } : this.#setAlert(rule, alert);
   }
 

@@ -5,15 +5,18 @@ import { type ContinuousCommand, readContinuousCommand } from "../../src/meta/co
 import { ContinuousQueries } from "../../src/meta/continuous-queries.ts";
 
 /** Rule number `place` begins with the attempt `place + 1`. */
-function withRules(count: number) {
-  const queries = new ContinuousQueries(new Access());
+function withRules(count: number, userOf = (place: number): string => `user${place}`) {
+  const access = new Access();
+  const queries = new ContinuousQueries(access);
   const accepts = (command: ContinuousCommand): boolean => {
     const outcome = queries.execute(readContinuousCommand({ ...command }) as ContinuousCommand);
     return outcome.ok && outcome.affected > 0;
   };
   for (let place = 0; place < count; place++) {
-    const order = { name: `r${place}`, sql: "…", dialect: "ringtide", zone: "UTC", user: "root", created: "1" };
-    accepts({ kind: "createAlert", order, salt: "", receiver: "ops", labels: {} });
+    const user = userOf(place);
+    access.execute({ kind: "createUser", user, credential: "salt" });
+    const order = { name: `r${place}`, sql: "…", dialect: "ringtide", zone: "UTC", user, created: "1" };
+    accepts({ kind: "createAlert", order, salt: "salt", receiver: "ops", labels: {} });
   }
   const change = (change: AlertChange, place = 0) =>
     accepts({ kind: "changeAlert", place, attempt: place + 1, change });
@@ -63,6 +66,16 @@ describe("alert rules in the meta state", () => {
     accepts({ kind: "dropAlert", name: "r0", at: "20" });
     change({ kind: "abandoned" });
     expect(change(firing(0, more), rules)).toBe(true);
+  });
+
+  it.each([
+    { limit: "instances", rules: 5, keys: Array.from({ length: 1000 }, (_, i) => `d${i}`) },
+    { limit: "bytes", rules: 4, keys: ["é".repeat(524_000)] },
+  ])("leave half of the $limit to other users", ({ rules, keys }) => {
+    const { change } = withRules(rules + 2, (place) => (place <= rules ? "anna" : "bert"));
+    for (let place = 0; place < rules; place++) expect(change(firing(0, keys), place)).toBe(true);
+    expect(change(firing(0, ["x".repeat(10_000)]), rules)).toBe(false);
+    expect(change(firing(0, keys), rules + 1)).toBe(true);
   });
 
   it.each([null, firing(0, ["a"], "soon"), { kind: "delivered", messages: [{}] }])(

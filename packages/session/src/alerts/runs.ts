@@ -29,7 +29,7 @@ export interface AlertParts extends EvaluationParts {
 }
 
 const CATCH_UP_MS = 3_600_000;
-/** If runs pause for longer than EVERY plus this, the sensors may have been unable to write. */
+/** If an outage pauses the runs for longer than EVERY plus this, the sensors may have been unable to write. */
 const OUTAGE_MS = 60_000;
 const FAILED_RUNS_TO_FIRE = 3;
 /** Retries count as one failed run per EVERY, or per this time if it is shorter. */
@@ -46,6 +46,8 @@ export class RuleRuns implements Job {
   readonly #delivery: RuleDelivery;
   /** When the last successful run began. */
   #ranAt: bigint;
+  /** Until when this node has seen no outage since a run began. This tells a slow or queued run from an outage. */
+  #healthyUntil = 0n;
   /** The runs before this time are catching up. */
   #catchUpEnd = 0n;
   /** The stored `changedAt` that the progress already reflects. */
@@ -65,7 +67,14 @@ export class RuleRuns implements Job {
   }
 
   poll(): void {
+    const { time, metaFreshness } = this.#options.cluster;
+    const now = time.nowTicks();
+    if (this.#hasStayedHealthy(now) && metaFreshness.hearsMajority) this.#healthyUntil = now;
     this.#delivery.poll();
+  }
+
+  #hasStayedHealthy(now: bigint): boolean {
+    return this.#assignment.progress.trouble === undefined && now - this.#healthyUntil <= this.#ticks(OUTAGE_MS);
   }
 
   async run(): Promise<void> {
@@ -121,7 +130,8 @@ export class RuleRuns implements Job {
 
   /** Gives sensors a whole window to return after an outage. The progress has that time, so it survives a failover. */
   #notePause({ statement: { everyTicks, overTicks } }: Rule, now: bigint): void {
-    const hasPaused = now - this.#ranAt > everyTicks + this.#ticks(OUTAGE_MS);
+    const hasPaused = now - this.#ranAt > everyTicks + this.#ticks(OUTAGE_MS) && !this.#hasStayedHealthy(now);
+    this.#healthyUntil = now;
     const wasClockSetBack = this.#silentFrom > now + overTicks;
     if (hasPaused || wasClockSetBack) this.#assignment.ignoreSilenceBefore(now + overTicks);
   }
@@ -136,10 +146,10 @@ export class RuleRuns implements Job {
       assignment.done(BigInt(changedAt), schedule);
     this.#seenChange = changedAt;
     const latest = schedule.upTo(now);
+    // The end stays fixed until a run reaches it or skips past it, so that a rule that is always behind notices silence.
+    if (next() > this.#catchUpEnd || latest < this.#catchUpEnd) this.#catchUpEnd = latest;
     if (next() < latest)
       assignment.skipTo(rule.isOnlySilence ? latest : earlier(latest, this.#oldestRun(rule, now)), schedule);
-    // The end stays fixed until it is reached, so that a rule that is always behind still notices silence.
-    if (next() > this.#catchUpEnd || latest < this.#catchUpEnd) this.#catchUpEnd = latest;
     return next();
   }
 
@@ -165,7 +175,8 @@ export class RuleRuns implements Job {
       ignoresSilence,
     });
     // Deliveries may have freed space meanwhile.
-    const budget = new InstanceBudget(metaState.alertOf(assignment.query) ?? alert, metaState.alertRules);
+    const current = metaState.alertOf(assignment.query) ?? alert;
+    const budget = new InstanceBudget(current, assignment.query.order.user, metaState.alertRules);
     const canBeSilent = rule.measurements.includes("*") || rule.aggregates.some(({ isCount }) => isCount);
     const changes = changesOfRun(verdicts, { at, now, firing, budget, omitsSilent: ignoresSilence && canBeSilent });
     if (!(await this.#commit(alert, changes, at))) {
