@@ -8,13 +8,15 @@ import {
   type RestoreOptions,
   type RestorePlan,
 } from "@ringtide/cluster";
-import { agreementKeys, type Config, durationText, RingtideError, ticksOf, ttlsFor } from "@ringtide/common";
+import { agreementKeys, type Config, durationText, listed, RingtideError, ticksOf, ttlsFor } from "@ringtide/common";
 import { STATE_FILE } from "@ringtide/engine";
 import { Fetching, type FetchingOptions, stateBytesOf } from "./fetching.ts";
 import { type BackedUpGroup, type Backup, bytesOf, filesOf, identityOf, metaOf, snapshotOf } from "./manifest.ts";
 import { placeGroups, type Share } from "./placement.ts";
 import { requireRoom } from "./progress.ts";
 import { refused } from "./repository.ts";
+
+const MAX_LISTED = 10;
 
 type Place = Omit<RestoreOptions, "slotStrategy">;
 
@@ -63,6 +65,7 @@ export async function restoreNode(options: NodeRestoreOptions): Promise<Restored
     throw hasData(dataDirectory, `already contains ${content.text}`);
   }
   if (!options.withoutTtl) warnOfTtls(options);
+  warnOfAlerts(options);
   const filesToFetch = (group: BackedUpGroup) =>
     fetching.hasState(group) ? group.files.filter((file) => !fetching.isLost(file)) : [];
   const places = [dataDirectory, ...(options.otherDataDirectories ?? [])].map((directory) => ({
@@ -161,6 +164,15 @@ function warnOfTtls({ backup, repository, ports }: NodeRestoreOptions): void {
       `${path} has a TTL of ${durationText(ttlMs)}: any rows before ${new Date(beforeMs).toJSON()} will be hidden, and deleted after a day. Use --without-ttl to keep them`,
     );
   }
+}
+
+/** Rules stay active, because a cluster that replaces a lost one must keep watching. */
+function warnOfAlerts({ backup, repository }: NodeRestoreOptions): void {
+  const { alertReceivers } = metaOf(backup);
+  if (alertReceivers.length === 0) return;
+  repository.options.say(
+    `the restored alerts will notify ${listed(alertReceivers, MAX_LISTED)}, as defined in alert_receivers_file, which is not in the backup. Give a test copy other URLs, or it will fire and resolve real alerts`,
+  );
 }
 
 /** Assembles a group's snapshot directory from the downloaded files. */

@@ -1,3 +1,4 @@
+import { sleep } from "@ringtide/common";
 import { parseReceivers } from "@ringtide/session";
 import { describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
@@ -181,6 +182,22 @@ describe("an alert rule", () => {
     },
   );
 
+  it("with SILENT waits for a window after its node has had no majority", async () => {
+    const at = await alerting({ nodes: 3 });
+    await at.measure(20);
+    await at.sql("CREATE ALERT quiet ON root.p.* WHEN SILENT(t) OVER 1m EVERY 5s NOTIFY ops");
+    await at.cluster.run(10_000);
+    const owner = at.stored()?.[0]?.node;
+    const others = at.cluster.nodes.filter(({ node }) => node?.cluster.self !== owner);
+    for (const node of others) node.kill();
+    await at.cluster.run(80_000);
+    for (const node of others) node.start();
+    await at.cluster.run(50_000);
+    expect(at.received()).toEqual([]);
+    await at.cluster.run(50_000);
+    expect(at.received()).toEqual(["firing quiet"]);
+  });
+
   it("resolves when it is dropped, before a new rule with its name fires", async () => {
     const at = await alerting();
     await at.sql(hot());
@@ -257,6 +274,53 @@ describe("an alert rule", () => {
     expect(await at.rows("SHOW FIRING ALERTS")).toHaveLength(1000);
   });
 
+  it.each([
+    { receiver: "ops", host: "hook", times: 1 },
+    { receiver: "am", host: "am", times: 2 },
+  ])("splits requests that are too large for $receiver", async ({ receiver, host, times }) => {
+    const at = await alerting();
+    const devices = Array.from({ length: 40 }, (_, i) => `root.p.d${i}`);
+    const accepted: unknown[] = [];
+    at.cluster.world.httpServers.set(host, ({ body }) => {
+      if (body.length > 4000) return 413;
+      const json = JSON.parse(body) as Message[] | { alerts: Message[] };
+      accepted.push(...(Array.isArray(json) ? json : json.alerts).map(({ labels }) => labels["device"]));
+      return 200;
+    });
+    await at.sql(...devices.map((device) => `CREATE TIMESERIES ${device}.t DOUBLE`));
+    await at.sql(`CREATE ALERT quiet ON root.p.* WHEN SILENT(t) OVER 4s NOTIFY ${receiver}`);
+    await at.cluster.run(100_000);
+    expect(accepted.map(String).sort()).toEqual(devices.flatMap((device) => Array<string>(times).fill(device)).sort());
+    expect(await at.show()).toMatchObject([{ undelivered: 0, "last error": null }]);
+  });
+
+  it("delivers the other instances if the receiver always rejects one", async () => {
+    const at = await alerting();
+    at.cluster.world.httpServers.set("hook", ({ body }) => (body.includes("root.p.a") ? 400 : 200));
+    await at.sql(...["a", "b", "c", "d"].map((device) => `CREATE TIMESERIES root.p.${device}.t DOUBLE`));
+    await at.sql("CREATE ALERT quiet ON root.p.* WHEN SILENT(t) OVER 4s NOTIFY ops");
+    await at.cluster.run(30_000);
+    expect(await at.show()).toMatchObject([{ undelivered: 1, "last error": expect.stringContaining("400") }]);
+  });
+
+  it.each(["SILENT(t)", "SILENT(t) OR max_value(t) > 90"])("with %s fires although every run is slow", async (when) => {
+    const at = await alerting();
+    const rows = Array.from({ length: 10 }, (_, i) => `(now() + ${i * 30}s, 20)`);
+    // The TTL makes the rule skip runs after minutes, as it otherwise does when it is an hour behind.
+    await at.sql(`INSERT INTO root.p.oven(time, t) VALUES ${rows.join()}`, "SET TTL TO root.p 180000");
+    await at.sql(`CREATE ALERT quiet ON root.p.* WHEN ${when} OVER 1m EVERY 5s NOTIFY ops`);
+    const coordinator = at.cluster.node(0).node?.cluster.coordinator ?? expect.unreachable();
+    const catchUpMeta = coordinator.catchUpMeta.bind(coordinator);
+    // Computing takes no virtual time, so the test delays the two reads of the meta state in each run.
+    coordinator.catchUpMeta = async (...args) => {
+      const result = await catchUpMeta(...args);
+      await sleep(at.process.clock, 35_000);
+      return result;
+    };
+    await at.cluster.run(900_000);
+    expect(at.received()).toEqual(["firing quiet"]);
+  });
+
   it("is named by doctor when a message has waited for a minute", async () => {
     const at = await alerting();
     at.hook.status = 503;
@@ -297,6 +361,7 @@ describe("an alert rule", () => {
     await at.backUp();
     at.cluster.node(0).kill();
     const restored = await at.restored(1);
+    expect(at.site.said).toContainEqual(expect.stringMatching(/alerts will notify ops.*test copy/));
     at.configure(restored);
     await (await at.connect(restored)).sql("INSERT INTO root.p.oven(time, t) VALUES (now(), 20)");
     await restored.run(10_000);

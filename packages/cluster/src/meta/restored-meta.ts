@@ -28,6 +28,7 @@ const ANY_CLUSTER: FormationRecord = {
 export class RestoredMeta {
   readonly storageGroups: readonly string[];
   readonly ttls: readonly Ttl[];
+  readonly alertReceivers: readonly string[];
   readonly encoderVersion: EncoderVersion;
   /** The last group created by a split, if any. */
   readonly lastPart: GroupNumber | undefined;
@@ -48,6 +49,7 @@ export class RestoredMeta {
       const state = new MetaState(ANY_CLUSTER, this.encode(new Uint8Array(0)));
       this.storageGroups = state.storageGroups;
       this.ttls = state.ttls;
+      this.alertReceivers = [...new Set(state.alertRules.map(({ alert }) => alert.receiver))];
       this.encoderVersion = state.encoderVersion;
       this.lastPart = plan?.lastPart;
     } catch (error) {
