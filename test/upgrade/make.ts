@@ -8,7 +8,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { bundleClient, bundleNode } from "./make/bundle.ts";
-import { statementsOf, writeExamples } from "./make/examples.ts";
+import { statementsOf, writeExamples, writeManualStatements } from "./make/examples.ts";
 import { writeDirectories } from "./make/write-directories.ts";
 import { writePipelines } from "./make/write-pipelines.ts";
 import { writeCompressed } from "./support/archive.ts";
@@ -34,6 +34,7 @@ async function make(commit: string, installed: string | undefined): Promise<void
     writeCompressed(`${target}/node.js.br`, Buffer.from(await bundleNode(checkout)));
     writeCompressed(`${target}/client.js.br`, Buffer.from(await bundleClient(checkout)));
     writeExamples(checkout, `${target}/programs`);
+    writeManualStatements(checkout, `${target}/manual.json`);
     // Programs in this directory resolve to the commit's client library.
     const programs = `${checkout}/.tsbuild/programs`;
     cpSync(`${target}/programs`, programs, { recursive: true });

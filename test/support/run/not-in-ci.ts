@@ -9,6 +9,8 @@ export const NOT_IN_CI: readonly string[] = [
   "test/upgrade/batched-reads.test.ts",
   // This needs six nodes. CI compares the same kinds of queries with the model instead.
   "test/upgrade/same-results.test.ts",
+  // CI runs the statements of the page on SQL, in programs.test.ts.
+  "test/upgrade/manuals.test.ts",
   // These cover single features during an upgrade.
   "test/upgrade/{archives,compression,disks,encodings,into-fleets,into-wildcards,large-last,replica-marks}.test.ts",
   "test/upgrade/{resumed-reads,series,size-splits,sync-changes}.test.ts",

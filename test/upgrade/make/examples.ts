@@ -1,4 +1,5 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
+import { splitStatements } from "@ringtide/sql";
 
 /** The pages that contain example programs, and the names under which the programs are stored. */
 const SOURCES = {
@@ -46,4 +47,22 @@ export function statementsOf(checkout: string): string[] {
         .trim(),
     )
     .filter((line) => line !== "");
+}
+
+/** In a block without semicolons, a statement begins at each line that is not indented and continues no other. */
+const NEXT_STATEMENT = /\n(?!\s|(?:BEGIN|END|FROM|GROUP|INTO|RESAMPLE|WHERE)\b)/;
+
+function statementsOfBlock(block: string): string[] {
+  const { statements, rest } = splitStatements(block.replace(OPTIONAL, ""));
+  return [...statements, ...rest.split(NEXT_STATEMENT)].map((text) => text.trim()).filter((text) => text !== "");
+}
+
+/** Writes the SQL examples of a version's whole manual, by page. */
+export function writeManualStatements(checkout: string, file: string): void {
+  const pages: Record<string, string[]> = {};
+  for (const page of globSync(["README.md", "docs/*.md"], { cwd: checkout }).sort()) {
+    const statements = blocksOf(readFileSync(`${checkout}/${page}`, "utf8"), "sql").flatMap(statementsOfBlock);
+    if (statements.length > 0) pages[page] = statements;
+  }
+  writeFileSync(file, `${JSON.stringify(pages, null, 2)}\n`);
 }
