@@ -28,6 +28,15 @@ it.runIf(canRun)(
 );
 
 it.runIf(canRun)(
+  "the recipes give the results on their page, in the installed shell and in psql",
+  async () => {
+    const out = await follow("docs/recipes.md", `${import.meta.dirname}/follow-recipes.ts`);
+    expect(out).toMatch(/recipes with the page's result: [1-9]\d/);
+  },
+  MOST_MS,
+);
+
+it.runIf(canRun)(
   "a node from ringtide setup opens port 80, and starts without a lost disk",
   async () => {
     const out = await follow("docs/disks.md", `${import.meta.dirname}/follow-disks.ts`);

@@ -10,6 +10,9 @@ const run = promisify(execFile);
 /** Everything that a program sets up and starts disappears with these namespaces, except for its cgroups. */
 const IN_NAMESPACES = ["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"];
 
+/** This checkout, or a Git URL. The containers are offline, so npm builds the package from it on the host. */
+const PACKAGE = process.env["GUIDE_PACKAGE"] ?? ".";
+
 /** Runs a program that follows a guide on containers of its own, which install the package. Returns its output. */
 export async function follow(guide: string, program: string): Promise<string> {
   const kit = temporaryDirectory();
@@ -23,10 +26,10 @@ export async function follow(guide: string, program: string): Promise<string> {
   });
   // The test's own NODE_OPTIONS would replace the package's programs.
   const { NODE_OPTIONS: _, ...env } = process.env;
-  const fillCache = `npm pack --loglevel error --pack-destination "$1"
+  const fillCache = `npm pack --loglevel error --pack-destination "$1" "$2"
     npm install --global --loglevel error --prefix "$1"/trial --cache "$1"/npm-cache "$1"/ringtide-*.tgz
     npm config get registry`;
-  const registry = (await run("sh", ["-ec", fillCache, "sh", kit], { cwd: PROJECT, env })).stdout
+  const registry = (await run("sh", ["-ec", fillCache, "sh", kit, PACKAGE], { cwd: PROJECT, env })).stdout
     .trim()
     .split("\n")
     .at(-1);
