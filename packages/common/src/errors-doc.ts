@@ -1,5 +1,5 @@
 import { ERRORS, type ErrorSpec } from "./errors.ts";
-import { markdownTable } from "./markdown-table.ts";
+import { helpAsMarkdown } from "./help-markdown.ts";
 
 const CHAPTERS = [
   "",
@@ -14,25 +14,25 @@ const CHAPTERS = [
 /** Renders docs/errors.md. */
 export function renderErrorDocs(): string {
   const chapters = CHAPTERS.slice(1).map((title, i) => {
-    const rows = Object.entries(ERRORS)
+    const items = Object.entries(ERRORS)
       .filter(([, spec]) => Math.floor(spec.number / 1000) === i + 1)
       .sort(([, a], [, b]) => a.number - b.number)
-      .map(([code, spec]) => row(code, spec));
-    const header = ["code", "number", "IoTDB", "retryable", "outcome", "meaning"];
-    return `## ${title}\n\n${markdownTable(header, rows, ["number", "IoTDB"])}`;
+      .map(([code, spec]) => listItem(code, spec));
+    return `## ${title}\n\n${items.join("\n")}`;
   });
   return `# Errors
 
-Every error has a stable code and number; applications should check the code. _IoTDB_ is the
+Every error has a stable code and number; applications should check the code. The second number is the
 [status code](iotdb-compatibility.md#status-codes) that IoTDB clients before 1.0 receive. A _retryable_ call may succeed
-later or on another node. If the _outcome_ is unknown, the call may or may not have taken effect.
+later or on another node. _Outcome unknown_ means that the call may or may not have taken effect.
 
 ${chapters.join("\n\n")}
 `;
 }
 
-function row(code: string, spec: ErrorSpec): string[] {
-  const again = spec.retryable ? "yes" : "no";
-  const outcome = spec.outcomeKnown ? "known" : "unknown";
-  return [`\`${code}\``, String(spec.number), String(spec.iotdb), again, outcome, spec.help];
+function listItem(code: string, spec: ErrorSpec): string {
+  const facts = [`${spec.number}, ${spec.iotdb}`];
+  if (spec.retryable) facts.push("retryable");
+  if (!spec.outcomeKnown) facts.push("outcome unknown");
+  return `- **\`${code}\`** (${facts.join("; ")}): ${helpAsMarkdown(spec.help)}`;
 }

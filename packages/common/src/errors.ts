@@ -46,11 +46,7 @@ const wrongData = (number: number, iotdb: number, help: string): ErrorSpec => ({
  * 5xxx disk, 6xxx node.
  */
 export const ERRORS = {
-  SQL_SYNTAX: wrongInput(
-    1001,
-    401,
-    "The statement is not valid SQL. The message shows the position and what was expected.",
-  ),
+  SQL_SYNTAX: wrongInput(1001, 401, "The statement is not valid SQL."),
   SQL_SEMANTIC: wrongInput(
     1002,
     401,
@@ -120,15 +116,15 @@ export const ERRORS = {
   STORAGE_GROUP_NOT_FOUND: wrongData(
     2002,
     322,
-    "The storage group does not exist. Inserts create it only with enable_auto_create_schema.",
+    "The database does not exist. Inserts create it only with enable_auto_create_schema.",
   ),
-  STORAGE_GROUP_EXISTS: wrongData(2003, 300, "The storage group already exists, or is above or below an existing one."),
+  STORAGE_GROUP_EXISTS: wrongData(2003, 300, "The database already exists, or is above or below an existing one."),
   SERIES_EXISTS: wrongData(2004, 300, "The series already exists."),
   TYPE_MISMATCH: wrongData(2005, 400, "A value does not match the type of its series."),
   QUERY_TOO_LARGE: wrongData(2006, 411, "The query exceeds the per-query memory limit. Narrow it or use LIMIT."),
   QUERY_CANCELLED: wrongData(2007, 411, "The query was canceled."),
   QUERY_TIMEOUT: wrongData(2008, 701, "The query exceeded its timeout."),
-  NO_PERMISSION: spec(2009, 602, "Permission denied. The message names the missing privilege. See docs/users.md."),
+  NO_PERMISSION: spec(2009, 602, "Permission denied. See docs/users.md."),
   ACCESS_NOT_FOUND: wrongData(
     2010,
     411,
@@ -147,11 +143,7 @@ export const ERRORS = {
   ),
   CONTINUOUS_QUERY_EXISTS: wrongData(2020, 300, "The continuous query already exists."),
   CONTINUOUS_QUERY_NOT_FOUND: wrongData(2021, 300, "The continuous query does not exist."),
-  CONTINUOUS_QUERY_LIMIT: wrongData(
-    2022,
-    411,
-    "The limit of 1,000 continuous queries and alerts is reached. Drop some.",
-  ),
+  CONTINUOUS_QUERY_LIMIT: wrongData(2022, 411, "The limit of 1,000 continuous queries and alerts is reached."),
   ALERT_EXISTS: wrongData(2023, 300, "The alert already exists. To change it, drop it and create it again."),
   ALERT_NOT_FOUND: wrongData(2024, 300, "The alert does not exist."),
   ALERT_NOT_DELIVERED: wrongData(
@@ -161,16 +153,8 @@ export const ERRORS = {
   ),
   TEMPLATE_NOT_FOUND: wrongData(2030, 321, "The template does not exist."),
   TEMPLATE_NOT_SET: wrongData(2031, 324, "The template is not set on that path, or no device there uses it."),
-  TEMPLATE_IN_USE: wrongData(
-    2032,
-    326,
-    "The template is still set or in use; the message says where. See docs/templates.md.",
-  ),
-  TEMPLATE_CONFLICT: wrongData(
-    2033,
-    327,
-    "The change conflicts with an existing template or series, which the message names.",
-  ),
+  TEMPLATE_IN_USE: wrongData(2032, 326, "The template is still set or in use. See docs/templates.md."),
+  TEMPLATE_CONFLICT: wrongData(2033, 327, "The change conflicts with an existing template or series."),
   SOURCE_CONFLICT: wrongData(
     2040,
     700,
@@ -184,29 +168,25 @@ export const ERRORS = {
   SERIES_LIMIT: wrongData(
     2050,
     303,
-    "A node has reached max_series, so new series are rejected. Existing series still accept writes. Delete series or raise the limit. See docs/series-limit.md.",
+    "A node has reached max_series, so new series are rejected. Delete series or raise the limit. See docs/series-limit.md.",
   ),
   DELETION_NOT_FOUND: wrongData(
     2060,
     700,
-    "No listed deletion has this number: it has expired, was purged, or never existed. SHOW DELETIONS lists the others.",
+    "No listed deletion has this number: it has expired, was purged, or never existed.",
   ),
   UNDO_INCOMPLETE: spec(
     2061,
     700,
     "UNDO DELETION restored only part of the points. If nodes were unavailable, run it again when they are back.",
   ),
-  PURGE_INCOMPLETE: spec(
-    2065,
-    700,
-    "PURGE DELETIONS emptied the list, but deleted points may remain on disk. The error names the nodes and the reasons.",
-  ),
+  PURGE_INCOMPLETE: spec(2065, 700, "PURGE DELETIONS emptied the list, but deleted points may remain on disk."),
   TYPE_CHANGED: spec(2069, 700, "An integer series was widened to DOUBLE while the query was running. Run it again."),
-  DASHBOARD_INVALID: wrongData(2090, 700, "The JSON is not a valid dashboard. The error names the property."),
+  DASHBOARD_INVALID: wrongData(2090, 700, "The JSON is not a valid dashboard."),
   DASHBOARD_NOT_FOUND: wrongData(2091, 700, "The dashboard does not exist, or the user may not run any of its panels."),
   DASHBOARD_EXISTS: wrongData(2092, 700, "The owner already has a dashboard of this name."),
   DASHBOARD_CONFLICT: wrongData(2093, 700, "The dashboard was changed after it was opened. Nothing was overwritten."),
-  DASHBOARD_LIMIT: wrongData(2094, 700, "The user or the cluster has no room for more dashboards. Delete some."),
+  DASHBOARD_LIMIT: wrongData(2094, 700, "The user or the cluster has no room for more dashboards."),
 
   NOT_LEADER: spec(3001, 702, "This replica is not the group's leader. The error names the leader, if known.", {
     retryable: true,
@@ -226,7 +206,7 @@ export const ERRORS = {
     700,
     "The node at that address is not the expected member: its data directory was wiped or swapped. Restore the directory, or replace the node with add-node.sh --replace.",
   ),
-  CONFIG_MISMATCH: spec(3008, 700, "A key that must match on all nodes differs. The message shows both values."),
+  CONFIG_MISMATCH: spec(3008, 700, "A key that must match on all nodes differs."),
   ALREADY_FORMED: spec(
     3009,
     700,
@@ -247,27 +227,19 @@ export const ERRORS = {
   SLOT_NOT_OWNED: spec(3013, 700, "The group does not own the device's slot. Refresh the partition table.", {
     retryable: true,
   }),
-  LEADERSHIP_LOST: spec(
-    3014,
-    701,
-    "The leader changed during the write, which may or may not have taken effect. Retry it in the same session.",
-    {
-      retryable: true,
-      outcomeUnknown: true,
-    },
-  ),
+  LEADERSHIP_LOST: spec(3014, 701, "The leader changed during the write. Retry it in the same session.", {
+    retryable: true,
+    outcomeUnknown: true,
+  }),
   BORDER_UNKNOWN: spec(
     3021,
     700,
     "A sync target or export refers to a log position unknown to this group: one side was rolled back. Restart the sync or export from scratch.",
   ),
-  NOT_A_VOTER: spec(3015, 700, "The node is not a voter in the group, so it cannot lead it. Choose a voter."),
-  CONFIG_CHANGE_PENDING: spec(
-    3016,
-    700,
-    "The group's membership is changing, or its leader was just elected. Retry later.",
-    { retryable: true },
-  ),
+  NOT_A_VOTER: spec(3015, 700, "The node is not a voter in the group, so it cannot lead it."),
+  CONFIG_CHANGE_PENDING: spec(3016, 700, "The group's membership is changing, or its leader was just elected.", {
+    retryable: true,
+  }),
 
   NODE_REMOVED: spec(
     3017,
@@ -291,42 +263,30 @@ export const ERRORS = {
     700,
     "A source group split after these rows were read. The sync client rereads them automatically.",
   ),
-  MOVE_PENDING: spec(3020, 700, "Another cluster change is in progress. Wait for it to finish.", {
+  MOVE_PENDING: spec(3020, 700, "Another cluster change is in progress.", {
     retryable: true,
   }),
-  JOB_RUNNING: spec(3024, 700, "A verify or repair job is already running. Wait for it, or stop it.", {
+  JOB_RUNNING: spec(3024, 700, "A verify or repair job is already running.", {
     retryable: true,
   }),
-  REPLICA_UNFIT: spec(
-    3025,
-    700,
-    "A repair cannot use that node's replicas, or has no majority to repair from. The message says what to do.",
-  ),
-  EXPORT_REFUSED: spec(
-    3027,
-    700,
-    "The task cannot export to that destination or table. The message says what to change. See docs/export.md.",
-  ),
-  EXPORT_NOT_FOUND: spec(3028, 700, "The export task does not exist. `synctool-helper.sh status` lists the tasks."),
+  REPLICA_UNFIT: spec(3025, 700, "A repair cannot use that node's replicas, or has no majority to repair from."),
+  EXPORT_REFUSED: spec(3027, 700, "The task cannot export to that destination or table. See docs/export.md."),
+  EXPORT_NOT_FOUND: spec(3028, 700, "The export task does not exist."),
   LOSS_REFUSED: spec(
     3026,
     700,
-    "Accepting data loss was refused: the file is intact, or another node may still have the missing data. The message says what to do.",
+    "Accepting data loss was refused: the file is intact, or another node may still have the missing data.",
   ),
-  BACKUP_REFUSED: spec(
-    3029,
-    700,
-    "The backup location, key or backup cannot be used. The message says what to change. See docs/backup.md.",
-  ),
+  BACKUP_REFUSED: spec(3029, 700, "The backup location, key or backup cannot be used. See docs/backup.md."),
   BACKUP_DAMAGED: spec(
     3030,
     700,
-    "Part of a backup is missing, truncated or modified; the message names it. Use another backup, or skip that part with --accept-loss.",
+    "Part of a backup is missing, truncated or modified. Use another backup, or skip that part with --accept-loss.",
   ),
   BACKUP_INCOMPLETE: spec(
     3031,
     700,
-    "No backup was created, because a group (named in the message) could not provide its files. The next run reuses the uploaded files.",
+    "No backup was created, because a group could not provide its files. The next run reuses the uploaded files.",
   ),
   READ_ONLY: spec(3040, 502, "The cluster is read-only until SET SYSTEM TO WRITABLE."),
 
@@ -336,7 +296,7 @@ export const ERRORS = {
     retryable: true,
     outcomeUnknown: true,
   }),
-  ADDRESS_IN_USE: spec(4004, 500, "Another process listens on that port. Stop it or choose another port."),
+  ADDRESS_IN_USE: spec(4004, 500, "Another process listens on that port."),
   TOO_MANY_CONNECTIONS: spec(4005, 413, "Connections or sessions have reached max_concurrent_client_num.", {
     retryable: true,
   }),
@@ -345,7 +305,7 @@ export const ERRORS = {
   TLS_FAILED: spec(
     4008,
     706,
-    "Only one side of the connection uses TLS, or a certificate was rejected. The message says what to do. See docs/security.md.",
+    "Only one side of the connection uses TLS, or a certificate was rejected. See docs/security.md.",
   ),
   PROXY_REFUSED: spec(
     4009,
@@ -358,14 +318,14 @@ export const ERRORS = {
   DISK_FULL: spec(
     5003,
     413,
-    "A disk is full or nearly full; the message names the node. Inserts are rejected below disk_low_water_bytes, and all writes below disk_reserve_bytes. The node resumes automatically once you free space.",
+    "A disk is full, or has less free space than disk_low_water_bytes. Writes resume once you free space.",
   ),
   DISK_IO: spec(
     5004,
     313,
     "The disk failed, or the operating system rejected an operation. The node stops. Check the message, and replace a failed disk.",
   ),
-  DISK_CORRUPT: spec(5005, 313, "Data on disk failed its checksum. The message names the file and offset."),
+  DISK_CORRUPT: spec(5005, 313, "Data on disk failed its checksum."),
   DATA_DIR_IN_USE: spec(5006, 500, "Another process is using this data directory."),
   DATA_DIR_FOREIGN: spec(5007, 500, "The data directory belongs to another cluster or node."),
   DATA_DIR_STALE: spec(
@@ -380,7 +340,7 @@ export const ERRORS = {
   DISK_DENIED: spec(
     5010,
     313,
-    "The operating system denied access to a file or directory; the message names the path and user. Change its owner (chown), use another directory, or mount the file system read-write.",
+    "The operating system denied access to a file or directory. Change its owner (chown), use another directory, or mount the file system read-write.",
   ),
 
   SESSION_UNKNOWN: spec(6001, 601, "The session was closed, timed out, or was never opened on this node."),

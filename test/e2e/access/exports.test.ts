@@ -1,10 +1,11 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type OperatorCommand, operate } from "@ringtide/client";
-import { asRingtideError, markdownTable, PRIVILEGES } from "@ringtide/common";
+import { asRingtideError, PRIVILEGES } from "@ringtide/common";
 import type { ExportsReport } from "@ringtide/proto";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
+import { type Call, privilegeTable } from "./privilege-table.ts";
 
 /** Tries every call of synctool-helper and SyncTool with different privileges, for a table in the manual. */
 
@@ -32,14 +33,14 @@ const WORDS: Readonly<Record<string, string>> = {
 const order = { path: "root.a.**", destination: "s3://lake" };
 const tool = { id: 1, address: "a:1", startedMs: 1, role: "stopped", defaultStore: "file://" } as const;
 const CALLS: readonly (readonly [string, OperatorCommand])[] = [
-  ["synctool-helper create", { do: "createExport", mode: "FULL", ...order }],
-  ["synctool-helper retry", { do: "retryExport", ...order }],
-  ["synctool-helper delete", { do: "deleteExport", ...order }],
-  ["synctool-helper status, tool-status, collectors; `/status` of both programs", { do: "exports" }],
-  ["synctool-helper history", { do: "exportHistory" }],
-  ["SyncTool: works on tasks", { do: "exportTurn", token: "t", tool: { ...tool, destinations: [], tasks: [] } }],
-  ["SyncTool: ends a task", { do: "finishExport", id: 1 }],
-  ["SyncTool: gives a task a new feed", { do: "renewExport", id: 1, feed: 1 }],
+  ["`ringtide export create`", { do: "createExport", mode: "FULL", ...order }],
+  ["`retry`", { do: "retryExport", ...order }],
+  ["`delete`", { do: "deleteExport", ...order }],
+  ["the `/status` pages, `ringtide export status`, `tool-status`, `collectors`", { do: "exports" }],
+  ["`history`", { do: "exportHistory" }],
+  ["running a SyncTool", { do: "exportTurn", token: "t", tool: { ...tool, destinations: [], tasks: [] } }],
+  ["running a SyncTool", { do: "finishExport", id: 1 }],
+  ["running a SyncTool", { do: "renewExport", id: 1, feed: 1 }],
 ];
 
 let state: LocalClusterState | undefined;
@@ -60,7 +61,7 @@ beforeAll(async () => {
 afterAll(() => endTestCluster(state));
 
 it("exports need the privileges that the manual names, and no others", async () => {
-  const rows: string[][] = [];
+  const rows: Call[] = [];
   for (const [what, command] of CALLS) {
     const allowed: string[] = [];
     for (const user of Object.keys(USERS)) {
@@ -73,7 +74,7 @@ it("exports need the privileges that the manual names, and no others", async () 
     }
     rows.push([what, WORDS[allowed.join()] ?? allowed.join()]);
   }
-  compareWithManual("users.md", MARKS, markdownTable(["call", "the user needs"], rows));
+  compareWithManual("users.md", MARKS, privilegeTable(rows));
 });
 
 it("a user with EXPORT but not MONITOR sees only the tasks on readable paths", async () => {

@@ -47,7 +47,7 @@ async function send(connection: Connection, item: ImportItem): Promise<void> {
 
 const ACTIONS: Readonly<Record<string, (connection: Connection) => Promise<unknown>>> = {
   "connect to the target": (connection) => greet(connection, { feed: ++feeds, targetPath: "root.f7" }),
-  "sync a storage group that is new to the target": (connection) =>
+  "sync a database that is new to the target": (connection) =>
     greet(connection, { feed: ++feeds, storageGroups: [`root.new${feeds}`] }),
   "send rows and series": (connection) => send(connection, rowsOf(place, device, [1n], { s: ["DOUBLE", [1]] })),
   "send deletions, unless `sync_deletes` is false": (connection) => send(connection, DELETION),

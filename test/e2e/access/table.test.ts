@@ -9,7 +9,7 @@ import {
   type Session,
   tabletFromArrays,
 } from "@ringtide/client";
-import { asRingtideError, hasCode, markdownTable, PRIVILEGES } from "@ringtide/common";
+import { asRingtideError, hasCode, PRIVILEGES } from "@ringtide/common";
 import { NEEDS } from "@ringtide/session";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -20,6 +20,7 @@ import { publishAs } from "../../support/mqtt-publisher.ts";
 import { basic, send } from "../http/support.ts";
 import { WRITING_STATEMENTS } from "../influxql/writing-statements.ts";
 import { ABOUT_ROLES, STATEMENTS } from "./examples.ts";
+import { type Call, privilegeTable, statementName } from "./privilege-table.ts";
 
 /** Tries every statement and operator command with every privilege on every port, for a table in the manual. */
 
@@ -106,7 +107,7 @@ async function isAllowed(act: Try): Promise<boolean> {
 async function whoMay(tryAs: (user: string) => Promise<boolean>): Promise<string> {
   const allowed: string[] = [];
   for (const user of users) if (await tryAs(user)) allowed.push(user);
-  if (allowed.length === users.length) return "every user";
+  if (allowed.length === users.length) return "none";
   for (const [user, privileges] of allowed.length === 0 ? WITH_SEVERAL : [])
     if (await tryAs(user)) return privileges.map((name) => `\`${name}\``).join(" and ");
   expect(allowed).not.toContain("none");
@@ -115,41 +116,50 @@ async function whoMay(tryAs: (user: string) => Promise<boolean>): Promise<string
 
 const NO_PERMISSION = 602;
 
-const ORDERS: readonly OperatorCommand[] = [
-  { do: "groups" },
-  { do: "moves" },
-  { do: "leaderSites" },
-  { do: "holders", path: "root.a.d" },
-  { do: "partitions", path: "root.a.d" },
-  { do: "logs" },
-  { do: "config" },
-  { do: "protocols" },
-  { do: "mqttRules" },
-  { do: "testMqtt", topic: "t", payload: "1" },
-  { do: "setMqttRule", topics: "unused/#", settings: ["ignore"] },
-  { do: "deleteMqttRule", topics: "unused/#" },
-  { do: "saveDashboard", id: "a", revision: 0, dashboard: { name: "a", range: { lastMs: 1 }, panels: [] } },
-  { do: "queries" },
-  { do: "usage" },
-  { do: "disks" },
-  { do: "moveDisk", group: "data(1,0)", node: 99, directory: "data" },
-  { do: "pause", isPaused: false },
-  { do: "cancel" },
-  { do: "remove", node: 99 },
-  { do: "keep", node: 99 },
-  { do: "maintenance", node: 99 },
-  { do: "replicas", replicas: 1 },
-  { do: "undrain" },
-  { do: "setLeaderSites", sites: [] },
-  { do: "lead", group: "data(1,0)", node: 99 },
-  { do: "forceQuorum", isTrial: true },
-  { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false },
-  { do: "verify" },
-  { do: "job" },
-  { do: "planJob", kind: "verify" },
-  { do: "beginJob", kind: "full", node: 99 },
-  { do: "stopJob" },
-];
+const REPORTS = "nodetool commands that report";
+
+/** The operator commands, by their name in the manual. */
+const ORDERS: Readonly<Record<string, readonly OperatorCommand[]>> = {
+  [REPORTS]: [
+    { do: "groups" },
+    { do: "moves" },
+    { do: "leaderSites" },
+    { do: "holders", path: "root.a.d" },
+    { do: "partitions", path: "root.a.d" },
+    { do: "logs" },
+    { do: "config" },
+    { do: "protocols" },
+    { do: "mqttRules" },
+    { do: "queries" },
+    { do: "usage" },
+    { do: "disks" },
+    { do: "verify" },
+    { do: "job" },
+  ],
+  "testing an MQTT rule": [{ do: "testMqtt", topic: "t", payload: "1" }],
+  "the operator call `saveDashboard`": [
+    { do: "saveDashboard", id: "a", revision: 0, dashboard: { name: "a", range: { lastMs: 1 }, panels: [] } },
+  ],
+  "nodetool commands that change something, such as an MQTT rule, or start a job": [
+    { do: "setMqttRule", topics: "unused/#", settings: ["ignore"] },
+    { do: "deleteMqttRule", topics: "unused/#" },
+    { do: "moveDisk", group: "data(1,0)", node: 99, directory: "data" },
+    { do: "pause", isPaused: false },
+    { do: "cancel" },
+    { do: "remove", node: 99 },
+    { do: "keep", node: 99 },
+    { do: "maintenance", node: 99 },
+    { do: "replicas", replicas: 1 },
+    { do: "undrain" },
+    { do: "setLeaderSites", sites: [] },
+    { do: "lead", group: "data(1,0)", node: 99 },
+    { do: "forceQuorum", isTrial: true },
+    { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false },
+    { do: "planJob", kind: "verify" },
+    { do: "beginJob", kind: "full", node: 99 },
+    { do: "stopJob" },
+  ],
+};
 
 const LINE = "m v=1";
 const SERIES = { measurements: ["s"], data_types: ["DOUBLE"], timestamps: [5], values: [[1]] };
@@ -169,13 +179,13 @@ const GRAFANA_BODIES = {
   node: ["root", "a"],
 };
 
-/** A path, the body if it is a POST, and the kind of statement if the privilege depends on it. */
+/** A path, the body if it is a POST, and the statement if the privilege depends on it. */
 type Request = readonly [path: string, body?: string | undefined, statement?: string | undefined];
 
 function iotdbRequests(api: string, bodies: Readonly<Record<string, object | undefined>>): Request[] {
   return ["v1", "v2"].flatMap((version) =>
     Object.entries(bodies).map(([name, body]): Request => {
-      const statement = body !== undefined && "sql" in body ? String(body.sql).split(" ")[0] : undefined;
+      const statement = body !== undefined && "sql" in body ? String(body.sql) : undefined;
       return [`/${api}/${version}/${name}`, JSON.stringify(body), statement];
     }),
   );
@@ -221,7 +231,16 @@ function whoMaySend(address: string | undefined, [path, body]: Request): Promise
   });
 }
 
-async function rowsOfRoutes(): Promise<string[][]> {
+/** A route that runs a statement is listed under that statement, so the table requires the same privilege for both. */
+function callOfRoute(request: Request, needed: string): Call {
+  const [, , statement] = request;
+  const route = routeOf(request);
+  if (statement === undefined)
+    return [`\`${route.replace(/^\/(rest|grafana)\/v\d(?!\/fast)/, "/$1/*")}\``, needed, "HTTP"];
+  return route === "/query" ? [statementName(statement), needed, "InfluxQL"] : [statementName(statement), needed];
+}
+
+async function rowsOfRoutes(): Promise<Call[]> {
   const mayWatch = await whoMay(async (user) => {
     const { status } = await fetch(`http://${node().http}${LIVE[0]}`, {
       method: "HEAD",
@@ -230,17 +249,15 @@ async function rowsOfRoutes(): Promise<string[][]> {
     expect([200, 403]).toContain(status);
     return status === 200;
   });
-  const rows: string[][] = [["http_port: GET /live", mayWatch, "–"]];
+  const rows: Call[] = [callOfRoute(LIVE, mayWatch)];
   for (const request of REQUESTS) {
-    const [, body, statement] = request;
-    const name = `${body === undefined ? "GET" : "POST"} ${routeOf(request)}${statement ? `: ${statement}` : ""}`;
     const needed = await whoMaySend(node().http, request);
-    expect(await whoMaySend(node().influx, request), `${name} on influx_port`).toBe(needed);
-    rows.push([`http_port, influx_port: ${name}`, needed, "–"]);
+    expect(await whoMaySend(node().influx, request), `${request[0]} on influx_port`).toBe(needed);
+    rows.push(callOfRoute(request, needed));
   }
   for (const q of [...INFLUXQL_READS, ...WRITING_STATEMENTS]) {
     const needed = await whoMaySend(node().influx, ["/query?db=a", String(new URLSearchParams({ q }))]);
-    rows.push([`InfluxQL: \`${q}\``, needed, "–"]);
+    rows.push([statementName(q), needed, "InfluxQL"]);
   }
   const message = JSON.stringify({ device: "root.a.d", timestamp: 4, measurements: ["s"], values: [1] });
   const needed = await whoMay(async (user) => {
@@ -248,7 +265,7 @@ async function rowsOfRoutes(): Promise<string[][]> {
     expect([0, 0x87]).toContain(reason);
     return reason === 0;
   });
-  rows.push(["mqtt_port: PUBLISH", needed, "–"]);
+  rows.push(["`PUBLISH`", needed, "MQTT"]);
   return rows;
 }
 
@@ -288,7 +305,7 @@ it("each call needs the privilege that the manual names, on every port", async (
   }
   // The routes go first, because later statements may delete the series that they read.
   const ofRoutes = await rowsOfRoutes();
-  const rows: string[][] = [];
+  const rows: Call[] = [];
   for (const sql of [...Object.values(STATEMENTS), ...ABOUT_ROLES, "a tablet"]) {
     const own = await whoMay((user) =>
       isAllowed(async () => {
@@ -297,18 +314,16 @@ it("each call needs the privilege that the manual names, on every port", async (
         else await (await session?.execute(sql))?.toArray();
       }),
     );
+    rows.push([sql === "a tablet" ? "tablets" : statementName(sql), own]);
     // The dialects of IoTDB have no alerts.
-    if (/ ALERTS?\b/.test(sql)) {
-      rows.push([`\`${sql}\``, own, "–"]);
-      continue;
-    }
+    if (/ ALERTS?\b/.test(sql)) continue;
     const theirs = await whoMay(async (user) => {
       const client = clients.get(user);
       if (sql !== "a tablet") return (await client?.execute(sql))?.status.code !== NO_PERMISSION;
       const request = { device: "root.a.d", measurements: ["s"], values: ["1"], time: 3n };
       return (await client?.call("insertStringRecord", { request }))?.code !== NO_PERMISSION;
     });
-    rows.push([sql === "a tablet" ? sql : `\`${sql}\``, own, theirs]);
+    expect(theirs, `${sql} on rpc_port`).toBe(own);
   }
   for (const session of sessions.values()) await session.close();
   for (const client of clients.values()) client.close();
@@ -316,16 +331,16 @@ it("each call needs the privilege that the manual names, on every port", async (
   const address = addressOf(node().rpc);
   const as = (user: string) => ({ user, password: PASSWORD });
   const calls: readonly (readonly [string, (user: string) => Try])[] = [
-    ["nodetool status", (user) => () => fetchStatus(address, as(user))],
-    ["nodetool ring", (user) => () => fetchRing(address, as(user))],
-    ...ORDERS.map(
-      (order) => [`nodetool: ${order.do}`, (user: string) => () => operate(address, order, as(user))] as const,
+    [REPORTS, (user) => () => fetchStatus(address, as(user))],
+    [REPORTS, (user) => () => fetchRing(address, as(user))],
+    ...Object.entries(ORDERS).flatMap(([name, orders]) =>
+      orders.map((order) => [name, (user: string) => () => operate(address, order, as(user))] as const),
     ),
   ];
-  for (const [what, call] of calls) rows.push([what, await whoMay((user) => isAllowed(call(user))), "–"]);
+  for (const [what, call] of calls) rows.push([what, await whoMay((user) => isAllowed(call(user)))]);
   for (const page of PAGES)
     rows.push([
-      `http_port: ${page}`,
+      `\`${page}\``,
       await whoMay(async (user) => {
         const authorization = `Basic ${Buffer.from(`${user}:${PASSWORD}`).toString("base64")}`;
         const { status } = await fetch(`http://127.0.0.1:${address.port + 1}${page}`, { headers: { authorization } });
@@ -334,8 +349,8 @@ it("each call needs the privilege that the manual names, on every port", async (
         expect([answered, 403]).toContain(status);
         return status === answered;
       }),
-      "–",
+      "HTTP",
     ]);
   rows.push(...ofRoutes);
-  compareWithManual("users.md", [BEGIN, END], markdownTable(["call", "cluster_rpc_port, http_port", "rpc_port"], rows));
+  compareWithManual("users.md", [BEGIN, END], privilegeTable(rows));
 });

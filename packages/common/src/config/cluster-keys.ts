@@ -16,14 +16,14 @@ const { ip_white_list: _, ...OWN_ALLOW_KEYS } = ALLOW_KEYS;
 /** The keys for TLS and the allowlists. */
 const ACCESS = {
   tls: choice("off", ["off", "optional", "required"], {
-    help: "Encryption of all ports (docs/security.md). optional: ports accept plaintext and TLS, and nodes use TLS with peers that support it. required: TLS only. Change a running cluster node by node, first to optional and then to required.",
+    help: "Encryption of all ports. `optional` accepts both plaintext and TLS, so that a running cluster can switch (docs/security.md).",
   }),
   tls_certificate: text("", "a file, or empty", anyText, {
     help: "PEM file with this node's certificate, followed by any intermediate certificates. It must be issued for cluster_rpc_ip. Changes to this file and the next two take effect without a restart.",
   }),
   tls_key: text("", "a file, or empty", anyText, { help: "PEM file with the private key of tls_certificate." }),
   tls_authorities: text("", "a file, or empty", anyText, {
-    help: "PEM file with the certificate authorities (CAs) that sign node certificates. With TLS, the internal ports require a certificate signed by one of them.",
+    help: "PEM file with the certificate authorities (CAs) that sign node certificates.",
   }),
   internal_allow: whiteList("the four internal ports"),
   ...OWN_ALLOW_KEYS,
@@ -35,7 +35,7 @@ const SEED_LIST = list(
   parseSeed,
   {
     agree: "form",
-    help: "For start-node: the nodes that form the cluster, identical on all of them. self: this node forms a cluster on its own, with one replica. For add-node: any nodes of the running cluster. Afterward it is used only if all nodes have changed their addresses.",
+    help: "The nodes that form a new cluster, each as host:meta_port:data_port:client_port, or `self` for a single node with one replica. A joining node lists any members. Afterward the key is used only if all nodes have changed their addresses.",
   },
 );
 
@@ -60,7 +60,7 @@ export const CLUSTER_KEYS = {
     },
   ),
   weight: special("1", "number", "a number from 0.01 to 1000", parseWeight, {
-    help: "The node's share of the data, relative to the other nodes. A node of weight 2 stores about twice as many bytes as one of weight 1, as far as the locations and the replication factor allow.",
+    help: "The node's share of the data, relative to the other nodes, as far as locations and the number of replicas allow.",
   }),
   seed_nodes: {
     ...SEED_LIST,
@@ -73,7 +73,7 @@ export const CLUSTER_KEYS = {
     { min: 1, max: 9 },
     {
       agree: "form",
-      help: "Initial number of replicas per slot; change it later with nodetool replicas. With 3, writes continue when one replica is lost; with 2, they stop.",
+      help: "Initial number of replicas per slot; change it later with `nodetool replicas`. With 3, writes continue when one replica is lost; with 2, they stop.",
     },
   ),
   cluster_name: text("default", "1 to 64 letters, digits, _ - .", (given) => /^[\w.-]{1,64}$/.test(given), {
@@ -81,7 +81,7 @@ export const CLUSTER_KEYS = {
     help: "Name of the cluster. Nodes with a different name are rejected.",
   }),
   hold_upgrade_at: choice("none", ["none", "0.4.0"], {
-    help: "Keeps the cluster at the formats and features of this release, so that you can return to it. Set it before a node first starts with a newer release. The upgrade finishes when no node holds it; see docs/upgrading.md.",
+    help: "Keeps the cluster at this release's formats, so that you can return to it. Set it before you upgrade a node (docs/upgrading.md).",
   }),
   rpc_compression_enable: boolean(false, {
     agree: "always",
@@ -144,19 +144,19 @@ export const CLUSTER_KEYS = {
       help: "Interval between checks of the two limits above. -1: only after a flush.",
     },
   ),
-  enable_auto_create_schema: boolean(true, { help: "Inserts create missing storage groups and series." }),
+  enable_auto_create_schema: boolean(true, { help: "Inserts create missing databases and series." }),
   consistency_level: choice("mid", ["strong", "mid", "weak"], {
-    help: "Default consistency of reads. strong: reads all committed data from a confirmed leader, or fails. mid: like strong while a majority can confirm a leader; otherwise reads the most up-to-date reachable replica and reports that. weak: reads any replica, which may be stale.",
+    help: "Default consistency of reads. `strong` reads all committed data or fails, `mid` falls back to a possibly stale replica if there is no majority, and `weak` reads any replica.",
   }),
   raft_log_buffer_size: integer(
     16777216,
     { min: 65536, max: 268_435_456 },
-    { unit: "bytes", agree: "always", help: "Maximum size of a log entry. Larger writes are rejected." },
+    { unit: "bytes", agree: "always", help: "Maximum size of a log entry, in bytes. Larger writes are rejected." },
   ),
   max_raft_log_persist_data_size_per_file: integer(
     1073741824,
     { min: 1_048_576, max: 4_294_967_295 },
-    { unit: "bytes", help: "Size of one segment of the node's Raft log." },
+    { unit: "bytes", help: "Size of one log segment, in bytes." },
   ),
   max_number_of_persist_raft_log_files: integer(
     5,

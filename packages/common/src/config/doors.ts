@@ -51,7 +51,7 @@ export const DOORS = {
     port: "http_port",
     portKey: optionalPort(
       18080,
-      "HTTP port for the web console (docs/console.md), for monitoring (docs/monitoring.md), and for SQL, InfluxQL, IoTDB's REST API and line protocol (docs/http.md).",
+      "Port for the web console, monitoring, SQL, InfluxQL, IoTDB's REST API and line protocol (docs/http.md).",
     ),
     address: "bind_address",
     enable: undefined,
@@ -62,10 +62,7 @@ export const DOORS = {
   },
   influx: {
     port: "influx_port",
-    portKey: optionalPort(
-      0,
-      "HTTP port for InfluxDB clients, usually 8086: the data routes of http_port, with InfluxDB's /ping and /health (docs/line-protocol.md).",
-    ),
+    portKey: optionalPort(0, "HTTP port for InfluxDB clients, usually 8086 (docs/line-protocol.md)."),
     address: "bind_address",
     enable: undefined,
     allow: "influx_allow",
@@ -108,7 +105,7 @@ function optionalPort(initial: number, what: string): Key<number> {
     initial,
     { min: 0, max: PORT.max },
     {
-      help: `${what} 0: disabled. If the port is in use, the node logs a warning and runs without it. Nodes on one machine need different ports.`,
+      help: `${what} 0: disabled.`,
     },
   );
 }
@@ -134,7 +131,7 @@ export function whiteList(ports: string, everybody = ""): Key<readonly Network[]
     "networks",
     "comma-separated networks and addresses, such as 10.0.0.0/8, 192.168.1.7 or fd00::/8, or empty",
     parseNetworks,
-    { help: `Allowlist for ${ports}. Connections from other addresses are closed immediately. Empty: allow all.` },
+    { help: `Allowlist for ${ports}. Empty: allow all.` },
   );
 }
 

@@ -33,7 +33,7 @@ const { cluster_rpc_port: _, sync_server_port, ...OPTIONAL_PORT_KEYS } = PORT_KE
 
 const FILES = {
   data_dirs: list("data", "a comma-separated list of directories", (item) => (item === "" ? undefined : item), {
-    help: "Directories for the node's data files, one per disk, relative to the start directory. The first also has the node's identity, schema and manifest, and must stay first. A directory that is added must be empty.",
+    help: "Data directories, one per disk, relative to --home. The first must stay first, and a new one must be empty (docs/disks.md).",
   }),
   log_dir: text("", "a directory, or empty", () => true, {
     help: "Directory of the node's Raft log. A dedicated disk makes write latency steadier. Empty: `log` in the data directory.",
@@ -65,7 +65,7 @@ const FILES = {
     {
       unit: "s",
       agree: "always",
-      help: "Length of the time partitions that nodetool partition lists. It does not affect storage.",
+      help: "Length of the partitions that `nodetool partition` lists, in seconds. It does not affect storage.",
     },
   ),
   default_ttl: special(
@@ -74,7 +74,7 @@ const FILES = {
     "a duration such as 7d or 1h30m, a number of milliseconds, or -1",
     defaultTtlMs,
     {
-      help: "TTL of new storage groups; change it later with SET TTL. -1, 0 or INF: no TTL.",
+      help: "TTL of new databases, such as 7d, 1h30m or a number of milliseconds. -1, 0 or INF: no TTL.",
     },
   ),
   expiry_interval_ms: integer(3_600_000, ANY_DELAY, {
@@ -102,7 +102,7 @@ const FILES = {
     { min: 0, max: 87_600 },
     {
       unit: "hours",
-      help: "nodetool doctor and an alert warn if the last successful backup is older than this, but not before the first backup. 0: never.",
+      help: "`nodetool doctor` and an alert warn if the last successful backup is older than this, but not before the first backup. 0: never.",
     },
   ),
   disk_low_water_bytes: integer(GIB, ANY_SIZE, {
@@ -118,15 +118,15 @@ const FILES = {
 const MEMORY = {
   memory_budget_bytes: derivedSize(
     64 * MIB,
-    "Memory shared by series, memtables, writes in flight, caches and queries. The other memory settings follow from it. The process needs about 200 MiB more, and up to 100 MiB for each query thread. 0: half of the memory that the machine or container has beyond 256 MiB, but at most 1 GiB and the Node.js heap limit.",
+    "Memory for series, memtables, writes in flight, caches and queries. The runtime and worker threads need additional memory (docs/operations.md). 0: half of the machine's or container's memory beyond 256 MiB, but at most 1 GiB and the Node.js heap limit.",
   ),
   memtable_memory_percent: integer(50, PERCENT, {
     unit: "%",
-    help: "Share of the budget for writes. Three quarters of it are for memtables (unflushed rows), of which the names and types of series take up to half. The rest is for writes in flight, MQTT queues and log entries that a replica still needs.",
+    help: "Share of the budget for memtables, series and writes in flight.",
   }),
   cache_memory_percent: integer(20, PERCENT, {
     unit: "%",
-    help: "Share of the budget for caches: two thirds for the indexes and columns of data files, and one third for the series keys of line protocol, on each port that receives it.",
+    help: "Share of the budget for the caches of data files and line protocol.",
   }),
   query_memory_percent: integer(30, PERCENT, {
     unit: "%",
@@ -134,7 +134,7 @@ const MEMORY = {
   }),
   max_series: integer(0, ANY_SIZE, {
     unit: "series",
-    help: "When a node holds this many series in all its replicas, its groups reject new series with SERIES_LIMIT. Existing series still accept writes. 0: one series per KiB of the Node.js heap limit, usually 2 to 4 million.",
+    help: "Number of series on a node at which its groups reject new ones. 0: derived from the heap limit (docs/series-limit.md).",
   }),
   memtable_close_bytes: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
@@ -161,15 +161,15 @@ const MEMORY = {
   }),
   compaction_threads: integer(0, THREADS, {
     unit: "threads",
-    help: "Threads that compact data files. Each group runs one compaction at a time. 0: chosen from the number of cores, at most one per 128 MiB of memory_budget_bytes.",
+    help: "Threads that compact data files. 0: automatic.",
   }),
   query_threads: integer(0, THREADS, {
     unit: "threads",
-    help: "Threads that scan data files for aggregates. Results do not depend on this number. 0: chosen from the number of cores, at most one per 512 MiB of memory_budget_bytes.",
+    help: "Threads that compute large aggregates. 0: automatic.",
   }),
   write_threads: integer(0, THREADS, {
     unit: "threads",
-    help: "Threads that parse large bodies of line protocol. If there are any, one more thread encodes flushes. The stored data does not depend on this number. 0: none below four cores; otherwise up to four, and at most one per 512 MiB of memory_budget_bytes.",
+    help: "Threads that parse large bodies of line protocol. 0: automatic.",
   }),
   query_memory_bytes: derivedSize(
     MIB,
@@ -199,7 +199,7 @@ const SERVING = {
   }),
   ...OPTIONAL_PORT_KEYS,
   http_needs_password: boolean(true, {
-    help: "While root has its initial password, mqtt_port and the data routes of http_port and influx_port accept other machines only as users that have a password. false: anyone who can reach these ports has full access until root has a password.",
+    help: "While root has its initial password, HTTP and MQTT reject anonymous clients on other machines. false: they have full access.",
   }),
   http_origins: special(
     "",
@@ -207,7 +207,7 @@ const SERVING = {
     "comma-separated origins without a path, such as https://app.example.com or http://localhost:3000, or empty",
     parseOrigins,
     {
-      help: "Web pages of these origins may call the data routes of http_port and influx_port (CORS). Their host names are also accepted in the Host header while root has its initial password. Empty: none.",
+      help: "Origins, such as https://app.example.com, whose web pages may read and write over HTTP (docs/security.md).",
     },
   ),
   is_sync_enable: boolean(false, {
@@ -247,7 +247,7 @@ const SERVING = {
     },
   ),
   time_zone: text("UTC", "an IANA time zone name, or an offset such as +08:00", isTimeZone, {
-    help: "Time zone for date literals without one, unless the session sets its own.",
+    help: "Time zone for date literals, unless the session sets its own: an IANA name, or an offset such as +08:00.",
   }),
   internal_secret: text("", "ASCII letters, digits and punctuation, or empty", (secret) => /^[!-~]*$/.test(secret), {
     help: "Shared secret that authenticates calls between nodes. Set it if others can reach the internal ports. Empty: none.",
@@ -279,7 +279,7 @@ const TIMING = {
   }),
   loop_stall_limit_ms: integer(4000, ANY_DELAY, {
     unit: "ms",
-    help: "A leader steps down if its event loop was blocked for longer than this. The default is twice that of election_timeout_max_ms.",
+    help: "A leader steps down if its event loop was blocked for longer than this.",
   }),
   quiesce_after_ms: integer(5000, ANY_DELAY_OR_NEVER, {
     unit: "ms",
@@ -291,7 +291,7 @@ const TIMING = {
   }),
   snapshot_bytes_per_second: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes/s",
-    help: "Per-node rate limit for sending snapshots, and separately for backups. It leaves disk and network capacity for other work.",
+    help: "Per-node rate limit for sending snapshots, and separately for backups.",
   }),
   formation_timeout_ms: integer(
     0,

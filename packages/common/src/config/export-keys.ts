@@ -27,11 +27,7 @@ export const COLLECTOR_KEYS = {
   collector_datadir: text("", "a directory, or empty", anyText, {
     help: "Directory for hard links to data files; must be on the file system of the node's first data directory. Empty: export/ in that directory. Other data directories always use their own export/.",
   }),
-  max_pack_size: integer(
-    MIB,
-    { min: 1024, max: 64 * MIB },
-    { unit: "bytes", help: "Target message size. A message ends with the block that reaches it." },
-  ),
+  max_pack_size: integer(MIB, { min: 1024, max: 64 * MIB }, { unit: "bytes", help: "Target message size, in bytes." }),
   socket_max_unwritten_bytes: integer(
     64 * MIB,
     { min: MIB, max: Number.MAX_SAFE_INTEGER },
@@ -46,7 +42,7 @@ export const COLLECTOR_KEYS = {
   }),
   log_level: LOG_LEVEL,
   data_dirs: list("data", "a comma-separated list of directories", notEmpty, {
-    help: "First data directory of each node on this machine, or the directory of a local cluster. The collector must run as the same user as the nodes.",
+    help: "First data directory of each node on this machine, or the directory of a local cluster.",
   }),
   ip_white_list: whiteList("endpoint"),
   tls_certificate: text("", "a file, or empty", anyText, {
@@ -66,7 +62,7 @@ export const SYNCTOOL_KEYS = {
     help: "Directory with core-site.xml and hdfs-site.xml. Alternative: the environment variable HADOOP_CONF_DIR.",
   }),
   destinations: list("file:///var/lib/ringtide-export", "a comma-separated list of URLs", notEmpty, {
-    help: "URLs in or below which tasks may write: file:///dir, s3://bucket/dir, hdfs://host/dir. This keeps database users from writing everywhere the SyncTool can.",
+    help: "URLs in or below which tasks may write, so that database users cannot write everywhere the SyncTool can.",
   }),
   commit_interval_ms: integer(
     300_000,
@@ -97,7 +93,7 @@ export const SYNCTOOL_KEYS = {
     { unit: "days", help: "How long replaced files are kept for readers of earlier table versions." },
   ),
   table_per_measurement: boolean(false, {
-    help: "Write one table for each path directly below a storage group. Existing tables keep their layout.",
+    help: "Writes one table for each path directly below a database. Existing tables keep their layout.",
   }),
   log_level: LOG_LEVEL,
 } as const;

@@ -1,11 +1,12 @@
-import { markdownTable } from "../markdown-table.ts";
+import { helpAsMarkdown } from "../help-markdown.ts";
 import { CLUSTER_KEYS } from "./cluster-keys.ts";
 import { ENGINE_KEYS } from "./engine-keys.ts";
 import { COLLECTOR_KEYS, SYNCTOOL_KEYS } from "./export-keys.ts";
 import { IDLE_KEYS } from "./iotdb-keys.ts";
 import type { Key } from "./key.ts";
-import { type ConfigFile, LIVE_KEYS } from "./schema.ts";
-import { SYNC_CLIENT_KEYS } from "./sync-client-keys.ts";
+import { type ConfigFile, KEYS, LIVE_KEYS } from "./schema.ts";
+import { SUBJECTS, type Subject } from "./subjects.ts";
+import { CALLER_KEYS, SYNC_CLIENT_KEYS } from "./sync-client-keys.ts";
 
 /** The shipped configuration files. `ConfigFile` covers the two that a node reads. */
 type ShippedFile = ConfigFile | "sync-client" | "collector" | "synctool";
@@ -54,70 +55,81 @@ function agreeText({ agree }: Key<unknown>): string {
 
 /** Renders docs/configuration.md. */
 export function renderConfigDocs(): string {
+  const unused = Array.from(KEYS).filter(([, key]) => laterText(key) !== "");
   return `# Configuration
 
-A node reads \`conf/ringtide-cluster.properties\` and \`conf/ringtide-engine.properties\`. Each line is \`key=value\`; empty lines and
-lines that start with \`#\` are ignored. A flag of the same name overrides the file: \`--key value\`, \`--key=value\` or \`-key value\`.
-The node does not start if a key is unknown, repeated or in the wrong file, or has an invalid value. The error names the file and line.
+A node reads \`key=value\` lines from \`ringtide-cluster.properties\` and \`ringtide-engine.properties\`; a line that starts with \`#\` is
+a comment. A flag overrides the file: \`--key value\`, \`--key=value\` or \`-key value\`. The node does not start if a key is unknown,
+repeated, invalid or in the wrong file. The [shipped files](../conf) give each key's allowed range.
 
-[\`LOAD CONFIGURATION\`](sql.md#load-configuration) reloads the files and flags on the node that receives it. These keys take effect immediately:
-${Array.from(LIVE_KEYS, (name) => `\`${name}\``).join(", ")}. The result lists the changed keys and which of them need a restart.
-If a file has an error, nothing changes.
+A change needs a restart, except that [\`LOAD CONFIGURATION\`](sql.md#load-configuration) applies _reloadable_ keys if both files
+are valid. A key without a listed default is empty. Lists are comma-separated. Keys that _must match_ are checked when the cluster
+forms, and those for all nodes also when a node joins.
 
-The column _must match_ marks keys that need the same value on _all nodes_ (checked when the cluster forms and when a node joins) or on
-the _seeds_ (checked only when the cluster forms). A mismatch fails with an error that names the key.
+${SUBJECTS.map(subjectSection).join("\n\n")}
 
-## conf/ringtide-cluster.properties
+## Sync client
 
-${TITLES.cluster}
+The [sync client](sync.md) reads only \`ringtide-sync-client.properties\`.
 
-${table(CLUSTER_KEYS)}
+${programList(SYNC_CLIENT_KEYS)}
 
-## conf/ringtide-engine.properties
+## Export collector
 
-${TITLES.engine}
+The [collector](export.md#continuous-export) reads only \`data_collector.flags\`, whose lines are \`--key=value\`.
 
-${table(ENGINE_KEYS)}
+${programList(COLLECTOR_KEYS)}
 
-## conf/ringtide-sync-client.properties
+## SyncTool
 
-The [sync client](sync.md) reads only this file, which has the same format. Restart the client after a change.
+The [SyncTool](export.md#continuous-export) reads only \`synctool.properties\`. It takes these keys of the sync client:
+${nameList(Object.keys(CALLER_KEYS))}. Its own keys are:
 
-${table(SYNC_CLIENT_KEYS)}
-
-## conf/data_collector.flags
-
-The [export](export.md) collector reads only this file. Its lines are \`--key=value\`.
-
-${table(COLLECTOR_KEYS)}
-
-## conf/synctool.properties
-
-The [export](export.md) SyncTool reads only this file.
-
-${table(SYNCTOOL_KEYS)}
-
-OpenMLDB's other keys are ignored in both files, with one warning each.
+${programList(SYNCTOOL_KEYS, Object.keys(CALLER_KEYS))}
 
 ## Keys without effect
 
-These keys from the \`iotdb-cluster.properties\` of Apache IoTDB 0.11 to 0.13 are accepted in \`ringtide-cluster.properties\` but
-ignored, with one warning each. See [Moving from IoTDB's cluster](iotdb-compatibility.md#moving-from-iotdbs-cluster).
+${unused.map(([name, key]) => `- \`${name}\`:${laterText(key)}`).join("\n")}
 
-${markdownTable(["key", "IoTDB default", "in Ringtide"], Object.entries(IDLE_KEYS).map(idleRow))}
+These keys of [IoTDB's cluster](iotdb-compatibility.md#moving-from-iotdbs-cluster) are ignored in \`ringtide-cluster.properties\`, with a
+warning that says what Ringtide does instead: ${nameList(Object.keys(IDLE_KEYS))}.
+\`is_enable_raft_log_persistence=false\` is rejected. The collector and the SyncTool ignore OpenMLDB's other keys, with a warning.
 `;
 }
 
-function table(keys: Readonly<Record<string, Key<unknown>>>): string {
-  const rows = Object.entries(keys).map(([name, key]) => {
-    const initial = key.defaultText === "" ? "(empty)" : `\`${key.defaultText.replaceAll(",", ", ")}\``;
-    const agree = key.agree === undefined ? "" : key.agree === "always" ? "all nodes" : "seeds";
-    return [`\`${name}\``, initial, key.unit ?? "", key.allowed, agree, `${key.help}${laterText(key)}`];
-  });
-  return markdownTable(["key", "default", "unit", "allowed", "must match", "meaning"], rows);
+function nameList(names: readonly string[]): string {
+  return names.map((name) => `\`${name}\``).join(", ");
 }
 
-function idleRow([name, key]: readonly [string, (typeof IDLE_KEYS)[string]]): string[] {
-  const refused = key.refused === undefined ? "" : ` (\`${key.refused}\` is rejected)`;
-  return [`\`${name}\``, `\`${key.defaultText}\``, `${key.instead}${refused}`];
+function subjectSection({ title, introduction, keys }: Subject): string {
+  const parts = [`## ${title}`];
+  if (introduction !== undefined) parts.push(introduction);
+  for (const file of ["cluster", "engine"] as const) {
+    const items = keys.flatMap((name) => {
+      const key = KEYS_OF[file][name];
+      return key === undefined ? [] : [listItem(name, key, LIVE_KEYS.has(name))];
+    });
+    if (items.length > 0) parts.push(`In \`ringtide-${file}.properties\`:`, items.join("\n"));
+  }
+  return parts.join("\n\n");
+}
+
+function programList(keys: Readonly<Record<string, Key<unknown>>>, omitted: readonly string[] = []): string {
+  return Object.entries(keys)
+    .filter(([name]) => !omitted.includes(name))
+    .map(([name, key]) => listItem(name, key, false))
+    .join("\n");
+}
+
+function listItem(name: string, key: Key<unknown>, isReloadable: boolean): string {
+  const facts: string[] = [];
+  if (key.defaultText !== "") facts.push(`default \`${key.defaultText}\``);
+  if (key.type === "choice") facts.push(key.allowed);
+  // Wider ranges only exclude absurd values, and ports are obvious.
+  const [range] = /-?[\d.]+ to \d{1,5}$/.exec(key.allowed) ?? [];
+  if (range !== undefined && !name.endsWith("port")) facts.push(range);
+  if (key.agree !== undefined) facts.push(agreeText(key));
+  if (isReloadable) facts.push("reloadable");
+  const remark = facts.length === 0 ? "" : ` (${facts.join("; ")})`;
+  return `- **\`${name}\`**${remark}: ${helpAsMarkdown(key.help)}`;
 }

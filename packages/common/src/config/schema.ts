@@ -22,7 +22,7 @@ export type ValuesOf<Keys> = {
 /** The configuration of a node. */
 export type Config = ValuesOf<AllKeys>;
 
-/** All of a node's keys except the ignored IoTDB keys, in the order of the manual. */
+/** All of a node's keys except the ignored IoTDB keys, in the order of the shipped files. */
 export const KEYS: ReadonlyMap<string, Key<unknown>> = new Map<string, Key<unknown>>(Object.entries(ALL_KEYS));
 
 /** The file that a key belongs to. Undefined when the key does not exist. */

@@ -54,11 +54,11 @@ export const SYNC_CLIENT_KEYS = {
     { min: 1, max: MAX_PERIOD_SECONDS },
     {
       unit: "s",
-      help: "Interval at which new rows are sent, and so how far the target may lag. Short periods use more bandwidth (docs/sync.md).",
+      help: "Interval at which new rows are sent. Short periods use more bandwidth.",
     },
   ),
   sync_storage_groups: special("", "list", "a comma-separated list of paths, or empty", readPaths, {
-    help: "Storage groups to sync, or paths above or below them. Empty: all. A path added later syncs only new rows; --resend sends the older ones.",
+    help: "Databases to sync, or paths above or below them. Empty: all. A path added later syncs only new rows; --resend sends the older ones.",
   }),
   max_number_of_sync_file_retry: integer(
     5,
@@ -66,27 +66,27 @@ export const SYNC_CLIENT_KEYS = {
     { help: "Consecutive failures after which a round ends. The next round resumes where it stopped." },
   ),
   user: text("", "a name, or empty", anyText, {
-    help: "User on the target cluster. Needs INSERT_TIMESERIES and CREATE_TIMESERIES on target_path, DELETE_TIMESERIES for sync_deletes, and SET_STORAGE_GROUP to create missing storage groups.",
+    help: "User on the target cluster. For its privileges, see docs/sync.md.",
   }),
   ...CALLER_KEYS,
   // The sync client validates the URL, with a message that omits it.
   proxy: text("", "http://[USER[:PASSWORD]@]HOST[:PORT], none, or empty", anyText, {
-    help: "HTTP proxy for connections to the target cluster, except to the hosts in the environment variable no_proxy. Empty: the environment variable https_proxy. none: no proxy.",
+    help: "URL of an HTTP proxy, or none. Empty: the environment variable https_proxy.",
   }),
   proxy_password_file: text("", "a file, or empty", anyText, {
     help: "File with the password of the proxy's user on its first line, readable only by its owner. Replaces the password in the proxy's URL.",
   }),
   compression: choice("none", ["none", "gzip"], {
-    help: "gzip: compresses messages if the target accepts it. Rows are already compressed, so this saves little (docs/sync.md).",
+    help: "Compression of messages. Rows are already compressed, so gzip costs CPU time and saves little.",
   }),
   target_path: text("root", "a path", isPath, {
-    help: "Path under which rows are stored on the target: with root.f7, root.a.b becomes root.f7.a.b. Give each source its own path so that they cannot overwrite each other.",
+    help: "Path under which the target stores the rows: with root.f7, root.a.b becomes root.f7.a.b.",
   }),
   sync_deletes: special("true", "boolean", "true, false or all", readDeletes, {
-    help: "true: a deletion removes from the target only the rows that were visible on the source. all: it removes everything in its time range there, including older rows. false: deletions are not sent. TTL expiry is never sent.",
+    help: "What a deletion removes from the target. true: the rows that were visible on the source. all: its entire time range. false: nothing.",
   }),
   max_bytes_per_second: integer(0, ANY_SIZE, { help: "Rate limit for sending. 0: no limit." }),
   data_dirs: list("data", "a comma-separated list of directories", (item) => (item === "" ? undefined : item), {
-    help: "Same as in the source node's configuration, or just the first directory. The client must run on that machine, with read and write access to the node's directories.",
+    help: "The source node's data_dirs, or just the first. The client needs read and write access to all of them.",
   }),
 } as const;

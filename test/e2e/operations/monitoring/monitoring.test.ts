@@ -4,15 +4,15 @@ import { connect, tabletFromArrays } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, ledAtHome, rpcAddresses, startTestCluster } from "../../../support/cluster.ts";
 import { beginCopy } from "../../../support/copy-client.ts";
+import { compareWithManual } from "../../../support/manual-table.ts";
 import { PROJECT } from "../../../support/scripts.ts";
-import { withTable } from "../../../support/tables.ts";
 import {
-  alertTable,
+  alertList,
   boardExpressions,
   CONF,
   hasPromtool,
+  metricList,
   metricsOf,
-  metricTable,
   namesIn,
   promtool,
   read,
@@ -76,12 +76,14 @@ describe("the monitoring port", () => {
   });
 });
 
-/** `npm run generate -- monitoring` writes the tables. */
+/** `npm run generate -- monitoring` writes the lists. */
 it("has every metric and alert in the manual", () => {
-  const path = `${PROJECT}/docs/monitoring.md`;
-  const current = withTable(withTable(read(path), alertTable()), metricTable(metricsOf(page)));
-  if (process.env["UPDATE_GENERATED"] === "1") writeFileSync(path, current);
-  expect(read(path)).toBe(current);
+  compareWithManual("monitoring.md", ["<!-- generated alerts -->", "<!-- end of alerts -->"], alertList());
+  compareWithManual(
+    "monitoring.md",
+    ["<!-- generated metrics -->", "<!-- end of metrics -->"],
+    metricList(metricsOf(page)),
+  );
 });
 
 it("exports every metric that the alerts, the dashboard and the manual mention", () => {

@@ -55,22 +55,52 @@ export function promtool(args: readonly string[], input = ""): string {
   return status === 0 ? "" : `${stdout}${stderr}`;
 }
 
-/** The table of metrics in the manual. */
-export function metricTable(metrics: readonly Metric[]): string {
-  const rows = metrics
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-    .map(({ name, type, labels, help }) => `| \`${name}\` | ${type} | ${labels.join(", ")} | ${help} |`);
-  return ["| metric | type | labels | |", "|---|---|---|---|", ...rows].join("\n");
+/** The sections of the manual's list of metrics, each with a pattern for the names after `ringtide_`. */
+const SUBJECTS: Readonly<Record<string, RegExp>> = {
+  Node: /^(?:process|build|clocks?|main_loop|memory|ready|series)(?:_|$)/,
+  "Requests and connections": /^(?:connections|failed|insert|net|peer|protocol|read_|scan|sessions|statement)/,
+  Replication: /^(?:group|link|member|node|older|replica|site|snapshots|states|tolerable|under)/,
+  Storage: /^(?:compaction|damaged|data|disk|engine|expired|oldest|raftlog|repair|scrub)/,
+  "Alert rules and backups": /^(?:alert|backup)/,
+  "Sync and export": /^(?:copy|export)/,
+};
+
+function subjectOf({ name }: Metric): string {
+  const found = Object.entries(SUBJECTS).find(([, pattern]) => pattern.test(name.replace("ringtide_", "")));
+  if (found === undefined) throw new Error(`${name} matches no section of the manual: extend SUBJECTS`);
+  return found[0];
 }
 
-/** The table of alerts in the manual: name, severity and meaning. */
-export function alertTable(): string {
+/** The manual says once which names are counters, and which metrics cover only the groups that the node leads. */
+function metricItem({ name, type, labels, help }: Metric): string {
+  const selector = labels.length === 0 ? name : `${name}{${labels.join(",")}}`;
+  const impliedType = name.endsWith("_total") ? "counter" : "gauge";
+  const remark = type === impliedType ? "" : ` (${type})`;
+  return `- \`${selector}\`${remark}: ${help.replace(" (groups that this node leads)", "")}`;
+}
+
+/** The metrics in the manual, by subject. */
+export function metricList(metrics: readonly Metric[]): string {
+  const sorted = metrics.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const sections = Object.keys(SUBJECTS).map((title) => {
+    const items = sorted.filter((metric) => subjectOf(metric) === title).map(metricItem);
+    return `### ${title}\n\n${items.join("\n")}`;
+  });
+  return sections.join("\n\n");
+}
+
+/** The alerts in the manual, by severity. */
+export function alertList(): string {
   const alerts = read(`${CONF}/ringtide-alerts.yml`).matchAll(
     /- alert: (\w+)\n[\s\S]*?severity: (\w+)[\s\S]*?summary: "(.*)"/g,
   );
-  const rows = Array.from(alerts, ([, name = "", severity = "", summary = ""]) => {
-    const text = summary.replace(/\{\{ \$(?:labels\.)?(\w+).*?\}\}/g, "_$1_");
-    return `| ${name} | ${severity} | ${text} |`;
+  const bySeverity = Map.groupBy(alerts, ([, , severity = ""]) => severity);
+  const sections = Array.from(bySeverity, ([severity, matches]) => {
+    const items = matches.map(([, name = "", , summary = ""]) => {
+      const text = summary.replace(/\{\{ \$(?:labels\.)?(\w+).*?\}\}/g, "_$1_");
+      return `- \`${name}\`: ${text}`;
+    });
+    return `Severity \`${severity}\`:\n\n${items.join("\n")}`;
   });
-  return ["| alert | severity | |", "|---|---|---|", ...rows].join("\n");
+  return sections.join("\n\n");
 }
