@@ -8,7 +8,7 @@ export const host: Command = {
   describe: "show which nodes store a path; without a path, list the data groups of the contacted node",
   options: {
     path: { type: "string", describe: "device, series or path prefix (also -p after the command)" },
-    "storage-group": { type: "string", describe: "storage group (also -sg)" },
+    "storage-group": { type: "string", describe: "database (also -sg)" },
     all: { alias: "a", type: "boolean", default: false, describe: "without a path, list the data groups of all nodes" },
   },
   run: async (call) => {

@@ -21,7 +21,7 @@ export const repair: Command = {
       describe: "DANGER: with --from, copy that node's replicas even if they have damaged files",
     },
     group: { type: "string", conflicts: "storage-group", describe: "repair only this data group, such as 'data(1,0)'" },
-    "storage-group": { type: "string", describe: "repair only groups with devices of this storage group (also -sg)" },
+    "storage-group": { type: "string", describe: "repair only groups with devices of this database (also -sg)" },
     limit: { type: "string", describe: "maximum rate at which each node reads or receives, in bytes/s" },
     "dry-run": { type: "boolean", describe: "only show the known problems and the estimated time" },
     status: {

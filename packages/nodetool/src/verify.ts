@@ -11,7 +11,7 @@ export const verify: Command = {
   options: {
     "storage-group": {
       type: "string",
-      describe: "check only groups with devices of this storage group (also -sg)",
+      describe: "check only groups with devices of this database (also -sg)",
     },
     advanced: {
       type: "boolean",

@@ -128,7 +128,7 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     const [[points] = []] = await valuesOf("SELECT count(s) FROM root.big.* GROUP BY LEVEL = 1");
     const size = /root\.big .* ([\d.]+ MiB)/.exec(await nodetool("usage"))?.[1];
     await expect
-      .poll(async () => (await rowsOf(page, "Storage groups"))[0])
+      .poll(async () => (await rowsOf(page, "Databases"))[0])
       .toBe(`root.big | 12 | 12 | ${Number(points).toLocaleString("en-US")} | 0 | ${size}`);
     for (const title of ["Writes", "Queries", "Latency", "Free disk space"])
       await card(page, title).locator("canvas").waitFor();

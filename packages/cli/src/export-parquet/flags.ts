@@ -4,7 +4,7 @@ import { checkPort, commandLine, SESSION_FLAGS, withHelpLast } from "@ringtide/p
 
 const USAGE = `$0 DIR [-t PATH] [-h HOST] [-p PORT]
 
-Export rows to Parquet files, with one Delta Lake table per storage group, such as DIR/root.plant. A storage group with more than 1,000 field names gets one table per measurement. Run the same command again to apply the changes since then. Run it on a machine of the cluster, as the user that runs the node.`;
+Export rows to Parquet files, with one Delta Lake table per database, such as DIR/root.plant. A database with more than 1,000 field names gets one table per measurement. Run the same command again to apply the changes since then. Run it on a machine of the cluster, as the user that runs the node.`;
 const EPILOGUE = `For a continuous export, or one to S3 or HDFS, see 'synctool-helper.sh --help'.
 Exit code: 0 on success, 1 after an error, 130 after Ctrl-C.`;
 const MAX_NUMBER = 86_400;
@@ -42,7 +42,7 @@ export async function parseFlags(argv: readonly string[]) {
     .option("table-per-measurement", {
       type: "boolean",
       default: false,
-      describe: "write one table for each path directly below a storage group. Existing tables keep their layout",
+      describe: "write one table for each path directly below a database. Existing tables keep their layout",
     })
     .options(SESSION_FLAGS)
     .option("keep-removed-days", {

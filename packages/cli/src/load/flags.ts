@@ -34,7 +34,7 @@ export function parseFlags(argv: readonly string[]) {
     })
     .option("release", { type: "string", describe: "IoTDB release, such as 0.12 (default: from the data directory)" })
     .option("database", { type: "string", describe: "database for tables (default: from the data directory)" })
-    .option("sg-level", { type: "number", describe: "create storage groups at this level: 1 is root.a, 2 is root.a.b" })
+    .option("sg-level", { type: "number", describe: "create databases at this level: 1 is root.a, 2 is root.a.b" })
     .option("time-encoder", { choices: TIME_ENCODERS, default: TIME_ENCODERS[0], describe: "IoTDB's time_encoder" })
     .option("progress", { type: "string", default: "load-tsfile.json", describe: "resume file" })
     .option("on-success", { choices: ACTIONS, default: ACTIONS[0], describe: "action for loaded files" })

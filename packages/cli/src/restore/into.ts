@@ -39,7 +39,7 @@ function parse(words: readonly string[]) {
     .option("storage-group", {
       ...text,
       demandOption: true,
-      describe: "storage group to restore, or any path above or below one (also -sg)",
+      describe: "database to restore, or any path above or below one (also -sg)",
     })
     .option("as", { ...text, describe: "restore to this path instead of the original one" })
     .option("since", { ...text, describe: "restore only rows at or after this time" })

@@ -18,7 +18,7 @@ export function ConnectPage(): JSX.Element {
   const program = PROGRAMS.find((each) => each === named) ?? "curl";
   return (
     <>
-      <Card title="Connect a program" aside="The first write creates its storage group and series">
+      <Card title="Connect a program" aside="The first write creates its database and series">
         <div>
           <Choice
             label="Program"

@@ -46,7 +46,7 @@ export function OverviewPage(): JSX.Element {
       <Remarks remarks={cluster.data?.remarks ?? []} />
       {cluster.data?.sites && <Sites sites={cluster.data.sites} />}
       <Loaded of={history}>{(data) => <LastHour history={data} atMs={history.atMs ?? 0} />}</Loaded>
-      <Card title="Storage groups" aside="Points and sizes are estimates, for one replica">
+      <Card title="Databases" aside="Points and sizes are estimates, for one replica">
         <Loaded of={usage}>{(data) => <Usage usage={data} />}</Loaded>
       </Card>
     </>
@@ -197,7 +197,7 @@ function LastHour({ history, atMs }: { readonly history: ConsoleHistory; readonl
 function Usage({ usage: { storageGroups, notes } }: { readonly usage: UsageReport }): JSX.Element {
   const total = storageGroups.reduce((sum, { bytes }) => sum + bytes, 0);
   const columns: readonly TableColumn<StorageGroupUsage>[] = [
-    { title: "Storage group", kind: "wide", cell: ({ storageGroup }) => <code>{storageGroup}</code> },
+    { title: "Database", kind: "wide", cell: ({ storageGroup }) => <code>{storageGroup}</code> },
     { title: "Devices", kind: "number", cell: ({ devices }) => countText(devices) },
     { title: "Series", kind: "number", cell: ({ series }) => countText(series) },
     { title: "Points", kind: "number", cell: ({ points }) => countText(points) },
@@ -217,7 +217,7 @@ function Usage({ usage: { storageGroups, notes } }: { readonly usage: UsageRepor
     <>
       <Notes notes={notes} />
       {storageGroups.length > 0 ? (
-        <Table label="Storage groups" columns={columns} rows={storageGroups} />
+        <Table label="Databases" columns={columns} rows={storageGroups} />
       ) : (
         notes.length === 0 && (
           <Empty icon="database" title="No data yet">
