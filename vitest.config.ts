@@ -25,6 +25,13 @@ const TEST_LIMIT_MS = isFull ? 0 : 1.5 * HANG_LIMIT_MS;
 /** Capped, because each worker reserves one of 32 blocks of ports and may run several nodes. */
 const MAX_WORKERS = Math.min(availableParallelism(), 8);
 
+/** Short tests end before most optimized code has paid for its compilation, and the workers already use all cores. */
+const SHORT_RUN_FLAGS = [
+  "--invocation-count-for-maglev=1500",
+  "--invocation-count-for-turbofan=100000",
+  "--single-threaded-gc",
+];
+
 const RULES = ["test/rules/*.test.ts", "packages/*/test/{generated,mutations}.test.ts"];
 
 type Tier = NonNullable<TestProjectInlineConfiguration["test"]>;
@@ -38,7 +45,7 @@ function inProcess(name: string, include: string[], exclude: string[] = []): Tie
     // Node runs the sources itself, as in production, and the files of a worker share the modules that they load.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     isolate: false,
-    execArgv: [...HEAP_FLAGS],
+    execArgv: [...HEAP_FLAGS, ...(isFull ? [] : SHORT_RUN_FLAGS)],
     maxWorkers: MAX_WORKERS,
     testTimeout: TEST_LIMIT_MS,
     hookTimeout: TEST_LIMIT_MS,
