@@ -3,11 +3,12 @@ import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { type Address, type Connection, type Listener, type Net, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
-import { eventually, freePort, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { eventually, freePort, HANG_LIMIT_MS, letTimePass } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { authority, certificatesOf, foreignAuthority } from "../../../test/support/tls.ts";
 import { createGrpcJsNet, type GrpcJsNetOptions } from "../src/grpc-js/index.ts";
 import { type ClientTls, createNet, type NetOptions } from "../src/index.ts";
+import { KEEPALIVE_INTERVAL_MS } from "../src/settings.ts";
 import { SlowLink } from "./support/slow-link.ts";
 
 /* What the grpc-js adapter promises beyond the conformance tests. test/e2e/sync/proxy.test.ts uses a real proxy. */
@@ -23,8 +24,16 @@ async function listen(options: Partial<NetOptions> = {}, port = 0): Promise<List
     Echo: async (request: Uint8Array) => request.subarray(0, 1),
     Never: () => new Promise<never>(() => {}),
   };
+  const serverStream = {
+    async *Thirty() {
+      for (let i = 0; i < 30; i++) yield new Uint8Array(128 * 1024);
+    },
+  };
   const net = createNet({ ...ENVIRONMENT, ...options });
-  const listener = await net.listen({ host: HOST, port }, { service: SERVICE, handlers: { unary }, ...LIMITS });
+  const listener = await net.listen(
+    { host: HOST, port },
+    { service: SERVICE, handlers: { unary, serverStream }, ...LIMITS },
+  );
   onTestFinished(() => listener.close(0));
   return listener;
 }
@@ -165,6 +174,15 @@ describe("a connection", () => {
       expect(await echo(connection)).toHaveLength(1);
       await listener.close(0);
     }
+  });
+
+  it("keeps the responses of a stopped server for a reader that pauses beyond the next ping", async () => {
+    const listener = await listen();
+    let received = 0;
+    for await (const _ of dial(grpcJs(), listener.address).serverStream("Thirty", new Uint8Array(0), TIMEOUT))
+      if (++received === 1)
+        await Promise.all([listener.close(HANG_LIMIT_MS), letTimePass(0.6 * KEEPALIVE_INTERVAL_MS)]);
+    expect(received).toBe(30);
   });
 
   async function overLink(

@@ -2,15 +2,18 @@ import { type experimental, type Metadata, status } from "@grpc/grpc-js";
 import { asRingtideError, assert, type MessageStream } from "@ringtide/common";
 import { MIN_COMPRESSED_BYTES } from "../gzip.ts";
 import { asBuffer } from "../messages.ts";
-import { HIGH_WATER_BYTES } from "../settings.ts";
+import { HIGH_WATER_BYTES, WINDOW_BYTES } from "../settings.ts";
 import type { SingleUseChannel } from "./channel.ts";
 
 /** `WriteFlags.NoCompress` of grpc-js, which it does not export. */
 const NO_COMPRESS = 2;
+/** A stopping node has about one flow-control window of responses outstanding, which may be compressed. */
+const MAX_DRAINED_BYTES = 16 * WINDOW_BYTES;
 
 /** A MessageStream over a call of grpc-js, which takes and gives one message at a time. */
 export class GrpcJsCall implements MessageStream {
   #call: experimental.CallStream | undefined;
+  #channel: SingleUseChannel | undefined;
   #mayCompress = false;
   /** The first message is being sent. */
   readonly #outgoing: Uint8Array[] = [];
@@ -20,6 +23,8 @@ export class GrpcJsCall implements MessageStream {
   #onClose: ((error?: Error) => void) | undefined;
   #isReading = false;
   #isPaused = false;
+  /** How much more is read in spite of a pause. */
+  #drainBytes = 0;
   #isFinished = false;
   #end: { readonly error: Error | undefined } | undefined;
 
@@ -28,6 +33,8 @@ export class GrpcJsCall implements MessageStream {
     this.#mayCompress = channel.knowsEncodings;
     const call = channel.createCall(path);
     this.#call = call;
+    this.#channel = channel;
+    channel.calls.add(this);
     call.start(metadata, {
       onReceiveMetadata: () => {
         // grpc-js has just read `grpc-accept-encoding`, and compresses from now on only if that lists gzip.
@@ -83,8 +90,18 @@ export class GrpcJsCall implements MessageStream {
     this.#read();
   }
 
+  /**
+   * Delivers the remaining responses even to a paused reader. After GOAWAY, the next ping of grpc-js fails, and it then
+   * drops the responses that are unread.
+   */
+  drain(): void {
+    this.#drainBytes = MAX_DRAINED_BYTES;
+    this.#read();
+  }
+
   #read(): void {
-    if (this.#isReading || this.#isPaused || this.#onMessage === undefined || this.#end !== undefined) return;
+    if (this.#isPaused && this.#drainBytes <= 0) return;
+    if (this.#isReading || this.#onMessage === undefined || this.#end !== undefined) return;
     this.#isReading = true;
     this.#call?.startRead();
   }
@@ -92,6 +109,10 @@ export class GrpcJsCall implements MessageStream {
   #receive(message: Uint8Array): void {
     this.#isReading = false;
     if (this.#end !== undefined) return;
+    if (this.#drainBytes > 0) {
+      this.#drainBytes -= message.length;
+      this.#channel?.postponeDestroy();
+    }
     try {
       this.#onMessage?.(message);
     } catch (error) {
@@ -128,6 +149,7 @@ export class GrpcJsCall implements MessageStream {
 
   #ended(error: Error | undefined): void {
     this.#end = { error };
+    this.#channel?.calls.delete(this);
     this.#outgoing.length = 0;
     this.#queuedBytes = 0;
     this.#wake();

@@ -60,6 +60,9 @@ export class SingleUseChannel {
   #hasConnected = false;
   #isUsable = true;
   #isClosed = false;
+  #destroyTimer: NodeJS.Timeout | undefined;
+  /** The running calls, which are told when the peer has sent GOAWAY or the connection has ended. */
+  readonly calls = new Set<{ drain(): void }>();
   /** Why the channel never connected. */
   #failure: RingtideError | undefined;
   /** True once a response has told grpc-js whether the peer accepts gzip. Before that, it assumes so. */
@@ -96,15 +99,21 @@ export class SingleUseChannel {
       this.#connector.seal();
     } else if (this.#hasConnected || state === connectivityState.SHUTDOWN) {
       this.#isUsable = false;
+      if (!this.#isClosed) for (const call of this.calls) call.drain();
       return;
     }
     this.#channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => this.#watch());
   }
 
-  /** After GOAWAY, the peer has stopped in order, and callers get a moment to read its last responses. */
+  /** After GOAWAY, the peer has stopped in order, and the calls may still be reading its last responses. */
   #peerEnded(): void {
     if (this.#isUsable) this.#connector.destroy();
     else this.close();
+  }
+
+  /** Gives the calls of a closed channel more time, because one of them has made progress. */
+  postponeDestroy(): void {
+    this.#destroyTimer?.refresh();
   }
 
   /** Converts the final status of a call. Returns undefined if the call succeeded. */
@@ -147,7 +156,7 @@ export class SingleUseChannel {
     this.#isUsable = false;
     this.#timer.cancel();
     this.#channel.close();
-    if (this.#hasConnected) setTimeout(() => this.#connector.destroy(), GOODBYE_MS).unref();
+    if (this.#hasConnected) this.#destroyTimer = setTimeout(() => this.#connector.destroy(), GOODBYE_MS).unref();
     else {
       this.#failure ??= closedHere(this.#settings.peer);
       this.#connector.destroy();
