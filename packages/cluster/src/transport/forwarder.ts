@@ -114,9 +114,10 @@ export class Forwarder {
     }
   }
 
+  /** The pending requests were sent and may still commit, so their outcome is unknown. */
   close(): void {
     this.#stream?.close();
-    this.#failAll(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
+    this.#failAll(new RingtideError("NET_CLOSED", "this node closed the stream to the leader before the response"));
   }
 }
 

@@ -30,3 +30,17 @@ it("refuses writes when too many bytes wait for a leader that does not read", as
   expect(new Set(codes)).toEqual(new Set(["OVERLOADED"]));
   expect(1000 - codes.length).toBeLessThan(800);
 });
+
+it("reports an unknown outcome for a sent write when it closes", async () => {
+  const net = netOnLoopback();
+  const arrived = Promise.withResolvers<Uint8Array>();
+  listener = await net.listen({ duplex: { Forward: (stream) => stream.onMessage(arrived.resolve) } });
+  const connection = net.connect(listener);
+  closes.push(() => connection.close());
+  const forwarder = new Forwarder(() => connection.duplex("Forward"), systemClock);
+  const request = { group: 16, kind: RequestKind.WRITE, session: 0, sequence: 0, payload: Uint8Array.of(1) };
+  const write = forwarder.send(request, HANG_LIMIT_MS);
+  await arrived.promise;
+  forwarder.close();
+  await expect(write).rejects.toMatchObject({ code: "NET_CLOSED", spec: { outcomeKnown: false } });
+});
