@@ -114,7 +114,7 @@ export class ClusterNode {
       log = await openLog(options, diskWatch.disk, identity.now);
       const start = { options, record, self: member.id, disks, log };
       await ensureWholeStore({ ...start, identity: identity.now, signal }, store, doors).catch((error: unknown) =>
-        rethrowRecordingFence(options, identity, error),
+        rethrowRecordingRemoval(options, identity, error),
       );
       if (!found.storesMade) await finishFirstStart({ ...start, identity, kv: store.kv });
       const cluster = await RunningCluster.open({ ...start, identity, ages, kv: store.kv, diskWatch, syncs });
@@ -151,15 +151,25 @@ async function checkWithMembers(options: ClusterOptions, identity: IdentityFile)
     await checkPlace(options, identity.now);
     return await currentAges(options, identity.now);
   } catch (error) {
-    return rethrowRecordingFence(options, identity, error);
+    return rethrowRecordingRemoval(options, identity, error);
   }
 }
 
-/** A node that a member has refused as fenced must not start again, even while it reaches no member. */
-async function rethrowRecordingFence(options: ClusterOptions, identity: IdentityFile, error: unknown): Promise<never> {
-  if (!isFencedError(error)) throw error;
-  await recordOwnFence(options, identity);
-  throw ownFenceError(options);
+/** A node that a member has refused as removed or fenced must not start again, even while it reaches no member. */
+async function rethrowRecordingRemoval(
+  options: ClusterOptions,
+  identity: IdentityFile,
+  error: unknown,
+): Promise<never> {
+  if (isFencedError(error)) {
+    await recordOwnFence(options, identity);
+    throw ownFenceError(options);
+  }
+  if (hasCode(error, "NODE_REMOVED"))
+    await identity.change({ isRemoved: true }).catch((problem: unknown) => {
+      options.ports.logger.error("failed to record that this node was removed", { reason: String(problem) });
+    });
+  throw error;
 }
 
 /** Prepares a new node's log and disks, and records that it has its stores. */

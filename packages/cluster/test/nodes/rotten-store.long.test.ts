@@ -144,6 +144,14 @@ it.each(["removeNode", "markLost"] as const)("stops waiting for the other nodes 
     await nodes.start(1);
     await nodes.until("it stops", () => failure !== undefined);
     expect(failure).toMatchObject({ code: "NODE_REMOVED" });
+
+    await nodes.stop(1);
+    failure = undefined;
+    nodes.start(3).catch((error: unknown) => {
+      failure = error;
+    });
+    await nodes.until("it stops without reaching a member", () => failure !== undefined);
+    expect(failure).toMatchObject({ code: "NODE_REMOVED" });
   }),
 );
 
