@@ -55,8 +55,11 @@ export function createServices(
   });
   const peers = new Peers({ ...options, ...ports, self });
   // If dead nodes with unknown clocks counted, the slowest of the remaining clocks could decide the time alone.
+  // Lost nodes never return, so the survivors must agree on the time without them.
   const clocks = (): readonly NodeId[] =>
-    membership.list.flatMap(({ id, isDead }) => (isDead && id !== self && peers.proofOf(id) === undefined ? [] : [id]));
+    membership.list
+      .filter(({ id, isDead, isLost }) => id === self || !(isLost || (isDead && peers.proofOf(id) === undefined)))
+      .map(({ id }) => id);
   const absences = new Absences({ self, options, peers, clock: ports.clock, members: () => membership.list });
   const fitness = new Fitness(self, peers);
   const replicas = new Replicas(self, peers);
@@ -71,8 +74,10 @@ export function createServices(
       return options.connectTimeoutMs;
     },
     self,
-    // Raft cannot work with a longer round trip anyway.
-    tcpTimeoutMs: options.electionMaxMs,
+    // A distant follower may have a longer round trip than a short election timeout.
+    get tcpTimeoutMs() {
+      return Math.max(options.electionMaxMs, options.connectTimeoutMs / 10);
+    },
     metadata: callMetadata(record.clusterUuid, self, identity.now.nodeUuid, options),
     maxMessageBytes: MAX_MESSAGE_BYTES,
     maxQueuedBytesPerPeer: maxEntryBytes * 4,

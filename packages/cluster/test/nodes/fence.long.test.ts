@@ -71,6 +71,19 @@ it("changes nothing in a trial, or if a silent voter is not named", () =>
     expect(lostIn(one)).toEqual([]);
   }));
 
+it("a sole survivor knows the time and hears a majority after a restart", () =>
+  simulate(async (nodes) => {
+    const one = await form(nodes, 3);
+    for (const id of [2, 3]) nodes.kill(id);
+    await nodes.pass(3000);
+    await forceQuorum(one, { isTrial: false });
+    await nodes.stop(1);
+    const { cluster } = await nodes.start(1);
+    await nodes.pass(5000);
+    expect(cluster.metaFreshness.hearsMajority).toBe(true);
+    expect(cluster.time.agreedMs).toBeDefined();
+  }));
+
 it("continues the meta group from a learner if no voter survives, and fences the silent learners too", () =>
   simulate(async (nodes) => {
     const { metaVoters } = await form(nodes, 7);

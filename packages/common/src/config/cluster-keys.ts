@@ -108,7 +108,7 @@ export const CLUSTER_KEYS = {
   ),
   connection_timeout_ms: integer(20000, ANY_DELAY, {
     unit: "ms",
-    help: "Timeout for connecting to another node, with name lookup and TLS. The TCP handshake alone is retried after election_timeout_max_ms.",
+    help: "Timeout for connecting to another node, with name lookup and TLS. The TCP handshake alone is retried after a tenth of this, or election_timeout_max_ms if longer.",
   }),
   write_operation_timeout_ms: integer(30000, ANY_DELAY, {
     unit: "ms",
