@@ -102,6 +102,7 @@ describe("the worker pool", () => {
       0, 2,
     ]);
     expect(threadCounts({ ...unset, memoryBudgetBytes: 2 ** 27 }, 64).compaction).toBe(1);
+    expect(threadCounts({ ...unset, writeThreads: -1 }, 64).write).toBe(0);
     expect(threadCounts({ ...unset, queryThreads: 3, compactionThreads: 5, writeThreads: 2 }, 2)).toEqual({
       query: 3,
       compaction: 5,

@@ -167,10 +167,11 @@ const MEMORY = {
     unit: "threads",
     help: "Threads that compute large aggregates. 0: automatic.",
   }),
-  write_threads: integer(0, THREADS, {
-    unit: "threads",
-    help: "Threads that parse large bodies of line protocol. 0: automatic.",
-  }),
+  write_threads: integer(
+    0,
+    { ...THREADS, min: -1 },
+    { unit: "threads", help: "Threads that parse large bodies of line protocol. 0: automatic. -1: none." },
+  ),
   query_memory_bytes: derivedSize(
     MIB,
     "Memory limit per query. A query that exceeds it fails with QUERY_TOO_LARGE. 0: 64 MiB, or half of the share for all queries if memory_budget_bytes is set and that share is less than 64 MiB.",

@@ -64,7 +64,8 @@ export function threadCounts(
   return {
     query: queryThreads || Math.min(MAX_QUERY_THREADS, Math.max(1, affordable), cores > 2 ? cores - 1 : cores),
     // Threads add CPU time, which pays only if cores are idle.
-    write: writeThreads || (cores < 4 ? 0 : Math.min(MAX_WRITE_THREADS, affordable, cores - 2)),
+    write:
+      writeThreads === 0 && cores >= 4 ? Math.min(MAX_WRITE_THREADS, affordable, cores - 2) : Math.max(0, writeThreads),
     compaction: compactionThreads || Math.min(MAX_COMPACTION_THREADS, affordableCompactions, Math.ceil(cores / 4)),
   };
 }
