@@ -32,7 +32,7 @@ export const forceQuorum: Command = {
     return {
       json: { isDone: !isTrial, ...report },
       text: forceText(report, isTrial),
-      isBad: isTrial && hasFindings(report),
+      isBad: isTrial && hasEffect(report),
     };
   },
 };
@@ -47,6 +47,11 @@ function lostIn(args: Arguments): readonly number[] | undefined {
     "CONFIG_INVALID_VALUE",
     `invalid --lost '${text}': expected node ids from nodetool status, such as 1,2`,
   );
+}
+
+/** Scripts take exit code 1 of a dry run to mean that the same command with --yes would change something. */
+function hasEffect({ groups, fenced = [], withoutSurvivor = [] }: ForceReport): boolean {
+  return groups.length + fenced.length > 0 || withoutSurvivor.some(({ isRecreated }) => isRecreated);
 }
 
 function hasFindings({ groups, fenced = [], withoutSurvivor = [] }: ForceReport): boolean {
@@ -109,10 +114,10 @@ function fenceLines({ fenced, withoutFence = [], silent }: ForceReport, isTrial:
 }
 
 function closingLines(report: ForceReport, isTrial: boolean): readonly string[] {
-  const { groups, silent, fenced, withoutSurvivor = [] } = report;
+  const { silent, fenced, withoutSurvivor = [] } = report;
   const lost = fenced ?? silent;
   const recreates = withoutSurvivor.some(({ isRecreated }) => isRecreated);
-  if (groups.length === 0 && lost.length === 0 && !recreates) return ["Nothing was changed."];
+  if (!hasEffect(report)) return ["Nothing was changed."];
   if (!isTrial)
     return [
       `done. Never start ${lost.length === 0 ? "a lost node" : `nodes ${nodesText(lost)}`} again with the old data directory: replace or remove each one`,
