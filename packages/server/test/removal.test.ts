@@ -1,7 +1,8 @@
 import type { MovesReport } from "@ringtide/client";
+import { VERSION } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { movesReport } from "../src/operator/moves.ts";
-import { removalReport } from "../src/operator/removal.ts";
+import { removalReport, requireOtherHolder } from "../src/operator/removal.ts";
 import { GIB, MIB, soundCluster } from "./support/cluster-facts.ts";
 
 it("reports the moves, their size and their duration when a node leaves", () => {
@@ -25,6 +26,16 @@ it("suggests force-quorum when one of two replicas is lost", () => {
   expect(() => removalReport(soundCluster({ 4: undefined }, { groups, replicas: 2 }), 4)).toThrow(
     /data\(3,0\) needs a majority of the nodes 3, 4, and 4 is unavailable.*nodetool force-quorum/,
   );
+});
+
+it("refuses to remove the only node that holds an upgrade", () => {
+  const upgraded = { node: { version: VERSION } };
+  const removal = (third: { version: string; heldVersion?: number }, clusterVersion: number) => () =>
+    requireOtherHolder(soundCluster({ 1: upgraded, 2: upgraded, 3: { node: third } }, { clusterVersion }), 4, 4);
+  expect(removal({ version: VERSION }, 4)).toThrow("removing node 4 would finish the upgrade");
+  expect(removal({ version: VERSION }, 5)).not.toThrow();
+  expect(removal({ version: VERSION, heldVersion: 4 }, 4)).not.toThrow();
+  expect(removal({ version: "0.3.0" }, 3)).not.toThrow();
 });
 
 const refusals = [

@@ -1,5 +1,5 @@
 import { type DataGroupPlan, duePlacements, type RunningCluster } from "@ringtide/cluster";
-import { groupName, knows, type NodeId, RingtideError } from "@ringtide/common";
+import { groupName, knows, type NodeId, RingtideError, VERSION } from "@ringtide/common";
 import type { PlannedMove, RemovalReport } from "@ringtide/proto";
 import { votingMembers } from "../health/replication.ts";
 import { allGroups, type ClusterFacts, collectFacts, leaderOf, replicaOf } from "./facts.ts";
@@ -11,6 +11,7 @@ export async function removeNode(cluster: RunningCluster, node: NodeId, isTrial:
   const isConcurrent = knows(cluster.metaState, "deadNodes");
   if (!isConcurrent) requireNoOtherRemoval(facts, node);
   const report = { ...removalReport(facts, node), ...(await trashWarning(cluster, node)) };
+  requireOtherHolder(facts, node, (facts.statuses.get(node) ?? cluster.peers.proofOf(node))?.heldVersion);
   if (isTrial) return { ...report, changed: false };
   const { affected } = await cluster.coordinator.writeMeta(undefined, {
     kind: "removeNode",
@@ -31,6 +32,19 @@ async function trashWarning(cluster: RunningCluster, node: NodeId): Promise<Pick
   return {
     warning: `UNDO DELETION needs the trash of node ${node} for ${which}, and no remaining node that responds has a copy. To keep it, copy the folder trash of its data directories to another node, and restart that node`,
   };
+}
+
+/** Throws if the cluster would switch to newer formats without `node`, which holds the upgrade at `heldVersion`. */
+export function requireOtherHolder(facts: ClusterFacts, node: NodeId, heldVersion: number | undefined): void {
+  const { clusterVersion = 1, nodes, statuses } = facts;
+  const staying = nodes.filter(({ isLeaving }) => !isLeaving).map(({ id }) => id);
+  if (heldVersion === undefined || clusterVersion > heldVersion || !staying.includes(node)) return;
+  const others = staying.filter((id) => id !== node).flatMap((id) => statuses.get(id) ?? []);
+  if (others.some((status) => status.heldVersion !== undefined || status.version !== VERSION)) return;
+  throw new RingtideError(
+    "CONFIG_MISMATCH",
+    `removing node ${node} would finish the upgrade, which cannot be undone: no other running node has hold_upgrade_at. Set that key on another node, and run LOAD CONFIGURATION there`,
+  );
 }
 
 function requireNoOtherRemoval({ nodes }: ClusterFacts, node: NodeId): void {
