@@ -25,6 +25,7 @@ export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts"
 export { canImproveSpread, placeOf } from "./base/spread.ts";
 export { differenceText, type StateDifference, standingOf, stateDifference } from "./base/state-difference.ts";
 export {
+  type BrokenLink,
   type DiskMove,
   type DiskStatus,
   type DoorAddresses,

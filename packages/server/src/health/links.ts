@@ -1,15 +1,11 @@
 /* Combines what the nodes report about the network between them. */
 
+import type { BrokenLink as ConfirmedLink } from "@ringtide/cluster";
 import type { NodeId } from "@ringtide/common";
 import type { Statuses } from "../readiness.ts";
 
-/** One direction of a link: `to` receives no messages from `from`, although both nodes are running. */
-interface BrokenLink {
-  readonly from: NodeId;
-  readonly to: NodeId;
-  /** Absent if the port is unknown. */
-  readonly port?: "meta" | "data";
-}
+/** One direction of a link: `to` receives no messages from `from`, although both nodes are running. The port may be unknown. */
+type BrokenLink = Omit<ConfirmedLink, "port"> & Partial<ConfirmedLink>;
 
 /**
  * Returns the broken links, grouped by the pair of nodes. The nodes call a link broken only if a third node hears both
