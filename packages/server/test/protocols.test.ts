@@ -111,6 +111,13 @@ describe("doctor", () => {
     expect([...problemsOf(withRule("tags=id")), ...mqttRemarks(withRule("time=ts"))]).toEqual([]);
   });
 
+  it("only notes a sender that corrects its values", () => {
+    const { one, facts } = twoNodes();
+    one.adjusted("mqtt", "valueOverwritten", 1, "x", [{ topic: "forecast", count: 1, settings: ["overwrite"] }]);
+    expect(problemsOf(facts())).toEqual([]);
+    expect(mqttRemarks(facts())).toMatchObject([{ remark: "mqtt-values-corrected" }]);
+  });
+
   it("keeps the 20 most recent topics of a reason", () => {
     const { one } = twoNodes();
     for (let i = 0; i < 50; i++) one.refused("mqtt", "TYPE_MISMATCH", 1, "x", [{ topic: `t${i}`, count: 1 }]);

@@ -1,4 +1,5 @@
-import { utf8Bytes } from "@ringtide/common";
+import { type Config, memoryShares, utf8Bytes } from "@ringtide/common";
+import type { DoorHost } from "@ringtide/session";
 import type { Layout } from "../rows/parsed-rows.ts";
 import { LF } from "./bytes.ts";
 
@@ -196,4 +197,15 @@ export class NameCache {
       name.shape = undefined;
     }
   }
+}
+
+/** Each port has its own host, but the ports of a node have the same configuration object. */
+const nodeCaches = new WeakMap<Config, NameCache>();
+
+/** Returns the cache that all ports of a node share. Each write thread has another one of the same size. */
+export function nameCacheOf({ config, writeThreads }: DoorHost): NameCache {
+  const cache =
+    nodeCaches.get(config) ?? new NameCache(memoryShares(config).nameCacheBytes / (1 + (writeThreads?.count ?? 0)));
+  nodeCaches.set(config, cache);
+  return cache;
 }

@@ -1,4 +1,4 @@
-import { memoryShares, RingtideError } from "@ringtide/common";
+import { RingtideError } from "@ringtide/common";
 import {
   checksWrites,
   type HttpRequest,
@@ -14,7 +14,7 @@ import { BatchWriter } from "../rows/batch-writer.ts";
 import { BodyWrite, type LineParts } from "./body.ts";
 import { ExportFile } from "./export-file.ts";
 import { type ErrorForm, failure, V1_ERROR, V2_ERROR, V3_ERROR } from "./forms.ts";
-import { NameCache } from "./name-cache.ts";
+import { nameCacheOf } from "./name-cache.ts";
 import { finalText } from "./phrases.ts";
 import { RecentLines } from "./recent-lines.ts";
 import { describe, type Report } from "./report.ts";
@@ -66,8 +66,7 @@ const UNITS = new Map<string, TimeUnit>([
 
 /** Returns the routes that write line protocol. */
 export function lineRoutes(host: DoorHost): readonly Route<Caller>[] {
-  // Each thread has a cache of the same size.
-  const cache = new NameCache(memoryShares(host.config).nameCacheBytes / (1 + (host.writeThreads?.count ?? 0)));
+  const cache = nameCacheOf(host);
   let recent: RecentLines | undefined;
   const recentLines = (): RecentLines => {
     recent ??= new RecentLines();

@@ -12,6 +12,8 @@ const MAX_SHIFT = 999;
 const MAX_COMPARISONS = 500_000;
 /** The readings of one second follow each other. A sender that returns from a time this far away corrects a value. */
 const CORRECTION_STEP_MS = 60_000;
+/** They also arrive together, even in a backlog. A sender that repeats a time after this pause corrects a value. */
+const CORRECTION_PAUSE_MS = 5000;
 
 /** A second in which a path had several rows, and the message that added the last of them. */
 interface BusySecond {
@@ -59,14 +61,18 @@ export class Collisions {
     let time = batch.timeOf(fromRow);
     const ms = Number(time) / this.#ticksPerMs;
     const stepMs = Math.abs(ms - (state.previousMs ?? ms));
+    const isAfterPause = ms === state.previousMs && reading.nowMs - state.previousArrivalMs >= CORRECTION_PAUSE_MS;
     if (!isArrival) {
       state.latestMs = Math.max(state.latestMs, ms);
       state.previousMs = ms;
+      state.previousArrivalMs = reading.nowMs;
     }
     if (recent.recordIfLatest(added, time)) return;
     const mayShift = !isArrival && !state.rule.overwrites && time % this.#ticksPerSecond === 0n;
     if (mayShift && recent.compare(added, time) !== "unknown") {
-      if (stepMs >= CORRECTION_STEP_MS && this.#isCorrection(added, time, reading)) {
+      // Local times repeat when clocks go back, and a lost connection delays the message that is sent again.
+      const mayCorrect = (stepMs >= CORRECTION_STEP_MS && !reading.hasLocalTime) || (isAfterPause && !reading.isResent);
+      if (mayCorrect && this.#isCorrection(added, time, reading)) {
         this.count(fromRow, reading);
         return;
       }
@@ -78,8 +84,8 @@ export class Collisions {
 
   /** Call after `compare`. Rules out the other reasons for which a topic returns to an earlier second. */
   #isCorrection({ json, path, batch, fromRow }: AddedObject, time: bigint, reading: Reading): boolean {
-    // Local times repeat when clocks go back, and the sensors of one topic may have different clocks.
-    if (reading.hasLocalTime || path !== reading.state.path) return false;
+    // The sensors of one topic may have different clocks.
+    if (path !== reading.state.path) return false;
     if (this.#seconds.get(`${time} ${path}`) !== undefined) return false;
     return separatingSettings(json, this.#differingSeries(batch, fromRow), reading) === undefined;
   }

@@ -1,13 +1,13 @@
 import { MAX_PATH_LENGTH, type Precision, TICKS_PER_MS } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
-import { NameCache } from "../lines/name-cache.ts";
+import type { NameCache } from "../lines/name-cache.ts";
 import { LineParser } from "../lines/parser.ts";
 import type { TimeUnit } from "../lines/times.ts";
 import type { Reason } from "../rows/device-values.ts";
 import type { Arrivals } from "./arrivals.ts";
 import { type Reading, refuse, refuseElement } from "./gathering.ts";
 import { DATABASE } from "./message.ts";
-import { isPlausibleNumber } from "./times.ts";
+import { isPlausibleNumber, isUptime } from "./times.ts";
 
 /** Matches comments, and then a measurement with its tags and the key of a field. */
 const LINE_START = /^(?:#.*\n\s*)*(?:[^ \n\\#]|\\.)(?:[^ \n\\]|\\.)* +(?:[^ \n=\\]|\\.)+=/;
@@ -32,8 +32,8 @@ export class LinePayloads {
   #buffer = new Uint8Array(0);
   #reading: Reading | undefined;
 
-  constructor(precision: Precision, arrivals: Arrivals, nameCacheBytes: number, salt: number) {
-    this.#names = new NameCache(nameCacheBytes);
+  constructor(precision: Precision, arrivals: Arrivals, names: NameCache, salt: number) {
+    this.#names = names;
     this.#salt = salt;
     this.#precision = precision;
     this.#ticksPerMs = Number(TICKS_PER_MS[precision]);
@@ -73,8 +73,11 @@ export class LinePayloads {
   }
 
   #plausible(device: string, time: number | bigint, isSeconds: boolean): number | bigint | undefined {
-    const { into, nowMs } = this.#reading as Reading;
-    if (isPlausibleNumber(Math.round(Number(time) / this.#ticksPerMs), nowMs, isSeconds)) return time;
+    const reading = this.#reading as Reading;
+    const { into, state } = reading;
+    const ms = Math.round(Number(time) / this.#ticksPerMs);
+    if (isPlausibleNumber(ms, reading, isSeconds)) return time;
+    state.sendsUptime ||= isUptime(ms / 1000);
     const shown = formatTimestamp(BigInt(time), this.#precision, "Z");
     into.adjusted("timeReplaced", 1, `${device}: the timestamp of a line would be ${shown}, which is not plausible`);
     return this.#arrivalOf(device, `${time} ${device}`);

@@ -10,6 +10,7 @@ import {
 } from "@ringtide/common";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { IConnectPacket } from "mqtt-packet";
+import { nameCacheOf } from "../lines/name-cache.ts";
 import { BatchWriter } from "../rows/batch-writer.ts";
 import { BridgeDetector, type LastRetained } from "./bridge.ts";
 import { Client } from "./client.ts";
@@ -114,7 +115,7 @@ export class MqttListener {
     this.#queueParts ??= {
       host,
       reports: this.#reports,
-      payloads: new Payloads(caller.node, host.config),
+      payloads: new Payloads(caller.node, host.config, nameCacheOf(host)),
       writer: new BatchWriter(host, "mqtt"),
       total: { bytes: 0, maxBytes: memoryShares(host.config).mqttQueueBytes },
       stopping: this.#stopping.signal,

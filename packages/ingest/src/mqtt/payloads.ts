@@ -1,6 +1,7 @@
-import { asRingtideError, type Config, memoryShares, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { asRingtideError, type Config, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { MqttRule } from "@ringtide/proto";
 import type { ServingNode } from "@ringtide/session";
+import type { NameCache } from "../lines/name-cache.ts";
 import { Arrivals } from "./arrivals.ts";
 import { Collisions } from "./collisions.ts";
 import { type Gathering, type Reading, refuse, refuseElement } from "./gathering.ts";
@@ -49,6 +50,7 @@ export class Payloads {
   constructor(
     node: ReadingNode,
     config: Config,
+    names: NameCache,
     preview?: { readonly rules: readonly MqttRule[]; readonly now: bigint },
   ) {
     const precision = config.timestampPrecision;
@@ -60,7 +62,7 @@ export class Payloads {
     this.#times = new PayloadTimes(precision, config.timeZone);
     this.#collisions = new Collisions(precision);
     const { salt } = node.cluster.metaState.formation.slotStrategy;
-    this.#lines = new LinePayloads(precision, arrivals, memoryShares(config).nameCacheBytes, salt);
+    this.#lines = new LinePayloads(precision, arrivals, names, salt);
     this.#iotdb = new IotdbJson(node.sessions, arrivals);
     this.#values = new TopicValues(this.#times, arrivals, this.#collisions);
   }

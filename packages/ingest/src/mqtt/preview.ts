@@ -3,6 +3,7 @@ import type { MqttPreview, PreviewedEvents, PreviewedPoint } from "@ringtide/pro
 import type { Principal, TopicCount } from "@ringtide/session";
 import { formatTimestamp } from "@ringtide/sql";
 import { DataType, SeriesType, seriesTypeOf, type Typed, typeName } from "@ringtide/tsfile";
+import { NameCache } from "../lines/name-cache.ts";
 import { timeProblem } from "../rows/batch-write.ts";
 import { mismatch, needsDouble, noteReinterpreted, pathTooLong, typeOfNewSeries } from "../rows/device-values.ts";
 import { expiredRows } from "../rows/expired-rows.ts";
@@ -45,7 +46,7 @@ export async function previewMessage(node: PreviewNode, principal: Principal, sa
   if (topic.length + payload.length > MAX_MESSAGE_LENGTH) throw tooLarge();
   const rules =
     settings.length > 0 ? [checkedRule({ topics: filterFor(topic), settings })] : cluster.metaState.mqttRules;
-  const payloads = new Payloads(node, config, { rules, now: cluster.time.nowTicks() });
+  const payloads = new Payloads(node, config, new NameCache(), { rules, now: cluster.time.nowTicks() });
   const into = new Gathering();
   const arrivals: bigint[] = [];
   into.receipts.push({ sender: NO_SENDER, topic, qos: 0, id: 0, arrivedMs: 0, isDone: false, refusal: undefined });

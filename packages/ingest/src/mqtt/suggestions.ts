@@ -6,7 +6,7 @@ import { TIME_KEYS } from "./message.ts";
 import { ARRIVAL } from "./rule-syntax.ts";
 import { isSenml } from "./senml.ts";
 import { SharedTopic } from "./shared-topic.ts";
-import type { PayloadTimes } from "./times.ts";
+import { FEBRUARY_2000_MS, type PayloadTimes } from "./times.ts";
 import type { Finding } from "./topics.ts";
 import { isObject, isScalar, type JsonObject } from "./values.ts";
 
@@ -163,7 +163,10 @@ function unusedTime(json: JsonObject, times: PayloadTimes, reading: Reading): re
   const candidates = entriesOf(json).filter(({ key, name, value }) => {
     if (!(TIME.test(name) || MAYBE_TIME.test(name)) || named.includes(key)) return false;
     const ms = times.probe(key, value, reading);
-    return ms !== undefined && (TIME.test(name) || Math.abs(ms - reading.nowMs) <= CURRENT_MS);
+    // An earlier time may be an uptime, for which a rule would do harm.
+    return (
+      ms !== undefined && ms >= FEBRUARY_2000_MS && (TIME.test(name) || Math.abs(ms - reading.nowMs) <= CURRENT_MS)
+    );
   });
   const best = candidates.find(({ name }) => TIME.test(name)) ?? candidates[0];
   return best === undefined ? [] : [`time=${best.key}`];

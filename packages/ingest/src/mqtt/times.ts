@@ -19,9 +19,9 @@ const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 /** Forecasts and tariffs have times in the future. */
 const MAX_AHEAD_MS = 366 * DAY_MS;
-const FIRST_NUMERIC_MS = Date.UTC(2000, 1);
-/** As milliseconds, dates such as 202612291000 and 261229100000 are earlier than this. */
-const FIRST_HISTORY_MS = Date.UTC(1980, 1);
+export const FEBRUARY_2000_MS = Date.UTC(2000, 1);
+const YEAR_1971_MS = Date.UTC(1971, 0);
+const DATE_DIGITS = /^(?:20)?(\d\d)(?:0[1-9]|1[0-2])[0-3]\d[0-2]\d(?:[0-5]\d){1,2}$/;
 /** The epoch of MicroPython and Zigbee. */
 const YEAR_2000_MS = Date.UTC(2000, 0);
 /** Besides 1970, real-time clocks and GPS receivers start in these months. */
@@ -30,13 +30,24 @@ const RESET_MS = [Date.UTC(1980, 0), YEAR_2000_MS];
 const LIVE_MS = 5 * MINUTE_MS;
 const CACHE_BYTES = 8 * 1024 * 1024;
 
+/** True for a number that would be a time in 1970. An uptime counter sends such numbers after each start. */
+export function isUptime(value: number): boolean {
+  return value > 0 && value * 1000 < YEAR_1971_MS;
+}
+
 /** True if a number whose unit was guessed can be the time of a reading. */
-export function isPlausibleNumber(ms: number, nowMs: number, isSeconds: boolean): boolean {
-  if (ms >= FIRST_NUMERIC_MS) return ms <= nowMs + MAX_AHEAD_MS;
-  // Earlier seconds cannot be told from an uptime in milliseconds. A finer counter rarely ends in three zeros.
-  if (isSeconds || ms % 1000 !== 0) return false;
+export function isPlausibleNumber(ms: number, { nowMs, state }: Reading, isSeconds: boolean): boolean {
+  if (ms >= FEBRUARY_2000_MS) return ms <= nowMs + MAX_AHEAD_MS;
+  // Release 0.4.0 stored history from these years, so it is replaced only if there is evidence against it.
+  if (ms < YEAR_1971_MS || ms >= YEAR_2000_MS || state.sendsUptime) return false;
   const countsFrom2000 = Math.abs(ms + YEAR_2000_MS - nowMs) <= DAY_MS;
-  return ms >= FIRST_HISTORY_MS && ms < YEAR_2000_MS && !countsFrom2000;
+  return !countsFrom2000 && (isSeconds || !spellsRecentDate(ms, nowMs));
+}
+
+/** True for digits such as 202612291000 or 261229100000 whose year is within one of the current year. */
+function spellsRecentDate(digits: number, nowMs: number): boolean {
+  const year = Number(DATE_DIGITS.exec(String(digits))?.[1]);
+  return Math.abs(2000 + year - new Date(nowMs).getUTCFullYear()) <= 1;
 }
 
 /** A time with a stated unit or offset is believed, unless it is a zero or the maximum of some clock. */
@@ -73,12 +84,16 @@ export class PayloadTimes {
 
   /** Returns the ticks for a row of `path`, or undefined if the value is not a plausible time. */
   read(given: unknown, row: JsonObject, path: string, reading: Reading): number | bigint | undefined {
-    const { into, nowMs } = reading;
-    const { rule } = reading.state;
+    const { into, state } = reading;
+    const { rule } = state;
     const mayBeTicks = this.#precision === "ms" && rule.unit === undefined && Number.isInteger(given);
-    if (mayBeTicks && isPlausibleNumber(given as number, nowMs, false)) return given as number;
-    const time = this.#parse(given, rule, nowMs);
-    if (time === undefined) return undefined;
+    if (mayBeTicks && (given as number) >= UNITS[0].end && isPlausibleNumber(given as number, reading, false))
+      return given as number;
+    const time = this.#parse(given, rule, reading);
+    if (time === undefined) {
+      if (typeof given === "number" || typeof given === "string") state.sendsUptime ||= isUptime(Number(given));
+      return undefined;
+    }
     reading.hasLocalTime ||= time.repeatsAfterMs !== undefined;
     const nanos = time.repeatsAfterMs ? this.#inRepeatedHour(time, row, path, reading) : time.nanos;
     if (time.guess !== undefined) into.adjusted("timeGuessed", 1, `${path}: the time ${given} ${time.guess}`);
@@ -89,18 +104,18 @@ export class PayloadTimes {
   }
 
   /** Returns the milliseconds that a value would stand for if the rule had `key` as its time. */
-  probe(key: string | undefined, given: unknown, { state, nowMs }: Reading): number | undefined {
-    const time = this.#parse(given, { ...state.rule, time: key }, nowMs);
+  probe(key: string | undefined, given: unknown, reading: Reading): number | undefined {
+    const time = this.#parse(given, { ...reading.state.rule, time: key }, reading);
     return time && Number(time.nanos / NANOS_PER_MS);
   }
 
-  #parse(given: unknown, rule: Rule, nowMs: number): ParsedTime | undefined {
+  #parse(given: unknown, rule: Rule, reading: Reading): ParsedTime | undefined {
     if (typeof given !== "string" && typeof given !== "number" && typeof given !== "bigint") return undefined;
     if (typeof given === "string" && given.length > MAX_TIME_LENGTH) return undefined;
     const spelled = rule.time !== undefined && rule.unit === undefined ? inUsualForm(String(given).trim()) : given;
     const value = typeof spelled === "string" ? valueOfText(spelled.trim()) : spelled;
     if (typeof value === "boolean") return undefined;
-    return typeof value === "string" ? this.#ofText(value, rule, nowMs) : ofNumber(value, rule, nowMs);
+    return typeof value === "string" ? this.#ofText(value, rule, reading.nowMs) : ofNumber(value, rule, reading);
   }
 
   #ofText(text: string, rule: Rule, nowMs: number): ParsedTime | undefined {
@@ -174,12 +189,12 @@ function nanosOf(text: string): bigint | undefined {
   }
 }
 
-function ofNumber(value: number | bigint, rule: Rule, nowMs: number): ParsedTime | undefined {
+function ofNumber(value: number | bigint, rule: Rule, reading: Reading): ParsedTime | undefined {
   const isGuessed = rule.unit === undefined;
   const unit = UNITS.find((one) => (isGuessed ? value < one.end : one.unit === rule.unit));
   if (unit === undefined) return undefined;
   const ms = Math.round((Number(value) * Number(unit.nanos)) / 1e6);
-  if (!(isGuessed ? isPlausibleNumber(ms, nowMs, unit.unit === "s") : isPlausibleStated(ms))) return undefined;
+  if (!(isGuessed ? isPlausibleNumber(ms, reading, unit.unit === "s") : isPlausibleStated(ms))) return undefined;
   const guess = isGuessed && unit.unit !== "ms" ? `was read as ${unit.name}` : undefined;
   if (typeof value === "bigint") return { nanos: value * unit.nanos, guess };
   // Below a microsecond, the fraction of a double is rounding noise.

@@ -25,6 +25,10 @@ export interface TopicState {
   latestMs: number;
   /** The time that the previous row has stated. */
   previousMs: number | undefined;
+  /** When that row arrived. */
+  previousArrivalMs: number;
+  /** True once the topic has sent a numeric time in 1970. Its numbers before 2000 are then uptimes too. */
+  sendsUptime: boolean;
   /** When a payload was last searched for a finding, and the result. */
   inspectedMs: number;
   finding: Finding | undefined;
@@ -60,6 +64,8 @@ export class Topics {
       lastLevel,
       latestMs: 0,
       previousMs: undefined,
+      previousArrivalMs: 0,
+      sendsUptime: false,
       inspectedMs: 0,
       finding: undefined,
       sensors: undefined,

@@ -1,3 +1,4 @@
+import { sleep } from "@ringtide/common";
 import { beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { Plant, T } from "./plant.ts";
 
@@ -15,15 +16,26 @@ beforeEach(() => {
 describe("a numeric time before 2000", () => {
   const ms = Date.UTC(1994, 5, 1, 10, 20, 31);
 
-  it.each([`${ms}`, `${ms}000`, `${ms}000000`])("is kept as %s", async (time) => {
+  it.each([`${ms / 1000}`, `${ms}`, `${ms}000`, `${ms}000000`])("is kept as %s", async (time) => {
     await plant.send(topic, `{"time":${time},"a":1}`);
     await plant.send(topic, `${topic} b=2 ${time}`);
     expect(await plant.points(topic)).toEqual({ a: [[ms, 1]], b: [[ms, 2]] });
   });
 
+  it.each([ms + 123, Date.UTC(1975, 3, 1)])("is kept as %i, as in 0.4.0", async (time) => {
+    await plant.send(topic, { time, a: 1 });
+    expect(await plant.points(topic)).toEqual({ a: [[time, 1]] });
+  });
+
+  it.each([604_800_000, 604_800_123_456])("is replaced if an uptime has grown to %i", async (uptime) => {
+    for (const time of [12_345, uptime]) {
+      await plant.send(topic, { time, a: 1 });
+      await plant.send(`${topic}/lines`, `${topic} b=2 ${time}`);
+    }
+    expect(plant.said()).toMatchObject({ timeReplaced: 4 });
+  });
+
   it.each([
-    ["an uptime in milliseconds", 604_800_000],
-    ["an uptime in microseconds", 604_800_123_456],
     ["a date without separators", 251231100000],
     ["a clock that was reset", Date.UTC(2000, 0, 1, 0, 5)],
     ["a clock that counts from 2000", T - Date.UTC(2000, 0)],
@@ -43,6 +55,16 @@ describe("a sender that returns to a whole second", () => {
     await plant.send(topic, { time: new Date(T).toISOString(), v: 4 });
     expect(await plant.points(topic)).toEqual({ v: times.map((time) => [time, time === T ? 4 : 3]) });
     expect(plant.said()).toEqual({ valueOverwritten: 7 });
+  });
+
+  it.each([
+    ["corrects its latest value after a pause", false, [2]],
+    ["loses no reading that it sends again after a pause", true, [1, 2]],
+  ])("%s", async (_, dup, v) => {
+    await plant.send(topic, { time: T, v: 1 });
+    await plant.node.run(sleep(plant.node.host.clock, 6000));
+    await plant.send(topic, { time: T, v: 2 }, { dup });
+    expect(await plant.values(topic)).toEqual({ v });
   });
 
   it.each([

@@ -15,13 +15,24 @@ const MAX_FINDINGS_PER_REASON = 5;
 const RULE_ADVICE = "Add this rule, with + in place of a level that differs between devices:";
 
 /** An adjustment, the stable name of its finding, and what it means for a topic. */
-type Kind = readonly [reason: Adjustment, name: string, text: string];
+type Kind = readonly [reason: Adjustment, name: string, text: string, applies?: (events: TopicEvents) => boolean];
+
+/** Writing a time again is the usual way to correct a value, so it must not change the exit code. */
+function isCorrection({ settings }: TopicEvents): boolean {
+  return settings?.[0] === "overwrite";
+}
 
 const PROBLEMS: readonly Kind[] = [
-  ["valueOverwritten", "mqtt-values-overwritten", "values overwrote others with the same series and time"],
+  [
+    "valueOverwritten",
+    "mqtt-values-overwritten",
+    "values overwrote others with the same series and time",
+    (events) => !isCorrection(events),
+  ],
   ["rowsMixed", "mqtt-rows-mixed", "the values of several sensors go into the same series"],
 ];
 const REMARKS: readonly Kind[] = [
+  ["valueOverwritten", "mqtt-values-corrected", "values replaced earlier ones with the same time", isCorrection],
   ["timeUnused", "mqtt-time-unused", "messages get the arrival time although they seem to have their own"],
   ["rowsUnnamed", "mqtt-rows-unnamed", "the rows of an array are not stored by their own names and times"],
   ["topicShared", "mqtt-topic-shared", "several sensors seem to share the topic"],
@@ -50,11 +61,15 @@ export function mqttRemarks(evidence: Evidence): readonly Remark[] {
 type Finding = Omit<Remark, "remark"> & { readonly name: string };
 
 /** Topics that need the same settings make one finding. */
-function findingsOf(evidence: Evidence, [reason, name, text]: Kind, recentMs: number): readonly Finding[] {
+function findingsOf(
+  evidence: Evidence,
+  [reason, name, text, applies = () => true]: Kind,
+  recentMs: number,
+): readonly Finding[] {
   const { mqttRules = [] } = evidence;
   const mqtt = protocolsReport(evidence).protocols.find(({ protocol }) => protocol === "mqtt");
   const { topics = [], advice = "" } = mqtt?.adjusted.find((events) => events.reason === reason) ?? {};
-  const open = topics.filter((events) => events.agoMs < recentMs && !isSettled(events, mqttRules));
+  const open = topics.filter((events) => applies(events) && events.agoMs < recentMs && !isSettled(events, mqttRules));
   const groups = Array.from(Map.groupBy(open, ({ settings }) => String(settings)).values());
   return groups.slice(0, MAX_FINDINGS_PER_REASON).map((alike) => {
     const { topic, agoMs, settings } = alike[0] as TopicEvents;
