@@ -13,6 +13,7 @@ const LONG = "x".repeat(16_000);
 const DEVICES = 12;
 /** In 0.4.0, the dashes start a comment. */
 const QUERY = "BEGIN SELECT count(v) INTO root.counts.d(n--comment\n) FROM root.db.d:a GROUP BY time(1h) END";
+const DASHED_QUERY = QUERY.replace("\n", "");
 
 /** Returns the rows of the last statement, as text. */
 async function run({ address }: { readonly address: string }, ...statements: readonly string[]): Promise<string[]> {
@@ -54,7 +55,8 @@ it("names keep their meaning during an upgrade from 0.4.0, and long paths wait f
   await run(first, "DELETE FROM root.db.d:a--b.v WHERE time < 5");
   await run(second, "DELETE FROM root.db.d:a--c.v WHERE time < 5");
   expect(await run(first, "SELECT count(v) FROM root.db.d:a, root.db.d:a--b, root.db.d:a--c")).toEqual(["2 1 1"]);
-  expect(await refusal(run(first, `CREATE CQ current ${QUERY}`))).toMatch(/^UNSUPPORTED: .*backquotes/);
+  expect(await refusal(run(first, `CREATE CQ current ${DASHED_QUERY}`))).toMatch(/^UNSUPPORTED: .*backquotes/);
+  await run(first, `CREATE CQ commented ${QUERY.replace("counts.d", "counts.e")}`);
   // Each part is short enough for a released coordinator, so only the leader can reject the path.
   const halves = (n: number) => insert(`root.db.d${n}${"x".repeat(600)}`, "v".repeat(600));
   for (const node of [first, second])
@@ -67,9 +69,10 @@ it("names keep their meaning during an upgrade from 0.4.0, and long paths wait f
 
   for (const node of [second, third]) await upgrade(node);
   for (const node of nodes) await expect.poll(() => refusal(run(node, insert(`root.db.${LONG}`)))).toBe("no error");
-  const queries = await run(second, `CREATE CQ current ${QUERY}`, "SHOW CQS");
+  const queries = await run(second, `CREATE CQ current ${DASHED_QUERY}`, "SHOW CQS");
   expect(queries.find((row) => row.startsWith("released"))).toContain("END root.counts.d(n)");
   expect(queries.find((row) => row.startsWith("current"))).toContain("END root.counts.d(n--comment)");
+  expect(queries.find((row) => row.startsWith("commented"))).toContain("END root.counts.e(n)");
   await sync("late");
   const synced = ["early", "late", `late${LONG}`].map((device) => `root.far.edge.${device}`);
   expect(await run(third, "SHOW DEVICES root.far.edge.**")).toEqual(synced);

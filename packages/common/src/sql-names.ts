@@ -108,11 +108,11 @@ export function mayFollowPath(text: string, at: number): boolean {
   return endOfMatch(AFTER_PATH, text, at) >= 0;
 }
 
-/** Puts the last name of a path into backquotes if it ends in dashes, which a space after it would make a comment. */
+/** Puts the last name of a path into backquotes if it has dashes that could be read as a comment. */
 export function withQuotedEnd(path: string): string {
   const at = path.lastIndexOf(".") + 1;
   const last = path.slice(at);
-  return last.endsWith("--") && isNode(last) ? `${path.slice(0, at)}\`${last}\`` : path;
+  return last.includes("--") && !last.endsWith('"') && isNode(last) ? `${path.slice(0, at)}\`${last}\`` : path;
 }
 
 /** The end of a later comment does not count. */

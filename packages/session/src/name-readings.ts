@@ -1,8 +1,31 @@
 import { hasCode, RingtideError } from "@ringtide/common";
 import type { ParsedStatement, Statement } from "@ringtide/sql";
+import type { SessionServiceOptions } from "./options.ts";
 import type { StatementResult } from "./requests.ts";
+import { firstFound } from "./templates/search.ts";
 
 type Run = (statement: Statement) => Promise<StatementResult>;
+
+/**
+ * Reads `root.a--word` at the end of a line as one path if that exists, and otherwise as a path and a comment. The choice
+ * must not reveal the paths of other users, so it needs `mayKnow`.
+ */
+export async function nameOrComment(
+  statement: ParsedStatement,
+  options: SessionServiceOptions,
+  mayKnow: (path: string) => boolean,
+): Promise<ParsedStatement> {
+  const asComment = statement.ambiguity?.asComment;
+  if (asComment === undefined) return statement;
+  for (const lookup of asComment.lookups) {
+    if (lookup.kind !== "showTimeseries" || lookup.path === undefined) continue;
+    // Some dialects mark a path that is no prefix.
+    const path = lookup.path.text.replace(/!$/, "");
+    const isDatabase = options.cluster.metaState.storageGroupOf(path) === path;
+    if ((isDatabase && mayKnow(path)) || (await firstFound(options, lookup, mayKnow)) !== undefined) return statement;
+  }
+  return asComment.statement;
+}
 
 /** Runs a statement in which the end of a name is ambiguous, and tells the user how it was read where that matters. */
 export async function runAmbiguous(statement: ParsedStatement, run: Run): Promise<StatementResult> {

@@ -15,7 +15,7 @@ import { Runner } from "./continuous/runner.ts";
 import { expiredNote } from "./expired-rows.ts";
 import { type SentImport, takeImport } from "./imports.ts";
 import { SelectInto } from "./into/select-into.ts";
-import { runAmbiguous } from "./name-readings.ts";
+import { nameOrComment, runAmbiguous } from "./name-readings.ts";
 import { OpenSessions } from "./open-sessions.ts";
 import type { SessionServiceOptions } from "./options.ts";
 import { Queries } from "./queries.ts";
@@ -216,9 +216,14 @@ export class SessionService {
     return this.#options.cluster.record.formedAtVersion === undefined;
   }
 
-  parse({ zone, dialect: { syntax } }: Session, sql: string): Promise<Statement> {
+  async parse({ principal, zone, dialect: { syntax } }: Session, sql: string): Promise<Statement> {
     const { precision } = this.#options;
-    return parseInTurns(sql, { precision, zone, syntax, quotesKeywords: this.quotesKeywords }, this.#options);
+    const options = { precision, zone, syntax, quotesKeywords: this.quotesKeywords };
+    const statement: ParsedStatement = await parseInTurns(sql, options, this.#options);
+    if (statement.ambiguity === undefined) return statement;
+    const mayKnow = (path: string): boolean =>
+      this.#guard.rights.may(principal.name, "READ_TIMESERIES", path) || this.mayInsert(principal, path);
+    return nameOrComment(statement, this.#options, mayKnow);
   }
 
   /** Executes a statement that a listener has parsed or built itself. `request.sql` is only for display. */

@@ -559,6 +559,8 @@ interface Ambiguity {
   readonly hint?: string | undefined;
   /** The `long` reading of a SELECT, such as the series `a&&b`. It applies if `a` or `b` does not exist. */
   readonly alternative?: Statement;
+  /** Set if lines end like `root.a--word`. It applies unless one of the `lookups` finds that path. */
+  readonly asComment?: { readonly statement: ParsedStatement; readonly lookups: readonly Statement[] };
 }
 
 export interface Completion {

@@ -64,7 +64,7 @@ async function listedSize(paths: readonly string[], query: Query): Promise<Size>
   for (const path of paths) {
     const [names, count] = await Promise.all([
       query(`SHOW TIMESERIES ${withQuotedEnd(path)} LIMIT ${MAX_SERIES}`),
-      query(`COUNT TIMESERIES ${path}`),
+      query(`COUNT TIMESERIES ${withQuotedEnd(path)}`),
     ]);
     series += Number(count.rows[0]?.[0] ?? 0);
     for (const [name] of names.rows) devices.add(splitSeries(String(name)).device);

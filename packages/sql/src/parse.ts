@@ -5,7 +5,7 @@ import { candidatesAfter, nearestKeyword, wordsFor } from "./expected.ts";
 import { grammar } from "./grammar.ts";
 import { placeOf } from "./operand.ts";
 import { withoutPasswordsIn } from "./passwords.ts";
-import { checkComments, checkJoined, hintOn, removes } from "./readings.ts";
+import { checkComments, checkJoined, commentNote, hintOn, mayEndInComment, removes } from "./readings.ts";
 import { refusalOf } from "./refused.ts";
 import { type ScanOptions, scan } from "./scan.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
@@ -13,6 +13,8 @@ import { explain, Fault, K, lengthOf, quote, RootPath, Semicolon, shorten, Word 
 
 /** The maximum length of a statement, in UTF-16 code units. */
 const MAX_LENGTH = 1_048_576;
+/** A path counts as existing if the user may access one of this many of its series. */
+const LOOKUP_SERIES = 1000;
 
 /**
  * Parses one statement, optionally followed by a semicolon. Throws a RingtideError (SQL_SYNTAX, SQL_SEMANTIC,
@@ -42,7 +44,7 @@ function parseAnyReading(sql: string, options: ParseOptions & ScanOptions): Pars
   const isAmbiguous = options.reading === undefined && (hasSeparator(sql) || sql.includes("/*"));
   if (!isAmbiguous) return parseTokens(scan(sql, options).tokens, options);
   const usual = orFault(() => parseReading(sql, { ...options, reading: "usual" }));
-  if (!(usual instanceof Fault)) return compareWithLong(sql, usual, options);
+  if (!(usual instanceof Fault)) return withCommentReading(sql, usual, options) ?? compareWithLong(sql, usual, options);
   const long = orFault(() => parseReading(sql, { ...options, reading: "long" }));
   if (!(long instanceof Fault)) return long.statement;
   const short = orFault(() => parseReading(sql, { ...options, reading: "short" }));
@@ -54,6 +56,30 @@ function parseAnyReading(sql: string, options: ParseOptions & ScanOptions): Pars
 interface Parsed {
   readonly statement: ParsedStatement;
   readonly tokens: readonly IToken[];
+  readonly joined: readonly IToken[];
+}
+
+/**
+ * Up to 0.4.0, `root.a--word` at the end of a line was a path and a comment. The schema decides between the readings,
+ * except in statements that remove something: repeating the deletion of `root.a--b` must not delete `root.a`.
+ */
+function withCommentReading(sql: string, usual: Parsed, options: ParseOptions): ParsedStatement | undefined {
+  const { statement, tokens, joined } = usual;
+  const [first] = joined;
+  // The text of an alert is parsed again later, without the schema.
+  if (first === undefined || removes(tokens) || statement.kind === "createAlert") return undefined;
+  if (!joined.every((token) => mayEndInComment(sql, token))) return undefined;
+  const short = orFault(() => parseAnyReading(sql, { ...options, reading: "short" }));
+  if (short instanceof Fault) return undefined;
+  const path = joined.find(({ tokenType }) => tokenType === RootPath)?.image;
+  const lookups = (path === undefined ? [] : [path, `${path}.**`]).flatMap((pattern) => {
+    const lookup = orFault(() => parseAnyReading(`SHOW TIMESERIES ${pattern} LIMIT ${LOOKUP_SERIES}`, options));
+    return lookup instanceof Fault ? [] : [lookup];
+  });
+  const note = commentNote(first.image.slice(0, first.image.indexOf("--")));
+  const ambiguity = statement.kind === "select" ? { note, alternative: statement } : { note };
+  const asComment = { statement: { ...short, ambiguity }, lookups };
+  return { ...statement, ambiguity: { ...statement.ambiguity, asComment } };
 }
 
 function compareWithLong(sql: string, { statement, tokens }: Parsed, options: ParseOptions): ParsedStatement {
@@ -78,11 +104,12 @@ function parseReading(sql: string, options: ParseOptions): Parsed {
   const { tokens, joined } = scan(sql, options);
   const statement = parseTokens(tokens, options);
   // Passwords and user names are no paths, and must not appear in a note.
-  if ("password" in statement) return { statement: parseAnyReading(sql, { ...options, reading: "short" }), tokens };
+  if ("password" in statement)
+    return { statement: parseAnyReading(sql, { ...options, reading: "short" }), tokens, joined: [] };
   const notes = [checkComments(sql, tokens), checkJoined(sql, tokens, joined)];
   const ambiguity = { note: notes.find((note) => note !== undefined), hint: joined[0] && hintOn(joined[0]) };
   const isClear = (ambiguity.note ?? ambiguity.hint) === undefined;
-  return { statement: isClear ? statement : { ...statement, ambiguity }, tokens };
+  return { statement: isClear ? statement : { ...statement, ambiguity }, tokens, joined };
 }
 
 function orFault<T>(step: () => T): T | Fault {

@@ -12,6 +12,7 @@ const ADVICE = "put a space before a comment, or put the name in backquotes";
 
 /** A comment that touches the token before it. */
 const ATTACHED_COMMENT = /[^\S\0-\x7f]*(--[^\n]*|\/\*.*?\*\/)/sy;
+const END_OF_LINE = /[ \t\r;]*(?:\n|$)/y;
 /** A comment with a comparison or a path may be the rest of a mistyped statement. */
 const LIKE_SQL = /[<>=]|\broot\.|\b(?:where|limit)\b/i;
 
@@ -48,9 +49,20 @@ export function checkComments(sql: string, tokens: readonly IToken[]): string | 
     if ((hasSpace && !mayBeSql) || comment.startsWith("/*") || token.image.endsWith("*")) continue;
     const mayBePath = LIKE_SQL.test(comment) || /^\S*\.\S/.test(comment) || /:[^.]*$/.test(token.image);
     if (token.tokenType === RootPath && !hasSpace && mayBePath) throw ambiguous(token);
-    note ??= `the -- after ${quote(token.image)} was read as a comment: ${ADVICE}`;
+    note ??= commentNote(token.image);
   }
   return note;
+}
+
+export function commentNote(name: string): string {
+  return `the -- after ${quote(name)} was read as a comment: ${ADVICE}`;
+}
+
+/** True if the end of a name could be a comment of one word: it has no dot, and nothing follows it on its line. */
+export function mayEndInComment(sql: string, token: IToken): boolean {
+  const dashes = token.image.indexOf("--");
+  END_OF_LINE.lastIndex = endOf(token);
+  return dashes > token.image.lastIndexOf(".") && END_OF_LINE.test(sql);
 }
 
 function isUnquotedName(sql: string, token: IToken): boolean {

@@ -79,11 +79,27 @@ it("an ambiguous name is explained, and && is a part of it only if its operands 
   await write("mixed", ["m a=true,b=false,r&&d=7i 1"]);
   expect(await rows("SELECT a&&b FROM root.mixed.m")).toEqual([["false"]]);
   expect(await rows("SELECT r&&d FROM root.mixed.m")).toEqual([["7"]]);
-  await expect(rows("SELECT a FROM root.mixed.m--comment")).rejects.toThrow("put an ordinary space before a comment");
+  expect(await rows("SELECT a FROM root.mixed.m--comment")).toEqual([["true"]]);
+  await expect(rows("SELECT a FROM root.mixed.m--b LIMIT 1")).rejects.toThrow("put an ordinary space before a comment");
   const notesOf = async (text: string) => (await session.execute(text)).notes.join();
   expect(await notesOf("DELETE FROM root.*.m--comment")).toContain("was read as one path");
   expect(await notesOf("SELECT a FROM root.mixed.m--my comment")).toContain("was read as a comment");
   expect(await rows("SELECT count(a) FROM root.mixed.m")).toEqual([["1"]]);
+});
+
+it("--word at the end of a line is a comment, as in 0.4.0, unless that path exists", async () => {
+  await write("dashes", ["a v=1,w=3,x--y=4 1", "a--b v=2 1"]);
+  expect(await rows("SELECT v--first\n, w--second\nFROM root.dashes.a--device\nLIMIT 1")).toEqual([["1", "3"]]);
+  expect(await rows("SELECT x--y\nFROM root.dashes.a")).toEqual([["4"]]);
+  expect(await rows("SELECT v FROM root.dashes.a--b")).toEqual([["2"]]);
+  expect(await rows("SHOW DEVICES root.*.a--b")).toEqual([["root.dashes.a--b"]]);
+  const { notes } = await session.execute("INSERT INTO root.dashes.a--device\n(time, v) VALUES (2, 1)");
+  expect(notes.join()).toContain("was read as a comment");
+  await session.execute("CREATE DATABASE root.`dashes--empty`");
+  expect(await rows("SHOW DEVICES root.dashes--empty")).toEqual([]);
+  await session.execute("DELETE TIMESERIES root.dashes.a--b");
+  await expect(session.execute("DELETE TIMESERIES root.dashes.a--b")).rejects.toThrow("was read as one path");
+  expect(await rows("SELECT count(v) FROM root.dashes.a")).toEqual([["2"]]);
 });
 
 it("long tags are stored, queried, exported and imported", async () => {

@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import { asRingtideError, type Disk, hasCode, type Precision } from "@ringtide/common";
+import { asRingtideError, type Disk, hasCode, type Precision, withQuotedEnd } from "@ringtide/common";
 import { Encoding, type Found, type FoundFile, nodesOf, ownNode, pointsIn } from "@ringtide/iotdb-files";
 import type { ResumeFile } from "../writing/resume-file.ts";
 import { Gathering, inPrecision, type Rows } from "../writing/rows.ts";
@@ -162,7 +162,7 @@ export class Load {
     const path = nodes.slice(0, flags.sgLevel === undefined ? ofFolder.length : flags.sgLevel + 1).join(".");
     if (this.#storageGroups.has(path)) return;
     // Another storage group may already cover the device. If none does, the insert reports the problem.
-    await session.execute(`SET STORAGE GROUP TO ${path}`).catch((error: unknown) => {
+    await session.execute(`SET STORAGE GROUP TO ${withQuotedEnd(path)}`).catch((error: unknown) => {
       if (!hasCode(error, "STORAGE_GROUP_EXISTS", "NO_PERMISSION", "PATH_INVALID", "SQL_SYNTAX")) throw error;
     });
     this.#storageGroups.add(path);
