@@ -32,7 +32,7 @@ export { predicateOf, splitByTime, withinRange } from "./plan/range.ts";
 export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";
 export { earlier, later } from "./ranges.ts";
-export { compileTagTest, encodeTagCondition } from "./replica/deletions.ts";
+export { compileTagTest, encodeTagCondition, requiredTagKeys } from "./replica/deletions.ts";
 export { AGGREGATE_TASK, aggregateTask } from "./replica/pipeline/aggregate-task.ts";
 export type { ScanThreads } from "./replica/resolve.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";

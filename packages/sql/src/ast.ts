@@ -320,7 +320,7 @@ export interface InsertStatement {
 
 export type DeletionStatement =
   | DeleteDataStatement
-  | { readonly kind: "deleteTimeseries"; readonly paths: readonly PathText[]; readonly tagCondition?: Expression }
+  | ({ readonly kind: "deleteTimeseries" } & DeletedSeries)
   | { readonly kind: "deleteStorageGroup"; readonly paths: readonly PathText[]; readonly owner?: DroppedOwner };
 
 /** Counts what a deletion would remove. */
@@ -331,13 +331,18 @@ export interface ExplainDeletionStatement {
   readonly onlyNotes?: true;
 }
 
-export interface DeleteDataStatement {
-  readonly kind: "deleteData";
-  /** Also removes the devices that are left without points, where EXPIRE_SERIES is set. It has no syntax. */
-  readonly removesEmpty?: true;
+interface DeletedSeries {
   readonly paths: readonly PathText[];
   /** Chooses among the series of the paths, as in SELECT. */
   readonly tagCondition?: Expression;
+  /** Set by InfluxQL: as in InfluxDB, a tag key that no series has is never an error. */
+  readonly allowsUnknownKeys?: boolean;
+}
+
+export interface DeleteDataStatement extends DeletedSeries {
+  readonly kind: "deleteData";
+  /** Also removes the devices that are left without points, where EXPIRE_SERIES is set. It has no syntax. */
+  readonly removesEmpty?: true;
   /** Both bounds are inclusive. Undefined means unbounded. */
   readonly from: TimeExpression | undefined;
   readonly to: TimeExpression | undefined;

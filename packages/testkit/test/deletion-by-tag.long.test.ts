@@ -1,3 +1,4 @@
+import { asRingtideError, RingtideError } from "@ringtide/common";
 import { type DialectName, SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { amount, SEED } from "@ringtide/testkit/testing";
 import { timeAt, valueAt } from "@ringtide/tsfile";
@@ -98,7 +99,15 @@ it("deletes the points that SELECT returns and EXPLAIN counts, also during split
     const label = `seed ${SEED}, ${JSON.stringify(caller)}: ${sql}`;
     const { points } = await execute(`SELECT ${item} FROM root.db ${where}`, caller);
     const selected = points.map((point) => point.replace("nick", "w"));
-    const [, series, count] = (await execute(`EXPLAIN ${sql}`, caller)).values;
+    const explained = await execute(`EXPLAIN ${sql}`, caller).catch(asRingtideError);
+    if (explained instanceof RingtideError) {
+      const tagged = `SELECT ${item} FROM root.db WHERE TAGS(${String(explained.details["key"])}) != ''`;
+      expect(explained.message, label).toContain("the deletion is refused");
+      expect((await execute(tagged, caller)).points, label).toEqual([]);
+      await expect(execute(sql, caller), label).rejects.toThrow(explained.message);
+      continue;
+    }
+    const [, series, count] = explained.values;
     expect(count, label).toBe(selected.length);
     if (series === 0 && verb === "TIMESERIES" && dialect !== "ringtide") {
       await expect(execute(sql, caller), label).rejects.toMatchObject({ code: "PATH_NOT_FOUND" });
@@ -138,9 +147,31 @@ it("needs the privilege to delete all that the user can read, and says if that i
 
 it.each(["", "EXPLAIN "])("%sDELETE points out unknown keys, and tags after a wildcard", async (prefix) => {
   const notesOf = async (rest: string) => (await execute(`${prefix}DELETE FROM ${rest}`)).notes;
-  expect(await notesOf("root.db WHERE TAGS(hots) != 'a' AND time < 0")).toContain("tag hots, did you mean host?");
+  expect(await notesOf("root.db WHERE TAGS(hots) = 'a'")).toContain("tag hots, did you mean host?");
   expect(await notesOf("root.db WHERE TAGS('app') = 'a' AND time < 0")).not.toContain("tag");
   expect(await notesOf("root.db.m.**.app:a WHERE time < 0")).toContain("WHERE TAGS('app') = 'a'");
+});
+
+it.each([
+  "TAGS(hots) != 'a'",
+  "TAGS(hots) IS NULL",
+  "TAGS(hots) LIKE '%'",
+  "TAGS(hots) NOT IN ('a', 'b')",
+  "TAGS(app) = 'a' AND NOT (TAGS(rakc) != 'a' AND TAGS(hots) = 'a')",
+])("refuses a misspelled key that would match every series: %s", async (condition) => {
+  const before = await pointsOf("root.db");
+  for (const verb of ["DELETE FROM", "DELETE TIMESERIES", "EXPLAIN DELETE FROM"])
+    await expect(execute(`${verb} root.db WHERE ${condition}`)).rejects.toMatchObject({
+      code: "SQL_SEMANTIC",
+      message: expect.stringContaining("tag hots, did you mean host?"),
+    });
+  expect(await pointsOf("root.db")).toEqual(before);
+});
+
+it("can be repeated after it has removed the last series with a key", async () => {
+  await run("INSERT INTO root.once.m.k:b(time, v) VALUES (1, 1)");
+  for (const affected of [1, 0])
+    expect(await execute("DELETE TIMESERIES root.once WHERE TAGS(k) != 'a'")).toMatchObject({ affected });
 });
 
 it("does not list a deletion whose pattern is invalid", async () => {

@@ -41,6 +41,7 @@ it.each([
   ["DELETE FROM /^n/", "m,h=a m,h=b m,h=c"],
   ["DROP SERIES FROM m, n WHERE h =~ /a|c/", "m,h=b n"],
   ["DROP SERIES WHERE _name != 'm' OR h = 'b'", "m,h=a m,h=c"],
+  ["DROP SERIES FROM m WHERE absent != 'a'", "n n,h=a"],
   ["DROP MEASUREMENT m", "n n,h=a"],
 ])("%s leaves %s, and can be undone", async (statement, left) => {
   const before = await points();

@@ -51,7 +51,7 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
     if (condition === false || patterns.length === 0) continue;
     const series = {
       paths: patterns.map((text) => ({ text, place })),
-      ...(condition !== true && { tagCondition: condition }),
+      ...(condition !== true && { tagCondition: condition, allowsUnknownKeys: true }),
     };
     const statement: DeletionStatement =
       kind === "delete"

@@ -1,22 +1,21 @@
 import { PathPattern, RingtideError, splitPath } from "@ringtide/common";
 import {
-  DEVICE_TAG,
   type DeletionStatement,
   type ExplainDeletionStatement,
   fixTime,
   notesOnTagNodes,
   PATH_TAG,
-  seriesIn,
   tagConditionOf,
 } from "@ringtide/sql";
 import { DataType, type Value, valuesIn } from "@ringtide/tsfile";
 import type { ResultSet } from "../api.ts";
 import { choiceByTags, devicesBelow } from "../plan/select.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
+import { requiredTagKeys, tagKeysIn } from "../replica/deletions.ts";
 import { batchRows } from "./keyed-rows.ts";
-import { hintOnKeys } from "./notes.ts";
+import { closestName, hintOnKeys } from "./notes.ts";
 import { closingBatches, plainFragment, type QueryRun, showResult } from "./reply.ts";
-import { tagKeysBelow } from "./tag-lists.ts";
+import { openTagLists, tagKeysBelow } from "./tag-lists.ts";
 
 /** Each group counts an equal share of this many devices. */
 const MAX_DEVICES = 100_000;
@@ -34,7 +33,7 @@ export async function explainDeletion(
   { deletion, onlyNotes }: ExplainDeletionStatement,
 ): Promise<ResultSet> {
   run.notes.push(...notesOnTagNodes(deletion));
-  await noteUnknownKey(run, deletion);
+  await checkTagKeys(run, deletion);
   const rows = onlyNotes ? [] : [await countsOf(run, deletion)];
   const all = async function* (): AsyncGenerator<readonly Value[][]> {
     yield rows;
@@ -43,21 +42,40 @@ export async function explainDeletion(
   return { ...showResult(COLUMNS), batches: closingBatches(run, batchRows(all(), types)) };
 }
 
-/** A misspelled key makes a condition such as `TAGS(hots) != 'a'` true for every series. */
-async function noteUnknownKey(run: QueryRun, deletion: DeletionStatement): Promise<void> {
-  const keys = seriesIn(tagConditionOf(deletion))
-    .map(({ text }) => text)
-    .filter((key) => key !== PATH_TAG && key !== DEVICE_TAG);
+/** Throws if no series has one of the `requiredTagKeys`. Another unknown key gets a note. */
+async function checkTagKeys(run: QueryRun, deletion: DeletionStatement): Promise<void> {
+  const keys = tagKeysIn(tagConditionOf(deletion));
   const known = new Set<string>();
   for (const { text } of deletion.paths) {
     if (keys.every((key) => known.has(key))) return;
     for (const key of await run.followUp((own) => tagKeysBelow(own, text))) known.add(key);
+  }
+  for (const key of await requiredTagKeys(deletion, run.options.deadline.clock)) {
+    // The list of keys has a limit, so it does not prove that a key is missing.
+    if (known.has(key) || (await hasTag(run, deletion, key))) continue;
+    // A statement that has removed all series of its paths can be repeated.
+    if (known.size === 0 && !(await hasTag(run, deletion, PATH_TAG))) break;
+    const meant = closestName(key, known);
+    throw new RingtideError(
+      "SQL_SEMANTIC",
+      `the deletion is refused, because its condition matches a missing tag, and no series in the path has the tag ${key}${meant === undefined ? ": correct or remove that comparison" : `, did you mean ${meant}?`}`,
+      { details: { key } },
+    );
   }
   const hint = hintOnKeys(known, keys);
   if (hint !== undefined)
     run.notes.push(
       `a missing tag equals the empty string. Of the series in the path, ${known.size === 0 ? "none has tags" : hint}`,
     );
+}
+
+function hasTag(run: QueryRun, { paths }: DeletionStatement, key: string): Promise<boolean> {
+  return run.followUp(async (own) => {
+    for (const { text } of paths)
+      for (const reply of openTagLists(own, text, { key, limit: 1 }))
+        if ((await reply.peekRows()) !== undefined) return true;
+    return false;
+  });
 }
 
 async function countsOf(run: QueryRun, deletion: DeletionStatement): Promise<Value[]> {

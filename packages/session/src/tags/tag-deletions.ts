@@ -1,7 +1,7 @@
 import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
 import { asRingtideError, hasCode, isPrefixPath, PathPattern, RingtideError, splitPath } from "@ringtide/common";
 import type { SeriesFilter } from "@ringtide/engine";
-import { encodeTagCondition } from "@ringtide/query";
+import { encodeTagCondition, requiredTagKeys } from "@ringtide/query";
 import { type Expression, notesOnTagNodes } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { on, type StatementOf } from "../access/needs.ts";
@@ -22,7 +22,7 @@ interface DeletionContext {
   readonly now: bigint;
 }
 
-/** The client waits for a deletion only as long as for any other write. */
+/** Limits a check that can only add a note. The client waits for a deletion only as long as for any other write. */
 const KEY_CHECK_MS = 3000;
 /** The list of deletions stores the encoded condition, and has room for 4 MiB. */
 const MAX_CONDITION_LENGTH = 1024 * 1024;
@@ -44,7 +44,7 @@ export async function withReach(
   await requireFeature(cluster, "deletions", "DELETE can have conditions on tags");
   const view = guard.viewOf(session.principal, statement);
   const filter = await filterOf(statement.tagCondition, patterns, view, context);
-  const notes = Array.from(await notesOnKeys(statement, view, context));
+  const notes = Array.from(await checkKeys(statement, view, context));
   const isPart = filter.scope !== undefined;
   // An alias cannot lead out of a scope, which applies to the real paths.
   const aliasesCount = isPart || (mayDeleteDevices && guard.rights.aliasesCount(name, "READ_TIMESERIES", devices));
@@ -78,20 +78,22 @@ function readableIn(pattern: PathPattern, view: View): readonly string[] {
   return view.paths.filter((path) => splitPath(path).every((node, at) => at >= depth || pattern.matchesNode(at, node)));
 }
 
-/** Runs before the deletion, which may drop the last series that has a key. */
-async function notesOnKeys(
+/** Returns notes on unknown keys, or throws. Runs before the deletion, which may drop the last series with a key. */
+async function checkKeys(
   deletion: Deletion,
   view: View | undefined,
-  { queries, session, request, now }: DeletionContext,
+  { cluster, queries, session, request, now }: DeletionContext,
 ): Promise<readonly string[]> {
   const statement = { kind: "explainDeletion", deletion, onlyNotes: true } as const;
   // The deletion already counts against the user's limits.
   const watch = { view, check: () => undefined, end: () => undefined };
-  const asked = { session, statement, request: { ...request, timeoutMs: KEY_CHECK_MS }, now, watch };
+  const isRequired = (await requiredTagKeys(deletion, cluster.coordinator.writeDeadline().clock)).size > 0;
+  const timeoutMs = isRequired ? request.timeoutMs : KEY_CHECK_MS;
+  const asked = { session, statement, request: { ...request, timeoutMs }, now, watch };
   try {
     return await queries.use(asked, async ({ open }) => (await open(statement, {})).notes ?? []);
   } catch (error) {
-    if (hasCode(error, "QUERY_CANCELLED")) throw error;
+    if (isRequired || hasCode(error, "QUERY_CANCELLED")) throw error;
     return [`the tag keys could not be checked for misspellings: ${asRingtideError(error).message}`];
   }
 }
