@@ -383,7 +383,7 @@ export class DataRouter {
     if (orphans.length > 0) {
       // A write that will be rejected must not leave a storage group behind.
       for (const part of parts.values()) await this.#checkNew(this.#encode(request, encoderOf(part)));
-      await Promise.all(orphans.map(({ device }) => this.#storageGroups.createFor(device)));
+      await this.#storageGroups.createForAll(orphans.map(({ device }) => device));
     }
     const deadline = options.deadline ?? coordinator.writeDeadline();
     const send = (some: readonly T[], as: RequestId | undefined): Promise<number> => {

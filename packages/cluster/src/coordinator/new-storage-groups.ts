@@ -18,14 +18,14 @@ const AUTO_LEVEL = 2;
 
 interface NewStorageGroupsParts {
   readonly options: Pick<ClusterOptions, "autoCreateSchema" | "defaultTtlMs">;
-  readonly metaState: Pick<MetaState, "storageGroups" | "isReadOnly" | "clusterVersion">;
+  readonly metaState: Pick<MetaState, "storageGroups" | "storageGroupOf" | "isReadOnly" | "clusterVersion">;
   readonly coordinator: Pick<Coordinator, "writeMeta" | "catchUpMetaForWrite">;
 }
 
 /** Creates storage groups, on request or automatically for devices that are in none. */
 export class NewStorageGroups {
   readonly #parts: NewStorageGroupsParts;
-  /** The creations in progress on this node. Writers that need the same storage group share one. */
+  /** The attempts in progress on this node. Writers that need the same storage group share one. */
   readonly #creating = new Map<string, Promise<void>>();
 
   constructor(parts: NewStorageGroupsParts) {
@@ -47,43 +47,59 @@ export class NewStorageGroups {
    * nodes support that setting.
    */
   async createFor(device: string, expiresSeries = false): Promise<void> {
-    const nodes = splitPath(device);
-    if (!this.#parts.options.autoCreateSchema) {
-      throw new RingtideError(
+    const { metaState } = this.#parts;
+    const path = autoPathOf(device);
+    let attempt = this.#creating.get(path);
+    if (attempt === undefined) {
+      attempt = this.#tryToCreate(path, expiresSeries).finally(() => this.#creating.delete(path));
+      this.#creating.set(path, attempt);
+    }
+    await attempt;
+    const refusal = metaState.storageGroupOf(device) === undefined ? this.#refusalFor(device) : undefined;
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** Like `createFor`, but refuses only after catching up: another node may just have created their storage groups. */
+  async createForAll(devices: readonly string[]): Promise<void> {
+    const paths = new Set(devices.map(autoPathOf));
+    if (paths.values().some((path) => this.#refusalFor(path) !== undefined))
+      await this.#parts.coordinator.catchUpMetaForWrite();
+    await Promise.all(devices.map((device) => this.createFor(device)));
+  }
+
+  async #tryToCreate(path: string, expiresSeries: boolean): Promise<void> {
+    const { metaState, coordinator } = this.#parts;
+    if (this.#refusalFor(path) !== undefined) return;
+    const expires = expiresSeries && knows(metaState, "seriesExpiry");
+    try {
+      await this.create(path, undefined, expires ? { settings: { EXPIRE_SERIES: 1 } } : {});
+    } catch (error) {
+      if (!hasCode(error, "STORAGE_GROUP_EXISTS")) throw error;
+      // Another node has created the same group, or one below it.
+      await coordinator.catchUpMetaForWrite();
+    }
+  }
+
+  /** Says why no storage group can be created for the device, as far as this node knows. */
+  #refusalFor(device: string): RingtideError | undefined {
+    const { options, metaState } = this.#parts;
+    if (!options.autoCreateSchema)
+      return new RingtideError(
         "STORAGE_GROUP_NOT_FOUND",
         `${device} is not in any storage group, and enable_auto_create_schema is off`,
       );
-    }
-    if (nodes.length < AUTO_LEVEL)
-      throw new RingtideError("PATH_INVALID", `'${device}' is not a device: it needs a name below root`);
-    const path = nodes.slice(0, AUTO_LEVEL).join(".");
-    this.#refuseAbove(device, path);
-    const pending = this.#creating.get(path);
-    if (pending !== undefined) return pending;
-    const expires = expiresSeries && knows(this.#parts.metaState, "seriesExpiry");
-    const change = expires ? { settings: { EXPIRE_SERIES: 1 } } : {};
-    const creation = this.#createOnce(device, path, change).finally(() => this.#creating.delete(path));
-    this.#creating.set(path, creation);
-    return creation;
-  }
-
-  async #createOnce(device: string, path: string, change: StorageGroupChange): Promise<void> {
-    try {
-      await this.create(path, undefined, change);
-    } catch (error) {
-      if (!hasCode(error, "STORAGE_GROUP_EXISTS")) throw error;
-      // Another node may have created the same group, which is fine, or a group below it.
-      await this.#parts.coordinator.catchUpMetaForWrite();
-      this.#refuseAbove(device, path);
-    }
-  }
-
-  #refuseAbove(device: string, path: string): void {
-    const below = this.#parts.metaState.storageGroups.find((name) => name !== path && isPrefixPath(path, name));
-    if (below === undefined) return;
-    throw new RingtideError(
+    if (splitPath(device).length < AUTO_LEVEL)
+      return new RingtideError("PATH_INVALID", `'${device}' is not a device: it needs a name below root`);
+    const path = autoPathOf(device);
+    const below = metaState.storageGroups.find((name) => name !== path && isPrefixPath(path, name));
+    if (below === undefined) return undefined;
+    return new RingtideError(
       "STORAGE_GROUP_EXISTS",
       `${device} is not in any storage group, and ${path} cannot become one because ${below} is below it: create a storage group for the device`,
     );
   }
+}
+
+function autoPathOf(device: string): string {
+  return splitPath(device).slice(0, AUTO_LEVEL).join(".");
 }
