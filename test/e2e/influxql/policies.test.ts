@@ -1,5 +1,7 @@
+import { readFile } from "node:fs/promises";
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
+import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { hasInfluxDb } from "../../compat/influxql/servers.ts";
 import { rpcAddresses } from "../../support/cluster.ts";
@@ -36,6 +38,11 @@ it.runIf(hasInfluxDb() || process.env["INFLUXDB"] === "required")("answers as In
   const ours = new InfluxClient(cluster, "");
   const theirs = new InfluxClient(await startInflux(), "");
   for (const statement of POLICY_STATEMENTS) {
+    if (statement === "SHOW DATABASES") {
+      // InfluxDB lists them in order of creation.
+      expect.soft((await ours.rows(statement)).flat()).toEqual((await theirs.rows(statement)).map(String).sort());
+      continue;
+    }
     const actual = (await ours.ask(statement)).text.replace(/ \([A-Z_]+\)"/, '"');
     expect.soft(JSON.parse(actual), statement).toEqual(JSON.parse((await theirs.ask(statement)).text));
   }
@@ -139,4 +146,13 @@ it("a writer can create its database, but cannot set a duration or redirect othe
     expect((await writer.ask(statement)).status, statement).toBe(403);
   expect(await policies(new InfluxClient(cluster, "own"))).toEqual(["p 0s 168h0m0s 1 true"]);
   expect(await policies(new InfluxClient(cluster, "other"))).toContain("autogen 0s 168h0m0s 1 true");
+});
+
+it("the audit log records who created a policy", async () => {
+  const statement = "CREATE RETENTION POLICY p ON audited DURATION 1d REPLICATION 1 DEFAULT";
+  await new InfluxClient(cluster, "audited").series(`CREATE DATABASE audited; ${statement}`);
+  await eventually("the line is written", async () => {
+    const lines = (await readFile(cluster.nodes[0]?.logFile ?? "", "utf8")).split("\n");
+    return lines.some((line) => ["audit: deletes", '"user":"root"', statement].every((part) => line.includes(part)));
+  });
 });

@@ -76,6 +76,11 @@ it.each(LISTINGS)("%s shows only what the user may read", async (q) => {
   expect(JSON.stringify(series)).not.toContain("secret");
 });
 
+it.each(["SHOW DATABASES", "SHOW RETENTION POLICIES"])("%s warns that some may be hidden", async (q) => {
+  expect((await ann.ask(q)).text).toContain("limited to what user ann may read");
+  expect((await root.ask(q)).results[0]?.messages).toBeUndefined();
+});
+
 it("counts only the series that the user may read", async () => {
   expect(await ann.rows("SHOW SERIES CARDINALITY")).toEqual([[(await ann.rows("SHOW SERIES")).length]]);
 });

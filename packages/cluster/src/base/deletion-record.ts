@@ -41,7 +41,6 @@ export interface DatabaseTarget {
 /** What InfluxQL has set for one of its databases. The numbers give the order of creation. */
 export interface DatabaseRecord {
   readonly name: string;
-  readonly number: number;
   readonly defaultPolicy: string;
   readonly policies: readonly {
     readonly name: string;
@@ -87,7 +86,7 @@ export interface ListedDeletions {
   readonly list: readonly DeletionRecord[];
   /** All deletions with a lower number have left the list. */
   readonly firstNumber: number;
-  /** When the newest record that left early, because the list was full, would have expired. */
+  /** When the newest record that left early or was not listed, for lack of room, would have expired. */
   readonly evictedUntilMs: number | undefined;
   find(number: number): DeletionRecord | undefined;
 }

@@ -64,7 +64,7 @@ export class Policies {
     this.#ttls = ttls;
   }
 
-  /** Increases whenever a record changes. New databases and policies take their numbers from it. */
+  /** Increases whenever a record changes. New policies take their numbers from it. */
   get changes(): number {
     return this.#changes;
   }
@@ -84,12 +84,14 @@ export class Policies {
     return this.#exists(name) ? this.#describe(name, ttlFinder(this.#ttls())) : undefined;
   }
 
-  /** Lists the databases that InfluxQL has created in that order, after the others. */
+  /** Lists the databases in the order of their storage groups' paths, which released programs rely on. */
   list(): readonly PolicyDatabase[] {
     const ttlMsOf = ttlFinder(this.#ttls());
-    const numberOf = (name: string): number => this.#records.get(name)?.number ?? 0;
-    const names = Array.from(new Set([...this.#groups.keys(), ...this.#records.keys()])).sort();
-    return names.sort((a, b) => numberOf(a) - numberOf(b)).map((name) => this.#describe(name, ttlMsOf));
+    const paths = Array.from(new Set([...this.#groups.keys(), ...this.#records.keys()]), (name) => {
+      const [path = databasePath(name)] = Array.from(this.#groups.get(name)?.keys() ?? []).sort();
+      return { name, path };
+    });
+    return paths.sort((a, b) => (a.path < b.path ? -1 : 1)).map(({ name }) => this.#describe(name, ttlMsOf));
   }
 
   #exists(database: string): boolean {
@@ -120,7 +122,6 @@ export class Policies {
   #completeRecord(name: string): DatabaseRecord {
     const record = this.#records.get(name) ?? {
       name,
-      number: 0,
       defaultPolicy: AUTOGEN,
       policies: [{ name: AUTOGEN, number: 0 }],
     };
@@ -145,9 +146,7 @@ export class Policies {
     if (policyState(found, change.scope === "policy" ? policy : undefined) !== change.expected) return false;
     const number = this.#changes + 1;
     const record: DatabaseRecord =
-      found === undefined
-        ? { name: database, number, defaultPolicy: policy, policies: [] }
-        : this.#completeRecord(database);
+      found === undefined ? { name: database, defaultPolicy: policy, policies: [] } : this.#completeRecord(database);
     const former = record.policies.find(({ name }) => name === policy);
     const declared = {
       shardDurationMs: change.shardDurationMs ?? former?.declared?.shardDurationMs ?? DEFAULT_SHARD_DURATION_MS,

@@ -80,6 +80,6 @@ it("a backup keeps retention policies, their default, and a database without pol
   const backup = new RestoredMeta(utf8Text(state.encode(new Uint8Array(0))));
   const { policies } = new MetaState(state.formation, backup.encode(new Uint8Array(0)));
   expect(policies.list()).toEqual(state.policies.list());
-  expect(policies.list().map(({ name }) => name)).toEqual(["hall", "hallway", "z", "a"]);
+  expect(policies.list().map(({ name }) => name)).toEqual(["a", "hall", "hallway", "z"]);
   expect(policies.pathOf("z")).toBe("root.z/raw");
 });

@@ -117,6 +117,7 @@ export class Execution {
       sessions,
       session,
       database: asked.database,
+      isShow: statement.kind === "show",
       signal,
     });
     try {

@@ -13,6 +13,7 @@ interface StatementParts {
   readonly sessions: SessionService;
   readonly session: Session;
   readonly database: string;
+  readonly isShow: boolean;
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal;
 }
@@ -109,8 +110,8 @@ export class StatementRun {
     if (this.signal.aborted) await rows.batches[Symbol.asyncIterator]().return?.();
     this.check();
     this.#served.push(served);
-    // That the user cannot see other databases does not make this result partial.
-    if (statement.kind === "summary" && statement.of === "databases") return rows;
+    // SHOW covers all databases or all policies of one. Other statements lose nothing if some of those are hidden.
+    if (!this.#parts.isShow && statement.kind === "summary" && statement.of === "databases") return rows;
     // InfluxQL says nothing about names without series, and these hints are in terms of SQL.
     for (const note of rows.notes ?? []) if (!note.startsWith(NO_SERIES)) this.warn(note);
     return rows;

@@ -16,6 +16,7 @@ const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed" | "
   deactivateTemplate: "deletes",
   deleteStorageGroup: "deletes",
   setTtl: "deletes",
+  createPolicy: "deletes",
   alterPolicy: "deletes",
   alterStorageGroup: "deletes",
   undoDeletion: "order",
