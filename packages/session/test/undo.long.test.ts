@@ -161,3 +161,21 @@ describe("UNDO DELETION", () => {
     expect(await values("root.r.d")).toBe("1,2,3");
   });
 });
+
+it("a user who fills the list of deletions displaces only their own, and leaves room for others", async () => {
+  await run("PURGE DELETIONS");
+  const busy = await newUser("busy", "READ_TIMESERIES, DELETE_TIMESERIES, DELETE_STORAGE_GROUP ON root.busy");
+  for (const device of ["root.busy.m.k:a", "root.quiet.a", "root.quiet.b"]) await fill(device);
+  // Each record takes about 60 KB, so 69 of them fill a user's share.
+  const large = `DELETE FROM root.busy WHERE TAGS(k) = '${"x".repeat(30_000)}'`;
+  const oldest = await undoOf(large, busy);
+  const before = await undoOf("DELETE FROM root.quiet.a");
+  for (let count = 0; count < 69; count++) expect(await undoOf(large, busy)).not.toBe("none");
+  expect(await refusal(run(oldest))).toMatch(/^DELETION_NOT_FOUND/);
+  expect((await run(`${large} OR TAGS(k) = 'a'`, busy)).notes).toContain("cannot be undone: the user's share");
+  expect(await values("root.busy.m.k:a")).toBe("");
+  expect(await undoOf("DROP DATABASE root.busy", busy)).not.toBe("none");
+  await run(await undoOf("DELETE FROM root.quiet.b"));
+  await run(before);
+  expect(await values("root.quiet.*")).toBe("1 1,2 2,3 3");
+});

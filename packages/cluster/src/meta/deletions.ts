@@ -15,12 +15,16 @@ import type { Templates } from "./templates.ts";
 import { shorteningChanges } from "./ttl-changes.ts";
 
 /** These limits decide the state, so all nodes must agree on them. */
-const MAX_RECORDS = 10_000;
-const MAX_BYTES = 4 * 1024 * 1024;
+const MAX_RECORDS = 20_000;
+const MAX_BYTES = 8 * 1024 * 1024;
+/** The part of the room that other users leave which one user may fill. Some always remains for the next user. */
+const USER_SHARE = 0.5;
+/** A user who has filled that share with routine deletions can still undo a dropped database or a shortened TTL. */
+const USER_SHARE_FOR_DATABASES = 0.75;
 
 /** Requires the feature `deletions`. */
 export type DeletionCommand =
-  /** Its outcome is the deletion's number. */
+  /** Its outcome is the deletion's number, or 0 if the user's share of the list is full. */
   | { readonly kind: "listDeletion"; readonly stamp: DeletionStamp; readonly target: PatternTarget }
   /** Executes a command, and lists the databases that it drops or the TTLs that it shortens. */
   | { readonly kind: "changeUndoably"; readonly stamp: DeletionStamp; readonly command: StorageGroupCommand }
@@ -74,12 +78,12 @@ function readStamp({ name, user, statement, atMs, keepMs, untilMs }: CommandFiel
   return { name, user, statement, atMs, keepMs, ...(isInteger(untilMs) && { untilMs }) };
 }
 
-/** Throws PATH_INVALID for an invalid pattern. */
 function isFilter(value: unknown): value is SeriesFilter {
   const { condition, scope = [] }: CommandFields = Object(value);
   return typeof condition === "string" && Array.isArray(scope) && scope.every((path) => typeof path === "string");
 }
 
+/** Throws PATH_INVALID for an invalid pattern. */
 function readTarget({
   kind,
   patterns,
@@ -107,6 +111,13 @@ interface StoredDeletions {
   readonly deletions?: Pick<ListedDeletions, "list" | "firstNumber" | "evictedUntilMs">;
 }
 
+interface Usage {
+  readonly records: number;
+  readonly bytes: number;
+}
+
+const NO_USAGE: Usage = { records: 0, bytes: 0 };
+
 /** Omits the fields that change while a record is listed. */
 function sizeOf({ user, statement, target }: DeletionRecord): number {
   return 100 + utf8Bytes(JSON.stringify([user, statement, target])).length;
@@ -123,6 +134,7 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
   #firstNumber = 1;
   #evictedUntilMs: number | undefined;
   #sizeBytes = 0;
+  readonly #usageByUser = new Map<string, Usage>();
 
   constructor(storageGroups: StorageGroups, templates: Templates) {
     this.#storageGroups = storageGroups;
@@ -173,16 +185,40 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
     }
   }
 
+  /** Returns the record's number, or 0 if there is no room for it. */
   #add(stamp: DeletionStamp, target: DeletionTarget): number {
     const record = { ...stamp, number: this.#firstNumber + this.#list.length, target };
+    const evictions = this.#evictionsFor(record);
+    const lost = evictions === undefined ? record : this.#list[evictions - 1];
+    if (lost !== undefined) this.#evictedUntilMs = Math.max(this.#evictedUntilMs ?? 0, lost.atMs + lost.keepMs);
+    if (evictions === undefined) return 0;
+    this.#removeOldest(evictions);
     this.#list.push(record);
-    this.#sizeBytes += sizeOf(record);
-    while (this.#list.length > MAX_RECORDS || this.#sizeBytes > MAX_BYTES) {
-      const { atMs, keepMs } = this.#list[0] as DeletionRecord;
-      this.#evictedUntilMs = atMs + keepMs;
-      this.#removeOldest(1);
-    }
+    this.#count(record, 1);
     return record.number;
+  }
+
+  /** Returns how many of the oldest records must leave for a new one, or undefined if one of them is another user's. */
+  #evictionsFor(record: DeletionRecord): number | undefined {
+    const own = this.#usageByUser.get(record.user) ?? NO_USAGE;
+    const share = "patterns" in record.target ? USER_SHARE : USER_SHARE_FOR_DATABASES;
+    const excessRecords = own.records + 1 - share * (MAX_RECORDS - this.#list.length + own.records);
+    let excessBytes = own.bytes + sizeOf(record) - share * (MAX_BYTES - this.#sizeBytes + own.bytes);
+    let count = 0;
+    while (count < excessRecords || excessBytes > 0) {
+      const oldest = this.#list[count++];
+      if (oldest?.user !== record.user) return undefined;
+      excessBytes -= sizeOf(oldest);
+    }
+    return count;
+  }
+
+  #count(record: DeletionRecord, sign: 1 | -1): void {
+    const { records, bytes } = this.#usageByUser.get(record.user) ?? NO_USAGE;
+    const addedBytes = sign * sizeOf(record);
+    this.#sizeBytes += addedBytes;
+    if (records + sign === 0) this.#usageByUser.delete(record.user);
+    else this.#usageByUser.set(record.user, { records: records + sign, bytes: bytes + addedBytes });
   }
 
   #update(number: number, change: (record: DeletionRecord) => Partial<DeletionRecord>): void {
@@ -191,7 +227,7 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
   }
 
   #removeOldest(count: number): number {
-    for (const record of this.#list.splice(0, count)) this.#sizeBytes -= sizeOf(record);
+    for (const record of this.#list.splice(0, count)) this.#count(record, -1);
     this.#firstNumber += count;
     return count;
   }
@@ -304,6 +340,8 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
     this.#list = [...(deletions?.list ?? [])];
     this.#firstNumber = deletions?.firstNumber ?? 1;
     this.#evictedUntilMs = deletions?.evictedUntilMs;
-    this.#sizeBytes = this.#list.reduce((sum, record) => sum + sizeOf(record), 0);
+    this.#sizeBytes = 0;
+    this.#usageByUser.clear();
+    for (const record of this.#list) this.#count(record, 1);
   }
 }

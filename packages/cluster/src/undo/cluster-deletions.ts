@@ -49,6 +49,8 @@ export interface DeletionState {
 
 const MAX_STATEMENT_LENGTH = 200;
 const MAX_PATTERN_BYTES = 1024 * 1024;
+const UNLISTED_RISK = "Undoing an earlier deletion may restore points that this one covers";
+const SHARE_IS_FULL = `the user's share of the list of deletions is full. ${UNLISTED_RISK}`;
 
 /** Executes the deletions of users so that they can be undone, and undoes them. */
 export class ClusterDeletions {
@@ -77,10 +79,11 @@ export class ClusterDeletions {
           { kind: "listDeletion", stamp, target },
           deadline,
         );
-        mark = { number: affected, name: stamp.name };
+        if (affected === 0) obstacle = SHARE_IS_FULL;
+        else mark = { number: affected, name: stamp.name };
       } catch (error) {
         const { message } = asRingtideError(error);
-        obstacle = `the meta group could not list it (${message}). Undoing an earlier deletion may restore points that this one covers`;
+        obstacle = `the meta group could not list it (${message}). ${UNLISTED_RISK}`;
       }
     }
     const numbers = mark === undefined ? [] : [mark.number];
@@ -133,7 +136,12 @@ export class ClusterDeletions {
       stamp ? { kind: "changeUndoably", stamp, command } : command,
     );
     const numbers = metaState.deletions.list.flatMap(({ name, number }) => (name === stamp?.name ? [number] : []));
-    return this.#withSpaceNotes({ affected, numbers, obstacle });
+    const wasFull = stamp !== undefined && (metaState.deletions.evictedUntilMs ?? 0) >= stamp.atMs + stamp.keepMs;
+    const expected = command.kind === "deleteStorageGroups" ? command.paths.length : 1;
+    if (obstacle !== undefined || !wasFull || numbers.length >= expected)
+      return this.#withSpaceNotes({ affected, numbers, obstacle });
+    if (numbers.length === 0) return { affected, numbers, obstacle: SHARE_IS_FULL };
+    return { affected, numbers, obstacle, warning: `some of the databases cannot be restored: ${SHARE_IS_FULL}` };
   }
 
   #withSpaceNotes(deleted: Deleted): Deleted {

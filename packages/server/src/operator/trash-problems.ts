@@ -7,7 +7,7 @@ export function trashRemarks({ statuses, evictedUntilMs = 0, nowMs }: Evidence):
   if (evictedUntilMs > nowMs)
     remarks.push({
       remark: "deletions-evicted",
-      text: "the list of deletions has reached its size limit, so the oldest ones were removed early and cannot be undone",
+      text: "a user has filled their share of the list of deletions, so some of that user's deletions cannot be undone",
       advice: "delete with fewer statements, or use a TTL. SHOW DELETIONS lists the statements and their users",
     });
   for (const [node, status] of statuses) {
