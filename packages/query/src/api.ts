@@ -94,6 +94,8 @@ export interface QueryOptions {
   readonly takesDevices?: boolean;
   /** Makes replicas send raw rows and the coordinator do all other work. Slower, with the same results. */
   readonly computesHere?: boolean;
+  /** With ALIGN BY TAGS, a FLOAT or DOUBLE series of one of these measurements fails the query with TYPE_CHANGED. */
+  readonly integerSources?: readonly string[] | undefined;
   /** Set when a query runs again because its columns exceeded the memory. See `coordinator/fleet-aggregates.ts`. */
   readonly streamsFleet?: boolean;
   /** Paths without wildcards that select all series below them. See `selectsBelow`. */

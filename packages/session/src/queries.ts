@@ -208,7 +208,7 @@ interface AskedQuery {
 /** The forms of a result that the caller needs or accepts. */
 type ResultForms = Pick<
   QueryOptions,
-  "takesPoints" | "listsDevices" | "mixesDevices" | "takesSets" | "takesDevices" | "answers" | "sql"
+  "takesPoints" | "listsDevices" | "mixesDevices" | "takesSets" | "takesDevices" | "answers" | "sql" | "integerSources"
 >;
 
 interface BegunQuery {

@@ -295,7 +295,13 @@ export interface SelectIntoStatement {
    * Set by InfluxQL, with ALIGN BY TAGS: each row is written as line protocol would write it. Of two values with the same
    * target and time, the later one wins. The last columns are the values of the tags `tagColumns`.
    */
-  readonly asLines?: { readonly tagColumns: readonly string[] };
+  readonly asLines?: {
+    readonly tagColumns: readonly string[];
+    /** The measurements that the translation treats as integers. */
+    readonly integerSources: readonly string[];
+    /** For each field, whether integers pass through a DOUBLE on their way to it. */
+    readonly mayRound: readonly boolean[];
+  };
 }
 
 /** EXPLAIN shows the plan of a query. EXPLAIN ANALYZE runs it and shows statistics for each step. */

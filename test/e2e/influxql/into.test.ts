@@ -68,6 +68,30 @@ it("INTO does not round the fractions of a field that an earlier query saw as an
   expect(await values(client, "SELECT v FROM n")).toBe("1 2.25");
 });
 
+it("INTO does not round a field that gets its first fraction while the statement runs", async () => {
+  const client = await database("during");
+  await client.write([...Array.from({ length: 30 }, (_, at) => `m${at} v=1i 1`), "z,h=a v=1i 1"]);
+  const statement = "SELECT v INTO y.:MEASUREMENT FROM /./ GROUP BY *";
+  const copying = client.ask(statement);
+  await becomes(client, "SELECT v FROM y.m0", "1");
+  await client.write("z,h=b v=2.25 2");
+  // A fast statement has read z before that write.
+  expect((await copying).error ?? "TYPE_CHANGED").toContain("TYPE_CHANGED");
+  expect(await values(client, "SELECT v FROM y.z WHERE h = 'b'")).toBe("");
+  await client.series(statement);
+  expect(await values(client, "SELECT v FROM y.z")).toBe("1 2.25");
+});
+
+it("INTO warns if it may have rounded a large integer", async () => {
+  const client = await database("large");
+  await client.write(["m,h=a i=9007199254740993i,mixed=9007199254740993i,f=1e30,small=1i 1", "m,h=b mixed=0.5 1"]);
+  const warningOf = async (items: string) =>
+    (await client.ask(`SELECT ${items} INTO n FROM m GROUP BY *`)).results[0]?.messages?.[0]?.text;
+  expect(await warningOf("i, mixed")).toContain("n.h:*.mixed got values beyond ±2^53");
+  expect(await warningOf("sum(i)")).toContain("n.h:*.sum got values beyond ±2^53");
+  for (const items of ["i, f", "max(i), sum(small)"]) expect(await warningOf(items), items).toBeUndefined();
+});
+
 it("INTO names the statement that lets a declared integer series take fractions", async () => {
   const client = await database("declared");
   await client.write("m v=2.25 1");

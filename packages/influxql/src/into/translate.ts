@@ -11,6 +11,7 @@ import { measurementNames, type Query, queryOf } from "../select/query.ts";
 import { translate } from "../select/translate.ts";
 import { item, treeOver } from "../select/trees.ts";
 import { cast, column, isNumeric, typeIn } from "../select/values.ts";
+import { integerSources, mayRound } from "./integers.ts";
 
 type Policies = ClusterFront["metaState"]["policies"];
 
@@ -81,7 +82,11 @@ export async function* intoStatements(
         form: "devices",
         devices: [{ device, measurements: ownFields.map(([field]) => plainNode(field)), isAligned: false }],
       },
-      asLines: { tagColumns: Array.from(tags.keys()) },
+      asLines: {
+        tagColumns: Array.from(tags.keys()),
+        integerSources: integerSources(query, name),
+        mayRound: ownFields.map(([, at]) => mayRound(query, name, at)),
+      },
     };
   }
 }

@@ -12,7 +12,16 @@ import {
 } from "@ringtide/tsfile";
 import { type NameStyle, nameOfItem } from "../expressions/name.ts";
 import { finishPartials, mergePartials, partsOf } from "../functions/aggregates.ts";
-import type { PlannedItem, RowColumn, Rows, RowsPlan, SetsMerge, SetsMessage, SetsOperation } from "../model.ts";
+import type {
+  PlannedItem,
+  ResolvedSeries,
+  RowColumn,
+  Rows,
+  RowsPlan,
+  SetsMerge,
+  SetsMessage,
+  SetsOperation,
+} from "../model.ts";
 import { checkAlias, typeOfMissing } from "../operators/columns.ts";
 import { joinRuns, rowsPerBatch } from "../operators/merge.ts";
 import { SetLayout, type SetMeasurement } from "../operators/set-layout.ts";
@@ -33,6 +42,7 @@ export function readSets(
   const tagKeys = read.items.map(({ expression }) => tagIn(expression));
   const numbers = tagKeys.flatMap((key, item) => (key === undefined ? [item] : []));
   const named = replies.flatMap(({ series }) => series).sort((a, b) => comparePaths(a.path, b.path));
+  if (run.options.integerSources !== undefined) requireIntegers(named, new Set(run.options.integerSources));
   const layout = new SetLayout(items, named);
   const typesOf = ({ columns }: SetLayout) => [...columns.map(({ type }) => type), ...tags.map(() => DataType.TEXT)];
   const groups = replies.map((reply) => {
@@ -61,6 +71,13 @@ export function readSets(
   const plan = { descending, reversesSets, mostRows, hasPartials, types: typesOf(layout) };
   const batches = mergeSets(run, groups, plan, (merged) => resultBatch(merged, layout, outputs));
   return { columns: outputs.map(({ column }) => column), batches };
+}
+
+/** A statement that was translated for integers would cut off the fractions. */
+function requireIntegers(series: readonly ResolvedSeries[], measurements: ReadonlySet<string>): void {
+  for (const { path, measurement, type } of series)
+    if ((type === DataType.DOUBLE || type === DataType.FLOAT) && measurements.has(measurement))
+      throw new RingtideError("TYPE_CHANGED", `${path} became ${typeName(type)} while the statement ran: run it again`);
 }
 
 /** A column of the result, and the merged columns that it is made of. A missing measurement has none. */

@@ -41,6 +41,7 @@ export async function computeTranslatedRun(
   const output = { points: 0, targets: 0 };
   const skipped: string[] = [];
   let expired: ExpiredRows | undefined;
+  let roundingNote: string | undefined;
   let failure: RingtideError | undefined;
   const user = session.principal.name;
   for await (const statement of definition.translated.statementsOf({ start, end, now: border, user, query })) {
@@ -53,6 +54,7 @@ export async function computeTranslatedRun(
       output.points += outcome.points;
       output.targets += outcome.targetCount;
       expired = addExpired(expired, outcome.expired);
+      roundingNote ??= outcome.roundingNote;
       skipped.push(...outcome.skippedSources, ...outcome.skippedTargets);
     } catch (error) {
       // One measurement must not stop the others.
@@ -68,6 +70,7 @@ export async function computeTranslatedRun(
   const omission = omissionOf({ skippedSources: [], skippedTargets: skipped }, border, options, false);
   const warnings = [
     ...skipped,
+    roundingNote ?? false,
     isEarly && earlyRunNote(since),
     isPartlyExpired &&
       `the window at ${since} was computed after its start had expired: give the source a longer duration`,

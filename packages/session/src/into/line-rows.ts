@@ -5,6 +5,7 @@ import {
   columnFromValues,
   concatBatches,
   DataType,
+  isPresent,
   sliceBatch,
   sortBatchByTime,
   takeRows,
@@ -21,14 +22,18 @@ export class LineRows {
   /** The rows that have a value, and how many of them were merged into an earlier row. */
   count = 0;
   mergedCount = 0;
+  /** The first field with a value that may have lost digits. */
+  roundedField: number | undefined;
   readonly #keyCount: number;
   readonly #fieldCount: number;
+  readonly #mayRound: readonly boolean[];
   /** The last rows are held back, because the next batch may continue at their time, and writes are not ordered. */
   #held: SetRows | undefined;
 
-  constructor(keyCount: number, fieldCount: number) {
+  constructor(keyCount: number, fieldCount: number, mayRound: readonly boolean[]) {
     this.#keyCount = keyCount;
     this.#fieldCount = fieldCount;
+    this.#mayRound = mayRound;
   }
 
   *add(sets: Iterable<SetRows>): Generator<SetRows> {
@@ -36,6 +41,8 @@ export class LineRows {
       for (const [set, { rows, times, columns }] of this.#byTagColumns(one)) {
         const fields = rowsWithValues({ rows, times, columns: columns.slice(0, this.#fieldCount).map(finiteValues) });
         this.count += fields.rows;
+        for (const [at, column] of fields.columns.entries())
+          if (this.roundedField === undefined && this.#mayRound[at] && hasUnsafeNumber(column)) this.roundedField = at;
         if (fields.rows > 0) yield* this.#hold(set, fields);
       }
   }
@@ -76,6 +83,13 @@ export class LineRows {
     const bySet = Map.groupBy(new Uint32Array(batch.rows).keys(), setOf);
     return Array.from(bySet, ([own, rows]) => [own, takeRows(batch, Uint32Array.from(rows))]);
   }
+}
+
+function hasUnsafeNumber(column: Column): boolean {
+  if (column.type !== DataType.DOUBLE && column.type !== DataType.INT64) return false;
+  return column.values.some(
+    (value, row) => Math.abs(Number(value)) > Number.MAX_SAFE_INTEGER && isPresent(column, row),
+  );
 }
 
 function timeOfRow(batch: ColumnBatch, row: number): bigint {

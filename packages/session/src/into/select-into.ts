@@ -97,6 +97,7 @@ export interface IntoOutcome {
   /** Notes on the series that were not read, and on those that were not written. */
   readonly skippedSources: readonly string[];
   readonly skippedTargets: readonly string[];
+  readonly roundingNote: string | undefined;
   /** The names of the columns whose series do not exist. */
   readonly emptyColumns: readonly string[];
 }
@@ -148,7 +149,7 @@ export class SelectInto {
         return () => undefined;
       };
       const how = { numbers, onTargets, isContinuous: false };
-      const { targets, points, lines, maxWritten, expired, skippedSources } = await this.run(
+      const { targets, points, lines, maxWritten, expired, skippedSources, roundingNote } = await this.run(
         session,
         statement,
         request,
@@ -162,7 +163,7 @@ export class SelectInto {
           mergedRows: lines.mergedCount,
           redirect: undefined,
           expired,
-          notes: skippedSources,
+          notes: skippedSources.concat(roundingNote ?? []),
         };
       if (statement.select.alignByTags === undefined) notes.push(...skippedSources);
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
@@ -219,8 +220,9 @@ export class SelectInto {
     };
     const execute = async (query: WorkingQuery): Promise<IntoOutcome> => {
       const item = knows(cluster.metaState, "streamedDevices") ? fleetItemOf(statement, answers) : undefined;
+      const options = { listsDevices: true, takesSets: true, integerSources: statement.asLines?.integerSources };
       try {
-        return await this.#writeListed(runOf(query, await query.open(select, { listsDevices: true, takesSets: true })));
+        return await this.#writeListed(runOf(query, await query.open(select, options)));
       } catch (error) {
         if (item === undefined || !hasCode(error, "QUERY_TOO_LARGE") || writer?.hasBegun === true) throw error;
       }
@@ -295,6 +297,7 @@ export class SelectInto {
     const droppedByWrites = statement.select.alignByTags === undefined ? skipped.droppedCount - droppedByChecks : 0;
     // If no target can be written, waiting costs the others nothing, and a corrected query catches up.
     if (!isContinuous || summary.writable <= droppedByWrites) skipped.throwIfAny();
+    const rounded = lines?.roundedField === undefined ? undefined : Array.from(targets)[lines.roundedField];
     return {
       targets,
       targetCount: summary.count,
@@ -304,6 +307,7 @@ export class SelectInto {
       expired: writer.expired,
       skippedSources: rows.skipNotes ?? [],
       skippedTargets: skipped.notes,
+      roundingNote: rounded && `${rounded.path} got values beyond ±2^53, whose last digits may have been rounded`,
       emptyColumns: sources.columns.flatMap(({ name, isMissing }) => (isMissing ? name : [])),
     };
   }
@@ -362,7 +366,7 @@ export class SelectInto {
     const { session, statement, rows, sources, pacer, skipped } = run;
     const { select, asLines } = statement;
     const columns = sources.columns.slice(0, sources.columns.length - (asLines?.tagColumns.length ?? 0));
-    const lines = asLines && new LineRows(select.alignByTags?.keys.length ?? 0, columns.length);
+    const lines = asLines && new LineRows(select.alignByTags?.keys.length ?? 0, columns.length, asLines.mayRound);
     const targets = new SetTargets(setIntoOf(statement), columns, skipped);
     const summary = new TargetSummary().add(targets.totals, skipped);
     const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
