@@ -384,8 +384,6 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
   compacted(options?: { readonly mayUseReserve: boolean }): Promise<void>;
   /** Resolves when all flushes have written their checkpoints. Rejects if one fails or `close` prevents it. */
   settled(): Promise<void>;
-  /** Called after each checkpoint. */
-  onCheckpoint(listener: (index: number) => void): void;
   /**
    * The data files, oldest first. The list is the same on replicas that have applied the same entries and finished all
    * compactions.

@@ -78,7 +78,6 @@ export class Engine implements ReplicaStorage {
   readonly #activities = new Activities();
   /** Held while the checkpoint, the manifest or a file of the manifest changes. */
   readonly #exclusive = new Exclusive();
-  readonly #listeners: ((index: number) => void)[] = [];
   #resting: Promise<void> | undefined;
   #ended: Promise<void> | undefined;
   #appliedIndex: number;
@@ -359,7 +358,6 @@ export class Engine implements ReplicaStorage {
     this.#checkpoint = { index: flushing.index, groupState: flushing.groupState };
     this.#compactor.add(flushing.captured.compactions);
     if (flushing.contentVersion === 1) this.#contents.begin(flushing.index, flushing.captured.requests);
-    for (const listener of this.#listeners) listener(flushing.index);
   }
 
   async settled(): Promise<void> {
@@ -373,10 +371,6 @@ export class Engine implements ReplicaStorage {
 
   async compacted({ mayUseReserve = false } = {}): Promise<void> {
     await this.#compactor.settled(mayUseReserve);
-  }
-
-  onCheckpoint(listener: (index: number) => void): void {
-    this.#listeners.push(listener);
   }
 
   files() {

@@ -45,6 +45,7 @@ export { MAX_OUTCOMES, RequestTable } from "./memory/state.ts";
 export type { EngineOptions } from "./options.ts";
 export { CACHED_LAST_DEVICES } from "./reading/reader.ts";
 export { TaskReader } from "./reading/tasks/task-reader.ts";
+export { ALL_TIMES } from "./reads.ts";
 export { oneRun } from "./scanning/run-collector.ts";
 export { shownFormat } from "./schema/creations.ts";
 export { matchAliases } from "./schema/match-aliases.ts";

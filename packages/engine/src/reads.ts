@@ -1,10 +1,12 @@
-import type { ColumnBatch, ColumnStatistics } from "@ringtide/tsfile";
+import { type ColumnBatch, type ColumnStatistics, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 
 /** Both ends are inclusive. */
 export interface TimeRange {
   readonly from: bigint;
   readonly to: bigint;
 }
+
+export const ALL_TIMES: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 
 /**
  * Counts the data file blocks that a read touches: those with requested points in its time range, and those that it

@@ -1,4 +1,5 @@
 import { type Compute, createInlineCompute, sleep, type TaskPorts } from "@ringtide/common";
+import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { FlushThread } from "../src/writing/flush-task.ts";
 import { HastyClock } from "./support/clocks.ts";
@@ -16,8 +17,9 @@ function fill(host: Host, devices: number, from = 0): void {
   for (let i = 0; i < devices; i++) insert(host, rowsFrom(from, ROWS, `root.sg.d${i}`, noise()));
 }
 
-function nextCheckpoint(host: Host): Promise<number> {
-  return new Promise((resolve) => host.engine.onCheckpoint(resolve));
+async function nextCheckpoint({ engine }: Host): Promise<void> {
+  const before = engine.checkpointIndex;
+  await eventually("the flush has finished", async () => engine.checkpointIndex > before);
 }
 
 /** Inserts a row now, and one whenever the flush sleeps. */

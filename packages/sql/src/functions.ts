@@ -20,7 +20,6 @@ export type FunctionName = keyof Catalogue;
 type NamesOf<Kind> = { [Name in FunctionName]: Catalogue[Name]["kind"] extends Kind ? Name : never }[FunctionName];
 export type Comparison = NamesOf<"comparison">;
 /** Scalar functions and arithmetic operators. */
-export type RowFunctionName = NamesOf<"row">;
 /** Functions that use several points of a series. */
 export type ChoiceFunctionName = NamesOf<"neighbours" | "choice">;
 export type AggregateName = NamesOf<"aggregate">;

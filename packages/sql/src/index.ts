@@ -37,7 +37,6 @@ export {
   isChoice,
   isComparison,
   OF_ROWS,
-  type RowFunctionName,
 } from "./functions.ts";
 export { type NewerPart, newerFunctionOf } from "./functions-newer.ts";
 export { hasEpisodes, hasValueGroups, isGroupKey } from "./group-keys.ts";

@@ -7,14 +7,13 @@ import {
   type DeviceLocator,
   type FileReader,
   isPackEntry,
-  MAX_TIME,
-  MIN_TIME,
   Pack,
   PackRows,
   partBatch,
   type Range,
 } from "@ringtide/tsfile";
 import type { FileIdentity, TimeRange } from "../api.ts";
+import { ALL_TIMES } from "../reads.ts";
 import { bytesOfLasts, lastsIn, type PackLasts } from "../sources/pack-lasts.ts";
 import { memberIn, type PackHolder, PackMember } from "../sources/pack-member.ts";
 import type { Remainder, Source, SourcePlace, SourceRequest } from "../sources/source.ts";
@@ -44,7 +43,6 @@ export interface FilePlace {
 
 const NO_SOURCES: readonly Source[] = [];
 const NO_BLOCKS: FileBlocks = { sources: () => [], summaries: () => [] };
-const ALWAYS: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 
 /** Approximate memory of a cached column, on top of its encoded and decoded bytes. */
 const CACHED_COLUMN_BYTES = 800;
@@ -154,7 +152,7 @@ export class DataFile implements SourcePlace {
   }
 
   /** Returns the blocks of a device that overlap the range. Blocks that share a series are in time order. */
-  async sources(deviceId: number, range = ALWAYS): Promise<readonly Source[]> {
+  async sources(deviceId: number, range = ALL_TIMES): Promise<readonly Source[]> {
     return (await this.blocksOf(deviceId))?.sources(range) ?? NO_SOURCES;
   }
 
@@ -216,7 +214,7 @@ export class DataFile implements SourcePlace {
         if (known === undefined) this.#keep(found);
         last = found;
       }
-      return this.#blocksIn(found, deviceId).sources(ALWAYS);
+      return this.#blocksIn(found, deviceId).sources(ALL_TIMES);
     };
   }
 

@@ -33,8 +33,8 @@ export class Reader {
     return scan(this.#options, request, this.#options.limits, new Pacer(this.#options.clock));
   }
 
-  fileStarts({ from, to }: ScanRequest["range"]): readonly bigint[] {
-    const files = this.#options.files().filter((file) => !file.isDamaged && file.minTime <= to && file.maxTime >= from);
+  fileStarts(range: ScanRequest["range"]): readonly bigint[] {
+    const files = this.#options.files().filter((file) => !file.isDamaged && file.mayHaveTimes(range));
     return files.map(({ minTime }) => minTime);
   }
 
