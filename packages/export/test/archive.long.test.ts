@@ -99,6 +99,26 @@ describe("expiry", () => {
     expect(await storedRows()).toBe(0);
   });
 
+  it("spares an expired row that is in the log, but not applied yet", async () => {
+    const { cluster, session, during, write, archived } = await archiving({ nodes: 3 });
+    const writtenMs = Math.floor(cluster.world.nowMs);
+    await write(2);
+    await archived(2);
+    // The file with the value 2 becomes deletable while the followers' disks delay the commit.
+    await cluster.run(writtenMs + TTL_MS + 1500 - cluster.world.nowMs);
+    const disks = cluster.nodes.flatMap(({ node, machine }) => {
+      const replica = node?.cluster.replica(node.cluster.data.placeOf("root.a.d").group);
+      return replica?.raft.status().role === "leader" ? [] : machine.disk.device;
+    });
+    for (const disk of disks) disk.stall();
+    const late = session.execute(insert("root.a.d", EPOCH_MS + writtenMs - 1, 3));
+    await cluster.run(3000);
+    for (const disk of disks) disk.heal();
+    await during(late);
+    await write(4);
+    expect(await archived(4)).toEqual([1, 3, 2, 4]);
+  });
+
   it("stops waiting when disk space is low, and reports the loss", async () => {
     const { cluster, write, stopTool, task, problems } = await archiving();
     stopTool();

@@ -9,6 +9,7 @@ import {
   type NodeId,
   RingtideError,
   type Ttl,
+  utf8Text,
 } from "@ringtide/common";
 import {
   addsRows,
@@ -90,7 +91,7 @@ export interface Replica extends OpenedStorage {
   readonly core: RaftCore;
 }
 
-export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
+export interface DataGroupParts extends Omit<FileUpkeepParts, "storage" | "leaderLog"> {
   readonly shares: GroupShares;
   readonly machine: DataMachine;
   /** The replica's files and records while its storage is closed. */
@@ -166,7 +167,7 @@ export class DataGroup implements GroupReplica {
       voters: () => raft.status().configuration.voters,
     });
     this.#retention = retentionByRoom(policy, diskWatch);
-    this.#files = new FileUpkeep({ ...parts, storage: () => this.storage });
+    this.#files = new FileUpkeep({ ...parts, storage: () => this.storage, leaderLog: () => this.#writes.ownLog() });
     this.#feeds = new FeedRanges({
       ...parts,
       storage: () => this.storage,
@@ -259,8 +260,8 @@ export class DataGroup implements GroupReplica {
         `${groupName(this.group)}: memory for writes is used up until a flush finishes`,
       );
     }
-    if (request.kind === RequestKind.RESTORE) return this.#restore(request, timeoutMs);
-    if (request.kind === RequestKind.WIDEN) return this.#widen(request, timeoutMs);
+    if (request.kind === RequestKind.RESTORE || request.kind === RequestKind.WIDEN)
+      return this.#restoreOrWiden(request, timeoutMs);
     const aliasesCount = request.aliasesCount === true;
     if (aliasesCount && !this.#requireLeader().leaderReady) await this.#untilReady(timeoutMs);
     // A new leader first has to apply what earlier leaders acknowledged.
@@ -282,29 +283,21 @@ export class DataGroup implements GroupReplica {
     });
   }
 
-  async #restore({ payload }: GroupRequest, timeoutMs: number): Promise<Applied> {
+  /** Both read the replica first, and may then append nothing, so the log would not reveal that they read stale data. */
+  async #restoreOrWiden({ kind, payload }: GroupRequest, timeoutMs: number): Promise<Applied> {
+    const isRestore = kind === RequestKind.RESTORE;
     this.#requireLeader();
     requireWritable(this.#parts.agreed);
-    this.#requireRoom(true);
-    const request = decodeRestore(payload);
+    this.#requireRoom(isRestore);
+    const request = isRestore ? decodeRestore(payload) : (JSON.parse(utf8Text(payload)) as GroupWidening);
     this.#requireSlots(request);
-    // A deposed leader may lack the deletion. It would find all points present, append nothing, and report success.
+    // A deposed leader may lack the deletion or the series, and would report success.
     await this.raft.readIndex(timeoutMs);
-    const applied = await this.#writes.restore(request, timeoutMs);
-    // After a split, the series of the other parts look missing, and their points would count as rejected.
-    this.#requireSlots(request);
-    return applied;
-  }
-
-  async #widen({ payload }: GroupRequest, timeoutMs: number): Promise<Applied> {
-    this.#requireLeader();
-    requireWritable(this.#parts.agreed);
-    this.#requireRoom(false);
-    const request = JSON.parse(new TextDecoder().decode(payload)) as GroupWidening;
-    this.#requireSlots(request);
-    // A deposed leader, or one whose group has split, may miss series and append nothing that would reveal it.
-    await this.raft.readIndex(timeoutMs);
-    const applied = await this.#writes.widen(request, timeoutMs);
+    const applied =
+      "parts" in request
+        ? await this.#writes.restore(request, timeoutMs)
+        : await this.#writes.widen(request, timeoutMs);
+    // After a split, the series of the other parts look missing.
     this.#requireSlots(request);
     return applied;
   }

@@ -8,17 +8,15 @@ import {
   splitSeries,
 } from "@ringtide/common";
 import {
-  addsRows,
+  ALL_TIMES,
   type Command,
   decodeCommand,
   encodeCommand,
-  isImport,
   isInRuns,
   type ReplicaStorage,
   type Series,
 } from "@ringtide/engine";
-import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import { type LeaderLog, patternsOf, type Watcher } from "./log-watch.ts";
+import { commandUnlessInsert, type LeaderLog, patternsOf, type Watcher } from "./log-watch.ts";
 import { countRows, readBeforeWrite } from "./row-spans.ts";
 
 interface EmptiedDevicesParts {
@@ -28,7 +26,6 @@ interface EmptiedDevicesParts {
   readonly expiresSeries: (device: string) => boolean;
 }
 
-const ALL_TIME = { from: MIN_TIME, to: MAX_TIME };
 /** One log entry names at most this many devices. */
 const BATCH_DEVICES = 1024;
 
@@ -102,7 +99,7 @@ async function matchedDevices(
 
 /** Points that a TTL hides count too, because a longer TTL shows them again. */
 async function hasPoints(storage: ReplicaStorage, series: readonly Series[], signal: AbortSignal): Promise<boolean> {
-  for (const one of series) if ((await countRows(storage, one, ALL_TIME, () => true, signal)).rows > 0) return true;
+  for (const one of series) if ((await countRows(storage, one, ALL_TIMES, () => true, signal)).rows > 0) return true;
   return false;
 }
 
@@ -110,8 +107,8 @@ async function hasPoints(storage: ReplicaStorage, series: readonly Series[], sig
 function withoutWritten(devices: Set<string>): Watcher {
   return (spans, payload) => {
     for (const { device } of spans) devices.delete(device);
-    if (addsRows(payload) && !isImport(payload)) return;
-    const { command } = decodeCommand(payload);
+    const command = commandUnlessInsert(payload);
+    if (command === undefined) return;
     if (command.kind === "import") for (const { device } of command.items) devices.delete(device);
     if (command.kind === "createSeries" || command.kind === "ensureSeries")
       for (const { path } of command.series) devices.delete(splitSeries(path).device);

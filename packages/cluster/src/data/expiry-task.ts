@@ -1,6 +1,7 @@
 import {
   batchesByPath,
   type Clock,
+  Deadline,
   type GroupNumber,
   groupName,
   isPrefixPath,
@@ -20,6 +21,7 @@ import {
 } from "@ringtide/engine";
 import type { CopyFeed, DeletedExport, ExportTask } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
+import { type LeaderLog, NO_EFFECTS } from "./log-watch.ts";
 
 /** The export tasks that have a change feed. */
 export interface AgreedExports {
@@ -48,7 +50,8 @@ interface ExpiryTaskParts {
    * Rejects if there is no confirmation.
    */
   readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
-  readonly write: (payload: Uint8Array) => Promise<unknown>;
+  readonly leaderLog: () => LeaderLog;
+  readonly writeTimeoutMs: number;
   /** Called with the files to rewrite, once their expired points are deleted. */
   readonly rewrite: (files: readonly DeadFile[]) => void;
 }
@@ -118,12 +121,25 @@ export class ExpiryTask {
   }
 
   async #round(mayLose: boolean): Promise<void> {
-    const { storage, expired, write, rewrite, agreed, hasRoom, group, logger } = this.#parts;
+    const { storage, expired, leaderLog, rewrite, agreed, hasRoom, group, logger, clock, writeTimeoutMs } = this.#parts;
     const { files, toDelete } = await this.#find(await expired(hasRoom()), mayLose);
     for (const { devices, to } of toDelete) {
       let hasWarned = false;
       for (const some of batchesByPath(devices, DEVICES_A_COMMAND, (device) => device)) {
-        const lacked = this.#lackedBefore({ devices: some, to });
+        const log = leaderLog();
+        const deadline = new Deadline(clock, writeTimeoutMs);
+        // The deletion also covers the writes that precede it in the log. Each is applied first, or seen by the watcher.
+        let unappliedFrom: bigint | undefined;
+        const stopWatching = log.watch((spans) => {
+          for (const { from } of spans) if (from <= (unappliedFrom ?? to)) unappliedFrom = from;
+        });
+        try {
+          await log.drain(deadline);
+        } finally {
+          stopWatching();
+        }
+        // Nothing yields from here to the append.
+        const lacked = this.#lackedBefore({ devices: some, to }, unappliedFrom);
         // Old points may have been written since the search, for example by UNDO DELETION.
         const isAwaited = this.#awaitedFeeds().some(({ feed }) => lacked.lackedBy.includes(feed));
         if (isAwaited && (hasRoom() || !mayLose)) return;
@@ -139,7 +155,7 @@ export class ExpiryTask {
         const command: Command = knows(agreed, "feeds")
           ? { kind: "expireData", devices: some, to, ...lacked }
           : { kind: "deleteData", patterns: some, from: MIN_TIME, to };
-        await write(encodeCommand(undefined, command, storage().epoch));
+        await log.append(encodeCommand(undefined, command, storage().epoch), NO_EFFECTS, deadline);
       }
     }
     rewrite(files);
@@ -173,14 +189,17 @@ export class ExpiryTask {
   }
 
   /** Returns the feeds that have not delivered some of these points, and the time of the oldest such point. */
-  #lackedBefore(expired: ExpiredDevices): { readonly lackedBy: readonly number[]; readonly from: bigint } {
+  #lackedBefore(
+    expired: ExpiredDevices,
+    unappliedFrom: bigint | undefined,
+  ): { readonly lackedBy: readonly number[]; readonly from: bigint } {
     const { storage, agreed } = this.#parts;
     const { to } = expired;
     const tasks = [...agreed.exports.tasks, ...agreed.exports.deleted];
     const lacking = agreed.feeds.flatMap(({ id, settings }) => {
       if (tasks.some((task) => task.feed === id && !mayWant(task, expired))) return [];
       // An "ahead" feed belongs to another feed, which records the loss.
-      const from = settings.kind === "ahead" ? undefined : lackedFrom(storage(), id);
+      const from = settings.kind === "ahead" ? undefined : earliest([lackedFrom(storage(), id), unappliedFrom]);
       return from !== undefined && from <= to ? [{ id, from }] : [];
     });
     const lackedBy = lacking.map(({ id }) => id);

@@ -41,6 +41,7 @@ import {
 import { type AgreedExports, ExpiryTask } from "./expiry-task.ts";
 import { sizeOf } from "./files-to-compact.ts";
 import { agreedDigestVersion, encodeFlush } from "./flush-entry.ts";
+import type { LeaderLog } from "./log-watch.ts";
 
 /** The settings that determine when the leader flushes, compacts and deletes expired points. */
 export interface FilePolicy extends PlannerPolicy {
@@ -72,6 +73,7 @@ export interface FileUpkeepParts {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly writeTimeoutMs: number;
+  readonly leaderLog: () => LeaderLog;
   /** Returns the expiry cutoffs from a meta state that a majority has confirmed. */
   readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
 }
@@ -142,7 +144,8 @@ export class FileUpkeep {
       agreed: parts.agreed,
       hasRoom,
       intervalMs: policy.expiryIntervalMs,
-      write: (payload) => this.#propose(EntryKind.PHYSICAL_PLAN, payload, writeTimeoutMs),
+      leaderLog: parts.leaderLog,
+      writeTimeoutMs,
       rewrite: (files) => this.#planner.noteExpired(files),
     });
   }

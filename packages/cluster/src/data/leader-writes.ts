@@ -146,7 +146,7 @@ export class LeaderWrites {
     const { clock, storage, options, logger, agreed, createsSeries } = this.#parts;
     const deadline = new Deadline(clock, timeoutMs);
     // A new leader may not have applied all acknowledged series and tags yet.
-    const log = this.#logOf(this.#requireLeader().term, { session: 0, sequence: 0 });
+    const log = this.ownLog();
     await log.drain(deadline);
     const payload = await withChosenSeries(request.payload, storage(), options, deadline);
     const applied = await this.propose({ ...request, payload }, checked, deadline.leftMs);
@@ -161,7 +161,7 @@ export class LeaderWrites {
   async restore(request: RestoreRequest, timeoutMs: number): Promise<Applied> {
     const { clock, agreed, storage, confirmMeta, options } = this.#parts;
     const deadline = new Deadline(clock, timeoutMs);
-    const log = this.#logOf(this.#requireLeader().term, { session: 0, sequence: 0 });
+    const log = this.ownLog();
     const check = async (payload: Uint8Array): Promise<CheckedWrite> => {
       const write = await inTurns(clock, storage().check(payload, false, agreed.writeRules, maxPathLengthOf(agreed)));
       if (write.creates.size > 0 && this.#isFull(this.#requireLeader()))
@@ -178,12 +178,17 @@ export class LeaderWrites {
 
   async widen(request: GroupWidening, timeoutMs: number): Promise<Applied> {
     const { clock, storage, options, logger, raft } = this.#parts;
-    const log = this.#logOf(this.#requireLeader().term, { session: 0, sequence: 0 });
+    const log = this.ownLog();
     const onWidened = (series: number, example: string): void =>
       logger.info("integer series widened to DOUBLE", { group: groupName(raft.group), series, example });
     const host = { storage, log, maxEntryBytes: options.maxEntryBytes, onWidened };
     const report = await new WideningWrite(host, request, new Deadline(clock, timeoutMs)).run();
     return { index: storage().appliedIndex, affected: 0, report: JSON.stringify(report) };
+  }
+
+  /** Returns the log of the current term, for entries that belong to no request. Throws unless this replica leads. */
+  ownLog(): LeaderLog {
+    return this.#logOf(this.#requireLeader().term, { session: 0, sequence: 0 });
   }
 
   #logOf(term: number, { session, sequence }: Omit<Sent, "payload">): LeaderLog {

@@ -1,5 +1,5 @@
 import { type Deadline, PathPattern } from "@ringtide/common";
-import type { Command } from "@ringtide/engine";
+import { addsRows, type Command, decodeCommand, isImport } from "@ringtide/engine";
 import type { Applied } from "../base/request.ts";
 import type { Effects } from "./schema-changes.ts";
 
@@ -14,6 +14,13 @@ export interface LeaderLog {
   readonly drain: (deadline: Deadline) => Promise<void>;
   /** Appends without yielding. Fails when another leader may have written since `drain`. */
   readonly append: (payload: Uint8Array, effects: Effects, deadline: Deadline) => Promise<Applied>;
+}
+
+export const NO_EFFECTS: Effects = { spans: [], creates: new Set(), deletes: [] };
+
+/** Decodes a watched write, unless it is an insert. Those are frequent, and their spans describe them. */
+export function commandUnlessInsert(payload: Uint8Array): Command | undefined {
+  return addsRows(payload) && !isImport(payload) ? undefined : decodeCommand(payload).command;
 }
 
 /** More prefixes than this are replaced with `root`, so that each write is compared with few. */

@@ -1,24 +1,22 @@
 import { type Clock, type Deadline, hasCode, inLanes, isPrefixPath, Pacer, RingtideError } from "@ringtide/common";
 import {
-  addsRows,
+  ALL_TIMES,
   BlockSieve,
   type CheckedWrite,
   type Command,
   type DeletedPart,
   type DeviceBlock,
-  decodeCommand,
   encodeCommand,
-  isImport,
   type Series,
   type TimeRange,
   takesIntegers,
   timeRangeOf,
   withVisibleRows,
 } from "@ringtide/engine";
-import { DataType, MAX_TIME, MIN_TIME, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import { DataType, MAX_TIME, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import type { KnownTemplates } from "./first-use.ts";
 import { type Cover, type CoverHost, LaterDeletions } from "./later-deletions.ts";
-import { type LeaderLog, prefixesOf, type Watcher } from "./log-watch.ts";
+import { commandUnlessInsert, type LeaderLog, NO_EFFECTS, prefixesOf, type Watcher } from "./log-watch.ts";
 import { addReport, emptyReport, type RestoreReport, type RestoreRequest } from "./restore-request.ts";
 import { RestoredSeries, restoresAsDouble } from "./restored-series.ts";
 
@@ -52,7 +50,6 @@ interface Candidate {
   isStale: boolean;
 }
 
-const ALL_TIME: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 const ALTERATIONS_AT_ONCE = 256;
 const NEVER = new AbortController().signal;
 
@@ -180,10 +177,9 @@ export class RestoringWrite {
 
   /** The empty visible rows make the group record the former properties, as it does for ALTER with a sync target. */
   async #alter({ altered }: RestoredSeries): Promise<void> {
-    const effects = { spans: [], creates: new Set<string>(), deletes: [] };
     await inLanes(altered, ALTERATIONS_AT_ONCE, async (command) => {
       const payload = withVisibleRows(this.#encode(command), { bySeries: new Map(), byDevice: new Map() });
-      await this.#host.log.append(payload, effects, this.#deadline);
+      await this.#host.log.append(payload, NO_EFFECTS, this.#deadline);
     });
   }
 
@@ -204,7 +200,7 @@ export class RestoringWrite {
         ? undefined
         : this.#conflictOf(one, sieve?.typeOf(column) ?? one.type);
       if (problem === undefined) continue;
-      addReport(report, { rejected: sieve?.remove(column, ALL_TIME) ?? 0, problems: [problem], unfinished: [number] });
+      addReport(report, { rejected: sieve?.remove(column, ALL_TIMES) ?? 0, problems: [problem], unfinished: [number] });
     }
     if (sieve === undefined || range === undefined) return;
     report.superseded = await this.#removeExisting(part, range, sieve);
@@ -214,7 +210,7 @@ export class RestoringWrite {
     for (const column of columns) {
       const restored = sieve.count(column, visible);
       report.restored += restored;
-      report.expired += sieve.count(column, ALL_TIME) - restored;
+      report.expired += sieve.count(column, ALL_TIMES) - restored;
     }
     const measurements = columns.map((column) => (series[column] as Series).measurement);
     if (columns.length > 0) candidate.rows = { device, measurements, block: sieve.finish() };
@@ -277,8 +273,8 @@ function watcherOf(candidates: readonly Candidate[]): Watcher {
   return (spans, payload) => {
     for (const span of spans)
       for (const candidate of byDevice.get(span.device) ?? []) candidate.isStale ||= overlaps(candidate, span);
-    if (addsRows(payload) && !isImport(payload)) return;
-    const { command } = decodeCommand(payload);
+    const command = commandUnlessInsert(payload);
+    if (command === undefined) return;
     for (const prefix of command.kind === "expireDevices" || command.kind === "widenSeries"
       ? ["root"]
       : prefixesOf(command))

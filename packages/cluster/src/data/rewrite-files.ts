@@ -19,7 +19,7 @@ export function encodeRewrite(indexes: readonly number[]): Uint8Array {
  * split is pending, so the caller repeats the request until the files are gone.
  */
 export async function rewriteFiles(
-  { raft, agreed, diskWatch, peers, policy, logger, writeTimeoutMs }: Omit<FileUpkeepParts, "storage">,
+  { raft, agreed, diskWatch, peers, policy, logger, writeTimeoutMs }: Omit<FileUpkeepParts, "storage" | "leaderLog">,
   storage: ReplicaStorage,
   request: Uint8Array,
 ): Promise<Applied> {

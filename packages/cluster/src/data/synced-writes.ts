@@ -15,6 +15,7 @@ import {
   utf8Bytes,
 } from "@ringtide/common";
 import {
+  ALL_TIMES,
   VISIBLE_ROWS_BYTES as BYTES,
   type CheckedWrite,
   type Command,
@@ -29,7 +30,7 @@ import {
   withVisibleRows,
 } from "@ringtide/engine";
 import type { CopyFeed } from "@ringtide/proto";
-import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { MIN_TIME } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import { type AgreedExports, overlapWith } from "./expiry-task.ts";
@@ -57,7 +58,6 @@ export interface SyncedWritesParts {
 
 /** A shorter gap between two rows does not end a span. */
 const MIN_GAP_MS = 3_600_000n;
-const ALL_TIME: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 
 /**
  * Prepares deletions and series changes for sync, on the leader of a data group. In a source cluster, it adds the time
@@ -254,6 +254,6 @@ async function deletedBy(command: Command, schema: SchemaView, pacer: Pacer) {
       if (pacer.isDue) await pacer.pace();
     }
   }
-  deleted.push([Array.from(matched), command.kind === "deleteData" ? command : ALL_TIME]);
+  deleted.push([Array.from(matched), command.kind === "deleteData" ? command : ALL_TIMES]);
   return deleted;
 }

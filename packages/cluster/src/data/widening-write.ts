@@ -1,17 +1,8 @@
 import { type Deadline, hasCode, Pacer, PathPattern, RingtideError, splitSeries } from "@ringtide/common";
-import { encodeCommand, type ReplicaStorage, type Series } from "@ringtide/engine";
-import {
-  columnAt,
-  computeStatistics,
-  DataType,
-  isIntegerType,
-  largeIntegerOf,
-  MAX_TIME,
-  MIN_TIME,
-  seriesTypeOf,
-} from "@ringtide/tsfile";
+import { ALL_TIMES, encodeCommand, type ReplicaStorage, type Series } from "@ringtide/engine";
+import { columnAt, computeStatistics, DataType, isIntegerType, largeIntegerOf, seriesTypeOf } from "@ringtide/tsfile";
 import { type GroupWidening, MAX_WIDENING_PATHS, type WideningReport } from "../base/widening.ts";
-import type { LeaderLog } from "./log-watch.ts";
+import { type LeaderLog, NO_EFFECTS } from "./log-watch.ts";
 
 interface WideningHost {
   readonly storage: () => ReplicaStorage;
@@ -23,8 +14,6 @@ interface WideningHost {
 
 /** Applying an entry encodes the buffered rows of each device, and does not yield. */
 const SERIES_PER_ENTRY = 128;
-const NO_EFFECTS = { spans: [], creates: new Set<string>(), deletes: [] };
-const ALL_TIME = { from: MIN_TIME, to: MAX_TIME };
 const NEVER = new AbortController().signal;
 
 /**
@@ -119,7 +108,7 @@ export class WideningWrite {
       for await (const piece of storage.pieces({
         device,
         measurement,
-        range: ALL_TIME,
+        range: ALL_TIMES,
         isOneWindow: true,
         signal: NEVER,
       })) {
