@@ -612,6 +612,8 @@ export interface RowColumn extends KeyedColumn {
   readonly prefix?: number;
   /** The columns that this one is computed from. */
   readonly operands?: readonly OperandColumn[];
+  /** True if a device needs the first operand to have a result. Otherwise any operand is enough. */
+  readonly needsFirstOperand?: boolean | undefined;
   /** For an aggregate over several series, the name that stands for them, such as their level name. */
   readonly source?: string;
   /** With ALIGN BY DEVICE, true if no device has this series. The column is then all null, of undetermined type. */

@@ -35,10 +35,10 @@ import { sortRows } from "../operators/sort.ts";
 import { readSubqueries, regroupRows, type SubqueryRows } from "../operators/subqueries.ts";
 import { rowsOfTags } from "../operators/tag-rows.ts";
 import { addWindowEnds } from "../operators/window-ends.ts";
-import { windowGrid } from "../operators/window-grid.ts";
 import { mapBatches, partitioned } from "../partitions.ts";
+import { coveredRange } from "../plan/held.ts";
 import { allSets } from "../plan/sets.ts";
-import { intersectRanges, isEmptyRange } from "../ranges.ts";
+import { isEmptyRange } from "../ranges.ts";
 import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
 import type { TagSet } from "../set-batch.ts";
 import { operationFor } from "../wire/fragment.ts";
@@ -329,11 +329,9 @@ function heldPartOf({ source: { held }, steps }: RowsPlan): Partial<FragmentRequ
 }
 
 /** Narrows the range to the GROUP BY windows, unless a function depends on preceding or following rows. */
-function rangeToRead({ source: { range, windows }, steps }: RowsPlan): TimeRange {
+function rangeToRead({ source, steps }: RowsPlan): TimeRange {
   const joins = steps.some((step) => step.kind === "compute" && step.items.some((item) => joinsRows(item.expression)));
-  if (windows === undefined || joins) return range;
-  const grid = windowGrid(windows);
-  return intersectRanges(range, { from: grid.first(0), to: grid.last(grid.count - 1) });
+  return joins ? source.range : coveredRange(source);
 }
 
 /** Sends the fragments, and merges the responses. */

@@ -47,7 +47,7 @@ import { convertToSeconds } from "../operators/held/seconds.ts";
 import { rowsPerBatch } from "../operators/merge.ts";
 import { inTagOrder, TagColumns, type TagsStep } from "../operators/tag-rows.ts";
 import { runsOf } from "../operators/time-windows.ts";
-import { type WindowGrid, wholeRange, windowGrid } from "../operators/window-grid.ts";
+import { type WindowGrid, windowsOrRange } from "../operators/window-grid.ts";
 import { partitioned, startOf } from "../partitions.ts";
 import { aggregateItems, findAgain } from "../plan/select.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
@@ -94,10 +94,6 @@ export function fleetInputOf(plan: RowsPlan, cluster: QueryCluster): FleetInput 
   return { lastStep: second, read: (query, runPlan) => readLevels(query, plan, first, second, runPlan) };
 }
 
-function gridOf({ windows, range }: Source): WindowGrid {
-  return windows === undefined ? wholeRange(range) : windowGrid(windows);
-}
-
 /** Divides the windows into chunks in the order of the result. The labels of a chunk are in one era. */
 function* windowChunks(grid: WindowGrid, maxWindows: number, descending: boolean): Generator<Uint32Array> {
   for (let next = descending ? grid.count - 1 : 0; next >= 0 && next < grid.count; ) {
@@ -133,7 +129,7 @@ async function readLevels(
     merge: { by: "device" },
     steps: [{ kind: "measurements", items: [], listsSeries: true, ordersByFrom: false }, compute],
   });
-  const levels = new LevelAggregation(query, gridOf(source), step, devices.columns);
+  const levels = new LevelAggregation(query, windowsOrRange(source.windows, source.range), step, devices.columns);
   await levels.update(devices.batches);
   const series = levels.namedSeries();
   const found = findSeries(source, [series]);
@@ -421,7 +417,7 @@ class TagPasses {
   ) {
     this.#query = query;
     this.#plan = plan;
-    this.#grid = gridOf(plan.source);
+    this.#grid = windowsOrRange(plan.source.windows, plan.source.range);
     this.#found = found;
     this.#groups = groups;
     this.#columns = columns;

@@ -329,9 +329,14 @@ async function timesOfRows(
     for await (const batch of (await runPlan(run, plan)).batches) {
       const { base, offsets } = partitioned(batch).times;
       const end = Number(last - base);
-      const sorted = offsets.filter((offset) => offset <= end).sort();
-      if (sorted.length > 0)
-        range = hullOf(range, { from: base + BigInt(sorted[0] as number), to: base + BigInt(sorted.at(-1) as number) });
+      let least = Number.POSITIVE_INFINITY;
+      let most = Number.NEGATIVE_INFINITY;
+      for (const offset of offsets) {
+        if (offset > end) continue;
+        least = Math.min(least, offset);
+        most = Math.max(most, offset);
+      }
+      if (least <= most) range = hullOf(range, { from: base + BigInt(least), to: base + BigInt(most) });
       if (run.pacer.isDue) await run.pacer.pace();
     }
     return range;

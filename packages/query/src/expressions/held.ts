@@ -1,6 +1,6 @@
 /* Rewrites the functions of held values into series with a `Holding`, which are then read like any others. */
 
-import { RingtideError } from "@ringtide/common";
+import { hasWildcard, RingtideError } from "@ringtide/common";
 import {
   type Call,
   callOf,
@@ -113,4 +113,25 @@ function checkArgument(call: Call): void {
 export function splitLastNode(path: string): { readonly parent: string; readonly name: string } {
   const name = nodesOfTarget(path).at(-1) ?? "";
   return { parent: path.slice(0, path.length - name.length), name };
+}
+
+export function isSingleName({ text, isTag }: PathText): boolean {
+  return isTag !== true && !hasWildcard(splitLastNode(text).name);
+}
+
+/** The calls that may be true although one of their series is missing. */
+const ACCEPTS_NULL = ["or", "not", "is null", "case", "case of"];
+
+/**
+ * True if an aggregate or its argument has a result only for the devices that have its first series. A replica can then
+ * compute it from each match of that series, and other series of that device.
+ */
+export function followsFirstSeries(expression: Expression): boolean {
+  const [first, ...rest] = seriesIn(expression) as [PathText, ...PathText[]];
+  const others = rest.filter(({ text, isTag }) => text !== first.text || isTag === true);
+  if (others.length === 0) return true;
+  const { parent } = splitLastNode(first.text);
+  if (![first, ...others].every((path) => isSingleName(path) && splitLastNode(path.text).parent === parent))
+    return false;
+  return !callsIn(expression).some((inner) => ACCEPTS_NULL.includes(inner.function));
 }

@@ -27,14 +27,14 @@ import { ALL_TIMES } from "../ranges.ts";
 import { sourceOfColumn } from "../series.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { aggregateColumns, aggregateTypeOf, columnKey, levelKey, seriesKey } from "./aggregate-columns.ts";
-import { inOrderOfPrefixes } from "./compute.ts";
+import { type Combination, inOrderOfPrefixes } from "./compute.ts";
 import type { StepContext } from "./context.ts";
 import { mergeAggregates, nameAtLevel } from "./level.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { DataDrivenWindows, placeOfDecider } from "./row-windows.ts";
 import { type CompleteCells, TimeWindows, type Windowing, windowedBatches } from "./time-windows.ts";
 import { Episodes, keyPlaces, ValueGroups } from "./value-groups.ts";
-import { wholeRange, windowGrid } from "./window-grid.ts";
+import { windowsOrRange } from "./window-grid.ts";
 
 /* The coordinator's aggregate operator, for whatever the replicas cannot aggregate. */
 
@@ -64,7 +64,7 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
   const ofItems = step.items.map((aggregate) => argumentsOf(aggregate, rows.columns));
   const outputs = step.items.flatMap(({ name, called, parameters, role }, item) =>
     (ofItems[item] ?? []).map(({ column: input, inputs }): Output => {
-      const { key, prefix = 0, operands = [] } = input;
+      const { key, prefix = 0, operands = [], needsFirstOperand } = input;
       const { takes, result } = entryOf(name);
       const read = inputs.map((at) => rows.columns[at] as RowColumn);
       // Both check the same types, but clients know the wording of their errors.
@@ -85,6 +85,7 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
         key,
         prefix,
         operands,
+        needsFirstOperand,
         isMissing,
       };
       const call = { name, inputs, parameters, type };
@@ -143,7 +144,7 @@ function windowingOf(
   if (isDataDriven(windows)) {
     return new DataDrivenWindows(accumulators, windows, placeOfDecider(inputs, windows, decider), maxRuns);
   }
-  const grid = windows === undefined ? wholeRange(isSparse ? ALL_TIMES : source.range) : windowGrid(windows);
+  const grid = windowsOrRange(windows, isSparse ? ALL_TIMES : source.range);
   // Time in which nothing holds would otherwise become a group of only nulls.
   const skipsEmptyRows = places.length > 0 && calls.some(({ name }) => entryOf(name).reads !== undefined);
   if (keys !== undefined)
@@ -183,7 +184,9 @@ function withoutMissingSeries(
     const byName = new Map(series.map((one) => [one.measurement, one]));
     ofKinds.set(
       series,
-      columns.map(({ operands = [] }) => operands.some((one) => isAmong(one, byName, source))),
+      columns.map(({ operands = [], needsFirstOperand }) =>
+        (needsFirstOperand ? operands.slice(0, 1) : operands).some((one) => isAmong(one, byName, source)),
+      ),
     );
   }
   const maskOf = (test: (hasSeries: readonly boolean[]) => boolean): Uint8Array => {
@@ -224,7 +227,8 @@ function argumentsOf(aggregate: AggregateOfComputed, columns: readonly RowColumn
     });
   }
   if (all.length === 0 || !needsCoordinator(name)) return all.map((column) => ({ column, inputs: [column.at] }));
-  const combinations = name === "count_time" ? [{ operands: all, prefix: 0 }] : inOrderOfPrefixes(lists);
+  const combinations: Iterable<Combination> =
+    name === "count_time" ? [{ operands: all, prefix: 0 }] : inOrderOfPrefixes(lists);
   return Array.from(combinations, ({ operands: read, prefix }): Argument => {
     if (text === undefined) checkedType(aggregate, read);
     const key = text ?? [...read.map((column) => column.key), ...shownParameters].join(", ");

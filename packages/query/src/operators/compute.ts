@@ -7,6 +7,7 @@ import { compiledFor } from "../expressions/bind.ts";
 import type { Program } from "../expressions/bound.ts";
 import { type ChoiceCall, columnsIn, withoutChoices } from "../expressions/choice-calls.ts";
 import { combinationsOf, countCombinations } from "../expressions/combinations.ts";
+import { followsFirstSeries } from "../expressions/held.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { joinsRows, operandsIn, usesGaps } from "../expressions/operands.ts";
 import { programOf } from "../expressions/program.ts";
@@ -20,7 +21,7 @@ import { addChoices, programInput } from "./choices.ts";
 import { checkAlias, noRows } from "./columns.ts";
 import type { StepContext } from "./context.ts";
 import { checkCondition, conditionsMask, mergeMask, rowsWithValues } from "./filter.ts";
-import { combinationsByDevice, missingColumn, type ReadColumn } from "./held/combinations.ts";
+import { combinationsByDevice, missingColumn, type ReadColumn, withFirstSeries } from "./held/combinations.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { Parts } from "./parts.ts";
 
@@ -185,10 +186,11 @@ function reserveColumns(count: number, budget: MemoryBudget): void {
   budget.reserve(count * COLUMN_BYTES);
 }
 
-interface Combination {
+export interface Combination {
   readonly operands: readonly ReadColumn[];
   /** The index of the combination of FROM paths. */
   readonly prefix: number;
+  readonly needsFirstOperand?: boolean;
 }
 
 /** Yields the operand combinations, ordered first by FROM paths and then by the series within them. */
@@ -209,9 +211,11 @@ function deviceCombinations(
 ): readonly Combination[] | undefined {
   const first = lists.length > 1 ? operandsIn(expression)[0] : undefined;
   if (first?.kind !== "series" || first.path.holding?.isPerDevice !== true) return undefined;
+  const needsFirstOperand = followsFirstSeries(expression);
+  const all = combinationsByDevice(seriesIn(expression), lists);
   // One more than fit, so that the caller refuses them.
-  const all = combinationsByDevice(seriesIn(expression), lists).take(budget.maxBytes / COLUMN_BYTES + 1);
-  return Array.from(all, (operands) => ({ operands, prefix: operands[0]?.prefix ?? 0 }));
+  const some = (needsFirstOperand ? withFirstSeries(all) : all).take(budget.maxBytes / COLUMN_BYTES + 1);
+  return Array.from(some, (operands) => ({ operands, prefix: operands[0]?.prefix ?? 0, needsFirstOperand }));
 }
 
 interface ColumnOptions {
@@ -225,7 +229,7 @@ interface ColumnOptions {
 function computedColumn(
   { expression, alias, isHidden, typeIfMissing }: ComputedItem,
   item: number,
-  { operands, prefix }: Combination,
+  { operands, prefix, needsFirstOperand }: Combination,
   { firstPlace, style, points }: ColumnOptions,
 ): ComputedColumn & { readonly calls: readonly ChoiceCall[] } {
   const typed = operands.map((operand) => {
@@ -248,7 +252,7 @@ function computedColumn(
   const { isMissing, ...computed } = compiled;
   const { type } = computed.program;
   const named = { name: alias ?? key, key, item, prefix, type, aggregate: undefined };
-  return { column: { ...named, isHidden, isMissing, operands }, ...computed };
+  return { column: { ...named, isHidden, isMissing, operands, needsFirstOperand }, ...computed };
 }
 
 /** CASE would do the same, but convert integers to DOUBLE. `flags` is the position of the column of POINT_ITEM. */

@@ -28,13 +28,13 @@ import type { CellStore } from "./aggregation.ts";
 import type { StepResources } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { type CompleteCells, TimeWindows, windowedBatches } from "./time-windows.ts";
-import { wholeRange, windowGrid } from "./window-grid.ts";
+import { windowsOrRange } from "./window-grid.ts";
 
 /** Keeps the rows that `pick` describes. The rows must ascend in time. */
 export function pickRows(rows: Rows, step: Extract<Step, { kind: "pick" }>, run: StepResources): Rows {
   const { pick } = step;
   const hasWindows = step.windows !== undefined;
-  const grid = hasWindows ? windowGrid(step.windows) : wholeRange(ALL_TIMES);
+  const grid = windowsOrRange(step.windows, ALL_TIMES);
   const placeOf = (item: number) => rows.columns.findIndex((column) => column.item === item);
   const placed = { ...pick, item: placeOf(pick.item), per: pick.per.map(placeOf) };
   const { budget, pacer } = run;

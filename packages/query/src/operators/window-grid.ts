@@ -55,8 +55,9 @@ export function windowGrid(spec: WindowSpec): WindowGrid {
   return spec.kind === "regular" ? new RegularGrid(spec) : new ListedGrid(spec);
 }
 
-/** A grid of one window, for aggregates without GROUP BY time. */
-export function wholeRange(range: TimeRange): WindowGrid {
+/** Without GROUP BY time, the whole range is one window. */
+export function windowsOrRange(windows: WindowSpec | undefined, range: TimeRange): WindowGrid {
+  if (windows !== undefined) return windowGrid(windows);
   return new ListedGrid({ kind: "listed", firsts: [range.from], lasts: [range.to], labels: [0n] });
 }
 

@@ -21,7 +21,9 @@ import {
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions } from "../api.ts";
 import {
+  followsFirstSeries,
   isHeldAggregate,
+  isSingleName,
   LATEST_VALUE,
   splitLastNode,
   withAllSeriesHeld,
@@ -255,7 +257,7 @@ function suitsReplicas(
       function: name,
       inputs: [input],
     } = call;
-    if (isHeldAggregate(call)) return isOfOneDevice(call);
+    if (isHeldAggregate(call)) return followsFirstSeries(call);
     if (!isAggregate(name) || needsCoordinator(name) || (combinesSeries && needsAllPoints(name))) return false;
     return input?.kind === "series" && input.path.holding === undefined && input.path.isTag !== true;
   });
@@ -267,24 +269,6 @@ function isOneDevice({ from }: SelectStatement): boolean {
 
 export function filtersDevices({ alignByDevice, alignByTags, groupByTags }: SelectStatement): boolean {
   return alignByDevice || alignByTags !== undefined || groupByTags !== undefined;
-}
-
-function isSingleName({ text, isTag }: PathText): boolean {
-  return isTag !== true && !hasWildcard(splitLastNode(text).name);
-}
-
-/** The calls that may be true although one of their series is missing. */
-const ACCEPTS_NULL = ["or", "not", "is null", "case", "case of"];
-
-/** True if a replica can compute the aggregate from each match of its first series, and other series of that device. */
-function isOfOneDevice(call: Call): boolean {
-  const [first, ...rest] = seriesIn(call) as [PathText, ...PathText[]];
-  const others = rest.filter(({ text, isTag }) => text !== first.text || isTag === true);
-  if (others.length === 0) return true;
-  const { parent } = splitLastNode(first.text);
-  if (![first, ...others].every((path) => isSingleName(path) && splitLastNode(path.text).parent === parent))
-    return false;
-  return !callsIn(call).some((inner) => ACCEPTS_NULL.includes(inner.function));
 }
 
 function withMeasurements(argument: Expression): Expression {

@@ -30,6 +30,15 @@ export function* combinationsByDevice(
   for (const chosen of combinationsOf(choices)) yield Object.assign([], ...chosen) as ReadColumn[];
 }
 
+/** Omits the devices that lack the first series, as replicas do. One that the statement names keeps a column of nulls. */
+export function* withFirstSeries(combinations: Iterable<readonly ReadColumn[]>): Generator<readonly ReadColumn[]> {
+  for (const operands of combinations) {
+    const [first] = operands;
+    if (first?.isMissing !== true) yield operands;
+    else if (first.at >= 0) yield operands.map((operand) => ({ ...operand, isMissing: true }));
+  }
+}
+
 function deviceOf({ isTag }: PathText, path: string): string {
   return isTag === true ? "" : splitLastNode(path).parent;
 }

@@ -9,10 +9,10 @@ import { doublesOf } from "../../functions/numbers.ts";
 import type { Rows, SecondsStep } from "../../model.ts";
 import { mapBatches, partitioned, withColumns } from "../../partitions.ts";
 import { intersectRanges } from "../../ranges.ts";
-import { firstWhere, type WindowGrid, wholeRange, windowGrid } from "../window-grid.ts";
+import { firstWhere, type WindowGrid, windowsOrRange } from "../window-grid.ts";
 
 export function convertToSeconds(rows: Rows, { ticksPerSecond, range, windows }: SecondsStep): Rows {
-  const grid = windows === undefined ? wholeRange(range) : windowGrid(windows);
+  const grid = windowsOrRange(windows, range);
   const convert = (batch: ColumnBatch): ColumnBatch => {
     let lengths: Float64Array | undefined;
     const columns = batch.columns.map((column, at) => {

@@ -8,7 +8,7 @@ import { LocalClock } from "@ringtide/sql";
 import { type Column, ERA_SPAN, eraOf, hasBit, lowerBound, type TimeVector } from "@ringtide/tsfile";
 import type { ClockSpec, TimelineSpec } from "../../held-model.ts";
 import { earlier } from "../../ranges.ts";
-import { type WindowGrid, wholeRange, windowGrid } from "../window-grid.ts";
+import { type WindowGrid, windowsOrRange } from "../window-grid.ts";
 
 /** The `source` of an inserted row. */
 export const INSERTED = -1;
@@ -117,7 +117,7 @@ export class Timeline {
   constructor(spec: TimelineSpec, expiring: readonly ExpiringInput[]) {
     const { range, windows, now, hasIntervals } = spec;
     this.#spec = spec;
-    this.#grid = windows === undefined ? wholeRange(range) : windowGrid(windows);
+    this.#grid = windowsOrRange(windows, range);
     this.#expiring = hasIntervals ? expiring : [];
     this.#end = hasIntervals && now > range.from ? earlier(range.to + 1n, now) : range.from;
     this.#firstEra = this.#era(eraOf(range.from));

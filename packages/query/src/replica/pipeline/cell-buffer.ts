@@ -3,7 +3,7 @@ import type { ScanBatch, ScanRequest, StatisticsBatch } from "@ringtide/engine";
 import { Accumulators } from "../../functions/accumulators.ts";
 import type { Fragment } from "../../model.ts";
 import { Aggregation, type CellBounds } from "../../operators/aggregation.ts";
-import { isUndivided, type WindowGrid, wholeRange, windowGrid } from "../../operators/window-grid.ts";
+import { isUndivided, type WindowGrid, windowsOrRange } from "../../operators/window-grid.ts";
 import type { Work } from "../../work.ts";
 import type { PlannedShape } from "./model.ts";
 
@@ -18,7 +18,7 @@ export interface CellOwners {
 const STATISTICS_PER_STEP = 256;
 
 export function gridOf({ operation, range }: Fragment): WindowGrid {
-  return "windows" in operation && operation.windows !== undefined ? windowGrid(operation.windows) : wholeRange(range);
+  return windowsOrRange("windows" in operation ? operation.windows : undefined, range);
 }
 
 /** Has one aggregation for each shape, so that an accumulator sees one type. The results combine the shapes. */

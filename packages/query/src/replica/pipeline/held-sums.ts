@@ -12,7 +12,7 @@ import type { TimelineSpec } from "../../held-model.ts";
 import { lowerBoundNear } from "../../operators/aggregation.ts";
 import { stepAfterDecrease } from "../../operators/held/held-series.ts";
 import { rowsPerBatch } from "../../operators/merge.ts";
-import { type WindowGrid, wholeRange, windowGrid } from "../../operators/window-grid.ts";
+import { type WindowGrid, windowsOrRange } from "../../operators/window-grid.ts";
 import type { PlainInput } from "./held-inputs.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -56,7 +56,7 @@ export class HeldSums {
     this.#base = base;
     this.#start = Number(range.from - base);
     this.#end = Math.min(Number(range.to + 1n - base), Number(now - base));
-    this.#windows = (windows === undefined ? wholeRange(range) : windowGrid(windows)).inEra(base);
+    this.#windows = windowsOrRange(windows, range).inEra(base);
     this.#maxSegments = Math.min(MAX_SEGMENTS, rowsPerBatch(2 * inputs.length));
     this.#covered = new Float64Array(devices.length).fill(NEVER);
   }

@@ -30,8 +30,8 @@ export function cellOf(value: Value | null): Cell {
   return typeof value === "bigint" ? Number(value) : (value as Cell);
 }
 
-export function hasSeries(machine: Machine, { uses }: Term): boolean {
-  return uses.some(({ measurement }) => machine.points.has(measurement));
+export function hasSeries(machine: Machine, { uses, needsFirstSeries }: Term): boolean {
+  return (needsFirstSeries ? uses.slice(0, 1) : uses).some(({ measurement }) => machine.points.has(measurement));
 }
 
 function pointsOf(machine: Machine, use: SeriesUse | undefined): readonly Point[] {
@@ -171,7 +171,7 @@ export class HeldModel {
   /** The intervals that satisfy WHERE, and in which the item's argument has a value. */
   #intervals(machine: Machine, { term, maxAge }: Item, window: Span): Weighted[] {
     const { from, to } = this.#elapsed(window);
-    if (from >= to) return [];
+    if (from >= to || !hasSeries(machine, term)) return [];
     const starts = [from, ...(this.#changes.get(machine) ?? []).filter((time) => time > from && time < to)];
     return starts.flatMap((time, at) => {
       if (!term.uses.some((use) => latestPoint(pointsOf(machine, use), time) !== undefined)) return [];

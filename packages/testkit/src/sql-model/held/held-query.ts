@@ -10,6 +10,8 @@ export interface SeriesUse {
 
 /** An expression of the series of one machine. */
 export interface Term {
+  /** True if a machine without the first series has no result. */
+  readonly needsFirstSeries?: boolean;
   readonly sql: string;
   readonly uses: readonly SeriesUse[];
   /** Takes a value for each of `uses`. */

@@ -60,9 +60,7 @@ export function expectedRows(plant: Plant, query: HeldQuery): HeldRow[] {
   const { layout, items, page, descending } = query;
   const paged = (rows: HeldRow[]): HeldRow[] => (page ? rows.slice(page.offset, page.offset + page.limit) : rows);
   const ofLine = (machines: Machine[]): HeldRow[] => partitionRows(model, query, machines, [machines[0]?.line ?? null]);
-  const selected = model.machines.filter(({ points }) =>
-    items.some(({ term }) => term.uses.some(({ measurement }) => points.has(measurement))),
-  );
+  const selected = model.machines.filter((machine) => items.some(({ term }) => hasSeries(machine, term)));
   if (layout === "device") return paged(selected.flatMap((one) => partitionRows(model, query, [one], [one.device])));
   if (layout === "tag groups") {
     const lines = byLine(selected).map(ofLine);

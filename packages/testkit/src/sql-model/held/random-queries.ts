@@ -85,16 +85,18 @@ function randomCondition(rules: TermRules): Term {
   return binary(randomNumber(rules), ">", constant(dice.pick([-3, 0, 8])));
 }
 
-function randomHeldAggregate(dice: Dice, plant: Plant): Item {
+function randomHeldAggregate(dice: Dice, plant: Plant, layout: Layout): Item {
   const aggregate = dice.pick(HELD_AGGREGATES);
   const rules: TermRules = { dice, plant, locfShare: 0, maxSeries: 2 };
   const isCounter = aggregate === "increase" || aggregate === "rate";
   let term = series(rules, isCounter ? "kwh" : dice.pick([...NUMBERS, "state", "ready"]));
   if (aggregate === "time_weighted_avg") term = randomNumber(rules);
   if (aggregate === "duration_if") term = randomCondition(rules);
-  // Replicas skip a machine that lacks the first series, whereas the coordinator gives it a column of nulls or zeros.
-  if (term.uses.length > 1 && term.uses[0]?.measurement === "temp" && !term.sql.includes(" OR "))
-    return randomHeldAggregate(dice, plant);
+  term = { ...term, needsFirstSeries: !/\b(OR|NOT|NULL|CASE)\b/.test(term.sql) };
+  // The rows of tag sets do not say which series a machine has, so the coordinator may give 0 where replicas give null.
+  const hasSets = layout === "tag sets" || layout === "one set";
+  if (hasSets && term.uses[0]?.measurement === "temp" && term.sql.includes(" AND "))
+    return randomHeldAggregate(dice, plant, layout);
   const maxAge = randomAge(dice, plant);
   const rollover = isCounter && dice.chance(0.3) ? ROLLOVER : undefined;
   const inputs = [term.sql];
@@ -158,7 +160,7 @@ export function randomHeldQuery(dice: Dice, plant: Plant): HeldQuery {
   const plainShare = dice.pick([0, 0, 0.5]);
   const drawn = Array.from({ length: 1 + dice.below(3) }, (_, at) => {
     if (isRaw) return randomRowItem(at === 0 ? { ...rules, locfShare: 1 } : rules);
-    return dice.chance(plainShare) ? randomPlainAggregate(rules, layout) : randomHeldAggregate(dice, plant);
+    return dice.chance(plainShare) ? randomPlainAggregate(rules, layout) : randomHeldAggregate(dice, plant, layout);
   });
   const items = [...new Map(drawn.map((item) => [item.sql, item])).values()];
   const locfShare = isRaw || items.every(isHeldAggregate) ? 0.6 : 1;
