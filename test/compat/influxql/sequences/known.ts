@@ -21,6 +21,8 @@ const seriesOf = ({ results }: Answer): Series[] => results.flatMap(({ series = 
 const isEqual = (theirs: Answer, ours: Answer): boolean => firstDifference(theirs, ours) === undefined;
 const followsDeletion = ({ earlier }: Difference): boolean => earlier.some(isDeletion);
 
+const expiredLines = ({ earlier }: Difference): string[] => earlier.filter(isWrite).flatMap(linesOf).filter(isExpired);
+
 function rowsOf(answer: Answer): Set<string> {
   return new Set(seriesOf(answer).flatMap(({ name, values = [] }) => values.map((row) => `${name} ${row}`)));
 }
@@ -30,9 +32,13 @@ async function policiesOf({ askInfluxDb }: Difference): Promise<string[]> {
   return list?.values?.map(([name]) => String(name)) ?? [];
 }
 
+function namesOf(answer: Answer): Set<string> {
+  return new Set(seriesOf(answer).flatMap(({ columns, tags = {} }) => [...columns, ...Object.keys(tags)]));
+}
+
 /** Removes the columns and tags that have no value, and that the other answer lacks. */
 function withoutEmptyNames(answer: Answer, other: Answer): Answer {
-  const kept = new Set(seriesOf(other).flatMap(({ columns, tags = {} }) => [...columns, ...Object.keys(tags)]));
+  const kept = namesOf(other);
   const series = seriesOf(answer).map(({ name = "", columns, tags = {}, values = [] }) => {
     const stays = columns.map((column, at) => kept.has(column) || values.some((row) => row[at] !== null));
     return {
@@ -70,13 +76,14 @@ async function kindOfShow(difference: Difference): Promise<string | undefined> {
     return isBetween && followsDeletion(difference) ? "InfluxDB lists the fields of deleted series" : undefined;
   }
   if (step.text.includes("CARDINALITY")) {
-    const isExact = isEqual(await answerOfCopy(difference, ["/.*/"]), ours);
-    return isExact ? "InfluxDB counts series without points in the policy, or once for each shard" : undefined;
+    if (isEqual(await answerOfCopy(difference, ["/.*/"]), ours))
+      return "InfluxDB counts series without points in the policy, or once for each shard";
+    const hasExpired = isEqual(await answerOfCopy(difference, ["/.*/"], expiredLines(difference)), ours);
+    return hasExpired ? "Ringtide counts series that have only expired points" : undefined;
   }
   const sources = (await policiesOf(difference)).map((name) => `"${name}"./.*/`);
   if (!isEqual(await answerOfCopy(difference, sources), ours)) {
-    const expired = difference.earlier.filter(isWrite).flatMap(linesOf).filter(isExpired);
-    const hasExpired = isEqual(await answerOfCopy(difference, sources, expired), ours);
+    const hasExpired = isEqual(await answerOfCopy(difference, sources, expiredLines(difference)), ours);
     return hasExpired ? "Ringtide lists series that have only expired points" : undefined;
   }
   if (
@@ -97,12 +104,25 @@ async function isSingleSelector({ step, theirs, ours, askInfluxDb }: Difference)
   return isEqual(withoutEmptyNames(await askInfluxDb({ ...step, text }), ours), ours);
 }
 
+/** True if Ringtide only adds empty columns or tags, and an expired line has each of their names. */
+function hasExpiredNames(difference: Difference): boolean {
+  const { theirs, ours } = difference;
+  const added = namesOf(ours).difference(namesOf(theirs));
+  const expired = new Set(expiredLines(difference).flatMap((line) => line.match(/\w+(?==)/g) ?? []));
+  return added.isSubsetOf(expired) && isEqual(theirs, withoutEmptyNames(ours, theirs));
+}
+
 async function kindOfSelect(difference: Difference): Promise<string | undefined> {
   const { step, theirs, ours } = difference;
   if (isEqual(withoutEmptyNames(theirs, ours), ours) || (await isSingleSelector(difference)))
     return "InfluxDB expands * to names without points in the policy";
   if (/ WHERE .*\btime /.test(step.text) && isEqual(withoutEmptyNames(theirs, ours), withoutEmptyNames(ours, theirs)))
     return "InfluxDB expands * only to the fields of the shards in the time range";
+  if (hasExpiredNames(difference)) return "Ringtide expands * to the names of series that have only expired points";
+  if (step.text.includes(" fill(") && followsDeletion(difference)) {
+    const source = step.policy === undefined ? "/.*/" : `"${step.policy}"./.*/`;
+    if (isEqual(await answerOfCopy(difference, [source]), ours)) return "InfluxDB fills the fields of deleted series";
+  }
   return undefined;
 }
 
