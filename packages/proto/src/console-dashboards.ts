@@ -97,7 +97,7 @@ export interface PanelResult {
   readonly hasOwnRange: boolean;
   /** The time of the newest point of the series that the statement reads. Absent for a range that is in the past. */
   readonly newestMs?: number;
-  /** Of those series, the one whose last point is the oldest. Only for a panel that shows no times or ages. */
+  /** Of those series, the one whose last point is the oldest. Only for a panel that lists no times or ages. */
   readonly oldest?: { readonly series: string; readonly timeMs: number };
   /** True if a condition or LIMIT may have removed points after the last row, whose values then do not hold. */
   readonly mayEndEarly?: boolean;

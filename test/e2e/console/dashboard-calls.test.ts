@@ -140,7 +140,9 @@ describe("a panel", () => {
     ["value", "SELECT t * 2 FROM root.a.*"],
     ["value", "SELECT last_value(t) FROM root.a.*"],
     ["table", "SELECT last_value(t) FROM root.a.* ALIGN BY DEVICE"],
-  ])("names the series that has been silent longest, if a %s shows no times: %s", async (kind, sql) => {
+    ["plot", "SELECT t FROM root.a.*"],
+    ["plot", "SELECT LAST t FROM root.a.*"],
+  ])("names the series that has been silent longest, if a %s lists no times: %s", async (kind, sql) => {
     const oldest = { series: "root.a.e.t", timeMs: 30 };
     expect(await panel(kind, sql, { lastMs: 1000 })).toMatchObject({ newestMs: 200, oldest });
   });

@@ -1,7 +1,7 @@
 /* Answers `console/panel`. The browser sends the statement, so this call trusts it no more than `/sql` does. */
 
 import { checkedPanel, checkedRange } from "@ringtide/cluster";
-import { RingtideError, TICKS_PER_MS, ticksOf } from "@ringtide/common";
+import { msOfTicks, RingtideError, ticksOf } from "@ringtide/common";
 import type { Panel, PanelResult } from "@ringtide/proto";
 import type { TimeRange } from "@ringtide/query";
 import type { Session, SessionService } from "@ringtide/session";
@@ -35,7 +35,7 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
   const statement = await parsePanel(sessions, session, sql);
   const reader = new PanelReader(request, session, sql);
   const now = cluster.time.nowTicks();
-  const nowMs = Number(now / TICKS_PER_MS[precision]);
+  const nowMs = msOfTicks(now, precision);
   if (statement.kind !== "select") {
     const table = await reader.read(statement);
     return { ...table, before: [], units: table.columns.map(() => null), nowMs, hasOwnRange: false };
@@ -69,11 +69,11 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
     const [row] = await lookUp("the age of the values", { ...last, orderBy: orderByTime(direction), limit: 1 });
     if (row === undefined) return undefined;
     const time = parseTimestamp(String(row[0]), { precision, zone: session.zone });
-    return { series: String(row[1]), timeMs: Number(time / TICKS_PER_MS[precision]) };
+    return { series: String(row[1]), timeMs: msOfTicks(time, precision) };
   };
   const newest = await lastPoint("desc");
-  const showsTimes = select.last || (kind !== "value" && table.columns[0]?.name === "Time");
-  const oldest = showsTimes ? undefined : await lastPoint("asc");
+  const listsTimes = select.last ? kind !== "plot" : kind === "table" && table.columns[0]?.name === "Time";
+  const oldest = listsTimes ? undefined : await lastPoint("asc");
   const looksBack = kind === "plot" && hasLength && selectsWholeSeries(select);
   const beforeQuery = withRange(last, { from: MIN_TIME, to: range.from - 1n });
   const before = looksBack ? await lookUp("the values before the range", beforeQuery) : [];
