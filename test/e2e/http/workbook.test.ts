@@ -84,7 +84,7 @@ it.skipIf(!hasLibreOffice)("has dates in the chosen zone, numbers as numbers, an
 it.each([
   ["more than 1,048,575 rows", windows(1_048_576)],
   ["more than 16,384 columns", `SELECT ${new Array(3277).fill("*").join()} FROM root.x.d WHERE time = 0`],
-  ["only statements that change nothing", "DELETE FROM root.x.d.f"],
+  ["only a statement that changes nothing", "DELETE FROM root.x.d.f"],
 ])("is refused with '%s'", async (message, sql) => {
   const response = await download(sql);
   expect([response.status, await response.text()]).toEqual([400, expect.stringContaining(message)]);

@@ -4,8 +4,9 @@ import { RingtideError } from "@ringtide/common";
 import type { HttpRequest, UserRoute } from "@ringtide/http";
 import type { ConsoleDownload } from "@ringtide/proto";
 import type { Caller, DoorHost, Principal } from "@ringtide/session";
+import type { Statement } from "@ringtide/sql";
 import { requestOfFields, type SqlRequest } from "../sql-route/request.ts";
-import { changesNothing, checkWorkbook, SqlRoute } from "../sql-route/sql-route.ts";
+import { prepareDownload, SqlRoute } from "../sql-route/sql-route.ts";
 import { bodyOf, errorResponse, jsonResponse } from "./call.ts";
 import { tokensOf } from "./cookie.ts";
 import { type ConsoleLogins, loggedIn } from "./login.ts";
@@ -22,6 +23,7 @@ interface Ticket {
   /** The tokens of the browser that asked. Empty if it needed none. */
   readonly tokens: readonly string[];
   readonly asked: SqlRequest;
+  readonly statement: Statement;
   readonly untilMs: number;
 }
 
@@ -57,9 +59,9 @@ export class Downloads {
         return loggedIn(node, principal);
       },
       handle: async (request, caller) => {
-        const { asked } = this.#ticketOf(request);
+        const { asked, statement } = this.#ticketOf(request);
         this.#tickets.delete(request.query.get("ticket") ?? "");
-        const response = await this.#sql.run(asked, request, caller);
+        const response = await this.#sql.run(asked, request, caller, statement);
         const time = new Date(this.#host.clock.wallMs()).toISOString().replaceAll(/[-:]|\.\d+/g, "");
         const attachment = { "content-disposition": `attachment; filename="ringtide-${time}.${asked.format}"` };
         return { ...response, headers: { ...response.headers, ...attachment } };
@@ -73,15 +75,11 @@ export class Downloads {
   async #prepare(request: HttpRequest, caller: Caller): Promise<ConsoleDownload> {
     const { clock, random } = this.#host;
     const { principal } = caller;
-    const { sessions } = caller.node;
     const fields = await bodyOf(request, MAX_BODY_BYTES);
     const isWorkbook = fields["format"] === "xlsx";
     const asked = requestOfFields(isWorkbook ? fields : { ...fields, format: "csv", for_spreadsheets: true });
-    const session = sessions.requestSession({ session: 0, principal, zone: asked.zone });
-    if (!changesNothing(await sessions.parse(session, asked.sql)))
-      throw new RingtideError("REQUEST_INVALID", "only a statement that changes nothing can be downloaded");
     // The page can show an error of this call, but not one of the download itself.
-    if (isWorkbook) await checkWorkbook(asked, request, caller);
+    const statement = await prepareDownload(asked, request, caller);
     const nowMs = clock.monotonicMs();
     for (const [id, { untilMs }] of this.#tickets) if (untilMs <= nowMs) this.#tickets.delete(id);
     const own = [...this.#tickets.values()].filter((ticket) => ticket.principal.name === principal.name);
@@ -89,7 +87,7 @@ export class Downloads {
       throw new RingtideError("OVERLOADED", `too many downloads have not started: retry in ${TICKET_MS / 1000} s`);
     const id = Buffer.from(random.bytes(TICKET_BYTES)).toString("base64url");
     const tokens = principal.credential === undefined ? [] : tokensOf(request);
-    this.#tickets.set(id, { principal, tokens, asked, untilMs: nowMs + TICKET_MS });
+    this.#tickets.set(id, { principal, tokens, asked, statement, untilMs: nowMs + TICKET_MS });
     return { url: `console/download?ticket=${id}` };
   }
 

@@ -15,24 +15,26 @@ export function changesNothing({ kind }: Statement): boolean {
 }
 
 /**
- * Throws unless the result fits on an Excel sheet. This runs the query an extra time, because a workbook that is already
- * being sent has no place for an error message.
+ * Parses the statement of a download, and throws unless it only reads. For Excel, the result must fit on a sheet. That
+ * runs the query an extra time, because a workbook that is already being sent has no place for an error message.
  */
-export async function checkWorkbook(
+export async function prepareDownload(
   asked: SqlRequest,
   { signal }: HttpRequest,
   { node, principal }: Caller,
-): Promise<void> {
+): Promise<Statement> {
   const { sessions, cluster } = node;
   const { sql, timeoutMs, consistency } = asked;
   const session = sessions.requestSession({ session: 0, principal, zone: asked.zone });
   const statement = await sessions.parse(session, sql);
   if (!changesNothing(statement))
-    throw new RingtideError("REQUEST_INVALID", "format=xlsx runs only statements that change nothing");
+    throw new RingtideError("REQUEST_INVALID", "only a statement that changes nothing can be downloaded");
+  if (asked.format !== "xlsx") return statement;
   const how = { sql, statementId: 1, numbering: undefined, timeoutMs, consistency, mixesDevices: true, signal };
   const result = await sessions.perform(session, statement, how);
   if (result.kind === "rows")
     await requireOneSheet(result, { ...asked, zone: session.zone, precision: cluster.record.precision });
+  return statement;
 }
 
 /** A session id and its last request number. One statement at a time uses them. */
@@ -55,14 +57,15 @@ export class SqlRoute implements UserRoute<Caller> {
 
   async handle(request: HttpRequest, caller: Caller): Promise<HttpResponse> {
     const asked = await readRequest(request);
-    if (asked.format === "xlsx") await checkWorkbook(asked, request, caller);
-    return this.run(asked, request, caller);
+    const prepared = asked.format === "xlsx" ? await prepareDownload(asked, request, caller) : undefined;
+    return this.run(asked, request, caller, prepared);
   }
 
   async run(
     asked: SqlRequest,
     request: HttpRequest,
     { node: { sessions, cluster }, principal }: Caller,
+    prepared: Statement | undefined,
   ): Promise<HttpResponse> {
     const { calls, clock, random } = this.#host;
     const sinceMs = calls.nowMs;
@@ -71,8 +74,9 @@ export class SqlRoute implements UserRoute<Caller> {
     const numbers = this.#unusedNumbers.pop() ?? { session: randomId(random), sequence: 0 };
     try {
       const session = sessions.requestSession({ session: numbers.session, principal, zone: asked.zone });
-      const statement = await sessions.parse(session, sql);
-      if (request.method === "GET" && !changesNothing(statement)) return this.#needsPost(request);
+      const statement = prepared ?? (await sessions.parse(session, sql));
+      if (prepared === undefined && request.method === "GET" && !changesNothing(statement))
+        return this.#needsPost(request);
       const sequence = ++numbers.sequence;
       const numbering = { sequence, acknowledged: sequence - 1, retry: false };
       const how = {
