@@ -14,6 +14,7 @@ import { message, valueFields } from "../src/protocol/messages.ts";
 
 const TIMEOUT_MS = 300_000;
 const dataRow = (values: Buffer[]): Buffer => message("D", valueFields(values));
+const WIDE_PART = Buffer.concat([dataRow([Buffer.from("first")]), dataRow([Buffer.alloc(15 * 2 ** 20)])]);
 
 /** `TABLE small` has 10 rows, and `TABLE endless` never ends. Other queries wait until they are canceled. */
 async function start(maxConnections = 10) {
@@ -36,6 +37,7 @@ async function start(maxConnections = 10) {
       try {
         yield { kind: "columns", columns: columns() };
         if (sql.includes("huge")) yield { kind: "rows", bytes: dataRow([Buffer.alloc(2 ** 26)]) };
+        if (sql.includes("wide")) yield { kind: "rows", bytes: WIDE_PART };
         while (sql.includes("noisy") && ++state.notices < 10_000) yield { kind: "notice", text: "x".repeat(20_000) };
         if (!/small|endless/.test(sql)) await once(signal, "abort");
         for (let row = 0; row < 10 || sql.includes("endless"); row++) {
@@ -125,6 +127,21 @@ test("a client that stops reading stops the query", async () => {
   await eventually("the query has ended", () => state.running === 0);
   client.connection.stream.resume();
   expect(await outcome).toMatch(/^57014/);
+});
+
+test("connections share one limit on their buffers, which spares those that hold little", async () => {
+  const { port } = await start();
+  const [first, second, modest] = await Promise.all([open(port), open(port), open(port)]);
+  const cursor = (id: number): string =>
+    `DECLARE c${id} CURSOR WITH HOLD FOR SELECT wide FROM small; FETCH 1 FROM c${id}`;
+  for (let id = 0; id < 16; id++) await first.query(cursor(id));
+  await second.query(cursor(0));
+  expect(await failure(second.query(cursor(1)))).toMatch(/^53200.*all connections/);
+  const long = { name: "long", text: `SELECT '${"x".repeat(1_000_000)}' FROM small` };
+  expect(await failure(second.query(long))).toMatch(/^53200/);
+  expect((await modest.query(long)).rowCount).toBe(10);
+  await first.query("CLOSE ALL");
+  await second.query(cursor(1));
 });
 
 test("notices wait for the client as rows do", async () => {

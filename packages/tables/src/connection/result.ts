@@ -28,6 +28,8 @@ export class Result {
   /** DataRow messages, and notices. */
   readonly #parts: (Buffer | string)[] = [];
   #bufferedBytes = 0;
+  /** The rows of the current part that are sent. They stay in memory until the socket has taken the whole part. */
+  #sentBytes = 0;
   #columns: readonly ResultColumn[] | undefined;
   #isComplete = false;
   #unreadTimer: Timer | undefined;
@@ -37,6 +39,10 @@ export class Result {
     const timer = clock.setTimer(timeoutMs, () => this.abort(timeoutError("--timeout", timeoutMs)));
     const filled = this.#fill(source).finally(() => timer.cancel());
     filled.catch((error: unknown) => this.abort(error));
+  }
+
+  get heldBytes(): number {
+    return this.#bufferedBytes + this.#sentBytes;
   }
 
   async columns(): Promise<readonly ResultColumn[]> {
@@ -59,8 +65,10 @@ export class Result {
         channel.send(encode(part.subarray(0, end)));
       }
       this.#bufferedBytes -= end;
+      this.#sentBytes += end;
       this.#events.emit("change");
       await channel.flushIfFull();
+      if (end === part.length) this.#sentBytes = 0;
     }
     return count;
   }

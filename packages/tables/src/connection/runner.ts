@@ -118,6 +118,7 @@ async function* produce(connection: Connection, portal: Portal, signal: AbortSig
   try {
     for await (const part of connection.executor.execute(request, signal)) {
       if (part.kind === "columns") checkColumns(part.columns, description?.columns, formats.length);
+      if (part.kind === "rows") connection.session.requireMemory(part.bytes.length);
       yield part;
     }
   } catch (error) {

@@ -8,6 +8,10 @@ import type { Result } from "./result.ts";
 import { acceptedValue, type SettingValues, settingName } from "./settings.ts";
 
 const MAX_STATEMENT_BYTES = 32 * 1024 * 1024;
+/** The limit on the prepared statements, portals and unsent rows of all connections. */
+const MAX_TOTAL_BYTES = 256 * 1024 * 1024;
+/** A connection may hold this much even beyond that limit, so that others cannot make its ordinary queries fail. */
+const GUARANTEED_BYTES = 4 * 1024 * 1024;
 const MAX_PORTALS = 64;
 const MAX_SAVEPOINTS = 1000;
 const MAX_SAVEPOINT_NAME = 256;
@@ -37,6 +41,8 @@ export interface Portal {
   readonly settings: SettingValues;
   /** Orders portals and savepoints by their creation. */
   readonly serial: number;
+  /** The size of its name, query and parameters. */
+  readonly bytes: number;
   formats: readonly Format[];
   hold?: boolean;
   result?: Result;
@@ -57,6 +63,7 @@ export class Session {
   status: "I" | "T" | "E" = "I";
   settings: SettingValues;
   readonly #initial: SettingValues;
+  readonly #totalBytes: () => number;
   readonly #portals = new Map<string, Portal>();
   /** Lacks the changes of SET LOCAL. */
   #settingsAfterCommit: SettingValues;
@@ -64,11 +71,25 @@ export class Session {
   #savepoints: Savepoint[] = [];
   #serial = 0;
 
-  constructor(initial: SettingValues) {
+  /** `totalBytes` returns the sum of `heldBytes` over all connections. */
+  constructor(initial: SettingValues, totalBytes: () => number) {
+    this.#totalBytes = totalBytes;
     this.settings = initial;
     this.#initial = initial;
     this.#settingsAfterCommit = initial;
     this.savepoint(undefined);
+  }
+
+  get heldBytes(): number {
+    let sum = this.statements.usedBytes;
+    for (const { bytes, result } of this.#portals.values()) sum += bytes + (result?.heldBytes ?? 0);
+    return sum;
+  }
+
+  /** Throws unless the connection may hold this many more bytes. */
+  requireMemory(bytes: number): void {
+    if (this.heldBytes + bytes <= GUARANTEED_BYTES || this.#totalBytes() + bytes <= MAX_TOTAL_BYTES) return;
+    fail(SqlState.outOfMemory, "the cursors and prepared statements of all connections exceed 256 MiB: close some");
   }
 
   set(givenName: string, givenValue: string | undefined, isLocal: boolean): string {
@@ -89,6 +110,7 @@ export class Session {
     const bytes = 1024 + 2 * (name.length + sqlLength) + 100 * fields;
     if (name !== "" && this.statements.usedBytes + bytes > MAX_STATEMENT_BYTES)
       fail(SqlState.limitExceeded, "the prepared statements of this connection exceed 32 MiB: DEALLOCATE some");
+    if (name !== "") this.requireMemory(bytes);
     this.statements.put(name, statement, bytes);
   }
 
@@ -101,7 +123,11 @@ export class Session {
     if (name === "") this.closePortal(name);
     else if (this.#portals.has(name)) fail(SqlState.duplicateCursor, `cursor "${name}" already exists`);
     else if (this.#portals.size > MAX_PORTALS) fail(SqlState.limitExceeded, "too many cursors: CLOSE some");
-    const portal = { statement, parameters, formats, settings: this.settings, serial: ++this.#serial };
+    const sql = "query" in statement.command ? statement.command.query.sql : "";
+    const bytes = parameters.reduce((sum, one) => sum + 100 + (one.bytes?.length ?? 0), 2 * (name.length + sql.length));
+    // The unnamed portal must remain usable, because CLOSE and ROLLBACK need it.
+    if (name !== "") this.requireMemory(bytes);
+    const portal = { statement, parameters, bytes, formats, settings: this.settings, serial: ++this.#serial };
     this.#portals.set(name, portal);
     return portal;
   }
