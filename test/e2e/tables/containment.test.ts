@@ -120,6 +120,14 @@ test("a client that leaves ends its query in the cluster", async () => {
   await eventually("the scan ends", async () => !(await isScanning()));
 });
 
+test("if idle cursors hold all engines, the one that is idle longest gives way to a statement", async () => {
+  const first = await openCursor(tables);
+  const second = await openCursor(tables);
+  expect(await textRows(client, COUNT)).toEqual([["2"]]);
+  await expectError(first.query("FETCH ALL FROM c"), "57014", "--max-engines");
+  expect((await second.query("FETCH ALL FROM c")).rowCount).toBe(LOG_ROWS - 1);
+});
+
 test("a killed engine fails only its statement", async () => {
   const gateway = await gatewayWith();
   const first = await openCursor(gateway);

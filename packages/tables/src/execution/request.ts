@@ -13,6 +13,8 @@ export type Results = AsyncGenerator<ResultPart, Exclude<EngineOutcome, Failure>
 /** How long a process may take to end a canceled statement before it is killed. */
 const CANCEL_GRACE_MS = 1000;
 const CANCEL: Failure = { kind: "error", state: SqlState.queryCanceled, message: "canceled", details: {} };
+const STALLED =
+  "the statement was canceled: its result was not being read, and others needed its engine (--max-engines)";
 
 /** Returns the process to its pool at the end. The signal does so even if nobody is reading the results. */
 export async function* runRequest(
@@ -24,9 +26,11 @@ export async function* runRequest(
 ): Results {
   let unanswered = child.exchange<Message>(request);
   let hasEnded = false;
+  let resume: (() => void) | undefined;
   const end = (): void => {
     if (hasEnded) return;
     hasEnded = true;
+    resume?.();
     tables?.close();
     void cancelUnlessDone(child, unanswered).then(() => pool.release(child));
   };
@@ -42,7 +46,11 @@ export async function* runRequest(
       signal.throwIfAborted();
       // Replying first lets the process compute the next part while the client reads this one.
       unanswered = child.exchange({ kind: "reply", value } satisfies EngineReply);
-      if (message.kind === "part") yield message.part;
+      if (message.kind !== "part") continue;
+      resume = pool.pause(end);
+      yield message.part;
+      resume();
+      if (hasEnded) throw signal.reason ?? new SqlError(SqlState.queryCanceled, STALLED);
     }
   } finally {
     signal.removeEventListener("abort", end);

@@ -26,6 +26,7 @@ interface Waiter {
 const MAX_WAITERS = 10_000;
 /** A process is expensive to replace, so statements that can reuse it overtake the others for this long. */
 const MAX_OVERTAKEN_MS = 2000;
+const STALLED_MS = 10_000;
 
 /** Lends child processes to one statement at a time. A process only ever serves one key, which includes the user. */
 export class Pool {
@@ -33,6 +34,8 @@ export class Pool {
   /** The least recently used process comes first. */
   readonly #members = new Map<Child, Member>();
   readonly #waiters = new Set<Waiter>();
+  /** Cancels each statement that has waited for its client for `STALLED_MS`. The longest wait comes first. */
+  readonly #stalled = new Set<() => void>();
   #isClosed = false;
 
   constructor(options: PoolOptions) {
@@ -73,6 +76,21 @@ export class Pool {
     this.#dispatch();
   }
 
+  /**
+   * Records that a statement waits for its client, until the returned function is called. If the statements of all
+   * processes stall while another one needs a process, the pool cancels one of them.
+   */
+  pause(cancel: () => void): () => void {
+    const timer = setTimeout(() => {
+      this.#stalled.add(cancel);
+      this.#dispatch();
+    }, STALLED_MS);
+    return () => {
+      clearTimeout(timer);
+      this.#stalled.delete(cancel);
+    };
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     const children = [...this.#members.keys()];
@@ -92,6 +110,8 @@ export class Pool {
       }
       this.#waiters.delete(waiter);
     }
+    const [cancelOldest] = this.#stalled;
+    if (this.#waiters.size > 0 && this.#stalled.size >= this.#options.maxProcesses) cancelOldest?.();
   }
 
   #take({ key, sinceMs, start, isDelayOver }: Waiter): Child | undefined {
