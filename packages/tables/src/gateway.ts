@@ -6,11 +6,12 @@ export interface GatewayOptions extends EnginesOptions, LoginsOptions, Omit<List
   readonly listen: { readonly host: string; readonly port: number };
 }
 
-/** Starts the PostgreSQL server. It contacts the cluster and starts processes only when clients need them. */
+/** Starts the PostgreSQL server. It contacts the cluster and starts engines only when clients need them. */
 export async function startGateway(options: GatewayOptions): Promise<Listener> {
   const engines = new Engines(options);
   const logins = new Logins(options, engines);
   const listener = await listen({ ...options, ...options.listen, logIn: logins.logIn.bind(logins) });
+  engines.prepareCatalog();
   return {
     port: listener.port,
     async close() {

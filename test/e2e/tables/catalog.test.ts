@@ -14,6 +14,7 @@ let root: pg.Client;
 
 beforeAll(async () => {
   tables = await startTables();
+  await eventually("the gateway prepares the catalog", () => childrenOf(tables.pid, "catalog").length === 1);
   await tables.write("plant", `pumps,pump=p1 flow=1,xmin=2 1000\nsecret_table secret_field=1 1000\nit's a"b=1 1000`);
   await tables.write("secret_schema", "m v=1 1000");
   root = await tables.connect();
@@ -23,6 +24,10 @@ afterAll(() => tables.stop());
 async function valuesOf(client: pg.Client, sql: string, values: unknown[] = []): Promise<unknown[]> {
   return (await textRows(client, sql, values)).flat();
 }
+
+test("the process that prepares the catalog ends without any query", async () => {
+  await eventually("the process ends", () => childrenOf(tables.pid, "catalog").length === 0);
+});
 
 test("the catalog has all columns, also those that PostgreSQL reserves or that need quotes", async () => {
   const expected = ["plant.pumps.flow", "plant.pumps.xmin", `plant.it's.a"b`, "public.plant.flow"];

@@ -27,6 +27,7 @@ export class Engines {
   readonly #catalogs = new Pool({ maxProcesses: 2, idleMs: IDLE_MS, startDelayMs: 10_000 });
   readonly #catalogStarts = new WeakMap<Child, Promise<void>>();
   #template: Uint8Array | undefined;
+  #prepared: Promise<void> = Promise.resolve();
 
   constructor(options: EnginesOptions) {
     this.#options = options;
@@ -45,11 +46,26 @@ export class Engines {
     return outcome.kind === "catalog" ? yield* this.#runInCatalog(user, schema, request, signal) : outcome;
   }
 
+  /** Runs initdb in the background, so that the first query on the catalog does not have to. */
+  prepareCatalog(): void {
+    this.#prepared = this.#createTemplate().catch(() => {
+      // The first query on the catalog tries again, and reports the error.
+    });
+  }
+
+  async #createTemplate(): Promise<void> {
+    const child = await this.#catalogs.acquire("", () => this.#startCatalog("template"), new AbortController().signal);
+    await this.#catalogStarts.get(child);
+    child.kill();
+    await child.ended;
+  }
+
   async close(): Promise<void> {
     await Promise.all([this.#engines.close(), this.#catalogs.close()]);
   }
 
   async *#runInCatalog(user: string, schema: Schema, request: EngineRequest, signal: AbortSignal): Results {
+    await unlessAborted(this.#prepared, signal);
     const child = await this.#catalogs.acquire(user, () => this.#startCatalog(user), signal);
     let tables: readonly Table[];
     try {
