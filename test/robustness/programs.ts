@@ -49,6 +49,10 @@ export const ROBUSTNESS: Script = {
       file: "test/robustness/backup.ts",
       description: "backup and restore while programs, nodes and the store are killed",
     },
+    soak: {
+      file: "test/robustness/soak.ts",
+      description: "all features at once on five nodes under faults, for an hour, compared with a model",
+    },
     into: {
       file: VITEST,
       args: ["run", "--project", "faults", "test/robustness/select-into.test.ts"],

@@ -9,6 +9,7 @@ export interface ReceivedAlert {
   readonly labels: Readonly<Record<string, string>>;
   readonly fingerprint: string;
   readonly startsAt: string;
+  readonly endsAt: string;
 }
 
 interface AlertReceiver {
@@ -18,15 +19,23 @@ interface AlertReceiver {
   readonly headers: IncomingHttpHeaders[];
   /** The status of the next responses. */
   status: number;
+  readonly close: () => void;
 }
 
 /** Serves a webhook on loopback until the test ends. */
 export async function startReceiver(status = 200): Promise<AlertReceiver> {
-  const server = createServer().listen(0, "127.0.0.1");
-  onTestFinished(() => server.close().closeAllConnections());
+  const receiver = await listenForAlerts("127.0.0.1", status);
+  onTestFinished(receiver.close);
+  return receiver;
+}
+
+/** Serves a webhook on an address of this machine. */
+export async function listenForAlerts(address: string, status = 200): Promise<AlertReceiver> {
+  const server = createServer().listen(0, address);
+  const close = (): void => server.close().closeAllConnections();
   await once(server, "listening");
-  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const receiver: AlertReceiver = { host, alerts: [], headers: [], status };
+  const host = `${address}:${(server.address() as AddressInfo).port}`;
+  const receiver: AlertReceiver = { host, alerts: [], headers: [], status, close };
   server.on("request", (request, response) => {
     const respond = (body: unknown) => {
       if (receiver.status === 200) {

@@ -1,4 +1,5 @@
 import { connect, type Socket } from "node:net";
+import { connect as connectTls } from "node:tls";
 import type { Address } from "@ringtide/common";
 import mqtt, { type Packet } from "mqtt-packet";
 
@@ -6,6 +7,8 @@ export interface PublisherOptions {
   readonly clientId: string;
   /** 4 is MQTT 3.1.1. */
   readonly protocolVersion: 4 | 5;
+  /** Connects with TLS, and trusts the default certificate authorities of this process. */
+  readonly usesTls?: boolean;
   readonly login?: { readonly username: string; readonly password: Buffer };
   /** Called for each PUBACK. A reason code of 0x80 or more rejects the message. */
   readonly acknowledged: (messageId: number, reasonCode: number) => void;
@@ -21,9 +24,10 @@ export class Publisher {
   readonly #socket: Socket;
   readonly #version: { readonly protocolVersion: 4 | 5 };
 
-  constructor(address: Address, { clientId, protocolVersion, login, acknowledged, closed }: PublisherOptions) {
+  constructor(address: Address, { clientId, protocolVersion, usesTls, login, acknowledged, closed }: PublisherOptions) {
     this.#version = { protocolVersion };
-    const socket = connect({ ...address, noDelay: true });
+    const socket: Socket = usesTls ? connectTls(address) : connect(address);
+    socket.setNoDelay();
     this.#socket = socket;
     const parser = mqtt.parser(this.#version);
     socket.on("data", (piece: Buffer) => parser.parse(piece));

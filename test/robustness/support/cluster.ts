@@ -18,6 +18,8 @@ export interface ClusterOptions {
   /** Overrides for individual nodes, by node number. */
   readonly settingsOf?: Readonly<Record<number, Readonly<Record<string, string>>>>;
   readonly network?: Network;
+  /** A directory that the caller removes. Default: a temporary one, which is removed with the cluster. */
+  readonly directory?: string;
 }
 
 const READY_MS = 60_000;
@@ -28,25 +30,30 @@ export class Cluster {
   readonly #nodes: NodeProcess[];
   readonly directory: string;
   readonly #network: Network;
+  readonly #removeFiles: () => void;
   readonly #settled: () => void;
 
-  private constructor(nodes: readonly NodeProcess[], directory: string, network: Network) {
+  private constructor(nodes: readonly NodeProcess[], directory: string, network: Network, removeFiles: () => void) {
     this.#nodes = [...nodes];
     this.directory = directory;
     this.#network = network;
-    this.#settled = atExit(() => rmSync(directory, { recursive: true, force: true }));
+    this.#removeFiles = removeFiles;
+    this.#settled = atExit(removeFiles);
   }
 
   /** Chooses ports and directories. Starts nothing. */
   static async create(options: ClusterOptions): Promise<Cluster> {
     const { program, settings = {}, settingsOf = {}, network = directNetwork } = options;
     const ports = await portsFor(options.nodes ?? 3);
-    const directory = mkdtempSync(join(tmpdir(), "ringtide-robust-"));
+    const directory = options.directory ?? mkdtempSync(join(tmpdir(), "ringtide-robust-"));
+    const removeFiles = (): void => {
+      if (options.directory === undefined) rmSync(directory, { recursive: true, force: true });
+    };
     try {
       await network.open(ports);
     } catch (error) {
       await network.close();
-      rmSync(directory, { recursive: true, force: true });
+      removeFiles();
       throw error;
     }
     const seeds = ports.map(({ meta, data, rpc }, i) => `${network.hostOf(i + 1)}:${meta}:${data}:${rpc}`).join(",");
@@ -76,7 +83,7 @@ export class Cluster {
         dial: network.dialOf(number),
       });
     });
-    return new Cluster(nodes, directory, network);
+    return new Cluster(nodes, directory, network, removeFiles);
   }
 
   /** Starts a cluster and waits until it serves. */
@@ -96,10 +103,11 @@ export class Cluster {
     return this.#nodes;
   }
 
-  /** Prepares a further node with the settings of the first, on the direct network. Start it with `joins`. */
+  /** Prepares a further node with the settings of the first. Start it with `joins`. */
   async add(settings: Readonly<Record<string, string>> = {}): Promise<NodeProcess> {
     const [ports] = await portsFor(1);
-    if (ports === undefined || this.#network !== directNetwork) throw new Error("no node can be added to this cluster");
+    if (ports === undefined || this.#network.add === undefined) throw new Error("no node can be added to this cluster");
+    await this.#network.add();
     const { spec } = this.node(1);
     const number = this.#nodes.length + 1;
     const directory = `${this.directory}/node-${number}`;
@@ -107,13 +115,15 @@ export class Cluster {
     const flags = {
       ...spec.flags,
       home: directory,
+      cluster_rpc_ip: this.#network.hostOf(number),
       internal_meta_port: String(ports.meta),
       internal_data_port: String(ports.data),
       cluster_rpc_port: String(ports.rpc),
       ...settings,
     };
     const rpc = `${this.#network.hostOf(number)}:${ports.rpc}`;
-    const node = new NodeProcess({ ...spec, number, directory, dataDirectory, rpc, flags });
+    const command = this.#network.commandOf(number);
+    const node = new NodeProcess({ ...spec, number, command, directory, dataDirectory, rpc, flags });
     this.#nodes.push(node);
     return node;
   }
@@ -210,7 +220,7 @@ export class Cluster {
   async end(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.kill()));
     await this.#network.close();
-    rmSync(this.directory, { recursive: true, force: true });
+    this.#removeFiles();
     this.#settled();
   }
 }

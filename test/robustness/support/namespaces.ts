@@ -71,24 +71,27 @@ export class Namespaces implements Network {
 
   async open(ports: readonly unknown[]): Promise<void> {
     await removeLeftovers();
-    this.#nodes = ports.length;
     this.#settled = atExit(() => {
       for (const name of this.#names) spawnSync("ip", ["netns", "del", name]);
     });
     await ip("netns", "add", this.#bridge);
     await ip("-n", this.#bridge, "link", "add", "br0", "type", "bridge");
     await ip("-n", this.#bridge, "link", "set", "br0", "up");
-    for (let node = 1; node <= this.#nodes; node++) {
-      const name = this.#namespace(node);
-      await ip("netns", "add", name);
-      await this.#plug(node, ["netns", name], "eth0");
-      await ip("-n", name, "link", "set", "lo", "up");
-      await ip("-n", name, "addr", "add", `${this.hostOf(node)}/24`, "dev", "eth0");
-      await ip("-n", name, "link", "set", "eth0", "up");
-    }
+    while (this.#nodes < ports.length) await this.add();
     await this.#plug(HOST_NUMBER, [], this.#hostLink);
     await ip("addr", "add", `${this.here}/24`, "dev", this.#hostLink);
     await ip("link", "set", this.#hostLink, "up");
+  }
+
+  async add(): Promise<void> {
+    if (this.#nodes + 1 === HOST_NUMBER) throw new Error("the subnet has no address for another node");
+    const node = ++this.#nodes;
+    const name = this.#namespace(node);
+    await ip("netns", "add", name);
+    await this.#plug(node, ["netns", name], "eth0");
+    await ip("-n", name, "link", "set", "lo", "up");
+    await ip("-n", name, "addr", "add", `${this.hostOf(node)}/24`, "dev", "eth0");
+    await ip("-n", name, "link", "set", "eth0", "up");
   }
 
   /** Connects the bridge with an interface in another namespace. */

@@ -12,6 +12,8 @@ export interface Network {
   dialOf(node: number): Readonly<Record<string, string>>;
   /** Called when the ports are known. */
   open(ports: readonly NodePorts[]): Promise<void>;
+  /** Connects one more node. Absent if the network cannot grow. */
+  add?(): Promise<void>;
   /** Removes everything that the network created. */
   close(): Promise<void>;
 }
@@ -25,5 +27,6 @@ export const directNetwork: Network = {
   commandOf: () => [],
   dialOf: () => ({}),
   open: () => Promise.resolve(),
+  add: () => Promise.resolve(),
   close: () => Promise.resolve(),
 };

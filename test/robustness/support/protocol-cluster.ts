@@ -57,12 +57,17 @@ export class ProtocolCluster {
   }
 }
 
-async function ownPorts(): Promise<Settings> {
+export async function ownPorts(): Promise<Settings> {
   return { rpc_port: "0", http_port: String(await freePort()), mqtt_port: String(await freePort()) };
 }
 
-export function httpUrlOf({ spec: { flags } }: NodeProcess): string {
-  return `http://${flags["cluster_rpc_ip"]}:${flags["http_port"]}`;
+export function requiresTls(node: NodeProcess): boolean {
+  return node.spec.flags["tls"] === "required";
+}
+
+export function httpUrlOf(node: NodeProcess): string {
+  const { flags } = node.spec;
+  return `${requiresTls(node) ? "https" : "http"}://${flags["cluster_rpc_ip"]}:${flags["http_port"]}`;
 }
 
 export function mqttAddressOf({ spec: { flags } }: NodeProcess): Address {

@@ -3,7 +3,7 @@ import { EventEmitter } from "node:events";
 import { Publisher } from "../../support/mqtt-publisher.ts";
 import { pause } from "./load.ts";
 import type { NodeProcess } from "./node-process.ts";
-import { httpUrlOf, mqttAddressOf, type ProtocolCluster } from "./protocol-cluster.ts";
+import { httpUrlOf, mqttAddressOf, requiresTls } from "./protocol-cluster.ts";
 
 const FIRST_TIME = 1_700_000_000_000;
 /** A sender writes to this many devices in turn, and moves on to new ones, so that series are created during faults. */
@@ -26,6 +26,17 @@ export interface Row {
   readonly s: string;
 }
 
+/** Where and how senders write. */
+export interface SenderTarget {
+  /** The nodes that may get requests. */
+  readonly serving: readonly NodeProcess[];
+  readonly login?: { readonly user: string; readonly password: string };
+  /** The pause between two batches. */
+  readonly flushMs?: number;
+  /** The timestamp of a row. Default: consecutive milliseconds in the past. */
+  readonly timeOf?: (index: number) => number;
+}
+
 /** Rows are numbered from 0 and arise at a fixed rate, whether or not the cluster takes them. */
 export abstract class Sender {
   abstract readonly protocol: "line" | "mqtt";
@@ -38,16 +49,16 @@ export abstract class Sender {
   /** The longest wait for a response or an acknowledgement on one connection. */
   slowestMs = 0;
   readonly problems = new Set<string>();
-  readonly #cluster: ProtocolCluster;
+  protected readonly target: SenderTarget;
   readonly #rowsPerSecond: number;
   readonly #sinceMs = performance.now();
   #untilMs = Number.POSITIVE_INFINITY;
   #turn: number;
   protected isAborted = false;
 
-  constructor(cluster: ProtocolCluster, number: number, rowsPerSecond: number) {
+  constructor(target: SenderTarget, number: number, rowsPerSecond: number) {
     this.name = `s${number}`;
-    this.#cluster = cluster;
+    this.target = target;
     this.#rowsPerSecond = rowsPerSecond;
     this.#turn = number;
   }
@@ -66,7 +77,8 @@ export abstract class Sender {
 
   rowAt(index: number): Row {
     const device = `d${Math.floor(index / ROWS_PER_GENERATION) * DEVICES + (index % DEVICES)}`;
-    return { device, time: FIRST_TIME + index, v: index + 0.25, s: `${this.name} row ${index}` };
+    const time = this.target.timeOf?.(index) ?? FIRST_TIME + index;
+    return { device, time, v: index + 0.25, s: `${this.name} row ${index}` };
   }
 
   finish(): void {
@@ -78,7 +90,7 @@ export abstract class Sender {
   }
 
   protected nextNode(): NodeProcess | undefined {
-    const { serving } = this.#cluster;
+    const { serving } = this.target;
     return serving[this.#turn++ % serving.length];
   }
 
@@ -96,6 +108,8 @@ export class LineSender extends Sender {
   /** The count of each status. */
   readonly statuses: Record<number, number> = {};
   timeouts = 0;
+  /** A request for a row before this one has failed, and may still take effect. */
+  retriedRows = 0;
 
   pathOf(device: string): string {
     return `root.telegraf.${this.name}.host:${device}`;
@@ -112,7 +126,8 @@ export class LineSender extends Sender {
       const node = this.nextNode();
       const isSettled = count === 0 || (node !== undefined && (await this.#post(node, count)));
       if (isSettled) this.settledRows += count;
-      await pause(isSettled ? FLUSH_MS : RETRY_MS);
+      else this.retriedRows = this.settledRows + count;
+      await pause(isSettled ? (this.target.flushMs ?? FLUSH_MS) : RETRY_MS);
     }
   }
 
@@ -122,7 +137,9 @@ export class LineSender extends Sender {
       const { device, time, v, s } = this.rowAt(this.settledRows + i);
       return `${this.name},host=${device} v=${v},s="${s}" ${time}000000\n`;
     });
-    const url = `${httpUrlOf(node)}/write?db=telegraf`;
+    const { login } = this.target;
+    const query = new URLSearchParams({ db: "telegraf", ...(login && { u: login.user, p: login.password }) });
+    const url = `${httpUrlOf(node)}/write?${query}`;
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     const sinceMs = performance.now();
     this.requests.emit(String(node.number));
@@ -149,8 +166,8 @@ export class BridgeSender extends Sender {
   node: NodeProcess | undefined;
   readonly #version: 4 | 5;
 
-  constructor(cluster: ProtocolCluster, number: number, rowsPerSecond: number, version: 4 | 5) {
-    super(cluster, number, rowsPerSecond);
+  constructor(target: SenderTarget, number: number, rowsPerSecond: number, version: 4 | 5) {
+    super(target, number, rowsPerSecond);
     this.#version = version;
   }
 
@@ -172,9 +189,12 @@ export class BridgeSender extends Sender {
   async #publishTo(node: NodeProcess): Promise<void> {
     /** When each unacknowledged message was sent, oldest first. */
     const sentMs: number[] = [];
+    const { login } = this.target;
     const publisher = new Publisher(mqttAddressOf(node), {
       clientId: this.name,
       protocolVersion: this.#version,
+      usesTls: requiresTls(node),
+      ...(login && { login: { username: login.user, password: Buffer.from(login.password) } }),
       acknowledged: (messageId, reasonCode) => {
         const sinceMs = sentMs.shift();
         if (sinceMs === undefined || messageId !== idOf(this.settledRows))
@@ -193,7 +213,7 @@ export class BridgeSender extends Sender {
         sentMs.push(performance.now());
       }
       this.publishedRows = Math.max(this.publishedRows, end);
-      await pause(FLUSH_MS);
+      await pause(this.target.flushMs ?? FLUSH_MS);
     }
     publisher.close();
   }

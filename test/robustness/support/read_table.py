@@ -43,18 +43,30 @@ def by_spark(table):
     return spark.read.format("delta").load(table).toArrow().to_pandas()
 
 
-def series_of(frame):
-    """The digest is the SHA-256 of all times in milliseconds, and then of all values, each as a double."""
-    found = {}
+def points_of(frame):
+    """Yields the path, the times in milliseconds and the values of each series that has points."""
     for device, rows in frame.sort_values(["device", "time"]).groupby("device"):
         for name in (name for name in frame.columns if name not in KEYS):
             points = rows[rows[name].notna()]
-            times = points["time"].dt.as_unit("ms").astype("int64").to_numpy().astype("<f8")
-            values = points[name].to_numpy().astype("<f8")
-            if len(values) > 0:
-                digest = hashlib.sha256(times.tobytes() + values.tobytes()).hexdigest()
-                found[f"{device}.{name}"] = {"count": len(values), "sum": numpy.cumsum(values)[-1], "digest": digest}
+            if len(points) > 0:
+                yield f"{device}.{name}", points["time"].dt.as_unit("ms").astype("int64"), points[name]
+
+
+def series_of(frame):
+    """The digest is the SHA-256 of all times in milliseconds, and then of all values, each as a double."""
+    found = {}
+    for path, *columns in points_of(frame):
+        times, values = (column.to_numpy().astype("<f8") for column in columns)
+        digest = hashlib.sha256(times.tobytes() + values.tobytes()).hexdigest()
+        found[path] = {"count": len(values), "sum": numpy.cumsum(values)[-1], "digest": digest}
     return found
+
+
+def dump(file, *tables):
+    with open(file, "w", encoding="utf-8") as out:
+        for table in tables:
+            for path, times, values in points_of(by_duckdb(table)):
+                print(json.dumps([path, times.tolist(), values.tolist()]), file=out)
 
 
 def doubles_in_versions(table):
@@ -79,4 +91,7 @@ def main(table, *flags):
     print(json.dumps(result))
 
 
-main(*sys.argv[1:])
+if sys.argv[1] == "--dump":
+    dump(*sys.argv[2:])
+else:
+    main(*sys.argv[1:])

@@ -6,10 +6,11 @@ import { promisify } from "node:util";
 import { PROJECT } from "../../support/scripts.ts";
 
 const HOME = join(PROJECT, "node_modules/.cache/table-readers");
+const SCRIPT = join(import.meta.dirname, "read_table.py");
 const SPARK = "4.0.1";
 const PACKAGES = [
   ...["duckdb==1.5.5", "duckdb-extension-delta==1.5.5", "duckdb-extensions==1.5.5", "deltalake==1.7.0"],
-  ...["pandas==3.1.2", "pyarrow==27.0.0", "pytz==2026.6", `pyspark==${SPARK}`],
+  ...["pandas==3.1.2", "pyarrow==27.0.0", "pytz==2026.6"],
 ];
 
 export interface SeriesFacts {
@@ -26,11 +27,20 @@ interface ReadTable {
   readonly doubles?: number;
 }
 
+/** Returns a Python with DuckDB and pandas. The first call installs them, using python3. */
+export function pythonWithoutSpark(): string {
+  if (!existsSync(`${HOME}/installed-without-spark`)) {
+    execFileSync("python3", ["-m", "venv", HOME]);
+    execFileSync(`${HOME}/bin/pip`, ["install", "--quiet", ...PACKAGES]);
+    writeFileSync(`${HOME}/installed-without-spark`, "");
+  }
+  return `${HOME}/bin/python`;
+}
+
 /** Returns a Python with DuckDB, pandas and Spark. The first call installs them, using python3, Java and Maven. */
 export function readersPython(): string {
   if (!existsSync(`${HOME}/installed`)) {
-    execFileSync("python3", ["-m", "venv", HOME]);
-    execFileSync(`${HOME}/bin/pip`, ["install", "--quiet", ...PACKAGES]);
+    execFileSync(pythonWithoutSpark(), ["-m", "pip", "install", "--quiet", `pyspark==${SPARK}`]);
     for (const jar of ["delta-spark_2.13", "delta-storage"])
       execFileSync("mvn", [
         "-q",
@@ -48,9 +58,13 @@ export function readersPython(): string {
 export async function readTable(folder: string, ...flags: readonly string[]): Promise<ReadTable> {
   const python = readersPython();
   const env = { ...process.env, DELTA_JARS: `${HOME}/jars`, SPARK_LOCAL_IP: "127.0.0.1", PYSPARK_PYTHON: python };
-  const script = join(import.meta.dirname, "read_table.py");
-  const { stdout } = await promisify(execFile)(python, [script, folder, ...flags], { env, maxBuffer: 2 ** 28 });
+  const { stdout } = await promisify(execFile)(python, [SCRIPT, folder, ...flags], { env, maxBuffer: 2 ** 28 });
   return JSON.parse(stdout.trim().split("\n").at(-1) ?? "") as ReadTable;
+}
+
+/** Reads tables with DuckDB, and writes a line of JSON for each series to `file`: `[path, times in ms, values]`. */
+export async function dumpTables(folders: readonly string[], file: string): Promise<void> {
+  await promisify(execFile)(pythonWithoutSpark(), [SCRIPT, "--dump", file, ...folders]);
 }
 
 /** Computes the same summary as the readers. Times are in ms, in ascending order. */

@@ -1,0 +1,129 @@
+import type { VerifyReport } from "@ringtide/client";
+import type { NodeProcess } from "../node-process.ts";
+import type { Copies } from "./copies.ts";
+import { type Journal, TransientError } from "./journal.ts";
+import { type Bounds, type Comparison, compare, Points } from "./model.ts";
+import type { Site } from "./site.ts";
+import { EXPIRING, RESAMPLE_MS } from "./streams.ts";
+
+const SUMS = "root.sums";
+/** Nodes estimate the time of the majority from heartbeats, so their TTL cutoff is not exactly that of this process. */
+const CLOCK_TOLERANCE_MS = 5000;
+
+const isIn = (database: string, path: string): boolean => path.startsWith(`${database}.`);
+
+/** Reads every point of the cluster and of its copies, and compares it with the model. */
+export class Comparisons {
+  readonly #site: Site;
+  readonly #copies: Copies;
+  readonly #model: Points;
+  readonly #journal: Journal;
+  readonly #ttlMs: number;
+
+  constructor(site: Site, copies: Copies, model: Points, journal: Journal, ttlMs: number) {
+    this.#site = site;
+    this.#copies = copies;
+    this.#model = model;
+    this.#journal = journal;
+    this.#ttlMs = ttlMs;
+  }
+
+  #read(nodes: readonly NodeProcess[], consistency: "strong" | "weak" = "strong", path = "root"): Promise<Points> {
+    return this.#journal.retry(`read ${path}`, async () => {
+      const session = await this.#site.connect(nodes);
+      try {
+        const result = await session.execute(`SELECT * FROM ${path}.** ALIGN BY DEVICE`, { consistency });
+        const fields = result.columns.slice(1).map(({ name }) => name);
+        const found = new Points();
+        for await (const { time, values } of result)
+          for (const [i, field] of fields.entries())
+            if (values[i + 1] !== null) found.addFound(`${values[0]}.${field}`, Number(time), values[i + 1]);
+        return found;
+      } finally {
+        await session.close();
+      }
+    });
+  }
+
+  #compare(subject: string, found: Points, boundsOf?: (path: string) => Bounds): Comparison {
+    const comparison = compare(this.#model, found, boundsOf);
+    const { equalPoints, differences } = comparison;
+    for (const difference of differences) this.#journal.problem(`${subject} differs from the model`, difference);
+    this.#journal.print(`${subject}: ${equalPoints} points equal the model, ${differences.length} differences`);
+    return comparison;
+  }
+
+  /** The bounds of the expiring series, for a read that has just ended. */
+  #expiry(beganMs: number): Bounds {
+    return {
+      absentBefore: beganMs - this.#ttlMs - CLOCK_TOLERANCE_MS,
+      optionalBefore: Date.now() - this.#ttlMs + CLOCK_TOLERANCE_MS,
+    };
+  }
+
+  /** Compares while faults and streams continue. The editor must be between two steps. */
+  async underLoad(pendingFrom: number): Promise<void> {
+    const beganMs = Date.now();
+    const found = await this.#read(this.#site.serving);
+    const expiry = this.#expiry(beganMs);
+    this.#compare("the cluster under load", found, (path) => {
+      if (isIn(SUMS, path)) return { pendingFrom: pendingFrom - RESAMPLE_MS };
+      return isIn(EXPIRING, path) ? { ...expiry, pendingFrom } : { pendingFrom };
+    });
+    this.#journal.count("comparisons under load");
+  }
+
+  waitForContinuousQueries(): Promise<void> {
+    return this.#journal.retry("the continuous queries catch up", async () => {
+      const found = await this.#read(this.#site.serving, "strong", SUMS);
+      const { equalPoints, differences } = compare(this.#model, found, (path) =>
+        isIn(SUMS, path) ? {} : { pendingFrom: 0 },
+      );
+      this.#journal.counts["continuous query points"] = equalPoints;
+      if (differences.length > 0) throw new TransientError(differences[0]);
+    });
+  }
+
+  /** Reads from the leaders or, if `node` is given, from its own replicas where it has them. */
+  async cluster(node?: NodeProcess): Promise<void> {
+    const beganMs = Date.now();
+    const found = await (node === undefined ? this.#read(this.#site.serving) : this.#read([node], "weak"));
+    const expiry = this.#expiry(beganMs);
+    const subject = node === undefined ? "the cluster" : `node ${node.number}`;
+    const { expiredPoints } = this.#compare(subject, found, (path) => (isIn(EXPIRING, path) ? expiry : {}));
+    if (node === undefined) this.#journal.count("expired points", expiredPoints);
+  }
+
+  async replicas(): Promise<void> {
+    await this.#journal.retry("verify the replicas", async () => {
+      const { groups } = await this.#site.operate<VerifyReport>({ do: "verify", isAdvanced: true });
+      const bad = groups.filter(({ replicas }) =>
+        replicas.some(({ state, problems }) => state === "differs" || problems.length > 0),
+      );
+      if (bad.length > 0) throw new Error(JSON.stringify(bad));
+      const unknown = groups.filter(({ replicas }) => replicas.some(({ state }) => state === "unknown"));
+      if (unknown.length > 0) throw new TransientError(JSON.stringify(unknown));
+      this.#journal.print(`the replicas of ${groups.length} groups agree`);
+    });
+  }
+
+  /** The sync target and the export must also have every point that has expired in the cluster. */
+  async syncTarget(): Promise<void> {
+    this.#compare("the sync target", await this.#read([this.#copies.target]));
+  }
+
+  async export(): Promise<void> {
+    this.#compare("the export", await this.#copies.readExport());
+  }
+
+  /** Returns the restored node. It may still have points that had expired before the backup. */
+  async backup(): Promise<NodeProcess> {
+    await this.#copies.backUp();
+    const optionalBefore = Date.now() - this.#ttlMs;
+    const node = await this.#copies.restore();
+    this.#compare("the restored backup", await this.#read([node]), (path) =>
+      isIn(EXPIRING, path) ? { optionalBefore } : {},
+    );
+    return node;
+  }
+}

@@ -1,0 +1,188 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Session } from "@ringtide/client";
+import { SeededRandom } from "@ringtide/testkit";
+import { httpUrlOf } from "../protocol-cluster.ts";
+import { Comparisons } from "./comparisons.ts";
+import { Copies } from "./copies.ts";
+import { Editor } from "./editor.ts";
+import type { Journal } from "./journal.ts";
+import { Points } from "./model.ts";
+import { Monitor } from "./monitor.ts";
+import { NodeFaults } from "./node-faults.ts";
+import { Ovens } from "./ovens.ts";
+import { Screens } from "./screens.ts";
+import { APP, type Settings, Site } from "./site.ts";
+import { EXPIRING, RESAMPLE_MS, Streams, SUMS_BY_HOST } from "./streams.ts";
+
+const MINUTE_MS = 60_000;
+/** Shorter than a failover, so that some writes have an unknown outcome. */
+const WRITE_TIMEOUT_MS = 2500;
+const VIEWS_PER_SAVE = 5;
+
+interface SoakOptions {
+  readonly runMs: number;
+  readonly seed: number;
+  readonly settings: Settings;
+  readonly directory: string;
+  readonly journal: Journal;
+}
+
+/** Runs the soak test, and records its results in the journal. Throws only if the setup fails. */
+export async function soak({ runMs, seed, settings, directory, journal }: SoakOptions): Promise<void> {
+  const site = await Site.create(directory, settings, journal);
+  const random = new SeededRandom(seed);
+  const model = new Points();
+  const ovens = new Ovens(model, journal);
+  const ttlMs = Math.round(Math.max(1.5 * MINUTE_MS, runMs / 15));
+  try {
+    await site.startCluster();
+    await requireSecurity(site);
+    await ovens.listen(site);
+    const setup = await site.connect();
+    await createSchema(setup, ttlMs);
+    const copies = await Copies.start(site, journal);
+    await ovens.start(setup, runMs, random.fork());
+    await setup.close();
+    const session = await site.connect(site.serving, WRITE_TIMEOUT_MS);
+    const streams = new Streams(site, session, model, journal);
+    const parts: Parts = {
+      site,
+      journal,
+      copies,
+      ovens,
+      streams,
+      editor: new Editor(session, streams, model, journal, random.fork()),
+      screens: new Screens(site, streams, model, journal),
+      faults: new NodeFaults(site, copies, journal, random.fork(), runMs),
+      monitor: new Monitor(site, journal),
+      comparisons: new Comparisons(site, copies, model, journal, ttlMs),
+    };
+    await runLoad(parts, runMs);
+    await session.close();
+    await checkResults(parts);
+  } finally {
+    await site.end();
+  }
+}
+
+interface Parts {
+  readonly site: Site;
+  readonly journal: Journal;
+  readonly copies: Copies;
+  readonly ovens: Ovens;
+  readonly streams: Streams;
+  readonly editor: Editor;
+  readonly screens: Screens;
+  readonly faults: NodeFaults;
+  readonly monitor: Monitor;
+  readonly comparisons: Comparisons;
+}
+
+async function requireSecurity(site: Site): Promise<void> {
+  const statusOf = (url: string): Promise<number> =>
+    fetch(url, { signal: AbortSignal.timeout(MINUTE_MS) }).then(
+      ({ status }) => status,
+      () => 0,
+    );
+  for (const url of site.serving.map(httpUrlOf)) {
+    if ((await statusOf(`${url}/sql?q=SHOW+DATABASES`)) !== 401) throw new Error(`${url} does not ask for a password`);
+    if ((await statusOf(`${url.replace("https", "http")}/ready`)) === 200)
+      throw new Error(`${url} does not require TLS`);
+  }
+}
+
+async function createSchema(session: Session, ttlMs: number): Promise<void> {
+  const statements = [
+    `CREATE USER ${APP.user} '${APP.password}'`,
+    `GRANT USER ${APP.user} PRIVILEGES INSERT_TIMESERIES, CREATE_TIMESERIES, READ_TIMESERIES ON root`,
+    `CREATE DATABASE ${EXPIRING} WITH TTL=${ttlMs}`,
+    ...["telegraf", "mqtt", "plant", "ovens", "sums"].map((name) => `CREATE DATABASE root.${name}`),
+    SUMS_BY_HOST,
+  ];
+  for (const sql of statements) await session.execute(sql);
+}
+
+/** Runs all activities at once, until the faults have ended. */
+async function runLoad(parts: Parts, runMs: number): Promise<void> {
+  const { journal, copies, ovens, streams, editor, screens, faults, monitor, comparisons } = parts;
+  const ended = new AbortController();
+  const repeat = async (subject: string, pauseMs: number, step: () => Promise<void> | void): Promise<void> => {
+    while (await sleep(pauseMs, true, { signal: ended.signal }).catch(() => false)) await journal.check(subject, step);
+  };
+  const checkEveryMs = Math.min(4 * MINUTE_MS, runMs / 2);
+  let comparedMs = performance.now();
+  let views = 0;
+  journal.print("the load begins");
+  streams.startSenders();
+  // The panels fail until their series exist.
+  await sleep(1000);
+  await streams.writeTablets();
+  const activities = [
+    repeat("tablets", 4000, () => streams.writeTablets()),
+    repeat("changes and deletions", 3000, async () => {
+      if (performance.now() < comparedMs + checkEveryMs) return editor.step();
+      await journal.check("comparison under load", () => comparisons.underLoad(streams.record()));
+      comparedMs = performance.now();
+    }),
+    repeat("dashboards", 7000, () => (views++ % (VIEWS_PER_SAVE + 1) === 0 ? screens.save() : screens.view())),
+    repeat("live values", 1000, () => screens.followLiveValues()),
+    repeat("alerts", checkEveryMs, () => ovens.checkAlerts(Date.now() - RESAMPLE_MS)),
+    repeat("sync", 30_000, () => copies.requireProgress("sync")),
+    repeat("export", 30_000, () => copies.requireProgress("export")),
+    repeat("backups", checkEveryMs, async () => {
+      await copies.backUp();
+      await copies.pruneAndVerifyBackups();
+      journal.count("backups under load");
+    }),
+    repeat("samples", 5000, () => monitor.sample()),
+    repeat("metrics", MINUTE_MS, () => monitor.countFlushes()),
+    repeat("progress", MINUTE_MS, progressPrinter(parts)),
+  ];
+  await faults.run();
+  await journal.check("activities", () => journal.waitForActivities());
+  ended.abort();
+  await Promise.all([...activities, journal.check("senders", () => streams.finishSenders())]);
+  journal.print("the load has ended");
+}
+
+function progressPrinter({ journal, copies, streams, monitor }: Parts): () => void {
+  let minute = 0;
+  let lastCpuMs = monitor.cpuMs();
+  const lag = (timeMs: number): string => `${Math.round((Date.now() - timeMs) / 1000)} s`;
+  return () => {
+    const writtenBefore = streams.record();
+    const { counts, problems } = journal;
+    const cpuMs = monitor.cpuMs();
+    const facts = [
+      `${counts["line protocol rows"] + counts["MQTT rows"] + counts["tablet rows"]} rows`,
+      `lag of writes ${lag(writtenBefore)}, sync ${lag(copies.completeBefore.sync)}, export ${lag(copies.completeBefore.export)}`,
+      monitor.summary,
+      `${((cpuMs - lastCpuMs) / MINUTE_MS).toFixed(2)} cores`,
+      `${problems.length} problems`,
+    ];
+    lastCpuMs = cpuMs;
+    journal.print(`minute ${++minute}: ${facts.join("; ")}`);
+    journal.trace(JSON.stringify(counts));
+  };
+}
+
+async function checkResults({ site, journal, copies, ovens, screens, monitor, comparisons }: Parts): Promise<void> {
+  await journal.check("continuous queries", () => comparisons.waitForContinuousQueries());
+  const lastChangeMs = Date.now();
+  // These two come first, while the database with a TTL still has points.
+  await journal.check("the cluster", () => comparisons.cluster());
+  await journal.check("the restored backup", async () => screens.requireLastRevision(await comparisons.backup()));
+  await journal.check("replicas", () => comparisons.replicas());
+  for (const node of site.serving) {
+    await journal.check("replicas", () => comparisons.cluster(node));
+    await journal.check("dashboards", () => screens.requireLastRevision(node));
+  }
+  await journal.check("alerts", () => journal.retry("all alerts arrive", () => ovens.checkAlerts(Infinity)));
+  await journal.check("sync", () => copies.waitFor("sync", lastChangeMs));
+  await journal.check("the sync target", () => comparisons.syncTarget());
+  await journal.check("export", () => copies.waitFor("export", lastChangeMs));
+  await journal.check("the export", () => comparisons.export());
+  await journal.check("logs", () => monitor.readLogs());
+  monitor.requireLevelOff();
+  journal.requireAllActivities();
+}

@@ -1,0 +1,260 @@
+import { appendFileSync, mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setDefaultCACertificates } from "node:tls";
+import { createAuthority, createCertificate, type Issued } from "@ringtide/certs";
+import { addressOf } from "@ringtide/cli";
+import {
+  type AskOptions,
+  connect,
+  type OperatorCommand,
+  operate,
+  type PendingReport,
+  type Session,
+} from "@ringtide/client";
+import { SeededRandom } from "@ringtide/testkit";
+import { succeeded } from "../../../support/backups.ts";
+import { Script } from "../../../support/scripts.ts";
+import { atExit } from "../at-exit.ts";
+import { Cluster } from "../cluster.ts";
+import { Namespaces } from "../namespaces.ts";
+import { directNetwork } from "../network.ts";
+import type { NodeProcess } from "../node-process.ts";
+import { httpUrlOf, ownPorts } from "../protocol-cluster.ts";
+import { SHORT_LOGS, SMALL_FILES } from "../settings.ts";
+import { request } from "./http.ts";
+import { type Journal, TransientError, WAIT_LIMIT_MS } from "./journal.ts";
+
+export type Settings = Readonly<Record<string, string>>;
+
+const NODES = 5;
+const ROOT = { user: "root", password: "the password of root" };
+/** The user of line protocol, MQTT, dashboards and live values. */
+export const APP = { user: "app", password: "the-password-of-app" };
+
+const SETTINGS: Settings = {
+  ...SMALL_FILES,
+  ...SHORT_LOGS,
+  tls: "required",
+  internal_secret: "the-secret-of-the-nodes",
+  max_number_of_persist_raft_log_files: "2",
+  compaction_files: "4",
+  expiry_interval_ms: "15000",
+  // Small caches are full early in the run, so their growth does not look like a leak.
+  memory_budget_bytes: String(128 * 1024 * 1024),
+  // The first node that joins splits five groups into ten.
+  min_groups_per_node: "1",
+  // At the default rate, heartbeats would take most of the run's CPU time.
+  tick_ms: "250",
+  heartbeat_interval_ms: "1000",
+  election_timeout_min_ms: "3000",
+  election_timeout_max_ms: "5000",
+  loop_stall_limit_ms: "10000",
+};
+
+export function flagsOf(settings: Settings): string[] {
+  return Object.entries(settings).flatMap(([key, value]) => [`--${key}`, value]);
+}
+
+function validity(): { readonly fromMs: number; readonly days: number } {
+  return { fromMs: Date.now() - 3_600_000, days: 90 };
+}
+
+/** The network, credentials and processes of a run. Reports every process that exits unexpectedly. */
+export class Site {
+  readonly network = new Namespaces();
+  readonly directory: string;
+  readonly passwordFile: string;
+  readonly authorityFile: string;
+  readonly receiversFile: string;
+  readonly access: AskOptions;
+  /** The members whose process is ready. Paused and partitioned ones stay listed, so that clients run into them. */
+  readonly serving: NodeProcess[] = [];
+  /** All nodes that were ever started, including the sync target and the restored node, with their names. */
+  readonly nodes = new Map<NodeProcess, string>();
+  /** The names of the processes that must keep running, by pid. */
+  readonly running = new Map<number, string>();
+  readonly #journal: Journal;
+  readonly #authority: Issued;
+  readonly #settings: Settings;
+  readonly #scripts = new Set<Script>();
+  #cluster: Cluster | undefined;
+  readonly #random = new SeededRandom(0);
+
+  private constructor(directory: string, settings: Settings, journal: Journal, authority: Issued) {
+    this.directory = directory;
+    this.passwordFile = join(directory, "password");
+    this.authorityFile = join(directory, "ca.crt");
+    this.receiversFile = join(directory, "alert-receivers.json");
+    this.access = { ...ROOT, tls: { authorities: authority.certificate } };
+    this.#journal = journal;
+    this.#authority = authority;
+    this.#settings = { ...SETTINGS, ...settings };
+  }
+
+  static async create(directory: string, settings: Settings, journal: Journal): Promise<Site> {
+    const authority = await createAuthority(validity());
+    const site = new Site(directory, settings, journal, authority);
+    writeFileSync(site.passwordFile, ROOT.password, { mode: 0o600 });
+    writeFileSync(site.authorityFile, authority.certificate);
+    // `fetch` has no option for a certificate authority.
+    setDefaultCACertificates([authority.certificate]);
+    return site;
+  }
+
+  async startCluster(): Promise<void> {
+    const settingsOf: Record<number, Settings> = {};
+    for (let number = 1; number <= NODES; number++)
+      settingsOf[number] = await this.#ownSettings(this.network.hostOf(number));
+    this.#cluster = await Cluster.create({
+      program: "server",
+      nodes: NODES,
+      network: this.network,
+      directory: this.directory,
+      settings: { default_replica_num: "3", alert_receivers_file: this.receiversFile, ...this.#settings },
+      settingsOf,
+    });
+    await Promise.all(this.#cluster.nodes.map((node) => this.startMember(node)));
+  }
+
+  /** Issues a certificate, and returns the keys that name its files. */
+  async certify(host: string): Promise<Settings> {
+    const { certificate, key } = await createCertificate(this.#authority, [host], validity());
+    const folder = mkdtempSync(join(this.directory, "certificate-"));
+    writeFileSync(`${folder}/crt`, certificate);
+    writeFileSync(`${folder}/key`, key, { mode: 0o600 });
+    return { tls_certificate: `${folder}/crt`, tls_key: `${folder}/key`, tls_authorities: this.authorityFile };
+  }
+
+  async #ownSettings(host: string): Promise<Settings> {
+    return { ...(await ownPorts()), ...(await this.certify(host)) };
+  }
+
+  /** Prepares a separate cluster of one node, which the members can reach. */
+  async createSingle(name: string, settings: Settings = {}): Promise<NodeProcess> {
+    const { here } = this.network;
+    const cluster = await Cluster.create({
+      program: "server",
+      nodes: 1,
+      network: { ...directNetwork, hostOf: () => here },
+      directory: join(this.directory, name),
+      settings: { ...this.#settings, ...(await this.#ownSettings(here)), cluster_name: name, ...settings },
+    });
+    return cluster.node(1);
+  }
+
+  async startNode(node: NodeProcess, name: string, joins = false): Promise<void> {
+    node.startWith({ joins, environment: { RINGTIDE_ROOT_PASSWORD_FILE: this.passwordFile } });
+    this.nodes.set(node, name);
+    this.#watch(
+      name,
+      node.pid,
+      node.ended.then(({ code, signal }) => `${code ?? signal}\n${node.logTail()}`),
+    );
+    await this.#journal.retry(`${name} is ready`, async () => {
+      if (!node.isRunning) throw new Error(`${name} did not start`);
+      await request(`${httpUrlOf(node)}/ready`);
+    });
+  }
+
+  async startMember(node: NodeProcess, joins = false): Promise<void> {
+    await this.startNode(node, `node-${node.number}`, joins);
+    if (!this.serving.includes(node)) this.serving.push(node);
+  }
+
+  async addMember(): Promise<NodeProcess> {
+    if (this.#cluster === undefined) throw new Error("the cluster has not been started");
+    const seeds = this.serving.map(({ spec: { flags } }) =>
+      ["cluster_rpc_ip", "internal_meta_port", "internal_data_port", "cluster_rpc_port"]
+        .map((key) => flags[key])
+        .join(":"),
+    );
+    const own = await this.#ownSettings(this.network.hostOf(this.#cluster.nodes.length + 1));
+    const node = await this.#cluster.add({ ...own, seed_nodes: seeds.join() });
+    await this.startMember(node, true);
+    return node;
+  }
+
+  /** Announces that a member's process is about to exit. */
+  expectExit(node: NodeProcess): void {
+    this.running.delete(node.pid);
+    this.serving.splice(this.serving.indexOf(node), 1);
+  }
+
+  #watch(name: string, pid: number, exited: Promise<string>): void {
+    this.running.set(pid, name);
+    void exited.then((how) => {
+      if (this.running.delete(pid)) this.#journal.problem(`${name} exited unexpectedly`, how);
+    });
+  }
+
+  #spawn(name: string, file: string, args: readonly string[], through: readonly string[] = []): Script {
+    const script = new Script(file, args, { through, input: "", cwd: this.directory });
+    for (const output of [script.child.stdout, script.child.stderr])
+      output?.on("data", (text: string) => appendFileSync(join(this.directory, `${name}.log`), text));
+    const cancelKill = atExit(() => script.child.kill("SIGKILL"));
+    this.#scripts.add(script);
+    script.child.on("close", () => {
+      cancelKill();
+      this.#scripts.delete(script);
+    });
+    return script;
+  }
+
+  /** Starts a program of `sbin` that must keep running, in the network namespace of `node` if one is given. */
+  startProgram(name: string, file: string, settings: Settings, node?: NodeProcess): Script {
+    const home = join(this.directory, name);
+    mkdirSync(home);
+    const script = this.#spawn(name, file, flagsOf({ home, ...settings }), node?.spec.command);
+    const exited = script.finished().then(({ code, err }) => `${code ?? script.child.signalCode}\n${err.slice(-1000)}`);
+    this.#watch(name, script.child.pid ?? 0, exited);
+    return script;
+  }
+
+  async endProgram(script: Script): Promise<void> {
+    this.running.delete(script.child.pid ?? 0);
+    await script.end();
+  }
+
+  /** Runs a program of `sbin`, which must succeed. */
+  async runProgram(file: string, args: readonly string[]): Promise<void> {
+    const script = this.#spawn(file, file, args);
+    const timer = setTimeout(() => script.child.kill("SIGKILL"), WAIT_LIMIT_MS);
+    await succeeded(script.finished()).finally(() => clearTimeout(timer));
+  }
+
+  /** Picks a member at random. Taking turns would send each periodic caller to the same few nodes. */
+  anyNode(): NodeProcess {
+    const node = this.serving[this.#random.below(this.serving.length)];
+    if (node === undefined) throw new Error("no node is serving");
+    return node;
+  }
+
+  connect(nodes: readonly NodeProcess[] = this.serving, timeoutMs = 60_000): Promise<Session> {
+    return connect({
+      ...this.access,
+      addresses: nodes.map(({ rpc }) => rpc),
+      openTimeoutMs: 60_000,
+      requestTimeoutMs: timeoutMs,
+      retryTimeoutMs: timeoutMs,
+    });
+  }
+
+  operate<T>(command: OperatorCommand): Promise<T> {
+    return operate<T>(addressOf(this.anyNode().rpc), command, this.access);
+  }
+
+  /** Waits like `nodetool wait`. */
+  waitUntilReplicated(): Promise<void> {
+    return this.#journal.retry("the cluster is fully replicated", async () => {
+      const { pending } = await this.operate<PendingReport>({ do: "pending" });
+      if (pending.length > 0) throw new TransientError(pending.join("; "));
+    });
+  }
+
+  /** Kills all processes. The network stays until this process exits, so that no late retry can leave it. */
+  async end(): Promise<void> {
+    this.running.clear();
+    await Promise.all([...this.#scripts].map((script) => script.end()));
+    await Promise.all([...this.nodes.keys()].map((node) => node.kill()));
+  }
+}
