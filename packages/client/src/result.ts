@@ -437,8 +437,11 @@ export function deviceOf(sql: string): string | undefined {
  */
 export function namesOf(columns: readonly { readonly name: string }[], hasTime: boolean, device: string | undefined) {
   const taken = new Set(hasTime ? ["time"] : []);
+  // The node reads the end of `root.a--word` as a comment if there is no such path.
+  const isWhole = columns.some(({ name }) => name.includes(`${device}.`));
+  const path = isWhole ? device : device?.replace(/--[^."]*$/, "");
   return columns.map(({ name }) => {
-    const short = device === undefined ? name : shortened(name, `${device}.`);
+    const short = path === undefined ? name : shortened(name, `${path}.`);
     const free = taken.has(short) ? name : short;
     taken.add(free);
     return free;

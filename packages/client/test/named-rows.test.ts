@@ -36,6 +36,11 @@ describe("deviceOf", () => {
     ]);
     expect(namesOf(named, true, undefined)).toEqual(columns);
   });
+
+  it.each(["root.a", "root.a--b"])("namesOf shortens names if the node reads root.a--b as %s", (device) => {
+    const columns = [{ name: `${device}.s` }, { name: `abs(${device}.s)` }];
+    expect(namesOf(columns, true, deviceOf("SELECT s, abs(s) FROM root.a--b"))).toEqual(["s", "abs(s)"]);
+  });
 });
 
 describe("rows by name", () => {
