@@ -46,3 +46,10 @@ it("long names count against max_series by their size, until they are deleted", 
   await at.sql("DELETE TIMESERIES root.long.**");
   await insert(16);
 });
+
+it("two dashes that end a statement are a comment, unless that path exists", async () => {
+  const at = await backingUp({ nodes: 1 });
+  await at.sql("INSERT INTO root.db.a(time, v, `w--`) VALUES (1, 1, 2)");
+  expect(await at.rows("SELECT v FROM root.db.a--")).toEqual(["1 1"]);
+  expect(await at.rows("COUNT TIMESERIES root.db.a.w--")).toEqual(["1"]);
+});

@@ -73,8 +73,9 @@ function withCommentReading(sql: string, usual: Parsed, options: ParseOptions): 
   if (short instanceof Fault) return undefined;
   const path = joined.find(({ tokenType }) => tokenType === RootPath)?.image;
   const lookups = (path === undefined ? [] : [path, `${path}.**`]).flatMap((pattern) => {
-    const lookup = orFault(() => parseAnyReading(`SHOW TIMESERIES ${pattern} LIMIT ${LOOKUP_SERIES}`, options));
-    return lookup instanceof Fault ? [] : [lookup];
+    // The limit is not in the text, where it would turn the dashes of `root.a--` into a comment.
+    const lookup = orFault(() => parseAnyReading(`SHOW TIMESERIES ${pattern}`, { ...options, reading: "usual" }));
+    return lookup instanceof Fault ? [] : [{ ...lookup, limit: LOOKUP_SERIES }];
   });
   const note = commentNote(first.image.slice(0, first.image.indexOf("--")));
   const ambiguity = statement.kind === "select" ? { note, alternative: statement } : { note };
