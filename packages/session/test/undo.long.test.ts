@@ -78,7 +78,7 @@ describe("UNDO DELETION", () => {
 
   it("gives statements for the former settings of a database that exists again", async () => {
     await at.sql("CREATE DATABASE root.m1 WITH TTL=7d, EXPIRE_SERIES=true", "CREATE DATABASE root.m2");
-    await at.sql("CREATE DEVICE TEMPLATE m (s INT32)", "SET DEVICE TEMPLATE m TO root.m1.f");
+    await at.sql("CREATE DEVICE TEMPLATE m (s INT32)", "SET DEVICE TEMPLATE m TO root.m1.`f--g`");
     const undo = await undoOf("DROP DATABASE root.m*");
     expect((await run("SHOW DELETIONS")).rows.at(-1)).toContain("root.m* (root.m2)");
     await at.sql("CREATE DATABASE root.m1");

@@ -6,7 +6,7 @@ import {
   type RestoreReport,
   type UndoResult,
 } from "@ringtide/cluster";
-import { AUTOGEN, counted, isPrefixPath, listed, ttlText, ttlTopOf } from "@ringtide/common";
+import { AUTOGEN, counted, isPrefixPath, listed, ttlText, ttlTopOf, withQuotedEnd } from "@ringtide/common";
 import { undoStatement } from "../deleter.ts";
 
 /* The notes with which UNDO DELETION reports what it has not restored. */
@@ -83,9 +83,12 @@ function notesOnDatabase(target: DatabaseTarget, ttls: ReadonlyMap<string, numbe
   const settings = { EXPIRE_SERIES: 0, ...target.settings };
   for (const [key, value] of Object.entries(settings))
     if ((metaState.settingsOf(database)[key] ?? 0) !== value)
-      statements.push(`ALTER DATABASE ${database} WITH ${key}=${key === "EXPIRE_SERIES" ? value === 1 : value}`);
+      statements.push(
+        `ALTER DATABASE ${withQuotedEnd(database)} WITH ${key}=${key === "EXPIRE_SERIES" ? value === 1 : value}`,
+      );
   for (const { name, path } of target.templates)
-    if (metaState.templates.setOn(path)?.whole.name !== name) statements.push(`SET DEVICE TEMPLATE ${name} TO ${path}`);
+    if (metaState.templates.setOn(path)?.whole.name !== name)
+      statements.push(`SET DEVICE TEMPLATE ${name} TO ${withQuotedEnd(path)}`);
   return advice(`${database} has other TTLs, settings or templates than before the drop`, statements);
 }
 
@@ -102,7 +105,7 @@ function notesOnDefaultPolicy({ owner }: DatabaseTarget, metaState: MetaState): 
 }
 
 function ttlStatement(storedPath: string, ttlMs: number | undefined): string {
-  const path = storedPath.replace(/!$/, "");
+  const path = withQuotedEnd(storedPath.replace(/!$/, ""));
   return ttlMs === undefined ? `UNSET TTL TO ${path}` : `SET TTL TO ${path} ${ttlText(ttlMs)}`;
 }
 
