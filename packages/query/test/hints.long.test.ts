@@ -236,6 +236,12 @@ it.each([
   expect(await ask(sql, new CountingCluster())).toEqual({ notes, extraRequests: 0 });
 });
 
+it.each(["power", "*", "count(power)"])("ALIGN BY DEVICE notes an unknown name in WHERE: SELECT %s", async (item) => {
+  const { notes } = await ask(`SELECT ${item} ${ALL} WHERE ampz > 0 ALIGN BY DEVICE`);
+  expect(notes).toEqual(["no series match root.hall.*.ampz, did you mean root.hall.*.amps?"]);
+  expect((await ask(`SELECT ${item} ${A} WHERE amps < 0 ALIGN BY DEVICE`)).notes).toEqual([]);
+});
+
 it("a hint reveals nothing about series that the user may not read", async () => {
   const cluster = new CountingCluster();
   cluster.visible = ["root.hall.a"];

@@ -218,7 +218,10 @@ function itemsWithValues(
 async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<number>): Promise<string | undefined> {
   const { run, select, suspects, preview, probes } = inspection;
   const { filters, operands, filtersAllDevices, heldNames } = suspects;
-  const unsure = run.notes.length > 0 ? [] : namesOf(heldNames).filter((name) => !name.startsWith("root."));
+  // ALIGN BY DEVICE reports only the selected names that no device has. With ALL AS, missing series are expected.
+  const checksFilters = select.alignByDevice && inspection.plan.source.pathTags?.rowMarker === undefined;
+  const unreported = checksFilters ? [...heldNames, ...filters] : heldNames;
+  const unsure = run.notes.length > 0 ? [] : namesOf(unreported).filter((name) => !name.startsWith("root."));
   if (unsure.length > 0 && (await probes.noteUnknown(namesOf(select.from), unsure))) return undefined;
   if (select.offset > 0) return undefined;
   const hasValues = (suggestion: Suggestion): Promise<boolean> =>
