@@ -220,10 +220,17 @@ export class BatchWrite {
 
   /** An insert would do this too, but one device without a storage group would fail all of it. */
   async #createStorageGroups(devices: readonly DeviceValues[]): Promise<void> {
-    const { metaState, data } = this.#parts.caller.node.cluster;
+    const { metaState, data, coordinator } = this.#parts.caller.node.cluster;
+    let caughtUp: Promise<unknown> | undefined;
     for (const values of devices) {
       if (metaState.storageGroupOf(values.device) !== undefined || values.isRefused) continue;
-      await data.createStorageGroupFor(values.device, true).catch((error: unknown) => values.refuseAll(lasting(error)));
+      const refusal = await data.createStorageGroupFor(values.device, true).catch(lasting);
+      if (refusal !== undefined) {
+        // Another node may just have created the device's storage group.
+        caughtUp ??= coordinator.catchUpMetaForWrite();
+        await caughtUp;
+        if (metaState.storageGroupOf(values.device) === undefined) values.refuseAll(refusal);
+      }
       await this.#pacer.pace();
     }
   }
