@@ -17,6 +17,7 @@ export {
 } from "./api.ts";
 export { FragmentMemory, lastNamesCache } from "./budget.ts";
 export { batchBytes, constantText } from "./columns.ts";
+export { requiredTagKeys } from "./coordinator/deletion-keys.ts";
 export { findTagSets } from "./coordinator/execute.ts";
 export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts";
 export { findMeasurements, findNamedSeries, type NamedSeries } from "./coordinator/named-series.ts";
@@ -32,7 +33,7 @@ export { predicateOf, splitByTime, withinRange } from "./plan/range.ts";
 export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";
 export { earlier, later } from "./ranges.ts";
-export { compileTagTest, encodeTagCondition, requiredTagKeys } from "./replica/deletions.ts";
+export { compileTagTest, encodeTagCondition } from "./replica/deletions.ts";
 export { AGGREGATE_TASK, aggregateTask } from "./replica/pipeline/aggregate-task.ts";
 export type { ScanThreads } from "./replica/resolve.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";

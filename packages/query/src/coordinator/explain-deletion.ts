@@ -11,7 +11,7 @@ import { DataType, type Value, valuesIn } from "@ringtide/tsfile";
 import type { ResultSet } from "../api.ts";
 import { choiceByTags, devicesBelow } from "../plan/select.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
-import { requiredTagKeys, tagKeysIn } from "../replica/deletions.ts";
+import { requiredTagKeys, tagKeysIn } from "./deletion-keys.ts";
 import { batchRows } from "./keyed-rows.ts";
 import { closestName, hintOnKeys } from "./notes.ts";
 import { closingBatches, plainFragment, type QueryRun, showResult } from "./reply.ts";

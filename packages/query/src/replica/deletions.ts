@@ -2,7 +2,7 @@
 
 import { ByteReader, ByteWriter, type Clock, hexBytes, hexText, PathPattern } from "@ringtide/common";
 import { matchAliases, type ScannedSeries, type Series, type TagTest } from "@ringtide/engine";
-import { DEVICE_TAG, type DeletionStatement, type Expression, PATH_TAG, seriesIn } from "@ringtide/sql";
+import type { Expression } from "@ringtide/sql";
 import { columnFromValues, DataType, isPresent, seriesTypeOf } from "@ringtide/tsfile";
 import { QueryPacer } from "../budget.ts";
 import { textColumn } from "../columns.ts";
@@ -26,34 +26,6 @@ export async function encodeTagCondition(condition: Expression, clock: Clock): P
   const out = new ByteWriter();
   writePredicate(out, predicate);
   return hexText(out.view());
-}
-
-/**
- * Returns the tag keys that some series must have, because a misspelling would make the deletion remove more:
- * `TAGS(hots) != 'a'` is true for every series, whereas `TAGS(hots) = 'a'` is harmless.
- */
-export async function requiredTagKeys(deletion: DeletionStatement, clock: Clock): Promise<ReadonlySet<string>> {
-  const keys = new Set<string>();
-  const pacer = new QueryPacer(clock, NEVER);
-  const visit = async (condition: Expression, isNegated: boolean): Promise<void> => {
-    if (condition.kind === "call" && ["and", "or", "not"].includes(condition.function)) {
-      for (const input of condition.inputs) await visit(input, isNegated !== (condition.function === "not"));
-      return;
-    }
-    const passing = await new TagChoice(tagPredicateOf(condition), pacer).passing([{ device: "root" }]);
-    const matchesUntagged = passing.size > 0;
-    if (matchesUntagged !== isNegated) for (const key of tagKeysIn(condition)) keys.add(key);
-  };
-  if (deletion.kind !== "deleteStorageGroup" && deletion.tagCondition !== undefined && !deletion.allowsUnknownKeys)
-    await visit(deletion.tagCondition, false);
-  return keys;
-}
-
-/** Omits the keys that stand for paths, which every series has. */
-export function tagKeysIn(condition: Expression | undefined): readonly string[] {
-  return seriesIn(condition)
-    .map(({ text }) => text)
-    .filter((key) => key !== PATH_TAG && key !== DEVICE_TAG);
 }
 
 /** Compiles the output of `encodeTagCondition`. */
