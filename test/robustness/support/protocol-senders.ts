@@ -51,7 +51,8 @@ export abstract class Sender {
   readonly problems = new Set<string>();
   protected readonly target: SenderTarget;
   readonly #rowsPerSecond: number;
-  readonly #sinceMs = performance.now();
+  /** Wall time, so that current timestamps do not fall behind for good after the machine was suspended. */
+  readonly #sinceMs = Date.now();
   #untilMs = Number.POSITIVE_INFINITY;
   #turn: number;
   protected isAborted = false;
@@ -68,7 +69,7 @@ export abstract class Sender {
   abstract pathOf(device: string): string;
 
   get rows(): number {
-    return Math.floor(((Math.min(performance.now(), this.#untilMs) - this.#sinceMs) * this.#rowsPerSecond) / 1000);
+    return Math.floor(((Math.min(Date.now(), this.#untilMs) - this.#sinceMs) * this.#rowsPerSecond) / 1000);
   }
 
   get isDone(): boolean {
@@ -82,7 +83,7 @@ export abstract class Sender {
   }
 
   finish(): void {
-    this.#untilMs = performance.now();
+    this.#untilMs = Date.now();
   }
 
   abort(): void {
