@@ -5,12 +5,13 @@ import { PROJECT } from "../../support/scripts.ts";
 import { Machine, prepareSite } from "./machine.ts";
 import { check, say } from "./steps.ts";
 
-/* Types docs/recipes.md into a container. The two shells only get an additional flag, to print CSV. */
+/* Types docs/recipes.md into a container. Both shells get an additional flag, to print CSV. */
 
 const page = readFileSync(`${PROJECT}/docs/recipes.md`, "utf8");
 const [first = "", gateway = ""] = Array.from(page.matchAll(/^```sh\n(.*?)^```/gms), ([, text]) => text);
 const [load = "", shell = ""] = first.split("\n");
 const [, psql = ""] = /`(PGTZ=[^`]+)`/.exec(page) ?? [];
+const [, password = ""] = /password, type `(\w+)`/.exec(page) ?? [];
 
 prepareSite();
 const machine = new Machine("10.0.0.1");
@@ -30,8 +31,11 @@ function cellOf(printed: string): string | number | null {
 }
 
 async function ask({ question, sql, needsGateway, table }: Recipe): Promise<void> {
-  writeFileSync(`${machine.root}/root/recipe.sql`, sql);
-  const csv = await machine.run(`${needsGateway ? `${psql} --csv` : `${shell} --format csv`} <recipe.sql`);
+  // Without a controlling terminal, psql reads the password from its input.
+  writeFileSync(`${machine.root}/root/recipe.sql`, needsGateway ? `${password}\n${sql}` : sql);
+  const csv = await machine.run(
+    `${needsGateway ? `setsid --wait env ${psql} --csv` : `${shell} --format csv`} <recipe.sql`,
+  );
   const lines = csv.trim().split(/\r?\n/);
   const rows = lines.map((line) => line.split(",").map(cellOf));
   check(question, formatted(rows, table), table);
