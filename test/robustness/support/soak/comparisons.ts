@@ -55,8 +55,10 @@ export class Comparisons {
 
   /** The bounds of the expiring series, for a read that has just ended. */
   #expiry(beganMs: number): Bounds {
+    // Expiry ignores a forward jump of the wall clock, such as after a suspension of the machine.
+    const jumpedMs = Math.max(0, Date.now() - (performance.timeOrigin + performance.now()));
     return {
-      absentBefore: beganMs - this.#ttlMs - CLOCK_TOLERANCE_MS,
+      absentBefore: beganMs - jumpedMs - this.#ttlMs - CLOCK_TOLERANCE_MS,
       optionalBefore: Date.now() - this.#ttlMs + CLOCK_TOLERANCE_MS,
     };
   }
