@@ -56,7 +56,7 @@ export class ClusterTime {
     const atMs = this.#parts.clock.monotonicMs();
     const isNew = !this.#heard.has(peer);
     this.#heard.set(peer, { offsetMs: wallMs - atMs, atMs });
-    if (!isNew) return;
+    if (!isNew || this.#doubtedSinceMs !== undefined) return;
     // The time was agreed without this peer so far, so a change is a correction and not a jump.
     this.#offsetMs = undefined;
     this.tick();

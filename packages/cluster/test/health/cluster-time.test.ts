@@ -97,6 +97,15 @@ describe("the time that a cluster agrees on", () => {
     expect([time.agreedMs, time.isSure]).toEqual([NOON_MS + DAY_MS, true]);
   });
 
+  it("keeps ignoring a jump when it hears a peer for the first time", () => {
+    const { clock, time, hear } = timeOf([1, 2, 3]);
+    hear({ 2: 0 });
+    clock.aheadMs = DAY_MS;
+    hear({ 2: DAY_MS });
+    hear({ 3: DAY_MS });
+    expect([time.agreedMs, time.isSure]).toEqual([NOON_MS, false]);
+  });
+
   it("follows the clocks immediately for `now()`, when they are set or the machine resumes", () => {
     const { clock, time } = timeOf([1]);
     for (const aheadMs of [8 * 3_600_000, -DAY_MS, 0]) {
