@@ -9,7 +9,9 @@ import { joined, textLengthOf, type Values } from "./values.ts";
 const GROUP_ROWS = 120_000;
 /** The limits on a buffered row group. Wide tables have fewer rows per group. */
 export const GROUP_VALUES = 2_000_000;
-const GROUP_TEXT_LENGTH = 32 * 1024 * 1024;
+/** The characters that a group may hold for each value of its limit, so that one setting bounds its memory. */
+const TEXT_LENGTH_PER_VALUE = 16;
+const MAX_GROUP_TEXT_LENGTH = 32 * 1024 * 1024;
 
 /** Writes rows to a Parquet file, one row group at a time. */
 export class RowWriter {
@@ -17,19 +19,21 @@ export class RowWriter {
   readonly #bytes: GroupWriter;
   readonly #parquet: ParquetWriter;
   readonly #groupValues: number;
+  readonly #groupTextLength: number;
   /** The buffered pieces of the current row group, per column. */
   #values: Values[][];
   #waitingRows = 0;
   #textLength = 0;
   rows = 0;
 
-  /** `write` receives the file's bytes in order. A row group ends when it reaches `groupValues` values. */
+  /** `write` receives the file's bytes in order. A row group ends at `groupValues` values, or earlier with long texts. */
   constructor(
     columns: readonly ParquetColumn[],
     write: (bytes: Uint8Array) => Promise<void>,
     groupValues = GROUP_VALUES,
   ) {
     this.#groupValues = groupValues;
+    this.#groupTextLength = Math.min(MAX_GROUP_TEXT_LENGTH, TEXT_LENGTH_PER_VALUE * groupValues);
     this.#columns = columns;
     this.#values = columns.map(() => []);
     this.#bytes = new GroupWriter(write);
@@ -57,7 +61,7 @@ export class RowWriter {
     this.#waitingRows += rows;
     const waiting = this.#waitingRows;
     const isFull = waiting >= GROUP_ROWS || waiting * this.#columns.length >= this.#groupValues;
-    if (isFull || this.#textLength >= GROUP_TEXT_LENGTH) await this.#writeGroup();
+    if (isFull || this.#textLength >= this.#groupTextLength) await this.#writeGroup();
   }
 
   async end(): Promise<void> {

@@ -45,6 +45,7 @@ describe("a writer", () => {
     ["values", "INT32", [1, 2], 4],
     ["rows", "DOUBLE", new Float64Array(60_000), undefined],
     ["characters", "TEXT", ["x".repeat(16 * 1024 * 1024)], undefined],
+    ["characters for a small group", "TEXT", ["x".repeat(8000)], 1000],
   ])("writes a group when it holds too many %s, and keeps none of its bytes", async (_, type, half, groupValues) => {
     let writtenBytes = 0;
     const write = async (bytes: Uint8Array): Promise<void> => {
