@@ -73,7 +73,7 @@ keep_compiled() {
   [ -z "$cache" ] || export NODE_COMPILE_CACHE="${NODE_COMPILE_CACHE:-$cache}"
 }
 
-# The memory settings that a node cannot change once it runs. The caller's own settings take precedence.
+# The memory settings that a process cannot change once it runs. The caller's own settings take precedence.
 # By default, glibc keeps freed memory in up to 8 arenas per core, and V8 lets its young generation grow larger.
 limit_memory() {
   export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
@@ -189,7 +189,9 @@ run_program() {
   fi
   node="$(ringtide_node)"
   keep_compiled
-  [ "$name" != node ] || limit_memory
+  case "$name" in node | synctool) limit_memory ;; esac
+  # The SyncTool needs large buffers only while it rewrites files. With a fixed threshold, glibc then releases them.
+  [ "$name" != synctool ] || export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"
   case "$name" in node | local | quickstart) build_console "$node" "$@" ;; esac
   exec "$node" --disable-warning=ExperimentalWarning "$program" "$@"
 }

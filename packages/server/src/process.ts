@@ -1,40 +1,6 @@
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { type Clock, type Logger, msText, RingtideError } from "@ringtide/common";
 
-/* Process-wide concerns of a node: garbage collection and signals. */
-
-/** Up to this budget, a node spends CPU time to save memory. */
-const SMALL_BUDGET_BYTES = 256 * 1024 * 1024;
-
-/** V8's flags for garbage collection. It rereads them, so they can be set while the process runs. */
-export function garbageFlags(budgetBytes: number): readonly string[] {
-  const isSmall = budgetBytes <= SMALL_BUDGET_BYTES;
-  return [
-    // By default, V8 runs a full collection after every 64 MB of new buffers. A node receives more than that per second,
-    // and would spend a third of its CPU time collecting. With this flag, V8 counts buffers as part of the heap.
-    "--external-memory-accounted-in-global-limit",
-    // The margin above live memory at which V8 collects. By default it is up to 300%, and malloc keeps that space.
-    `--heap-growing-percent=${isSmall ? 50 : 100}`,
-    // If a collection finds most objects of one source line alive, V8 allocates all later ones in the old generation.
-    // That happens during any query of many series. The garbage of later queries would then wait for a full collection.
-    "--no-allocation-site-pretenuring",
-    // This affects only threads that start later. They would otherwise inherit the event loop's larger semi-space.
-    ...(isSmall ? ["--max-semi-space-size=4"] : []),
-  ];
-}
-
-export function limitGarbage(budgetBytes: number): void {
-  for (const flag of garbageFlags(budgetBytes)) setFlagsFromString(flag);
-}
-
-/** Starting leaves tens of megabytes of garbage and of young generation, which V8 keeps while the node has little to do. */
-export function releaseStartupMemory(budgetBytes: number): void {
-  if (budgetBytes > SMALL_BUDGET_BYTES) return;
-  setFlagsFromString("--expose-gc");
-  // Only this kind of collection shrinks the heap.
-  runInNewContext('gc({ type: "major", flavor: "last-resort" })');
-}
+/* The lifetime of a node's process. */
 
 interface StopOptions {
   readonly clock: Clock;

@@ -23,8 +23,10 @@ import {
   createLogger,
   createMetrics,
   holdingClock,
+  limitGarbage,
   openLevelKv,
   readConfigFiles,
+  releaseStartupMemory,
   scryptPasswords,
   systemClock,
   systemRandom,
@@ -45,7 +47,7 @@ import { Node } from "./node.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { OPEN_TO_ALL } from "./operator/reports.ts";
 import { newOwnerKey, ownerDoor, writeOwnerFiles } from "./owner-files.ts";
-import { limitGarbage, releaseStartupMemory, stayAliveUntil, stopBySignal } from "./process.ts";
+import { stayAliveUntil, stopBySignal } from "./process.ts";
 import { ReceiversFile } from "./receivers-file.ts";
 import { ConfigReload } from "./reload.ts";
 

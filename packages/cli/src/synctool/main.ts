@@ -7,6 +7,7 @@ import {
   createLogger,
   createMetrics,
   holdingClock,
+  limitGarbage,
   readSyncToolFile,
   type SyncToolConfig,
   systemRandom,
@@ -69,6 +70,7 @@ async function settingsOf(config: SyncToolConfig, home: string, environment: Env
 
 async function run({ home, ...place }: ServiceArguments, signal: AbortSignal): Promise<void> {
   const { config, warnings } = readSyncToolFile(place);
+  limitGarbage(config.memoryLimitBytes);
   const logger = createLogger({ level: config.logLevel, destination: "stdout", sync: true });
   for (const warning of warnings) logger.warn(warning);
   const hadoop = config["hadoop.conf.dir"];

@@ -6,6 +6,7 @@ export * from "./config-files.ts";
 export * from "./credentials.ts";
 export * from "./disk.ts";
 export { asDiskError, diskError } from "./disk-errors.ts";
+export * from "./garbage-collection.ts";
 export * from "./kv.ts";
 export { decodeSnappy, decodeSnappyInSteps, snappyLength } from "./kv-format.ts";
 export * from "./logger.ts";
