@@ -57,6 +57,8 @@ export class OwnNode {
   readonly #directory: string;
   readonly #ports: OwnNodePorts;
   #connection: Connection | undefined;
+  /** The owner key that `#connection` sends. */
+  #key = "";
 
   constructor(directory: string, ports: OwnNodePorts) {
     this.#directory = directory;
@@ -110,20 +112,19 @@ export class OwnNode {
 
   /** Streams the checksums of all series at and below `path`. */
   async *sums(path: string, signal: AbortSignal): AsyncGenerator<SyncSums> {
-    this.#connection ??= await this.#connect();
-    yield* askForSums(this.#connection, { path, targetPath: "root" }, signal);
+    yield* askForSums(await this.#connect(), { path, targetPath: "root" }, signal);
   }
 
   async #ask<T>(command: CopyCommand): Promise<T> {
-    const isKept = this.#connection !== undefined;
-    this.#connection ??= await this.#connect();
+    const kept = this.#connection;
+    const connection = await this.#connect();
     const call = { timeoutMs: ANSWER_TIMEOUT_MS };
     try {
-      return await callJson<T>(this.#connection, "Copy", jsonRequest(command), call, `response to ${command.do}`);
+      return await callJson<T>(connection, "Copy", jsonRequest(command), call, `response to ${command.do}`);
     } catch (error) {
-      // The node gets a new key at each start, and possibly a new address.
       this.close();
-      if (isKept && hasCode(error, "UNAUTHENTICATED")) return this.#ask(command);
+      // The node may have restarted while the call waited for the connection.
+      if (connection === kept && hasCode(error, "UNAUTHENTICATED")) return this.#ask(command);
       throw hasCode(error, "NET_UNREACHABLE") ? this.#isDown(error) : error;
     }
   }
@@ -133,15 +134,23 @@ export class OwnNode {
     return new RingtideError("NET_UNREACHABLE", message, { cause });
   }
 
+  /** The node gets a new key at each start, and possibly a new address. It audits the old key as a refused login. */
   async #connect(): Promise<Connection> {
+    // If `close` is called during the read, the closed connection ends the call.
+    const kept = this.#connection;
     const [door, key] = await Promise.all([this.#read("owner-door.json"), this.#read("owner-key")]);
+    const connection = this.#connection ?? kept;
+    if (connection !== undefined && key === this.#key) return connection;
+    this.close();
     const { address, authorities } = JSON.parse(door) as OwnerDoor;
-    return this.#ports.netToNode(authorities).connect(parseAddress(address), {
+    this.#key = key;
+    this.#connection = this.#ports.netToNode(authorities).connect(parseAddress(address), {
       service: CLIENT_SERVICE,
       metadata: callerMetadata("root", key.trim()),
       maxMessageBytes: MAX_ANSWER_BYTES,
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
     });
+    return this.#connection;
   }
 
   async #read(name: string): Promise<string> {
