@@ -167,3 +167,13 @@ it("a node that has restarted since the last call to it does not count as unreac
   await cluster.run(3000);
   await expect(attempt()).rejects.toThrow("node 3 has an intact copy");
 });
+
+it("the files of a node that has restarted since the last call to it are checked", async () => {
+  const { cluster } = await withFiles(1, 1);
+  const check = () => cluster.runFor(Promise.resolve(cluster.node(0).node?.cluster.examination.all({})), 60_000);
+  expect((await check())?.get(3)).toBeDefined();
+  cluster.node(2).losePower();
+  cluster.node(2).start();
+  await cluster.run(3000);
+  expect((await check())?.get(3)).toBeDefined();
+});

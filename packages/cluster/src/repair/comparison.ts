@@ -17,7 +17,7 @@ import { type ContentStanding, type Contents, contentStanding } from "../base/co
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { MetaState } from "../meta/state.ts";
-import { askJson } from "../transport/json-call.ts";
+import { askJson, retryOnReset } from "../transport/json-call.ts";
 
 /** The result of comparing the replicas of a group at one log position. */
 interface ComparedGroup {
@@ -129,7 +129,9 @@ export class Comparison {
     if (node === this.#parts.self) return this.own(question);
     try {
       const timeoutMs = question.withinMs + CALL_ROOM_MS;
-      return await askJson<ContentAnswer>(this.#parts.transport.bulkConnection(node), "Content", question, timeoutMs);
+      return await retryOnReset(() =>
+        askJson<ContentAnswer>(this.#parts.transport.bulkConnection(node), "Content", question, timeoutMs),
+      );
     } catch (error) {
       const { code, message } = asRingtideError(error);
       if (!AWAY.includes(code))

@@ -10,7 +10,7 @@ import {
 } from "@ringtide/common";
 import { isDataFileName, type ReplicaStorage } from "@ringtide/engine";
 import type { Replicas } from "../group/replicas.ts";
-import { askJson } from "../transport/json-call.ts";
+import { askJson, retryOnReset } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
 
 interface ExaminationParts {
@@ -59,7 +59,7 @@ export class Examination {
       askJson<readonly ExaminedReplica[]>(transport.bulkConnection(id), "Examine", question, TIMEOUT_MS);
     const answers = membership.list.map(async ({ id }): Promise<[NodeId, readonly ExaminedReplica[] | undefined]> => {
       try {
-        return [id, id === self ? await this.own(question) : await ask(id)];
+        return [id, id === self ? await this.own(question) : await retryOnReset(() => ask(id))];
       } catch (error) {
         const { code, message } = asRingtideError(error);
         logger.warn("failed to check the data files of a member", { node: id, code, reason: message });

@@ -16,7 +16,7 @@ import { type FileLoss, positionOf, type SalvageReport } from "@ringtide/engine"
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { MetaState } from "../meta/state.ts";
-import { askJson } from "../transport/json-call.ts";
+import { askJson, retryOnReset } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { LostFiles, SalvagedFile } from "./lost-files.ts";
 
@@ -194,10 +194,8 @@ export class Losses {
 
   /** Returns undefined if the node does not respond. */
   async #look(node: NodeId, file: string): Promise<readonly Look[] | undefined> {
-    const look = () => this.#ask(node, { do: "look", file }) as Promise<readonly Look[]>;
     try {
-      // If the node has restarted, the first call on an idle connection is reset.
-      return await look().catch((error: unknown) => (hasCode(error, "NET_CLOSED") ? look() : Promise.reject(error)));
+      return (await retryOnReset(() => this.#ask(node, { do: "look", file }))) as readonly Look[];
     } catch (error) {
       const { code, message } = asRingtideError(error);
       this.#parts.logger.warn("failed to get the state of a file from a node", { node, file, code, reason: message });
