@@ -82,6 +82,21 @@ it("a held upgrade returns to version 24583581 under load, with equal answers", 
   for (const node of cluster.nodes) expect(node.log).not.toMatch(/replicas differ|FORMAT_UNKNOWN/);
 });
 
+it("the only node that holds an upgrade of version 24583581 cannot be removed", async () => {
+  const { nodes } = await releasedNodes("24583581");
+  const [first, holder] = nodes as [UpgradableNode, UpgradableNode];
+  const flags = ["--default_replica_num", "1"];
+  await Promise.all(nodes.map((node) => node.start("released", flags)));
+  await Promise.all(nodes.map((node) => node.stop()));
+  await Promise.all(nodes.map((node) => node.start("today", node === holder ? [...flags, ...HOLD] : flags)));
+  await expect.poll(() => upgradeFindings(first)).toEqual(["note: upgrade-held"]);
+
+  const remove = (node: number) => operate(parseAddress(first.address), { do: "remove", node });
+  await expect(remove(2)).rejects.toThrow("removing node 2 would finish the upgrade");
+  expect(await remove(3)).toMatchObject({ changed: true });
+  await expect(useNewFeature(first)).rejects.toMatchObject({ code: "UNSUPPORTED" });
+});
+
 it("a single node returns to version 24583581 after a crash, and later finishes its upgrade without a restart", async () => {
   const { programs, home } = await releasedNodes("24583581");
   const conf = `${home}/conf`;

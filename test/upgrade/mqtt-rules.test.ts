@@ -7,6 +7,7 @@ import { releasedNodes } from "./support/released-nodes.ts";
 import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 const T = 1_700_000_000_000;
+const BEFORE_2000 = Date.UTC(1994, 5, 1, 10, 20, 31, 123);
 
 it("MQTT series of version 24583581 continue on upgraded nodes, and rules wait for the last upgrade", async () => {
   const { nodes } = await releasedNodes("24583581");
@@ -26,6 +27,8 @@ it("MQTT series of version 24583581 continue on upgraded nodes, and rules wait f
   await expect
     .poll(reportOfOldNode)
     .toMatchObject({ protocols: [{ points: 4, adjusted: [{ reason: "valueConverted" }] }] });
+  expect(await publish(lastPort, { time: BEFORE_2000, history: 1 })).toBe(0);
+  expect(await publish(firstPort, { time: BEFORE_2000 + 1, history: 2 })).toBe(0);
 
   const addRule = () => operate(parseAddress(first.address), { do: "setMqttRule", topics: "t", settings: ["time=ts"] });
   await expect(addRule()).rejects.toMatchObject({ code: "UNSUPPORTED" });
@@ -40,4 +43,6 @@ it("MQTT series of version 24583581 continue on upgraded nodes, and rules wait f
   expect(rows.map(({ time, values }) => [Number(time), ...values])).toEqual(
     [0, 1, 2].map((i) => [T + i, 1 + i, `${7 + i}`]),
   );
+  const history = await (await session.execute("SELECT history FROM root.mqtt.t")).toArray();
+  expect(history.map(({ time }) => Number(time))).toEqual([BEFORE_2000, BEFORE_2000 + 1]);
 });
