@@ -1,6 +1,6 @@
 import { type ClusterNode, type ClusterOptions, stateDifference } from "@ringtide/cluster";
 import { dataGroup } from "@ringtide/common";
-import { encodeCommand } from "@ringtide/engine";
+import { ALL_TIMES, encodeCommand } from "@ringtide/engine";
 import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import { replicaOf, writeCommand } from "../support/nodes.ts";
@@ -18,6 +18,14 @@ function insert(time: number) {
     kind: "insertRows",
     rows: [{ device: "root.a.d", time: BigInt(time), measurements: ["s"], values }],
   } as const;
+}
+
+async function countRows(node: ClusterNode): Promise<number> {
+  const read = { device: "root.a.d", measurement: "s", range: ALL_TIMES, signal: new AbortController().signal };
+  let rows = 0;
+  for await (const piece of replicaOf(node, GROUP).storage.pieces(read))
+    rows += piece.kind === "statistics" ? piece.statistics.count : piece.batch.rows;
+  return rows;
 }
 
 /** Starts three nodes. `spoil` makes node 3 apply an entry differently, as a bug or a bit flip would. */
@@ -326,13 +334,16 @@ describe("a wrong replica, and one that received its state unverified", () => {
   });
 
   it("do not outvote the node that is declared good when it restarts during the repair", async () => {
-    const { nodes, node, states, right } = await copied();
+    const { nodes, node, states } = await copied();
+    // A restart forgets earlier digests, so this compares the rows.
+    const rows = () => nodes.during(Promise.all([1, 2, 3].map((id) => countRows(node(id)))));
+    expect(await rows()).toEqual([102, 101, 101]);
     nodes.kill(1);
     await nodes.during(node(2).cluster.jobs.begin({ kind: "partial", nodes: [1, 2, 3], from: 1 }));
     await nodes.pass(10_000);
     await nodes.during(nodes.start(1));
     await nodes.until("all have one state", () => states() === 1, 120_000);
-    expect(replicaOf(node(1), GROUP).storage.stateDigests).toContainEqual(right);
+    expect(await rows()).toEqual([102, 102, 102]);
   });
 
   it("do not clear each other while the third one is down", async () => {
