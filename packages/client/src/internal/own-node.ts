@@ -122,7 +122,7 @@ export class OwnNode {
     try {
       return await callJson<T>(connection, "Copy", jsonRequest(command), call, `response to ${command.do}`);
     } catch (error) {
-      this.close();
+      if (connection === this.#connection) this.close();
       // The node may have restarted while the call waited for the connection.
       if (connection === kept && hasCode(error, "UNAUTHENTICATED")) return this.#ask(command);
       throw hasCode(error, "NET_UNREACHABLE") ? this.#isDown(error) : error;
