@@ -7,6 +7,8 @@ import type { Site } from "./site.ts";
 import { EXPIRING, RESAMPLE_MS } from "./streams.ts";
 
 const SUMS = "root.sums";
+/** Their points are never overwritten or deleted, so the final model also describes an earlier backup. */
+const APPEND_ONLY = ["root.telegraf.s0", "root.mqtt", "root.ovens"];
 /** Nodes estimate the time of the majority from heartbeats, so their TTL cutoff is not exactly that of this process. */
 const CLOCK_TOLERANCE_MS = 5000;
 
@@ -19,6 +21,7 @@ export class Comparisons {
   readonly #model: Points;
   readonly #journal: Journal;
   readonly #ttlMs: number;
+  #lastBackup = { pendingFrom: 0, optionalBefore: 0 };
 
   constructor(site: Site, copies: Copies, model: Points, journal: Journal, ttlMs: number) {
     this.#site = site;
@@ -48,6 +51,7 @@ export class Comparisons {
   #compare(subject: string, found: Points, boundsOf?: (path: string) => Bounds): Comparison {
     const comparison = compare(this.#model, found, boundsOf);
     const { equalPoints, differences } = comparison;
+    if (equalPoints === 0) this.#journal.problem(subject, "no point was compared");
     for (const difference of differences) this.#journal.problem(`${subject} differs from the model`, difference);
     this.#journal.print(`${subject}: ${equalPoints} points equal the model, ${differences.length} differences`);
     return comparison;
@@ -118,11 +122,25 @@ export class Comparisons {
     this.#compare("the export", await this.#copies.readExport());
   }
 
+  /** Takes a backup, which must have the rows before `pendingFrom`. */
+  async backUpUnderLoad(pendingFrom: number): Promise<void> {
+    await this.#copies.backUp();
+    this.#lastBackup = { pendingFrom, optionalBefore: Date.now() - this.#ttlMs };
+  }
+
+  async lastBackupUnderLoad(): Promise<void> {
+    const found = await this.#read([await this.#copies.restore("restored-under-load")]);
+    this.#compare("the last backup under load", found, (path) => {
+      if (isIn(EXPIRING, path)) return this.#lastBackup;
+      return { pendingFrom: APPEND_ONLY.some((prefix) => isIn(prefix, path)) ? this.#lastBackup.pendingFrom : 0 };
+    });
+  }
+
   /** Returns the restored node. It may still have points that had expired before the backup. */
   async backup(): Promise<NodeProcess> {
     await this.#copies.backUp();
     const optionalBefore = Date.now() - this.#ttlMs;
-    const node = await this.#copies.restore();
+    const node = await this.#copies.restore("restored");
     this.#compare("the restored backup", await this.#read([node]), (path) =>
       isIn(EXPIRING, path) ? { optionalBefore } : {},
     );

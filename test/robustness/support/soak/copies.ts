@@ -85,7 +85,7 @@ export class Copies {
     });
   }
 
-  /** Starts the sync client and the collector of a node. They share its network faults, and outlive its restarts. */
+  /** Starts the sync client and the collector of a node. They share its network faults. */
   async startPrograms(node: NodeProcess): Promise<void> {
     const site = this.#site;
     const host = site.network.hostOf(node.number);
@@ -173,8 +173,8 @@ export class Copies {
   }
 
   /** Restores the newest backup to one node. The TTL is removed, because it would soon hide the rows to compare. */
-  async restore(): Promise<NodeProcess> {
-    const node = await this.#site.createSingle("restored");
+  async restore(nodeName: string): Promise<NodeProcess> {
+    const node = await this.#site.createSingle(nodeName);
     const { seed_nodes: seeds = "", cluster_name: name = "", ...own } = node.spec.flags;
     const flags = flagsOf({ ...own, seeds, name, data_dirs: node.spec.dataDirectory });
     mkdirSync(node.spec.directory, { recursive: true });
@@ -185,7 +185,7 @@ export class Copies {
       `${PROJECT}/conf`,
       ...flags,
     ]);
-    await this.#site.startNode(node, "restored");
+    await this.#site.startNode(node, nodeName);
     return node;
   }
 }

@@ -159,7 +159,12 @@ export class Editor {
     const number = await this.#journal.retry(sql, async (isRepeated) => {
       const notes = (await this.#session.execute(sql)).notes.join("; ");
       this.#journal.trace(`${sql}: ${notes}`);
-      return isRepeated ? undefined : /UNDO DELETION (\d+)/.exec(notes)?.[1];
+      if (isRepeated) return undefined;
+      const number = /UNDO DELETION (\d+)/.exec(notes)?.[1];
+      // An election is the only cause that the faults of this test explain.
+      if (number === undefined && !notes.includes("the meta group could not list it"))
+        this.#journal.problem("a deletion cannot be undone", `${sql}: ${notes}`);
+      return number;
     });
     this.#toUndo?.removed.remove(paths, range.from, range.to);
     return { number, range, removed: this.#model.remove(paths, range.from, range.to) };

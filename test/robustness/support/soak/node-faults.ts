@@ -74,11 +74,14 @@ export class NodeFaults {
   async #interrupt(outage: Outage): Promise<void> {
     const site = this.#site;
     const node = this.#pickNode(outage !== "killed");
-    this.#journal.print(`node ${node.number} is ${outage}`);
+    const killsPrograms = outage === "killed" && this.#journal.counts["nodes killed"] % 2 === 0;
+    this.#journal.print(
+      `node ${node.number} is ${outage}${killsPrograms ? ", with its sync client and collector" : ""}`,
+    );
     try {
       if (outage === "killed") {
         site.expectExit(node);
-        await node.kill();
+        await Promise.all([node.kill(), killsPrograms && this.#copies.endPrograms(node)]);
       } else if (outage === "paused") node.freeze();
       else if (outage === "silenced") await site.network.dropAll(node.number);
       else await site.network.isolate(node.number);
@@ -89,6 +92,7 @@ export class NodeFaults {
       node.thaw();
       await site.network.heal();
       if (!node.isRunning) await site.startMember(node);
+      if (killsPrograms) await this.#copies.startPrograms(node);
     }
   }
 

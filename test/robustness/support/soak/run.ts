@@ -130,7 +130,7 @@ async function runLoad(parts: Parts, runMs: number): Promise<void> {
     repeat("sync", 30_000, () => copies.requireProgress("sync")),
     repeat("export", 30_000, () => copies.requireProgress("export")),
     repeat("backups", checkEveryMs, async () => {
-      await copies.backUp();
+      await comparisons.backUpUnderLoad(streams.record());
       await copies.pruneAndVerifyBackups();
       journal.count("backups under load");
     }),
@@ -169,8 +169,9 @@ function progressPrinter({ journal, copies, streams, monitor }: Parts): () => vo
 async function checkResults({ site, journal, copies, ovens, screens, monitor, comparisons }: Parts): Promise<void> {
   await journal.check("continuous queries", () => comparisons.waitForContinuousQueries());
   const lastChangeMs = Date.now();
-  // These two come first, while the database with a TTL still has points.
+  // These come first, while the database with a TTL still has points.
   await journal.check("the cluster", () => comparisons.cluster());
+  await journal.check("the last backup under load", () => comparisons.lastBackupUnderLoad());
   await journal.check("the restored backup", async () => screens.requireLastRevision(await comparisons.backup()));
   await journal.check("replicas", () => comparisons.replicas());
   for (const node of site.serving) {

@@ -203,7 +203,7 @@ export class Site {
   /** Starts a program of `sbin` that must keep running, in the network namespace of `node` if one is given. */
   startProgram(name: string, file: string, settings: Settings, node?: NodeProcess): Script {
     const home = join(this.directory, name);
-    mkdirSync(home);
+    mkdirSync(home, { recursive: true });
     const script = this.#spawn(name, file, flagsOf({ home, ...settings }), node?.spec.command);
     const exited = script.finished().then(({ code, err }) => `${code ?? script.child.signalCode}\n${err.slice(-1000)}`);
     this.#watch(name, script.child.pid ?? 0, exited);
