@@ -56,14 +56,28 @@ it("the other nodes are tried before a silent one is retried", async () => {
 });
 
 it("a node that stays silent is abandoned after openTimeoutMs", async () => {
-  const { address, connections } = await silentNode(Number.POSITIVE_INFINITY);
+  const { address } = await silentNode(Number.POSITIVE_INFINITY);
+  // Pings open connections too, so this counts the calls.
+  let attempts = 0;
+  const counting: Net = {
+    ...net,
+    connect: (...args) => {
+      const connection = net.connect(...args);
+      const unary = connection.unary.bind(connection);
+      connection.unary = (method, ...rest) => {
+        if (method === "OpenSession") attempts++;
+        return unary(method, ...rest);
+      };
+      return connection;
+    },
+  };
   const sinceMs = performance.now();
-  await expect(connect({ net, addresses: [address], openTimeoutMs: OPEN_TIMEOUT_MS })).rejects.toMatchObject({
+  await expect(connect({ net: counting, addresses: [address], openTimeoutMs: OPEN_TIMEOUT_MS })).rejects.toMatchObject({
     code: "NET_UNREACHABLE",
     message: expect.stringContaining(`${address} did not accept a connection`) as string,
   });
   expect(performance.now() - sinceMs).toBeGreaterThanOrEqual(OPEN_TIMEOUT_MS);
-  expect(connections()).toBeLessThanOrEqual(2);
+  expect(attempts).toBeOneOf([1, 2]);
 });
 
 it("a silent node does not hide the error of the last one", async () => {
