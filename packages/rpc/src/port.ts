@@ -150,7 +150,9 @@ class GuardedPort implements Port {
       socket.off("end", onEnd);
       socket.unshift(bytes);
       if (bytes[0] === TLS_HANDSHAKE) {
-        tls.handshake(socket);
+        // A connection that was reset before it was accepted has no address, so `close` could not find it.
+        if (socket.remoteAddress === undefined) socket.destroy();
+        else tls.handshake(socket);
         return;
       }
       this.#waiting.delete(remote);

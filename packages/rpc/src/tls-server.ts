@@ -37,7 +37,11 @@ export class TlsServer {
       ...(protocols.length > 0 && { ALPNProtocols: [...protocols] }),
     });
     this.#server.on("secureConnection", options.secured);
-    this.#server.on("tlsClientError", (error, socket) => options.failed(socket, reasonOf(error, socket)));
+    this.#server.on("tlsClientError", (error, socket) => {
+      options.failed(socket, reasonOf(error, socket));
+      // Node leaves the socket open after a handshake timeout.
+      socket.destroy();
+    });
   }
 
   handshake(socket: Socket): void {
