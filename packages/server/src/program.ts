@@ -26,7 +26,7 @@ import {
   limitGarbage,
   openLevelKv,
   readConfigFiles,
-  releaseStartupMemory,
+  releaseUnusedMemory,
   scryptPasswords,
   systemClock,
   systemRandom,
@@ -144,7 +144,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   giveUp?.cancel();
   writeOwnerFiles(dataDirectory, ownerKey, ownerDoor(config, args.home));
   warnWhenOpen(cluster, config, logger);
-  releaseStartupMemory(config.memoryBudgetBytes);
+  releaseUnusedMemory(config.memoryBudgetBytes);
   announceReady(cluster, config);
   // The compaction thread starts later, under load, and can reuse the code compiled so far.
   flushCompileCache();

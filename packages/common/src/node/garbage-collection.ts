@@ -25,8 +25,8 @@ export function limitGarbage(budgetBytes: number): void {
   for (const flag of garbageFlags(budgetBytes)) setFlagsFromString(flag);
 }
 
-/** Starting leaves tens of megabytes of garbage and of young generation, which V8 keeps while the node has little to do. */
-export function releaseStartupMemory(budgetBytes: number): void {
+/** A burst of work leaves tens of megabytes of garbage and of young generation, which V8 keeps until the next one. */
+export function releaseUnusedMemory(budgetBytes: number): void {
   if (budgetBytes > SMALL_BUDGET_BYTES) return;
   setFlagsFromString("--expose-gc");
   // Only this kind of collection shrinks the heap.
