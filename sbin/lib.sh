@@ -73,11 +73,23 @@ keep_compiled() {
   [ -z "$cache" ] || export NODE_COMPILE_CACHE="${NODE_COMPILE_CACHE:-$cache}"
 }
 
-# The memory settings that a process cannot change once it runs. The caller's own settings take precedence.
+# True if the machine or container has at most 1 GiB of memory. Only Linux has these files.
+is_small_machine() (
+  kib="$(sed -n 's/^MemTotal: *\([0-9]*\).*/\1/p' /proc/meminfo 2>/dev/null || true)"
+  limits="$(cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null || true)"
+  for bytes in ${kib:+$((kib * 1024))} $limits; do
+    [ "$bytes" = max ] || [ "$bytes" -gt 1073741824 ] || return 0
+  done
+  return 1
+)
+
+# limit_memory NAME: the settings that a program cannot change once it runs. The caller's own settings take precedence.
 # By default, glibc keeps freed memory in up to 8 arenas per core, and V8 lets its young generation grow larger.
 limit_memory() {
   export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
   export NODE_OPTIONS="--max-semi-space-size=16${NODE_OPTIONS:+ $NODE_OPTIONS}"
+  # Without a fixed threshold, glibc keeps the memory of the highest peak. With one, a node writes more slowly.
+  if [ "$1" = synctool ] || is_small_machine; then export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"; fi
 }
 
 # start_of PID: prints the start time of a process, in the format of the run files.
@@ -189,9 +201,7 @@ run_program() {
   fi
   node="$(ringtide_node)"
   keep_compiled
-  case "$name" in node | synctool) limit_memory ;; esac
-  # The SyncTool needs large buffers only while it rewrites files. With a fixed threshold, glibc then releases them.
-  [ "$name" != synctool ] || export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"
+  case "$name" in node | synctool) limit_memory "$name" ;; esac
   case "$name" in node | local | quickstart) build_console "$node" "$@" ;; esac
   exec "$node" --disable-warning=ExperimentalWarning "$program" "$@"
 }
