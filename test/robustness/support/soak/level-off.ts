@@ -13,8 +13,8 @@ const TOLERANCES = {
 } as const;
 export type Resource = keyof typeof TOLERANCES;
 
-/** In a shorter time, the warm-up of heaps and caches looks like a leak. */
-const MIN_JUDGED_MS = 30 * 60_000;
+/** Caches take 20 minutes to fill, and full collections can be 13 minutes apart. Shorter thirds show both as a leak. */
+const MIN_JUDGED_MS = 50 * 60_000;
 
 interface Trend {
   /** The median of each third of the samples. */

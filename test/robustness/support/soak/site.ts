@@ -51,6 +51,9 @@ const SETTINGS: Settings = {
   loop_stall_limit_ms: "10000",
 };
 
+/** What sbin/lib.sh sets on a machine whose default memory budget is as small as the one above. */
+const SMALL_MACHINE = { MALLOC_MMAP_THRESHOLD_: "131072" };
+
 export function flagsOf(settings: Settings): string[] {
   return Object.entries(settings).flatMap(([key, value]) => [`--${key}`, value]);
 }
@@ -143,7 +146,7 @@ export class Site {
   }
 
   async startNode(node: NodeProcess, name: string, joins = false): Promise<void> {
-    node.startWith({ joins, environment: { RINGTIDE_ROOT_PASSWORD_FILE: this.passwordFile } });
+    node.startWith({ joins, environment: { ...SMALL_MACHINE, RINGTIDE_ROOT_PASSWORD_FILE: this.passwordFile } });
     this.nodes.set(node, name);
     this.#watch(
       name,
