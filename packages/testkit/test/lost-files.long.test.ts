@@ -170,7 +170,8 @@ it("a node that has restarted since the last call to it does not count as unreac
 
 it("the files of a node that has restarted since the last call to it are checked", async () => {
   const { cluster } = await withFiles(1, 1);
-  const check = () => cluster.runFor(Promise.resolve(cluster.node(0).node?.cluster.examination.all({})), 60_000);
+  const check = () =>
+    cluster.runFor(Promise.resolve(cluster.node(0).node?.cluster.examination.all({ storageGroup: undefined })), 60_000);
   expect((await check())?.get(3)).toBeDefined();
   cluster.node(2).losePower();
   cluster.node(2).start();
