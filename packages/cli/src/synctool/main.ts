@@ -9,7 +9,7 @@ import {
   holdingClock,
   limitGarbage,
   readSyncToolFile,
-  releaseUnusedMemory,
+  releaseMemoryWhenIdle,
   type SyncToolConfig,
   systemRandom,
 } from "@ringtide/common/node";
@@ -41,7 +41,6 @@ Examples:
 const DAY_MS = 24 * 3_600_000;
 const KEEPALIVE_INTERVAL_MS = 5000;
 const SILENCE_MS = 10_000;
-const RELEASE_MEMORY_MS = 60_000;
 /**
  * Memory per row group value. Compaction holds nine row groups (eight inputs, one output) at up to 100 bytes per value.
  */
@@ -73,7 +72,7 @@ async function settingsOf(config: SyncToolConfig, home: string, environment: Env
 async function run({ home, ...place }: ServiceArguments, signal: AbortSignal): Promise<void> {
   const { config, warnings } = readSyncToolFile(place);
   limitGarbage(config.memoryLimitBytes);
-  setInterval(() => releaseUnusedMemory(config.memoryLimitBytes), RELEASE_MEMORY_MS).unref();
+  releaseMemoryWhenIdle(config.memoryLimitBytes);
   const logger = createLogger({ level: config.logLevel, destination: "stdout", sync: true });
   for (const warning of warnings) logger.warn(warning);
   const hadoop = config["hadoop.conf.dir"];

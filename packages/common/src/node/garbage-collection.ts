@@ -3,6 +3,9 @@ import { runInNewContext } from "node:vm";
 
 /** Up to this budget, a process spends CPU time to save memory. */
 const SMALL_BUDGET_BYTES = 256 * 1024 * 1024;
+const IDLE_CHECK_MS = 3000;
+const MAX_IDLE_UTILIZATION = 0.1;
+const MIN_RELEASED_BYTES = 8 * 1024 * 1024;
 
 /** V8's flags for garbage collection. It rereads them, so they can be set while the process runs. */
 export function garbageFlags(budgetBytes: number): readonly string[] {
@@ -31,4 +34,20 @@ export function releaseUnusedMemory(budgetBytes: number): void {
   setFlagsFromString("--expose-gc");
   // Only this kind of collection shrinks the heap.
   runInNewContext('gc({ type: "major", flavor: "last-resort" })');
+}
+
+/** For a program that works in bursts. Each collection blocks the event loop, so this does not suit a node. */
+export function releaseMemoryWhenIdle(budgetBytes: number): void {
+  let releasedToBytes = process.memoryUsage.rss();
+  let previous = performance.eventLoopUtilization();
+  setInterval(() => {
+    const isIdle = performance.eventLoopUtilization(previous).utilization < MAX_IDLE_UTILIZATION;
+    previous = performance.eventLoopUtilization();
+    const bytes = process.memoryUsage.rss();
+    // V8 returns some pages only after the collection.
+    releasedToBytes = Math.min(releasedToBytes, bytes);
+    if (!isIdle || bytes < releasedToBytes + MIN_RELEASED_BYTES) return;
+    releaseUnusedMemory(budgetBytes);
+    releasedToBytes = process.memoryUsage.rss();
+  }, IDLE_CHECK_MS).unref();
 }
