@@ -38,6 +38,7 @@ export function releaseUnusedMemory(budgetBytes: number): void {
 
 /** For a program that works in bursts. Each collection blocks the event loop, so this does not suit a node. */
 export function releaseMemoryWhenIdle(budgetBytes: number): void {
+  if (budgetBytes > SMALL_BUDGET_BYTES) return;
   let releasedToBytes = process.memoryUsage.rss();
   let previous = performance.eventLoopUtilization();
   setInterval(() => {
