@@ -151,8 +151,10 @@ class GuardedPort implements Port {
       socket.unshift(bytes);
       if (bytes[0] === TLS_HANDSHAKE) {
         // A connection that was reset before it was accepted has no address, so `close` could not find it.
-        if (socket.remoteAddress === undefined) socket.destroy();
-        else tls.handshake(socket);
+        if (socket.remoteAddress === undefined) {
+          this.reports.tlsFailed(undefined, "the caller reset the connection before the handshake");
+          socket.destroy();
+        } else tls.handshake(socket);
         return;
       }
       this.#waiting.delete(remote);

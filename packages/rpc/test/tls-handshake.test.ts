@@ -13,9 +13,12 @@ const HOST = "127.0.0.1";
 /** The start of a TLS handshake record. */
 const PARTIAL_HELLO = "\x16\x03\x01";
 
-async function openPort(silenceMs: number): Promise<{ readonly server: Server; readonly port: number }> {
+async function openPort(
+  silenceMs: number,
+  metrics = createMetrics(),
+): Promise<{ readonly server: Server; readonly port: number }> {
   const tls = { certificates: await certificatesOf(), isRequired: true, asksCertificate: false };
-  const opener = new PortOpener({ tls }, { logger: nullLogger, metrics: createMetrics(), clock: systemClock });
+  const opener = new PortOpener({ tls }, { logger: nullLogger, metrics, clock: systemClock });
   const server = createServer({ allowHalfOpen: true });
   const protocol = { silenceMs, names: [], refusePlain: () => undefined };
   const opened = await opener.open(server, { host: HOST, port: 0 }, protocol);
@@ -37,7 +40,8 @@ it.each(["write", "end"] as const)("a handshake that stalls after socket.%s() fr
 });
 
 it("handshakes that were reset while the process was paused free their connections at once", async () => {
-  const { server, port } = await openPort(2 * HANG_LIMIT_MS);
+  const metrics = createMetrics();
+  const { server, port } = await openPort(2 * HANG_LIMIT_MS, metrics);
   const script = `for (let i = 0; i < 3; i++) {
     const socket = net.connect(${port}, "${HOST}");
     const capture = new stream.Duplex({ read() {}, write: (hello) => socket.write(hello, () => socket.resetAndDestroy()) });
@@ -49,4 +53,5 @@ it("handshakes that were reset while the process was paused free their connectio
   execFileSync(process.execPath, ["-e", script]);
   await expect.poll(() => accepted).toBe(3);
   await expect.poll(() => connectionsOf(server)).toBe(0);
+  expect(await metrics.render()).toContain(`ringtide_net_tls_failures_total{port="${port}"} 3`);
 });
