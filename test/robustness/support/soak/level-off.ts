@@ -14,7 +14,8 @@ const TOLERANCES = {
 export type Resource = keyof typeof TOLERANCES;
 
 /** Caches take 20 minutes to fill, and full collections can be 13 minutes apart. Shorter thirds show both as a leak. */
-const MIN_JUDGED_MS = 50 * 60_000;
+const MIN_JUDGED_MEMORY_MS = 50 * 60_000;
+const MIN_JUDGED_MS = 30 * 60_000;
 
 interface Trend {
   /** The median of each third of the samples. */
@@ -32,7 +33,8 @@ export function trendOf(resource: Resource, samples: readonly Sample[]): Trend {
   const { share, amount } = TOLERANCES[resource];
   const limit = middle * (1 + share) + amount;
   const lengthMs = (samples.at(-1)?.atMs ?? 0) - (samples[0]?.atMs ?? 0);
-  if (lengthMs < MIN_JUDGED_MS) return { medians, limit, verdict: "too short to judge" };
+  const minMs = resource === "memory (MiB)" ? MIN_JUDGED_MEMORY_MS : MIN_JUDGED_MS;
+  if (lengthMs < minMs) return { medians, limit, verdict: "too short to judge" };
   return { medians, limit, verdict: last <= limit ? "levels off" : "grows" };
 }
 
