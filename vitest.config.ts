@@ -80,7 +80,11 @@ const TIERS: readonly Tier[] = [
 export default defineConfig({
   test: {
     globalSetup: ["test/support/run/run-directory.ts"],
-    reporters: ["default", "./test/support/run/time-report.ts"],
+    reporters: [
+      "default",
+      "./test/support/run/time-report.ts",
+      ...(isFull ? ["./test/support/run/early-failures.ts"] : []),
+    ],
     projects: TIERS.map((tier, groupOrder) => ({ test: { ...tier, sequence: { groupOrder } } })),
   },
 });
