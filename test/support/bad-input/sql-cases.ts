@@ -93,7 +93,10 @@ const EXTREMES: readonly (readonly [name: string, sql: string])[] = [
   ["a path repeated many times", `select ${"s,".repeat(2000)}s from root.ok.d`],
 ];
 
-/** Valid deletes that match nothing. Each adds an entry to the log of every data group. */
+/**
+ * Valid deletes that match nothing. Each adds an entry to the log of every data group. The meta group lists the deletion
+ * before it runs, and then records the outcome.
+ */
 const ASKS_EVERY_GROUP: ReadonlySet<string> = new Set([
   "an unknown path to delete from",
   "an unknown series to delete",
@@ -106,6 +109,7 @@ export const SQL_CASES: readonly OnlineCase[] = [
       code,
       says,
       entries: ASKS_EVERY_GROUP.has(name) ? 3 : 0,
+      metaEntries: ASKS_EVERY_GROUP.has(name) ? 2 : 0,
       send: (target) => target.client(1).execute(sql),
     }),
   ),
