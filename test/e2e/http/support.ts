@@ -1,4 +1,5 @@
 import type { LocalClusterState } from "@ringtide/cli";
+import { eventually } from "@ringtide/testkit/testing";
 
 /** Returns the base URL of a node's `http_port` or `influx_port`. Nodes are numbered from 0. */
 export function urlOf({ nodes }: LocalClusterState, port: "http" | "influx" = "http", node = 0): string {
@@ -29,4 +30,14 @@ export async function send(
 ): Promise<Answer> {
   const response = await fetch(url, { headers, ...(body !== undefined && { method: "POST", body }) });
   return { status: response.status, headers: response.headers, text: await response.text() };
+}
+
+/** Repeats a write after status 503, as senders do. On a busy machine, any write may take too long. */
+export async function sendWithRetries(...request: Parameters<typeof send>): Promise<Answer> {
+  let answer: Answer | undefined;
+  await eventually("the write has a final response", async () => {
+    answer = await send(...request);
+    return answer.status !== 503;
+  });
+  return answer as Answer;
 }

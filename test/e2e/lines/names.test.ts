@@ -13,7 +13,7 @@ import { NO_TIMEOUTS, rpcAddresses } from "../../support/cluster.ts";
 import { ODD_NAME } from "../../support/odd-names.ts";
 import { runScript } from "../../support/scripts.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
-import { urlOf } from "../http/support.ts";
+import { sendWithRetries, urlOf } from "../http/support.ts";
 
 let cluster: LocalClusterState;
 let session: Session;
@@ -25,8 +25,8 @@ beforeAll(async () => {
 afterAll(() => session.close());
 
 async function post(target: string, body: string): Promise<string> {
-  const response = await fetch(`${urlOf(cluster)}${target}`, { method: "POST", body });
-  return `${response.status} ${await response.text()}`;
+  const { status, text } = await sendWithRetries(`${urlOf(cluster)}${target}`, body);
+  return `${status} ${text}`;
 }
 
 async function write(database: string, lines: readonly string[]): Promise<void> {

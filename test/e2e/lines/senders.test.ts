@@ -2,12 +2,11 @@ import { spawnSync } from "node:child_process";
 import { connect } from "node:net";
 import { text as textOf } from "node:stream/consumers";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
-import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { startInflux } from "../../support/influxdb.ts";
 import { runScript } from "../../support/scripts.ts";
-import { type Answer, basic, send, urlOf } from "../http/support.ts";
+import { type Answer, basic, send, sendWithRetries, urlOf } from "../http/support.ts";
 import { InfluxClient } from "../influxql/support.ts";
 
 /** What real senders and dashboards send. The node is not shared, because `doctor` finds problems on it. */
@@ -30,14 +29,10 @@ beforeAll(async () => {
 });
 afterAll(() => endTestCluster(state));
 
-/** Returns the status and the body. Retries after 503, as senders do. */
+/** Returns the status and the body. */
 async function write(lines: readonly string[], path = "/write?db=db", headers = {}): Promise<string> {
-  let answer: Answer | undefined;
-  await eventually("the write has a final response", async () => {
-    answer = await send(client.url + path, lines.join("\n"), headers);
-    return answer.status !== 503;
-  });
-  return `${answer?.status} ${answer?.text}`.trim();
+  const { status, text } = await sendWithRetries(client.url + path, lines.join("\n"), headers);
+  return `${status} ${text}`.trim();
 }
 
 const get = (q: string, headers = {}): Promise<Answer> =>

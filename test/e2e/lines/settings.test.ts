@@ -1,8 +1,7 @@
 import { connect } from "@ringtide/client";
-import { eventually } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
-import { send, urlOf } from "../http/support.ts";
+import { sendWithRetries, urlOf } from "../http/support.ts";
 
 it("writes the other lines if series are not created automatically, or a row exceeds a log entry", async () => {
   const flags = { enable_auto_create_schema: "false", raft_log_buffer_size: "65536" };
@@ -14,12 +13,7 @@ it("writes the other lines if series are not created automatically, or a row exc
   const large = Array.from({ length: 40_000 }, (_, i) => Math.sin(i).toFixed(9).slice(-6)).join("");
   const missing = Array.from({ length: 200 }, (_, i) => `m,d=${i} v=1 1`);
   const body = ['m s="a",other=1 1', `m s="${large}" 2`, 'm s="c" 3', ...missing].join("\n");
-  let text = "";
-  await eventually("the write is not refused for now", async () => {
-    const answer = await send(`${urlOf(state)}/write?db=db&precision=ms`, body);
-    text = answer.text;
-    return answer.status !== 503;
-  });
+  const { text } = await sendWithRetries(`${urlOf(state)}/write?db=db&precision=ms`, body);
   expect(text).toMatch(
     /202 lines have errors, 2 points were written.*line 1: series root.db.m.other does not exist.*line 2: /,
   );

@@ -1,8 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { eventually } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
-import { send, urlOf } from "../http/support.ts";
+import { sendWithRetries, urlOf } from "../http/support.ts";
 import { InfluxClient } from "../influxql/support.ts";
 
 const SENDERS = 4;
@@ -25,13 +24,8 @@ it.runIf(process.platform === "linux")("a node parses concurrent large bodies on
       { length: LINES },
       (_, i) => `m,host=h${i % 50} v=${i}i,s="line\nbreak" ${1_700_000_000_000 + sender * LINES + i}000000`,
     );
-    let response = "";
-    await eventually("the write has a final response", async () => {
-      const { status, text } = await send(`${urlOf(state)}/write?db=db`, `${lines.join("\n")}\nbad`);
-      response = `${status} ${text}`;
-      return status !== 503;
-    });
-    return response;
+    const { status, text } = await sendWithRetries(`${urlOf(state)}/write?db=db`, `${lines.join("\n")}\nbad`);
+    return `${status} ${text}`;
   };
   for (const response of await Promise.all(Array.from({ length: SENDERS }, (_, sender) => write(sender))))
     expect(response).toMatch(new RegExp(`^400 .*${2 * LINES} points were written: line ${2 * LINES + 1}: `));

@@ -6,10 +6,10 @@ import { gzipSync } from "node:zlib";
 import { killNode, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { nameOfPlainNode, splitPath, tagOfNode } from "@ringtide/common";
-import { amount, checksSpeed, eventually } from "@ringtide/testkit/testing";
+import { amount, checksSpeed } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
-import { type Answer, basic, send, urlOf } from "../http/support.ts";
+import { type Answer, basic, send, sendWithRetries, urlOf } from "../http/support.ts";
 
 /** Two nodes with one replica each, so that the first knows only some devices. The last test kills the second. */
 
@@ -33,14 +33,8 @@ const linesOf = (count: number, line: (i: number) => string): string =>
   Array.from({ length: count }, (_, i) => line(i)).join("\n");
 const errorOf = ({ text }: Answer): string => (JSON.parse(text) as { error: string }).error;
 
-/** Repeats a write after 503, as senders do. On a busy machine, any write may take too long. */
-async function write(db: string, body: string | Uint8Array, headers = {}): Promise<Answer> {
-  let answer: Answer | undefined;
-  await eventually("the write is not refused for now", async () => {
-    answer = await post(`/write?db=${encodeURIComponent(db)}&precision=ms`, body, headers);
-    return answer.status !== 503;
-  });
-  return answer as Answer;
+function write(db: string, body: string | Uint8Array, headers = {}): Promise<Answer> {
+  return sendWithRetries(`${urlOf(state, "influx")}/write?db=${encodeURIComponent(db)}&precision=ms`, body, headers);
 }
 
 async function written(db: string, body: string | Uint8Array, headers = {}): Promise<void> {
