@@ -8,7 +8,7 @@
 import { isNodeRunning, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import type { ConsoleDashboards } from "@ringtide/proto";
-import { eventually } from "@ringtide/testkit/testing";
+import { eventually, isFull } from "@ringtide/testkit/testing";
 import {
   caughtUp,
   endTestCluster,
@@ -65,6 +65,8 @@ async function empty(cluster: LocalClusterState): Promise<void> {
     await session.execute("KILL ALL QUERIES");
     // Repeated, because the last run of a dropped continuous query may create its storage group again.
     await eventually("the shared cluster is empty", async () => (await removeLeftovers(session)) === 0);
+    // Deleted data moves to the trash in the background. After a large test, that would slow down the next file.
+    if (isFull) await session.execute("FLUSH");
   } finally {
     await session.close();
   }

@@ -1,7 +1,7 @@
 import { connect, type Session } from "@ringtide/client";
 import { hasBytes } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
-import { rpcAddresses } from "../../support/cluster.ts";
+import { NO_TIMEOUTS, rpcAddresses } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /** Sessions and nodes cache the series names of SELECT LAST. The cache must never affect a result. */
@@ -36,7 +36,7 @@ it("sessions get the current last points, and only those that their users may re
     await Promise.all(sessions.map((session) => session.close()));
   });
   const open = async (user: string, password: string) => {
-    sessions.push(await connect({ addresses: rpcAddresses(state), user, password }));
+    sessions.push(await connect({ addresses: rpcAddresses(state), user, password, ...NO_TIMEOUTS }));
     return sessions.at(-1) as Session;
   };
   const root = await open("root", "root");
