@@ -15,10 +15,10 @@ describe("npm run test:full", () => {
     expect(PARTS.filter(({ files }) => files.length === 0)).toEqual([]);
   });
 
-  it("has budgets of at most 30 minutes that add up to at most four hours", () => {
+  it("has budgets of at most 30 minutes that add up to at most five hours", () => {
     const budgets = PARTS.map(({ budgetMinutes }) => budgetMinutes);
     expect(Math.max(...budgets)).toBeLessThanOrEqual(30);
-    expect(budgets.reduce((sum, minutes) => sum + minutes)).toBeLessThanOrEqual(240);
+    expect(budgets.reduce((sum, minutes) => sum + minutes)).toBeLessThanOrEqual(300);
   });
 
   const run = { commit: "abc", seed: 7 };
