@@ -124,7 +124,7 @@ function openReceivers({ config, ports, http, receivers }: NodeOptions, nowMs: (
 }
 
 function openSessions(
-  { config, home, ports, parsing = ports.compute, passwords, audit, ownerKey, reload }: NodeOptions,
+  { config, home, ports, parsing = ports.compute, passwords, audit, issueOwnerKey, reload }: NodeOptions,
   cluster: RunningCluster,
   receivers: HttpReceivers,
 ): SessionService {
@@ -146,7 +146,7 @@ function openSessions(
     maxSessions: config.maxConcurrentClientNum,
     passwords,
     audit,
-    ownerKey,
+    ownerKey: issueOwnerKey?.(),
     receivers,
     translator: influxqlTranslator(cluster, ports.clock),
     loadConfiguration() {

@@ -8,18 +8,18 @@ import type { OwnerDoor } from "@ringtide/proto";
 
 const KEY_BYTES = 32;
 
-/** Generates the key that the owner of the data directory may use as root's password until the node restarts. */
-export function newOwnerKey(): string {
-  return randomBytes(KEY_BYTES).toString("hex");
-}
-
-/** The files are readable only by the owner, who can read the data anyway. */
-export function writeOwnerFiles(dataDirectory: string, key: string, door: OwnerDoor): void {
+/**
+ * Generates the key that the owner of the data directory may use as root's password until the node restarts, and writes
+ * both files. They are readable only by the owner, who can read the data anyway.
+ */
+export function issueOwnerKey(dataDirectory: string, door: OwnerDoor): string {
+  const key = randomBytes(KEY_BYTES).toString("hex");
   for (const [name, text] of Object.entries({ "owner-door.json": JSON.stringify(door), "owner-key": key })) {
     const path = join(dataDirectory, name);
     writeFileSync(`${path}.new`, `${text}\n`, { mode: 0o600 });
     renameSync(`${path}.new`, path);
   }
+  return key;
 }
 
 /** Returns how local programs reach the client port. Relative paths are resolved against `home`. */

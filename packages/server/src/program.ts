@@ -46,7 +46,7 @@ import { firstPasswordOption } from "./first-password-file.ts";
 import { Node } from "./node.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { OPEN_TO_ALL } from "./operator/reports.ts";
-import { newOwnerKey, ownerDoor, writeOwnerFiles } from "./owner-files.ts";
+import { issueOwnerKey, ownerDoor } from "./owner-files.ts";
 import { stayAliveUntil, stopBySignal } from "./process.ts";
 import { ReceiversFile } from "./receivers-file.ts";
 import { ConfigReload } from "./reload.ts";
@@ -103,7 +103,6 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   await checkDirectories(args.home, config);
   // From here on, stop-node.sh can stop this process. That matters because the wait for other seeds may be long.
   writeRunFile(args.home, "node", { metaPort: config.internalMetaPort });
-  const ownerKey = newOwnerKey();
   const fail = (error: unknown) => die(logger, error);
   const stop = new AbortController();
   const removal = Promise.withResolvers<Error>();
@@ -120,7 +119,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     parsing: createCompute({ threads: 1, isUrgent: true }),
     scans: scanThreads(config),
     heapLimitBytes: getHeapStatistics().heap_size_limit,
-    ownerKey,
+    issueOwnerKey: () => issueOwnerKey(dataDirectory, ownerDoor(config, args.home)),
     ...firstPassword,
     ...accessOptions(args.home, config, logger),
     onFatal: fail,
@@ -142,7 +141,6 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   stayAliveUntil(node);
   const { cluster } = await node;
   giveUp?.cancel();
-  writeOwnerFiles(dataDirectory, ownerKey, ownerDoor(config, args.home));
   warnWhenOpen(cluster, config, logger);
   releaseUnusedMemory(config.memoryBudgetBytes);
   announceReady(cluster, config);

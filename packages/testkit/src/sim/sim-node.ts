@@ -120,7 +120,7 @@ export class SimNode {
       receivers: () => ({ file: `/${config.alertReceiversFile}`, receivers: this.receivers }),
       passwords: PLAIN,
       compression: simCompression,
-      ownerKey: OWNER_KEY,
+      issueOwnerKey: () => OWNER_KEY,
       audit: () => undefined,
       ageIntervalMs: this.ageIntervalMs,
       blockRows: this.blockRows,
