@@ -108,7 +108,7 @@ const MIXED_NUMBERS = new RegExp(
 
 const isTypeError = ({ error }: Outcome): boolean => ["SQL_SEMANTIC", "TYPE_MISMATCH"].includes(error?.code ?? "");
 
-/** The permitted differences. The first seven are changes that CHANGELOG.md lists. */
+/** The permitted differences. The first eight are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "InfluxQL has sample and bit operators": ({ coordinator, expected, actual }) =>
     coordinator !== "released" &&
@@ -133,6 +133,11 @@ const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> 
     actual.error?.code !== "INTERNAL",
   "series of unsuitable types are skipped": ({ coordinator, expected, actual }) =>
     coordinator === "current" && isTypeError(expected) && actual.notes.some((note) => note.startsWith("skipped ")),
+  "a result without points notes the unknown names of its condition": ({ coordinator, query, expected, actual }) =>
+    coordinator !== "released" &&
+    query.text.includes(" WHERE ") &&
+    actual.notes.every((note) => note.startsWith("no series match ")) &&
+    firstDifference(query, expected, { ...actual, notes: [] }) === undefined,
   "numbers of different types share a column": ({ coordinator, expected, actual }) =>
     MIXED_NUMBERS.test(expected.error?.message ?? "") && actual.error === undefined && coordinator !== "released",
   "LAST with a condition searches all series of a device, to read one state": ({
