@@ -12,7 +12,7 @@ import { died, endsWithin, type Kill, type RunResult, SETTINGS, type Target, ver
 import { Load } from "./load.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { casesOf, type RepairCase } from "./repair-cases.ts";
-import { lossOf } from "./verify.ts";
+import { lossOf, readsLocally } from "./verify.ts";
 
 /** Prevents compaction and scrub, so that only the repair job can fix the damaged file. */
 const ONLY_JOBS_REPAIR = { compaction_files: "1000", scrub_days: "0" };
@@ -195,6 +195,10 @@ class RepairRun {
     );
     await this.#cluster.ready();
     await this.#cluster.caughtUp();
+    // Reads avoid a repaired replica until its next maintenance, which runs once per second.
+    await eventually("the repaired replica serves reads", () => readsLocally(mended.rpc, this.#filled), {
+      limitMs: STEP_MS,
+    });
     const { lostRows, wrongRows, examples } = await lossOf(this.#cluster, this.#filled);
     if (lostRows + wrongRows > 0) throw new Error(`${lostRows} rows lost, ${wrongRows} wrong:\n${examples.join("\n")}`);
   }

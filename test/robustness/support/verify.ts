@@ -18,6 +18,17 @@ export interface Loss {
   readonly examples: readonly string[];
 }
 
+/** Whether the node serves weak reads of all the load's devices from its own replicas. */
+export async function readsLocally(address: string, load: Load): Promise<boolean> {
+  const session = await connect({ addresses: [address] });
+  try {
+    const reads = await Promise.all(load.writers.map((writer) => rowsAt(session, writer, 1, 2, "weak")));
+    return reads.every(({ served }) => served === "local");
+  } finally {
+    await session.close();
+  }
+}
+
 /** Looks for every acknowledged row in the data of each node. The cluster must have caught up. */
 export async function lossOf(cluster: Cluster, load: Load): Promise<Loss> {
   let lostRows = 0;
