@@ -79,6 +79,11 @@ async function compare(
     else exceptions.add(exception);
   }
   for (const exception of exceptions) report.count(`exception: ${exception}`);
+  // Other block counts are acceptable only if the query itself has the same result.
+  if (hasEqualFiles && outcomes.some(differsInBlocks)) {
+    const plain = { ...query, text: query.text.replace("EXPLAIN ANALYZE ", "") };
+    differences.push(...(await compare(plain, clusters, clients, report)));
+  }
   return differences;
 }
 

@@ -59,6 +59,8 @@ function blocksOf({ rows }: Outcome): { readonly read: number; readonly skipped:
   return { read: Number(scan?.[4] ?? 0), skipped: Number(scan?.[5] ?? 0) };
 }
 
+const allBlocks = (outcome: Outcome): number => blocksOf(outcome).read + blocksOf(outcome).skipped;
+
 export function firstDifference(query: Query, expected: Outcome, actual: Outcome): Difference | undefined {
   if (expected.error?.code !== actual.error?.code) return contrast("error", expected.error, actual.error);
   for (const part of ["columns", "properties", "notes"] as const)
@@ -135,7 +137,7 @@ const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> 
     coordinator === "current" && isTypeError(expected) && actual.notes.some((note) => note.startsWith("skipped ")),
   "a result without points notes the unknown names of its condition": ({ coordinator, query, expected, actual }) =>
     coordinator !== "released" &&
-    query.text.includes(" WHERE ") &&
+    / WHERE .*ALIGN BY DEVICE/s.test(query.text) &&
     actual.notes.every((note) => note.startsWith("no series match ")) &&
     firstDifference(query, expected, { ...actual, notes: [] }) === undefined,
   "numbers of different types share a column": ({ coordinator, expected, actual }) =>
@@ -159,9 +161,11 @@ const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> 
     blocksOf(expected).read <= 2 * blocksOf(actual).read,
   // A scan of one device skips a pack member that lacks the filter's series. A scan of many decodes the whole pack.
   "another access method skips other blocks of the same total": ({ query, difference, expected, actual }) =>
+    difference.part === "blocks" && /WHERE .*ALIGN BY/.test(query.text) && allBlocks(actual) === allBlocks(expected),
+  "fewer blocks of the same total are decoded": ({ difference, expected, actual }) =>
     difference.part === "blocks" &&
-    /WHERE .*ALIGN BY/.test(query.text) &&
-    blocksOf(actual).read + blocksOf(actual).skipped === blocksOf(expected).read + blocksOf(expected).skipped,
+    blocksOf(actual).read < blocksOf(expected).read &&
+    allBlocks(actual) === allBlocks(expected),
   "the last window ends at the present": differsOnlyInPresent,
   "the rounding of a sum decides the result": dependsOnRounding,
 };
