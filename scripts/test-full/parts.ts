@@ -32,6 +32,7 @@ const SIMULATOR = "packages/testkit/test/simulator.long.test.ts";
 const MODES = find(["packages/testkit/test/simulator-*.long.test.ts"]);
 const HALF_OF_MODES = Math.ceil(MODES.length / 2);
 const FAILPOINTS = "test/robustness/failpoints.test.ts";
+const ROLLING_UPGRADES = inFolder("upgrade/rolling");
 const CONSOLE_AND_TABLES = inFolder("e2e/{console,tables}");
 const QUERY_FAULTS = inFolder("faults/queries");
 const BASIC = find(
@@ -47,12 +48,13 @@ export const PARTS: readonly Part[] = [
   simulatorPart("simulator-modes-1", 22, MODES.slice(0, HALF_OF_MODES)),
   simulatorPart("simulator-modes-2", 22, MODES.slice(HALF_OF_MODES)),
   { name: "long", budgetMinutes: 18, files: find([inPackages("long")], [SIMULATOR, ...MODES]) },
-  { name: "upgrade", budgetMinutes: 25, files: find([inFolder("upgrade")]) },
+  { name: "upgrade", budgetMinutes: 20, files: find([inFolder("upgrade")], [ROLLING_UPGRADES]) },
+  { name: "rolling-upgrades", budgetMinutes: 20, files: find([ROLLING_UPGRADES]) },
   { name: "e2e", budgetMinutes: 28, files: find([inFolder("e2e"), inPackages("e2e")], [CONSOLE_AND_TABLES]) },
   { name: "console-and-tables", budgetMinutes: 15, files: find([CONSOLE_AND_TABLES]) },
   { name: "faults", budgetMinutes: 25, files: find([inFolder("faults")], [QUERY_FAULTS]) },
-  { name: "query-faults", budgetMinutes: 25, files: find([QUERY_FAULTS]) },
-  { name: "simulated-faults", budgetMinutes: 20, files: find([inPackages("faults")]) },
+  { name: "query-faults", budgetMinutes: 22, files: find([QUERY_FAULTS]) },
+  { name: "simulated-faults", budgetMinutes: 8, files: find([inPackages("faults")]) },
   { name: "failpoints", budgetMinutes: 25, files: [FAILPOINTS] },
   { name: "robustness", budgetMinutes: 20, files: find([inFolder("robustness")], [FAILPOINTS]) },
   { name: "machine", budgetMinutes: 15, files: find([inFolder("machine"), inPackages("machine")]) },
