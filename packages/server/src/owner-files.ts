@@ -8,18 +8,22 @@ import type { OwnerDoor } from "@ringtide/proto";
 
 const KEY_BYTES = 32;
 
-/**
- * Generates the key that the owner of the data directory may use as root's password until the node restarts, and writes
- * both files. They are readable only by the owner, who can read the data anyway.
- */
-export function issueOwnerKey(dataDirectory: string, door: OwnerDoor): string {
+/** Writes and returns a key that the owner of the data directory may use as root's password until the node restarts. */
+export function issueOwnerKey(dataDirectory: string): string {
   const key = randomBytes(KEY_BYTES).toString("hex");
-  for (const [name, text] of Object.entries({ "owner-door.json": JSON.stringify(door), "owner-key": key })) {
-    const path = join(dataDirectory, name);
-    writeFileSync(`${path}.new`, `${text}\n`, { mode: 0o600 });
-    renameSync(`${path}.new`, path);
-  }
+  writePrivate(join(dataDirectory, "owner-key"), key);
   return key;
+}
+
+/** Call this when all ports are open: `ringtide setup` takes the new file as the sign that the node has started. */
+export function writeOwnerDoor(dataDirectory: string, door: OwnerDoor): void {
+  writePrivate(join(dataDirectory, "owner-door.json"), JSON.stringify(door));
+}
+
+/** The file is readable only by the owner, who can read the data anyway. */
+function writePrivate(path: string, text: string): void {
+  writeFileSync(`${path}.new`, `${text}\n`, { mode: 0o600 });
+  renameSync(`${path}.new`, path);
 }
 
 /** Returns how local programs reach the client port. Relative paths are resolved against `home`. */

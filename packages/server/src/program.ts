@@ -46,7 +46,7 @@ import { firstPasswordOption } from "./first-password-file.ts";
 import { Node } from "./node.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { OPEN_TO_ALL } from "./operator/reports.ts";
-import { issueOwnerKey, ownerDoor } from "./owner-files.ts";
+import { issueOwnerKey, ownerDoor, writeOwnerDoor } from "./owner-files.ts";
 import { stayAliveUntil, stopBySignal } from "./process.ts";
 import { ReceiversFile } from "./receivers-file.ts";
 import { ConfigReload } from "./reload.ts";
@@ -119,7 +119,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     parsing: createCompute({ threads: 1, isUrgent: true }),
     scans: scanThreads(config),
     heapLimitBytes: getHeapStatistics().heap_size_limit,
-    issueOwnerKey: () => issueOwnerKey(dataDirectory, ownerDoor(config, args.home)),
+    issueOwnerKey: () => issueOwnerKey(dataDirectory),
     ...firstPassword,
     ...accessOptions(args.home, config, logger),
     onFatal: fail,
@@ -141,6 +141,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   stayAliveUntil(node);
   const { cluster } = await node;
   giveUp?.cancel();
+  writeOwnerDoor(dataDirectory, ownerDoor(config, args.home));
   warnWhenOpen(cluster, config, logger);
   releaseUnusedMemory(config.memoryBudgetBytes);
   announceReady(cluster, config);

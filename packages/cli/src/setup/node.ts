@@ -1,14 +1,15 @@
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { lookup } from "node:dns/promises";
-import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { contentOfDirectory } from "@ringtide/backup";
 import { connect } from "@ringtide/client";
 import { addressText, type Config, checkSeeds, hasCode, isLoopback, RingtideError, sleep } from "@ringtide/common";
 import { askSecret, hasTerminal, holdingClock, readPasswordFile } from "@ringtide/common/node";
-import { abortOnInterrupt, ownerOf, print, say } from "@ringtide/program";
+import { abortOnInterrupt, print, say } from "@ringtide/program";
 import { HOME } from "../installation.ts";
+import { ownerDoorFile } from "../owner-door.ts";
 import { placeOf } from "../restore/node.ts";
 import { newPassword } from "../set-root-password/new-password.ts";
 import {
@@ -117,7 +118,7 @@ async function checkOldData(directory: string, config: Config, { join, restore }
   // The restore checks the directory itself.
   if (restore !== undefined) return false;
   const content = await contentOfDirectory(placeOf(config, STATE));
-  // A new cluster whose first start failed has no owner key, and may still lack its password.
+  // The owner key is written after the first password. Without it, a first start failed, and may not have set one.
   const hasData = content.is === "restored" || existsSync(`${directory}/owner-key`);
   const others = content.is === "node" ? content.otherHosts : [];
   const orMove = "move that directory away to begin without its data";
@@ -208,13 +209,14 @@ function installService(
   command("systemctl", "daemon-reload");
 }
 
-/** Starts the service and waits until the node serves clients, which is when it writes a new owner key. */
+/** Starts the service and waits until the node serves clients, which is when it writes its address anew. */
 async function start(dataDirectory: string, signal: AbortSignal): Promise<void> {
-  const oldKey = ownerOf(dataDirectory)?.password;
+  const writtenAt = () => statSync(ownerDoorFile(dataDirectory), { throwIfNoEntry: false })?.mtimeMs;
+  const before = writtenAt();
   command("systemctl", "enable", "--now", UNIT);
   const invocation = propertyOf(UNIT, "InvocationID");
   const untilMs = holdingClock.monotonicMs() + MAX_WAIT_MS;
-  while (ownerOf(dataDirectory)?.password === oldKey) {
+  while (writtenAt() === before) {
     if (propertyOf(UNIT, "SubState") !== "running" || propertyOf(UNIT, "InvocationID") !== invocation)
       throw new RingtideError("SETUP_FAILED", `the node did not start: ${lastLineOf(invocation)}`);
     if (holdingClock.monotonicMs() > untilMs || signal.aborted)
