@@ -73,10 +73,11 @@ keep_compiled() {
   [ -z "$cache" ] || export NODE_COMPILE_CACHE="${NODE_COMPILE_CACHE:-$cache}"
 }
 
-# True if the machine or container has at most 1 GiB of memory. Only Linux has these files.
+# True if the machine, container or service has at most 1 GiB of memory. Only Linux has these files.
 is_small_machine() (
   kib="$(sed -n 's/^MemTotal: *\([0-9]*\).*/\1/p' /proc/meminfo 2>/dev/null || true)"
-  limits="$(cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null || true)"
+  group="$(sed -n 's/^0:://p' "/proc/$$/cgroup" 2>/dev/null || true)"
+  limits="$(cat "/sys/fs/cgroup$group/memory.max" /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null || true)"
   for bytes in ${kib:+$((kib * 1024))} $limits; do
     [ "$bytes" = max ] || [ "$bytes" -gt 1073741824 ] || return 0
   done
@@ -201,7 +202,7 @@ run_program() {
   fi
   node="$(ringtide_node)"
   keep_compiled
-  case "$name" in node | synctool) limit_memory "$name" ;; esac
+  case "$name" in node | local | quickstart | synctool) limit_memory "$name" ;; esac
   case "$name" in node | local | quickstart) build_console "$node" "$@" ;; esac
   exec "$node" --disable-warning=ExperimentalWarning "$program" "$@"
 }

@@ -13,6 +13,7 @@ it.runIf(canMount).each([
   ["node", GIB / 2, "memory.max", "max", "131072"],
   ["node", 8 * GIB, "memory.max", `${GIB}`, "131072"],
   ["node", 8 * GIB, "memory/memory.limit_in_bytes", `${GIB}`, "131072"],
+  ["node", 8 * GIB, "ringtide.service/memory.max", `${GIB}`, "131072"],
   ["synctool", 8 * GIB, "memory.max", "max", "131072"],
 ])("a %s with %i bytes and %s=%s has the mmap threshold %s", (program, bytes, file, limit, threshold) => {
   // The mounts exist only in this shell's own namespace, and change no real limit.
@@ -20,7 +21,9 @@ it.runIf(canMount).each([
     . sbin/lib.sh
     mount -t tmpfs none /sys/fs/cgroup
     cd /sys/fs/cgroup
-    mkdir memory
+    mkdir memory ringtide.service
+    echo 0::/ringtide.service >cgroup
+    mount --bind cgroup /proc/$$/cgroup
     echo ${limit} >${file}
     echo "MemTotal:    ${bytes / 1024} kB" >meminfo
     mount --bind meminfo /proc/meminfo
