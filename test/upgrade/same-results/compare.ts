@@ -110,6 +110,11 @@ const MIXED_NUMBERS = new RegExp(
 
 const isTypeError = ({ error }: Outcome): boolean => ["SQL_SEMANTIC", "TYPE_MISMATCH"].includes(error?.code ?? "");
 
+/** Without points, a count is 0. The first cell of a row is its time. */
+function hasEmptyColumn({ columns, rows }: Outcome): boolean {
+  return columns.some((_, at) => rows.every((row) => row[at + 1] === null || String(row[at + 1]) === "0"));
+}
+
 /** The permitted differences. The first eight are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "InfluxQL has sample and bit operators": ({ coordinator, expected, actual }) =>
@@ -135,9 +140,15 @@ const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> 
     actual.error?.code !== "INTERNAL",
   "series of unsuitable types are skipped": ({ coordinator, expected, actual }) =>
     coordinator === "current" && isTypeError(expected) && actual.notes.some((note) => note.startsWith("skipped ")),
-  "a result without points notes the unknown names of its condition": ({ coordinator, query, expected, actual }) =>
+  "a result with an empty column notes the unknown names of its condition": ({
+    coordinator,
+    query,
+    expected,
+    actual,
+  }) =>
     coordinator !== "released" &&
     / WHERE .*ALIGN BY DEVICE/s.test(query.text) &&
+    hasEmptyColumn(actual) &&
     actual.notes.every((note) => note.startsWith("no series match ")) &&
     firstDifference(query, expected, { ...actual, notes: [] }) === undefined,
   "numbers of different types share a column": ({ coordinator, expected, actual }) =>

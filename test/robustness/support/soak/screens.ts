@@ -112,7 +112,8 @@ export class Screens {
     });
     // Panels read at `mid`, which may return stale rows if it says so.
     if (notes.some((note) => /may be behind|stale/.test(note))) throw new TransientError(notes.join("; "));
-    if (Number(range?.to) - Number(range?.from) < RANGE.lastMs)
+    const lengthMs = Number(range?.to) - Number(range?.from);
+    if (!(lengthMs >= RANGE.lastMs && lengthMs < 2 * RANGE.lastMs))
       throw new Error(`a panel on node ${node.number} has the range ${JSON.stringify(range)}`);
     const expected = new Points();
     let sum: number | null = null;
