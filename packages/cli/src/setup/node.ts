@@ -209,7 +209,7 @@ function installService(
   command("systemctl", "daemon-reload");
 }
 
-/** Starts the service and waits until the node serves clients, which is when it writes its address anew. */
+/** Starts the service and waits until the node serves clients, which is when it writes its address file. */
 async function start(dataDirectory: string, signal: AbortSignal): Promise<void> {
   const writtenAt = () => statSync(ownerDoorFile(dataDirectory), { throwIfNoEntry: false })?.mtimeMs;
   const before = writtenAt();
