@@ -125,9 +125,9 @@ async function ofSize(plant: Plant, directory: string) {
       "first start after restore, relative to a normal start",
       rangeText(all.map(({ restore }) => restore.startToOrdinary)),
     ],
-    ["peak memory of backup, MB", rangeText(all.map(({ backup }) => backup.mostMb))],
-    ["peak memory of verify --deep, MB", rangeText(all.map(({ verify }) => verify.mostMb))],
-    ["peak memory of restore, MB", rangeText(all.map(({ restore }) => restore.mostMb))],
+    ["peak memory of backup, MiB", rangeText(all.map(({ backup }) => backup.mostMb))],
+    ["peak memory of verify --deep, MiB", rangeText(all.map(({ verify }) => verify.mostMb))],
+    ["peak memory of restore, MiB", rangeText(all.map(({ restore }) => restore.mostMb))],
   ]);
   return store;
 }

@@ -89,11 +89,11 @@ try {
     stages.push(stage);
     console.log(`${short(stage.points / 1e6)} M points: ${(rate / 1e6).toFixed(2)} M points/s in this stage`);
     for (const [name, ms] of Object.entries(stage.queriesMs)) console.log(`  ${name}: ${ms} ms`);
-    console.log(`  memory per node ${stage.rssMb.join(", ")} MB; files ${stage.fileBytesPerPoint} bytes/point`);
+    console.log(`  memory per node ${stage.rssMb.join(", ")} MiB; files ${stage.fileBytesPerPoint} bytes/point`);
   }
   await loader.close();
   const restarted = await restart(target);
-  console.log(`restart after kill -9: ${restarted.seconds} s, using ${restarted.rssMb} MB`);
+  console.log(`restart after kill -9: ${restarted.seconds} s, using ${restarted.rssMb} MiB`);
   console.log(`machine load at the end ${loadAverage()}`);
   if (flags.json) console.log(JSON.stringify({ ...target.header, stages, restarted }));
 } finally {

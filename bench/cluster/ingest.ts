@@ -92,7 +92,7 @@ async function run(): Promise<void> {
       ["data directory, bytes/point", String(nodeBytesPerPoint ?? "-")],
       [
         "memory per node",
-        rss === null ? "-" : `${rss.join(", ")} MB (after the first pass: ${all.coldRssMb?.join(", ")})`,
+        rss === null ? "-" : `${rss.join(", ")} MiB (after the first pass: ${all.coldRssMb?.join(", ")})`,
       ],
       ["machine load at the end", loadAverage()],
     ]);

@@ -46,7 +46,7 @@ async function onNewCluster<T>(directory: string, write: (addresses: readonly st
   return { seconds, result };
 }
 
-/** Loads the file and returns the loader's peak memory in MB. */
+/** Loads the file and returns the loader's peak memory in MiB. */
 async function load(file: string, [address = ""]: readonly string[]): Promise<number> {
   const { host, port } = addressOf(address);
   const words = ["-h", host, "-p", String(port), "--progress", `${file}.json`, file];
@@ -81,8 +81,8 @@ async function measure(directory: string): Promise<void> {
       rangeText(turns.map(({ ours }) => millions / ours.seconds)),
     ],
     ["rate, relative to tablets", rangeText(turns.map(({ ours, theirs }) => theirs.seconds / ours.seconds))],
-    ["peak memory, MB", rangeText(turns.map(({ ours }) => ours.result))],
-    ["peak memory with 1/10 of the file, MB", String(smallMb)],
+    ["peak memory, MiB", rangeText(turns.map(({ ours }) => ours.result))],
+    ["peak memory with 1/10 of the file, MiB", String(smallMb)],
     ["machine load at the end", loadAverage()],
   ]);
 }

@@ -129,7 +129,7 @@ async function runShape(node: Node, shape: Shape): Promise<void> {
 
 /** Ten small bodies have the same points as the large one, which separates the cost of a body from that of its data. */
 async function runMemory(): Promise<void> {
-  const rows = [["line protocol", "peak memory, MB"]];
+  const rows = [["line protocol", "peak memory, MiB"]];
   for (const { bodies, size } of [
     { bodies: 1, size: 1 },
     { bodies: 10, size: 1 },

@@ -97,11 +97,11 @@ try {
   };
   printTable([
     ["creation, series/s", String(seriesPerSecond)],
-    ["memory per node", `${afterCreating.join(", ")} MB`],
+    ["memory per node", `${afterCreating.join(", ")} MiB`],
     ["SHOW TIMESERIES, SHOW DEVICES (LIMIT 10), one device", `${Object.values(listMs).join(", ")} ms`],
     ["COUNT TIMESERIES", `${countMs} ms`],
     ["disk usage per node", `${round(nodeBytes / 1e6)} MB`],
-    ["restart after kill -9", `${restarted.seconds} s, using ${restarted.rssMb} MB`],
+    ["restart after kill -9", `${restarted.seconds} s, using ${restarted.rssMb} MiB`],
     ["machine load at the end", loadAverage()],
   ]);
   if (flags.json) console.log(JSON.stringify({ ...target.header, ...figures }));

@@ -128,7 +128,7 @@ async function measure(directory: string): Promise<void> {
     [`${ROWS} rows of ${NAMES.length} values`, "min / median / max"],
     ["SELECT INTO, rows/s", rangeText(turns.map(({ ours }) => ROWS / ours))],
     ["time, relative to reading and writing tablets", rangeText(turns.map(({ ours, theirs }) => ours / theirs))],
-    ["peak memory of a coordinator without replicas, MB", String(allMb)],
+    ["peak memory of a coordinator without replicas, MiB", String(allMb)],
     ["the same with 1/10 of the rows, after 1 and 10 runs", `${tenthsMb[0]}, ${tenthsMb.at(-1)}`],
     ["machine load at the end", loadAverage()],
   ]);

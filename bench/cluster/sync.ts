@@ -165,7 +165,7 @@ async function run(directory: string): Promise<void> {
     ["backlog rate, relative to the client library", String(sent.speedToClient)],
     ["backlog rate", `${round(sent.pointsPerSecond / 1e6)} M points/s`],
     ["bytes transferred, relative to the data files", String(round(sent.byteShare))],
-    ["sync client peak memory, per round", `${sent.senderMb.join(", ")} MB`],
+    ["sync client peak memory, per round", `${sent.senderMb.join(", ")} MiB`],
     ["source CPU time per single row, relative to no sync", String(rows.cpuShare)],
     ["single-row p99, relative to no sync", String(rows.p99Share)],
     [

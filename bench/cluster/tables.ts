@@ -81,7 +81,7 @@ async function readAll(client: pg.Client, { name }: Fleet): Promise<void> {
 
 function printMemory(tables: Tables, { devices, rows }: Fleet): void {
   const peaks = gatewayPids(tables).map((pid) => peakRssMb(pid).toFixed(0));
-  console.log(`peak MB of gateway + engine after a result of ${devices * rows} rows: ${peaks.join(" + ")}`);
+  console.log(`peak MiB of gateway + engine after a result of ${devices * rows} rows: ${peaks.join(" + ")}`);
 }
 
 printHeader();

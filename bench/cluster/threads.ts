@@ -188,7 +188,7 @@ async function run(directory: string): Promise<void> {
         `${beside.p50Ms} ms and ${beside.p99Ms} ms beside a scan: p99 ${short(ratio)}x; target: at most 1.5x`,
     );
   const peakMb = { theirs: peakRssMb(theirs.pid), ours: peakRssMb(ours.pid) };
-  console.log(`peak memory, ${names.theirs}: ${peakMb.theirs} MB; ${names.ours}: ${peakMb.ours} MB`);
+  console.log(`peak memory, ${names.theirs}: ${peakMb.theirs} MiB; ${names.ours}: ${peakMb.ours} MiB`);
   if (args.json) console.log(JSON.stringify({ ...header, queries, writes, peakMb }));
   for (const { reads, writes: session } of [ours, theirs]) await Promise.all([reads.close(), session.close()]);
 }

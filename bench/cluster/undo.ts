@@ -74,9 +74,9 @@ async function dropAndUndo(cluster: WatchedCluster): Promise<void> {
   await session.execute("FULL MERGE");
   await settle(cluster);
   const peakMb = (): string => Math.max(...cluster.pids.map(peakRssMb)).toFixed(0);
-  console.log(`peak resident memory before: ${peakMb()} MB`);
+  console.log(`peak resident memory before: ${peakMb()} MiB`);
   console.log(`CPU seconds: ${await cpuSecondsOf(cluster, undo)}`);
-  console.log(`peak resident memory afterward: ${peakMb()} MB`);
+  console.log(`peak resident memory afterward: ${peakMb()} MiB`);
   await countOfAll(() => history.points)(session);
 }
 

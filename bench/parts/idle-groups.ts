@@ -101,7 +101,7 @@ function print(results: readonly Result[]): void {
       "CPU per node, %": each(result, "cpuPercent"),
       "messages/s": each(result, "messagesPerSecond"),
       "packets/s": each(result, "packetsPerSecond"),
-      MB: each(result, "rssMb"),
+      MiB: each(result, "rssMb"),
       "led by killed node": result.orphans,
       "failover, ms": result.newLeadersMs,
     })),

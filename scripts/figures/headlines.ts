@@ -34,7 +34,7 @@ its client library, and one node of the others as line protocol. The best figure
   acknowledged: ["an acknowledged write is", "on disk", "on disk", "in memory", "in the page cache"],
   rows: {
     lines: "line protocol: ingest, M points/s",
-    linesMemory: "line protocol: peak memory, MB",
+    linesMemory: "line protocol: peak memory, MiB",
     directory: "line protocol: whole data directory, MB",
     fleetAverage: "40,000 hosts: average of every series, CPU ms",
     oneHost: "40,000 hosts: one series, CPU ms",
@@ -61,7 +61,7 @@ export const CHINESE: Words = {
   acknowledged: ["写入返回成功时，数据", "已落盘", "已落盘", "在进程内存中", "在页缓存中"],
   rows: {
     lines: "行协议：写入速度（百万点/秒）",
-    linesMemory: "行协议：内存峰值（MB）",
+    linesMemory: "行协议：内存峰值（MiB）",
     directory: "行协议：整个数据目录（MB）",
     fleetAverage: "40,000 台主机：每条序列的平均值（CPU 毫秒）",
     oneHost: "40,000 台主机：查询一条序列（CPU 毫秒）",

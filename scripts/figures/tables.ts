@@ -160,7 +160,7 @@ function lines(run: Published): string {
     [
       row("M points/s", "highest", "millionsPerSecond"),
       row("CPU ns per point", "lowest", "cpuNsPerPoint"),
-      row("peak memory of a process, MB", "lowest", "peakMb"),
+      row("peak memory of a process, MiB", "lowest", "peakMb"),
       row("data directory after a clean stop, MB", "lowest", "stoppedDirectoryMb"),
     ],
   );
@@ -178,7 +178,7 @@ function fleet(run: Published): string {
     ["40,000 hosts", "Ringtide", "VictoriaMetrics", "QuestDB", "Ringtide, three nodes", "Ringtide, 100,000 hosts"],
     [
       load("load, CPU ns per point", "cpuNsPerPoint"),
-      load("load, peak memory of a process, MB", "peakMb"),
+      load("load, peak memory of a process, MiB", "peakMb"),
       load("bytes per point in data files", "bytesPerPoint"),
       ...FLEET_QUERIES.map((query) => row(query, ofFleetQuery(run, query), "queries", query, "Ringtide")),
     ],
@@ -272,7 +272,7 @@ function threads(run: Published): string {
       ...rowsOf(SCANS, scan).map(([label, ...cells]) => [`${label}, ms`, ...cells]),
       bySide("p99 of single writes on an idle node, ms", (side) => of("writes", side, "alone", "p99Ms")),
       bySide("p99 of single writes during a continuous scan, ms", (side) => of("writes", side, "beside", "p99Ms")),
-      bySide("peak memory of the node, MB", (side) => of("peakMb", side)),
+      bySide("peak memory of the node, MiB", (side) => of("peakMb", side)),
     ],
   );
 }
@@ -287,13 +287,13 @@ function memory(run: Published): string {
   return table(
     ["", "per node"],
     [
-      ["memory after the sustained ingest of [tablets](#tablets), MB", largestNodeMb(run, "ingest")],
+      ["memory after the sustained ingest of [tablets](#tablets), MiB", largestNodeMb(run, "ingest")],
       ["memory for the schema of a device with ten series, bytes", figureOf(run, "series", "bytesPerDevice")],
       ["a million series: time to create them, s", of("series") / of("seriesPerSecond")],
-      ["a million series: memory after creating them, MB", largestNodeMb(run, "schema")],
+      ["a million series: memory after creating them, MiB", largestNodeMb(run, "schema")],
       ["a million series: data directory with one point each, MB", of("nodeBytes") / 1e6],
       ["a million series: restart after `kill -9`, s", of("restarted", "seconds")],
-      ["a million series: memory after that restart, MB", of("restarted", "rssMb")],
+      ["a million series: memory after that restart, MiB", of("restarted", "rssMb")],
     ],
   );
 }
@@ -304,7 +304,7 @@ function sync(run: Published): string {
     ["sync", ""],
     [
       ["backlog, M points/s", of("pointsPerSecond") / 1e6],
-      ["peak memory of the sync client, MB", Math.max(of("senderMb", 0), of("senderMb", 1))],
+      ["peak memory of the sync client, MiB", Math.max(of("senderMb", 0), of("senderMb", 1))],
       ...[10, 60, 600, 3600].map((period) => [
         `bytes sent per point, with a period of ${period} s`,
         of("bytesPerPoint", period),

@@ -97,8 +97,8 @@ const FIGURES: readonly (readonly [string, keyof Load])[] = [
   ["bytes per point in data files", "bytesPerPoint"],
   ["bytes per point in the data directory", "directoryBytesPerPoint"],
   ["bytes written to data files / kept", "writtenToKept"],
-  ["resident memory, MB", "rssMb"],
-  ["peak resident memory, MB", "peakMb"],
+  ["resident memory, MiB", "rssMb"],
+  ["peak resident memory, MiB", "peakMb"],
 ];
 
 function printLoads(heading: string, loads: readonly SystemLoad[], ratioOf: (own: number, first: number) => number) {
