@@ -36,6 +36,14 @@ if (!flags.trial && !/^[\da-f]+$/.test(commit))
 const directory = join(ROOT, ".bench/publish", flags.trial ? "trial" : commit);
 const resultFileOf = ({ name }: Part) => join(directory, `${name}.json`);
 const peers = [influxdb, victoriaMetrics, questdb(undefined), etcd];
+for (const peer of peers) {
+  const part = chosen.find((candidate) => candidate.peers?.includes(peer.name));
+  if (!flags.trial && part !== undefined && peer.version() === undefined)
+    throw new Error(
+      `the part ${part.name} needs ${peer.title}, which is not installed. To install it: ${peer.install}`,
+    );
+}
+
 const context = {
   version: VERSION,
   commit,

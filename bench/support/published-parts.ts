@@ -7,8 +7,11 @@ export interface Part {
   readonly trial: string;
   /** Runs of the whole command; each figure is their median. The others take medians of their own rounds. */
   readonly runs?: number;
+  /** The command skips a peer that is not installed, but the tables need its figures. */
+  readonly peers?: readonly string[];
 }
 
+const DATABASES = ["influxdb", "victoria-metrics", "questdb"];
 const FEW_ROUNDS = "--turns 1 --cpu-ms 10";
 const FEW_HOSTS = `--hosts 100 --minutes 10 ${FEW_ROUNDS}`;
 const KINDS = "walk walk-6-decimals full-entropy weather float-walk counter set-point switch words log-lines";
@@ -18,13 +21,24 @@ export const PARTS: readonly Part[] = [
   { name: "ingest", command: "bench ingest", trial: "--seconds 1", runs: 3 },
   {
     name: "peers",
-    command: "bench peers --peers influxdb,victoria-metrics,questdb",
+    command: `bench peers --peers ${DATABASES}`,
     trial: "--turns 1 --share 0.05 --repetitions 1 --queries raw1k",
+    peers: DATABASES,
   },
-  { name: "etcd", command: "bench peers --peers etcd --turns 5 --seconds 3", trial: "--turns 1 --seconds 0.2" },
-  { name: "fleet", command: "bench fleet --hosts 40000", trial: FEW_HOSTS },
-  { name: "lines", command: "bench fleet --load-only --nodes 1,3", trial: "--points 1e5 --turns 1" },
-  { name: "influxql", command: "bench fleet --influxql --hosts 4000 --minutes 20", trial: FEW_HOSTS },
+  {
+    name: "etcd",
+    command: "bench peers --peers etcd --turns 5 --seconds 3",
+    trial: "--turns 1 --seconds 0.2",
+    peers: ["etcd"],
+  },
+  { name: "fleet", command: "bench fleet --hosts 40000", trial: FEW_HOSTS, peers: ["victoria-metrics", "questdb"] },
+  { name: "lines", command: "bench fleet --load-only --nodes 1,3", trial: "--points 1e5 --turns 1", peers: DATABASES },
+  {
+    name: "influxql",
+    command: "bench fleet --influxql --hosts 4000 --minutes 20",
+    trial: FEW_HOSTS,
+    peers: ["influxdb"],
+  },
   { name: "fleet-100000", command: "bench fleet --hosts 100000 --peers none", trial: FEW_HOSTS },
   { name: "fleet-3-nodes", command: "bench fleet --hosts 40000 --nodes 3 --peers none", trial: FEW_HOSTS },
   { name: "failover", command: "robustness leader --runs 5 --fault kill,full", trial: "--runs 1" },
@@ -33,6 +47,7 @@ export const PARTS: readonly Part[] = [
     name: "failover-held",
     command: "robustness failover --side-by-side --logs .bench/failover",
     trial: "--seconds 5 --fault pause",
+    peers: ["etcd"],
   },
   { name: "protocols", command: "bench protocols --only devices,rows,single", trial: FEW_ROUNDS },
   {
