@@ -22,6 +22,10 @@ export function ofTablets(run: Published, figure: string): Compared {
 export const ofLines = (run: Published, figure: string): number[] =>
   SYSTEMS.map((system) => figureOf(run, "lines", LINES_HOSTS, system, figure));
 
+/** Only Ringtide and InfluxDB have figures. */
+export const ofInfluxQl = (run: Published, query: string): number[] =>
+  ["Ringtide, InfluxQL", "InfluxDB"].map((system) => figureOf(run, "influxql", LINES_HOSTS, "queries", query, system));
+
 export const ofFleetLoad = (run: Published, figure: string): Compared =>
   SYSTEMS.map((system) =>
     system === "InfluxDB" ? undefined : figureOf(run, "fleet", FLEET_HOSTS, "load", system, figure),

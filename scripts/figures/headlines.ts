@@ -1,12 +1,17 @@
 /** The headline figures of the READMEs. The languages differ only in their words, so they cannot differ in a figure. */
-import { HISTORY_POINTS, ofFleetQuery, ofLines, ofTablets, SYSTEMS } from "./comparisons.ts";
+import { HISTORY_POINTS, ofFleetQuery, ofInfluxQl, ofLines, ofTablets, SYSTEMS } from "./comparisons.ts";
 import { type Cell, figureOf, type Published, ranked, rounded, table } from "./published.ts";
+
+const influxQlRow = (run: Published, query: string): Cell[] =>
+  ranked("lowest", [...ofInfluxQl(run, query), undefined, undefined]);
 
 /** The rows in which all systems get the same requests come first. */
 const ROWS = {
   lines: (run: Published) => ranked("highest", ofLines(run, "millionsPerSecond")),
   linesMemory: (run: Published) => ranked("lowest", ofLines(run, "peakMb")),
   directory: (run: Published) => ranked("lowest", ofLines(run, "stoppedDirectoryMb")),
+  influxQlAverage: (run: Published) => influxQlRow(run, "double-groupby-all"),
+  influxQlOneHost: (run: Published) => influxQlRow(run, "single-groupby-1-1-1"),
   fleetAverage: (run: Published) => ranked("lowest", ofFleetQuery(run, "double-groupby-all")),
   oneHost: (run: Published) => ranked("lowest", ofFleetQuery(run, "single-groupby-1-1-1")),
   ingest: (run: Published) => ranked("highest", ofTablets(run, "ingest, M points/s acknowledged")),
@@ -14,7 +19,9 @@ const ROWS = {
   last: (run: Published) => ranked("lowest", ofTablets(run, "last1000, ms")),
 };
 
+const FAULTS_WITHOUT_ETCD = ["kill", "full"] as const;
 const HELD_FAULTS = ["drop", "pause", "link", "one-way", "slow", "hang"] as const;
+const FAULTS = [...FAULTS_WITHOUT_ETCD, ...HELD_FAULTS];
 
 interface Words {
   introduction(versions: string, cores: number): string;
@@ -23,20 +30,22 @@ interface Words {
   readonly rows: Readonly<Record<keyof typeof ROWS, string>>;
   lateRows(plainMs: string, lateMs: string): string;
   readonly stalls: string;
-  readonly faults: Readonly<Record<(typeof HELD_FAULTS)[number], string>>;
+  readonly faults: Readonly<Record<(typeof FAULTS)[number], string>>;
 }
 
 export const ENGLISH: Words = {
   introduction: (versions, cores) =>
     `Measured with Ringtide ${versions} on ${cores} cores, which servers and client share. For *line protocol*, one node of each system gets
 the same requests from 4,000 hosts with ten tags. *Tablets* are batches of 1,000 rows per device, which three nodes of Ringtide get from
-its client library, and one node of the others as line protocol. The best figure is bold.`,
+its client library, and one node of the others as line protocol. The best figure is bold, and a dash means not measured.`,
   acknowledged: ["an acknowledged write is", "on disk", "on disk", "in memory", "in the page cache"],
   rows: {
     lines: "line protocol: ingest, M points/s",
     linesMemory: "line protocol: peak memory, MiB",
     directory: "line protocol: whole data directory, MB",
-    fleetAverage: "40,000 hosts: average of every series, CPU ms",
+    influxQlAverage: "InfluxQL, 4,000 hosts: average of each series, CPU ms",
+    influxQlOneHost: "InfluxQL, 4,000 hosts: one series, CPU ms",
+    fleetAverage: "40,000 hosts: average of each series, CPU ms",
     oneHost: "40,000 hosts: one series, CPU ms",
     ingest: "tablets: ingest, M points/s",
     average: "tablets: 1,000 averages, ms",
@@ -46,7 +55,9 @@ its client library, and one node of the others as line protocol. The best figure
     `Until they are compacted, 5% late rows slow a count of 100 million points from ${plainMs} to ${lateMs} ms of CPU time.`,
   stalls: "Longest write stall in seconds, when the leader of three nodes fails for up to 60 s:",
   faults: {
-    drop: "silent machine",
+    kill: "`kill -9`",
+    full: "full disk",
+    drop: "all packets dropped",
     pause: "suspended process",
     link: "cut link",
     "one-way": "one-way link",
@@ -57,12 +68,14 @@ its client library, and one node of the others as line protocol. The best figure
 
 export const CHINESE: Words = {
   introduction: (versions, cores) =>
-    `以下是 Ringtide ${versions} 的数据，服务端和客户端共用 ${cores} 个核心。**行协议**一组中，每个系统都运行单个节点，接收来自 4,000 台主机的相同请求，每台主机有十个标签。**Tablet** 指每个设备一批写入 1,000 行：Ringtide 运行三个节点，通过客户端库写入；其他系统运行单个节点，通过行协议写入。最佳值以粗体标出。`,
+    `以下是 Ringtide ${versions} 的数据，服务端和客户端共用 ${cores} 个核心。**行协议**一组中，每个系统都运行单个节点，接收来自 4,000 台主机的相同请求，每台主机有十个标签。**Tablet** 指每个设备一批写入 1,000 行：Ringtide 运行三个节点，通过客户端库写入；其他系统运行单个节点，通过行协议写入。最佳值以粗体标出，短横线表示未测量。`,
   acknowledged: ["写入返回成功时，数据", "已落盘", "已落盘", "在进程内存中", "在页缓存中"],
   rows: {
     lines: "行协议：写入速度（百万点/秒）",
     linesMemory: "行协议：内存峰值（MiB）",
     directory: "行协议：整个数据目录（MB）",
+    influxQlAverage: "InfluxQL，4,000 台主机：每条序列的平均值（CPU 毫秒）",
+    influxQlOneHost: "InfluxQL，4,000 台主机：查询一条序列（CPU 毫秒）",
     fleetAverage: "40,000 台主机：每条序列的平均值（CPU 毫秒）",
     oneHost: "40,000 台主机：查询一条序列（CPU 毫秒）",
     ingest: "Tablet：写入速度（百万点/秒）",
@@ -73,7 +86,9 @@ export const CHINESE: Words = {
     `在合并完成之前，5% 的乱序数据会使统计 1 亿个点所需的 CPU 时间从 ${plainMs} 毫秒增加到 ${lateMs} 毫秒。`,
   stalls: "三节点集群的 leader 发生最长 60 秒的故障时，写入的最长停顿（秒）：",
   faults: {
-    drop: "机器无响应",
+    kill: "`kill -9`",
+    full: "磁盘已满",
+    drop: "数据包全部丢失",
     pause: "进程暂停",
     link: "链路中断",
     "one-way": "链路单向中断",
@@ -87,11 +102,14 @@ function stalls(run: Published, words: Words): string {
     figureOf(run, "failover-held", "clusters", cluster, "faults", fault, "stall", "worstMs") / 1000;
   const columns: Cell[][] = [
     ["Ringtide", "etcd"],
-    [figureOf(run, "failover", "kill", "longestPauseMs", "max") / 1000, undefined],
+    ...FAULTS_WITHOUT_ETCD.map((fault) => [
+      figureOf(run, "failover", fault, "longestPauseMs", "max") / 1000,
+      undefined,
+    ]),
     ...HELD_FAULTS.map((fault) => ranked("lowest", [seconds("3 nodes", fault), seconds("etcd", fault)])),
   ];
   const rows = [0, 1].map((row) => columns.map((column) => column[row]));
-  return table(["", "`kill -9`", ...HELD_FAULTS.map((fault) => words.faults[fault])], rows);
+  return table(["", ...FAULTS.map((fault) => words.faults[fault])], rows);
 }
 
 export function headlines(run: Published, words: Words): string {

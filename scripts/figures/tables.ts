@@ -6,6 +6,7 @@ import {
   LINES_HOSTS,
   ofFleetLoad,
   ofFleetQuery,
+  ofInfluxQl,
   ofLines,
   ofTablets,
   SYSTEMS,
@@ -186,11 +187,7 @@ function fleet(run: Published): string {
 }
 
 function influxQl(run: Published): string {
-  const of = (query: string) =>
-    ["Ringtide, InfluxQL", "InfluxDB"].map((system) =>
-      figureOf(run, "influxql", LINES_HOSTS, "queries", query, system),
-    );
-  const rows = FLEET_QUERIES.map((query) => [query, ...ranked("lowest", of(query))]);
+  const rows = FLEET_QUERIES.map((query) => [query, ...ranked("lowest", ofInfluxQl(run, query))]);
   return table(["4,000 hosts, CPU ms per query", "Ringtide", "InfluxDB"], rows);
 }
 
