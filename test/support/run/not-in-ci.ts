@@ -51,6 +51,5 @@ export const NOT_IN_CI: readonly string[] = [
   "packages/cluster/test/repair/{comparison,jobs,replacing,scrub,state-repair}.long.test.ts",
   "packages/export/test/{archive,export-faults,export-reports,export-tasks}.long.test.ts",
   "packages/sync-client/test/{deletions,faults}.long.test.ts",
-  "packages/testkit/test/{client-failover,continuous-cases,continuous-queries}.long.test.ts",
-  "packages/testkit/test/{series-expiry,size-splits,trash-space}.long.test.ts",
+  "packages/testkit/test/{continuous-cases,continuous-queries,series-expiry,size-splits,trash-space}.long.test.ts",
 ];
