@@ -382,7 +382,12 @@ export class DataRouter {
     const orphans = items.filter((item) => creates(item) && metaState.storageGroupOf(item.device) === undefined);
     if (orphans.length > 0) {
       // A write that will be rejected must not leave a storage group behind.
-      for (const part of parts.values()) await this.#checkNew(this.#encode(request, encoderOf(part)));
+      const check = () => this.#checkOrphans(orphans, (part) => this.#encode(request, encoderOf(part)));
+      await check().catch(async () => {
+        // Another node may just have created the storage group, with series that accept these values.
+        await coordinator.catchUpMetaForWrite();
+        await check();
+      });
       await this.#storageGroups.createForAll(orphans.map(({ device }) => device));
     }
     const deadline = options.deadline ?? coordinator.writeDeadline();
@@ -419,6 +424,15 @@ export class DataRouter {
       else part.push(item);
     }
     return parts;
+  }
+
+  /** Checks the items that are in no storage group. The others may have series, whose types only their leader knows. */
+  async #checkOrphans<T extends OfDevice>(
+    items: readonly T[],
+    payloadOf: (part: readonly T[]) => Uint8Array,
+  ): Promise<void> {
+    const orphans = items.filter(({ device }) => this.#parts.metaState.storageGroupOf(device) === undefined);
+    for (const part of this.#byGroup(orphans).values()) await this.#checkNew(payloadOf(part));
   }
 
   /** Runs the leader's checks against an empty schema. */
