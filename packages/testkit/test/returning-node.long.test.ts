@@ -69,6 +69,28 @@ describe.each(Object.entries(ABSENCES))("a node that was %s", (_, { leave, comeB
     for (const answer of answers.flat()) expect(answer).toMatch(/^READ_ONLY: /);
   });
 
+  it("refuses a write within its timeout if catching up takes longer", async () => {
+    const timeoutMs = 500;
+    const at = await backingUp({ flags: { default_replica_num: "1", write_operation_timeout_ms: `${timeoutMs}` } });
+    const { cluster } = at;
+    const away = cluster.node(2);
+    // Without a checkpoint of the meta group, a restarted node would not know the database.
+    await cluster.run(40_000);
+    leave(cluster, away);
+    await cluster.run(10_000);
+    slowDownLinks(cluster, timeoutMs);
+    await comeBack(cluster, away);
+    slowDownLinks(cluster, timeoutMs);
+    const { data, self, metaFreshness } = away.node?.cluster ?? expect.unreachable();
+    await cluster.runUntil(() => metaFreshness.hearsMajority, LIMIT_MS, "the node hears a majority");
+    const device = DEVICES.find((each) => data.placeOf(each).nodes.includes(self)) ?? expect.unreachable();
+    const rows = [{ device, time: 2n, measurements: ["s"], values: [{ kind: "integer", value: 2n }] }] as const;
+    const write = () => data.write({ kind: "rows", rows }, undefined);
+    expect(await cluster.runFor(refusal(write()), timeoutMs + 50)).toMatch(/^NO_LEADER: .*catching up/);
+    await cluster.run(5000);
+    expect(await at.during(write())).toMatchObject({ affected: 1 });
+  });
+
   it("takes the new password of a user, and not the old one", async () => {
     const { at, connect } = await returned("ALTER USER ada SET PASSWORD 'new secret'");
     const logIns = [

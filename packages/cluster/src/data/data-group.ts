@@ -10,6 +10,7 @@ import {
   RingtideError,
   type Ttl,
   utf8Text,
+  within,
 } from "@ringtide/common";
 import {
   addsRows,
@@ -244,16 +245,24 @@ export class DataGroup implements GroupReplica {
       case RequestKind.WIDEN:
       case RequestKind.RESTORE:
       case RequestKind.WRITE:
-        return this.#write(request, timeoutMs);
+        return this.#writeWhenCaughtUp(request, timeoutMs);
     }
+  }
+
+  /** This node may have been offline when the cluster became read-only. Catching up counts toward the timeout. */
+  #writeWhenCaughtUp(request: GroupRequest, timeoutMs: number): Promise<Applied> {
+    const { clock, metaFreshness, self } = this.#parts;
+    const catchingUp = metaFreshness.pending();
+    if (catchingUp === undefined) return this.#write(request, timeoutMs);
+    const deadline = new Deadline(clock, timeoutMs);
+    const stillBehind = (): RingtideError =>
+      new RingtideError("NO_LEADER", `node ${self} is still catching up with the meta group: retry the write`);
+    return within(catchingUp, clock, timeoutMs, stillBehind).then(() => this.#write(request, deadline.leftMs));
   }
 
   /** Validates a write completely, then replicates and applies it. */
   async #write(request: GroupRequest, timeoutMs: number): Promise<Applied> {
-    const { shares, agreed, metaFreshness } = this.#parts;
-    // This node may have been offline when the cluster became read-only.
-    const catchingUp = metaFreshness.pending();
-    if (catchingUp !== undefined) await catchingUp;
+    const { shares, agreed } = this.#parts;
     if (this.storage.memtableBytes > shares.memtableLimitBytes) {
       throw new RingtideError(
         "OVERLOADED",
