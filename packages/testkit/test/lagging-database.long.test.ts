@@ -7,6 +7,9 @@ const LIMIT_MS = 30_000;
 /** A small integer creates a DOUBLE series, which cannot store this one. */
 const LARGE = 2n ** 60n + 1n;
 
+const row = (device: string, time: bigint, value: bigint) =>
+  ({ device, time, measurements: ["s"], values: [{ kind: "integer", value }] }) as const;
+
 async function start() {
   const cluster = new SimCluster({ seed: 1 });
   await cluster.form();
@@ -72,9 +75,23 @@ it("such a node accepts the values that only the existing series can store", asy
 it("a write that creates a database may also have such values for another database", async () => {
   const { cluster, leader, creator } = await start();
   await cluster.runFor(creator.execute("CREATE TIMESERIES root.old.d.s INT64"), LIMIT_MS);
-  const row = (device: string, time: bigint, value: bigint) =>
-    ({ device, time, measurements: ["s"], values: [{ kind: "integer", value }] }) as const;
   const rows = [row("root.new.d", 1n, 1n), row("root.old.d", 1n, 1n), row("root.old.d", 2n, LARGE)];
   const write = async () => leader.node?.cluster.data.write({ kind: "rows", rows }, undefined);
   expect(await cluster.runFor(write(), LIMIT_MS)).toMatchObject({ affected: 3 });
+});
+
+it("a write creates no database if one of its rows for another database is invalid under any schema", async () => {
+  const { cluster, leader, creator } = await start();
+  await cluster.runFor(creator.execute("CREATE TIMESERIES root.old.d.s INT64"), LIMIT_MS);
+  const invalidRows = {
+    TIME_OUT_OF_RANGE: row("root.old.d", LARGE, 1n),
+    PATH_INVALID: { ...row("root.old.d", 1n, 1n), measurements: ["a.b"] },
+    TABLET_SHAPE: { ...row("root.old.d", 1n, 1n), measurements: [], values: [] },
+  };
+  for (const [code, invalid] of Object.entries(invalidRows)) {
+    const rows = [row("root.new.d", 1n, 1n), invalid];
+    const write = async () => leader.node?.cluster.data.write({ kind: "rows", rows }, undefined);
+    await expect(cluster.runFor(write(), LIMIT_MS)).rejects.toMatchObject({ code });
+    expect(leader.node?.cluster.metaState.storageGroups).toEqual(["root.old"]);
+  }
 });

@@ -382,7 +382,7 @@ export class DataRouter {
     const orphans = items.filter((item) => creates(item) && metaState.storageGroupOf(item.device) === undefined);
     if (orphans.length > 0) {
       // A write that will be rejected must not leave a storage group behind.
-      const check = () => this.#checkOrphans(orphans, (part) => this.#encode(request, encoderOf(part)));
+      const check = () => this.#checkBeforeCreating(items, (part) => this.#encode(request, encoderOf(part)));
       await check().catch(async () => {
         // Another node may just have created the storage group, with series that accept these values.
         await coordinator.catchUpMetaForWrite();
@@ -426,27 +426,30 @@ export class DataRouter {
     return parts;
   }
 
-  /** Checks the items that are in no storage group. The others may have series, whose types only their leader knows. */
-  async #checkOrphans<T extends OfDevice>(
+  /** Checks types only for items that are in no storage group: the others may have series that only their leader knows. */
+  async #checkBeforeCreating<T extends OfDevice>(
     items: readonly T[],
     payloadOf: (part: readonly T[]) => Uint8Array,
   ): Promise<void> {
-    const orphans = items.filter(({ device }) => this.#parts.metaState.storageGroupOf(device) === undefined);
-    for (const part of this.#byGroup(orphans).values()) await this.#checkNew(payloadOf(part));
+    for (const part of this.#byGroup(items).values()) {
+      const orphans = part.filter(({ device }) => this.#parts.metaState.storageGroupOf(device) === undefined);
+      if (orphans.length < part.length) await this.#check(payloadOf(part), { checksTypes: false });
+      if (orphans.length > 0) await this.#check(payloadOf(orphans), { checksTypes: true });
+    }
   }
 
   /** Runs the leader's checks against an empty schema. */
-  async #checkNew(payload: Uint8Array): Promise<void> {
+  async #check(payload: Uint8Array, { checksTypes }: { readonly checksTypes: boolean }): Promise<void> {
     const { metaState, options, clock } = this.#parts;
     const timeLimit = options.allowLateTimes ? undefined : metaState.formation.precision;
     const { maxEntryBytes } = options;
     const check = checkPayload(payload, NO_SERIES, {
-      ...{ maxEntryBytes, timeLimit, isCurrent: true },
+      ...{ maxEntryBytes, timeLimit, isCurrent: checksTypes },
       rules: metaState.writeRules,
       maxPathLength: maxPathLengthOf(metaState),
     });
     const { rows, numbers } = await inTurns(clock, check);
-    if (rows !== undefined) fitRows(rows, NO_SERIES, numbers);
+    if (checksTypes && rows !== undefined) fitRows(rows, NO_SERIES, numbers);
   }
 
   /** Writes to one group. If that group has split, only this part is resent, to the new owners of the slots. */
