@@ -11,7 +11,8 @@ export interface Part {
   readonly peers?: readonly string[];
 }
 
-const DATABASES = ["influxdb", "victoria-metrics", "questdb"];
+/** In the order of the columns in the published tables. */
+export const DATABASES = ["influxdb", "victoria-metrics", "questdb"];
 const FEW_ROUNDS = "--turns 1 --cpu-ms 10";
 const FEW_HOSTS = `--hosts 100 --minutes 10 ${FEW_ROUNDS}`;
 const KINDS = "walk walk-6-decimals full-entropy weather float-walk counter set-point switch words log-lines";

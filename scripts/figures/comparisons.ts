@@ -1,5 +1,6 @@
 /** The figures that both the benchmarks page and the READMEs show. Each list is in the order of `SYSTEMS`. */
 import { percentile } from "../../bench/support/figures.ts";
+import { DATABASES } from "../../bench/support/published-parts.ts";
 import { figureOf, type Published } from "./published.ts";
 
 export const SYSTEMS = ["Ringtide", "InfluxDB", "VictoriaMetrics", "QuestDB"] as const;
@@ -7,16 +8,14 @@ export const FLEET_HOSTS = 40_000;
 export const LINES_HOSTS = 4000;
 export const HISTORY_POINTS = 1e8;
 
-const PEER_NAMES = ["influxdb", "victoria-metrics", "questdb"];
-
 export type Compared = (number | undefined)[];
 
 /** Ringtide ran beside each peer, so its figure is the median of these runs. */
 export function ofTablets(run: Published, figure: string): Compared {
-  const peers = PEER_NAMES.filter((peer) => !(peer === "victoria-metrics" && figure === "filter, ms"));
+  const peers = DATABASES.filter((peer) => !(peer === "victoria-metrics" && figure === "filter, ms"));
   const of = (peer: string, side: string) => figureOf(run, "peers", "peers", peer, "figures", figure, side, "median");
   const ours = peers.map((peer) => of(peer, "ours"));
-  return [percentile(ours, 0.5), ...PEER_NAMES.map((peer) => (peers.includes(peer) ? of(peer, "theirs") : undefined))];
+  return [percentile(ours, 0.5), ...DATABASES.map((peer) => (peers.includes(peer) ? of(peer, "theirs") : undefined))];
 }
 
 export const ofLines = (run: Published, figure: string): number[] =>
