@@ -87,6 +87,7 @@ describe.each(Object.entries(ABSENCES))("a node that was %s", (_, { leave, comeB
     const rows = [{ device, time: 2n, measurements: ["s"], values: [{ kind: "integer", value: 2n }] }] as const;
     const write = () => data.write({ kind: "rows", rows }, undefined);
     expect(await cluster.runFor(refusal(write()), timeoutMs + 50)).toMatch(/^NO_LEADER: .*catching up/);
+    cluster.world.network.healAll();
     await cluster.run(5000);
     expect(await at.during(write())).toMatchObject({ affected: 1 });
   });
