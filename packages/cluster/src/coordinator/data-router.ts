@@ -379,16 +379,17 @@ export class DataRouter {
     const names = () => items.flatMap(({ device, measurements }) => [device, ...measurements]);
     requireKnownNames(metaState.clusterVersion, names);
     const parts = this.#byGroup(items);
-    const orphans = items.filter((item) => creates(item) && metaState.storageGroupOf(item.device) === undefined);
-    if (orphans.length > 0) {
-      // A write that will be rejected must not leave a storage group behind.
+    const needsStorageGroup = (item: T): boolean =>
+      creates(item) && metaState.storageGroupOf(item.device) === undefined;
+    if (items.some(needsStorageGroup)) {
+      // A write that this node can tell is invalid must not leave a storage group behind.
       const check = () => this.#checkBeforeCreating(items, (part) => this.#encode(request, encoderOf(part)));
       await check().catch(async () => {
         // Another node may just have created the storage group, with series that accept these values.
         await coordinator.catchUpMetaForWrite();
         await check();
       });
-      await this.#storageGroups.createForAll(orphans.map(({ device }) => device));
+      await this.#storageGroups.createForAll(items.filter(needsStorageGroup).map(({ device }) => device));
     }
     const deadline = options.deadline ?? coordinator.writeDeadline();
     const send = (some: readonly T[], as: RequestId | undefined): Promise<number> => {
