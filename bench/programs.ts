@@ -9,7 +9,7 @@ export const BENCH: Script = {
     },
     publish: {
       file: "bench/publish.ts",
-      description: "measures all figures of docs/benchmarks.md, in about 70 minutes; the same as --publish",
+      description: "measures all figures of docs/benchmarks.md, in about an hour; the same as --publish",
     },
     ingest: { file: "bench/cluster/ingest.ts", description: "ingest rate, tablet latency, bytes per point and memory" },
     rows: { file: "bench/cluster/single-rows.ts", description: "single-row writes from 1, 16 and 256 clients" },

@@ -13,6 +13,7 @@ const ROWS = {
   influxQlAverage: (run: Published) => influxQlRow(run, "double-groupby-all"),
   influxQlOneHost: (run: Published) => influxQlRow(run, "single-groupby-1-1-1"),
   fleetAverage: (run: Published) => ranked("lowest", ofFleetQuery(run, "double-groupby-all")),
+  fleetLast: (run: Published) => ranked("lowest", ofFleetQuery(run, "lastpoint")),
   oneHost: (run: Published) => ranked("lowest", ofFleetQuery(run, "single-groupby-1-1-1")),
   ingest: (run: Published) => ranked("highest", ofTablets(run, "ingest, M points/s acknowledged")),
   average: (run: Published) => ranked("lowest", ofTablets(run, "avg1000, ms")),
@@ -35,17 +36,18 @@ interface Words {
 
 export const ENGLISH: Words = {
   introduction: (versions, cores) =>
-    `Measured with Ringtide ${versions} on ${cores} cores, which servers and client share. For *line protocol*, one node of each system gets
-the same requests from 4,000 hosts with ten tags. *Tablets* are batches of 1,000 rows per device, which three nodes of Ringtide get from
+    `Measured with Ringtide ${versions} on ${cores} cores, which servers and client share. One node of each system gets the same *line protocol*
+from 4,000 or 40,000 hosts with ten tags. *Tablets* are batches of 1,000 rows per device, which three nodes of Ringtide get from
 its client library, and one node of the others as line protocol. The best figure is bold, and a dash means not measured.`,
   acknowledged: ["an acknowledged write is", "on disk", "on disk", "in memory", "in the page cache"],
   rows: {
-    lines: "line protocol: ingest, M points/s",
-    linesMemory: "line protocol: peak memory, MiB",
-    directory: "line protocol: whole data directory, MB",
+    lines: "line protocol, 4,000 hosts: ingest, M points/s",
+    linesMemory: "line protocol, 4,000 hosts: peak memory, MiB",
+    directory: "line protocol, 4,000 hosts: whole data directory, MB",
     influxQlAverage: "InfluxQL, 4,000 hosts: average of each series, CPU ms",
     influxQlOneHost: "InfluxQL, 4,000 hosts: one series, CPU ms",
     fleetAverage: "40,000 hosts: average of each series, CPU ms",
+    fleetLast: "40,000 hosts: last row of each host, CPU ms",
     oneHost: "40,000 hosts: one series, CPU ms",
     ingest: "tablets: ingest, M points/s",
     average: "tablets: 1,000 averages, ms",
@@ -68,15 +70,16 @@ its client library, and one node of the others as line protocol. The best figure
 
 export const CHINESE: Words = {
   introduction: (versions, cores) =>
-    `以下是 Ringtide ${versions} 的数据，服务端和客户端共用 ${cores} 个核心。**行协议**一组中，每个系统都运行单个节点，接收来自 4,000 台主机的相同请求，每台主机有十个标签。**Tablet** 指每个设备一批写入 1,000 行：Ringtide 运行三个节点，通过客户端库写入；其他系统运行单个节点，通过行协议写入。最佳值以粗体标出，短横线表示未测量。`,
+    `以下是 Ringtide ${versions} 的数据，服务端和客户端共用 ${cores} 个核心。每个系统都运行单个节点，接收来自 4,000 或 40,000 台主机的相同**行协议**数据，每台主机有十个标签。**Tablet** 指每个设备一批写入 1,000 行：Ringtide 运行三个节点，通过客户端库写入；其他系统运行单个节点，通过行协议写入。最佳值以粗体标出，短横线表示未测量。`,
   acknowledged: ["写入返回成功时，数据", "已落盘", "已落盘", "在进程内存中", "在页缓存中"],
   rows: {
-    lines: "行协议：写入速度（百万点/秒）",
-    linesMemory: "行协议：内存峰值（MiB）",
-    directory: "行协议：整个数据目录（MB）",
+    lines: "行协议，4,000 台主机：写入速度（百万点/秒）",
+    linesMemory: "行协议，4,000 台主机：内存峰值（MiB）",
+    directory: "行协议，4,000 台主机：整个数据目录（MB）",
     influxQlAverage: "InfluxQL，4,000 台主机：每条序列的平均值（CPU 毫秒）",
     influxQlOneHost: "InfluxQL，4,000 台主机：查询一条序列（CPU 毫秒）",
     fleetAverage: "40,000 台主机：每条序列的平均值（CPU 毫秒）",
+    fleetLast: "40,000 台主机：每台主机的最新一行（CPU 毫秒）",
     oneHost: "40,000 台主机：查询一条序列（CPU 毫秒）",
     ingest: "Tablet：写入速度（百万点/秒）",
     average: "Tablet：1,000 条序列各自的平均值（毫秒）",

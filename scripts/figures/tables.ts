@@ -180,6 +180,7 @@ function fleet(run: Published): string {
     [
       load("load, CPU ns per point", "cpuNsPerPoint"),
       load("load, peak memory of a process, MiB", "peakMb"),
+      load("bytes per point in the data directory", "directoryBytesPerPoint"),
       load("bytes per point in data files", "bytesPerPoint"),
       ...FLEET_QUERIES.map((query) => row(query, ofFleetQuery(run, query), "queries", query, "Ringtide")),
     ],
