@@ -9,7 +9,8 @@ const influxQlRow = (run: Published, query: string): Cell[] =>
 const ROWS = {
   lines: (run: Published) => ranked("highest", ofLines(run, "millionsPerSecond")),
   linesMemory: (run: Published) => ranked("lowest", ofLines(run, "peakMb")),
-  directory: (run: Published) => ranked("lowest", ofLines(run, "stoppedDirectoryMb")),
+  runningDirectory: (run: Published) => ranked("lowest", ofLines(run, "directoryMb")),
+  stoppedDirectory: (run: Published) => ranked("lowest", ofLines(run, "stoppedDirectoryMb")),
   influxQlAverage: (run: Published) => influxQlRow(run, "double-groupby-all"),
   influxQlOneHost: (run: Published) => influxQlRow(run, "single-groupby-1-1-1"),
   fleetAverage: (run: Published) => ranked("lowest", ofFleetQuery(run, "double-groupby-all")),
@@ -43,7 +44,8 @@ its client library, and one node of the others as line protocol. The best figure
   rows: {
     lines: "line protocol, 4,000 hosts: ingest, M points/s",
     linesMemory: "line protocol, 4,000 hosts: peak memory, MiB",
-    directory: "line protocol, 4,000 hosts: whole data directory, MB",
+    runningDirectory: "line protocol, 4,000 hosts: whole data directory, MB",
+    stoppedDirectory: "the same after a clean stop, MB",
     influxQlAverage: "InfluxQL, 4,000 hosts: average of each series, CPU ms",
     influxQlOneHost: "InfluxQL, 4,000 hosts: one series, CPU ms",
     fleetAverage: "40,000 hosts: average of each series, CPU ms",
@@ -75,7 +77,8 @@ export const CHINESE: Words = {
   rows: {
     lines: "行协议，4,000 台主机：写入速度（百万点/秒）",
     linesMemory: "行协议，4,000 台主机：内存峰值（MiB）",
-    directory: "行协议，4,000 台主机：整个数据目录（MB）",
+    runningDirectory: "行协议，4,000 台主机：整个数据目录（MB）",
+    stoppedDirectory: "同上，正常停机后（MB）",
     influxQlAverage: "InfluxQL，4,000 台主机：每条序列的平均值（CPU 毫秒）",
     influxQlOneHost: "InfluxQL，4,000 台主机：查询一条序列（CPU 毫秒）",
     fleetAverage: "40,000 台主机：每条序列的平均值（CPU 毫秒）",

@@ -162,6 +162,7 @@ function lines(run: Published): string {
       row("M points/s", "highest", "millionsPerSecond"),
       row("CPU ns per point", "lowest", "cpuNsPerPoint"),
       row("peak memory of a process, MiB", "lowest", "peakMb"),
+      row("data directory after a flush, MB", "lowest", "directoryMb"),
       row("data directory after a clean stop, MB", "lowest", "stoppedDirectoryMb"),
     ],
   );
