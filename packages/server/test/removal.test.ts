@@ -28,6 +28,17 @@ it("suggests force-quorum when one of two replicas is lost", () => {
   );
 });
 
+it("removes a lost node before the survivor of a forced group has elected itself", () => {
+  const groups = soundCluster().groups.map((plan) => ({ ...plan, members: [3, 4] }));
+  const removal = (voters: number[], votersOutgoing: number[] = []) => {
+    const replicas = { role: "follower", leader: 0, term: 100, voters, votersOutgoing } as const;
+    return () => removalReport(soundCluster({ 3: { replicas }, 4: undefined }, { groups, replicas: 2 }), 4);
+  };
+  expect(removal([3])).not.toThrow();
+  expect(removal([3, 4])).toThrow("could lose data");
+  expect(removal([3], [3, 4])).toThrow("could lose data");
+});
+
 it("refuses to remove the only node that holds an upgrade", () => {
   const upgraded = { node: { version: VERSION } };
   const removal = (third: { version: string; heldVersion?: number }, clusterVersion: number) => () =>

@@ -1,5 +1,5 @@
 import { type DataGroupPlan, duePlacements, type RunningCluster } from "@ringtide/cluster";
-import { groupName, knows, type NodeId, RingtideError, VERSION } from "@ringtide/common";
+import { type GroupNumber, groupName, knows, type NodeId, RingtideError, VERSION } from "@ringtide/common";
 import type { PlannedMove, RemovalReport } from "@ringtide/proto";
 import { votingMembers } from "../health/replication.ts";
 import { allGroups, type ClusterFacts, collectFacts, leaderOf, replicaOf } from "./facts.ts";
@@ -96,7 +96,8 @@ function requireRemovable(facts: ClusterFacts, node: NodeId): void {
  */
 function requireSound(facts: ClusterFacts, plan: Pick<DataGroupPlan, "group" | "members">, node: NodeId): void {
   const { group } = plan;
-  const members = replicaOf(facts, group, leaderOf(facts, group))?.voters ?? votingMembers(facts.statuses, plan);
+  const leader = leaderOf(facts, group) || onlyVoterOf(facts, group);
+  const members = replicaOf(facts, group, leader)?.voters ?? votingMembers(facts.statuses, plan);
   const absent = members.filter((id) => (replicaOf(facts, group, id)?.stopped ?? "down") !== "");
   if (absent.length >= members.length / 2)
     throw new RingtideError(
@@ -109,6 +110,15 @@ function requireSound(facts: ClusterFacts, plan: Pick<DataGroupPlan, "group" | "
       "MOVE_PENDING",
       `removing node ${node} could lose data: node ${damaged} is repairing data files of ${groupName(group)} and may need node ${node} for that. Wait until it is done`,
     );
+}
+
+/** Returns the node that is about to lead because it needs no other vote, or 0. */
+function onlyVoterOf(facts: ClusterFacts, group: GroupNumber): NodeId {
+  const isOnlyVoter = (id: NodeId): boolean => {
+    const { voters = [], votersOutgoing = [] } = replicaOf(facts, group, id) ?? {};
+    return voters.length === 1 && voters[0] === id && votersOutgoing.length === 0;
+  };
+  return facts.statuses.keys().find(isOnlyVoter) ?? 0;
 }
 
 /** Builds the error that explains why no other node can take the group's replica. */
