@@ -69,6 +69,17 @@ export class Ages {
     return this.#heard.get(nodeUuid) ?? 0;
   }
 
+  /** The highest known generation of each node, including this one, by node UUID. */
+  get known(): StoredAges["heard"] {
+    return { [this.#nodeUuid]: this.#own, ...Object.fromEntries(this.#heard) };
+  }
+
+  /** Stores what the admitting member knows. A new node could not otherwise detect a copy of a node that is down. */
+  async inherit(known: StoredAges["heard"]): Promise<void> {
+    for (const [nodeUuid, age] of Object.entries(known)) if (nodeUuid !== this.#nodeUuid) this.hear(nodeUuid, age);
+    await this.save();
+  }
+
   /** The UUIDs of the nodes that were last seen running on a stale copy of their data directory. */
   get olderCopies(): ReadonlySet<string> {
     return this.#olderCopies;

@@ -104,7 +104,7 @@ export class ClusterNode {
       doors = new InternalDoors(options, self, ages, identity);
       if (found.formation !== undefined) doors.formed(found.formation);
       await doors.open();
-      const record = await enterCluster(options, self, identity, signal);
+      const record = await enterCluster(options, self, identity, ages, signal);
       if (found.formation === undefined) ages.met(0);
       await ages.rise();
       doors.formed(record);
@@ -288,6 +288,7 @@ async function enterCluster(
   options: ClusterOptions,
   self: OwnDescription,
   identity: IdentityFile,
+  ages: Ages,
   signal: AbortSignal,
 ): Promise<FormationRecord> {
   if (identity.now.formation !== undefined) return identity.now.formation;
@@ -298,7 +299,9 @@ async function enterCluster(
     await identity.change({ formation });
     return formation;
   }
-  const { formation, known } = await joinCluster({ ...how, ...join });
+  const { formation, known, ages: knownAges = {} } = await joinCluster({ ...how, ...join });
+  // Before the identity, because a node that has recorded its membership does not ask again after a crash.
+  await ages.inherit(knownAges);
   await identity.change({ formation, known, replicas: [] });
   return formation;
 }

@@ -33,6 +33,7 @@ import type { QueriesQuestion } from "../coordinator/node-queries.ts";
 import type { UsageQuestion } from "../coordinator/usage.ts";
 import type { Ages } from "../formation/ages.ts";
 import { type IdentityFile, isFencedIn } from "../formation/identity.ts";
+import type { JoinAnswer } from "../formation/join.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
 import type { ContentQuestion } from "../repair/comparison.ts";
 import type { ExamineQuestion } from "../repair/examination.ts";
@@ -68,7 +69,7 @@ export function isLostReplica(error: RingtideError, group: GroupNumber): boolean
 export class InternalDoors {
   readonly #options: ClusterOptions;
   readonly #self: SelfDescription;
-  readonly #ages: Pick<Ages, "heardOf" | "hear">;
+  readonly #ages: Pick<Ages, "heardOf" | "hear" | "known">;
   readonly #identity: IdentityFile;
   readonly #listeners: Listener[] = [];
   /** Aborts file transfers. Receivers continue with another node, so a shutdown does not wait for them. */
@@ -81,7 +82,7 @@ export class InternalDoors {
   constructor(
     options: ClusterOptions,
     self: SelfDescription,
-    ages: Pick<Ages, "heardOf" | "hear">,
+    ages: Pick<Ages, "heardOf" | "hear" | "known">,
     identity: IdentityFile,
   ) {
     this.#options = options;
@@ -204,7 +205,8 @@ export class InternalDoors {
         },
         Join: async (request, caller) => {
           if (this.#running === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
-          const json = JSON.stringify(await admitNode(this.#running, this.#self, request, caller.remote));
+          const answer = await admitNode(this.#running, this.#self, request, caller.remote);
+          const json = JSON.stringify({ ...answer, ages: this.#ages.known } satisfies JoinAnswer);
           return encodeMessage(JsonText, { json });
         },
       },

@@ -89,6 +89,23 @@ it("a copy that was made while the node ran is refused, though the node has not 
     expect(await codeOf(nodes.start(2))).toBe("DATA_DIR_STALE");
   }));
 
+it("a node that joined while another was down detects a stale copy of that node", () =>
+  simulate(async (nodes) => {
+    await nodes.form(3, { runFragment: readLast, ageIntervalMs: 1000 });
+    const copy = new Copy(nodes, 3);
+    await copy.untilOutdated();
+    copy.putBack();
+    await nodes.start(4, { changes: { join: { replace: false } } });
+    await nodes.stop(1, 2);
+    nodes.kill(4);
+    await nodes.start(4);
+
+    const fatal: Error[] = [];
+    await nodes.start(3, { changes: { onFatal: (error) => void fatal.push(error) } });
+    await nodes.until("the stale node exits", () => fatal.length > 0);
+    expect(fatal).toMatchObject([{ code: "DATA_DIR_STALE" }]);
+  }));
+
 it("nodes that repeatedly start at the same time are never mistaken for stale copies", () =>
   simulate(async (nodes) => {
     await nodes.form(3, { runFragment: readLast });

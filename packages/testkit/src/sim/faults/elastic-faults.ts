@@ -16,8 +16,6 @@ function adviser(scene: Scene): SimNode | undefined {
 export const nodeJoins: StartFault = (scene) => {
   const { cluster, random, say } = scene;
   if (adviser(scene) === undefined || cluster.nodes.length >= MOST_NODES) return undefined;
-  // Only nodes that saw the newer generation can detect a stale copy, and a new node has not; see docs/failures.md.
-  if (scene.olderCopies.size > 0) return undefined;
   const { idle } = cluster;
   const node = idle.length > 0 && random.chance(0.7) ? random.pick(idle) : cluster.addNode();
   say(`${node.name} joins`);
