@@ -39,6 +39,18 @@ it("removes a lost node before the survivor of a forced group has elected itself
   expect(removal([3], [3, 4])).toThrow("could lose data");
 });
 
+it("does not trust a replica that is the only voter of an outdated configuration", () => {
+  const groups = soundCluster().groups.map((plan) => ({ ...plan, members: [2, 3, 4] }));
+  const outdated = { role: "follower", leader: 0, term: 100, voters: [3] } as const;
+  const pairs = groups.map((plan) => ({ ...plan, members: [3, 4] }));
+  const withoutLog = { 3: { replicas: { ...outdated, mayVote: false } }, 4: undefined };
+  expect(() => removalReport(soundCluster(withoutLog, { groups: pairs, replicas: 2 }), 4)).toThrow("could lose data");
+
+  const newer = { ...outdated, term: 101, voters: [2, 3, 4], damagedFiles: 1 };
+  const lagging = soundCluster({ 2: { replicas: newer }, 3: { replicas: outdated } }, { groups });
+  expect(() => removalReport(lagging, 4)).toThrow("node 2 is repairing");
+});
+
 it("refuses to remove the only node that holds an upgrade", () => {
   const upgraded = { node: { version: VERSION } };
   const removal = (third: { version: string; heldVersion?: number }, clusterVersion: number) => () =>

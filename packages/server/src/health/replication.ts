@@ -129,7 +129,7 @@ function groupReplication(
 }
 
 /** Returns the leader of the highest term, or else the replica of that term with the longest log. */
-function newestReplica(statuses: Statuses, group: GroupNumber): ReplicaStatus | undefined {
+export function newestReplica(statuses: Statuses, group: GroupNumber): ReplicaStatus | undefined {
   const leads = ({ role }: ReplicaStatus): number => Number(role === "leader");
   return Array.from(statuses.values())
     .flatMap((status) => replicaIn(status, group) ?? [])

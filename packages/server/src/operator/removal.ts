@@ -1,7 +1,7 @@
 import { type DataGroupPlan, duePlacements, type RunningCluster } from "@ringtide/cluster";
 import { type GroupNumber, groupName, knows, type NodeId, RingtideError, VERSION } from "@ringtide/common";
 import type { PlannedMove, RemovalReport } from "@ringtide/proto";
-import { votingMembers } from "../health/replication.ts";
+import { newestReplica, votingMembers } from "../health/replication.ts";
 import { allGroups, type ClusterFacts, collectFacts, leaderOf, replicaOf } from "./facts.ts";
 import { movesReport, msOf, plannedMove } from "./moves.ts";
 
@@ -114,11 +114,11 @@ function requireSound(facts: ClusterFacts, plan: Pick<DataGroupPlan, "group" | "
 
 /** Returns the node that is about to lead because it needs no other vote, or 0. */
 function onlyVoterOf(facts: ClusterFacts, group: GroupNumber): NodeId {
-  const isOnlyVoter = (id: NodeId): boolean => {
-    const { voters = [], votersOutgoing = [] } = replicaOf(facts, group, id) ?? {};
-    return voters.length === 1 && voters[0] === id && votersOutgoing.length === 0;
-  };
-  return facts.statuses.keys().find(isOnlyVoter) ?? 0;
+  // A replica that lags or has lost its log may report a configuration from before the group grew.
+  const newest = newestReplica(facts.statuses, group);
+  const { voters = [], votersOutgoing = [], mayVote = true } = newest ?? {};
+  if (!mayVote || voters.length !== 1 || votersOutgoing.length > 0) return 0;
+  return voters.find((id) => replicaOf(facts, group, id) === newest) ?? 0;
 }
 
 /** Builds the error that explains why no other node can take the group's replica. */
