@@ -74,7 +74,7 @@ export class Ages {
     return { [this.#nodeUuid]: this.#own, ...Object.fromEntries(this.#heard) };
   }
 
-  /** Stores what the admitting member knows. A new node could not otherwise detect a copy of a node that is down. */
+  /** Stores the generations that the admitting member knows, because members that are down cannot report their own. */
   async inherit(known: StoredAges["heard"]): Promise<void> {
     for (const [nodeUuid, age] of Object.entries(known)) if (nodeUuid !== this.#nodeUuid) this.hear(nodeUuid, age);
     await this.save();

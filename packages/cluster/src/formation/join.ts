@@ -22,7 +22,7 @@ export interface JoinAnswer {
   readonly formation: FormationRecord;
   readonly node: NodeId;
   readonly known: KnownMembers;
-  /** The generations that the member knows, by node UUID. Sent since cluster version 5; older nodes ignore it. */
+  /** The generations that the member knows, by node UUID. Sent since 0.5.0; older nodes ignore it. */
   readonly ages?: Readonly<Record<string, number>>;
 }
 
