@@ -1,5 +1,5 @@
 import { type ClusterOptions, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
-import { asRingtideError, type Disk, META_GROUP, utf8Bytes, wrapDisk } from "@ringtide/common";
+import { asRingtideError, type Disk, groupName, META_GROUP, utf8Bytes, wrapDisk } from "@ringtide/common";
 import { DiskImage, NodeFiles } from "@ringtide/testkit";
 import { expect, it } from "vitest";
 import { scanDevice } from "../../../../test/support/device-reads.ts";
@@ -249,7 +249,8 @@ it("replaces a node whose first directory is stale, and reuses the files on its 
     const { cluster } = await startWith(nodes, 3, [SECOND], { join: { replace: true } });
     await nodes.until("the old node has left", () => cluster.members.every(({ id }) => id !== 3));
     expect(await timesAt(nodes.node(3))).toEqual(range(ROWS));
-    expect(nodes.logged("reusing data files of the replaced node")[0]?.fields["files"]).toBeGreaterThan(0);
+    const reuses = nodes.logged("reusing data files of the replaced node").map(({ fields }) => fields);
+    expect(reuses).toContainEqual({ group: groupName(GROUP), files: 1 });
     await nodes.until("the old node's files are gone", () => !second.exists("replaced"));
     expect(nodes.machine(3).crossings).toEqual([]);
   }));
