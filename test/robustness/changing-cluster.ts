@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { addNode, addressOf, killNode, type LocalClusterState, removeNode, restartNode } from "@ringtide/cli";
 import { connect, type DoctorReport, type HoldersReport, type MovesReport, operate } from "@ringtide/client";
+import { hasCode } from "@ringtide/common";
 import { SeededRandom } from "@ringtide/testkit";
 import { eventually } from "@ringtide/testkit/testing";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster, statusOf } from "../support/cluster.ts";
@@ -189,7 +190,11 @@ export async function changeWithKill(name: CaseName, seed: number): Promise<Chan
     early.catch(() => undefined); // from here on, the change may finish
     await killNode(directory, moment.node);
     await pause(DOWN_MS);
-    await restartNode(directory, moment.node);
+    await restartNode(directory, moment.node).catch((error: unknown) => {
+      // The removal continues without the leaving node, and may finish before that node is ready again.
+      const isLeaving = one.change === "leave" && moment.node === JOINING;
+      if (!isLeaving || !hasCode(error, "NODE_REMOVED")) throw error;
+    });
     state = await change;
     const changeMs = performance.now() - sinceMs;
     await load.goesOn("the change");

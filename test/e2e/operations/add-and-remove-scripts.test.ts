@@ -1,4 +1,4 @@
-import { rmSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { addNode, type LocalClusterState } from "@ringtide/cli";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterEach, expect, it } from "vitest";
@@ -69,4 +69,19 @@ it("local-cluster.sh add returns when the new node has replicas, also in a one-n
   state = await addNode(state.directory);
   const { nodes } = await statusOf(rpcAddresses(state));
   expect(nodes.map(({ replicas }) => replicas)).toEqual([3, 3]);
+});
+
+it("local-cluster.sh restart says so if the node has been removed", async () => {
+  state = await startTestCluster({ nodes: 1, replicas: 1 });
+  state = await addNode(state.directory);
+  const [seed, added] = state.nodes;
+  if (seed === undefined || added === undefined) throw new Error("the cluster has fewer than two nodes");
+  const [host, clientPort] = seed.rpc.split(":") as [string, string];
+  const removal = await runScript("remove-node.sh", ["-h", host, "-p", clientPort, ...added.meta.split(":")]);
+  expect(removal).toMatchObject({ code: 0, out: "removed\n" });
+  await eventually("node 2 stops", async () => readFileSync(added.logFile, "utf8").includes("this node was removed"));
+  expect(await runScript("local-cluster.sh", ["restart", "2", "--dir", state.directory])).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/^NODE_REMOVED: node 2 was removed from the cluster/),
+  });
 });

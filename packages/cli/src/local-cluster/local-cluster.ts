@@ -4,7 +4,7 @@ import { RingtideError } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
 import { authoritiesFile } from "./node-tls.ts";
 import { choosePorts, consecutivePorts, type NodePorts } from "./ports.ts";
-import { endNode, isNodeRunning, spawnNode } from "./processes.ts";
+import { endNode, isNodeRunning, logTail, spawnNode } from "./processes.ts";
 import { groupsWithoutMajority, waitReady } from "./readiness.ts";
 import {
   firstOf,
@@ -47,6 +47,8 @@ export const HOST = "127.0.0.1";
 export const READY_MS = 60_000;
 export const STOP_MS = 30_000;
 const KILL_MS = 10_000;
+/** A node logs a few more lines after it has said why it stops. */
+const SHUTDOWN_LOG_LINES = 20;
 
 /**
  * Starts a new cluster in the directory, or the stopped nodes of an existing one, and waits until all nodes serve. On
@@ -236,7 +238,7 @@ export async function killNode(directory: string, number: number): Promise<Local
 
 /**
  * Restarts one node, and waits until it serves. If too few other nodes are running for that, waits only until it
- * listens, and passes an explanation to `note`.
+ * listens, and passes an explanation to `note`. Throws NODE_REMOVED if the node exits because it was removed.
  */
 export async function restartNode(
   directory: string,
@@ -249,14 +251,30 @@ export async function restartNode(
   const started = startNode(state, { ...node, pid: 0 });
   const changed = withNode(state, started);
   writeState(changed);
-  await waitReady([started], changed.nodes, READY_MS);
-  const groups = await groupsWithoutMajority(started, changed.nodes);
+  let groups: readonly string[];
+  try {
+    await waitReady([started], changed.nodes, READY_MS);
+    groups = await groupsWithoutMajority(started, changed.nodes);
+  } catch (error) {
+    if (!wasRemoved(state.directory, node)) throw error;
+    throw new RingtideError(
+      "NODE_REMOVED",
+      `node ${number} was removed from the cluster and cannot run again. To add a new node, run: local-cluster.sh add`,
+      { cause: error },
+    );
+  }
   const down = changed.nodes.filter((other) => !isNodeRunning(other)).map((other) => other.number);
   if (groups.length > 0)
     note(
       `node ${number} is listening, but there is no majority for ${groups.join(", ")}: restart more of the nodes ${down.join(", ")}`,
     );
   return changed;
+}
+
+function wasRemoved(directory: string, { number, logFile }: LocalNode): boolean {
+  if (/^(NODE_REMOVED: |this node was removed)/m.test(logTail(logFile, SHUTDOWN_LOG_LINES))) return true;
+  // A concurrent `remove` deletes the log, but updates the state first.
+  return requireState(directory).nodes.every((other) => other.number !== number);
 }
 
 /** Kills the nodes and removes their directories, and the cluster's directory if it is then empty. */
