@@ -63,9 +63,11 @@ async function replicaKiller() {
   const { name } = await groupOfDevice(asked.rpc, devices[0] as string);
   const header = groups.find(({ group }) => group === name)?.header ?? 0;
   // The status asks the replicas. A node without one knows only the leader that it last talked to.
-  await statusWhen([asked.rpc], "the preferred leader leads", (status) =>
-    status.groups.some(({ group, leader }) => group === name && leader === header),
-  );
+  const preferredLeaderLeads = () =>
+    statusWhen([asked.rpc], "the preferred leader leads", (status) =>
+      status.groups.some(({ group, leader }) => group === name && leader === header),
+    );
+  await preferredLeaderLeads();
   const addressOfId = (id: number) => `127.0.0.1:${nodes.find(({ node }) => node === id)?.clientPort}`;
   const [logged, counted] = [resumptions().length, await countedResumptions()];
   const killed: LocalNode[] = [];
@@ -81,6 +83,9 @@ async function replicaKiller() {
     async kill(): Promise<void> {
       expectEachKillInterrupted();
       await restartLast();
+      // A read can resume with several requests, and the log names only the replica of the first. No leadership transfer
+      // may come between them.
+      await preferredLeaderLeads();
       const move = moves().at(-1);
       const serving = addressOfId(move?.to ?? header);
       const node = cluster.nodes.find(({ rpc }) => rpc === serving) as LocalNode;
