@@ -82,9 +82,10 @@ it.for(all)("a copy of $name uses none of its original ports", async (released, 
 describe.concurrent("the data directory", () => {
   it.for(all)(
     "$name opens with every row, and supports writes, deletions, flushes, compactions and restarts",
-    async (released, { expect, onTestFinished }) => {
+    async (released, context) => {
+      const { expect, onTestFinished } = context;
       const { name, answers } = released;
-      const directory = copyOf(released, await portsFor(MAX_NODES));
+      const directory = copyOf(released, await portsFor(MAX_NODES, context));
       const opened = new Opened(directory);
       onTestFinished(() => opened.end());
       const hasRegular = answers.some(({ rows }) => rows.some(([first]) => first === "root.plant"));

@@ -30,7 +30,7 @@ function addSecondDirectory(directory: string): void {
 
 describe.concurrent("the data directory", () => {
   it.for(CASES)("$name keeps every row when a second disk is added $when the upgrade", async (released, context) => {
-    const directory = copyOf(released, await portsFor(MAX_NODES));
+    const directory = copyOf(released, await portsFor(MAX_NODES, context));
     context.onTestFinished(() => destroyCluster(directory));
     const compare = async (state: LocalClusterState) => {
       await caughtUp(rpcAddresses(state));

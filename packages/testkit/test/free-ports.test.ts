@@ -17,6 +17,12 @@ it("gives clusters that start concurrently no port in common", async () => {
   expect(new Set(ports).size).toBe(4 * CLUSTER_PORTS);
 });
 
+it("keeps the ports of a running test from any number of later ones, although nothing listens on them", async (context) => {
+  const first = await freePorts(CLUSTER_PORTS, context);
+  for (let turn = 0; turn < 30; turn++)
+    expect(Math.abs((await freePorts(CLUSTER_PORTS)) - first)).toBeGreaterThanOrEqual(CLUSTER_PORTS);
+});
+
 it("skips the port that fetch refuses, which is in the first block", async () => {
   for (let turn = 0; turn < 250; turn++) expect(await freePort()).not.toBe(10_080);
 });

@@ -1,4 +1,5 @@
 import { createServer, type Server } from "node:net";
+import type { TestContext } from "vitest";
 
 /**
  * The port allocator of all tests.
@@ -19,6 +20,8 @@ const BLOCKED_PORT = 10_080;
 let block: Promise<number> | undefined;
 /** Cycles through the block, so that a port is not handed out again before its user has had time to listen on it. */
 let nextOffset = 1;
+/** The ports that running tests have reserved. */
+const reserved = new Set<number>();
 
 /** Listens on a port. Returns undefined if the port is in use. */
 function listenOn(port: number): Promise<Server | undefined> {
@@ -42,22 +45,34 @@ async function reserveBlock(): Promise<number> {
 
 async function areFree(first: number, count: number): Promise<boolean> {
   for (let port = first; port < first + count; port++) {
-    const server = port === BLOCKED_PORT ? undefined : await listenOn(port);
+    const server = port === BLOCKED_PORT || reserved.has(port) ? undefined : await listenOn(port);
     if (server === undefined) return false;
     await new Promise((closed) => server.close(closed));
   }
   return true;
 }
 
-/** Returns the first of `count` consecutive free ports on the loopback address. */
-export async function freePorts(count: number): Promise<number> {
+function reserveFor(test: TestContext, first: number, count: number): void {
+  for (let port = first; port < first + count; port++) reserved.add(port);
+  test.onTestFinished(() => {
+    for (let port = first; port < first + count; port++) reserved.delete(port);
+  });
+}
+
+/**
+ * Returns the first of `count` consecutive free ports on the loopback address. With `test`, they stay reserved until it
+ * ends. Concurrent tests need that, because the others can cycle through the whole block while its nodes are down.
+ */
+export async function freePorts(count: number, test?: TestContext): Promise<number> {
   if (count >= BLOCK_PORTS) throw new Error(`a test can have at most ${BLOCK_PORTS - 1} consecutive ports`);
   block ??= reserveBlock();
   const first = await block;
   for (let tried = 0; tried < 2 * BLOCK_PORTS; tried += count) {
     const offset = nextOffset + count > BLOCK_PORTS ? 1 : nextOffset;
     nextOffset = offset + count;
-    if (await areFree(first + offset, count)) return first + offset;
+    if (!(await areFree(first + offset, count))) continue;
+    if (test !== undefined) reserveFor(test, first + offset, count);
+    return first + offset;
   }
   throw new Error(`no ${count} consecutive ports are free from ${first} to ${first + BLOCK_PORTS - 1}`);
 }
