@@ -87,6 +87,10 @@ it("lost nodes that start after force-quorum acknowledge nothing, say why, and k
   // The nodes remember the fence when they reach no survivor.
   await killNode(state.directory, survivor.number);
   await expectRefusedStarts();
+  expect(await runScript("local-cluster.sh", ["restart", "1", "--dir", state.directory])).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/^NODE_REMOVED: .* is fenced: .*may contain rows that the cluster lacks/),
+  });
 });
 
 it("nodes that were only paused during force-quorum exit when they resume", async () => {

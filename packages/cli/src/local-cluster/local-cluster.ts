@@ -238,7 +238,7 @@ export async function killNode(directory: string, number: number): Promise<Local
 
 /**
  * Restarts one node, and waits until it serves. If too few other nodes are running for that, waits only until it
- * listens, and passes an explanation to `note`. Throws NODE_REMOVED if the node exits because it was removed.
+ * listens, and passes an explanation to `note`. Throws NODE_REMOVED if the node was removed or fenced.
  */
 export async function restartNode(
   directory: string,
@@ -256,12 +256,8 @@ export async function restartNode(
     await waitReady([started], changed.nodes, READY_MS);
     groups = await groupsWithoutMajority(started, changed.nodes);
   } catch (error) {
-    if (!wasRemoved(state.directory, node)) throw error;
-    throw new RingtideError(
-      "NODE_REMOVED",
-      `node ${number} was removed from the cluster and cannot run again. To add a new node, run: local-cluster.sh add`,
-      { cause: error },
-    );
+    const message = removalMessage(state.directory, node);
+    throw message === undefined ? error : new RingtideError("NODE_REMOVED", message, { cause: error });
   }
   const down = changed.nodes.filter((other) => !isNodeRunning(other)).map((other) => other.number);
   if (groups.length > 0)
@@ -271,10 +267,16 @@ export async function restartNode(
   return changed;
 }
 
-function wasRemoved(directory: string, { number, logFile }: LocalNode): boolean {
-  if (/^(NODE_REMOVED: |this node was removed)/m.test(logTail(logFile, SHUTDOWN_LOG_LINES))) return true;
+/** Explains why a node cannot run again. Returns undefined if it was neither removed nor fenced. */
+function removalMessage(directory: string, { number, logFile }: LocalNode): string | undefined {
+  const log = logTail(logFile, SHUTDOWN_LOG_LINES);
+  // The node's own message warns that its files may have the only copy of some rows.
+  const fenced = /^NODE_REMOVED: (.* is fenced: .*)$/m.exec(log);
+  if (fenced !== null) return fenced[1];
   // A concurrent `remove` deletes the log, but updates the state first.
-  return requireState(directory).nodes.every((other) => other.number !== number);
+  const isListed = requireState(directory).nodes.some((other) => other.number === number);
+  if (isListed && !/^(NODE_REMOVED: |this node was removed)/m.test(log)) return undefined;
+  return `node ${number} was removed from the cluster and cannot run again. To add a new node, run: local-cluster.sh add`;
 }
 
 /** Kills the nodes and removes their directories, and the cluster's directory if it is then empty. */
