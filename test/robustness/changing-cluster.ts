@@ -193,7 +193,8 @@ export async function changeWithKill(name: CaseName, seed: number): Promise<Chan
     await restartNode(directory, moment.node).catch((error: unknown) => {
       // The removal continues without the leaving node, and may finish before that node is ready again.
       const isLeaving = one.change === "leave" && moment.node === JOINING;
-      if (!isLeaving || !hasCode(error, "NODE_REMOVED")) throw error;
+      const isUnlisted = hasCode(error, "CONFIG_INVALID_VALUE") && error.message.startsWith("there is no node");
+      if (!isLeaving || !(isUnlisted || hasCode(error, "NODE_REMOVED"))) throw error;
     });
     state = await change;
     const changeMs = performance.now() - sinceMs;

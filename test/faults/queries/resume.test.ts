@@ -23,7 +23,7 @@ const DEVICES = 2;
  * The shares of the result after which its replica is killed. A resumed read by device asks the leader again for the next
  * device. The second device therefore begins while the first victim is down, and cannot have taken the leadership back.
  */
-const KILLS = [0.05, 0.5, 0.75];
+const KILLS = [0.05, 0.51, 0.75];
 
 let cluster: LocalClusterState;
 /** All devices are in one group. Of the four nodes, the one without a replica of it runs the queries. */
@@ -83,8 +83,8 @@ async function replicaKiller() {
     async kill(): Promise<void> {
       expectEachKillInterrupted();
       await restartLast();
-      // A read can resume with several requests, and the log names only the replica of the first. No leadership transfer
-      // may come between them.
+      // A read can resume with several requests, and the log names only the replica of the first. Wait for the
+      // leadership transfer now, so that it cannot happen between them.
       await preferredLeaderLeads();
       const move = moves().at(-1);
       const serving = addressOfId(move?.to ?? header);
