@@ -17,7 +17,7 @@ it("gives clusters that start concurrently no port in common", async () => {
   expect(new Set(ports).size).toBe(4 * CLUSTER_PORTS);
 });
 
-it("keeps the ports of a running test from any number of later ones, although nothing listens on them", async (context) => {
+it("does not reuse reserved ports, even if nothing listens on them", async (context) => {
   const first = await freePorts(CLUSTER_PORTS, context);
   for (let turn = 0; turn < 30; turn++)
     expect(Math.abs((await freePorts(CLUSTER_PORTS)) - first)).toBeGreaterThanOrEqual(CLUSTER_PORTS);

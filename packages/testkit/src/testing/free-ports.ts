@@ -61,7 +61,7 @@ function reserveFor(test: TestContext, first: number, count: number): void {
 
 /**
  * Returns the first of `count` consecutive free ports on the loopback address. With `test`, they stay reserved until it
- * ends. Concurrent tests need that, because the others can cycle through the whole block while its nodes are down.
+ * ends. A concurrent test needs that, because others can cycle through the whole block while its nodes are down.
  */
 export async function freePorts(count: number, test?: TestContext): Promise<number> {
   if (count >= BLOCK_PORTS) throw new Error(`a test can have at most ${BLOCK_PORTS - 1} consecutive ports`);
