@@ -27,6 +27,8 @@ export function watchEnd(call: ClientHttp2Stream, peer: string, ended: (error?: 
   call.on("trailers", note);
   call.on("error", () => undefined); // `close` follows
   call.on("end", () => {
+    // After a reset with NO_ERROR, Node delays `close` until pending writes finish, which they no longer can.
+    if (call.closed && !call.writableFinished) call.destroy();
     if (trailers === undefined || isOver) return;
     isOver = true;
     ended(errorOf(trailers, peer));
