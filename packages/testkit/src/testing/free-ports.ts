@@ -1,5 +1,4 @@
 import { createServer, type Server } from "node:net";
-import type { TestContext } from "vitest";
 
 /**
  * The port allocator of all tests.
@@ -50,6 +49,11 @@ async function areFree(first: number, count: number): Promise<boolean> {
     await new Promise((closed) => server.close(closed));
   }
   return true;
+}
+
+/** The part of Vitest's test context that a reservation needs. */
+interface TestContext {
+  onTestFinished(handler: () => void): void;
 }
 
 function reserveFor(test: TestContext, first: number, count: number): void {
