@@ -1,4 +1,4 @@
-import { type ClientHttp2Stream, constants, type IncomingHttpHeaders } from "node:http2";
+import { type ClientHttp2Stream, constants, type Http2Stream, type IncomingHttpHeaders } from "node:http2";
 import { RingtideError } from "@ringtide/common";
 import { errorOf, foreignAnswer } from "./status.ts";
 
@@ -26,9 +26,8 @@ export function watchEnd(call: ClientHttp2Stream, peer: string, ended: (error?: 
   call.on("response", note);
   call.on("trailers", note);
   call.on("error", () => undefined); // `close` follows
+  closeAfterReset(call);
   call.on("end", () => {
-    // After a reset with NO_ERROR, Node delays `close` until pending writes finish, which they no longer can.
-    if (call.closed && !call.writableFinished) call.destroy();
     if (trailers === undefined || isOver) return;
     isOver = true;
     ended(errorOf(trailers, peer));
@@ -41,6 +40,13 @@ export function watchEnd(call: ClientHttp2Stream, peer: string, ended: (error?: 
   });
 }
 
+/** After a reset with NO_ERROR, Node would delay `close` until pending writes finish, which they no longer can. */
+export function closeAfterReset(stream: Http2Stream): void {
+  stream.on("end", () => {
+    if (stream.closed && !stream.writableFinished) stream.destroy();
+  });
+}
+
 function lost({ rstCode }: ClientHttp2Stream, peer: string): RingtideError {
   // The peer has not started this call.
   if (rstCode === constants.NGHTTP2_REFUSED_STREAM)
@@ -49,7 +55,10 @@ function lost({ rstCode }: ClientHttp2Stream, peer: string): RingtideError {
   return new RingtideError("NET_CLOSED", `${peer} ended a call without a response: ${reason}`);
 }
 
-/** Cancels a call that is still running. */
+/** Cancels a call that is still running, and discards its unread data. */
 export function cancel(call: ClientHttp2Stream): void {
-  if (!call.closed && !call.readableEnded) call.close(constants.NGHTTP2_CANCEL);
+  if (call.readableEnded) return;
+  if (!call.closed) call.close(constants.NGHTTP2_CANCEL);
+  // Node keeps a stream that ended normally until all of its data has been read.
+  else if (call.rstCode === constants.NGHTTP2_NO_ERROR) call.destroy();
 }

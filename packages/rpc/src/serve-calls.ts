@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import { RingtideError, type ServedStream, type ServiceHandlers } from "@ringtide/common";
+import { closeAfterReset } from "./call-end.ts";
 import { sendsGzip, wantsGzip } from "./gzip.ts";
 import { Incoming } from "./incoming.ts";
 import { type Answer, KeptRequests } from "./kept-requests.ts";
@@ -140,6 +141,7 @@ export class CallServer {
 
   serve(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, remote: string): Reading {
     stream.on("error", () => undefined); // `close` follows
+    closeAfterReset(stream);
     if (!isGrpc(headers)) return refuseForeign(stream, headers);
     const gzip = { requests: sendsGzip(headers), responses: wantsGzip(headers) };
     const call = new ServedCall(stream, { remote, metadata: metadataOf(headers) }, this.#host, gzip);

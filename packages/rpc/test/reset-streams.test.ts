@@ -1,28 +1,42 @@
 import { once } from "node:events";
-import { constants, createServer } from "node:http2";
+import { connect, constants, createServer, type Http2Server } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { type Connection, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
-import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNet } from "../src/index.ts";
+import { KEEP_KEY } from "../src/kept-stream.ts";
+import { HIGH_WATER_BYTES } from "../src/settings.ts";
 
 const MESSAGE = Uint8Array.of(1);
+const GRPC = { "content-type": "application/grpc" };
 const LIMIT = { timeoutMs: HANG_LIMIT_MS };
 
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
 
-/** Connects to a server that resets every stream. Its window is empty, so the caller's message is still unsent then. */
-async function connectToResetting(code: number): Promise<Connection> {
+/** Returns a message of zeros with its gRPC prefix. */
+function framed(sizeBytes: number): Buffer {
+  const bytes = Buffer.alloc(5 + sizeBytes);
+  bytes.writeUInt32BE(sizeBytes, 1);
+  return bytes;
+}
+
+/** Connects to a server that resets every stream. Its flow-control window is zero, so the request stays unsent. */
+function connectToResetting(code: number): Promise<Connection> {
   const server = createServer({ settings: { initialWindowSize: 0 } });
   server.on("stream", (stream) => {
     stream.on("error", () => undefined); // caused by the reset below
     stream.close(code);
   });
+  return connectTo(server);
+}
+
+async function connectTo(server: Http2Server): Promise<Connection> {
   await once(server.listen(0, "127.0.0.1"), "listening");
   const connection = net.connect(
     { host: "127.0.0.1", port: (server.address() as AddressInfo).port },
-    { service: "test.Echo", metadata: {}, maxMessageBytes: 1024, connectTimeoutMs: HANG_LIMIT_MS },
+    { service: "test.Echo", metadata: {}, maxMessageBytes: HIGH_WATER_BYTES, connectTimeoutMs: HANG_LIMIT_MS },
   );
   onTestFinished(() => {
     connection.close();
@@ -51,5 +65,76 @@ describe.each(["NO_ERROR", "CANCEL", "INTERNAL_ERROR"] as const)("a reset with %
     stream.onMessage(() => undefined);
     stream.write(MESSAGE);
     expect(await new Promise((closed) => stream.onClose(closed))).toMatchObject({ code: "NET_CLOSED" });
+  });
+});
+
+it("delivers a complete response that precedes a reset during a write", async () => {
+  const server = createServer({ settings: { initialWindowSize: 0 } });
+  server.on("stream", (stream) => {
+    // Node resets a stream that was answered without being read.
+    stream.respond(GRPC, { waitForTrailers: true });
+    stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
+    stream.end(Buffer.concat([framed(HIGH_WATER_BYTES), framed(HIGH_WATER_BYTES), framed(1)]));
+  });
+  const messages = (await connectTo(server)).serverStream("Echo", MESSAGE, LIMIT);
+  expect(await Array.fromAsync(messages, ({ length }) => length)).toEqual([HIGH_WATER_BYTES, HIGH_WATER_BYTES, 1]);
+});
+
+it("lets the process exit after the caller abandons a response that has arrived completely", async () => {
+  const activeSockets = () => process.getActiveResourcesInfo().filter((kind) => kind === "TCPSocketWrap").length;
+  const arrived = Promise.withResolvers();
+  const server = createServer();
+  server.on("session", (session) => {
+    session.unref();
+    session.on("stream", (stream) => {
+      stream.resume();
+      stream.respond(GRPC, { waitForTrailers: true });
+      stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
+      stream.on("close", () => session.ping(arrived.resolve));
+      // The second message fills the caller's buffer, so the third stays in the stream.
+      stream.end(Buffer.concat([framed(1), framed(HIGH_WATER_BYTES), framed(100_000)]));
+    });
+  });
+  const connection = await connectTo(server);
+  let duringCall = 0;
+  for await (const _ of connection.serverStream("Echo", MESSAGE, LIMIT)) {
+    await arrived.promise;
+    duringCall = activeSockets();
+    break;
+  }
+  await eventually("the socket no longer keeps the process alive", () => activeSockets() < duringCall);
+});
+
+describe.each([
+  ["a stream for one call", {}],
+  ["a reused stream", { [KEEP_KEY]: "1" }],
+])("a caller that resets %s while the response is blocked", (_, headers) => {
+  it.each(["NO_ERROR", "CANCEL"])("ends the handler with %s", async (name) => {
+    let isRunning = false;
+    async function* endless(): AsyncGenerator<Uint8Array> {
+      isRunning = true;
+      try {
+        for (;;) yield new Uint8Array(HIGH_WATER_BYTES);
+      } finally {
+        isRunning = false;
+      }
+    }
+    const handlers = { serverStream: { Echo: endless } };
+    const listener = await net.listen(
+      { host: "127.0.0.1", port: 0 },
+      { service: "test.Echo", handlers, maxConnections: 1, maxMessageBytes: HIGH_WATER_BYTES },
+    );
+    onTestFinished(() => listener.close(0));
+    const session = connect(`http://127.0.0.1:${listener.address.port}`);
+    onTestFinished(() => session.destroy());
+    const call = session.request({ ":method": "POST", ":path": "/test.Echo/Echo", ...GRPC, ...headers });
+    call.write(framed(1));
+    await once(call, "readable");
+    expect(isRunning).toBe(true);
+
+    // Unlike `close`, `destroy` sends the reset without ending the request first.
+    if (name === "NO_ERROR") call.destroy();
+    else call.close(constants.NGHTTP2_CANCEL);
+    await eventually("the handler ends", () => !isRunning);
   });
 });
