@@ -135,7 +135,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     node.then((running) => running.close()).then(() => process.exit(0), fail);
   });
   removal.promise.then(() => {
-    // local-cluster.sh looks for this line.
+    // `removalMessage` in local-cluster.ts looks for this line.
     process.stderr.write("this node was removed from the cluster and is stopping\n");
     heed("its removal from the cluster");
   }, fail);

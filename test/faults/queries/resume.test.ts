@@ -22,6 +22,7 @@ const DEVICES = 2;
 /**
  * The shares of the result after which its replica is killed. A resumed read by device asks the leader again for the next
  * device. The second device therefore begins while the first victim is down, and cannot have taken the leadership back.
+ * The second kill comes just after that device begins.
  */
 const KILLS = [0.05, 0.51, 0.75];
 
