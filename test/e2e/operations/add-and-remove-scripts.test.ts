@@ -1,4 +1,4 @@
-import { readFileSync, rmSync } from "node:fs";
+import { appendFileSync, readFileSync, rmSync } from "node:fs";
 import { addNode, type LocalClusterState } from "@ringtide/cli";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterEach, expect, it } from "vitest";
@@ -80,7 +80,10 @@ it("local-cluster.sh restart says so if the node has been removed", async () => 
   const removal = await runScript("remove-node.sh", ["-h", host, "-p", clientPort, ...added.meta.split(":")]);
   expect(removal).toMatchObject({ code: 0, out: "removed\n" });
   await eventually("node 2 stops", async () => readFileSync(added.logFile, "utf8").includes("this node was removed"));
-  expect(await runScript("local-cluster.sh", ["restart", "2", "--dir", state.directory])).toMatchObject({
+  // A stopping node may log a warning for each of its groups after it has said why it stops.
+  const warnings = setInterval(() => appendFileSync(added.logFile, '{"level":"warn"}\n'.repeat(100)), 5);
+  const restart = runScript("local-cluster.sh", ["restart", "2", "--dir", state.directory]);
+  expect(await restart.finally(() => clearInterval(warnings))).toMatchObject({
     code: 1,
     err: expect.stringMatching(/^NODE_REMOVED: node 2 was removed from the cluster/),
   });

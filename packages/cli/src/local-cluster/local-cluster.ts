@@ -1,10 +1,10 @@
-import { existsSync, readdirSync, rmdirSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { RingtideError } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
 import { authoritiesFile } from "./node-tls.ts";
 import { choosePorts, consecutivePorts, type NodePorts } from "./ports.ts";
-import { endNode, isNodeRunning, logTail, spawnNode } from "./processes.ts";
+import { endNode, isNodeRunning, readLog, spawnNode } from "./processes.ts";
 import { groupsWithoutMajority, waitReady } from "./readiness.ts";
 import {
   firstOf,
@@ -47,8 +47,6 @@ export const HOST = "127.0.0.1";
 export const READY_MS = 60_000;
 export const STOP_MS = 30_000;
 const KILL_MS = 10_000;
-/** A node logs a few more lines after it has said why it stops. */
-const SHUTDOWN_LOG_LINES = 20;
 
 /**
  * Starts a new cluster in the directory, or the stopped nodes of an existing one, and waits until all nodes serve. On
@@ -248,6 +246,7 @@ export async function restartNode(
   const state = requireState(resolve(directory));
   const node = nodeOf(state, number);
   await endNode(node, "SIGTERM", STOP_MS);
+  const logOffset = statSync(node.logFile, { throwIfNoEntry: false })?.size ?? 0;
   const started = startNode(state, { ...node, pid: 0 });
   const changed = withNode(state, started);
   writeState(changed);
@@ -256,7 +255,7 @@ export async function restartNode(
     await waitReady([started], changed.nodes, READY_MS);
     groups = await groupsWithoutMajority(started, changed.nodes);
   } catch (error) {
-    const message = removalMessage(state.directory, node);
+    const message = removalMessage(state.directory, number, readLog(node.logFile, logOffset));
     throw message === undefined ? error : new RingtideError("NODE_REMOVED", message, { cause: error });
   }
   const down = changed.nodes.filter((other) => !isNodeRunning(other)).map((other) => other.number);
@@ -268,8 +267,7 @@ export async function restartNode(
 }
 
 /** Explains why a node cannot run again. Returns undefined if it was neither removed nor fenced. */
-function removalMessage(directory: string, { number, logFile }: LocalNode): string | undefined {
-  const log = logTail(logFile, SHUTDOWN_LOG_LINES);
+function removalMessage(directory: string, number: number, log: string): string | undefined {
   // The node's own message warns that its files may have the only copy of some rows.
   const fenced = /^NODE_REMOVED: (.* is fenced: .*)$/m.exec(log);
   if (fenced !== null) return fenced[1];

@@ -6,6 +6,7 @@ import { HOME, NODE_PROGRAM } from "../installation.ts";
 import type { LocalProcess } from "./state.ts";
 
 export const POLL_MS = 50;
+const TAIL_LINES = 5;
 /** Index of the flags in /proc/PID/stat, counted from the field after the program name. */
 const FLAGS_FIELD = 6;
 const KERNEL_THREAD = 0x0020_0000;
@@ -87,9 +88,14 @@ export async function endNode(node: LocalProcess, signal: "SIGTERM" | "SIGKILL",
 }
 
 /** The last lines of a node's log, for error messages. */
-export function logTail(logFile: string, lines = 5): string {
+export function logTail(logFile: string): string {
+  return readLog(logFile).trimEnd().split("\n").slice(-TAIL_LINES).join("\n");
+}
+
+/** Reads a node's log from a byte offset, for error messages. */
+export function readLog(logFile: string, offset = 0): string {
   try {
-    return readFileSync(logFile, "utf8").trimEnd().split("\n").slice(-lines).join("\n");
+    return readFileSync(logFile).toString("utf8", offset);
   } catch {
     return "(no log)";
   }

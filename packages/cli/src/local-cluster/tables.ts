@@ -5,7 +5,7 @@ import { TABLES_PROGRAM } from "../installation.ts";
 import { READY, TABLES_PORT } from "../tables/flags.ts";
 import { HOST, READY_MS, STOP_MS } from "./local-cluster.ts";
 import { choosePort } from "./ports.ts";
-import { endNode, isNodeRunning, logTail, POLL_MS, spawnProgram } from "./processes.ts";
+import { endNode, isNodeRunning, logTail, POLL_MS, readLog, spawnProgram } from "./processes.ts";
 import { type LocalClusterState, portOf, writeState } from "./state.ts";
 
 /** Starts the tables gateway of a running cluster, unless it already runs on that port, and waits until it listens. */
@@ -27,7 +27,7 @@ export async function startTables(state: LocalClusterState, port: number | undef
   const tables = { pid, address, dataDirectory: files };
   writeState({ ...state, tables });
   const deadlineMs = holdingClock.monotonicMs() + READY_MS;
-  while (!logTail(logFile, Number.POSITIVE_INFINITY).includes(READY)) {
+  while (!readLog(logFile).includes(READY)) {
     if (!isNodeRunning(tables) || holdingClock.monotonicMs() > deadlineMs) {
       await endNode(tables, "SIGKILL", STOP_MS);
       throw new RingtideError("SETUP_FAILED", `the nodes run, but tables.sh did not start:\n${logTail(logFile)}`);
