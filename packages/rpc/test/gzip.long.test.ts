@@ -10,6 +10,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { Link } from "../../../test/support/link.ts";
 import { createGrpcJsNet } from "../src/grpc-js/index.ts";
 import { createNet } from "../src/index.ts";
+import { framed } from "./support/framed.ts";
 
 const SERVICE = "test.Echo";
 const HOST = "127.0.0.1";
@@ -137,12 +138,6 @@ it("delivers compressed responses before the error that follows them, and reuses
     expect(areAll(got)).toBe(true);
   }
 });
-
-function framed(message: Buffer, flag = 1, lengthBytes = message.length): Buffer {
-  const head = Buffer.from([flag, 0, 0, 0, 0]);
-  head.writeUInt32BE(lengthBytes, 1);
-  return Buffer.concat([head, message]);
-}
 
 /** Makes a call with this body. Returns its trailers, and the number of bytes in its responses. */
 async function post(port: number, method: string, body: Buffer, more = {}) {

@@ -8,6 +8,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { createNet } from "../src/index.ts";
 import { KEEP_KEY } from "../src/kept-stream.ts";
 import { HIGH_WATER_BYTES } from "../src/settings.ts";
+import { framed } from "./support/framed.ts";
 
 const MESSAGE = Uint8Array.of(1);
 const GRPC = { "content-type": "application/grpc" };
@@ -16,11 +17,7 @@ const LIMIT = { timeoutMs: HANG_LIMIT_MS };
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
 
 /** Returns a message of zeros with its gRPC prefix. */
-function framed(sizeBytes: number): Buffer {
-  const bytes = Buffer.alloc(5 + sizeBytes);
-  bytes.writeUInt32BE(sizeBytes, 1);
-  return bytes;
-}
+const zeros = (sizeBytes: number): Buffer => framed(Buffer.alloc(sizeBytes), 0);
 
 /** Connects to a server that resets every stream. Its flow-control window is zero, so the request stays unsent. */
 function connectToResetting(code: number): Promise<Connection> {
@@ -74,7 +71,7 @@ it("delivers a complete response that precedes a reset during a write", async ()
     // Node resets a stream that was answered without being read.
     stream.respond(GRPC, { waitForTrailers: true });
     stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
-    stream.end(Buffer.concat([framed(HIGH_WATER_BYTES), framed(HIGH_WATER_BYTES), framed(1)]));
+    stream.end(Buffer.concat([zeros(HIGH_WATER_BYTES), zeros(HIGH_WATER_BYTES), zeros(1)]));
   });
   const messages = (await connectTo(server)).serverStream("Echo", MESSAGE, LIMIT);
   expect(await Array.fromAsync(messages, ({ length }) => length)).toEqual([HIGH_WATER_BYTES, HIGH_WATER_BYTES, 1]);
@@ -92,7 +89,7 @@ it("lets the process exit after the caller abandons a response that has arrived 
       stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
       stream.on("close", () => session.ping(arrived.resolve));
       // The second message fills the caller's buffer, so the third stays in the stream.
-      stream.end(Buffer.concat([framed(1), framed(HIGH_WATER_BYTES), framed(100_000)]));
+      stream.end(Buffer.concat([zeros(1), zeros(HIGH_WATER_BYTES), zeros(100_000)]));
     });
   });
   const connection = await connectTo(server);
@@ -128,7 +125,7 @@ describe.each([
     const session = connect(`http://127.0.0.1:${listener.address.port}`);
     onTestFinished(() => session.destroy());
     const call = session.request({ ":method": "POST", ":path": "/test.Echo/Echo", ...GRPC, ...headers });
-    call.write(framed(1));
+    call.write(zeros(1));
     await once(call, "readable");
     expect(isRunning).toBe(true);
 
