@@ -7,6 +7,7 @@ import type { Page } from "playwright-core";
 import { beforeAll, describe, expect, it } from "vitest";
 import { filesEverywhere, NO_TIMEOUTS, rpcAddresses } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
+import { longestTaskMs } from "./longest-task.ts";
 import { button, cells, editor, execute, openSql, output, REFUSED, run, write } from "./sql-support.ts";
 import { accessibilityProblems, hasChromium } from "./support.ts";
 
@@ -135,16 +136,15 @@ describe.skipIf(!hasChromium)("results on the SQL page", () => {
   it("stop at 100,000 of 50 million rows, end the query, and offer all rows as CSV", async () => {
     const page = await openSql(cluster);
     await write(page, windows(50_000_000));
-    await page.evaluate(`window.longest = 0; void new PerformanceObserver((list) => {
-      for (const { duration } of list.getEntries()) longest = Math.max(longest, duration);
-    }).observe({ type: "longtask" })`);
-    await button(page, "Run").click();
-    await page.getByText("at most 100,000 rows").waitFor();
-    await expect.poll(() => isListed(windows(50_000_000))).toBe(false);
-    await page.getByRole("grid").press("ControlOrMeta+End");
-    await page.getByRole("gridcell", { name: "1970-01-01T00:01:39.999Z" }).waitFor();
-    expect((await cells(page)).length).toBeLessThan(200);
-    if (checksSpeed) expect(await page.evaluate("longest")).toBeLessThan(100);
+    const longestMs = await longestTaskMs(page, async () => {
+      await button(page, "Run").click();
+      await page.getByText("at most 100,000 rows").waitFor();
+      await expect.poll(() => isListed(windows(50_000_000))).toBe(false);
+      await page.getByRole("grid").press("ControlOrMeta+End");
+      await page.getByRole("gridcell", { name: "1970-01-01T00:01:39.999Z" }).waitFor();
+      expect((await cells(page)).length).toBeLessThan(200);
+    });
+    if (checksSpeed) expect(longestMs).toBeLessThan(100);
     const rows = amount(150_000, 50_000_000);
     await run(page, windows(rows));
     await page.getByText("at most 100,000 rows").waitFor();
