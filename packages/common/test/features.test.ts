@@ -14,6 +14,10 @@ const RELEASED = {
   4: `
     continuousOutput syncedChanges rowsAsBlocks nestedTemplates streamedDevices pathTags tagSets usage searchTerms
     seriesExpiry resumedReads severalDisks sizeSplits wildcardTypes`,
+  5: `
+    lostNodes deadNodes linkReports sparseHeartbeats batchedReads leaderSites weights metaVoters longPaths wholeNames
+    influxContinuousQueries alerts damagedSnapshots mqttRules dashboards skippedSeries rowBatches widening heldValues
+    influxqlReads localTime retentionPolicies deletions emptiedDevices databaseGrants archives tables`,
 };
 
 it.each(Object.entries(RELEASED))("cluster version %s is released, and keeps its features", (version, released) => {
