@@ -5,6 +5,7 @@ import { addressOf, destroyCluster, type LocalClusterState, startCluster } from 
 import { fetchRing, fetchStatus, type StatusReport } from "@ringtide/client";
 import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { portsFor } from "./ports.ts";
+import { asSetup } from "./run/setup-time.ts";
 
 /** Options with which a client outlasts any pause of a busy machine. */
 export const NO_TIMEOUTS = { openTimeoutMs: HANG_LIMIT_MS, retryTimeoutMs: HANG_LIMIT_MS };
@@ -17,17 +18,22 @@ interface TestClusterOptions {
   readonly within?: string;
 }
 
-/** Starts real node processes on free ports, in a temporary directory. */
+/**
+ * Starts a local cluster on free ports, in a temporary directory. It calls the launcher of `local-cluster.sh` in this
+ * process, which is faster. `new LocalCluster(state.directory)` runs the scripts on the result.
+ */
 export async function startTestCluster(options: TestClusterOptions = {}) {
   const nodes = options.nodes ?? 3;
   const [first] = await portsFor(nodes);
-  return startCluster({
-    directory: mkdtempSync(join(options.within ?? tmpdir(), "ringtide-test-")),
-    nodes,
-    replicas: options.replicas ?? nodes,
-    basePort: first?.meta,
-    flags: { log_level: "info", ...options.flags },
-  });
+  return asSetup(() =>
+    startCluster({
+      directory: mkdtempSync(join(options.within ?? tmpdir(), "ringtide-test-")),
+      nodes,
+      replicas: options.replicas ?? nodes,
+      basePort: first?.meta,
+      flags: { log_level: "info", ...options.flags },
+    }),
+  );
 }
 
 /** Kills every process of the cluster by its pid, and removes the directory. */
