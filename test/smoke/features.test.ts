@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe } from "vitest";
+import { LocalCluster } from "../support/local-cluster.ts";
 import { accessScenarios } from "./features/access.ts";
 import { alertScenarios } from "./features/alerts.ts";
 import { backupScenarios } from "./features/backup.ts";
@@ -17,7 +18,6 @@ import { shellScenarios } from "./features/shell.ts";
 import { storageScenarios } from "./features/storage.ts";
 import { syncScenarios } from "./features/sync.ts";
 import { tablesScenarios } from "./features/tables.ts";
-import { Cluster } from "./support/cluster.ts";
 import { SecuredNode } from "./support/secured-node.ts";
 
 /*
@@ -27,7 +27,7 @@ import { SecuredNode } from "./support/secured-node.ts";
  */
 
 describe("smoke: three nodes", () => {
-  const cluster = new Cluster();
+  const cluster = new LocalCluster();
   beforeAll(() => cluster.create(3, { data_dirs: "data,disk2" }));
   afterAll(() => cluster.destroy());
 

@@ -13,6 +13,8 @@ export function temporaryDirectory(): string {
 }
 
 export interface ScriptOptions {
+  /** The checkout that has the script. Default: this one. */
+  readonly checkout?: string;
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
   /** Standard input. Default: none. */
@@ -38,7 +40,11 @@ export class Script {
   readonly #finished: Promise<Finished>;
 
   constructor(name: string, args: readonly string[], options: ScriptOptions = {}) {
-    const [command = "", ...others] = [...(options.through ?? []), join(PROJECT, "sbin", name), ...args];
+    const [command = "", ...others] = [
+      ...(options.through ?? []),
+      join(options.checkout ?? PROJECT, "sbin", name),
+      ...args,
+    ];
     const child = spawn(command, others, {
       cwd: options.cwd ?? tmpdir(),
       env: { ...process.env, ...NO_PROXY_SETTINGS, ...options.env },

@@ -3,25 +3,26 @@ import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { eventually, freePort } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { Seeds } from "../../support/seeds.ts";
+import { nodesOn } from "../../support/nodes.ts";
 import { basic, send } from "./support.ts";
 
 const HOST = "127.0.0.1";
 const SELECT = "SHOW VERSION";
 
 /** Starts the first of `count` seeds. */
-async function startSeed(count: number) {
-  const seeds = await Seeds.of(Array<string>(count).fill(HOST));
-  const { rpc } = seeds.portsOf(0);
+async function startSeed(count: 1 | 2) {
+  const { directory, nodes } = await nodesOn([HOST, HOST], count);
+  const [node] = nodes;
+  const { rpc } = node.spec.ports;
   const [port, influxPort] = [rpc + 1, await freePort()];
-  const auditLog = `${seeds.directory}/audit.log`;
-  const node = seeds.start(0, { flags: { influx_port: influxPort, audit_log: auditLog, log_level: "debug" } });
-  return { seeds, node, port, auditLog, sql: `http://${HOST}:${port}/sql`, influx: `http://${HOST}:${influxPort}` };
+  const auditLog = `${directory}/audit.log`;
+  node.startWith({ settings: { influx_port: String(influxPort), audit_log: auditLog, log_level: "debug" } });
+  return { node, port, auditLog, sql: `http://${HOST}:${port}/sql`, influx: `http://${HOST}:${influxPort}` };
 }
 
 it("a node that waits for its seeds answers 503 with Retry-After on both ports", async () => {
-  const { seeds, sql, influx } = await startSeed(2);
-  await seeds.says(0, "waiting for the other seeds");
+  const { node, sql, influx } = await startSeed(2);
+  await node.reportsReadiness("waiting for the other seeds");
   for (const url of [sql, `${influx}/sql`]) {
     const { status, headers, text } = await send(url, SELECT);
     expect([status, headers.get("retry-after"), text]).toEqual([503, "10", expect.stringContaining("waiting")]);
@@ -33,8 +34,8 @@ it("a node that waits for its seeds answers 503 with Retry-After on both ports",
 });
 
 it("a node applies the rules for passwords, audits logins sparingly, and finishes requests when it stops", async () => {
-  const { seeds, node, port, auditLog, sql, influx } = await startSeed(1);
-  await seeds.says(0, "200 ready");
+  const { node, port, auditLog, sql, influx } = await startSeed(1);
+  await node.reportsReadiness("200 ready");
   const [iotdbPing, influxPing] = [await send(`http://${HOST}:${port}/ping`), await send(`${influx}/ping`)];
   expect([iotdbPing.status, JSON.parse(iotdbPing.text), influxPing.status]).toMatchObject([200, { code: 200 }, 204]);
   for (const { headers } of [iotdbPing, influxPing]) expect(headers.get("x-influxdb-version")).toMatch(/\d/);
@@ -63,17 +64,16 @@ it("a node applies the rules for passwords, audits logins sparingly, and finishe
   const head = `Host: ${HOST}\r\nExpect: 100-continue\r\nContent-Length: ${statement.length}`;
   socket.write(`POST /sql?u=root&p=root-secret HTTP/1.1\r\n${head}\r\n\r\n`);
   await new Promise((resolve) => socket.once("readable", resolve));
-  const exited = new Promise((resolve) => node.child.once("close", resolve));
-  node.child.kill("SIGTERM");
+  const stopped = node.stop();
   await eventually("new requests are refused", async () => (await status(basic("ann", "ann-secret"))) === 503);
-  expect(await seeds.page(0, "/health")).toBe("200 the process works");
+  expect(await node.page("/health")).toBe("200 the process works");
   socket.write(statement);
   expect(await text(socket)).toMatch(/100 Continue.*HTTP\/1.1 200 /s);
-  expect(await exited).toBe(0);
+  await stopped;
 
   const audited = readFileSync(auditLog, "utf8");
   const logIns = audited.split("\n").filter((line) => line.includes('"audit: log-in"') && line.includes('"ann"'));
   expect(logIns).toEqual([expect.stringContaining("http_port"), expect.stringContaining("influx_port")]);
   expect(audited).toContain("wrong user or password");
-  expect(`${audited}${node.out}${node.err}`).not.toContain("-secret");
+  expect(`${audited}${node.output}`).not.toContain("-secret");
 });

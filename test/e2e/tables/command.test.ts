@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { freePort } from "@ringtide/testkit/testing";
 import pg from "pg";
 import { expect, it, onTestFinished } from "vitest";
-import { Cluster } from "../../smoke/support/cluster.ts";
+import { LocalCluster } from "../../support/local-cluster.ts";
 import { isAlive, PROJECT, runScript } from "../../support/scripts.ts";
 import { textRows } from "./support.ts";
 
@@ -22,7 +22,7 @@ it.each([
 });
 
 it("a local cluster starts one gateway, stops it, and starts it again on the same port", async () => {
-  const cluster = new Cluster();
+  const cluster = new LocalCluster();
   onTestFinished(() => cluster.destroy());
   await cluster.create(1);
   const taken = cluster.node(1).rpc.split(":")[1] ?? "";

@@ -2,12 +2,11 @@ import { addressOf } from "@ringtide/cli";
 import { connect, fetchStatus, operate, type PendingReport, type Session } from "@ringtide/client";
 import { eventually, letTimePass } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import type { Script } from "../../support/scripts.ts";
-import { Seeds } from "../../support/seeds.ts";
+import type { NodeProcess } from "../../robustness/support/node-process.ts";
+import { nodesOn } from "../../support/nodes.ts";
 import { Writer } from "../../support/writers.ts";
 
 const SITES = ["a", "a", "a", "b", "b", "c"];
-const NODES = [...SITES.keys()];
 /** Longer than a node takes to consider itself isolated. */
 const OUTAGE_MS = 4000;
 
@@ -30,41 +29,40 @@ async function changeSchema(address: string, storageGroup: string): Promise<void
 }
 
 it("sites of 3 + 2 + 1 nodes lose each site in turn, while writes and schema changes go on", async () => {
-  const seeds = await Seeds.of(SITES.map(() => "127.0.0.1"));
-  const rpcOf = (node: number) => `127.0.0.1:${seeds.portsOf(node).rpc}`;
-  const start = (node: number) => seeds.start(node, { flags: { location: `${SITES[node]}`, default_replica_num: 3 } });
+  const { nodes } = await nodesOn(SITES.map(() => "127.0.0.1"));
+  const addresses = nodes.map(({ rpc }) => rpc);
+  const siteOf = ({ number }: NodeProcess) => `${SITES[number - 1]}`;
   const atRest = async () => {
-    for (const node of NODES) await seeds.says(node, "200 ");
-    const first = addressOf(rpcOf(0));
+    for (const node of nodes) await node.reportsReadiness("200 ");
+    const first = addressOf(addresses[0] ?? "");
     await expect.poll(async () => (await fetchStatus(first)).nodes.map(({ location }) => location)).toEqual(SITES);
     await expect.poll(async () => (await operate<PendingReport>(first, { do: "pending" })).pending).toEqual([]);
   };
-  const processes = new Map<number, Script>();
   const allWriters: Writer[] = [];
-  let lost = NODES;
+  let lost = nodes;
   for (const site of new Set(SITES)) {
     const startMs = performance.now();
-    for (const node of lost) processes.set(node, start(node));
+    for (const node of lost) node.startWith({ settings: { location: siteOf(node), default_replica_num: "3" } });
     await atRest();
     console.log(`${lost.length} nodes started, at rest after ${Math.round(performance.now() - startMs)} ms`);
-    const writers = [1, 2, 3].map((number) => new Writer(`root.plant.${site}${number}`, NODES.map(rpcOf)));
+    const writers = [1, 2, 3].map((number) => new Writer(`root.plant.${site}${number}`, addresses));
     allWriters.push(...writers);
     for (const writer of writers) await writer.start();
     await untilAllWrite(writers);
 
-    lost = NODES.filter((node) => SITES[node] === site);
-    const left = NODES.filter((node) => SITES[node] !== site);
-    for (const node of lost) processes.get(node)?.child.kill("SIGKILL");
+    lost = nodes.filter((node) => siteOf(node) === site);
+    const left = nodes.filter((node) => siteOf(node) !== site);
+    await Promise.all(lost.map((node) => node.kill()));
     await letTimePass(OUTAGE_MS);
-    await Promise.all(left.map((node) => changeSchema(rpcOf(node), `root.without_${site}_at_${node}`)));
-    for (const node of left) expect(await seeds.page(node, "/ready?writes")).toMatch(/^200 /);
+    await Promise.all(left.map((node) => changeSchema(node.rpc, `root.without_${site}_at_${node.number}`)));
+    for (const node of left) expect(await node.page("/ready?writes")).toMatch(/^200 /);
     await untilAllWrite(writers);
     const pauseMs = Math.max(...writers.map((writer) => writer.takePause()));
     console.log(`without site ${site}: the longest pause of a writer was ${Math.round(pauseMs)} ms`);
     for (const writer of writers) await writer.stop();
   }
 
-  const session = await connect({ addresses: NODES.map(rpcOf) });
+  const session = await connect({ addresses: addresses });
   for (const writer of allWriters) {
     expect(await countRows(session, `SELECT v FROM ${writer.device}`)).toBe(writer.acknowledged.size);
   }

@@ -6,9 +6,10 @@ import { fetchStatus, type StatusReport } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { caughtUp, statusOf } from "../../support/cluster.ts";
 import { portsFor } from "../../support/ports.ts";
+import { asSetup } from "../../support/run/setup-time.ts";
 import { atExit } from "./at-exit.ts";
 import { directNetwork, type Network } from "./network.ts";
-import { NodeProcess, type Program } from "./node-process.ts";
+import { createNodes, NodeProcess, type Program, placeNode } from "./node-process.ts";
 
 export interface ClusterOptions {
   readonly program: Program;
@@ -25,7 +26,7 @@ export interface ClusterOptions {
 const READY_MS = 60_000;
 const REVIVALS = 3;
 
-/** A cluster of real processes. `end` stops it and removes everything that it created. */
+/** Several `NodeProcess`es and their network. `end` stops them and removes everything that they created. */
 export class Cluster {
   readonly #nodes: NodeProcess[];
   readonly directory: string;
@@ -56,32 +57,12 @@ export class Cluster {
       removeFiles();
       throw error;
     }
-    const seeds = ports.map(({ meta, data, rpc }, i) => `${network.hostOf(i + 1)}:${meta}:${data}:${rpc}`).join(",");
-    const nodes = ports.map(({ meta, data, rpc }, i) => {
-      const number = i + 1;
-      const home = `${directory}/node-${number}`;
-      const dataDirectory = settingsOf[number]?.["data_dirs"] ?? `${home}/data`;
-      const flags = {
-        home,
-        cluster_rpc_ip: network.hostOf(number),
-        internal_meta_port: String(meta),
-        internal_data_port: String(data),
-        cluster_rpc_port: String(rpc),
-        seed_nodes: seeds,
-        default_replica_num: String(ports.length),
-        ...settings,
-        ...settingsOf[number],
-      };
-      return new NodeProcess({
-        number,
-        program,
-        command: network.commandOf(number),
-        directory: home,
-        dataDirectory,
-        rpc: `${network.hostOf(number)}:${rpc}`,
-        flags,
-        dial: network.dialOf(number),
-      });
+    const nodes = createNodes({
+      program,
+      directory,
+      ports,
+      network,
+      settings: (_, number) => ({ default_replica_num: String(ports.length), ...settings, ...settingsOf[number] }),
     });
     return new Cluster(nodes, directory, network, removeFiles);
   }
@@ -91,7 +72,7 @@ export class Cluster {
     const cluster = await Cluster.create(options);
     try {
       for (const node of cluster.nodes) node.start();
-      await cluster.ready();
+      await asSetup(() => cluster.ready());
       return cluster;
     } catch (error) {
       await cluster.end();
@@ -110,20 +91,9 @@ export class Cluster {
     await this.#network.add();
     const { spec } = this.node(1);
     const number = this.#nodes.length + 1;
-    const directory = `${this.directory}/node-${number}`;
-    const dataDirectory = `${directory}/data`;
-    const flags = {
-      ...spec.flags,
-      home: directory,
-      cluster_rpc_ip: this.#network.hostOf(number),
-      internal_meta_port: String(ports.meta),
-      internal_data_port: String(ports.data),
-      cluster_rpc_port: String(ports.rpc),
-      ...settings,
-    };
-    const rpc = `${this.#network.hostOf(number)}:${ports.rpc}`;
+    const place = placeNode(`${this.directory}/node-${number}`, this.#network.hostOf(number), ports, settings);
     const command = this.#network.commandOf(number);
-    const node = new NodeProcess({ ...spec, number, command, directory, dataDirectory, rpc, flags });
+    const node = new NodeProcess({ ...spec, ...place, number, command, flags: { ...spec.flags, ...place.flags } });
     this.#nodes.push(node);
     return node;
   }

@@ -1,41 +1,118 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { NODE_ENVIRONMENT } from "@ringtide/cli";
+import { NODE_ENVIRONMENT, type NodePorts } from "@ringtide/cli";
 import type { Death, Orders, Report } from "@ringtide/testkit";
-import { eventually } from "@ringtide/testkit/testing";
+import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { asSetup } from "../../support/run/setup-time.ts";
 import { PROJECT } from "../../support/scripts.ts";
+import type { ReleasedPrograms } from "../../upgrade/support/released-programs.ts";
+import { isBefore } from "../../upgrade/support/releases.ts";
 import { atExit } from "./at-exit.ts";
+import type { Network } from "./network.ts";
 
 const MAINS = {
   server: `${PROJECT}/packages/server/src/main.ts`,
   failpoints: `${PROJECT}/packages/testkit/src/failpoints/main.ts`,
 };
-export type Program = keyof typeof MAINS;
+/** "script" runs the server through `start-node.sh` or `add-node.sh`. */
+export type Program = keyof typeof MAINS | "script";
+export type Version = "released" | "today";
+export type Settings = Readonly<Record<string, string>>;
+
+/** An earlier release refuses to start with one of these keys, so they are omitted for it. */
+const FIRST_RELEASE_OF_KEY: Settings = { http_port: "0.2.0", is_sync_enable: "0.3.0", sync_server_port: "0.3.0" };
 
 const MUTATIONS_HOOK = `${PROJECT}/packages/testkit/src/mutations/load-hook.ts`;
 
 const STOP_MS = 20_000;
 const ORDER_MS = 10_000;
 
+interface NodesOptions {
+  readonly program: Program;
+  /** The release that the nodes run when they are started as "released". */
+  readonly released?: ReleasedPrograms;
+  /** The parent of the nodes' directories. */
+  readonly directory: string;
+  /** One entry per node. */
+  readonly ports: readonly NodePorts[];
+  /** Default: the hosts of the network, or 127.0.0.1. */
+  readonly hosts?: readonly string[];
+  readonly network?: Network;
+  /** The number of nodes that form the cluster. The others join it. Default: all. */
+  readonly seeds?: number;
+  readonly settings: (ports: NodePorts, number: number) => Settings;
+}
+
+/** Creates the nodes of one cluster, without starting them. */
+export function createNodes(options: NodesOptions): NodeProcess[] {
+  const { program, released, network, seeds = options.ports.length } = options;
+  const hostOf = (number: number): string => options.hosts?.[number - 1] ?? network?.hostOf(number) ?? "127.0.0.1";
+  const seedNodes = options.ports
+    .slice(0, seeds)
+    .map(({ meta, data, rpc }, i) => `${hostOf(i + 1)}:${meta}:${data}:${rpc}`);
+  return options.ports.map((ports, i) => {
+    const number = i + 1;
+    const settings = { seed_nodes: seedNodes.join(), ...options.settings(ports, number) };
+    return new NodeProcess({
+      ...placeNode(`${options.directory}/node-${number}`, hostOf(number), ports, settings),
+      number,
+      program,
+      released,
+      joins: number > seeds,
+      command: network?.commandOf(number) ?? [],
+      dial: network?.dialOf(number) ?? {},
+    });
+  });
+}
+
+/** Returns the part of a node's specification that follows from its directory and its addresses. */
+export function placeNode(
+  directory: string,
+  host: string,
+  ports: NodePorts,
+  settings: Settings,
+): Pick<NodeSpec, "directory" | "dataDirectory" | "host" | "ports" | "flags"> {
+  const flags = {
+    home: directory,
+    cluster_rpc_ip: host,
+    internal_meta_port: String(ports.meta),
+    internal_data_port: String(ports.data),
+    cluster_rpc_port: String(ports.rpc),
+    ...settings,
+  };
+  return { directory, dataDirectory: settings["data_dirs"] ?? `${directory}/data`, host, ports, flags };
+}
+
 export interface NodeSpec {
   /** Counted from 1. Becomes the node's id when the cluster forms. */
   readonly number: number;
   readonly program: Program;
+  readonly released: ReleasedPrograms | undefined;
+  /** The default for `joins` of each start. */
+  readonly joins: boolean;
   /** A command prefix, such as one that enters a network namespace. May be empty. */
   readonly command: readonly string[];
   /** Directory for log, control and report files. */
   readonly directory: string;
   readonly dataDirectory: string;
-  /** The address of the client port. */
-  readonly rpc: string;
-  readonly flags: Readonly<Record<string, string>>;
+  readonly host: string;
+  readonly ports: NodePorts;
+  readonly flags: Settings;
   /** Maps peer addresses to the addresses to dial instead, in the format of the server with failpoints. */
   readonly dial: Readonly<Record<string, string>>;
 }
 
-interface StartOptions {
+export interface StartOptions {
+  /** Default: "today". */
+  readonly version?: Version;
+  /** Configuration keys that differ for this start. */
+  readonly settings?: Settings;
+  /** Further arguments. */
+  readonly args?: readonly string[];
+  /** A further command prefix that execs the node, such as `unshare --mount`. */
+  readonly command?: readonly string[];
   /** The failpoint at which the process dies. */
   readonly failpoint?: Death | undefined;
   /** The name of a bug to inject, from the catalog of mutations. */
@@ -54,13 +131,17 @@ export interface Ending {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** A node as a separate process. It can be killed, paused, and restarted with its data. */
+/** A node as a separate process. It can be killed, paused, and restarted with its data, also as another release. */
 export class NodeProcess {
   readonly spec: NodeSpec;
   readonly logFile: string;
   /** The `data_dirs` of the next start. */
   dataDirectories: string[];
+  /** The version of the most recent process. */
+  version: Version = "today";
   #child: ChildProcess | undefined;
+  /** The size of the log when the most recent process started. */
+  #logOffset = 0;
   #ended: Promise<Ending> = Promise.resolve({ code: 0, signal: null });
   #orders: Orders = { version: 0 };
   /** The failpoint hit counts of this node's earlier processes. */
@@ -75,9 +156,28 @@ export class NodeProcess {
   get number(): number {
     return this.spec.number;
   }
-  get rpc(): string {
-    return this.spec.rpc;
+  get dataDirectory(): string {
+    return this.spec.dataDirectory;
   }
+  /** The address of the client port. */
+  get rpc(): string {
+    return `${this.spec.host}:${this.spec.ports.rpc}`;
+  }
+
+  // These addresses are reserved for the node. It listens on them only if its settings say so.
+  get http(): string {
+    return `${this.spec.host}:${this.spec.ports.rpc + 1}`;
+  }
+  get iotdb(): string {
+    return `${this.spec.host}:${this.spec.ports.iotdb}`;
+  }
+  get sync(): string {
+    return `${this.spec.host}:${this.spec.ports.sync}`;
+  }
+  get mqtt(): string {
+    return `${this.spec.host}:${this.spec.ports.mqtt}`;
+  }
+
   get isRunning(): boolean {
     return this.#child !== undefined;
   }
@@ -90,6 +190,9 @@ export class NodeProcess {
     return this.#child?.pid ?? 0;
   }
 
+  get #errorFile(): string {
+    return `${this.spec.directory}/node.err`;
+  }
   get #controlFile(): string {
     return `${this.spec.directory}/control.json`;
   }
@@ -102,21 +205,29 @@ export class NodeProcess {
     this.startWith({ failpoint });
   }
 
-  startWith({ failpoint, mutation, replaces = false, joins = replaces, environment }: StartOptions): void {
+  /** Starts the process, and waits until it accepts clients. */
+  startAs(version: Version, args: readonly string[] = []): Promise<void> {
+    return asSetup(() => {
+      this.startWith({ version, args });
+      return this.prints("ready: clients on");
+    });
+  }
+
+  startWith(options: StartOptions): void {
     if (this.#child !== undefined) throw new Error(`node ${this.number} runs already`);
-    const { directory, program, command, flags, dial } = this.spec;
+    const { failpoint, mutation, environment, version = "today", command = [] } = options;
+    const { directory, program, dial } = this.spec;
+    this.version = version;
     mkdirSync(directory, { recursive: true });
     this.#orders = { version: this.#orders.version + 1 };
     replaceFile(this.#controlFile, JSON.stringify({ ...this.#orders, ...(failpoint && { die: failpoint }) }));
-    const [first = process.execPath, ...rest] = [...command, process.execPath];
-    const keys = { ...flags, data_dirs: this.dataDirectories.join() };
-    const settings = Object.entries(keys).flatMap(([key, value]) => [`--${key}`, value]);
-    const args = [...(joins ? ["add"] : []), ...settings, ...(replaces ? ["--replace"] : [])];
-    const hook = mutation === undefined ? [] : ["--import", MUTATIONS_HOOK];
+    const [first = "", ...args] = [...this.spec.command, ...command, ...this.#commandLine(options)];
     const log = openSync(this.logFile, "a");
-    const child = spawn(first, [...rest, "--disable-warning=ExperimentalWarning", ...hook, MAINS[program], ...args], {
+    const errors = program === "script" ? openSync(this.#errorFile, "w") : log;
+    this.#logOffset = statSync(this.logFile).size;
+    const child = spawn(first, args, {
       cwd: PROJECT,
-      stdio: ["ignore", log, log],
+      stdio: ["ignore", log, errors],
       env: {
         ...NODE_ENVIRONMENT,
         ...process.env,
@@ -128,6 +239,7 @@ export class NodeProcess {
       },
     });
     closeSync(log);
+    if (errors !== log) closeSync(errors);
     const settled = atExit(() => child.kill("SIGKILL"));
     this.#child = child;
     this.#ended = once(child, "exit").then(([code, signal]) => {
@@ -136,6 +248,36 @@ export class NodeProcess {
       this.#keepHits();
       return { code: code as number | null, signal: signal as NodeJS.Signals | null };
     });
+  }
+
+  #commandLine({
+    settings,
+    args = [],
+    mutation,
+    replaces = false,
+    joins = replaces || this.spec.joins,
+  }: StartOptions): string[] {
+    const { program, directory } = this.spec;
+    const released = this.version === "released" ? this.spec.released : undefined;
+    if (this.version === "released" && released === undefined) throw new Error(`node ${this.number} has no release`);
+    const keys: Record<string, string> = { ...this.spec.flags, data_dirs: this.dataDirectories.join(), ...settings };
+    // The default is left to the node and its configuration files.
+    if (keys["data_dirs"] === `${directory}/data`) delete keys["data_dirs"];
+    const flags = Object.entries(keys)
+      .filter(([key]) => released === undefined || !isBefore(released.release, FIRST_RELEASE_OF_KEY[key] ?? "0.1.0"))
+      .flatMap(([key, value]) => [key.length === 1 ? `-${key}` : `--${key}`, value]);
+    flags.push(...args, ...(replaces ? ["--replace"] : []));
+    if (program === "script") return [`${PROJECT}/sbin/${joins ? "add" : "start"}-node.sh`, ...flags];
+    const hook = mutation === undefined ? [] : ["--import", MUTATIONS_HOOK];
+    const main = released?.node ?? MAINS[program];
+    return [
+      process.execPath,
+      "--disable-warning=ExperimentalWarning",
+      ...hook,
+      main,
+      ...(joins ? ["add"] : []),
+      ...flags,
+    ];
   }
 
   #keepHits(): void {
@@ -163,7 +305,9 @@ export class NodeProcess {
     if (this.#child === undefined) return;
     const child = this.#child;
     child.kill("SIGTERM");
-    const timer = setTimeout(() => child.kill("SIGKILL"), STOP_MS);
+    // CI runs the tests of scripts and upgrades, which must pass on a machine of any speed.
+    const isInCi = this.spec.program === "script" || this.spec.released !== undefined;
+    const timer = setTimeout(() => child.kill("SIGKILL"), isInCi ? HANG_LIMIT_MS : STOP_MS);
     const { code, signal } = await this.#ended;
     clearTimeout(timer);
     if (code !== 0)
@@ -211,6 +355,42 @@ export class NodeProcess {
     } catch {
       return "(no log)";
     }
+  }
+
+  /** The output of the most recent process. */
+  get output(): string {
+    return readFileSync(this.logFile).toString("utf8", this.#logOffset) + this.#errors;
+  }
+
+  /** Only the program "script" keeps its standard error apart from the log. */
+  get #errors(): string {
+    return this.spec.program === "script" ? readFileSync(this.#errorFile, "utf8") : "";
+  }
+
+  /** Starts a script that is expected to exit by itself. Returns its exit code and its standard error. */
+  async runToExit(options: StartOptions): Promise<{ readonly code: number | null; readonly err: string }> {
+    this.startWith(options);
+    const { code } = await this.#ended;
+    return { code, err: this.#errors };
+  }
+
+  /** Waits until the process has printed the text. Fails immediately if it has exited. */
+  prints(text: string): Promise<void> {
+    return eventually(`node ${this.number} prints '${text}'`, () => {
+      if (!this.isRunning) throw new Error(`the node at ${this.rpc} ended:\n${this.output}`);
+      return this.output.includes(text);
+    });
+  }
+
+  /** Returns the status and body of a page, or "" while the port is closed. Uses loopback, as `host` may not resolve. */
+  async page(path: string): Promise<string> {
+    const response = await fetch(`http://127.0.0.1:${this.spec.ports.rpc + 1}${path}`).catch(() => undefined);
+    return response === undefined ? "" : `${response.status} ${(await response.text()).trim()}`;
+  }
+
+  /** Waits until the response of /ready contains the text. */
+  reportsReadiness(text: string): Promise<void> {
+    return eventually(`node ${this.number} reports '${text}'`, async () => (await this.page("/ready")).includes(text));
   }
 
   logTail(lines = 12): string {

@@ -4,9 +4,9 @@ import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
-export function alertScenarios(cluster: Cluster): void {
+export function alertScenarios(cluster: LocalCluster): void {
   it("sends an alert to a webhook, and resolves it when its rule is dropped", async () => {
     const received: unknown[] = [];
     const port = await freePort();

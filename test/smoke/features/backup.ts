@@ -4,10 +4,10 @@ import { type MqttRulesReport, operate } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
 import { restoreCluster } from "../../support/backups.ts";
 import { flip } from "../../support/damage.ts";
+import { LocalCluster } from "../../support/local-cluster.ts";
 import { runScript } from "../../support/scripts.ts";
-import { Cluster } from "../support/cluster.ts";
+import type { Sql } from "../../support/sql.ts";
 import { scratchDirectory } from "../support/programs.ts";
-import type { Sql } from "../support/sql.ts";
 
 const DEVICES = Array.from({ length: 8 }, (_, i) => `root.saved.d${i}`);
 
@@ -23,7 +23,7 @@ const contentOf = (db: Sql) =>
     ].map((statement) => db.rows(statement)),
   );
 
-export function backupScenarios(cluster: Cluster): void {
+export function backupScenarios(cluster: LocalCluster): void {
   it("restores an encrypted, incremental backup to one new node, and a storage group into the running cluster", async () => {
     const [db, directory] = [await cluster.connect(), scratchDirectory()];
     const [store, keyFile] = [`${directory}/store`, `${directory}/key`];
@@ -50,7 +50,7 @@ export function backupScenarios(cluster: Cluster): void {
     );
     await db.run("DELETE STORAGE GROUP root.saved");
 
-    const restored = new Cluster((await restoreCluster({ nodes: 1, words: from })).directory);
+    const restored = new LocalCluster((await restoreCluster({ nodes: 1, words: from })).directory);
     onTestFinished(() => restored.destroy());
     expect(await contentOf(await restored.connect())).toEqual(saved);
     const { rules } = await operate<MqttRulesReport>(addressOf(restored.node(1).rpc), { do: "mqttRules" });

@@ -1,8 +1,8 @@
 import { rawTabletFromArrays, sql, tabletFromArrays, type WriteFailure } from "@ringtide/client";
 import { expect, it } from "vitest";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
-export function clientScenarios(cluster: Cluster): void {
+export function clientScenarios(cluster: LocalCluster): void {
   it("writes tablets of every type, and reads them from memory and from files", async () => {
     const db = await cluster.connect();
     const columns = [

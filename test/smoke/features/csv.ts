@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 import { scratchDirectory } from "../support/programs.ts";
 
-export function csvScenarios(cluster: Cluster): void {
+export function csvScenarios(cluster: LocalCluster): void {
   it("exports rows, and imports the same rows and types from that file", async () => {
     const [db, cwd] = [await cluster.connect(), scratchDirectory()];
     const columns = [

@@ -1,11 +1,11 @@
 import { existsSync } from "node:fs";
 import { expect, it } from "vitest";
 import { placesOf } from "../../support/disks.ts";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
 const GROUP = { name: "data(1,0)", folder: "groups/16" };
 
-export function diskScenarios(cluster: Cluster): void {
+export function diskScenarios(cluster: LocalCluster): void {
   it("moves a replica to the node's other data directory", async () => {
     const node = cluster.node(2);
     const db = await cluster.connect({ addresses: [node.rpc] });

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished } from "vitest";
 import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 import { runScript } from "../../support/scripts.ts";
-import type { Cluster } from "../support/cluster.ts";
 import { printed } from "../support/programs.ts";
 
-export function exportScenarios(cluster: Cluster): void {
+export function exportScenarios(cluster: LocalCluster): void {
   it("keeps a Delta table in step with new, changed and deleted rows", async () => {
     const db = await cluster.connect();
     const programs = await ExportPrograms.of(cluster.state);

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from "vitest";
 import { IotdbClient } from "../../support/iotdb-client.ts";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
 /** IoTDB's type codes and status codes. */
 const [INT32, DOUBLE] = [1, 4];
@@ -11,7 +11,7 @@ const bytes = (hex: string): Uint8Array => Uint8Array.from(Buffer.from(hex.repla
 const hex = (data: Uint8Array = new Uint8Array()): string => Buffer.from(data).toString("hex");
 const times = (...values: readonly number[]): string => values.map((t) => t.toString(16).padStart(16, "0")).join("");
 
-export function iotdbScenarios(cluster: Cluster): void {
+export function iotdbScenarios(cluster: LocalCluster): void {
   async function open(node: number, version?: string): Promise<IotdbClient> {
     const address = cluster.node(node).iotdb ?? "";
     const client = await (version === undefined ? IotdbClient.open(address) : IotdbClient.connect(address, version));

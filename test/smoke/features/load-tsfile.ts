@@ -1,13 +1,13 @@
 import { differences, expectedIn, FIXTURES, type Series } from "@ringtide/iotdb-files/test/expected";
 import type { Value } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 import { scratchDirectory } from "../support/programs.ts";
 
 /** An IoTDB directory with sequence files, unsequence files and deletions, in root.plant and root.fleet. */
 const SERVER = `${FIXTURES}/servers/0.12.0-merged`;
 
-export function loadScenarios(cluster: Cluster): void {
+export function loadScenarios(cluster: LocalCluster): void {
   it("loads the data directory of an IoTDB server, and returns the points that the server returned", async () => {
     const loaded = await cluster.run("load-tsfile.sh", [`${SERVER}/data`], { cwd: scratchDirectory() });
     expect(loaded).toMatchObject({ code: 0 });

@@ -2,9 +2,9 @@ import { addressOf } from "@ringtide/cli";
 import type { GroupsReport, StatusReport, VerifyReport } from "@ringtide/client";
 import { expect, it } from "vitest";
 import { succeeded } from "../../support/backups.ts";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
-export function monitoringScenarios(cluster: Cluster): void {
+export function monitoringScenarios(cluster: LocalCluster): void {
   const nodetool = async <T>(...args: readonly string[]): Promise<T> =>
     JSON.parse((await succeeded(cluster.run("nodetool.sh", ["--json", ...args]))).out) as T;
 

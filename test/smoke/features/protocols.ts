@@ -3,12 +3,12 @@ import { connect } from "node:net";
 import { addressOf } from "@ringtide/cli";
 import { operate, type ProtocolsReport } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
 /** An MQTT packet of fewer than 128 ASCII characters. */
 const packet = (header: number, body: string): Buffer => Buffer.from(String.fromCharCode(header, body.length) + body);
 
-export function protocolScenarios(cluster: Cluster): void {
+export function protocolScenarios(cluster: LocalCluster): void {
   async function post(address: string | undefined, path: string, body: string): Promise<[number, string]> {
     const headers = { authorization: `Basic ${btoa("root:root")}`, "content-type": "application/json" };
     const response = await fetch(`http://${address}${path}`, { method: "POST", headers, body });

@@ -1,9 +1,9 @@
 import { tabletFromArrays } from "@ringtide/client";
 import { expect, it } from "vitest";
-import type { Cluster } from "../support/cluster.ts";
-import type { Sql } from "../support/sql.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
+import type { Sql } from "../../support/sql.ts";
 
-export function queryScenarios(cluster: Cluster): void {
+export function queryScenarios(cluster: LocalCluster): void {
   /** Writes two devices. Some rows are in files and some in memory, so that every operator has to merge both. */
   async function sampleIn(group: string): Promise<Sql> {
     const db = await cluster.connect();

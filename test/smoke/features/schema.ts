@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
-export function schemaScenarios(cluster: Cluster): void {
+export function schemaScenarios(cluster: LocalCluster): void {
   it("finds and groups series by their tags, and reads one by its alias", async () => {
     const db = await cluster.connect();
     await db.run(

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
-export function selectIntoScenarios(cluster: Cluster): void {
+export function selectIntoScenarios(cluster: LocalCluster): void {
   it("writes the rows of a query to other series", async () => {
     const db = await cluster.connect();
     await db.run("INSERT INTO root.downsampled.raw(time, s) VALUES (1, 1), (2, 3), (11, 10)");

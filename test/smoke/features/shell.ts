@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
-export function shellScenarios(cluster: Cluster): void {
+export function shellScenarios(cluster: LocalCluster): void {
   it("runs statements from standard input, and stops at the first error", async () => {
     const input = [
       "INSERT INTO root.shell.d(time, t, name) VALUES (1, 20.5, 'a; b'), (2, NULL, 'c');",

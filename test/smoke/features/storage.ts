@@ -2,9 +2,9 @@ import { existsSync, globSync } from "node:fs";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { caughtUp, filesEverywhere } from "../../support/cluster.ts";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
-export function storageScenarios(cluster: Cluster): void {
+export function storageScenarios(cluster: LocalCluster): void {
   const dataFiles = () => globSync("node-*/*/groups/*/*.tsfile", { cwd: cluster.directory });
 
   it("undoes the drop of a database, and keeps a newer write", async () => {

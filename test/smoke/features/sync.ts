@@ -1,14 +1,14 @@
 import { writeFileSync } from "node:fs";
 import { addressOf } from "@ringtide/cli";
 import { expect, it } from "vitest";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 import { runScript } from "../../support/scripts.ts";
-import type { Cluster } from "../support/cluster.ts";
 import { flagsOf, scratchDirectory } from "../support/programs.ts";
 import type { SecuredNode } from "../support/secured-node.ts";
 
 const DEVICES = ["a", "b", "c", "d"];
 
-export function syncScenarios(source: Cluster, target: SecuredNode): void {
+export function syncScenarios(source: LocalCluster, target: SecuredNode): void {
   it("sends rows, changes and deletions, and reports a row that differs at the target", async () => {
     const [from, to, home] = [await source.connect(), await target.loginAsRoot(), scratchDirectory()];
     const privileges = "INSERT_TIMESERIES, CREATE_TIMESERIES, DELETE_TIMESERIES, READ_TIMESERIES, SET_STORAGE_GROUP";

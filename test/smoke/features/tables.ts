@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from "vitest";
 import { startGateway, textRows } from "../../e2e/tables/support.ts";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 
-export function tablesScenarios(cluster: Cluster): void {
+export function tablesScenarios(cluster: LocalCluster): void {
   // A query on the catalog would start PGlite, which takes seconds.
   it("joins series with a CSV file for a PostgreSQL client", async () => {
     const sql = await cluster.connect();

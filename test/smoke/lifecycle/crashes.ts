@@ -3,8 +3,8 @@ import { type HoldersReport, operate } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 import { isAlive } from "../../support/scripts.ts";
-import type { Cluster } from "../support/cluster.ts";
 import { Load } from "../support/load.ts";
 
 /** The timeout of a read that is expected to fail because no majority is available. */
@@ -15,7 +15,7 @@ async function killAtOnce(nodes: readonly LocalNode[]): Promise<void> {
   await eventually("the nodes have exited", () => !nodes.some(({ pid }) => isAlive(pid)));
 }
 
-export function crashScenarios(cluster: Cluster): void {
+export function crashScenarios(cluster: LocalCluster): void {
   async function leaderOf(device: string): Promise<number> {
     let leader = 0;
     await eventually(`the group of ${device} has a leader`, async () => {

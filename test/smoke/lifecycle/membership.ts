@@ -2,13 +2,13 @@ import { addressOf } from "@ringtide/cli";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { statusOf } from "../../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 import { portsFor } from "../../support/ports.ts";
 import { PROJECT, Script } from "../../support/scripts.ts";
-import type { Cluster } from "../support/cluster.ts";
 import { Load } from "../support/load.ts";
 import { flagsOf, printed, scratchDirectory } from "../support/programs.ts";
 
-export function membershipScenarios(cluster: Cluster): void {
+export function membershipScenarios(cluster: LocalCluster): void {
   it("adds a node that takes over replicas, and removes it, without losing a row", async () => {
     const load = await Load.start(cluster, "root.elastic");
     const db = await cluster.connect();

@@ -1,9 +1,9 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
+import { LocalCluster } from "../../support/local-cluster.ts";
 import { isAlive, runScript } from "../../support/scripts.ts";
 import { DEVICES, linesOfDevice, number } from "../../support/weather.ts";
-import { Cluster } from "../support/cluster.ts";
 
 /** The cells of the table that the quickstart prints below a heading, without the column headers. */
 function tableBelow(heading: string, output: string): string[][] {
@@ -26,7 +26,7 @@ async function runAsPrinted(line: string): Promise<string> {
 
 export function quickstartScenarios(): void {
   it("loads the weather data, answers its queries, survives a killed node, and stops", async () => {
-    const cluster = new Cluster();
+    const cluster = new LocalCluster();
     onTestFinished(() => cluster.destroy());
     const quickstart = (...args: readonly string[]) =>
       runScript("quickstart.sh", ["--dir", cluster.directory, ...args]);

@@ -5,9 +5,9 @@ import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { caughtUp, filesEverywhere } from "../../support/cluster.ts";
 import { dataFilesIn, flip, partsOf } from "../../support/damage.ts";
-import type { Cluster } from "../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
+import type { Cells } from "../../support/sql.ts";
 import { Load } from "../support/load.ts";
-import type { Cells } from "../support/sql.ts";
 
 const DAMAGED_NODE = 2;
 const ROWS = 5000;
@@ -20,7 +20,7 @@ interface DamagedFile {
   readonly isRepaired: () => boolean;
 }
 
-export function repairScenarios(cluster: Cluster): void {
+export function repairScenarios(cluster: LocalCluster): void {
   /** Flushes rows of a device to a file, and flips one bit in their block on one node. */
   async function damageFileOf(device: string): Promise<DamagedFile> {
     const db = await cluster.connect();

@@ -1,10 +1,10 @@
 import { commandOf } from "@ringtide/cli";
 import { expect, it, onTestFinished } from "vitest";
+import { LocalCluster } from "../../support/local-cluster.ts";
 import { portsFor } from "../../support/ports.ts";
 import { PROJECT, runScript, Script } from "../../support/scripts.ts";
 import { sameAgain } from "../../upgrade/support/answers.ts";
 import { copyOf, releasedDirectories } from "../../upgrade/support/versions.ts";
-import { Cluster } from "../support/cluster.ts";
 import { flagsOf, printed } from "../support/programs.ts";
 
 const WRITTEN_BY_0_2_0 = "c8c11993/one-node";
@@ -13,7 +13,7 @@ export function upgradeScenarios(): void {
   it("opens a 0.2.0 data directory with the same query results, uses new features, and restarts", async () => {
     const released = releasedDirectories().find(({ name }) => name === WRITTEN_BY_0_2_0);
     if (released === undefined) throw new Error(`test/upgrade/versions has no ${WRITTEN_BY_0_2_0}`);
-    const cluster = new Cluster(copyOf(released, await portsFor(1)));
+    const cluster = new LocalCluster(copyOf(released, await portsFor(1)));
     onTestFinished(() => cluster.destroy());
     const { home, flags } = commandOf(cluster.state, cluster.node(1));
     const node = new Script("start-node.sh", flagsOf({ conf: `${PROJECT}/conf`, home, ...flags }));

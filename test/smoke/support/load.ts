@@ -1,23 +1,23 @@
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, onTestFinished } from "vitest";
 import { caughtUp, NO_TIMEOUTS } from "../../support/cluster.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 import { Writer } from "../../support/writers.ts";
-import type { Cluster } from "./cluster.ts";
 
 const WRITERS = 3;
 const ROWS_PER_TABLET = 5;
 
 /** Clients that write to a storage group continuously, and record which rows were acknowledged. */
 export class Load {
-  readonly #cluster: Cluster;
+  readonly #cluster: LocalCluster;
   readonly #writers: readonly Writer[];
 
-  private constructor(cluster: Cluster, writers: readonly Writer[]) {
+  private constructor(cluster: LocalCluster, writers: readonly Writer[]) {
     this.#cluster = cluster;
     this.#writers = writers;
   }
 
-  static async start(cluster: Cluster, storageGroup: string): Promise<Load> {
+  static async start(cluster: LocalCluster, storageGroup: string): Promise<Load> {
     const writers = Array.from(
       { length: WRITERS },
       (_, i) => new Writer(`${storageGroup}.d${i}`, cluster.addresses, ROWS_PER_TABLET, NO_TIMEOUTS),

@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { succeeded } from "../../support/backups.ts";
-import { Cluster } from "./cluster.ts";
+import { LocalCluster } from "../../support/local-cluster.ts";
+import type { Sql } from "../../support/sql.ts";
 import { outputOf } from "./programs.ts";
-import type { Sql } from "./sql.ts";
 
 const ROOT_PASSWORD = "root's password";
 
 /** One node that accepts only TLS connections, and only callers with a password. */
-export class SecuredNode extends Cluster {
+export class SecuredNode extends LocalCluster {
   /** The certificate of the CA that signed the node's certificate. */
   get caFile(): string {
     return `${this.directory}/certs/ca.crt`;

@@ -1,17 +1,20 @@
 import { readFileSync, rmSync } from "node:fs";
 import { addressOf, destroyCluster, type LocalClusterState, type LocalNode } from "@ringtide/cli";
 import type { ConnectOptions } from "@ringtide/client";
-import { portsFor } from "../../support/ports.ts";
-import { type Finished, runScript, type ScriptOptions, temporaryDirectory } from "../../support/scripts.ts";
-import { flagsOf, outputOf } from "./programs.ts";
+import { succeeded } from "./backups.ts";
+import { portsFor } from "./ports.ts";
+import { asSetup } from "./run/setup-time.ts";
+import { type Finished, PROJECT, runScript, type ScriptOptions, temporaryDirectory } from "./scripts.ts";
 import { Sql } from "./sql.ts";
 
 /** A cluster of real processes that `local-cluster.sh` manages. Nodes are numbered from 1. */
-export class Cluster {
+export class LocalCluster {
+  readonly checkout: string;
   #directory: string | undefined;
 
-  /** Without a directory, the cluster gets a temporary one when it starts. */
-  constructor(directory?: string) {
+  /** Without a directory, the cluster gets a temporary one when it starts. `checkout` selects the release. */
+  constructor(directory?: string, checkout: string = PROJECT) {
+    this.checkout = checkout;
     this.#directory = directory;
   }
 
@@ -38,12 +41,12 @@ export class Cluster {
   async create(nodes: number, settings: Readonly<Record<string, string>> = {}): Promise<void> {
     const [ports] = await portsFor(nodes);
     const keys = Object.entries(settings).flatMap(([key, value]) => ["--set", `${key}=${value}`]);
-    await this.control("start", ...flagsOf({ nodes, "base-port": String(ports?.meta) }), ...keys);
+    await asSetup(() => this.control("start", "--nodes", String(nodes), "--base-port", String(ports?.meta), ...keys));
   }
 
   /** Runs a command of `local-cluster.sh`, such as `kill 2`. */
   async control(...args: readonly string[]): Promise<void> {
-    await outputOf("local-cluster.sh", [...args, "--dir", this.directory]);
+    await succeeded(runScript("local-cluster.sh", [...args, "--dir", this.directory], { checkout: this.checkout }));
   }
 
   /** Opens a session for the rest of the test. */
@@ -54,7 +57,7 @@ export class Cluster {
   /** Runs a script of `sbin` with the address of node 1. */
   run(script: string, args: readonly string[], options?: ScriptOptions): Promise<Finished> {
     const { host, port } = addressOf(this.node(1).rpc);
-    return runScript(script, ["-h", host, "-p", String(port), ...args], options);
+    return runScript(script, ["-h", host, "-p", String(port), ...args], { checkout: this.checkout, ...options });
   }
 
   async destroy(): Promise<void> {

@@ -1,6 +1,6 @@
 import { type ConnectOptions, connect, type ExecuteOptions, type Session } from "@ringtide/client";
 import { onTestFinished } from "vitest";
-import { NO_TIMEOUTS } from "../../support/cluster.ts";
+import { NO_TIMEOUTS } from "./cluster.ts";
 
 /** The time of a row, if the result has times, and then its values. */
 export type Cells = readonly unknown[];
