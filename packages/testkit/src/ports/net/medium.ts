@@ -39,6 +39,7 @@ export interface Medium {
   host(name: string): { readonly listeners: Map<number, Listener> };
   isUp(host: string): boolean;
   isBlocked(route: Route): boolean;
+  mtuBytes(from: string, to: string): number;
   latencyMs(from: string, to: string): number;
   blocked(route: Route): void;
   opened(end: Endpoint): void;

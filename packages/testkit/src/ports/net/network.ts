@@ -33,6 +33,7 @@ export class Network implements Medium {
   readonly #hosts = new Map<string, Host>();
   readonly #cuts = new Set<string>();
   readonly #delays = new Map<string, number>();
+  readonly #mtus = new Map<string, number>();
   readonly #ends = new Set<Endpoint>();
   readonly #blocked = new Set<Route>();
 
@@ -112,6 +113,20 @@ export class Network implements Medium {
     return this.isCut(from, to) || this.isCut(from, listener);
   }
 
+  /**
+   * Silently drops the packets from `from` to `to` that exceed `bytes`. TCP keeps retransmitting, so a larger message
+   * also blocks all later ones on its connection. Infinity ends the fault.
+   */
+  limitMtu(from: string, to: string, bytes: number): void {
+    if (Number.isFinite(bytes)) this.#mtus.set(`${from}>${to}`, bytes);
+    else this.#mtus.delete(`${from}>${to}`);
+    this.#retry();
+  }
+
+  mtuBytes(from: string, to: string): number {
+    return (this.#mtus.size === 0 ? undefined : this.#mtus.get(`${from}>${to}`)) ?? Number.POSITIVE_INFINITY;
+  }
+
   cutBoth(a: string, b: string): void {
     this.cut(a, b);
     this.cut(b, a);
@@ -126,9 +141,10 @@ export class Network implements Medium {
     if (this.#cuts.delete(`${from}>${to}`)) this.#retry();
   }
 
-  /** Ends all partitions, delays and message faults. */
+  /** Ends all partitions, MTU limits, delays and message faults. */
   healAll(): void {
     this.#cuts.clear();
+    this.#mtus.clear();
     this.#delays.clear();
     this.messageFaults = undefined;
     this.#retry();

@@ -3,6 +3,7 @@ import type { Medium } from "./medium.ts";
 
 interface Frame {
   readonly dueMs: number;
+  readonly sizeBytes: number;
   readonly owner: Owner;
   readonly label: string;
   readonly deliver: () => void;
@@ -37,7 +38,7 @@ export class Pipe {
     const network = this.#network;
     this.#freeMs = Math.max(this.#freeMs, network.nowMs) + sizeBytes / network.bytesPerMs;
     this.#lastDueMs = Math.max(this.#lastDueMs, this.#freeMs + network.latencyMs(this.from, this.to));
-    this.#queue.push({ dueMs: this.#lastDueMs, owner, label, deliver });
+    this.#queue.push({ dueMs: this.#lastDueMs, sizeBytes, owner, label, deliver });
     if (this.#armed === undefined) this.#arm(this.#lastDueMs);
   }
 
@@ -51,7 +52,7 @@ export class Pipe {
 
   #arrive(frame: Frame): void {
     this.#armed = undefined;
-    if (this.#network.isBlocked(this)) {
+    if (this.#network.isBlocked(this) || frame.sizeBytes > this.#network.mtuBytes(this.from, this.to)) {
       this.#network.blocked(this);
       return;
     }
