@@ -73,11 +73,25 @@ keep_compiled() {
   [ -z "$cache" ] || export NODE_COMPILE_CACHE="${NODE_COMPILE_CACHE:-$cache}"
 }
 
+# cgroup_files CONTROLLER FILE: prints that file of this shell's cgroup and of its ancestors, whose limits apply too.
+# The controller is empty for cgroup v2.
+cgroup_files() (
+  group="$(sed -nE "s/^[0-9]+:([^:]*,)?$1(,[^:]*)?://p" "/proc/$$/cgroup" 2>/dev/null || true)"
+  while :; do
+    cat "/sys/fs/cgroup/$1$group/$2" 2>/dev/null || true
+    case "$group" in /?*) group="${group%/*}" ;; *) break ;; esac
+  done
+)
+
 # True if the machine, container or service has at most 1 GiB of memory. Only Linux has these files.
 is_small_machine() (
   kib="$(sed -n 's/^MemTotal: *\([0-9]*\).*/\1/p' /proc/meminfo 2>/dev/null || true)"
-  group="$(sed -n 's/^0:://p' "/proc/$$/cgroup" 2>/dev/null || true)"
-  limits="$(cat "/sys/fs/cgroup$group/memory.max" /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2>/dev/null || true)"
+  limits="$(
+    cgroup_files "" memory.max
+    cgroup_files "" memory.high
+    cgroup_files memory memory.limit_in_bytes
+    cgroup_files memory memory.stat | sed -n 's/^hierarchical_memory_limit //p'
+  )"
   for bytes in ${kib:+$((kib * 1024))} $limits; do
     [ "$bytes" = max ] || [ "$bytes" -gt 1073741824 ] || return 0
   done

@@ -1,10 +1,10 @@
-import { availableParallelism } from "node:os";
 import { Worker, type WorkerOptions } from "node:worker_threads";
 import type { Config } from "../config/schema.ts";
 import { asRingtideError, assert, RingtideError } from "../errors.ts";
 import type { Compute, ComputeTask, SharedFile, TaskOptions } from "../ports/index.ts";
 import { type Deferred, deferred } from "../time.ts";
 import type { WorkerAnswer, WorkerRequest } from "./compute-worker.ts";
+import { usableCores } from "./machine-limits.ts";
 
 export interface ComputeOptions {
   /** The number of worker threads. They are started on first use. */
@@ -56,7 +56,7 @@ const BUDGET_BYTES_PER_COMPACTION_THREAD = 128 * 1024 * 1024;
  */
 export function threadCounts(
   config: Pick<Config, "queryThreads" | "compactionThreads" | "writeThreads" | "memoryBudgetBytes">,
-  cores = availableParallelism(),
+  cores = usableCores(),
 ): { readonly query: number; readonly compaction: number; readonly write: number } {
   const { queryThreads, compactionThreads, writeThreads, memoryBudgetBytes } = config;
   const affordable = Math.floor(memoryBudgetBytes / BUDGET_BYTES_PER_THREAD);

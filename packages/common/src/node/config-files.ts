@@ -1,6 +1,4 @@
 import { existsSync, readFileSync } from "node:fs";
-import { totalmem } from "node:os";
-import { getHeapStatistics } from "node:v8";
 import { type LoadedConfig, loadConfig } from "../config/load.ts";
 import {
   type CollectorConfig,
@@ -11,6 +9,7 @@ import {
 import { loadSyncClientConfig, SYNC_CLIENT_SWITCHES, type SyncClientConfig } from "../config/load-sync-client.ts";
 import { RingtideError } from "../errors.ts";
 import { asDiskError } from "./disk-errors.ts";
+import { machineMemory } from "./machine-limits.ts";
 
 export { type CollectorConfig, SYNC_CLIENT_SWITCHES, type SyncClientConfig, type SyncToolConfig };
 
@@ -30,11 +29,7 @@ export function readConfigFiles({ directory, flags }: ConfigPlace): LoadedConfig
     clusterFile: cluster.path,
     engineFile: engine.path,
     flags,
-    machine: {
-      // Without a cgroup limit, constrainedMemory returns 0 or a huge number.
-      totalBytes: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
-      heapLimitBytes: getHeapStatistics().heap_size_limit,
-    },
+    machine: machineMemory(),
   });
   return { ...loaded, warnings: [...cluster.warnings, ...engine.warnings, ...warnings] };
 }

@@ -10,6 +10,7 @@ export * from "./garbage-collection.ts";
 export * from "./kv.ts";
 export { decodeSnappy, decodeSnappyInSteps, snappyLength } from "./kv-format.ts";
 export * from "./logger.ts";
+export { machineMemory, openFileLimit } from "./machine-limits.ts";
 export * from "./metrics.ts";
 export * from "./nodes-to-ask.ts";
 export * from "./passwords.ts";

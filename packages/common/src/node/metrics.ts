@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { Counter as PromCounter, Gauge as PromGauge, type Histogram as PromHistogram, Registry } from "prom-client";
 import { assert, failedAssertion } from "../errors.ts";
 import type { Counter, Gauge, Histogram, MetricOptions, Metrics } from "../ports/index.ts";
+import { openFileLimit } from "./machine-limits.ts";
 
 type BucketLabels = Readonly<Record<string, string>>;
 
@@ -92,7 +93,7 @@ function processMetrics(metrics: Metrics): () => void {
   const cpu = metrics.counter({ name: "process_cpu_seconds_total", help: "CPU time used by the process" });
   const memory = gauge("resident_memory_bytes", "Resident memory of the process");
   const files = gauge("open_fds", "Open files and connections (Linux)");
-  gauge("max_fds", "Maximum number of open files and connections (Linux)").set(maxFiles());
+  gauge("max_fds", "Maximum number of open files and connections (Linux)").set(openFileLimit() ?? Number.NaN);
   gauge("start_time_seconds", "Start time of the process, in seconds since 1970").set(
     Date.now() / 1000 - process.uptime(),
   );
@@ -111,14 +112,6 @@ function processMetrics(metrics: Metrics): () => void {
 function openFiles(): number {
   try {
     return readdirSync("/proc/self/fd").length;
-  } catch {
-    return Number.NaN;
-  }
-}
-
-function maxFiles(): number {
-  try {
-    return Number(/^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1]);
   } catch {
     return Number.NaN;
   }
