@@ -27,15 +27,11 @@ export function isNodeTls(tls: CallTls): tls is NodeTls {
 }
 
 /** Options for a connection whose certificate `certificateProblem` checks. */
-export function tlsOptions(
-  call: CallTls,
-  { host, port }: Address,
-): ConnectionOptions & { readonly allowHalfOpen: boolean } {
+export function tlsOptions(call: CallTls, { host, port }: Address): ConnectionOptions {
   const name = expectedName(call, host);
   return {
     host,
     port,
-    allowHalfOpen: true, // see OpenSession
     // SNI allows only host names, not IP addresses.
     ...(isIP(name) === 0 && { servername: name }),
     checkServerIdentity: (_, certificate) => tls.checkServerIdentity(name, certificate),

@@ -1,7 +1,8 @@
 import { type ClientHttp2Session, type ClientSessionOptions, connect, type Settings } from "node:http2";
-import type { Socket } from "node:net";
+import { connect as connectTcp, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { type Address, addressText, asRingtideError, type Logger, msText, RingtideError } from "@ringtide/common";
+import { resetIfOnServerPort } from "./busy-ports.ts";
 import { type CallTls, certificateProblem, isNodeTls, type NodeTls, tlsError, tlsOptions } from "./call-tls.ts";
 import type { LogLimit } from "./log-limit.ts";
 import {
@@ -24,6 +25,8 @@ export interface Dialling {
   readonly tcpTimeoutMs?: number | undefined;
   /** The TLS settings, or undefined for a plaintext connection. */
   readonly tls: CallTls | undefined;
+  /** See `NetOptions`. */
+  readonly ownPorts?: readonly number[] | undefined;
   readonly logger: Logger;
   readonly logLimit: LogLimit;
 }
@@ -79,7 +82,7 @@ async function dialEither(how: Dialling, tls: NodeTls): Promise<Dialled> {
 }
 
 /** What a single connection attempt needs. */
-type Target = Pick<Dialling, "address" | "peer" | "timeoutMs" | "tcpTimeoutMs">;
+type Target = Pick<Dialling, "address" | "peer" | "timeoutMs" | "tcpTimeoutMs" | "ownPorts">;
 
 /**
  * A peer without TLS simply closes the connection. Probes in plaintext to detect that and return a clearer error.
@@ -102,36 +105,60 @@ export async function explained(
   return tlsError(tls, `${how.peer} does not use TLS: connect without it, or set tls on the node`);
 }
 
+function unreachable({ peer }: Target, why: string, details = {}): RingtideError {
+  return new RingtideError("NET_UNREACHABLE", `${peer} ${why}`, { details });
+}
+
+function silent(target: Target, ms: number): RingtideError {
+  return unreachable(target, `did not accept a connection within ${msText(ms)}`, { isSilent: true });
+}
+
+/** Opens the TCP connection, and calls one of the two functions. */
+function openTcp(target: Target, connected: () => void, failed: (error: RingtideError) => void): Socket {
+  const { address, tcpTimeoutMs, ownPorts } = target;
+  const { host, port } = address;
+  const tcp = connectTcp({ host, port, noDelay: true, keepAlive: true, keepAliveInitialDelay: TCP_PROBE_AFTER_MS });
+  let timer: PatientTimer | undefined;
+  // The name lookup comes before this event, and may take longer.
+  tcp.on("connectionAttempt", () => {
+    timer?.cancel();
+    if (tcpTimeoutMs !== undefined) timer = new PatientTimer(tcpTimeoutMs, () => failed(silent(target, tcpTimeoutMs)));
+  });
+  const onError = (error: NodeJS.ErrnoException): void =>
+    failed(unreachable(target, `cannot be reached: ${error.message}`, { errno: error.code }));
+  tcp.on("error", onError);
+  tcp.once("close", () => timer?.cancel());
+  tcp.once("connect", () => {
+    timer?.cancel();
+    const reason = resetIfOnServerPort(tcp, ownPorts);
+    if (reason !== undefined)
+      return failed(unreachable(target, `cannot be reached: ${reason}`, { errno: "ECONNREFUSED" }));
+    try {
+      connected(); // throws for a host that is not valid in a URL, and for invalid TLS settings
+      tcp.off("error", onError);
+    } catch (error) {
+      failed(asRingtideError(error));
+    }
+  });
+  return tcp;
+}
+
 /** One connection, plain or over TLS. */
 function dialOnce(target: Target, tls: CallTls | undefined, tunnel?: Socket): Promise<Dialled> {
-  const { address, peer, timeoutMs, tcpTimeoutMs } = target;
+  const { address, peer, timeoutMs } = target;
   return new Promise((resolve, reject) => {
     let session: ClientHttp2Session | undefined;
     let socket: TLSSocket | undefined;
     const give = (error: RingtideError): void => {
       timer.cancel();
-      tcpTimer?.cancel();
       session?.destroy();
       socket?.destroy();
+      if (session === undefined && socket === undefined) tcp.destroy();
       reject(error);
     };
-    const fail = (why: string, details = {}): void =>
-      give(new RingtideError("NET_UNREACHABLE", `${peer} ${why}`, { details }));
-    const failAfter = (ms: number): PatientTimer =>
-      new PatientTimer(ms, () => fail(`did not accept a connection within ${msText(ms)}`, { isSilent: true }));
-    const timer = failAfter(timeoutMs);
-    let tcpTimer: PatientTimer | undefined;
-    const limitTcpHandshake = (connecting: Socket | undefined): void => {
-      if (tcpTimeoutMs === undefined) return;
-      // The name lookup comes before this event, and may take longer.
-      connecting?.on("connectionAttempt", () => {
-        tcpTimer?.cancel();
-        tcpTimer = failAfter(tcpTimeoutMs);
-      });
-      connecting?.once("connect", () => tcpTimer?.cancel());
-    };
+    const fail = (why: string, details = {}): void => give(unreachable(target, why, details));
     const begin = (): void => {
-      session = openSession(addressText(address), socket, tunnel);
+      session = openSession(addressText(address), socket, tcp);
       // When the session is open, these events no longer matter here: each call notices them itself.
       session.on("error", (error: NodeJS.ErrnoException) =>
         fail(`cannot be reached: ${error.message}`, { errno: error.code }),
@@ -149,19 +176,22 @@ function dialOnce(target: Target, tls: CallTls | undefined, tunnel?: Socket): Pr
         if (session !== undefined) resolve({ session, socket, settings });
       });
     };
-    if (tls === undefined) {
-      begin(); // throws for an invalid host
-      limitTcpHandshake(session?.socket);
-      return;
-    }
-    socket = openTls(tls, address, {
-      secured(problem) {
-        if (problem === undefined) begin();
-        else give(tlsError(tls, `${peer} is not trusted: ${problem}`));
-      },
-      failed: (error) => give(handshakeError(tls, peer, error)),
-    });
-    limitTcpHandshake(socket);
+    const connected = (): void => {
+      if (tls === undefined) {
+        begin();
+        return;
+      }
+      socket = openTls(tcp, tls, address, {
+        secured(problem) {
+          if (problem === undefined) begin();
+          else give(tlsError(tls, `${peer} is not trusted: ${problem}`));
+        },
+        failed: (error) => give(handshakeError(tls, peer, error)),
+      });
+    };
+    const tcp = tunnel ?? openTcp(target, connected, give);
+    const timer = new PatientTimer(timeoutMs, () => give(silent(target, timeoutMs)));
+    if (tunnel !== undefined) connected();
   });
 }
 
@@ -190,11 +220,9 @@ export class PatientTimer {
 
 export const CLOSED_AFTER_HANDSHAKE = "closed the connection after the TLS handshake: its log says why";
 
-function openSession(peer: string, socket: TLSSocket | undefined, tunnel: Socket | undefined): ClientHttp2Session {
-  const tcp = { keepAlive: true, keepAliveInitialDelay: TCP_PROBE_AFTER_MS };
-  const options = { ...SESSION_OPTIONS, ...tcp, remoteCustomSettings: Object.values(PortSetting) };
-  if (socket === undefined)
-    return connect(`http://${peer}`, { ...options, ...(tunnel && { createConnection: () => tunnel }) });
+function openSession(peer: string, socket: TLSSocket | undefined, tcp: Socket): ClientHttp2Session {
+  const options = { ...SESSION_OPTIONS, remoteCustomSettings: Object.values(PortSetting) };
+  if (socket === undefined) return connect(`http://${peer}`, { ...options, createConnection: () => tcp });
   return connect(`https://${peer}`, { ...options, createConnection: () => socket });
 }
 
@@ -204,10 +232,10 @@ interface Handshake {
   failed(error: NodeJS.ErrnoException): void;
 }
 
-function openTls(tls: CallTls, address: Address, { secured, failed }: Handshake): TLSSocket {
-  const socket = connectTls(tlsOptions(tls, address));
-  socket.setNoDelay(true);
-  socket.setKeepAlive(true, TCP_PROBE_AFTER_MS);
+function openTls(tcp: Socket, tls: CallTls, address: Address, { secured, failed }: Handshake): TLSSocket {
+  // The TLS socket inherits this. `OpenSession` says why it is needed.
+  tcp.allowHalfOpen = true;
+  const socket = connectTls({ ...tlsOptions(tls, address), socket: tcp });
   // Keep this handler after the handshake, because the peer verifies our certificate only once our side has finished.
   socket.on("error", failed);
   socket.once("secureConnect", () => secured(certificateProblem(tls, address, socket)));

@@ -6,6 +6,7 @@ import {
   DOORS,
   type DoorName,
   doorSettings,
+  hasCode,
   type Logger,
 } from "@ringtide/common";
 import type { Port, PortOpener, PortProtocol } from "./port.ts";
@@ -31,6 +32,7 @@ export async function openOptional<T>(
   try {
     return await open(address);
   } catch (error) {
+    if (hasCode(error, "SHUTTING_DOWN")) throw error;
     const { port, callers } = DOORS[door];
     const fields = { ...address, reason: asRingtideError(error).message };
     logger.warn(`not listening for ${callers}: cannot open ${port}; choose another port`, fields);

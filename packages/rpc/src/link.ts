@@ -12,6 +12,8 @@ import { GOODBYE_MS, MAX_CALLS_PER_CONNECTION, RECONNECT_PAUSE_MS, WINDOW_BYTES 
 export interface LinkOptions {
   /** The TLS settings, or undefined for plaintext connections. */
   readonly tls: CallTls | undefined;
+  /** See `NetOptions`. */
+  readonly ownPorts?: readonly number[] | undefined;
   readonly logger: Logger;
   readonly logLimit: LogLimit;
   readonly keepAlive: KeepAlive;

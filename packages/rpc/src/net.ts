@@ -18,6 +18,10 @@ export interface NetOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly clock: Clock;
+  /** Aborts the wait for a port that an outgoing connection holds. */
+  readonly signal?: AbortSignal;
+  /** The ports on which this process will listen. Its outgoing connections must not hold them. */
+  readonly ownPorts?: readonly number[];
   /** Which connections a service's port accepts. Default: plaintext, from any address. */
   readonly rulesOf?: (service: string) => PortRules;
   /** Serves other protocols on a service's port. Default: such connections count as malformed. */
@@ -52,6 +56,7 @@ export function createNet(options: NetOptions): Net {
   };
   const linkOptions = {
     tls: options.tls,
+    ownPorts: options.ownPorts,
     logger: options.logger,
     logLimit: new LogLimit(options.clock),
     keepAlive: { intervalMs, silentIntervals: CALLED_SILENT_INTERVALS },

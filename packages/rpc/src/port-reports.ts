@@ -5,6 +5,8 @@ export interface PortEnvironment {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly clock: Clock;
+  /** Aborts the wait for a port that an outgoing connection holds. */
+  readonly signal?: AbortSignal;
 }
 
 /** Records the metrics and rate-limited log lines of one port, mostly about misbehaving callers. */

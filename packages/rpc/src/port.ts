@@ -1,5 +1,6 @@
 import { BlockList, type Server, type Socket } from "node:net";
-import { type Address, type Network, RingtideError } from "@ringtide/common";
+import type { Address, Network } from "@ringtide/common";
+import { listenWhenFree } from "./busy-ports.ts";
 import type { Certificates } from "./certificates.ts";
 import { type PortEnvironment, PortReports } from "./port-reports.ts";
 import { TLS_HANDSHAKE } from "./settings.ts";
@@ -44,12 +45,6 @@ export interface Port {
 /** The error text for a plaintext caller of a port that requires TLS. */
 export const TLS_ONLY = "this port accepts only TLS connections: tls=required";
 
-/**
- * The listen backlog. After an outage, all clients and sync clients reconnect together, and those that overflow the
- * backlog retry only after 1, 2, 4, … seconds. The kernel caps it at `net.core.somaxconn`.
- */
-const BACKLOG = 4096;
-
 /** Opens ports that share their rules. */
 export class PortOpener {
   readonly rules: PortRules;
@@ -65,20 +60,14 @@ export class PortOpener {
    * or TLS sockets. If the port cannot be opened, the error names the address: ADDRESS_IN_USE, HOST_UNRESOLVED or
    * CONFIG_INVALID_VALUE.
    */
-  open(server: Server, address: Address, protocol: PortProtocol): Promise<Port> {
-    const { logger } = this.#environment;
-    return new Promise((resolve, reject) => {
-      server.once("error", (error: NodeJS.ErrnoException) => reject(listenError(address, error)));
-      server.listen({ host: address.host, port: address.port, backlog: BACKLOG }, () => {
-        server.removeAllListeners("error");
-        server.on("error", (error) => logger.error("a listener failed", { ...address, error: error.message }));
-        const bound = server.address();
-        const port = typeof bound === "object" && bound !== null ? bound.port : address.port;
-        const opened = { host: address.host, port };
-        const reports = new PortReports(port, this.#environment);
-        resolve(new GuardedPort(server, opened, this.rules, protocol, reports));
-      });
-    });
+  async open(server: Server, address: Address, protocol: PortProtocol): Promise<Port> {
+    const { logger, signal } = this.#environment;
+    await listenWhenFree(server, address, (message) => logger.warn(message), signal);
+    server.on("error", (error) => logger.error("a listener failed", { ...address, error: error.message }));
+    const bound = server.address();
+    const port = typeof bound === "object" && bound !== null ? bound.port : address.port;
+    const reports = new PortReports(port, this.#environment);
+    return new GuardedPort(server, { host: address.host, port }, this.rules, protocol, reports);
   }
 }
 
@@ -202,13 +191,4 @@ function listOf(networks: readonly Network[]): BlockList | undefined {
 /** Matches an IPv4 address also in the mapped form that IPv6 sockets report (`::ffff:10.0.0.1`). */
 function isIn(list: BlockList, address: string | undefined): boolean {
   return address !== undefined && list.check(address, address.includes(":") ? "ipv6" : "ipv4");
-}
-
-export function listenError(address: Address, error: NodeJS.ErrnoException): RingtideError {
-  const name = `${address.host}:${address.port}`;
-  if (error.code === "EADDRINUSE")
-    return new RingtideError("ADDRESS_IN_USE", `${name} is in use by another program: stop it or choose another port`);
-  if (error.code === "ENOTFOUND" || error.code === "EAI_AGAIN")
-    return new RingtideError("HOST_UNRESOLVED", `cannot listen on ${name}: the host name does not resolve`);
-  return new RingtideError("CONFIG_INVALID_VALUE", `cannot listen on ${name}: ${error.message}`);
 }

@@ -1,6 +1,5 @@
 import { flushCompileCache } from "node:module";
 import { resolve } from "node:path";
-import { getHeapStatistics } from "node:v8";
 import { isFencedError, type Ports } from "@ringtide/cluster";
 import {
   asRingtideError,
@@ -24,6 +23,7 @@ import {
   createMetrics,
   holdingClock,
   limitGarbage,
+  machineMemory,
   openLevelKv,
   readConfigFiles,
   releaseUnusedMemory,
@@ -92,7 +92,8 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const dataDirectory = resolve(args.home, config.dataDirs[0] ?? "data");
   const firstFormation = !hasCluster(dataDirectory);
   const metrics = createMetrics();
-  const environment = { logger, metrics, clock: systemClock };
+  const stop = new AbortController();
+  const environment = { logger, metrics, clock: systemClock, signal: stop.signal };
   const rules = await openDoorRules(config, args.home, environment);
   const sockets = new RealSockets(config, rules, environment);
   const guestsOf = (service: string) => (service === CLIENT_SERVICE ? sockets.admit : undefined);
@@ -104,7 +105,6 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   // From here on, stop-node.sh can stop this process. That matters because the wait for other seeds may be long.
   writeRunFile(args.home, "node", { metaPort: config.internalMetaPort });
   const fail = (error: unknown) => die(logger, error);
-  const stop = new AbortController();
   const removal = Promise.withResolvers<Error>();
   const giveUp =
     firstFormation && args.join === undefined ? formationTimer(config.formationTimeoutMs, stop) : undefined;
@@ -118,7 +118,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     ports: wrap({ ...MACHINE, net, compute, ...writeThreads(config), logger, metrics }),
     parsing: createCompute({ threads: 1, isUrgent: true }),
     scans: scanThreads(config),
-    heapLimitBytes: getHeapStatistics().heap_size_limit,
+    heapLimitBytes: machineMemory().heapLimitBytes,
     issueOwnerKey: () => issueOwnerKey(dataDirectory),
     ...firstPassword,
     ...accessOptions(args.home, config, logger),

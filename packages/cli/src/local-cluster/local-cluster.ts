@@ -43,8 +43,8 @@ const DEFAULT_NODES = 3;
 const MAX_NODES = 100;
 const DEFAULT_REPLICAS = 3;
 export const HOST = "127.0.0.1";
-/** How long a starting node may go without progress. */
-export const READY_MS = 60_000;
+/** How long a starting node may go without progress. It exceeds the time that a node waits for a busy port. */
+export const READY_MS = 90_000;
 export const STOP_MS = 30_000;
 const KILL_MS = 10_000;
 

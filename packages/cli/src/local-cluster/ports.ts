@@ -1,5 +1,7 @@
+import { once } from "node:events";
 import { createServer } from "node:net";
 import { RingtideError } from "@ringtide/common";
+import { listenWhenFree } from "@ringtide/rpc";
 
 /** The ports of one node. It also uses the port after each of `meta`, `data` and `rpc`. */
 export interface NodePorts {
@@ -86,11 +88,17 @@ async function checkPorts(start: number, span: number): Promise<void> {
       `--base-port must be 1 to ${MAX_PORT + 1 - span}: ${span} ports are needed`,
     );
   for (let port = start; port < start + span; port++) {
-    if (!(await isFree(port)))
-      throw new RingtideError(
-        "ADDRESS_IN_USE",
-        `port ${port} is in use: ${span} consecutive free ports are needed, starting at --base-port`,
-      );
+    const server = createServer();
+    await listenWhenFree(server, { host: "127.0.0.1", port }, (message) => process.stderr.write(`${message}\n`)).catch(
+      (cause: unknown) => {
+        throw new RingtideError(
+          "ADDRESS_IN_USE",
+          `port ${port} is in use: ${span} consecutive free ports are needed, starting at --base-port`,
+          { cause },
+        );
+      },
+    );
+    await once(server.close(), "close");
   }
 }
 

@@ -12,6 +12,7 @@ import {
   RingtideError,
   seedText,
 } from "@ringtide/common";
+import { listenWhenFree } from "@ringtide/rpc";
 import { CONF, invalid } from "./system.ts";
 
 /* The configuration that `setup.sh node` writes. */
@@ -83,14 +84,18 @@ export async function requirePorts(config: Config): Promise<void> {
   const host = bindHostOf(config);
   for (const [key, numbers] of Object.entries(portsOf(config)))
     for (const port of numbers) {
-      const server = createServer().listen(port, host);
-      await once(server, "listening").catch((error: NodeJS.ErrnoException) => {
-        throw error.code === "EADDRINUSE"
+      const server = createServer();
+      const onWait = (message: string): void => void process.stderr.write(`${message}\n`);
+      await listenWhenFree(server, { host, port }, onWait).catch((error: RingtideError) => {
+        if (error.details["isOutgoing"] === true) throw new RingtideError("SETUP_FAILED", error.message);
+        throw error.code === "ADDRESS_IN_USE"
           ? new RingtideError(
               "SETUP_FAILED",
               `another program listens on port ${port}: stop it, or choose another port with --set ${key}=PORT`,
             )
-          : invalid(`cannot listen on ${host} (${error.code}). This machine has the addresses ${ownAddresses()}`);
+          : invalid(
+              `cannot listen on ${host} (${String(error.details["errno"])}). This machine has the addresses ${ownAddresses()}`,
+            );
       });
       await once(server.close(), "close");
     }

@@ -3,6 +3,7 @@ import { connect, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { CallCredentials, ChannelCredentials, type experimental } from "@grpc/grpc-js";
 import { type Address, asRingtideError, RingtideError } from "@ringtide/common";
+import { resetIfOnServerPort } from "../busy-ports.ts";
 import { type CallTls, certificateProblem, tlsError, tlsOptions } from "../call-tls.ts";
 import { explained, handshakeError } from "../dial.ts";
 import { keepAlive } from "../keep-alive.ts";
@@ -77,6 +78,8 @@ export class Connector extends ChannelCredentials {
   async #prepare(tcp: Socket): Promise<experimental.SecureConnectResult> {
     const { address, peer, proxy, tls, keepAliveIntervalMs } = this.#route;
     this.#own(tcp);
+    const reason = resetIfOnServerPort(tcp);
+    if (reason !== undefined) throw new RingtideError("NET_UNREACHABLE", `${peer} cannot be reached: ${reason}`);
     if (this.#isSealed) throw new RingtideError("NET_CLOSED", `the connection to ${peer} has ended`);
     tcp.setKeepAlive(true, TCP_PROBE_AFTER_MS);
     if (proxy !== undefined) await openTunnel(tcp, proxy, address);

@@ -1,11 +1,11 @@
 import { resolve } from "node:path";
-import { type Clock, type Config, type DoorName, doorSettings, type Logger } from "@ringtide/common";
+import { type Clock, type Config, DOORS, type DoorName, doorSettings, type Logger } from "@ringtide/common";
 import { CLIENT_SERVICE, SYNC_SERVICE } from "@ringtide/proto";
 import { Certificates, type NetOptions, type PortRules, type PortTls } from "@ringtide/rpc";
 
 /** Which connections each port accepts, and the settings for calls to other nodes. */
 export interface DoorRules {
-  readonly net: Pick<NetOptions, "rulesOf" | "tls" | "compresses">;
+  readonly net: Pick<NetOptions, "rulesOf" | "tls" | "compresses" | "ownPorts">;
   readonly of: (door: DoorName) => PortRules;
 }
 
@@ -28,11 +28,19 @@ export async function openDoorRules(
   return {
     net: {
       rulesOf: (service) => doors.get(service) ?? internal,
+      // The node connects to its peers before it opens its client ports.
+      ownPorts: clientPortsOf(config),
       compresses: config.rpcCompressionEnable,
       ...(certificates !== undefined && { tls: { certificates, isOptional: tls === "optional" } }),
     },
     of: rulesOf,
   };
+}
+
+/** The numbers of all enabled ports except the internal ones. */
+function clientPortsOf(config: Config): number[] {
+  const doors = Object.keys(DOORS) as DoorName[];
+  return doors.map((door) => doorSettings(config, door).address.port).filter((port) => port !== 0);
 }
 
 function openCertificates(

@@ -1,11 +1,10 @@
 /* Accepts connections, logs them in, and delivers requests to cancel. */
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { ByteCache, type Clock, type Logger, sleep } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
-import { listenError } from "@ringtide/rpc";
+import { listenWhenFree } from "@ringtide/rpc";
 import { fail, SqlError, SqlState } from "../base/errors.ts";
 import type { LogIn, Login } from "../base/executor.ts";
 import { DATABASE } from "../base/names.ts";
@@ -60,9 +59,7 @@ export async function listen(options: ListenOptions, clock: Clock = systemClock)
       .then(() => channel.close())
       .catch((error: unknown) => channel.close(clientError(error, options.logger)));
   });
-  await once(server.listen(options.port, options.host), "listening").catch((error: Error) => {
-    throw listenError(options, error);
-  });
+  await listenWhenFree(server, options, (message) => options.logger.warn(message));
   server.on("error", (error) => options.logger.warn("accepting a connection failed", { error: error.message }));
   const close = async (): Promise<void> => {
     for (const channel of channels) channel.close(new SqlError(SqlState.shutdown, "the server is shutting down"));
