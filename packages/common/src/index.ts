@@ -34,5 +34,5 @@ export { endOfQuoted, firstWordOf, hasInto, SqlScanner, skipBlank, trimSql } fro
 export * from "./time.ts";
 export { isTransient } from "./transient.ts";
 export * from "./ttls.ts";
-export { VERSION } from "./version.ts";
+export { HELD_VERSIONS, VERSION } from "./version.ts";
 export { readInSteps, syncOften, wrapDisk, wrapFile, writeAndSync } from "./wrap-disk.ts";

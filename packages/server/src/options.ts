@@ -7,7 +7,7 @@ import {
   type NodeAddresses,
 } from "@ringtide/cluster";
 import type { Config } from "@ringtide/common";
-import { agreementKeys, bindHostOf, foundingConfig, memoryShares } from "@ringtide/common";
+import { agreementKeys, bindHostOf, foundingConfig, HELD_VERSIONS, memoryShares } from "@ringtide/common";
 import { compileTagTest, type FragmentMemory, runFragment } from "@ringtide/query";
 import type { SessionServiceOptions } from "@ringtide/session";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
@@ -20,9 +20,6 @@ const DAY_MS = 86_400_000;
 /** A series that has a device to itself takes about half of this. The rest of the heap is for writes and queries. */
 const HEAP_BYTES_PER_SERIES = 1024;
 const DEFAULT_HEAP_BYTES = 2 ** 31;
-
-/** The cluster version for each value of hold_upgrade_at. */
-const HELD_VERSIONS = { none: undefined, "0.4.0": 4 } as const;
 
 /** Builds the cluster options from the configuration. Relative paths are resolved against `home`. */
 export function clusterOptions(

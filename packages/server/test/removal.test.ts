@@ -58,6 +58,9 @@ it("refuses to remove the only node that holds an upgrade", () => {
   expect(removal({ version: VERSION }, 4)).toThrow("removing node 4 would finish the upgrade");
   expect(removal({ version: VERSION }, 5)).not.toThrow();
   expect(removal({ version: VERSION, heldVersion: 4 }, 4)).not.toThrow();
+  expect(removal({ version: VERSION, heldVersion: 5 }, 4)).toThrow("would finish the upgrade");
+  expect(removal({ version: "0.5.0" }, 4)).toThrow("would finish the upgrade");
+  expect(removal({ version: "0.4.0" }, 4)).not.toThrow();
   expect(removal({ version: "0.3.0" }, 3)).not.toThrow();
 });
 

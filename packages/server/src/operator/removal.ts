@@ -1,5 +1,13 @@
-import { type DataGroupPlan, duePlacements, type RunningCluster } from "@ringtide/cluster";
-import { type GroupNumber, groupName, knows, type NodeId, RingtideError, VERSION } from "@ringtide/common";
+import { type DataGroupPlan, duePlacements, type NodeStatus, type RunningCluster } from "@ringtide/cluster";
+import {
+  type GroupNumber,
+  groupName,
+  HELD_VERSIONS,
+  knows,
+  type NodeId,
+  RingtideError,
+  VERSION,
+} from "@ringtide/common";
 import type { PlannedMove, RemovalReport } from "@ringtide/proto";
 import { newestReplica, votingMembers } from "../health/replication.ts";
 import { allGroups, type ClusterFacts, collectFacts, leaderOf, replicaOf } from "./facts.ts";
@@ -40,11 +48,17 @@ export function requireOtherHolder(facts: ClusterFacts, node: NodeId, heldVersio
   const staying = nodes.filter(({ isLeaving }) => !isLeaving).map(({ id }) => id);
   if (heldVersion === undefined || clusterVersion > heldVersion || !staying.includes(node)) return;
   const others = staying.filter((id) => id !== node).flatMap((id) => statuses.get(id) ?? []);
-  if (others.some((status) => status.heldVersion !== undefined || status.version !== VERSION)) return;
+  if (others.some((status) => preventsSwitch(status, heldVersion))) return;
   throw new RingtideError(
     "CONFIG_MISMATCH",
-    `removing node ${node} would finish the upgrade, which cannot be undone: no other running node has hold_upgrade_at. Set that key on another node, and run LOAD CONFIGURATION there`,
+    `removing node ${node} would finish the upgrade, which cannot be undone: no other running node has hold_upgrade_at with the same release. Set that key on another node, and run LOAD CONFIGURATION there`,
   );
+}
+
+/** True if a node keeps the cluster at or below `clusterVersion`, by its hold or by its release. */
+function preventsSwitch({ heldVersion, version = "0.1.0" }: NodeStatus, clusterVersion: number): boolean {
+  const limit = heldVersion ?? HELD_VERSIONS[version];
+  return limit === undefined ? version !== VERSION : limit <= clusterVersion;
 }
 
 function requireNoOtherRemoval({ nodes }: ClusterFacts, node: NodeId): void {
