@@ -1,5 +1,7 @@
 import { appendFileSync, cpSync } from "node:fs";
 import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
+import { FEATURES } from "@ringtide/common";
+import { amount } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { CountingQuery } from "../support/counting-query.ts";
 import { portsFor } from "../support/ports.ts";
@@ -12,7 +14,7 @@ import { at, createUntagged, tagsAreFound, tagsWork } from "./support/tags.ts";
 import { setTemplate, templateWorks } from "./support/templates.ts";
 import { UpgradableNode } from "./support/upgradable-node.ts";
 
-const HOLD = ["--hold_upgrade_at", "0.4.0"];
+const holdAt = (release: string): string[] => ["--hold_upgrade_at", release];
 const QUERIES = [
   "SELECT * FROM root.week.*",
   "SELECT count(*) FROM root.week.*",
@@ -51,36 +53,41 @@ function useNewFeature({ address }: UpgradableNode): Promise<unknown> {
   return operate(parseAddress(address), { do: "setLeaderSites", sites: [] });
 }
 
-it("a held upgrade returns to version 24583581 under load, with equal answers", async () => {
-  const cluster = new MixedCluster("24583581");
-  onTestFinished(() => cluster.end());
-  const [first, second, third] = await cluster.start();
-  // One node suffices to hold the upgrade, also if it does not lead.
-  for (const node of cluster.nodes) await cluster.replace(node, "today", node === second ? HOLD : []);
-  await work(first);
-  await linesAreWritten(first, cluster);
-  await createUntagged(first.address);
-  await tagsWork(cluster.addresses);
-  await setTemplate(third.address);
-  expect(await readAsUser("held", first, second)).toBe("");
-  const counting = await CountingQuery.create(cluster.addresses);
-  await expect.poll(() => upgradeFindings(third)).toEqual(["note: upgrade-held"]);
-  await expect(useNewFeature(first)).rejects.toMatchObject({ code: "UNSUPPORTED" });
-  const answers = await answersAt(first);
+it.each(amount(["f7d665ff"], ["24583581", "f7d665ff"]))(
+  "a held upgrade returns to version %s under load, with equal answers",
+  async (commit) => {
+    const cluster = new MixedCluster(commit);
+    const hold = holdAt(cluster.release.number);
+    onTestFinished(() => cluster.end());
+    const [first, second, third] = await cluster.start();
+    // One node suffices to hold the upgrade, also if it does not lead.
+    for (const node of cluster.nodes) await cluster.replace(node, "today", node === second ? hold : []);
+    await work(first);
+    await linesAreWritten(first, cluster);
+    await createUntagged(first.address);
+    await tagsWork(cluster.addresses);
+    await setTemplate(third.address);
+    expect(await readAsUser("held", first, second)).toBe("");
+    const counting = await CountingQuery.create(cluster.addresses);
+    await expect.poll(() => upgradeFindings(third)).toEqual(["note: upgrade-held"]);
+    if (cluster.release.clusterVersion < FEATURES.leaderSites)
+      await expect(useNewFeature(first)).rejects.toMatchObject({ code: "UNSUPPORTED" });
+    const answers = await answersAt(first);
 
-  for (const node of [second, first, third]) {
-    await cluster.replace(node, "released");
-    expect(await answersAt(node)).toEqual(answers);
-  }
-  await expect.poll(() => comparedFrom(first)).toBe("agrees");
-  await tagsAreFound(cluster.addresses);
-  await templateWorks("back", cluster.addresses);
-  await counting.catchesUp();
-  await counting.drop();
-  await cluster.stopLoads();
-  expect(cluster.failures).toEqual([]);
-  for (const node of cluster.nodes) expect(node.log).not.toMatch(/replicas differ|FORMAT_UNKNOWN/);
-});
+    for (const node of [second, first, third]) {
+      await cluster.replace(node, "released");
+      expect(await answersAt(node)).toEqual(answers);
+    }
+    await expect.poll(() => comparedFrom(first)).toBe("agrees");
+    await tagsAreFound(cluster.addresses);
+    await templateWorks("back", cluster.addresses);
+    await counting.catchesUp();
+    await counting.drop();
+    await cluster.stopLoads();
+    expect(cluster.failures).toEqual([]);
+    for (const node of cluster.nodes) expect(node.log).not.toMatch(/replicas differ|FORMAT_UNKNOWN/);
+  },
+);
 
 it("the only node that holds an upgrade of version 24583581 cannot be removed", async () => {
   const { nodes } = await releasedNodes("24583581");
@@ -88,7 +95,7 @@ it("the only node that holds an upgrade of version 24583581 cannot be removed", 
   const flags = ["--default_replica_num", "1"];
   await Promise.all(nodes.map((node) => node.start("released", flags)));
   await Promise.all(nodes.map((node) => node.stop()));
-  await Promise.all(nodes.map((node) => node.start("today", node === holder ? [...flags, ...HOLD] : flags)));
+  await Promise.all(nodes.map((node) => node.start("today", node === holder ? [...flags, ...holdAt("0.4.0")] : flags)));
   await expect.poll(() => upgradeFindings(first)).toEqual(["note: upgrade-held"]);
 
   const remove = (node: number) => operate(parseAddress(first.address), { do: "remove", node });

@@ -13,12 +13,14 @@ import { RowSender, SINGLE_NODE } from "./support/row-sender.ts";
 import type { UpgradableNode } from "./support/upgradable-node.ts";
 import { VERSIONS } from "./support/versions.ts";
 
-/** The commands that insert rows, with their codes in the log and the first release that wrote them. */
+/** The commands that insert rows, with their codes in the log and the releases that began and ceased to write them. */
 const INSERTS = [
   { name: "blocks", code: 1, since: "0.1.0" },
   { name: "SQL rows", code: 2, since: "0.1.0" },
-  { name: "plain rows", code: 21, since: "0.3.0" },
-  { name: "rows as blocks", code: 23, since: "0.4.0" },
+  { name: "plain rows", code: 21, since: "0.3.0", until: "0.5.0" },
+  { name: "rows as blocks", code: 23, since: "0.4.0", until: "0.5.0" },
+  { name: "row batch", code: 24, since: "0.5.0" },
+  { name: "row batches", code: 25, since: "0.5.0" },
 ];
 const HAS_REQUEST = 1;
 const HAS_EPOCH = 8;
@@ -58,7 +60,8 @@ it.each(readdirSync(VERSIONS))(`the log of version %s replays every kind of inse
   await writer.session.close();
   await node.stop("SIGKILL");
   expect(globSync(`${node.dataDirectory}/groups/*/*.tsfile`), "the rows are only in the log").toEqual([]);
-  expect(await insertsInLog(node)).toEqual(INSERTS.filter(({ since }) => has(since)).map(({ name }) => name));
+  const kinds = INSERTS.filter(({ since, until }) => has(since) && (until === undefined || !has(until)));
+  expect(await insertsInLog(node)).toEqual(kinds.map(({ name }) => name));
 
   await node.start("today", SINGLE_NODE);
   const reader = await RowSender.connect(node, client);

@@ -4,7 +4,7 @@
  */
 export const NOT_IN_CI: readonly string[] = [
   // CI upgrades from the oldest and the newest release, and opens the directories and backups of all.
-  "test/upgrade/rolling/{c8c11993,7e4ced9c}.test.ts",
+  "test/upgrade/rolling/{c8c11993,7e4ced9c,24583581}.test.ts",
   // This needs a cluster of its own, with several groups per node.
   "test/upgrade/batched-reads.test.ts",
   // This needs six nodes. CI compares the same kinds of queries with the model instead.

@@ -1,5 +1,5 @@
 import type { ExecuteOptions, Session } from "@ringtide/client";
-import { type Answer, answerOf, firstColumn } from "../support/answers.ts";
+import { type Answer, answerOf } from "../support/answers.ts";
 import { COLUMNS, DEVICES, deviceName, ROWS, timeOf, valuesAt } from "./regular.ts";
 
 const OVERVIEW = [
@@ -16,7 +16,9 @@ const REGULAR = /^root\.plant\./;
 
 /** Reads everything in the cluster except the rows of the regular devices. */
 export async function readOdd(session: Session, options?: ExecuteOptions): Promise<Answer[]> {
-  const devices = firstColumn(await answerOf(session, "SHOW DEVICES")).filter((device) => !REGULAR.test(device));
+  // Not `answerOf`, which replaces a long path by its digest.
+  const listed = await (await session.execute("SHOW DEVICES")).toArray();
+  const devices = listed.map(({ values }) => String(values[0])).filter((device) => !REGULAR.test(device));
   const statements = [...OVERVIEW, ...devices.map((device) => `SELECT * FROM ${device}`)];
   const answers: Answer[] = [];
   for (const statement of statements) answers.push(await answerOf(session, statement, options));

@@ -3,6 +3,7 @@ import { FLEET_FILES, FLEET_MERGED, FLEET_TAIL } from "./fleet.ts";
 import { FILES, MERGED, type Step, TAIL } from "./odd.ts";
 import { DEVICES, ROWS, regularTablet } from "./regular.ts";
 import { SCHEMA_FILES, SCHEMA_MERGED, SCHEMA_TAIL } from "./schema.ts";
+import { SITE_FILES, SITE_MERGED, SITE_TAIL } from "./site.ts";
 
 /** What `writeDataset` needs from a cluster and its client library, of any version. */
 export interface Writing {
@@ -36,11 +37,11 @@ async function regular({ session, tabletFromArrays }: Writing, from: number, to:
 /** Writes the data set: first compacted files, then uncompacted files, then rows that are only in the log. */
 export async function writeDataset(writing: Writing, withRegular: boolean): Promise<void> {
   if (withRegular) await regular(writing, 0, MERGED_ROWS);
-  await steps(writing, [...SCHEMA_MERGED, ...FLEET_MERGED, ...MERGED]);
+  await steps(writing, [...SCHEMA_MERGED, ...FLEET_MERGED, ...SITE_MERGED, ...MERGED]);
   await writing.merged();
   if (withRegular) await regular(writing, MERGED_ROWS, FILE_ROWS);
-  await steps(writing, [...SCHEMA_FILES, ...FLEET_FILES, ...FILES]);
+  await steps(writing, [...SCHEMA_FILES, ...FLEET_FILES, ...SITE_FILES, ...FILES]);
   writing.restart();
   if (withRegular) await regular(writing, FILE_ROWS, ROWS);
-  await steps(writing, [...SCHEMA_TAIL, ...FLEET_TAIL, ...TAIL]);
+  await steps(writing, [...SCHEMA_TAIL, ...FLEET_TAIL, ...SITE_TAIL, ...TAIL]);
 }

@@ -3,6 +3,7 @@ import { packDirectory } from "../support/archive.ts";
 
 interface ReportedNode {
   readonly rpc: string;
+  readonly http: string;
   readonly sync: string;
 }
 

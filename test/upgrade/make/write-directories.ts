@@ -3,6 +3,7 @@ import { move, placesOf } from "../../support/disks.ts";
 import { FLEET_QUERIES } from "../dataset/fleet.ts";
 import { checkRegular, readOdd } from "../dataset/read.ts";
 import { SCHEMA_QUERIES } from "../dataset/schema.ts";
+import { RECEIVERS, readSiteObjects, type SiteNode, writeSiteObjects } from "../dataset/site.ts";
 import { writeDataset } from "../dataset/write.ts";
 import { answerOf } from "../support/answers.ts";
 import { merged } from "../support/merged.ts";
@@ -59,6 +60,9 @@ export async function writeDirectories(checkout: string, temporary: string, comm
     const cluster = new ReleasedCluster(checkout, `${temporary}/${kind.name}`, kind.nodes, kind.settings);
     try {
       if (kind.settings.includes(TWO_DISKS)) await moveToSecondDisk(cluster);
+      writeFileSync(`${cluster.directory}/alert-receivers.json`, JSON.stringify(RECEIVERS));
+      const node = cluster.nodes[0] as SiteNode;
+      await writeSiteObjects(node);
       const session = await connect({ addresses: cluster.addresses });
       const restart = () => {
         cluster.launch("stop");
@@ -71,6 +75,8 @@ export async function writeDirectories(checkout: string, temporary: string, comm
       for (const query of [...SCHEMA_QUERIES, ...FLEET_QUERIES])
         answers.push(await answerOf(session, query, { consistency: "strong" }));
       writeFileSync(`${target}.jsonl`, answers.map((answer) => `${JSON.stringify(answer)}\n`).join(""));
+      const site = { writtenMs: Date.now(), objects: await readSiteObjects(node) };
+      writeFileSync(`${target}.site.json`, JSON.stringify(site));
       await session.close();
       if (kind.end === "stop") cluster.launch("stop");
       else cluster.kill();

@@ -12,6 +12,7 @@ const RELEASES: Readonly<Record<string, Release>> = {
   c8c11993: { number: "0.2.0", clusterVersion: 2 },
   "7e4ced9c": { number: "0.3.0", clusterVersion: 3 },
   "24583581": { number: "0.4.0", clusterVersion: 4 },
+  f7d665ff: { number: "0.5.0", clusterVersion: 5 },
 };
 
 export function releaseOf(commit: string): Release {
