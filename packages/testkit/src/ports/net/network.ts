@@ -31,6 +31,8 @@ export class Network implements Medium {
   messageFaults: MessageFaults | undefined;
   readonly #latency: Required<Omit<NetworkOptions, "bytesPerMs">>;
   readonly #hosts = new Map<string, Host>();
+  /** The host names that lead to another machine than the one of that name. */
+  readonly #names = new Map<string, string>();
   readonly #cuts = new Set<string>();
   readonly #delays = new Map<string, number>();
   readonly #mtus = new Map<string, number>();
@@ -57,6 +59,16 @@ export class Network implements Medium {
   addHost(name: string): void {
     if (!this.#hosts.has(name))
       this.#hosts.set(name, { isUp: true, nextPort: FIRST_EPHEMERAL_PORT, listeners: new Map() });
+  }
+
+  /** Makes new connections to a host name reach another machine. Open connections stay as they are. */
+  assignName(name: string, machine: string): void {
+    this.#names.set(name, machine);
+  }
+
+  /** Returns the machine that a host name leads to, for a caller on the machine `from`. */
+  resolve(name: string, from: string): string {
+    return name === "localhost" || name === "127.0.0.1" ? from : (this.#names.get(name) ?? name);
   }
 
   hasHost(name: string): boolean {

@@ -82,7 +82,7 @@ export class SimConnection implements Connection {
   #dial(): Set<Waiter> {
     const { network, owner, clock, host } = this.#local;
     const { port } = this.#address;
-    const to = resolveHost(this.#address.host, host);
+    const to = network.resolve(this.#address.host, host);
     const waiting = new Set<Waiter>();
     this.#connecting = waiting;
     let isOver = false;
@@ -221,9 +221,4 @@ export class SimConnection implements Connection {
     for (const waiter of waiting ?? []) waiter.failed(this.#closedError());
     this.#session?.near.break("closed on this side");
   }
-}
-
-/** Resolves `localhost` and `127.0.0.1` to the calling machine. */
-export function resolveHost(name: string, self: string): string {
-  return name === "localhost" || name === "127.0.0.1" ? self : name;
 }

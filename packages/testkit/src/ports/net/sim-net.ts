@@ -11,7 +11,7 @@ import {
 import type { Owner } from "../owner.ts";
 import type { Network } from "./network.ts";
 import type { SessionEnd } from "./session-end.ts";
-import { resolveHost, SimConnection } from "./sim-connection.ts";
+import { SimConnection } from "./sim-connection.ts";
 import { SimListener } from "./sim-listener.ts";
 
 /** How peers learn that a process has ended: its system resets the connections, or they hear nothing. */
@@ -40,7 +40,8 @@ export class SimNet implements Net {
   async listen(address: Address, options: ListenOptions): Promise<Listener> {
     await new Promise<void>((resolve) => this.#owner.after(0, "listen", resolve));
     const { listeners } = this.#network.host(this.#host);
-    if (!ANY_INTERFACE.has(address.host) && resolveHost(address.host, this.#host) !== this.#host)
+    const isOwn = address.host === this.#host || this.#network.resolve(address.host, this.#host) === this.#host;
+    if (!ANY_INTERFACE.has(address.host) && !isOwn)
       throw new RingtideError(
         "CONFIG_INVALID_VALUE",
         `cannot listen on ${address.host}: it is no address of this machine`,
@@ -75,7 +76,7 @@ export class SimNet implements Net {
 
   async resolves(host: string): Promise<boolean> {
     await new Promise<void>((resolve) => this.#owner.after(0, "resolve", resolve));
-    return ANY_INTERFACE.has(host) || this.#network.hasHost(resolveHost(host, this.#host));
+    return ANY_INTERFACE.has(host) || this.#network.hasHost(this.#network.resolve(host, this.#host));
   }
 
   /** Call when the process has ended. */
