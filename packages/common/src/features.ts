@@ -168,6 +168,8 @@ export const FEATURES = {
   archives: 5,
   /** SHOW MEASUREMENT COLUMNS, and the scans of `ringtide tables`. */
   tables: 5,
+  /** The plan accepts a node's new address while another node is still recorded there. */
+  swappedAddresses: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -301,6 +301,8 @@ export interface NodeStatus extends DoorsStatus, DisksStatus, TrashStatus {
   readonly statesAside?: number;
   /** The members that this node has seen running on a stale copy of their data directory. Absent if there are none. */
   readonly olderCopies?: readonly NodeId[];
+  /** The members at whose address this node reaches another node. Absent if there are none. */
+  readonly wrongAddresses?: readonly WrongAddress[];
   /** The members that have told this node that they cannot start without a disk. Absent if there are none. */
   readonly missingDisks?: readonly { readonly node: NodeId; readonly directory: string }[];
   /** The errors that keep this node's sync clients from sending, if there are any. */
@@ -322,4 +324,13 @@ export function doorAddress(status: NodeStatus | undefined, door: DoorName): Add
 /** Returns a node's report on a group, or undefined if the node did not respond or has no replica of it. */
 export function replicaIn(status: NodeStatus | undefined, group: GroupNumber): ReplicaStatus | undefined {
   return status?.replicas.find((replica) => replica.group === group);
+}
+
+/** A member's address at which another node answers. */
+export interface WrongAddress {
+  readonly node: NodeId;
+  /** The host and meta port. */
+  readonly address: string;
+  /** Who answers, such as "node 2" or "a node of another cluster". */
+  readonly found: string;
 }

@@ -4,6 +4,7 @@ import {
   Exclusive,
   type GroupNumber,
   type Kv,
+  type NodeId,
   type Random,
   RingtideError,
   randomUuid,
@@ -31,6 +32,8 @@ export interface Identity {
   readonly isRemoved?: true;
   /** This node has learned that it is fenced. `isRemoved` is set too, so that earlier releases refuse to start. */
   readonly isFenced?: true;
+  /** Another member has reported the fence. Release 0.5.0 never sets this, and also fenced a node that called itself. */
+  readonly isFenceConfirmed?: true;
   /** The UUIDs of the nodes that this node has fenced. Ids would not do: a forced meta group can assign one again. */
   readonly fenced?: readonly string[];
   /**
@@ -53,6 +56,12 @@ export interface NotedDisk {
 export interface KnownMembers {
   readonly index: number;
   readonly nodes: readonly NodeRecord[];
+  /** The highest node id ever assigned. If absent, the highest id in `nodes` applies. */
+  readonly lastNode?: NodeId;
+}
+
+export function knownMembersIn(identity: Identity): KnownMembers {
+  return { index: identity.known?.index ?? 0, nodes: membersIn(identity) };
 }
 
 /** Returns the cluster's members as recorded in the data directory. */
@@ -119,7 +128,7 @@ function checkIdentity(identity: Partial<Identity>, path: string): Identity {
     );
   if (typeof identity.nodeUuid !== "string") throw new RingtideError("DISK_CORRUPT", `${path} has no nodeUuid`);
   const formation = identity.formation === undefined ? undefined : checkFormation(identity.formation, path);
-  const { nodeUuid, known, replicas, disks, isRemoved, isFenced, fenced } = identity;
+  const { nodeUuid, known, replicas, disks, isRemoved, isFenced, isFenceConfirmed, fenced } = identity;
   return {
     format: 1,
     nodeUuid,
@@ -130,6 +139,7 @@ function checkIdentity(identity: Partial<Identity>, path: string): Identity {
     ...(disks !== undefined && disks.length > 0 && { disks }),
     ...(isRemoved === true && { isRemoved }),
     ...(isFenced === true && { isFenced }),
+    ...(isFenceConfirmed === true && { isFenceConfirmed }),
     ...(fenced !== undefined && { fenced }),
   };
 }
@@ -185,6 +195,10 @@ export class IdentityFile {
 
   fence(nodeUuids: readonly string[]): Promise<void> {
     return this.#update((now) => ({ ...now, fenced: [...new Set([...(now.fenced ?? []), ...nodeUuids])] }));
+  }
+
+  liftOwnFence(): Promise<void> {
+    return this.#update(({ isRemoved: _isRemoved, isFenced: _isFenced, ...others }) => others);
   }
 
   #update(change: (now: Identity) => Identity): Promise<void> {

@@ -1,42 +1,95 @@
-import { asRingtideError, hasCode } from "@ringtide/common";
-import { decodeMessage, encodeMessage, HelloMessage } from "@ringtide/proto";
-import { isFencedError } from "../base/fenced.ts";
-import { addressText, memberOf, type NodeAddresses } from "../base/members.ts";
+import { asRingtideError, hasCode, type NodeId, RingtideError } from "@ringtide/common";
+import { decodeMessage, encodeMessage, HelloMessage, type Init } from "@ringtide/proto";
+import { isFencedError, type RemovalEvidence } from "../base/fenced.ts";
+import { addressText, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { Ages } from "./ages.ts";
-import { type Identity, membersIn } from "./identity.ts";
+import { type Identity, isFencedIn, membersIn } from "./identity.ts";
 import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts";
 
 const HELLO_TIMEOUT_MS = 1000;
 
-/**
- * Sends Hello to an address. Returns undefined unless a node with the same cluster_name responds. Throws NODE_REMOVED
- * if that node has fenced this one.
- */
-export async function meet(
+/** The optional fields of a Hello request, and its timeout. */
+type HelloOptions = Pick<Init<HelloMessage>, "age" | "missingDirectory" | "asksMembers"> & {
+  readonly timeoutMs?: number;
+};
+
+/** Returns the response, or the error. */
+async function sendHello(
   address: NodeAddresses,
   { clusterName, internalSecret, ports }: ClusterOptions,
-  nodeUuid: string,
-  clusterUuid: string,
-  { timeoutMs = HELLO_TIMEOUT_MS, age = 0, missingDirectory = "" } = {},
-): Promise<HelloMessage | undefined> {
+  { nodeUuid, formation }: Identity,
+  { timeoutMs = HELLO_TIMEOUT_MS, ...fields }: HelloOptions = {},
+): Promise<HelloMessage | RingtideError> {
   // No keys to compare: members agreed on their configuration when they joined.
   const self: SelfDescription = { nodeUuid, clusterName, internalSecret, agreement: {} };
+  const clusterUuid = formation?.clusterUuid ?? "";
   const connection = connectMeta(ports.net, address, self);
   try {
-    const request = encodeMessage(HelloMessage, { ...helloOf(self), clusterUuid, age, missingDirectory });
+    const request = encodeMessage(HelloMessage, { ...helloOf(self), clusterUuid, ...fields });
     const reply = await connection.unary("Hello", request, { timeoutMs });
     return decodeMessage(HelloMessage, reply, `hello of ${addressText(address)}`);
   } catch (error) {
-    if (isFencedError(error)) throw error;
-    ports.logger.debug("no member responds at this address", {
-      at: addressText(address),
-      reason: asRingtideError(error).message,
-    });
-    return undefined;
+    const known = asRingtideError(error);
+    ports.logger.debug("no member responds at this address", { at: addressText(address), reason: known.message });
+    return known;
   } finally {
     connection.close();
   }
+}
+
+/** Sends Hello to an address, and returns the response or the error. Throws NODE_REMOVED if this node is fenced. */
+export async function probe(
+  address: NodeAddresses,
+  options: ClusterOptions,
+  identity: Identity,
+  hello?: HelloOptions,
+): Promise<HelloMessage | RingtideError> {
+  const answer = await sendHello(address, options, identity, hello);
+  if (!(answer instanceof RingtideError)) return answer;
+  if (isFencedError(answer) && (await provesRemoval(answer, address, options, identity))) throw answer;
+  return answer;
+}
+
+/** Like `probe`, but returns undefined unless a node with the same cluster_name responds. */
+export async function meet(...call: Parameters<typeof probe>): Promise<HelloMessage | undefined> {
+  const answer = await probe(...call);
+  return answer instanceof RingtideError ? undefined : answer;
+}
+
+/**
+ * Whether a NODE_REMOVED response from `address` is about this node, and comes from another member. A node that was
+ * itself fenced or removed may have a history of its own, in which this node is the lost one.
+ */
+export async function provesRemoval(
+  error: RingtideError,
+  address: NodeAddresses,
+  options: ClusterOptions,
+  identity: Identity,
+): Promise<boolean> {
+  const { nodeUuid, senderId = 0, senderUuid } = error.details as Partial<RemovalEvidence>;
+  if (senderUuid !== undefined) return nodeUuid === identity.nodeUuid && isOtherMember(identity, senderUuid, senderId);
+  // A node of 0.5 or earlier refuses a caller by the identity in its call, but does not say who it is itself. It
+  // answers a Hello without a node UUID.
+  const sender = await sendHello(address, options, { ...identity, nodeUuid: "" });
+  return !(sender instanceof RingtideError) && isOtherMember(identity, sender.nodeUuid, 0);
+}
+
+/** An unknown node counts if its id shows that it has joined after the members that this node knows. */
+function isOtherMember(identity: Identity, uuid: string, id: NodeId): boolean {
+  if (uuid === identity.nodeUuid || isFencedIn(identity, uuid)) return false;
+  const members = membersIn(identity);
+  const lastNode = identity.known?.lastNode ?? Math.max(...members.map((member) => member.id));
+  return memberOf(members, uuid) !== undefined || id > lastNode;
+}
+
+export function distinctAddresses(addresses: readonly NodeAddresses[]): readonly NodeAddresses[] {
+  return Array.from(new Map(addresses.map((address) => [addressText(address), address])).values());
+}
+
+/** Where members may be now: at any member's recorded address, including this node's, or at a seed. */
+export function possibleAddresses({ seeds }: ClusterOptions, members: readonly NodeRecord[]): readonly NodeAddresses[] {
+  return distinctAddresses([...members.map(({ addresses }) => addresses), ...seeds]);
 }
 
 /**
@@ -54,13 +107,13 @@ export async function currentAges(options: ClusterOptions, identity: Identity): 
   if (ages.isOlderCopy) throw ages.error();
   const others = members.filter(({ uuid, isLost }) => uuid !== nodeUuid && isLost !== true);
   if (others.length === 0) ages.met(0);
-  // A member that has moved since this node last ran may be among the seeds.
-  const known = [options, ...members].map(({ addresses }) => addressText(addresses));
-  const newSeeds = others.length === 0 ? [] : options.seeds.filter((seed) => !known.includes(addressText(seed)));
-  const asked = [...others.map(({ addresses }) => addresses), ...newSeeds];
-  const met = await Promise.all(
-    asked.map((addresses) => meet(addresses, options, nodeUuid, formation.clusterUuid, { age: ages.own })),
-  );
+  // The machine of a lost node is usually off, and would delay every start by the timeout.
+  const lost = members.flatMap(({ addresses, isLost }) => (isLost === true ? [addressText(addresses)] : []));
+  const skipped = new Set([addressText(options.addresses), ...lost]);
+  for (const { addresses } of others) skipped.delete(addressText(addresses));
+  const possible = others.length === 0 ? [] : possibleAddresses(options, members);
+  const asked = possible.filter((addresses) => !skipped.has(addressText(addresses)));
+  const met = await Promise.all(asked.map((addresses) => meet(addresses, options, identity, { age: ages.own })));
   for (const hello of met) if (memberOf(others, hello?.nodeUuid ?? "") !== undefined) ages.met(hello?.heardAge ?? 0);
   if (!ages.isOlderCopy) return ages;
   // Remember it, because the next start may not reach a member that knows.
@@ -74,7 +127,5 @@ export async function reportMissingDisk(options: ClusterOptions, identity: Ident
   const missingDirectory = hasCode(error, "DISK_NOT_FOUND") ? error.details["directory"] : undefined;
   if (formation === undefined || typeof missingDirectory !== "string") return;
   const others = membersIn(identity).filter(({ uuid, isLost }) => uuid !== nodeUuid && isLost !== true);
-  await Promise.all(
-    others.map(({ addresses }) => meet(addresses, options, nodeUuid, formation.clusterUuid, { missingDirectory })),
-  );
+  await Promise.all(others.map(({ addresses }) => meet(addresses, options, identity, { missingDirectory })));
 }

@@ -268,9 +268,9 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
     return DONE;
   }
 
-  #move({ node: id, addresses, location }: Extract<PlanCommand, { kind: "setAddresses" }>): ApplyOutcome {
+  #move({ node: id, addresses, location, mayShare }: Extract<PlanCommand, { kind: "setAddresses" }>): ApplyOutcome {
     const other = this.#ownerOf(addresses);
-    if (other !== undefined && other.id !== id)
+    if (other !== undefined && other.id !== id && !mayShare)
       return {
         ok: false,
         code: "ADDRESS_IN_USE",

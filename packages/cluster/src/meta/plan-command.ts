@@ -25,7 +25,8 @@ export type PlanCommand =
   | { readonly kind: "endMaintenance"; readonly node: NodeId; readonly ifUntilMs?: number }
   /** Completes a removal, once no group has a replica on the node. */
   | { readonly kind: "forgetNode"; readonly node: NodeId }
-  | (NodePlace & { readonly kind: "setAddresses"; readonly node: NodeId })
+  /** With `mayShare`, another node may still be recorded at the addresses. Otherwise no two nodes could swap theirs. */
+  | (NodePlace & { readonly kind: "setAddresses"; readonly node: NodeId; readonly mayShare?: true })
   | { readonly kind: "setWeight"; readonly node: NodeId; readonly weight: number }
   /** The group's replicas should be on these nodes, and `home` should lead it. */
   | {
@@ -81,7 +82,8 @@ export function readPlanCommand(fields: CommandFields): PlanCommand | undefined 
     case "forgetNode":
       return isId(node) ? { kind, node } : undefined;
     case "setAddresses":
-      return isId(node) && where !== undefined ? { kind, node, ...where } : undefined;
+      if (!isId(node) || where === undefined) return undefined;
+      return { kind, node, ...where, ...(fields["mayShare"] === true && { mayShare: true }) };
     case "setWeight": {
       const { weight } = fields;
       return isId(node) && typeof weight === "number" && weight > 0 ? { kind, node, weight } : undefined;

@@ -1,10 +1,18 @@
-import { asRingtideError, knows, type Logger, type NodeId, parseSeed, RingtideError } from "@ringtide/common";
+import {
+  asRingtideError,
+  type ErrorCode,
+  knows,
+  type Logger,
+  type NodeId,
+  parseSeed,
+  RingtideError,
+} from "@ringtide/common";
 import { isFencedError } from "../base/fenced.ts";
-import { addressText, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
+import { addressText, type MemberRecord, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
-import { type Identity, membersIn } from "../formation/identity.ts";
-import { meet } from "../formation/meet.ts";
+import { type Identity, type IdentityFile, membersIn } from "../formation/identity.ts";
+import { distinctAddresses, meet, possibleAddresses, probe } from "../formation/meet.ts";
 import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -13,41 +21,94 @@ import type { Membership } from "./membership.ts";
 interface AddressBookParts {
   readonly options: ClusterOptions;
   readonly nodeUuid: string;
+  readonly identity: IdentityFile;
   readonly membership: Membership;
   readonly state: MetaState;
-  readonly transport: Pick<Transport, "setMembers">;
-  readonly peers: Pick<Peers, "sinceHeartbeatMs">;
+  readonly transport: Pick<Transport, "setMembers" | "avoid">;
+  readonly peers: Pick<Peers, "sinceHeartbeatMs" | "reaches">;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly logger: Logger;
-  /** Called when a seed reports that this node is fenced. */
+  /** Called when a member reports that this node is fenced. */
   readonly onRemoved: (error: unknown) => void;
 }
 
+/** The node that answers at an address. */
+interface Responder {
+  readonly addresses: NodeAddresses;
+  /** Empty if the node refuses Hello. */
+  readonly nodeUuid: string;
+  readonly description: string;
+}
+
+const OTHER_CLUSTER = "a node of another cluster";
+const NO_MEMBER = "a node that is not a member";
+/** What a refusal of Hello says about the responder. */
+const REFUSING_NODES: Partial<Record<ErrorCode, string>> = {
+  CLUSTER_MISMATCH: OTHER_CLUSTER,
+  UNAUTHENTICATED: "a node with another internal_secret",
+  NODE_REMOVED: NO_MEMBER,
+};
+
 /** The pause between attempts, and how long a member must be silent before the seeds are queried. */
 const INTERVAL_MS = 3000;
+/** The pause between searches while an address is wrong. Its member gets no calls until a search finds it. */
+const WRONG_INTERVAL_MS = 1000;
 /** Generous, for busy machines: a joining node waits for the outcome. */
 const JOIN_HELLO_TIMEOUT_MS = 5000;
 
 /**
  * Tracks nodes whose addresses change. A node's identity is in its data directory; its addresses only say where it runs
  * now. Every internal call carries the caller's addresses, so the callee learns of a change immediately. This node also
- * records its own addresses in the cluster plan. If a member is silent, for example after all nodes have moved, this
- * node looks for it at the seed addresses.
+ * records its own addresses in the cluster plan. If a member is unreachable, for example after all nodes have moved,
+ * this node looks for it at the addresses of the seeds and of all members.
  */
 export class AddressBook {
   readonly #parts: AddressBookParts;
-  #nextMs: number;
-  #running: Promise<void> | undefined;
+  /** The addresses that members have sent with their calls. A stale host name can make them wrong for this node. */
+  readonly #advertised = new Map<NodeId, NodeAddresses>();
+  /** By address: the results of the last search, and the addresses that nodes have advertised since. */
+  readonly #responders = new Map<string, Responder>();
+  /** When the last search and the last update of the plan ended. Infinity while one is running. */
+  #searchedMs: number;
+  #publishedMs: number;
 
   constructor(parts: AddressBookParts) {
+    const { options, nodeUuid, membership, transport } = parts;
     this.#parts = parts;
-    this.#nextMs = parts.options.ports.clock.monotonicMs() + INTERVAL_MS;
+    this.#searchedMs = options.ports.clock.monotonicMs();
+    this.#publishedMs = this.#searchedMs;
+    transport.avoid(({ uuid, addresses }) => this.#otherNodeAt(addresses, uuid) !== undefined);
+    this.#advertise(membership.self, nodeUuid, options.addresses);
   }
 
   /** Records the address that a member sent with a call. Nodes of release 0.1.0 send none. */
-  heard(from: NodeId, address: string | undefined): void {
+  heard({ id, uuid }: MemberRecord, address: string | undefined): void {
     const addresses = parseSeed(address ?? "");
-    if (addresses !== undefined) this.#found(from, addresses);
+    if (addresses === undefined || id === this.#parts.membership.self) return;
+    const earlier = this.#advertised.get(id);
+    if (earlier === undefined || addressText(earlier) !== addressText(addresses)) this.#advertise(id, uuid, addresses);
+    else if (this.#otherNodeAt(addresses, uuid) === undefined && this.#found(id, addresses)) this.#reconnect();
+  }
+
+  #advertise(node: NodeId, nodeUuid: string, addresses: NodeAddresses): void {
+    this.#advertised.set(node, addresses);
+    this.#responders.set(addressText(addresses), { addresses, nodeUuid, description: `node ${node}` });
+    this.#found(node, addresses);
+    this.#reconnect();
+  }
+
+  #otherNodeAt(addresses: NodeAddresses, expectedUuid: string): Responder | undefined {
+    const responder = this.#responders.get(addressText(addresses));
+    return responder?.nodeUuid === expectedUuid ? undefined : responder;
+  }
+
+  #advertisedBy({ id, addresses }: MemberRecord): NodeAddresses {
+    return this.#advertised.get(id) ?? addresses;
+  }
+
+  get #others(): readonly NodeRecord[] {
+    const { list, self } = this.#parts.membership;
+    return list.filter(({ id, isLost }) => id !== self && isLost !== true);
   }
 
   /**
@@ -65,10 +126,27 @@ export class AddressBook {
     return node;
   }
 
-  #found(node: NodeId, addresses: NodeAddresses): void {
-    const { membership, transport, logger } = this.#parts;
-    if (!membership.met(node, addresses)) return;
+  /** Returns true if the member's address has changed. */
+  #found(node: NodeId, addresses: NodeAddresses): boolean {
+    const { membership, logger } = this.#parts;
+    if (!membership.met(node, addresses)) return false;
     logger.info("node address changed", { node, addresses: addressText(addresses) });
+    return true;
+  }
+
+  /** Updates the list of wrong addresses, and the transport's connections. */
+  #reconnect(): void {
+    const { membership, transport, logger } = this.#parts;
+    const earlier = membership.wrongAddresses;
+    membership.wrongAddresses = this.#others.flatMap((member) => {
+      const addresses = this.#advertisedBy(member);
+      const found = this.#otherNodeAt(addresses, member.uuid)?.description;
+      const address = `${addresses.host}:${addresses.metaPort}`;
+      return found === undefined ? [] : [{ node: member.id, address, found }];
+    });
+    for (const { node, address, found } of membership.wrongAddresses)
+      if (!earlier.some((wrong) => wrong.node === node && wrong.found === found))
+        logger.warn("the wrong node answers at a member's address", { node, address, found });
     transport.setMembers(membership.list);
   }
 
@@ -77,10 +155,8 @@ export class AddressBook {
    * member, and is noticed before replicas move there.
    */
   async checkReachable(newUuid: string, addresses: NodeAddresses): Promise<void> {
-    const { options, nodeUuid, state } = this.#parts;
-    const found = await meet(addresses, options, nodeUuid, state.formation.clusterUuid, {
-      timeoutMs: JOIN_HELLO_TIMEOUT_MS,
-    });
+    const { options, identity } = this.#parts;
+    const found = await meet(addresses, options, identity.now, { timeoutMs: JOIN_HELLO_TIMEOUT_MS });
     if (found?.nodeUuid === newUuid) return;
     const at = addressText(addresses);
     if (found !== undefined)
@@ -94,61 +170,107 @@ export class AddressBook {
     );
   }
 
+  /** The search does not wait for the update of the plan, which may need the missing members for a majority. */
   tick(): void {
-    const { options, logger } = this.#parts;
-    const nowMs = options.ports.clock.monotonicMs();
-    if (this.#running !== undefined || nowMs < this.#nextMs) return;
-    this.#running = this.#look()
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        if (isFencedError(error)) this.#parts.onRemoved(error);
-        else logger.warn("failed to update this node's address in the cluster; retrying", { code, reason: message });
-      })
-      .finally(() => {
-        this.#nextMs = options.ports.clock.monotonicMs() + INTERVAL_MS;
-        this.#running = undefined;
-      });
+    const { options, membership } = this.#parts;
+    const { clock } = options.ports;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.#searchedMs >= (membership.wrongAddresses.length > 0 ? WRONG_INTERVAL_MS : INTERVAL_MS)) {
+      this.#searchedMs = Number.POSITIVE_INFINITY;
+      void this.#search()
+        .catch((error: unknown) => {
+          if (isFencedError(error)) this.#parts.onRemoved(error);
+          else this.#warn("failed to look for unreachable members; retrying", error);
+        })
+        .finally(() => {
+          this.#searchedMs = clock.monotonicMs();
+        });
+    }
+    if (nowMs - this.#publishedMs >= INTERVAL_MS) {
+      this.#publishedMs = Number.POSITIVE_INFINITY;
+      void this.#publish()
+        .catch((error: unknown) => this.#warn("failed to update this node's address in the cluster; retrying", error))
+        .finally(() => {
+          this.#publishedMs = clock.monotonicMs();
+        });
+    }
   }
 
-  async #look(): Promise<void> {
-    const { options, membership, state, coordinator } = this.#parts;
-    if (this.#missesSome()) await this.#askSeeds();
+  #warn(text: string, error: unknown): void {
+    const { code, message } = asRingtideError(error);
+    this.#parts.logger.warn(text, { code, reason: message });
+  }
+
+  /** Records this node's addresses, location and weight in the plan. */
+  async #publish(): Promise<void> {
+    const { options, identity, membership, state, coordinator } = this.#parts;
     const { self } = membership;
-    const record = membership.find(self);
-    if (record === undefined || !knows(state, "plan")) return;
+    const record = state.members.find(({ id }) => id === self);
+    const isCatchingUp = state.appliedIndex < (identity.now.known?.index ?? 0);
+    if (record === undefined || isCatchingUp || !knows(state, "plan")) return;
     const { addresses, location, weight = 1 } = options;
     if (knows(state, "weights") && (record.weight ?? 1) !== weight)
       await coordinator.writeMeta(undefined, { kind: "setWeight", node: self, weight });
     if (addressText(record.addresses) === addressText(addresses) && record.location === location) return;
-    const where = { addresses, ...(location !== undefined && { location }) };
-    await coordinator.writeMeta(undefined, { kind: "setAddresses", node: self, ...where });
+    await coordinator.writeMeta(undefined, {
+      kind: "setAddresses",
+      node: self,
+      addresses,
+      ...(location !== undefined && { location }),
+      ...(knows(state, "swappedAddresses") && { mayShare: true }),
+    });
   }
 
-  /**
-   * Whether any member has been silent for a while. It may have moved, and the nodes that know its new address may be
-   * unable to pass it on to this node.
-   */
-  #missesSome(): boolean {
-    return this.#parts.membership.others.some((id) => this.#isSilent(id));
+  /** Whether the member may be elsewhere. The nodes that know its new address may be unable to pass it on. */
+  #isMissing(node: NodeId): boolean {
+    const { peers, membership } = this.#parts;
+    const silentMs = Math.min(peers.sinceHeartbeatMs(node, "meta"), peers.sinceHeartbeatMs(node, "data"));
+    const isReached = peers.reaches(node, "meta") && peers.reaches(node, "data");
+    return silentMs > INTERVAL_MS || !isReached || membership.wrongAddresses.some((wrong) => wrong.node === node);
   }
 
-  #isSilent(node: NodeId): boolean {
-    const { peers } = this.#parts;
-    return Math.min(peers.sinceHeartbeatMs(node, "meta"), peers.sinceHeartbeatMs(node, "data")) > INTERVAL_MS;
-  }
-
-  async #askSeeds(): Promise<void> {
-    const { options, membership, nodeUuid, state } = this.#parts;
-    const { clusterUuid } = state.formation;
-    // A silent member cannot be at the address of one that is heard, and each question costs a new connection.
-    const heard = membership.list.filter(({ id }) => !this.#isSilent(id));
-    const taken = new Set([options, ...heard].map(({ addresses }) => addressText(addresses)));
-    const seeds = options.seeds.filter((seed) => !taken.has(addressText(seed)));
-    const answers = await Promise.all(seeds.map((seed) => meet(seed, options, nodeUuid, clusterUuid)));
-    for (const [i, hello] of answers.entries()) {
-      const member = memberOf(membership.list, hello?.nodeUuid ?? "");
-      if (member !== undefined) this.#found(member.id, seeds[i] as NodeAddresses);
+  async #search(): Promise<void> {
+    const missing = this.#others.filter(({ id }) => this.#isMissing(id));
+    if (missing.length === 0 && this.#responders.size === 0) return;
+    const answers = await Promise.all(this.#addressesToSearch(missing).map((at) => this.#whoAnswers(at)));
+    const responders = answers.filter((responder) => responder !== undefined);
+    this.#responders.clear();
+    for (const responder of responders) this.#responders.set(addressText(responder.addresses), responder);
+    for (const member of missing) {
+      const places = responders.filter(({ nodeUuid }) => nodeUuid === member.uuid).map(({ addresses }) => addresses);
+      const advertised = addressText(this.#advertisedBy(member));
+      const place = places.find((addresses) => addressText(addresses) === advertised) ?? places[0];
+      if (place !== undefined) this.#found(member.id, place);
     }
+    this.#reconnect();
+  }
+
+  #addressesToSearch(missing: readonly NodeRecord[]): readonly NodeAddresses[] {
+    if (missing.length === 0) return [];
+    const { options, identity, membership } = this.#parts;
+    // A missing member cannot be at the address of one that is reached, and each question costs a new connection.
+    const reached = this.#others.filter(({ id }) => !missing.some((member) => member.id === id));
+    const taken = new Set(reached.map(({ addresses }) => addressText(addresses)));
+    // If host names are stale, even this node's own name may lead to a member.
+    if (membership.wrongAddresses.length === 0) taken.add(addressText(options.addresses));
+    return distinctAddresses([
+      ...missing.flatMap((member) => [member.addresses, this.#advertisedBy(member)]),
+      ...possibleAddresses(options, membersIn(identity.now)).filter((at) => !taken.has(addressText(at))),
+    ]);
+  }
+
+  async #whoAnswers(addresses: NodeAddresses): Promise<Responder | undefined> {
+    const { options, identity, membership, state } = this.#parts;
+    const answer = await probe(addresses, options, identity.now);
+    if (answer instanceof RingtideError) {
+      const description = REFUSING_NODES[answer.code];
+      return description === undefined ? undefined : { addresses, nodeUuid: "", description };
+    }
+    const { nodeUuid, clusterUuid } = answer;
+    const member = memberOf(membership.list, nodeUuid);
+    if (member !== undefined) return { addresses, nodeUuid, description: `node ${member.id}` };
+    const isForeign = clusterUuid !== "" && clusterUuid !== state.formation.clusterUuid;
+    return { addresses, nodeUuid, description: isForeign ? OTHER_CLUSTER : NO_MEMBER };
   }
 }
 
@@ -164,15 +286,16 @@ export async function checkPlace(options: ClusterOptions, identity: Identity): P
   const { dataDirectory, addresses, seeds, join } = options;
   const last = memberOf(membersIn(identity), nodeUuid)?.addresses ?? addresses;
   const hasMoved = addressText(last) !== addressText(addresses);
-  if (hasMoved && (await meet(last, options, nodeUuid, clusterUuid))?.nodeUuid === nodeUuid)
+  if (hasMoved && (await meet(last, options, identity))?.nodeUuid === nodeUuid)
     throw new RingtideError(
       "DATA_DIR_IN_USE",
       `the node of ${dataDirectory} is already running at ${addressText(last)}: this directory is a copy of its data directory`,
     );
   if (join === undefined) return;
-  const met = await Promise.all(seeds.map((seed) => meet(seed, options, nodeUuid, clusterUuid)));
+  const met = await Promise.all(seeds.map((seed) => meet(seed, options, identity)));
   const other = met.findIndex((hello) => ![clusterUuid, "", undefined].includes(hello?.clusterUuid));
-  if (other < 0) return;
+  // If the seeds also lead to this node's own cluster, the foreign one only has a member's earlier address.
+  if (other < 0 || met.some((hello) => hello?.clusterUuid === clusterUuid)) return;
   throw new RingtideError(
     "DATA_DIR_FOREIGN",
     `${dataDirectory} belongs to cluster ${clusterUuid}, but ${addressText(seeds[other] as NodeAddresses)} in seed_nodes belongs to ${met[other]?.clusterUuid}: add the node with an empty data directory`,

@@ -51,8 +51,14 @@ function readPlace(json: string, remote: string): NodePlace {
 function memberAt(cluster: RunningCluster, addresses: NodeAddresses): number {
   const text = addressText(addresses);
   const there = cluster.members.filter((member) => addressText(member.addresses) === text);
+  const notLost = there.filter(({ isLost }) => isLost !== true);
+  if (notLost.length > 1)
+    throw new RingtideError(
+      "ADDRESS_IN_USE",
+      `nodes ${notLost.map(({ id }) => id).join(" and ")} were last seen at ${text}, so it is unclear which one to replace: start the one that still has its data directory first`,
+    );
   // A fenced node is lost before it is replaced.
-  const found = there.find(({ isLost }) => isLost !== true) ?? there.at(-1);
+  const found = notLost[0] ?? there.at(-1);
   if (found !== undefined) return found.id;
   throw new RingtideError("NODE_UNKNOWN", `no member has the address ${text}: add the node without --replace`);
 }

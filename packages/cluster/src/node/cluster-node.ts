@@ -16,7 +16,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { DataDisks } from "../disks/data-disks.ts";
 import { withDiskAdvice } from "../disks/failures.ts";
 import { checkFirstDirectory, openDataDisks } from "../disks/open-disks.ts";
-import type { Ages } from "../formation/ages.ts";
+import { Ages } from "../formation/ages.ts";
 import {
   type Identity,
   IdentityFile,
@@ -29,7 +29,7 @@ import {
 } from "../formation/identity.ts";
 import { joinCluster } from "../formation/join.ts";
 import { currentAges, reportMissingDisk } from "../formation/meet.ts";
-import { ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
+import { liftUnconfirmedFence, ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
 import { RESTORE_FILE, type RestorePlan, restorePlanIn } from "../formation/restored.ts";
 import { formCluster, type SelfDescription } from "../formation/seed-formation.ts";
 import { rotateBytesOf } from "../group/log-retention.ts";
@@ -97,6 +97,7 @@ export class ClusterNode {
       const self = await describeSelf(options, found);
       if (found.formation !== undefined) checkOwn(options, found.formation, found);
       const identity = new IdentityFile(disk, options.dataDirectory, found);
+      if (found.isFenced) await reviewFence(options, self, identity, signal);
       const ages = await checkWithMembers(options, identity);
       const loss = store.damage === undefined ? await lossOf(store.kv, options.dataDirectory, found) : undefined;
       if (loss !== undefined) await store.distrust(loss);
@@ -142,6 +143,28 @@ export class ClusterNode {
     await this.#doors.close(this.#options.shutdownGraceMs);
     await this.cluster.close();
     await this.#store.close();
+  }
+}
+
+/** Throws NODE_REMOVED unless the fence is lifted. Answers Hello meanwhile, because other nodes may wait for that too. */
+async function reviewFence(
+  options: ClusterOptions,
+  self: SelfDescription,
+  identity: IdentityFile,
+  signal: AbortSignal,
+): Promise<void> {
+  const uuids = membersIn(identity.now).map(({ uuid }) => uuid);
+  const ages = await Ages.load({ ...options, ...options.ports }, self.nodeUuid, uuids);
+  const doors = new InternalDoors(options, self, ages, identity);
+  if (identity.now.formation !== undefined) doors.formed(identity.now.formation);
+  try {
+    await doors.open();
+    const undecided = await liftUnconfirmedFence(options, identity, signal).catch((error: unknown) =>
+      rethrowRecordingRemoval(options, identity, error),
+    );
+    if (undecided !== undefined) throw undecided;
+  } finally {
+    await doors.close(0);
   }
 }
 
@@ -247,8 +270,8 @@ function openLog(options: ClusterOptions, disk: Disk, { nodeUuid, storesMade }: 
  * has removed or fenced the node.
  */
 function checkOwn(options: ClusterOptions, record: FormationRecord, identity: Identity): void {
-  if (identity.isFenced) throw ownFenceError(options);
-  if (identity.isRemoved)
+  if (identity.isFenceConfirmed) throw ownFenceError(options);
+  if (identity.isRemoved && !identity.isFenced)
     throw new RingtideError(
       "NODE_REMOVED",
       `the node of ${options.dataDirectory} was removed from cluster ${record.clusterUuid}: add the machine with an empty data directory`,

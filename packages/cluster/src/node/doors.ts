@@ -24,7 +24,7 @@ import {
   ReadIndexResponse,
   ReadRequest,
 } from "@ringtide/proto";
-import { fencedError } from "../base/fenced.ts";
+import { fencedError, type RemovalEvidence, removedError } from "../base/fenced.ts";
 import type { GroupPort } from "../base/group-port.ts";
 import { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "../base/group-port.ts";
 import { addressText, type FormationRecord, memberOf } from "../base/members.ts";
@@ -32,16 +32,17 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { QueriesQuestion } from "../coordinator/node-queries.ts";
 import type { UsageQuestion } from "../coordinator/usage.ts";
 import type { Ages } from "../formation/ages.ts";
-import { type IdentityFile, isFencedIn } from "../formation/identity.ts";
+import { type IdentityFile, isFencedIn, knownMembersIn, membersIn } from "../formation/identity.ts";
 import type { JoinAnswer } from "../formation/join.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
 import type { ContentQuestion } from "../repair/comparison.ts";
 import type { ExamineQuestion } from "../repair/examination.ts";
 import type { JobQuestion } from "../repair/jobs.ts";
 import type { LossQuestion } from "../repair/losses.ts";
-import { MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
+import { MAX_MESSAGE_BYTES, RECEIVER_KEY } from "../transport/call-options.ts";
 import { serveForward } from "../transport/forwarder.ts";
 import { answerJson } from "../transport/json-call.ts";
+import { wrongNodeError } from "../transport/peer-connection.ts";
 import { serveReads } from "../transport/serve-reads.ts";
 import { admitNode } from "./admission.ts";
 import type { FenceRequest } from "./fence.ts";
@@ -133,14 +134,38 @@ export class InternalDoors {
   }
 
   #rejectFenced(nodeUuid = ""): void {
-    if (isFencedIn(this.#identity.now, nodeUuid)) throw fencedError("this node");
+    if (isFencedIn(this.#identity.now, nodeUuid)) throw fencedError("this node", this.#evidenceFor(nodeUuid));
   }
 
-  /** Returns the calling member. Throws CLUSTER_MISMATCH, NODE_REMOVED or NODE_MISMATCH for any other caller. */
+  #evidenceFor(nodeUuid: string): RemovalEvidence {
+    const senderUuid = this.#self.nodeUuid;
+    return { nodeUuid, senderId: memberOf(membersIn(this.#identity.now), senderUuid)?.id ?? 0, senderUuid };
+  }
+
+  /** After addresses were swapped, or with a stale host name, calls arrive that are meant for another node. */
+  #rejectMisdirected({ metadata }: Caller): void {
+    const { nodeUuid } = this.#self;
+    if (metadata["ringtide-uuid"] === nodeUuid) throw wrongNodeError("the node has called itself");
+    const receiver = metadata[RECEIVER_KEY] ?? nodeUuid;
+    if (receiver !== nodeUuid) throw wrongNodeError(`its UUID is ${nodeUuid}, not ${receiver}`);
+  }
+
+  async #ping(caller: Caller): Promise<Uint8Array> {
+    this.#rejectMisdirected(caller);
+    return encodeMessage(Nothing, {});
+  }
+
+  /**
+   * Returns the calling member. Throws CLUSTER_MISMATCH, NODE_REMOVED or NODE_MISMATCH for any other caller, and
+   * NET_UNREACHABLE if the call is meant for another node.
+   */
   #member(caller: Caller): { readonly cluster: RunningCluster; readonly from: NodeId } {
     this.#rejectFenced(caller.metadata["ringtide-uuid"]);
     const cluster = this.#running;
-    if (cluster === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
+    if (cluster === undefined) {
+      this.#rejectMisdirected(caller);
+      throw new RingtideError("NOT_FORMED", "this node is starting");
+    }
     const { metadata, remote } = caller;
     if (metadata["ringtide-cluster"] !== cluster.record.clusterUuid) {
       throw new RingtideError(
@@ -149,8 +174,8 @@ export class InternalDoors {
       );
     }
     const from = Number(metadata["ringtide-node"]);
-    if (cluster.isRemoved(from)) throw new RingtideError("NODE_REMOVED", `node ${from} was removed from the cluster`);
     const { "ringtide-uuid": uuid = "", "ringtide-address": address } = metadata;
+    if (cluster.isRemoved(from)) throw removedError(from, this.#evidenceFor(uuid));
     const member =
       cluster.members.find((candidate) => candidate.id === from) ??
       cluster.addressBook.heardFromNewer(from, uuid, address);
@@ -160,7 +185,9 @@ export class InternalDoors {
         `${remote} claims to be node ${from}, but its data directory is not that node's`,
       );
     }
-    cluster.addressBook.heard(from, address);
+    // A misdirected call shows where its caller is, too. Nodes with rotated addresses find each other this way.
+    cluster.addressBook.heard(member, address);
+    this.#rejectMisdirected(caller);
     return { cluster, from };
   }
 
@@ -168,7 +195,7 @@ export class InternalDoors {
     return {
       unary: {
         Hello: async (request, caller) => this.#hello(request, caller),
-        Ping: async () => encodeMessage(Nothing, {}),
+        Ping: (_, caller) => this.#ping(caller),
         LocalStatus: async (request, caller) => {
           const { cluster } = this.#member(caller);
           decodeMessage(Nothing, request, `status request of ${caller.remote}`);
@@ -241,9 +268,10 @@ export class InternalDoors {
         },
       },
       unary: {
-        Ping: async () => encodeMessage(Nothing, {}),
+        Ping: (_, caller) => this.#ping(caller),
         OpenSnapshot: async (bytes, caller) => {
           const request = decodeMessage(OpenSnapshotRequest, bytes, "request for a snapshot");
+          this.#rejectMisdirected(caller);
           if (this.#running === undefined && this.#lost.has(request.group)) throw lostReplica(request.group);
           const { cluster } = this.#member(caller);
           return encodeMessage(JsonText, { json: JSON.stringify(await cluster.snapshots.open(request)) });
@@ -348,6 +376,7 @@ export class InternalDoors {
       clusterUuid: record.clusterUuid,
       formation: known ? JSON.stringify(record) : "",
       heardAge: this.#ages.heardOf(other.nodeUuid),
+      knownMembers: other.asksMembers ? JSON.stringify(knownMembersIn(this.#identity.now)) : "",
     });
   }
 

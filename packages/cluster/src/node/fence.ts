@@ -48,12 +48,9 @@ export class Fence {
   }
 
   async #requireLost({ id, uuid, addresses }: MemberRecord): Promise<void> {
-    const { options, identity, membership, state } = this.#parts;
+    const { options, identity, membership } = this.#parts;
     // A node that is still starting sends no heartbeats, but responds to Hello.
-    const [hello, isHeard] = await Promise.all([
-      meet(addresses, options, identity.now.nodeUuid, state.formation.clusterUuid),
-      this.#sendsHeartbeats(id),
-    ]);
+    const [hello, isHeard] = await Promise.all([meet(addresses, options, identity.now), this.#sendsHeartbeats(id)]);
     if (hello?.nodeUuid !== uuid && !isHeard) return;
     throw new RingtideError(
       "NODE_NOT_LOST",

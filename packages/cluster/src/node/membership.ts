@@ -1,5 +1,6 @@
 import type { NodeId } from "@ringtide/common";
 import { addressText, type NodeAddresses, type NodeRecord } from "../base/members.ts";
+import type { WrongAddress } from "../base/status.ts";
 import { type IdentityFile, membersIn, withFence } from "../formation/identity.ts";
 import type { MetaState } from "../meta/state.ts";
 
@@ -12,6 +13,8 @@ const MAX_NEWER = 100;
  */
 export class Membership {
   readonly self: NodeId;
+  /** The members at whose address another node answers. The address book maintains the list. */
+  wrongAddresses: readonly WrongAddress[] = [];
   readonly #identity: IdentityFile;
   #state: MetaState | undefined;
   /** The current addresses of members for which the cluster still records an old one. */
@@ -103,6 +106,7 @@ export class Membership {
     const { now } = this.#identity;
     if (state === undefined || state.appliedIndex < (now.known?.index ?? 0)) return;
     if (JSON.stringify(membersIn(now)) === JSON.stringify(withFence(now, state.members))) return;
-    await this.#identity.change({ known: { index: state.appliedIndex, nodes: state.members } });
+    const known = { index: state.appliedIndex, nodes: state.members, lastNode: state.plan.lastNode };
+    await this.#identity.change({ known });
   }
 }

@@ -6,6 +6,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { DataDisks } from "../disks/data-disks.ts";
 import type { Ages } from "../formation/ages.ts";
 import type { IdentityFile } from "../formation/identity.ts";
+import { provesRemoval } from "../formation/meet.ts";
 import { ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
 import { Replicas } from "../group/replicas.ts";
 import { TurnQueue } from "../group/turn-queue.ts";
@@ -20,7 +21,7 @@ import { Peers } from "../health/peers.ts";
 import { SenderTroubles } from "../health/sender-troubles.ts";
 import { SourceContacts } from "../health/source-contacts.ts";
 import { callMetadata, MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
-import { type PeerAges, Transport } from "../transport/transport.ts";
+import { type PeerAges, Transport, type TransportOptions } from "../transport/transport.ts";
 import { Membership } from "./membership.ts";
 import { ReplicaFiles, type StateGuard } from "./replica-files.ts";
 
@@ -94,7 +95,7 @@ export function createServices(
     onMessage: (message) => replicas.deliver(message),
     onLoss: (peer, port) => replicas.lost(peer, port),
     onRefusal: (peer, group) => replicas.refused(peer, group),
-    onRemoved,
+    onRemoved: ifProven(options, identity, onRemoved),
   });
   transport.setMembers(membership.list);
   const files = new ReplicaFiles({ options, self, replicas, fitness, transport, disks, diskWatch }, guard);
@@ -102,6 +103,7 @@ export function createServices(
   const sourceContacts = new SourceContacts(ports.clock);
   const senderTroubles = new SenderTroubles();
   return {
+    identity,
     onRemoved,
     absences,
     ...{ membership, health, time, peers, fitness, replicas, series, transport, files, turns },
@@ -123,6 +125,19 @@ function agesOfPeers(ages: Ages, membership: Membership): PeerAges {
       ages.hear(uuidOf(peer), age);
       ages.met(heardOfThis);
     },
+  };
+}
+
+/** Ignores a removal that no member has reported. The address book then names the node that did. */
+function ifProven(
+  options: ClusterOptions,
+  identity: IdentityFile,
+  onRemoved: (error: unknown) => void,
+): TransportOptions["onRemoved"] {
+  return (error, from) => {
+    void provesRemoval(error, from, options, identity.now).then((isProven) => {
+      if (isProven) onRemoved(error);
+    });
   };
 }
 

@@ -45,6 +45,7 @@ export class NodeStatuses {
     const { self, diskWatch, log, options, ages } = this.#start;
     const { health, replicas, files, fitness, membership, sourceContacts, senderTroubles } = this.#services;
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (ages.olderCopies.has(uuid) ? [id] : []));
+    const { wrongAddresses } = membership;
     const { missingDisks, links, speed } = this.#services.peers;
     const { unheard, broken: brokenLinks } = links;
     // A distant node outside the leader sites is slow by design.
@@ -78,6 +79,7 @@ export class NodeStatuses {
       scrubBehindMs: this.#scrub.behindMs,
       ...(files.aside.count > 0 && { statesAside: files.aside.count }),
       ...(olderCopies.length > 0 && { olderCopies }),
+      ...(wrongAddresses.length > 0 && { wrongAddresses }),
       ...(missingDisks.length > 0 && { missingDisks }),
       ...(unsavedProgress.length > 0 && { unsavedProgress }),
       replicas: replicas.all().map((replica) => {

@@ -14,16 +14,17 @@ import type { FileIdentity, SnapshotManifest } from "@ringtide/engine";
 import type { RaftLog } from "@ringtide/raftlog";
 import { type GroupDisks, TRASH_FOLDER } from "../base/group-disks.ts";
 import { DATA_SERVICE } from "../base/group-port.ts";
-import type { FormationRecord } from "../base/members.ts";
+import type { FormationRecord, NodeAddresses } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { storedDataGroup } from "../data/open-data-group.ts";
 import { type Identity, membersIn, ownStore } from "../formation/identity.ts";
+import { meet, possibleAddresses, provesRemoval } from "../formation/meet.ts";
 import type { StoredReplica } from "../group/group-replica.ts";
 import { storedMetaGroup } from "../meta/meta-store.ts";
 import { MetaState } from "../meta/state.ts";
 import { SnapshotPuller } from "../snapshot/puller.ts";
 import { RENEW_MS } from "../snapshot/snapshots.ts";
-import { callMetadata, MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
+import { callMetadata, MAX_MESSAGE_BYTES, RECEIVER_KEY } from "../transport/call-options.ts";
 import { type InternalDoors, isLostReplica } from "./doors.ts";
 import type { NodeStore } from "./node-store.ts";
 
@@ -38,7 +39,7 @@ interface StoreRebuildOptions {
   readonly log: RaftLog;
   /** The damage found in the old store. */
   readonly damage: RingtideError;
-  readonly connectionTo: (peer: NodeId) => Connection;
+  readonly members: MemberConnections;
   readonly signal: AbortSignal;
 }
 
@@ -85,7 +86,7 @@ class StoreRebuild {
   }
 
   #makePuller(): SnapshotPuller {
-    const { options, disks, connectionTo } = this.#parts;
+    const { options, disks, members } = this.#parts;
     const { disk, clock, logger } = options.ports;
     const wanted = (group: GroupNumber) => this.#missing.get(group)?.fromIndex ?? Number.POSITIVE_INFINITY;
     return new SnapshotPuller({
@@ -97,7 +98,7 @@ class StoreRebuild {
       timeoutMs: options.catchUpTimeoutMs,
       partTimeoutMs: options.readTimeoutMs,
       renewMs: RENEW_MS,
-      connectionTo,
+      connectionTo: (peer) => members.to(peer).connection,
       makeRoom: (group, bytes) => this.#makeRoom(disks.directoryOf(group), bytes),
       checkpointOf: wanted,
       isNeeded: (group, index) => index >= wanted(group),
@@ -125,14 +126,17 @@ class StoreRebuild {
    * have lost a group too, and NODE_REMOVED if the cluster has removed or fenced this node.
    */
   async run(): Promise<void> {
-    const { options, signal } = this.#parts;
+    const { options, signal, members } = this.#parts;
     const stop = () => void this.#puller.close();
     signal.addEventListener("abort", stop, { once: true });
     try {
       let hopelessRounds = 0;
       for (let round = 0; this.#missing.size > 0; round++) {
         signal.throwIfAborted();
-        if (round > 0) await sleep(options.ports.clock, RETRY_MS, signal);
+        if (round > 0) {
+          await sleep(options.ports.clock, RETRY_MS, signal);
+          await members.locate();
+        }
         const reasons = await this.#fetchAll();
         const lost = Array.from(this.#missing.values()).filter(({ others, lostBy }) => lostBy.size === others.length);
         hopelessRounds = lost.length > 0 ? hopelessRounds + 1 : 0;
@@ -178,9 +182,11 @@ class StoreRebuild {
       lostBy.delete(peer);
       return `its checkpoint has not reached ${fromIndex}, where this node's log begins`;
     } catch (error) {
-      this.#parts.signal.throwIfAborted();
+      const { signal, members, options, identity } = this.#parts;
+      signal.throwIfAborted();
       const known = asRingtideError(error);
-      if (known.code === "NODE_REMOVED") throw known;
+      const { addresses } = members.to(peer);
+      if (known.code === "NODE_REMOVED" && (await provesRemoval(known, addresses, options, identity))) throw known;
       // NOT_LEADER means that the node is running without a replica, so it cannot help either.
       if (isLostReplica(known, group) || known.code === "NOT_LEADER") lostBy.add(peer);
       return `${known.code}: ${known.message}`;
@@ -220,30 +226,66 @@ export async function ensureWholeStore(context: RebuildContext, store: NodeStore
   const { damage } = store;
   if (damage === undefined) return;
   const { identity } = context;
-  const connections = connect(context);
-  const connectionTo = (peer: NodeId) => connections.get(peer) as Connection;
+  const members = new MemberConnections(context);
   try {
-    const rebuild = new StoreRebuild({ ...context, kv: store.kv, damage, connectionTo });
+    const rebuild = new StoreRebuild({ ...context, kv: store.kv, damage, members });
     doors.lack(rebuild.lost);
     await rebuild.run();
     await ownStore(store.kv, identity.nodeUuid);
     await store.replaceDamaged();
   } finally {
-    for (const connection of connections.values()) connection.close();
+    members.close();
   }
 }
 
-/** Connects to the data port of each member. */
-function connect({ options, record, identity, self }: RebuildContext): ReadonlyMap<NodeId, Connection> {
-  const { ports, connectTimeoutMs } = options;
-  const metadata = callMetadata(record.clusterUuid, self, identity.nodeUuid, options);
-  const how = { service: DATA_SERVICE, metadata, maxMessageBytes: MAX_MESSAGE_BYTES, connectTimeoutMs };
-  return new Map(
-    membersIn(identity).map(({ id, addresses: { host, dataPort } }) => [
-      id,
-      ports.net.connect({ host, port: dataPort }, how),
-    ]),
-  );
+interface MemberConnection {
+  readonly addresses: NodeAddresses;
+  readonly connection: Connection;
+}
+
+/** The connections to the members' data ports, before this node has a transport and an address book. */
+class MemberConnections {
+  readonly #context: RebuildContext;
+  readonly #members = new Map<NodeId, MemberConnection>();
+
+  constructor(context: RebuildContext) {
+    this.#context = context;
+    for (const { id, uuid, addresses } of membersIn(context.identity)) this.#connect(id, uuid, addresses);
+  }
+
+  to(peer: NodeId): MemberConnection {
+    const member = this.#members.get(peer);
+    assert(member !== undefined, `node ${peer} is not a member`);
+    return member;
+  }
+
+  /** Reconnects to each member at the address where it answers now. */
+  async locate(): Promise<void> {
+    const { options, identity } = this.#context;
+    const members = membersIn(identity);
+    const possible = possibleAddresses(options, members);
+    const hellos = await Promise.all(possible.map((addresses) => meet(addresses, options, identity)));
+    for (const { id, uuid } of members) {
+      const addresses = possible.find((_, i) => hellos[i]?.nodeUuid === uuid);
+      if (addresses !== undefined) this.#connect(id, uuid, addresses);
+    }
+  }
+
+  #connect(peer: NodeId, uuid: string, addresses: NodeAddresses): void {
+    const { options, record, identity, self } = this.#context;
+    const { ports, connectTimeoutMs } = options;
+    const metadata = { ...callMetadata(record.clusterUuid, self, identity.nodeUuid, options), [RECEIVER_KEY]: uuid };
+    const connection = ports.net.connect(
+      { host: addresses.host, port: addresses.dataPort },
+      { service: DATA_SERVICE, metadata, maxMessageBytes: MAX_MESSAGE_BYTES, connectTimeoutMs },
+    );
+    this.#members.get(peer)?.connection.close();
+    this.#members.set(peer, { addresses, connection });
+  }
+
+  close(): void {
+    for (const { connection } of this.#members.values()) connection.close();
+  }
 }
 
 /**

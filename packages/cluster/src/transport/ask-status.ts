@@ -11,7 +11,9 @@ export async function askStatus(transport: Transport, node: NodeId, logger: Logg
     const reply = await transport
       .metaConnection(node)
       .unary("LocalStatus", encodeMessage(Nothing, {}), { timeoutMs: STATUS_TIMEOUT_MS });
-    return JSON.parse(decodeMessage(JsonText, reply, "status").json) as NodeStatus;
+    const status = JSON.parse(decodeMessage(JsonText, reply, "status").json) as NodeStatus;
+    // A node of 0.5 or earlier also answers calls that are meant for another node.
+    return status.node === node ? status : undefined;
   } catch (error) {
     if (!hasCode(error, "NET_UNREACHABLE", "NET_TIMEOUT", "NET_CLOSED", "NOT_FORMED", "SHUTTING_DOWN"))
       logger.warn("failed to get the status of a member", { node, reason: asRingtideError(error).message });

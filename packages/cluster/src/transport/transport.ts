@@ -14,7 +14,7 @@ import {
 } from "@ringtide/common";
 import { BeatBatch, decodeMessage, encodeMessage, RaftBatch } from "@ringtide/proto";
 import type { Message } from "@ringtide/raft";
-import { fencedError } from "../base/fenced.ts";
+import { fencedError, removedError } from "../base/fenced.ts";
 import {
   DATA_SERVICE,
   GROUP_PORTS,
@@ -23,11 +23,13 @@ import {
   META_SERVICE,
   portOf,
 } from "../base/group-port.ts";
-import { addressText, type MemberRecord, type NodeRecord } from "../base/members.ts";
+import { addressText, type MemberRecord, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { Peers } from "../health/peers.ts";
+import { RECEIVER_KEY } from "./call-options.ts";
 import { Forwarder } from "./forwarder.ts";
 import { Outbox } from "./outbox.ts";
+import { PeerConnection, wrongNodeError } from "./peer-connection.ts";
 import { PortProbe } from "./port-probe.ts";
 import { proofFromWire, proofToWire } from "./proof-wire.ts";
 import { fromWire, sizeOfMessage, toWire } from "./raft-wire.ts";
@@ -70,8 +72,8 @@ export interface TransportOptions {
   readonly onLoss: (peer: NodeId, port: GroupPort) => void;
   /** Called when a message of this group was dropped because the peer's queue is full. */
   readonly onRefusal: (peer: NodeId, group: GroupNumber) => void;
-  /** Called when a peer reports that this node was removed from the cluster. */
-  readonly onRemoved: (error: Error) => void;
+  /** Called when the node at a peer's address reports that this node was removed. It may not be that peer. */
+  readonly onRemoved: (error: RingtideError, from: NodeAddresses) => void;
 }
 
 const MAX_BATCH_BYTES = 1024 * 1024;
@@ -104,7 +106,8 @@ interface PortChannels {
 
 /** The connections to one peer. Each kind of traffic has its own, so that large messages never delay heartbeats. */
 interface PeerChannels {
-  readonly address: string;
+  /** See `targetOf`. */
+  readonly target: string;
   readonly ports: Readonly<Record<GroupPort, PortChannels>>;
   /**
    * For reads, on the data port. Node's HTTP/2 does not read while it cannot write, so two nodes that both send a lot
@@ -117,6 +120,13 @@ interface PeerChannels {
   readonly close: () => void;
 }
 
+/** A stream that a peer has opened. */
+interface AcceptedStream {
+  readonly from: NodeId;
+  readonly nodeUuid: string;
+  readonly kind: string;
+}
+
 const SERVICES: Readonly<Record<GroupPort, string>> = { meta: META_SERVICE, data: DATA_SERVICE };
 
 /**
@@ -125,8 +135,10 @@ const SERVICES: Readonly<Record<GroupPort, string>> = { meta: META_SERVICE, data
 export class Transport {
   readonly #options: TransportOptions;
   readonly #peers = new Map<NodeId, PeerChannels>();
-  /** Streams that peers opened, by kind. */
-  readonly #accepted = new Map<string, { readonly from: NodeId; readonly stream: MessageStream }>();
+  /** The streams that peers have opened, oldest first. */
+  readonly #accepted = new Map<MessageStream, AcceptedStream>();
+  #isMisdirected: (member: MemberRecord) => boolean = () => false;
+  #isClosed = false;
   readonly #malformed;
 
   constructor(options: TransportOptions) {
@@ -137,21 +149,35 @@ export class Transport {
     });
   }
 
+  /**
+   * From now on, `setMembers` does not connect to a member while another node is known to answer at its address. If
+   * that node runs 0.5 or earlier, it would serve the calls.
+   */
+  avoid(isMisdirected: (member: MemberRecord) => boolean): void {
+    this.#isMisdirected = isMisdirected;
+  }
+
   /** Maintains connections to exactly these members, and reconnects to those whose addresses have changed. */
   setMembers(members: readonly NodeRecord[]): void {
-    const others = members.filter(({ id, isLost }) => id !== this.#options.self && isLost !== true);
-    const addresses = new Map(others.map(({ id, addresses }) => [id, addressText(addresses)]));
+    if (this.#isClosed) return;
+    const { self, metadata } = this.#options;
+    const others = members.filter(
+      (member) => member.id !== self && member.isLost !== true && !this.#isMisdirected(member),
+    );
+    const targets = new Map(others.map((member) => [member.id, targetOf(member)]));
     for (const [id, channels] of this.#peers) {
-      if (addresses.get(id) === channels.address) continue;
+      if (targets.get(id) === channels.target) continue;
       this.#peers.delete(id);
       channels.close();
     }
     for (const member of others) if (!this.#peers.has(member.id)) this.#peers.set(member.id, this.#openPeer(member));
-    for (const [kind, { from, stream }] of this.#accepted) {
-      if (addresses.has(from)) continue;
-      this.#accepted.delete(kind);
-      if (members.some(({ id }) => id === from)) stream.close(fencedError(`node ${from}`));
-      else stream.close(new RingtideError("NODE_REMOVED", `node ${from} was removed from the cluster`));
+    for (const [stream, { from, nodeUuid }] of this.#accepted) {
+      if (targets.has(from)) continue;
+      const member = members.find(({ id }) => id === from);
+      if (member !== undefined && member.isLost !== true) continue;
+      this.#accepted.delete(stream);
+      const evidence = { nodeUuid, senderId: self, senderUuid: metadata["ringtide-uuid"] ?? "" };
+      stream.close(member === undefined ? removedError(from, evidence) : fencedError(`node ${from}`, evidence));
     }
   }
 
@@ -230,7 +256,6 @@ export class Transport {
 
   #openPeer(member: MemberRecord): PeerChannels {
     const { dataPort } = member.addresses;
-    const address = addressText(member.addresses);
     const ports = { meta: this.#openPort(member, "meta"), data: this.#openPort(member, "data") };
     const reads = this.#connect(member, DATA_SERVICE, dataPort);
     const remoteReads = new RemoteReads(reads);
@@ -238,12 +263,14 @@ export class Transport {
     const close = () => {
       for (const channel of [ports.meta, ports.data, remoteReads, reads, bulk]) channel.close();
     };
-    return { address, ports, reads, remoteReads, bulk, close };
+    return { target: targetOf(member), ports, reads, remoteReads, bulk, close };
   }
 
-  #connect({ addresses: { host } }: MemberRecord, service: string, port: number): Connection {
-    const { net, metadata, maxMessageBytes, connectTimeoutMs, tcpTimeoutMs } = this.#options;
-    return net.connect({ host, port }, { service, metadata, maxMessageBytes, connectTimeoutMs, tcpTimeoutMs });
+  #connect({ id, uuid, addresses: { host } }: MemberRecord, service: string, port: number): Connection {
+    const { net, maxMessageBytes, connectTimeoutMs, tcpTimeoutMs } = this.#options;
+    const metadata = { ...this.#options.metadata, [RECEIVER_KEY]: uuid };
+    const options = { service, metadata, maxMessageBytes, connectTimeoutMs, tcpTimeoutMs };
+    return new PeerConnection(id, () => net.connect({ host, port }, options));
   }
 
   #openPort(member: MemberRecord, port: GroupPort): PortChannels {
@@ -259,8 +286,8 @@ export class Transport {
     };
     const channels = {
       probe,
-      raft: this.#outbox(member.id, port, connection, "Raft", encodeRaftBatch, (error) => probe.streamEnded(error)),
-      heartbeats: this.#outbox(member.id, port, heartbeatConnection, "Beats", encodeHeartbeats, () => {
+      raft: this.#outbox(member, port, connection, "Raft", encodeRaftBatch, (error) => probe.streamEnded(error)),
+      heartbeats: this.#outbox(member, port, heartbeatConnection, "Beats", encodeHeartbeats, () => {
         // The announcement may have been lost, or the peer may have restarted.
         sparse.announcedMs = 0;
       }),
@@ -273,7 +300,7 @@ export class Transport {
   }
 
   #outbox(
-    peer: NodeId,
+    { id: peer, addresses }: MemberRecord,
     port: GroupPort,
     connection: Connection,
     method: string,
@@ -291,8 +318,8 @@ export class Transport {
       maxQueuedBytes: maxQueuedBytesPerPeer,
       onLoss: (error) => {
         onEnd?.(error);
-        if (hasCode(error, "NODE_REMOVED")) onRemoved(error);
-        else onLoss(peer, port);
+        if (hasCode(error, "NODE_REMOVED")) onRemoved(error, addresses);
+        onLoss(peer, port);
       },
       onRefusal: ({ group }) => onRefusal(peer, group),
       clock,
@@ -319,17 +346,19 @@ export class Transport {
   /** Serves the Raft stream of a peer at one port. */
   acceptRaft(stream: MessageStream, from: NodeId, caller: Caller, port: GroupPort): void {
     this.#accept(stream, from, `${port} raft ${from}`, caller, (bytes) => {
+      const { messages } = decodeMessage(RaftBatch, bytes, "raft batch");
+      this.#requireReceiver(messages[0]?.to ?? 0);
       if (!this.#options.ages.mayTakePart) return;
-      for (const wire of decodeMessage(RaftBatch, bytes, "raft batch").messages) this.#deliver(fromWire(wire), from);
+      for (const wire of messages) this.#deliver(fromWire(wire), from);
     });
   }
 
   /** Serves the heartbeat stream of a peer at one port. */
   acceptHeartbeats(stream: MessageStream, from: NodeId, caller: Caller, port: GroupPort): void {
     this.#accept(stream, from, `${port} heartbeats ${from}`, caller, (bytes) => {
-      const { self, peers, onWallTime, ages } = this.#options;
+      const { peers, onWallTime, ages } = this.#options;
       const batch = decodeMessage(BeatBatch, bytes, "heartbeat batch");
-      if (batch.receiver !== 0 && batch.receiver !== self) return;
+      this.#requireReceiver(batch.receiver);
       ages.exchange(from, batch.age, batch.heardAge);
       if (!ages.mayTakePart) return;
       peers.heard(from, port, proofFromWire(batch), batch.sparseIntervalMs);
@@ -345,6 +374,12 @@ export class Transport {
     const channels = this.#peers.get(peer)?.ports[port];
     channels?.raft.keepOpen();
     channels?.probe.pingIfLost(this.#options.connectTimeoutMs);
+  }
+
+  /** Nodes of 0.5 and earlier name the receiver only in their messages. 0 means that a message names none. */
+  #requireReceiver(receiver: NodeId): void {
+    const { self } = this.#options;
+    if (receiver !== 0 && receiver !== self) throw wrongNodeError(`this is node ${self}, not node ${receiver}`);
   }
 
   #deliver(message: Message, from: NodeId): void {
@@ -366,16 +401,19 @@ export class Transport {
     handle: (bytes: Uint8Array) => void,
   ): void {
     this.#peerIsThere(from);
-    const earlier = this.#accepted.get(kind)?.stream;
-    this.#accepted.set(kind, { from, stream });
-    earlier?.close(new RingtideError("NET_CLOSED", "the stream was replaced by a newer one from the same node"));
+    this.#accepted.set(stream, { from, nodeUuid: caller.metadata["ringtide-uuid"] ?? "", kind });
+    // A stream that is meant for another node must not displace the right one.
+    let isForThisNode = RECEIVER_KEY in caller.metadata;
+    if (isForThisNode) this.#closeEarlier(stream, kind);
     stream.onMessage((bytes) => {
-      if (this.#accepted.get(kind)?.stream !== stream) return;
+      if (!this.#accepted.has(stream)) return;
       try {
         handle(bytes);
+        if (!isForThisNode) this.#closeEarlier(stream, kind);
+        isForThisNode = true;
       } catch (error) {
         const known = asRingtideError(error);
-        this.#malformed.add(1);
+        if (known.code !== "NET_UNREACHABLE") this.#malformed.add(1);
         this.#options.logger.warn("closed a peer's stream", {
           code: known.code,
           remote: caller.remote,
@@ -384,9 +422,16 @@ export class Transport {
         stream.close(known);
       }
     });
-    stream.onClose(() => {
-      if (this.#accepted.get(kind)?.stream === stream) this.#accepted.delete(kind);
-    });
+    stream.onClose(() => this.#accepted.delete(stream));
+  }
+
+  #closeEarlier(newer: MessageStream, kind: string): void {
+    for (const [stream, accepted] of this.#accepted) {
+      if (stream === newer) return;
+      if (accepted.kind !== kind) continue;
+      this.#accepted.delete(stream);
+      stream.close(new RingtideError("NET_CLOSED", "the stream was replaced by a newer one from the same node"));
+    }
   }
 
   /** Ends the reconnect backoff for a node that has returned, because it is waiting to hear from its leaders. */
@@ -399,8 +444,14 @@ export class Transport {
   }
 
   close(): void {
+    this.#isClosed = true;
     for (const channels of this.#peers.values()) channels.close();
   }
+}
+
+/** What the connections to a member depend on. A forced meta group can give an id to another node. */
+function targetOf({ uuid, addresses }: MemberRecord): string {
+  return `${uuid} ${addressText(addresses)}`;
 }
 
 function isHeartbeat(message: Message): boolean {

@@ -4594,6 +4594,8 @@ export const ringtide = $root.ringtide = (() => {
             HelloMessage.prototype.heardAge = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             HelloMessage.prototype.age = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             HelloMessage.prototype.missingDirectory = "";
+            HelloMessage.prototype.asksMembers = false;
+            HelloMessage.prototype.knownMembers = "";
 
             HelloMessage.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4623,6 +4625,10 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(72).uint64(message.age);
                 if (message.missingDirectory != null && $Object.hasOwnProperty.call(message, "missingDirectory") && message.missingDirectory !== "")
                     writer.uint32(82).string(message.missingDirectory);
+                if (message.asksMembers != null && $Object.hasOwnProperty.call(message, "asksMembers") && message.asksMembers !== false)
+                    writer.uint32(88).bool(message.asksMembers);
+                if (message.knownMembers != null && $Object.hasOwnProperty.call(message, "knownMembers") && message.knownMembers !== "")
+                    writer.uint32(98).string(message.knownMembers);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -4771,6 +4777,24 @@ export const ringtide = $root.ringtide = (() => {
                                 message.missingDirectory = value;
                             else
                                 delete message.missingDirectory;
+                            continue;
+                        }
+                    case 11: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.asksMembers = value;
+                            else
+                                delete message.asksMembers;
+                            continue;
+                        }
+                    case 12: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.knownMembers = value;
+                            else
+                                delete message.knownMembers;
                             continue;
                         }
                     }

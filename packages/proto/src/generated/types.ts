@@ -438,6 +438,10 @@ export interface HelloMessage {
   readonly age: number;
   /** In a request: the caller is about to exit, because the disk of this data directory is not mounted. */
   readonly missingDirectory: string;
+  /** In a request: the caller wants known_members. Nodes of 0.5 and earlier ignore it. */
+  readonly asksMembers: boolean;
+  /** In a response: the members that the callee knows, as JSON (KnownMembers). */
+  readonly knownMembers: string;
 }
 export const HelloMessage: MessageType<HelloMessage> = messageType("HelloMessage", ringtide.v1["HelloMessage"] as never);
 
