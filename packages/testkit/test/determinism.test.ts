@@ -27,8 +27,8 @@ async function program(self: Process, peer: string): Promise<void> {
 async function traceOf(seed: number): Promise<{ readonly lines: string; readonly hash: string }> {
   const world = new World(seed);
   const lines: string[] = [];
-  world.scheduler.onStep = ({ atMs, owner, label }) => lines.push(`${atMs} ${owner.name} ${label}`);
-  world.logs.onLine = ({ atMs, process, message }) => lines.push(`${atMs} ${process} ${message}`);
+  world.scheduler.onStep.push(({ atMs, owner, label }) => lines.push(`${atMs} ${owner.name} ${label}`));
+  world.logs.onLine.push(({ atMs, process, message }) => lines.push(`${atMs} ${process} ${message}`));
   const machines = ["a", "b"].map((name) => world.addMachine(name, { clockRate: name === "a" ? 1.01 : 1 }));
   for (let round = 0; round < 6; round++) {
     for (const machine of machines) {

@@ -31,6 +31,7 @@ async function withOlderCopy(seed: number): Promise<SimCluster> {
   await cluster.run(5000);
   cluster.node(2).kill();
   copy.putBack(disk);
+  cluster.checks.olderCopies.add(cluster.node(2));
   return cluster;
 }
 
@@ -41,6 +42,7 @@ it("a stale copy is refused, and --replace reuses its data files", async () => {
   await cluster.runUntil(() => node.state === "failed", 10_000, "the copy is refused");
   expect(node.failure?.code).toBe("DATA_DIR_STALE");
   node.join = { replace: true };
+  cluster.checks.expectNewNode(node);
   node.start();
   const members = () => cluster.node(0).node?.cluster.members.map(({ id }) => id);
   await cluster.runUntil(() => members()?.join() === "1,2,4", 60_000, "the new node has taken its place");
@@ -54,6 +56,7 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8, 9])("a loss of power at step %i of the replacem
   const cluster = await withOlderCopy(10 + step);
   const node = cluster.node(2);
   node.join = { replace: true };
+  cluster.checks.expectNewNode(node);
   node.start();
   let left = step;
   const wait = () =>

@@ -38,7 +38,7 @@ describe("the scheduler", () => {
     const owner = scheduler.owner("a");
     let state = 0;
     const seen: string[] = [];
-    scheduler.onStep = ({ atMs, owner: { name }, label }) => seen.push(`${name} ${label} ${atMs} ${state}`);
+    scheduler.onStep.push(({ atMs, owner: { name }, label }) => seen.push(`${name} ${label} ${atMs} ${state}`));
     owner.after(1, "sets", () => void Promise.resolve().then(() => state++));
     owner.after(2, "sets", () => void Promise.resolve().then(() => state++));
     await scheduler.run(3);

@@ -32,8 +32,8 @@ interface Goal {
  */
 export class Scheduler {
   readonly trace = new TraceHash();
-  /** Called after each event and the reactions that followed from it. An exception from it ends the run. */
-  onStep: ((step: Step) => void) | undefined;
+  /** Called after each event and the reactions that followed from it. An exception ends the run. */
+  readonly onStep: ((step: Step) => void)[] = [];
   /**
    * Called with an exception from an event. Returns true if the exception is dealt with, for example because it killed
    * a node; otherwise the run ends.
@@ -149,7 +149,7 @@ export class Scheduler {
   #reportLast(): void {
     const last = this.#last;
     this.#last = undefined;
-    if (last !== undefined) this.onStep?.(last);
+    if (last !== undefined) for (const hook of this.onStep) hook(last);
   }
 
   #runNext(goal: Goal): void {

@@ -15,7 +15,7 @@ export interface SimLogLine {
 /** The last log lines of all processes of a world, in the order in which they were written. */
 export class LogBook {
   /** Called with each new line. */
-  onLine: ((line: SimLogLine) => void) | undefined;
+  readonly onLine: ((line: SimLogLine) => void)[] = [];
   readonly #nowMs: () => number;
   readonly #threshold: number;
   readonly #capacity: number;
@@ -35,7 +35,7 @@ export class LogBook {
     const line = { atMs: this.#nowMs(), process, level, message, fields };
     this.#lines.push(line);
     if (this.#lines.length >= this.#capacity * 2) this.#lines = this.#lines.slice(-this.#capacity);
-    this.onLine?.(line);
+    for (const hook of this.onLine) hook(line);
   }
 
   get lines(): readonly SimLogLine[] {

@@ -49,28 +49,27 @@ export class Traffic {
 
   constructor(cluster: SimCluster) {
     for (const node of cluster.nodes) this.watch(node);
-    cluster.world.scheduler.onStep = ({ owner, label }) => {
+    cluster.world.scheduler.onStep.push(({ owner, label }) => {
       const counts = this.#counts;
       // The network owns the messages to a machine without power.
       if (counts === undefined || owner === cluster.world.network.owner) return;
       if (label === "accept") counts.connections++;
       if (label === "datasync") counts.syncs++;
       if (MESSAGE_EVENTS.has(label)) counts.received.set(owner.name, (counts.received.get(owner.name) ?? 0) + 1);
-    };
+    });
   }
 
   watch(node: SimNode): void {
     // With the simulator's short interval, most syncs would be those of the peers' generations.
     node.ageIntervalMs = HOUR_MS;
-    node.portsOf = (process) => {
-      const { clock, random, disk, openKv, compute, logger, metrics } = process;
+    node.portWrappers.push((ports) => {
       const net: Net = {
-        listen: (address, options) => process.net.listen(address, options),
-        resolves: (host) => process.net.resolves(host),
-        connect: (address, options) => this.#counted(process.net.connect(address, options)),
+        listen: (address, options) => ports.net.listen(address, options),
+        resolves: (host) => ports.net.resolves(host),
+        connect: (address, options) => this.#counted(ports.net.connect(address, options)),
       };
-      return { clock, random, disk, openKv, compute, logger, metrics, net };
-    };
+      return { ...ports, net };
+    });
   }
 
   #counted(connection: Connection): Connection {

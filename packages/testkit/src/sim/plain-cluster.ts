@@ -1,29 +1,24 @@
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { utf8Bytes } from "@ringtide/common";
+import type { SimLogLine } from "../ports/sim-logger.ts";
 import type { Process } from "../ports/world.ts";
 import type { SeededRandom } from "../random/seeded-random.ts";
-import { DifferenceCheck } from "./checks/difference-check.ts";
 import { Violation } from "./checks/violation.ts";
 import type { Coverage } from "./coverage.ts";
-import { FAULT_KINDS, type FaultKind, type Scene } from "./faults/fault.ts";
+import { createScene, FAULT_KINDS, type FaultKind, type Scene } from "./faults/fault.ts";
 import { type FaultPlan, makeElastic, Nemesis } from "./faults/nemesis.ts";
-import { Troubles } from "./faults/troubles.ts";
 import { isSettled, whatIsMissing } from "./quiet-point.ts";
 import type { SimCluster } from "./sim-cluster.ts";
 import { clientAddress } from "./sim-config.ts";
 import { OWNER_KEY, type SimNode } from "./sim-node.ts";
 
-/*
- * Helpers for simulations that test programs running alongside a cluster. The nodes suffer faults, but the per-event
- * invariants are not checked.
- */
+/* Helpers for the scenarios other than the default one. */
 
-/** Faults that are left out here, because checking them requires tracking what each disk has lost. */
+/** Faults that are left out here, because only the default scenario tracks when their damage has been repaired. */
 const NOT_HERE: readonly FaultKind[] = [
   ...(["rotten log", "rotten file", "rotten store"] as const),
   ...(["empty disk", "older copy", "membership change"] as const),
 ];
-const RESTART_AFTER_MS = 1500;
 export const RECOVERY_LIMIT_MS = 90_000;
 
 export interface PlainFaultsOptions {
@@ -46,35 +41,8 @@ export function plainNemesis(
   join: Scene["join"],
   { coverage, say, isElastic, plan = drawPlainPlan(random) }: PlainFaultsOptions,
 ): Nemesis {
-  const scene: Scene = {
-    ...{ cluster, random, say, join },
-    troubles: new Troubles(cluster),
-    damaged: new Map(),
-    strangers: new Set(),
-    differences: new DifferenceCheck(),
-    olderCopies: new Set(),
-    count: (name) => coverage.add(name),
-    look: () => undefined,
-    accuse: (violation) => {
-      throw violation;
-    },
-  };
+  const scene = createScene({ cluster, random, say, join, count: (name) => coverage.add(name) });
   return new Nemesis(scene, isElastic ? makeElastic(plan) : plan);
-}
-
-/** Restarts the node whenever it exits on its own. */
-export function supervise({ world }: SimCluster, node: SimNode): void {
-  const joinsAnew = () => {
-    if (node.join?.replace === true) node.join = { replace: false };
-  };
-  node.onServing = joinsAnew;
-  node.onFailure = ({ code }) => {
-    // The node that it should replace has been removed in the meantime.
-    if (code === "NODE_UNKNOWN") joinsAnew();
-    world.network.owner.after(RESTART_AFTER_MS, "supervisor", () => {
-      if (node.state === "failed" && !node.isRemoved) node.start();
-    });
-  };
 }
 
 /** Writes the files that a real node writes at startup. */
@@ -106,21 +74,17 @@ export async function settle(cluster: SimCluster): Promise<void> {
 
 /** Sends each event and log line of the world to `trace`. */
 export function traceWorld({ world: { scheduler, logs } }: SimCluster, trace?: (line: string) => void): void {
-  scheduler.onStep = ({ owner, label, atMs }) => trace?.(`${atMs.toFixed(3)} ${owner.name} ${label}`);
-  logs.onLine = ({ process, level, message, fields }) =>
-    trace?.(`${process} says ${level}: ${message} ${JSON.stringify(fields)}`);
+  if (trace === undefined) return;
+  // Before the checks, so that the event that fails them is in the trace.
+  scheduler.onStep.unshift(({ owner, label, atMs }) => trace(`${atMs.toFixed(3)} ${owner.name} ${label}`));
+  logs.onLine.unshift(({ process, level, message, fields }) =>
+    trace(`${process} says ${level}: ${message} ${JSON.stringify(fields)}`),
+  );
 }
 
-/** Passes each log line to `see` as well. Call it after `traceWorld`. */
-export function watchLogs(
-  { world: { logs } }: SimCluster,
-  see: NonNullable<SimCluster["world"]["logs"]["onLine"]>,
-): void {
-  const trace = logs.onLine;
-  logs.onLine = (line) => {
-    see(line);
-    trace?.(line);
-  };
+/** Passes each log line of the cluster's world to `see`. */
+export function watchLogs({ world }: SimCluster, see: (line: SimLogLine) => void): void {
+  world.logs.onLine.push(see);
 }
 
 export async function untilNewestVersion(cluster: SimCluster, limitMs: number): Promise<void> {

@@ -157,7 +157,7 @@ export async function requireEqualReplicas(
  * clusters.
  */
 export async function compareReplicas(cluster: SimCluster): Promise<void> {
-  cluster.merges.judge();
+  cluster.checks.checkRequests();
   compareMetaStates(cluster);
   const seen = new Map<number, { readonly node: string; readonly manifest: SnapshotManifest }>();
   for (const node of cluster.nodes) {

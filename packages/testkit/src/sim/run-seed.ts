@@ -149,7 +149,7 @@ async function story(
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     thinkMs: random.between(350, 1500),
     readers: { sessions: readers, timeoutMs: READER_TIMEOUT_MS, thinkMs: READER_THINK_MS },
-    eager: () => simulation.sinceLeaderChangeMs < UNSETTLED_MS,
+    eager: () => cluster.checks.sinceLeaderChangeMs < UNSETTLED_MS,
     mix: { writes: 0.63, deletes: 0.06, flushes: 0.01, passing: 0.02, tablets: 0.3 },
   });
   const counted = simulation.isElastic
@@ -260,7 +260,6 @@ async function finale(
   await requireEqualReplicas(cluster, session);
   checkSlotOwners(cluster);
   await cluster.runFor(checkFileSlots(cluster), 60_000);
-  simulation.checkRequests();
   if (simulation.scene.random.chance(LOSS_CHANCE)) await loseRows(simulation.scene);
   const leftMs = SEED_MS - cluster.world.nowMs;
   if (leftMs > 0) await cluster.run(leftMs);

@@ -14,7 +14,7 @@ import {
 } from "@ringtide/tsfile";
 import type { TaskModule } from "../ports/sim-compute.ts";
 import { type MachineOptions, type Process, World, type WorldOptions } from "../ports/world.ts";
-import { MergeCheck } from "./checks/merge-check.ts";
+import { ClusterChecks } from "./checks/cluster-checks.ts";
 import { clientAddress, SMALL_SIZES, simConfig } from "./sim-config.ts";
 import { SimNode } from "./sim-node.ts";
 
@@ -35,6 +35,10 @@ export interface SimClusterOptions extends WorldOptions {
   readonly machine?: (position: number) => MachineOptions;
   /** The `location` of each node. Default: none. */
   readonly location?: (position: number) => string;
+  /** Restarts every node that exits on its own. Default: false. */
+  readonly isSupervised?: boolean;
+  /** The fewest data groups that will ever share a node's memory. More make the memory check stricter. Default: 1. */
+  readonly minGroups?: number;
 }
 
 /** The modules with the tasks that nodes run on worker threads. */
@@ -50,6 +54,7 @@ export const TASK_MODULES = new Map<string, TaskModule>([
 
 /** Virtual time in which the cluster must form. */
 const FORMATION_LIMIT_MS = 60_000;
+const RESTART_AFTER_MS = 1500;
 
 /** A client program on its own machine. */
 export interface SimClient {
@@ -61,10 +66,13 @@ function hasLeft({ isRemoved, state }: SimNode): boolean {
   return isRemoved && (state === "off" || state === "failed");
 }
 
-/** A cluster of complete nodes and their clients in one simulated world. */
+/**
+ * A cluster of complete nodes and their clients in one simulated world. Its invariants are checked after every event:
+ * `run`, `runUntil` and `runFor` reject with the first violation.
+ */
 export class SimCluster {
   readonly world: World;
-  readonly merges = new MergeCheck();
+  readonly checks: ClusterChecks;
   readonly #options: SimClusterOptions;
   readonly #seeds: readonly string[];
   readonly #machines: SimNode[];
@@ -72,6 +80,7 @@ export class SimCluster {
 
   constructor(options: SimClusterOptions) {
     this.world = options.world ?? new World(options.seed, { taskModules: TASK_MODULES, ...options });
+    this.checks = new ClusterChecks(this.world, options.minGroups ?? 1);
     this.#options = options;
     this.#seeds = Array.from({ length: options.nodes ?? 3 }, (_, i) => this.#hostOf(i));
     this.#machines = this.#seeds.map((host, position) => this.#makeNode(host, position));
@@ -87,8 +96,25 @@ export class SimCluster {
     const config = simConfig(host, this.#seeds, ownFlags, changes);
     const node = new SimNode(this.world.addMachine(host, machine?.(position)), config, blockRows);
     node.runningNodes = () => this.nodes.filter(({ state }) => state === "runs").map(({ name }) => name);
-    this.merges.watch(node);
+    this.checks.watch(node, position < this.#seeds.length ? position + 1 : 0);
+    if (this.#options.isSupervised) this.supervise(node);
     return node;
+  }
+
+  /** Restarts the machine's node whenever it exits on its own. Call it at most once per machine. */
+  supervise(node: SimNode): void {
+    const stopReplacing = (): void => {
+      if (node.join?.replace === true) node.join = { replace: false };
+    };
+    // If the disk is emptied again, the cluster must reject the node instead of replacing it once more.
+    node.onServing.push(stopReplacing);
+    node.onFailure.push(({ code }) => {
+      // The node that it should replace has been removed in the meantime.
+      if (code === "NODE_UNKNOWN") stopReplacing();
+      this.world.network.owner.after(RESTART_AFTER_MS, "supervisor", () => {
+        if (node.state === "failed" && !node.isRemoved) node.start();
+      });
+    });
   }
 
   /** All nodes except those that were removed from the cluster and have stopped. */

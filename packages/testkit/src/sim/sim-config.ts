@@ -6,6 +6,10 @@ const META_PORT = 9003;
 const DATA_PORT = 40010;
 const CLIENT_PORT = 55560;
 
+/** Where the data or the log of a node is kept while an empty disk takes its place. */
+export const DATA_ASIDE = "/data-aside";
+export const LOG_ASIDE = "/log-aside";
+
 /**
  * Sizes so small that a light load causes flushes, new log segments and log truncation within seconds. Groups split
  * into only two parts, because each replica takes time to simulate.

@@ -1,4 +1,4 @@
-import { asRingtideError, type Compute, type Config, type Passwords, type RingtideError } from "@ringtide/common";
+import { asRingtideError, type Config, type GroupNumber, type Passwords, type RingtideError } from "@ringtide/common";
 import { Node, type NodeOptions } from "@ringtide/server";
 import type { ReceiversConfig } from "@ringtide/session";
 import { simCompression } from "../ports/sim-compression.ts";
@@ -19,14 +19,18 @@ export const OWNER_KEY = "owner";
 /** The generation interval. The real one, an hour, is longer than a run. */
 export const AGE_INTERVAL_MS = 2000;
 
-/** The format versions that each release supports. */
-const RELEASES = {
+/** The format versions that each release supports, oldest release first. */
+export const RELEASES = {
   "0.1.0": { encoderVersion: 1, clusterVersion: 1 },
   "0.2.0": { encoderVersion: 2, clusterVersion: 2 },
   "0.3.0": { encoderVersion: 2, clusterVersion: 3 },
+  "0.4.0": { encoderVersion: 3, clusterVersion: 4 },
+  "0.5.0": { encoderVersion: 3, clusterVersion: 5 },
 } as const;
 
 export type Release = keyof typeof RELEASES;
+
+export type NodePorts = NodeOptions["ports"];
 
 export type NodeState = "off" | "starting" | "runs" | "stopping" | "failed";
 
@@ -35,18 +39,18 @@ export class SimNode {
   readonly name: string;
   readonly machine: Machine;
   readonly config: Config;
-  /** Returns the environment interfaces for the server. Checks replace this to observe the server. */
-  portsOf: (process: Process) => NodeOptions["ports"] = (process) => process;
-  /** Returns the `Compute` interface for the server's worker tasks. Checks replace this too. */
-  computeOf: (compute: Compute) => Compute = (compute) => compute;
+  /** Applied in order to the environment interfaces of each new process, to observe or change what the server does. */
+  readonly portWrappers: ((ports: NodePorts) => NodePorts)[] = [];
   /** Returns the threads for large aggregates. By default there are none. */
   scansOf: (process: Process) => NodeOptions["scans"] = () => undefined;
   /** Called when a process has ended in any way. */
-  onEnded: (() => void) | undefined;
+  readonly onEnded: (() => void)[] = [];
   /** Called when a process begins to serve. */
-  onServing: (() => void) | undefined;
+  readonly onServing: (() => void)[] = [];
   /** Called when a process exits on its own, because it failed to start or hit a fatal error. */
-  onFailure: ((error: RingtideError) => void) | undefined;
+  readonly onFailure: ((error: RingtideError) => void)[] = [];
+  /** Called when the machine has got an empty disk for a new node. */
+  readonly onRenewed: (() => void)[] = [];
   /** Limits the next start to the format versions of this release. Later starts use the newest versions. */
   release: Release | undefined;
   /** How the node joins a cluster with an empty disk. If undefined, it forms one with the other seed nodes. */
@@ -93,6 +97,12 @@ export class SimNode {
     return this.machine.process?.owner.isPaused === true;
   }
 
+  /** Returns the folders of a replica on the mounted disks. There are two while it moves between disks. */
+  foldersOf(group: GroupNumber): readonly string[] {
+    const folders = this.config.dataDirs.map((directory) => `${directory}/groups/${group}`);
+    return folders.filter((folder) => this.machine.diskAt(folder).tree.find(folder) !== undefined);
+  }
+
   /** Starts a process. `state` becomes "runs" once it serves, or "failed". */
   start(): void {
     const process = this.machine.start();
@@ -104,8 +114,7 @@ export class SimNode {
     const versions = this.release === undefined ? {} : RELEASES[this.release];
     const { signal } = this.#stop;
     this.release = undefined;
-    const own = this.portsOf(process);
-    const ports = { ...own, compute: this.computeOf(own.compute) };
+    const ports = this.portWrappers.reduce<NodePorts>((inner, wrap) => wrap(inner), process);
     const { join } = this;
     const onRemoved = () => {
       if (this.machine.process !== process) return;
@@ -130,7 +139,7 @@ export class SimNode {
       if (this.machine.process !== process) return;
       this.#node = node;
       this.#state = "runs";
-      this.onServing?.();
+      for (const hook of this.onServing) hook();
       if (this.#isRemoved) this.stop();
     }, fail);
   }
@@ -146,6 +155,7 @@ export class SimNode {
     this.machine.disk.clear();
     this.#isRemoved = false;
     this.join = join;
+    for (const hook of this.onRenewed) hook();
   }
 
   /** Handles a process that has exited on its own. */
@@ -156,8 +166,8 @@ export class SimNode {
     process.logger.fatal("the node stops", { code: this.#failure.code, reason: this.#failure.message });
     this.#ended("failed");
     this.machine.kill();
-    this.onEnded?.();
-    this.onFailure?.(this.#failure);
+    for (const hook of this.onEnded) hook();
+    for (const hook of this.onFailure) hook(this.#failure);
   }
 
   #ended(state: NodeState): void {
@@ -169,14 +179,14 @@ export class SimNode {
   kill(): void {
     this.#ended("off");
     this.machine.kill();
-    this.onEnded?.();
+    for (const hook of this.onEnded) hook();
   }
 
   /** Cuts the machine's power: data that was not synced may be lost. */
   losePower(): void {
     this.#ended("off");
     this.machine.losePower();
-    this.onEnded?.();
+    for (const hook of this.onEnded) hook();
   }
 
   /**

@@ -1,48 +1,29 @@
-import { type Config, META_GROUP, type NodeId, type RingtideError, utf8Text } from "@ringtide/common";
-import type { DiskStore } from "../ports/disk/disk-store.ts";
-import type { Step } from "../ports/scheduler.ts";
-import type { Process } from "../ports/world.ts";
+import { type Config, META_GROUP, type NodeId, type RingtideError } from "@ringtide/common";
 import { SeededRandom } from "../random/seeded-random.ts";
 import { callGood } from "./call-good.ts";
 import { AnswerCheck } from "./checks/answer-check.ts";
-import { ConsensusChecks } from "./checks/consensus-checks.ts";
-import { EntryCheck } from "./checks/entry-check.ts";
-import { FileChecks } from "./checks/file-checks.ts";
-import { LogImage } from "./checks/log-image.ts";
-import { NodeObserver } from "./checks/node-observer.ts";
-import { checkOlderCopy } from "./checks/older-copy-check.ts";
-import { checkRepair } from "./checks/repair-check.ts";
-import { checkStore } from "./checks/store-check.ts";
-import { watchDisk } from "./checks/watch-disk.ts";
 import type { Coverage } from "./coverage.ts";
 import { judgeEnd } from "./endings.ts";
 import { rotAllFiles, rotOnTwo } from "./faults/disk-faults.ts";
-import type { Scene } from "./faults/fault.ts";
+import { createScene, type Scene } from "./faults/fault.ts";
 import { drawPlan, makeElastic, Nemesis } from "./faults/nemesis.ts";
-import { Troubles } from "./faults/troubles.ts";
 import { countLogLine } from "./log-events.ts";
+import { traceWorld, watchLogs } from "./plain-cluster.ts";
 import { findDifferences, isSettled } from "./quiet-point.ts";
 import { SimCluster } from "./sim-cluster.ts";
 import { drawBlockRows, SMALL_SIZES } from "./sim-config.ts";
-import type { SimNode } from "./sim-node.ts";
+import { RELEASES, type Release, type SimNode } from "./sim-node.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
-
-/**
- * Events in which groups act on what they have received, so that other nodes may see the result. Checks run after these
- * events. The other events only deliver something.
- */
-const ACTS: ReadonlySet<string> = new Set(["turn", "timer", "datasync", "kv sync"]);
+/** The default of default_replica_num. Each founding node has a replica of this many groups. */
+const REPLICAS = 3;
 
 /**
  * Time within which a node must answer a request. Nodes have their own time limits, and a write may wait three times:
  * for the meta group to create its storage group, for the node to learn of that, and for the data group.
  */
 const ANSWER_LIMIT_MS = 8000;
-
-/** A node that exits on its own is restarted after this time, as a supervisor would do. */
-const RESTART_AFTER_MS = 1500;
 
 /**
  * Share of the seeds in which a log is damaged after the cluster has recovered. The damage waits up to `ROT_WITHIN_MS`
@@ -67,23 +48,13 @@ const SLOW_MACHINES_CHANCE = 0.25;
 
 /** Share of the seeds with nodes of an earlier version. */
 const OLD_PROGRAMS_CHANCE = 0.3;
+/** Share of those seeds with the previous release, from which most clusters upgrade. */
+const PREVIOUS_RELEASE_CHANCE = 0.5;
 
 /** Of every three seeds, the first has nodes that join and leave, and the second has replicas that differ. */
 const ELASTIC_EVERY = 3;
 /** In every fourth elastic seed, ordinary faults last long enough for nodes to be marked as dead. */
 const DEAD_NODES_EVERY = 4 * ELASTIC_EVERY;
-
-const IDENTITY = "/data/identity.json";
-
-/** Returns the id that a cluster has assigned to the node with this disk. Undefined before it has joined. */
-function joinedAs(disk: DiskStore): NodeId | undefined {
-  if (disk.tree.find(IDENTITY) === undefined) return undefined;
-  const { nodeUuid, known } = JSON.parse(utf8Text(disk.content(IDENTITY))) as {
-    readonly nodeUuid: string;
-    readonly known?: { readonly nodes: readonly { readonly id: NodeId; readonly uuid: string }[] };
-  };
-  return known?.nodes.find(({ uuid }) => uuid === nodeUuid)?.id;
-}
 
 /** Configuration keys that differ from the defaults. Some of them differ from seed to seed. */
 export function drawFlags(random: SeededRandom): Record<string, string> {
@@ -135,36 +106,26 @@ function drawSlowWorkMs(random: SeededRandom, nodes: number): (number | undefine
 function drawOldPrograms(random: SeededRandom, nodes: readonly SimNode[], isElastic: boolean): number {
   if (!random.chance(OLD_PROGRAMS_CHANCE)) return 0;
   const old = nodes.filter(() => random.chance(0.5));
-  const release = isElastic || random.chance(0.5) ? "0.2.0" : "0.1.0";
+  const releases = (Object.keys(RELEASES) as Release[]).filter((one) => !isElastic || one !== "0.1.0");
+  const release = random.chance(PREVIOUS_RELEASE_CHANCE) ? releases.at(-1) : random.pick(releases.slice(0, -1));
   for (const node of old) node.release = release;
   return old.length;
 }
 
-/** The simulation of one seed: a cluster with all checks and all faults. */
+/** The cluster of the default scenario, with all faults. */
 export class Simulation {
   readonly cluster: SimCluster;
   readonly nemesis: Nemesis;
   readonly scene: Scene;
-  /** The observer of each machine's current node. */
-  readonly #observers = new Map<string, NodeObserver>();
-  readonly #allObservers: NodeObserver[] = [];
-  readonly #images = new Map<NodeId, LogImage>();
-  /** The logs of nodes that have no id yet, by machine. */
-  readonly #joining = new Map<string, LogImage>();
-  readonly #entries = new EntryCheck();
-  readonly #files = new FileChecks();
   /** Nodes join and leave. */
   readonly isElastic: boolean;
-  /** Observers of nodes that have served at least once. */
-  readonly #served = new Set<NodeObserver>();
+  /** The ids of the nodes that have served at least once. */
+  readonly #served = new Set<NodeId>();
   readonly #answers = new Map<SimNode, AnswerCheck>();
   readonly #coverage: Coverage;
   readonly #trace: ((line: string) => void) | undefined;
-  readonly #consensus: ConsensusChecks;
   #hasFormed = false;
   #firstLeaders = 0;
-  #leaderChangedMs = 0;
-  #error: unknown;
 
   constructor(seed: number, random: SeededRandom, coverage: Coverage, trace: ((line: string) => void) | undefined) {
     this.#coverage = coverage;
@@ -173,11 +134,13 @@ export class Simulation {
     const rates = Array.from({ length: nodes }, () => random.between(0.995, 1.005));
     const slowWorkMs = drawSlowWorkMs(new SeededRandom(~seed), nodes);
     coverage.add("machine that applies slowly", slowWorkMs.filter((workMs) => workMs !== undefined).length);
+    this.isElastic = seed % ELASTIC_EVERY === 1;
     this.cluster = new SimCluster({
       seed,
       nodes,
       flags: { ...drawFlags(random), ...(seed % DEAD_NODES_EVERY === 10 && { dead_node_after_ms: "2000" }) },
       changes: drawSizes(random),
+      minGroups: this.isElastic ? 1 : REPLICAS,
       blockRows: drawBlockRows(seed),
       machine: (position) => ({
         clockRate: rates[position] ?? 1,
@@ -185,100 +148,48 @@ export class Simulation {
         slowWorkMs: slowWorkMs[position],
       }),
     });
-    this.isElastic = seed % ELASTIC_EVERY === 1;
     const old = drawOldPrograms(new SeededRandom(seed ^ 0x0e2c0de2), this.cluster.nodes, this.isElastic);
     coverage.add("node of an earlier version", old);
-    const { scheduler, logs } = this.cluster.world;
-    this.#consensus = new ConsensusChecks(this.#images, (violation) => this.#note(violation));
-    for (const [i, node] of this.cluster.nodes.entries()) this.#watch(node, i + 1);
-    scheduler.onStep = (step) => this.#onStep(step);
-    logs.onLine = (line) => {
-      countLogLine(line, coverage);
-      const writer = this.cluster.nodes.find(({ name }) => name === line.process);
-      this.#keep(() => checkStore(line, writer?.machine.disk));
-      if (writer !== undefined) checkRepair(line, writer).catch((error: unknown) => this.#note(error));
-      this.#keep(() => this.#files.differences.look(line, this.#observers.get(line.process)?.id ?? 0));
-      this.#trace?.(`${line.process} says ${line.level}: ${line.message} ${JSON.stringify(line.fields)}`);
-    };
-    this.scene = {
+    for (const node of this.cluster.nodes) this.#watch(node);
+    traceWorld(this.cluster, trace);
+    watchLogs(this.cluster, (line) => countLogLine(line, coverage));
+    this.scene = createScene({
       cluster: this.cluster,
       random: random.fork(),
-      damaged: new Map(),
-      strangers: new Set(),
-      olderCopies: new Set(),
-      troubles: new Troubles(this.cluster),
       join: (node, how) => {
         node.renew(how);
-        this.#watch(node, 0);
+        if (!this.#answers.has(node)) this.#watch(node);
         node.start();
       },
-      differences: this.#files.differences,
       say: (line) => this.say(line),
       count: (name) => coverage.add(name),
-      look: (node) => this.#keep(() => this.#observers.get(node.name)?.observe()),
-      accuse: (violation) => this.#note(violation),
-    };
+    });
     const plan = { ...drawPlan(random), hasDifferences: seed % ELASTIC_EVERY === 2 };
     this.nemesis = new Nemesis(this.scene, this.isElastic ? makeElastic(plan) : plan);
   }
 
-  /** Observes a node from its first start on an empty disk. `id` is 0 if the node gets its id by joining. */
-  #watch(node: SimNode, id: NodeId): void {
-    const answers = this.#answers.get(node) ?? new AnswerCheck(ANSWER_LIMIT_MS);
+  /** Adds the checks that depend on this scenario's timeouts and faults. */
+  #watch(node: SimNode): void {
+    const { checks } = this.cluster;
+    const answers = new AnswerCheck(ANSWER_LIMIT_MS);
     this.#answers.set(node, answers);
-    const image = new LogImage(id, this.#entries);
-    if (id === 0) this.#joining.set(node.name, image);
-    else this.#images.set(id, image);
-    const groups = this.isElastic ? 1 : node.config.defaultReplicaNum;
-    const observer = new NodeObserver(node, image, this.#consensus, this.#files, groups);
-    this.#observers.set(node.name, observer);
-    this.#allObservers.push(observer);
-    const isOlder = () => this.scene.olderCopies.has(node);
-    // A stale copy contradicts what its node did before, so it has a separate check.
-    node.portsOf = (process) => (isOlder() ? process : { ...process, ...watched(process) });
-    const watched = (process: Process) => ({
-      net: answers.watch(process.net),
-      disk: watchDisk(process.disk, image, {
-        onLogRead: () => {
-          if (node.state === "runs") this.#consensus.catchUps.diskReads++;
-        },
-        onDeletion: (group) => this.#keep(() => this.#consensus.deleted(image.node, group)),
-        onViolation: (violation) => this.#note(violation),
-      }),
-    });
-    node.onEnded = () => {
+    node.portWrappers.push((ports) =>
+      checks.olderCopies.has(node) ? ports : { ...ports, net: answers.watch(ports.net) },
+    );
+    node.onEnded.push(() => {
       answers.forget();
       if (node.isRemoved) this.#coverage.add("removed node stopped");
-      if (!isOlder()) this.#keep(() => observer.ended());
-    };
-    node.onServing = () => {
-      if (isOlder()) return;
-      if (this.#joining.has(node.name)) this.#identify(node);
-      if (node.join !== undefined && !this.#served.has(observer))
+    });
+    node.onServing.push(() => {
+      if (checks.olderCopies.has(node)) return;
+      if (node.join !== undefined && !this.#served.has(checks.idOf(node)))
         this.#coverage.add(node.join.replace ? "lost node replaced" : "node joined");
       else if (this.#hasFormed) this.#coverage.add("restart");
-      this.#served.add(observer);
-      // If the disk is emptied again, the cluster must reject the node instead of replacing it once more.
-      if (node.join?.replace === true) node.join = { replace: false };
-      this.#keep(() => observer.started());
-    };
-    node.onFailure = (error) => {
-      this.#keep(() => this.#judgeEnd(node, error));
-      this.cluster.world.network.owner.after(RESTART_AFTER_MS, "supervisor", () => {
-        if (node.state === "failed" && !node.isRemoved) node.start();
-      });
-    };
-  }
-
-  /** Records the id of a node that has joined, before it acts in any group. */
-  #identify({ name, machine }: SimNode): void {
-    const image = this.#joining.get(name);
-    const id = joinedAs(machine.disk);
-    if (image === undefined || id === undefined) return;
-    this.#joining.delete(name);
-    image.node = id;
-    this.#images.set(id, image);
-    this.#consensus.joined(id);
+      this.#served.add(checks.idOf(node));
+    });
+    node.onFailure.push((error) => checks.guard(() => this.#judgeEnd(node, error)));
+    // Last, because the supervisor changes `node.join`.
+    this.cluster.supervise(node);
   }
 
   #judgeEnd(node: SimNode, error: RingtideError): void {
@@ -294,30 +205,17 @@ export class Simulation {
       this.#coverage.add("node refused to risk a vote");
     } else if (error.code === "DISK_CORRUPT" && this.scene.strangers.has(node)) this.#coverage.add("stranger refused");
     // The cluster could not admit the node for a while. It is restarted and retries.
-    else if (this.#joining.has(node.name) && error.spec.retryable) this.#coverage.add("join given up");
+    else if (this.cluster.checks.idOf(node) === 0 && error.spec.retryable) this.#coverage.add("join given up");
     // The lost node has been removed by now. The new one joins without replacing it, as the error advises.
     else if (node.join?.replace === true && error.code === "NODE_UNKNOWN" && this.nemesis.counts.has("node leaves"))
       node.join = { replace: false };
     else judgeEnd(node.name, error, this.nemesis.counts, this.#coverage);
   }
 
-  #keep(check: () => void): void {
-    try {
-      check();
-    } catch (error) {
-      this.#note(error);
-    }
-  }
-
-  /** Keeps an error found outside of an event. The next event ends the run with it. */
-  #note(error: unknown): void {
-    this.#error ??= error;
-  }
-
   /** Call when the cluster has formed. Starts the faults, and the counts of their consequences. */
   beginFaults(): void {
     this.#hasFormed = true;
-    this.#firstLeaders = this.#consensus.leaderChanges;
+    this.#firstLeaders = this.cluster.checks.leaderChanges;
     this.nemesis.start();
   }
 
@@ -326,31 +224,8 @@ export class Simulation {
     return this.cluster.node(0).config.memtableMemoryPercent === 0;
   }
 
-  /** Time since any group got a new leader. */
-  get sinceLeaderChangeMs(): number {
-    return this.cluster.world.nowMs - this.#leaderChangedMs;
-  }
-
-  /** Runs the checks that need the final partition table. */
-  checkRequests(): void {
-    const table = this.cluster.nodes[0]?.node?.cluster.metaState.table;
-    this.#consensus.requests.check((group) => table?.plan(group)?.origin);
-  }
-
   say(line: string): void {
     this.#trace?.(`--- ${line}`);
-  }
-
-  #onStep({ owner, label, atMs }: Step): void {
-    this.#trace?.(`${atMs.toFixed(3)} ${owner.name} ${label}`);
-    if (this.#error !== undefined) throw this.#error;
-    if (!ACTS.has(label)) return;
-    if (this.#joining.has(owner.name)) for (const node of this.cluster.nodes) this.#identify(node);
-    const { leaderChanges } = this.#consensus;
-    const older = Array.from(this.scene.olderCopies).find(({ name }) => name === owner.name);
-    if (older === undefined) this.#observers.get(owner.name)?.observe();
-    else checkOlderCopy(older);
-    if (this.#consensus.leaderChanges > leaderChanges) this.#leaderChangedMs = atMs;
   }
 
   /** Ends all faults. Returns whether the cluster came to rest within `limitMs`. */
@@ -362,7 +237,7 @@ export class Simulation {
       node.resume();
       if (node.state === "off" || node.state === "failed") node.start();
     }
-    const { differences } = this.#files;
+    const { differences } = this.scene;
     const goneHome = callGood(this.cluster, differences, (line) => this.say(line));
     const settled = await world.scheduler.runUntil(() => this.#hasSettled(), world.nowMs + limitMs);
     if (settled) await findDifferences(this.cluster, differences);
@@ -431,15 +306,9 @@ export class Simulation {
   /** Adds the counts of the run to the coverage. */
   finish(): void {
     for (const [kind, count] of this.nemesis.counts) this.#coverage.add(`fault: ${kind}`, count);
-    for (const observer of this.#allObservers) this.#coverage.add("memtable flushed", observer.flushes);
-    this.#coverage.add("state digest confirmed", this.#files.agreements);
-    for (const observer of this.#allObservers) this.#coverage.add("group became quiescent", observer.quietTimes);
     for (const { refusals } of this.#answers.values()) this.#coverage.add("write refused for lack of memory", refusals);
-    const { leaderChanges, catchUps, configurations } = this.#consensus;
-    this.#coverage.add("leader change", leaderChanges - this.#firstLeaders);
-    this.#coverage.add("catch-up from the log on disk", catchUps.fromDisk);
-    this.#coverage.add("catch-up from memory", catchUps.fromMemory);
-    this.#coverage.add("members changed", configurations.counts.simple);
-    this.#coverage.add("members changed through a joint configuration", configurations.counts.joint);
+    const { checks } = this.cluster;
+    this.#coverage.merge(checks.counts());
+    this.#coverage.add("leader change", checks.leaderChanges - this.#firstLeaders);
   }
 }

@@ -4,7 +4,7 @@ import { EPOCH_MS } from "../../ports/sim-clock.ts";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
 import type { Coverage } from "../coverage.ts";
-import { supervise, untilNewestVersion } from "../plain-cluster.ts";
+import { untilNewestVersion } from "../plain-cluster.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 import { Inbox } from "./inbox.ts";
@@ -65,7 +65,6 @@ export class AlertSite {
 
   prepare(node: SimNode): void {
     node.receivers = RECEIVERS;
-    supervise(this.cluster, node);
   }
 
   async execute(sql: string): Promise<void> {

@@ -85,11 +85,9 @@ export async function randomFaults(
 /** Returns a check that no rule went back in time. To a receiver, that would only look like repeated messages. */
 function watchChanges({ cluster }: AlertSite): () => void {
   const { scheduler } = cluster.world;
-  const trace = scheduler.onStep;
   const latest = new Map<string, { readonly revision: number; readonly atMs: number }>();
   let repeated: string | undefined;
-  scheduler.onStep = (step) => {
-    trace?.(step);
+  scheduler.onStep.push(() => {
     for (const { node } of cluster.nodes)
       for (const { order, alert } of node?.cluster.metaState.alertRules ?? []) {
         const before = latest.get(order.name) ?? { revision: 0, atMs: 0 };
@@ -98,7 +96,7 @@ function watchChanges({ cluster }: AlertSite): () => void {
         if (atMs < before.atMs) repeated ??= `${order.name} ran for ${atMs} after ${before.atMs}`;
         latest.set(order.name, { revision: alert.revision, atMs });
       }
-  };
+  });
   return () => {
     if (repeated !== undefined) throw new Violation("no run before a stored change is repeated", repeated);
   };

@@ -22,7 +22,12 @@ const FLAGS = { tick_ms: "100", heartbeat_interval_ms: "300" };
 export async function runAlertsSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const script = SCRIPTS.get(seed % 10);
   const nodes = script === busyNode ? 1 : 3;
-  const cluster = new SimCluster({ seed, nodes, flags: { ...FLAGS, default_replica_num: String(nodes) } });
+  const cluster = new SimCluster({
+    seed,
+    isSupervised: true,
+    nodes,
+    flags: { ...FLAGS, default_replica_num: String(nodes) },
+  });
   const coverage = new Coverage();
   const site = new AlertSite(cluster, new SeededRandom(seed), coverage);
   traceWorld(cluster, options.trace);

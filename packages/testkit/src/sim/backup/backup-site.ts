@@ -11,7 +11,6 @@ import { parseAddress } from "@ringtide/common";
 import type { ObjectStore } from "@ringtide/object-store";
 import { simCompression } from "../../ports/sim-compression.ts";
 import type { Process } from "../../ports/world.ts";
-import { supervise } from "../plain-cluster.ts";
 import { SimCluster, type SimClusterOptions } from "../sim-cluster.ts";
 import { clientAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -42,15 +41,13 @@ export class BackupSite {
 
   constructor(options: SimClusterOptions) {
     this.#options = options;
-    this.cluster = new SimCluster(options);
+    this.cluster = new SimCluster({ ...options, isSupervised: true });
     this.store = new SimStore(this.cluster.world);
-    for (const node of this.cluster.nodes) supervise(this.cluster, node);
   }
 
   /** Starts a machine with an empty disk. Its node joins the cluster. */
   join(node: SimNode, how: { readonly replace: boolean }): void {
     node.renew(how);
-    supervise(this.cluster, node);
     node.start();
   }
 

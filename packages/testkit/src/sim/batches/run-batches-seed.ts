@@ -12,7 +12,6 @@ import {
   RECOVERY_LIMIT_MS,
   settle,
   splitGroups,
-  supervise,
   traceWorld,
   untilNewestVersion,
   watchLogs,
@@ -42,12 +41,11 @@ export async function runBatchesSeed(seed: number, options: SeedOptions = {}): P
   const sizes = { ...SMALL_SIZES, memtableCloseBytes: 32 * KIB };
   const cluster = new SimCluster({
     seed,
+    isSupervised: true,
     changes: { ...sizes, expiryIntervalMs: 500, commitDelayMs: random.pick([0, 0, 100]) },
   });
   // Only one node has a flush thread, so equal replicas show that files do not depend on it.
-  for (const node of cluster.nodes.slice(0, 1))
-    node.portsOf = (process) => ({ ...process, flushCompute: process.compute });
-  for (const node of cluster.nodes) supervise(cluster, node);
+  cluster.node(0).portWrappers.push((ports) => ({ ...ports, flushCompute: ports.compute }));
   traceWorld(cluster, options.trace);
   watchLogs(cluster, ({ message, fields }) => {
     if (message === "expired series removed") coverage.add("series expired", Number(fields["series"]));

@@ -30,6 +30,8 @@ function configurationText(configuration: Configuration): string {
 export class ConfigurationCheck {
   /** The committed configurations of each group, starting with its initial one. */
   readonly #committed = new Map<GroupNumber, Place[]>();
+  /** The last forced configuration of each group. It commits all entries up to its own. */
+  readonly #forced = new Map<GroupNumber, Place>();
   /** Number of committed configurations, for the coverage table. */
   readonly counts = { joint: 0, simple: 0 };
 
@@ -57,6 +59,13 @@ export class ConfigurationCheck {
     if (configuration.votersOutgoing.length > 0) this.counts.joint++;
     else this.counts.simple++;
     this.#committed.get(group)?.push({ index, configuration });
+  }
+
+  /** Call when `survivor` makes itself the only voter at `index`, and has the committed entries up to `keptIndex`. */
+  forced(group: GroupNumber, survivor: NodeId, index: number, keptIndex: number): void {
+    const kept = this.#committed.get(group)?.filter((place, i) => i === 0 || place.index <= keptIndex);
+    if (kept !== undefined) this.#committed.set(group, kept);
+    this.#forced.set(group, { index, configuration: { ...NOBODY, voters: [survivor] } });
   }
 
   check(node: NodeId, group: GroupNumber, status: CheckedStatus, image: LogImage): void {
@@ -103,6 +112,8 @@ export class ConfigurationCheck {
    */
   inForceAt(group: GroupNumber, index: number, status: CheckedStatus, image: LogImage): readonly Configuration[] {
     const { configuration, configurationIndex } = status;
+    const forced = this.#forced.get(group);
+    if (forced !== undefined && index <= forced.index) return [forced.configuration];
     if (index >= configurationIndex) return [configuration];
     const before = this.#changeBefore(group, configurationIndex, image);
     if (before === undefined) return [configuration];

@@ -59,11 +59,15 @@ export class ConsensusChecks {
   readonly #trust = new TrustCheck();
   /** Replicas that were members since their group began. */
   readonly #constant = new Set<string>();
+  /** Groups that `force-quorum` has started again without their rows and terms. */
+  readonly #recreated = new Set<GroupNumber>();
 
   /** `observe` throws most violations. Those found between two calls go to `onViolation`. */
   constructor(images: ReadonlyMap<NodeId, LogImage>, onViolation: (violation: Violation) => void) {
     this.#images = images;
-    this.reads = new ReadCheck((group) => this.#committed.get(group)?.last ?? 0, onViolation);
+    const mustSee = (group: GroupNumber, node: NodeId): number =>
+      images.get(node)?.abandoned.has(group) ? 0 : (this.#committed.get(group)?.last ?? 0);
+    this.reads = new ReadCheck(mustSee, onViolation);
   }
 
   /** Call when the process of a node has ended. */
@@ -93,6 +97,39 @@ export class ConsensusChecks {
         "no replica is deleted that its group counts on",
         `node ${node} deletes its replica of ${groupName(group)}, whose voters are ${voters}`,
       );
+  }
+
+  /** Call before a group without a survivor is started again, empty. */
+  recreated(group: GroupNumber): void {
+    this.#recreated.add(group);
+  }
+
+  /**
+   * Call before `survivor` makes itself the only voter. Forgets the committed entries that it lacks, and checks that only
+   * lost nodes knew them to be committed. Returns the index of the last committed entry that remains.
+   */
+  forced(survivor: NodeId, group: GroupNumber, lost: readonly NodeId[]): number {
+    const isRecreated = this.#recreated.has(group);
+    const committed = this.#committedOf(group);
+    const lacking = committed.crcs.findIndex((crc, at) => crc !== undefined && !this.#has(survivor, group, at, crc));
+    const keptIndex = lacking < 0 ? committed.last : lacking - 1;
+    for (const node of this.#images.keys()) {
+      const { commit = 0 } = this.#floors.get(`${node}/${group}`) ?? {};
+      if (lacking >= 0 && commit >= lacking && !isRecreated && !lost.includes(node) && this.#countsOn(node, group))
+        throw new Violation(
+          "a forced quorum keeps what survivors committed",
+          `node ${survivor} forces ${groupName(group)} without entry ${lacking}, which node ${node} has committed`,
+        );
+    }
+    committed.last = keptIndex;
+    for (const list of [committed.crcs, committed.terms, committed.committedIn]) list.splice(keptIndex + 1);
+    for (const [key, leader] of this.#leaders)
+      if (key.startsWith(`${group}/`) && (isRecreated || lost.includes(leader))) this.#leaders.delete(key);
+    const lastIndex = Math.max(keptIndex, this.#images.get(survivor)?.lastDurable(group) ?? 0);
+    this.configurations.forced(group, survivor, lastIndex + 1, keptIndex);
+    this.leases.forced(group);
+    this.#trust.forced(group, keptIndex);
+    return keptIndex;
   }
 
   /**
@@ -181,7 +218,7 @@ export class ConsensusChecks {
     const { checkpointIndex, origin, status, hasRotted, hasDiffered } = view;
     if (checkpointIndex < before && !hasRotted && !hasDiffered && this.#countsOn(view.node, view.group))
       throw new Violation("no checkpoint is lost", `${where(view)}: it was ${before}, and is ${checkpointIndex}`);
-    if (origin === undefined || checkpointIndex === 0) return;
+    if (origin === undefined || checkpointIndex === 0 || this.#recreated.has(view.group)) return;
     const { group, index } = origin;
     const term = this.#committed.get(group)?.terms[index] ?? 0;
     if (checkpointIndex < index || status.term < term)
@@ -316,14 +353,19 @@ export class ConsensusChecks {
       throw new Violation("leaders commit in their own term", `${where(view)} commits ${commit} of term ${entryTerm}`);
   }
 
+  #committedOf(group: GroupNumber): Committed {
+    let committed = this.#committed.get(group);
+    if (committed === undefined) {
+      committed = { crcs: [], terms: [], committedIn: [], last: 0 };
+      this.#committed.set(group, committed);
+    }
+    return committed;
+  }
+
   #observeCommit(view: ReplicaView, from: number, through: number): void {
     const image = this.#images.get(view.node);
     if (image === undefined) return;
-    let committed = this.#committed.get(view.group);
-    if (committed === undefined) {
-      committed = { crcs: [], terms: [], committedIn: [], last: 0 };
-      this.#committed.set(view.group, committed);
-    }
+    const committed = this.#committedOf(view.group);
     for (let index = from + 1; index <= through; index++) {
       const known = committed.crcs[index];
       if (index > view.status.durableIndex) {

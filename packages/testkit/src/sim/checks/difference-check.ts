@@ -31,6 +31,16 @@ export class DifferenceCheck {
   readonly #decided = new Set<string>();
   /** Groups in which an injected difference has spread to all replicas. */
   readonly #overrun = new Set<GroupNumber>();
+  /** The groups of `plantSeveral`. */
+  readonly #several = new Map<GroupNumber, (node: NodeId) => boolean>();
+
+  /**
+   * Announces that any number of a group's replicas will differ. `isWrong` says which do at the moment; the others must
+   * still be identical. A correct replica can be outvoted then, so the caller has to check whose state prevails.
+   */
+  plantSeveral(group: GroupNumber, isWrong: (node: NodeId) => boolean): void {
+    this.#several.set(group, isWrong);
+  }
 
   plant(difference: Difference): void {
     this.#planted.push(difference);
@@ -66,12 +76,12 @@ export class DifferenceCheck {
    * determined.
    */
   hadAny(group: GroupNumber): boolean {
-    return this.#planted.some((one) => one.group === group);
+    return this.#several.has(group) || this.#planted.some((one) => one.group === group);
   }
 
   /** True if this replica ever had a difference. A replica that differs twice within a day stays out of service. */
   had(node: NodeId, group: GroupNumber): boolean {
-    return this.#planted.some((one) => one.node === node && one.group === group);
+    return this.#several.has(group) || this.#planted.some((one) => one.node === node && one.group === group);
   }
 
   /**
@@ -85,7 +95,7 @@ export class DifferenceCheck {
     known: (index: number) => string | undefined,
   ): boolean {
     const open = this.#open;
-    if (this.#overrun.has(group)) return true;
+    if (this.#overrun.has(group) || this.#several.get(group)?.(node)) return true;
     if (open?.group !== group) return false;
     const behind = digests.filter(({ index }) => index >= open.index);
     if (behind.some(({ index, digest }) => digest === known(index))) this.#carriers.delete(node);
@@ -102,6 +112,7 @@ export class DifferenceCheck {
   /** Checks what a node logs. */
   look({ process, message, fields }: SimLogLine, node: NodeId): void {
     const group = String(fields["group"]);
+    if (this.#several.keys().some((one) => groupName(one) === group)) return;
     const ofGroup = this.#planted.filter((one) => groupName(one.group) === group);
     if (message === UNCOMPARED && this.#open !== undefined && groupName(this.#open.group) === group)
       this.#maySpread ||= this.carries(node);

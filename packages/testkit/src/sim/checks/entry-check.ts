@@ -8,6 +8,14 @@ import { Violation } from "./violation.ts";
 export class EntryCheck {
   readonly #known = new Map<string, { readonly crc: number; readonly node: NodeId }>();
 
+  /** Call when a forced quorum may reuse the indexes after this one. */
+  forgetAfter(group: GroupNumber, keptIndex: number): void {
+    for (const key of this.#known.keys()) {
+      const [ofGroup, index = 0] = key.split("/").map(Number);
+      if (ofGroup === group && index > keptIndex) this.#known.delete(key);
+    }
+  }
+
   durable(node: NodeId, group: GroupNumber, { index, term, crc }: Record<"index" | "term" | "crc", number>): void {
     const key = `${group}/${index}/${term}`;
     const known = this.#known.get(key);

@@ -5,6 +5,7 @@ import { Violation } from "./violation.ts";
 
 interface Seen {
   readonly node: NodeId;
+  readonly group: GroupNumber;
   readonly digest: string;
 }
 
@@ -28,6 +29,12 @@ export class FileChecks {
     this.#observeStates(node, group, stateDigests);
   }
 
+  /** Forgets what these nodes wrote for a group, because a forced quorum may reuse their log indexes. */
+  forget(group: GroupNumber, nodes: readonly NodeId[]): void {
+    for (const digests of [this.#digests, this.#stateDigests])
+      for (const [key, seen] of digests) if (seen.group === group && nodes.includes(seen.node)) digests.delete(key);
+  }
+
   #observeFiles(
     node: NodeId,
     group: GroupNumber,
@@ -35,7 +42,7 @@ export class FileChecks {
   ): void {
     for (const { name, digest } of files) {
       const known = this.#digests.get(name);
-      if (known === undefined) this.#digests.set(name, { node, digest });
+      if (known === undefined) this.#digests.set(name, { node, group, digest });
       else if (known.digest !== digest)
         throw new Violation(
           "identical replicas",
@@ -49,7 +56,7 @@ export class FileChecks {
     for (const { index, digest } of digests) {
       const key = `${group} ${index}`;
       const known = this.#stateDigests.get(key);
-      if (known === undefined) this.#stateDigests.set(key, { node, digest });
+      if (known === undefined) this.#stateDigests.set(key, { node, group, digest });
       else if (known.digest === digest) this.#agreements += known.node === node ? 0 : 1;
       else
         throw new Violation(

@@ -42,6 +42,12 @@ export class LeaseCheck {
     this.#leases.get(group)?.delete(node);
   }
 
+  /** Call when a quorum is forced. The survivor knows neither the terms nor the leases of the lost nodes. */
+  forced(group: GroupNumber): void {
+    this.#elected.delete(group);
+    this.#leases.delete(group);
+  }
+
   /** Call when the process of a node has ended. Its leases end with it. */
   ended(node: NodeId): void {
     for (const leases of this.#leases.values()) leases.delete(node);

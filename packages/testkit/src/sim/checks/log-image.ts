@@ -65,6 +65,8 @@ class GroupImage {
 export class LogImage {
   /** 0 until the node has joined a cluster. */
   node: NodeId;
+  /** The groups that `force-quorum` has continued without this node. Its logs of them may contradict the survivors'. */
+  readonly abandoned = new Set<GroupNumber>();
   readonly #entries: EntryCheck;
   readonly #groups = new Map<GroupNumber, GroupImage>();
   /** Unsynced data by file. */
@@ -173,7 +175,7 @@ export class LogImage {
       for (const slot of syncing?.slots ?? []) {
         slot.isDurable = true;
         slot.image.changeCount++;
-        this.#entries.durable(this.node, slot.group, slot);
+        if (!this.abandoned.has(slot.group)) this.#entries.durable(this.node, slot.group, slot);
       }
       for (const state of syncing?.hardStates ?? []) this.#stated(path, state);
     };

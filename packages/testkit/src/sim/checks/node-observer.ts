@@ -2,7 +2,7 @@ import { type Clock, groupName, META_GROUP, type NodeId } from "@ringtide/common
 import type { ReplicaStorage } from "@ringtide/engine";
 import type { Node } from "@ringtide/server";
 import type { DiskStore } from "../../ports/disk/disk-store.ts";
-import { DATA_ASIDE, LOG_ASIDE } from "../faults/fault.ts";
+import { DATA_ASIDE, LOG_ASIDE } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
 import { BudgetCheck } from "./budget-check.ts";
 import type { ConsensusChecks } from "./consensus-checks.ts";
@@ -118,6 +118,7 @@ export class NodeObserver {
   }
 
   #observeGroup(group: number, found: Replica | undefined, clock: Clock, origin?: ReplicaView["origin"]): void {
+    if (this.#image.abandoned.has(group)) return;
     if (found === undefined || found.raft.stopped !== undefined || found.raft.isSuspended) {
       this.#consensus.leases.forget(this.id, group);
       this.#looks.delete(group);

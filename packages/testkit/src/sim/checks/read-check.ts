@@ -11,15 +11,15 @@ interface Confirming {
  * finds more errors than waiting for a client to read an old value.
  */
 export class ReadCheck {
-  readonly #committed: (group: GroupNumber) => number;
+  readonly #committed: (group: GroupNumber, node: NodeId) => number;
   readonly #onViolation: (violation: Violation) => void;
   readonly #watched = new WeakSet<Confirming>();
 
   /**
-   * `committed` returns the last index known to be committed. Violations go to `onViolation`, because the node would
+   * `committed` returns the last index that the node must see. Violations go to `onViolation`, because the node would
    * treat a thrown one as its own error.
    */
-  constructor(committed: (group: GroupNumber) => number, onViolation: (violation: Violation) => void) {
+  constructor(committed: (group: GroupNumber, node: NodeId) => number, onViolation: (violation: Violation) => void) {
     this.#committed = committed;
     this.#onViolation = onViolation;
   }
@@ -30,7 +30,7 @@ export class ReadCheck {
     this.#watched.add(raft);
     const readIndex = raft.readIndex.bind(raft);
     raft.readIndex = (timeoutMs) => {
-      const committed = this.#committed(group);
+      const committed = this.#committed(group, node);
       const confirmed = readIndex(timeoutMs);
       confirmed.then(
         (index) => this.#check(node, group, index, committed),

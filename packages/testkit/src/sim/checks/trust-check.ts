@@ -44,6 +44,12 @@ export class TrustCheck {
     this.#distrusted.delete(`${node}/${group}`);
   }
 
+  /** Call when a forced quorum has discarded the entries after `keptIndex`. No replica has to recover them. */
+  forced(group: GroupNumber, keptIndex: number): void {
+    for (const [key, committed] of this.#committedBefore)
+      if (key.endsWith(`/${group}`)) this.#committedBefore.set(key, Math.min(committed, keptIndex));
+  }
+
   /** True for a replica that was created in a running group and has not caught up yet. */
   isNew(node: NodeId, group: GroupNumber): boolean {
     return !this.#established.has(`${node}/${group}`);

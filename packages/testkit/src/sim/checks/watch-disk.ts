@@ -4,14 +4,14 @@ import { readRecords, readSlot } from "./log-parser.ts";
 
 const SEGMENT = /\/segment-\d+\.log$/;
 const HARD_STATES = /\/hardstate$/;
-const REPLICA = /^\/data\/groups\/(\d+)$/;
+const REPLICA = /^\/[^/]+\/groups\/(\d+)$/;
 
 /** Receives the events observed on a node's disk. */
 export interface DiskObserver {
   /** Called when a part of the log on disk was read. */
   onLogRead(): void;
-  /** Called when the node deletes its replica of a group. */
-  onDeletion(group: GroupNumber): void;
+  /** Called when the node removes the folder of a replica. */
+  onDeletion(group: GroupNumber, path: string): void;
   /** Called when written data violates an invariant. The node would mistake a thrown violation for a disk error. */
   onViolation(violation: unknown): void;
 }
@@ -26,7 +26,7 @@ export function watchDisk(inner: Disk, image: LogImage, observer: DiskObserver):
     },
     removeDir: async (path) => {
       const group = REPLICA.exec(path)?.[1];
-      if (group !== undefined) observer.onDeletion(Number(group));
+      if (group !== undefined) observer.onDeletion(Number(group), path);
       await inner.removeDir(path);
     },
   });

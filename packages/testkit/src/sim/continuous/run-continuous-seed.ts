@@ -11,7 +11,6 @@ import {
   RECOVERY_LIMIT_MS,
   settle,
   splitGroups,
-  supervise,
   traceWorld,
   untilNewestVersion,
 } from "../plain-cluster.ts";
@@ -54,8 +53,7 @@ const knownValue = (start: number, device: string) => (start - EPOCH_MS) / WINDO
 export async function runContinuousSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const random = new SeededRandom(seed);
   const coverage = new Coverage();
-  const cluster = new SimCluster({ seed, blockRows: drawBlockRows(seed) });
-  for (const node of cluster.nodes) supervise(cluster, node);
+  const cluster = new SimCluster({ seed, isSupervised: true, blockRows: drawBlockRows(seed) });
   traceWorld(cluster, options.trace);
   const say = (line: string) => options.trace?.(`--- ${line}`);
   const plan = { kinds: KINDS, meanGapMs: random.between(1500, 5000) };
@@ -90,7 +88,6 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   work.catch(() => undefined); // its errors are handled below
   const join = (node: SimNode, how: { readonly replace: boolean }) => {
     node.renew(how);
-    supervise(cluster, node);
     node.start();
   };
   const nemesis = plainNemesis(cluster, random.fork(), join, faults);

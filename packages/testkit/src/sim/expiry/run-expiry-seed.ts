@@ -6,7 +6,6 @@ import {
   plainNemesis,
   RECOVERY_LIMIT_MS,
   settle,
-  supervise,
   traceWorld,
   untilNewestVersion,
   watchLogs,
@@ -35,6 +34,7 @@ export async function runExpirySeed(seed: number, options: SeedOptions = {}): Pr
   const coverage = new Coverage();
   const cluster = new SimCluster({
     seed,
+    isSupervised: true,
     blockRows: drawBlockRows(seed, [128, 1024]),
     flags: { expiry_interval_ms: String(random.pick([1000, 1000, 5000])) },
     changes: {
@@ -45,7 +45,6 @@ export async function runExpirySeed(seed: number, options: SeedOptions = {}): Pr
       compactionMaxBytes: random.pick([3 * KIB, 8 * KIB, 1024 * KIB]),
     },
   });
-  for (const node of cluster.nodes) supervise(cluster, node);
   traceWorld(cluster, options.trace);
   countCompactions(cluster, coverage);
   const say = (line: string) => options.trace?.(`--- ${line}`);
@@ -79,7 +78,6 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   work.catch(() => undefined); // its errors are handled below
   const join = (node: SimNode, how: { readonly replace: boolean }) => {
     node.renew(how);
-    supervise(cluster, node);
     node.start();
   };
   const nemesis = plainNemesis(cluster, random.fork(), join, faults);

@@ -3,7 +3,7 @@ import { hasCode, parseAddress } from "@ringtide/common";
 import { Collector, SyncTool, type SyncToolSettings } from "@ringtide/export";
 import type { ExportCommand } from "@ringtide/proto";
 import type { Machine, Process } from "../../ports/world.ts";
-import { supervise, writeOwnerFiles } from "../plain-cluster.ts";
+import { writeOwnerFiles } from "../plain-cluster.ts";
 import { SimCluster, type SimClusterOptions } from "../sim-cluster.ts";
 import { clientAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -26,11 +26,10 @@ export class ExportSite {
   readonly #operator: Process;
 
   constructor(options: SimClusterOptions) {
-    this.cluster = new SimCluster(options);
+    this.cluster = new SimCluster({ ...options, isSupervised: true });
     this.store = new SimStore(this.cluster.world);
     this.toolMachines = ["tool1", "tool2"].map((name) => this.cluster.world.addMachine(name));
     this.#operator = this.cluster.addClientProcess();
-    for (const node of this.cluster.nodes) supervise(this.cluster, node);
   }
 
   /** Total bytes sent by the current collectors. */
@@ -42,7 +41,6 @@ export class ExportSite {
   join(node: SimNode, how: { readonly replace: boolean }): void {
     node.machine.killBeside();
     node.renew(how);
-    supervise(this.cluster, node);
     node.start();
   }
 

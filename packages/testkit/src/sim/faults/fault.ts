@@ -4,7 +4,7 @@ import type { DifferenceCheck } from "../checks/difference-check.ts";
 import type { Violation } from "../checks/violation.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
-import type { Troubles } from "./troubles.ts";
+import { Troubles } from "./troubles.ts";
 
 export const FAULT_KINDS = [
   "kill",
@@ -60,10 +60,6 @@ interface Damage {
   readonly isGone: () => boolean;
 }
 
-/** Where the data or the log of a node is kept while an empty disk takes its place. */
-export const DATA_ASIDE = "/data-aside";
-export const LOG_ASIDE = "/log-aside";
-
 /** The context that is passed to every fault. */
 export interface Scene {
   readonly cluster: SimCluster;
@@ -87,6 +83,20 @@ export interface Scene {
   look(node: SimNode): void;
   /** Reports a violation that a fault has detected. */
   accuse(violation: Violation): void;
+}
+
+export function createScene(parts: Pick<Scene, "cluster" | "random" | "join" | "say" | "count">): Scene {
+  const { checks } = parts.cluster;
+  return {
+    ...parts,
+    troubles: new Troubles(parts.cluster),
+    damaged: new Map(),
+    strangers: new Set(),
+    olderCopies: checks.olderCopies,
+    differences: checks.differences,
+    look: (node) => checks.observe(node),
+    accuse: (violation) => checks.report(violation),
+  };
 }
 
 /** A fault that lasts for a while. */

@@ -1,17 +1,9 @@
 import { Violation } from "../checks/violation.ts";
 import { stays } from "../placement.ts";
+import { DATA_ASIDE, LOG_ASIDE } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
 import { type Crash, crashSoon, KILL, POWER_LOSS } from "./crash.ts";
-import {
-  DATA_ASIDE,
-  type FaultUnderWay,
-  LOG_ASIDE,
-  type Scene,
-  type StartFault,
-  spareNode,
-  startAgain,
-  upNodes,
-} from "./fault.ts";
+import { type FaultUnderWay, type Scene, type StartFault, spareNode, startAgain, upNodes } from "./fault.ts";
 import { together } from "./troubles.ts";
 
 /** Crashes a node, and starts it again after a while, unless something else has started it. */

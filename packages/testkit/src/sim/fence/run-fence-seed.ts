@@ -153,6 +153,7 @@ class FenceRun {
     this.#note(isNamed ? "forced with --lost" : "forced without --lost");
     // Without names, the command finds a lost node only after the leaders of its groups have stepped down.
     if (!isNamed) await this.cluster.run(4000);
+    this.cluster.checks.expectForcedQuorum(this.#lost);
     const command = { do: "forceQuorum", isTrial: false, ...(isNamed && { lost }) } as const;
     const { withoutSurvivor = [] } = await this.#operate<ForceReport>(command);
     if (withoutSurvivor.length === 0) return;

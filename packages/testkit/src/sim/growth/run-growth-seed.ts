@@ -12,7 +12,6 @@ import {
   plainNemesis,
   RECOVERY_LIMIT_MS,
   settle,
-  supervise,
   traceWorld,
   untilNewestVersion,
   watchLogs,
@@ -44,6 +43,7 @@ export async function runGrowthSeed(seed: number, options: SeedOptions = {}): Pr
   const coverage = new Coverage();
   const cluster = new SimCluster({
     seed,
+    isSupervised: true,
     changes: {
       groupSplitBytes: SPLIT_BYTES,
       memtableCloseBytes: 16 * KIB,
@@ -52,7 +52,6 @@ export async function runGrowthSeed(seed: number, options: SeedOptions = {}): Pr
       compactionBytesPerSecond: random.pick([12 * KIB, 1024 * KIB]),
     },
   });
-  for (const node of cluster.nodes) supervise(cluster, node);
   traceWorld(cluster, options.trace);
   const say = (line: string) => options.trace?.(`--- ${line}`);
   const plan = { kinds: KINDS, meanGapMs: random.between(15_000, 40_000) };

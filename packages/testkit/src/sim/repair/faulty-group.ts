@@ -1,5 +1,5 @@
 import type { RunningCluster } from "@ringtide/cluster";
-import { assert, dataGroup, utf8Bytes } from "@ringtide/common";
+import { assert, dataGroup, type NodeId, utf8Bytes } from "@ringtide/common";
 import { encodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import type { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -107,6 +107,10 @@ export class FaultyGroup {
 
   async #diverge(): Promise<void> {
     const { wrongness } = this.#faults;
+    const { checks, nodes } = this.#cluster;
+    const isWrong = (id: NodeId): boolean =>
+      nodes.some((node) => checks.idOf(node) === id && (stateOf(node) ?? CORRECT) !== CORRECT);
+    if (this.nodesThatAre("wrong").length > 0) checks.differences.plantSeveral(GROUP, isWrong);
     for (const node of wrongness === "stored" ? [] : this.nodesThatAre("wrong")) {
       const storage = storageOf(node);
       assert(storage !== undefined, `${node.name} has a replica`);

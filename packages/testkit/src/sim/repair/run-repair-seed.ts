@@ -3,7 +3,7 @@ import { assert, type Config } from "@ringtide/common";
 import { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
 import { Coverage } from "../coverage.ts";
-import { supervise, traceWorld } from "../plain-cluster.ts";
+import { traceWorld } from "../plain-cluster.ts";
 import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
@@ -138,7 +138,7 @@ class RepairRun {
     for (const node of this.#down) {
       if (outage === "replaced") {
         node.renew({ replace: true });
-        supervise(this.cluster, node);
+        this.cluster.supervise(node);
         this.#spread.assume(node, undefined);
       } else if (isDead) this.#spread.assumeBehind(node);
       node.start();

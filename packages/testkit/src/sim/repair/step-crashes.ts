@@ -41,14 +41,15 @@ export class StepCrashes {
   }
 
   #watch(node: SimNode): void {
-    node.portsOf = ({ clock, random, disk, openKv, net, compute, logger, metrics }) => {
+    node.portWrappers.push((ports) => {
+      const { disk } = ports;
       const replaceFile = async (path: string, bytes: Uint8Array): Promise<void> => {
         await disk.replaceFile(path, bytes);
         if (RECORDS.test(path))
           this.#after(node, path.replace(/\/[\d-]+\//, "/"), path.endsWith("manifest.json") ? 1 : CRASHES_PER_RECORD);
       };
-      return { clock, random, disk: wrapDisk(disk, { replaceFile }), openKv, net, compute, logger, metrics };
-    };
+      return { ...ports, disk: wrapDisk(disk, { replaceFile }) };
+    });
     watchLogs(this.#cluster, ({ process, message, fields: { group = GROUP } }) => {
       if (process !== node.name || (group !== GROUP && group !== groupName(GROUP))) return;
       const step = MESSAGES.find((start) => message.startsWith(start));

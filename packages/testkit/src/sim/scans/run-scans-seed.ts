@@ -7,7 +7,6 @@ import {
   plainNemesis,
   RECOVERY_LIMIT_MS,
   settle,
-  supervise,
   traceWorld,
   untilNewestVersion,
 } from "../plain-cluster.ts";
@@ -30,12 +29,12 @@ export async function runScansSeed(seed: number, options: SeedOptions = {}): Pro
   const coverage = new Coverage();
   const cluster = new SimCluster({
     seed,
+    isSupervised: true,
     blockRows: drawBlockRows(seed, [64, 256]),
     changes: { minGroupsPerNode: 1, compactionFiles: random.pick([3, 8]) },
     // Slow reads let flushes and compactions end while a scan is being planned.
     machine: () => ({ disk: { latency: { readMs: random.pick([0.1, 2]) } } }),
   });
-  for (const node of cluster.nodes) supervise(cluster, node);
   traceWorld(cluster, options.trace);
   const say = (line: string) => options.trace?.(`--- ${line}`);
   const plan = { kinds: KINDS, meanGapMs: random.between(6000, 20_000) };

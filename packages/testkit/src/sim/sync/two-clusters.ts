@@ -4,7 +4,6 @@ import type { RoundReport } from "@ringtide/sync-client";
 import { World } from "../../ports/world.ts";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
-import { supervise } from "../plain-cluster.ts";
 import { SimCluster, type SimClusterOptions, TASK_MODULES } from "../sim-cluster.ts";
 import { drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -38,7 +37,7 @@ export class TwoClusters {
   constructor({ seed, random, isElastic, flags, changes, onRound }: TwoClustersOptions) {
     const world = new World(seed, { taskModules: TASK_MODULES });
     this.world = world;
-    const common = { seed, world, changes, blockRows: drawBlockRows(seed) };
+    const common = { seed, isSupervised: true, world, changes, blockRows: drawBlockRows(seed) };
     // A machine whose node was removed needs other nodes to rejoin through.
     const nodes = isElastic ? 3 : random.pick([1, 3]);
     const replicas = { default_replica_num: String(nodes), expiry_interval_ms: "5000" };
@@ -63,10 +62,9 @@ export class TwoClusters {
     for (const cluster of [this.edge, this.centre]) for (const node of cluster.nodes) this.#equip(cluster, node);
   }
 
-  /** Gives a node a supervisor, and a sync client if it belongs to the source cluster. */
+  /** Gives a node a sync client if it belongs to the source cluster. */
   #equip(cluster: SimCluster, node: SimNode): void {
     if (cluster === this.edge) this.#senders.set(node, new SimSender(node, this.#settings, this.#onRound));
-    supervise(cluster, node);
   }
 
   get senders(): readonly SimSender[] {

@@ -9,7 +9,6 @@ import {
   RECOVERY_LIMIT_MS,
   settle,
   splitGroups,
-  supervise,
   traceWorld,
   untilNewestVersion,
   watchLogs,
@@ -131,7 +130,7 @@ async function runRounds(
   random: SeededRandom,
   options: PlainFaultsOptions,
 ): Promise<void> {
-  const nemesis = plainNemesis(cluster, random.fork(), (node, how) => join(cluster, node, how), options);
+  const nemesis = plainNemesis(cluster, random.fork(), join, options);
   const faults = new TrashFaults(cluster, random.fork(), options);
   if (theme.kinds !== undefined) nemesis.start();
   cluster.world.network.owner.after(FAULTS_MS, "faults end", () => nemesis.stop());
@@ -143,7 +142,7 @@ async function runRounds(
   };
   for (let round = 0; round < ROUNDS; round++) {
     copy?.supervise();
-    if (theme.grows && round === 5) join(cluster, cluster.addNode(), { replace: false });
+    if (theme.grows && round === 5) join(cluster.addNode(), { replace: false });
     if (theme.crashesAtCheckpoint && round === 9) faults.crashAtCheckpoint();
     if (random.chance(0.15)) faults.damage(theme.losesTrash ? 0 : 1);
     const work = round % 9 === 0 ? client.deleteTwice({ flushes: round % 2 === 0, beforeSecond }) : client.round();
@@ -155,9 +154,8 @@ async function runRounds(
   for (const [kind, count] of nemesis.counts) options.coverage.add(kind, count);
 }
 
-function join(cluster: SimCluster, node: SimNode, how: { readonly replace: boolean }): void {
+function join(node: SimNode, how: { readonly replace: boolean }): void {
   node.renew(how);
-  supervise(cluster, node);
   node.start();
 }
 

@@ -2,7 +2,7 @@ import type { Session } from "@ringtide/client";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import { ExportSite, LAKE } from "../export/export-site.ts";
 import { TableReader } from "../export/table-reader.ts";
-import { RECOVERY_LIMIT_MS, supervise } from "../plain-cluster.ts";
+import { RECOVERY_LIMIT_MS } from "../plain-cluster.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { drawBlockRows, SMALL_SIZES } from "../sim-config.ts";
 import { TwoClusters } from "../sync/two-clusters.ts";
@@ -27,8 +27,7 @@ export interface Site {
 const flags = { write_operation_timeout_ms: String(WRITE_TIMEOUT_MS), expiry_interval_ms: "2000" };
 
 export function plainSite(seed: number): Site {
-  const cluster = new SimCluster({ seed, flags, blockRows: drawBlockRows(seed) });
-  for (const node of cluster.nodes) supervise(cluster, node);
+  const cluster = new SimCluster({ seed, isSupervised: true, flags, blockRows: drawBlockRows(seed) });
   return { cluster };
 }
 
