@@ -1,5 +1,6 @@
 import { createDigest } from "@ringtide/tsfile";
 import { beforeAll, describe, expect, it } from "vitest";
+import { runDefault } from "../src/sim/default-scenario.ts";
 import { runSeed } from "../src/sim/run-seed.ts";
 import { isFull, SEED } from "../src/testing/index.ts";
 
@@ -10,7 +11,8 @@ beforeAll(async () => {
 describe("a seed of the simulator", () => {
   // This runs in the test's process, which has loaded the nodes' code already. `simulator.long.test.ts` runs whole seeds.
   it("keeps every invariant through 25 s of faults", async () => {
-    expect((await runSeed(SEED, { faultsMs: 25_000 })).failure).toBeUndefined();
+    const { failure } = await runSeed((context) => runDefault(context, { faultsMs: 25_000 }), SEED);
+    expect(failure).toBeUndefined();
   });
 
   // `sim-command.e2e.test.ts` compares only the hashes of the traces, in every run. This test shows where two traces
@@ -18,7 +20,7 @@ describe("a seed of the simulator", () => {
   it.runIf(isFull)("runs the same way each time, event by event", async () => {
     const traces: string[][] = [[], []];
     const results = [];
-    for (const lines of traces) results.push(await runSeed(3, { trace: (line) => lines.push(line) }));
+    for (const lines of traces) results.push(await runSeed(runDefault, 3, (line) => lines.push(line)));
     expect(results[0]?.failure).toBeUndefined();
     expect(results[1]).toEqual(results[0]);
     expect(traces[0]?.length).toBeGreaterThan(10_000);

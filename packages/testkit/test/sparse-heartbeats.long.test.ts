@@ -6,7 +6,7 @@ import { Traffic } from "../src/scale/traffic.ts";
 import { Callers } from "../src/sim/availability/callers.ts";
 import { Elections } from "../src/sim/availability/elections.ts";
 import { HealthChecks } from "../src/sim/availability/health-checks.ts";
-import { deviceOfEachGroup } from "../src/sim/availability/run-availability-seed.ts";
+import { deviceOfEachGroup } from "../src/sim/availability/scenario.ts";
 import { checkStalls } from "../src/sim/availability/service-checks.ts";
 import { Coverage } from "../src/sim/coverage.ts";
 import { untilNewestVersion } from "../src/sim/plain-cluster.ts";

@@ -1,4 +1,4 @@
-import type { Mode } from "../sim/scenarios.ts";
+import type { ScenarioName } from "../sim/scenarios.ts";
 
 /** An injected bug: an edit of one source file that a reviewer might miss. */
 export interface Mutation {
@@ -12,7 +12,7 @@ export interface Mutation {
   /** The bug, in one line. */
   readonly what: string;
   /** The simulator mode that is needed to expose the bug. */
-  readonly scenario?: Mode;
+  readonly scenario?: ScenarioName;
 }
 
 /**

@@ -2,59 +2,19 @@ import { availableParallelism } from "node:os";
 import yargs from "yargs";
 import { MUTATIONS, mutationNamed } from "../mutations/catalogue.ts";
 import { runMain } from "../run-main.ts";
-import {
-  ALERTS_FLOORS,
-  AVAILABILITY_FLOORS,
-  BACKUP_FLOORS,
-  BATCHES_FLOORS,
-  CONTINUOUS_FLOORS,
-  Coverage,
-  DISKS_FLOORS,
-  EXPIRY_FLOORS,
-  EXPORT_FLOORS,
-  FENCE_FLOORS,
-  GROWTH_FLOORS,
-  HEAL_FLOORS,
-  READS_FLOORS,
-  REPAIR_FLOORS,
-  SCANS_FLOORS,
-  SERIES_FLOORS,
-  SYNC_FLOORS,
-  UNDO_FLOORS,
-} from "./coverage.ts";
+import { Coverage } from "./coverage.ts";
 import type { SeedFailure, SeedResult } from "./run-seed.ts";
-import { MODES, type Mode } from "./scenarios.ts";
+import { SCENARIOS, type ScenarioName, scenarioNamed } from "./scenarios.ts";
 import { runSeeds } from "./seed-pool.ts";
 
 const DEFAULT_SEEDS = 500;
 /** Exit code for a usage error or an error in the simulator. Exit code 1 means that a seed failed. */
 const EXIT_MISTAKE = 2;
 
-const MODE_NAMES = Object.keys(MODES) as readonly Mode[];
+const MODE_NAMES = SCENARIOS.map(({ name }) => name);
 const MODE_FLAGS = Object.fromEntries(
-  MODE_NAMES.map((name) => [name, { type: "boolean", describe: MODES[name] }]),
-) as Record<Mode, { type: "boolean"; describe: string }>;
-
-const FLOORS_BY_FLAG = {
-  availability: AVAILABILITY_FLOORS,
-  sync: SYNC_FLOORS,
-  export: EXPORT_FLOORS,
-  backup: BACKUP_FLOORS,
-  alerts: ALERTS_FLOORS,
-  continuous: CONTINUOUS_FLOORS,
-  repair: REPAIR_FLOORS,
-  reads: READS_FLOORS,
-  expiry: EXPIRY_FLOORS,
-  series: SERIES_FLOORS,
-  disks: DISKS_FLOORS,
-  fence: FENCE_FLOORS,
-  heal: HEAL_FLOORS,
-  batches: BATCHES_FLOORS,
-  growth: GROWTH_FLOORS,
-  scans: SCANS_FLOORS,
-  undo: UNDO_FLOORS,
-  compare: undefined,
-};
+  SCENARIOS.map(({ name, description }) => [name, { type: "boolean", describe: description }]),
+) as Record<ScenarioName, { type: "boolean"; describe: string }>;
 
 const args = yargs(process.argv.slice(2))
   .scriptName("npm run sim --")
@@ -125,7 +85,7 @@ function sayReplayed({ seed, virtualMs, events, operations, traceHash }: SeedRes
 
 /** Prints the coverage table. Returns whether every event happened often enough. */
 function sayCoverage(results: readonly SeedResult[]): boolean {
-  const coverage = new Coverage(flagged && FLOORS_BY_FLAG[flagged]);
+  const coverage = new Coverage(scenarioNamed(flagged).floors);
   for (const result of results) coverage.merge(result.coverage);
   say(coverage.table(results.length));
   const missing = coverage.belowFloor(results.length);

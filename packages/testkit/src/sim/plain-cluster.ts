@@ -35,6 +35,12 @@ function drawPlainPlan(random: SeededRandom): FaultPlan {
   return { kinds: kinds.length > 0 ? kinds : ["kill"], meanGapMs: random.between(2000, 8000) };
 }
 
+/** Starts a machine with an empty disk. Its node joins the cluster. */
+export function joinCluster(node: SimNode, how: { readonly replace: boolean }): void {
+  node.renew(how);
+  node.start();
+}
+
 export function plainNemesis(
   cluster: SimCluster,
   random: SeededRandom,
@@ -72,14 +78,22 @@ export async function settle(cluster: SimCluster): Promise<void> {
     throw new Violation("all is well again after the faults", whatIsMissing(cluster));
 }
 
-/** Sends each event and log line of the world to `trace`. */
-export function traceWorld({ world: { scheduler, logs } }: SimCluster, trace?: (line: string) => void): void {
-  if (trace === undefined) return;
-  // Before the checks, so that the event that fails them is in the trace.
-  scheduler.onStep.unshift(({ owner, label, atMs }) => trace(`${atMs.toFixed(3)} ${owner.name} ${label}`));
-  logs.onLine.unshift(({ process, level, message, fields }) =>
-    trace(`${process} says ${level}: ${message} ${JSON.stringify(fields)}`),
-  );
+interface FaultsUnderLoad {
+  readonly nemesis: Nemesis;
+  /** Stops the clients. */
+  readonly stop: AbortController;
+  /** Settles when the clients have stopped. */
+  readonly work: Promise<unknown>;
+  readonly coverage: Coverage;
+}
+
+/** Ends the faults and counts them, stops the clients, and waits until the cluster has recovered. */
+export async function recover(cluster: SimCluster, { nemesis, stop, work, coverage }: FaultsUnderLoad): Promise<void> {
+  nemesis.stop();
+  stop.abort();
+  await settle(cluster);
+  await cluster.runFor(work, RECOVERY_LIMIT_MS);
+  for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
 }
 
 /** Passes each log line of the cluster's world to `see`. */

@@ -2,7 +2,7 @@ import { type ChildProcess, type ForkOptions, fork } from "node:child_process";
 import { HEAP_FLAGS } from "../testing/heap-flags.ts";
 import { SEED_BUDGET_MS } from "../testing/timed-seeds.ts";
 import type { SeedResult } from "./run-seed.ts";
-import type { Scenario } from "./scenarios.ts";
+import type { ScenarioName } from "./scenarios.ts";
 
 export interface SeedPoolOptions {
   readonly firstSeed: number;
@@ -14,7 +14,7 @@ export interface SeedPoolOptions {
   readonly stopAtFailure: boolean;
   /** Print a line for each event. */
   readonly trace?: boolean;
-  readonly scenario?: Scenario;
+  readonly scenario?: ScenarioName;
   readonly onResult: (result: SeedResult) => void;
 }
 

@@ -8,8 +8,9 @@ import { rotAllFiles, rotOnTwo } from "./faults/disk-faults.ts";
 import { createScene, type Scene } from "./faults/fault.ts";
 import { drawPlan, makeElastic, Nemesis } from "./faults/nemesis.ts";
 import { countLogLine } from "./log-events.ts";
-import { traceWorld, watchLogs } from "./plain-cluster.ts";
+import { watchLogs } from "./plain-cluster.ts";
 import { findDifferences, isSettled } from "./quiet-point.ts";
+import type { SeedContext } from "./run-seed.ts";
 import { SimCluster } from "./sim-cluster.ts";
 import { drawBlockRows, SMALL_SIZES } from "./sim-config.ts";
 import { RELEASES, type Release, type SimNode } from "./sim-node.ts";
@@ -123,13 +124,11 @@ export class Simulation {
   readonly #served = new Set<NodeId>();
   readonly #answers = new Map<SimNode, AnswerCheck>();
   readonly #coverage: Coverage;
-  readonly #trace: ((line: string) => void) | undefined;
   #hasFormed = false;
   #firstLeaders = 0;
 
-  constructor(seed: number, random: SeededRandom, coverage: Coverage, trace: ((line: string) => void) | undefined) {
+  constructor({ seed, world, random, coverage, say }: SeedContext) {
     this.#coverage = coverage;
-    this.#trace = trace;
     const nodes = random.chance(0.12) ? 5 : 3;
     const rates = Array.from({ length: nodes }, () => random.between(0.995, 1.005));
     const slowWorkMs = drawSlowWorkMs(new SeededRandom(~seed), nodes);
@@ -137,6 +136,7 @@ export class Simulation {
     this.isElastic = seed % ELASTIC_EVERY === 1;
     this.cluster = new SimCluster({
       seed,
+      world,
       nodes,
       flags: { ...drawFlags(random), ...(seed % DEAD_NODES_EVERY === 10 && { dead_node_after_ms: "2000" }) },
       changes: drawSizes(random),
@@ -151,7 +151,6 @@ export class Simulation {
     const old = drawOldPrograms(new SeededRandom(seed ^ 0x0e2c0de2), this.cluster.nodes, this.isElastic);
     coverage.add("node of an earlier version", old);
     for (const node of this.cluster.nodes) this.#watch(node);
-    traceWorld(this.cluster, trace);
     watchLogs(this.cluster, (line) => countLogLine(line, coverage));
     this.scene = createScene({
       cluster: this.cluster,
@@ -161,7 +160,7 @@ export class Simulation {
         if (!this.#answers.has(node)) this.#watch(node);
         node.start();
       },
-      say: (line) => this.say(line),
+      say,
       count: (name) => coverage.add(name),
     });
     const plan = { ...drawPlan(random), hasDifferences: seed % ELASTIC_EVERY === 2 };
@@ -200,7 +199,7 @@ export class Simulation {
     }
     if (error.code === "DISK_CORRUPT" && damage !== undefined && error.message.includes("a vote may be lost")) {
       // The damage coincided with a torn hard state slot. The node asks for a restore from backup, and gets it.
-      this.say(`${node.name} gets back what rotted`);
+      this.scene.say(`${node.name} gets back what rotted`);
       damage.repair();
       this.#coverage.add("node refused to risk a vote");
     } else if (error.code === "DISK_CORRUPT" && this.scene.strangers.has(node)) this.#coverage.add("stranger refused");
@@ -224,21 +223,17 @@ export class Simulation {
     return this.cluster.node(0).config.memtableMemoryPercent === 0;
   }
 
-  say(line: string): void {
-    this.#trace?.(`--- ${line}`);
-  }
-
   /** Ends all faults. Returns whether the cluster came to rest within `limitMs`. */
   async recover(limitMs: number): Promise<boolean> {
     this.nemesis.stop();
-    this.say("no more faults");
+    this.scene.say("no more faults");
     const { world, nodes } = this.cluster;
     for (const node of nodes) {
       node.resume();
       if (node.state === "off" || node.state === "failed") node.start();
     }
     const { differences } = this.scene;
-    const goneHome = callGood(this.cluster, differences, (line) => this.say(line));
+    const goneHome = callGood(this.cluster, differences, (line) => this.scene.say(line));
     const settled = await world.scheduler.runUntil(() => this.#hasSettled(), world.nowMs + limitMs);
     if (settled) await findDifferences(this.cluster, differences);
     goneHome();

@@ -1,56 +1,17 @@
 import { flushCompileCache } from "node:module";
 import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
-import { runAlertsSeed } from "./alerts/run-alerts-seed.ts";
-import { runAvailabilitySeed } from "./availability/run-availability-seed.ts";
-import { runBackupSeed } from "./backup/run-backup-seed.ts";
-import { runBatchesSeed } from "./batches/run-batches-seed.ts";
-import { runContinuousSeed } from "./continuous/run-continuous-seed.ts";
-import { runDisksSeed } from "./disks/run-disks-seed.ts";
-import { runExpirySeed } from "./expiry/run-expiry-seed.ts";
-import { runExportSeed } from "./export/run-export-seed.ts";
-import { runFenceSeed } from "./fence/run-fence-seed.ts";
-import { runGrowthSeed } from "./growth/run-growth-seed.ts";
-import { runHealSeed } from "./heal/run-heal-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
-import { runReadsSeed } from "./reads/run-reads-seed.ts";
-import { runRepairSeed } from "./repair/run-repair-seed.ts";
-import { runSeed, type SeedOptions, type SeedResult } from "./run-seed.ts";
-import { runScansSeed } from "./scans/run-scans-seed.ts";
-import type { Scenario } from "./scenarios.ts";
-import { runSeriesSeed } from "./series/run-series-seed.ts";
-import { runSyncSeed } from "./sync/run-sync-seed.ts";
-import { runUndoSeed } from "./undo/run-undo-seed.ts";
-
-const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) => Promise<SeedResult>>> = {
-  cluster: runSeed,
-  compare: (seed, options) => runSeed(seed, { ...options, alwaysCompares: true }),
-  availability: runAvailabilitySeed,
-  sync: runSyncSeed,
-  export: runExportSeed,
-  backup: runBackupSeed,
-  alerts: runAlertsSeed,
-  continuous: runContinuousSeed,
-  repair: runRepairSeed,
-  reads: runReadsSeed,
-  expiry: runExpirySeed,
-  series: runSeriesSeed,
-  disks: runDisksSeed,
-  fence: runFenceSeed,
-  heal: runHealSeed,
-  batches: runBatchesSeed,
-  growth: runGrowthSeed,
-  scans: runScansSeed,
-  undo: runUndoSeed,
-};
+import { runSeed } from "./run-seed.ts";
+import { scenarioNamed } from "./scenarios.ts";
 
 const isTraced = process.argv.includes("--trace");
-const run = SCENARIOS[process.argv[2] as Scenario];
 // The reader of the trace has closed the pipe.
 process.stdout.on("error", () => process.exit());
 
 /** Runs the seeds that the parent process sends, one after the other, and sends back their results. */
 async function serve(): Promise<void> {
+  const run = await scenarioNamed(process.argv[2]).load();
   exitUnlessApplied();
   // This process ends by SIGKILL, so the next one would have to compile everything again.
   flushCompileCache();
@@ -64,7 +25,7 @@ async function serve(): Promise<void> {
     process.send?.({ unhandled: message });
   });
   process.on("message", (seed: number) => {
-    run(seed, isTraced ? { trace: (line) => process.stdout.write(`${line}\n`) } : {}).then(
+    runSeed(run, seed, isTraced ? (line) => process.stdout.write(`${line}\n`) : undefined).then(
       (result) => {
         dropLeftListeners();
         process.send?.({ result });

@@ -130,7 +130,7 @@ export class ClusterChecks {
     }
   }
 
-  throwIfViolated(): void {
+  #throwIfViolated(): void {
     if (this.#error !== undefined) throw this.#error;
   }
 
@@ -233,7 +233,7 @@ export class ClusterChecks {
   }
 
   #onStep({ owner, label, atMs }: Step): void {
-    this.throwIfViolated();
+    this.#throwIfViolated();
     const watched = ACTS.has(label) ? this.#watched.get(owner.name) : undefined;
     if (watched === undefined) return;
     this.#identify(watched);
@@ -242,7 +242,7 @@ export class ClusterChecks {
     if (this.olderCopies.has(watched.node)) this.guard(() => checkOlderCopy(watched.node));
     else this.guard(() => watched.observer.observe());
     if (this.leaderChanges > leaderChanges) this.#leaderChangedMs = atMs;
-    this.throwIfViolated();
+    this.#throwIfViolated();
   }
 
   #onLine(line: SimLogLine): void {

@@ -1,12 +1,12 @@
 import { type MovesReport, type OperatorCommand, operate, type PendingReport } from "@ringtide/client";
 import type { RunningCluster } from "@ringtide/cluster";
 import { assert, groupName, META_GROUP, type NodeId, parseAddress } from "@ringtide/common";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
 import { Writers } from "../fence/writers.ts";
 import { misplaced } from "../placement.ts";
-import { RECOVERY_LIMIT_MS, traceWorld, untilNewestVersion, watchLogs } from "../plain-cluster.ts";
-import type { SeedOptions } from "../run-seed.ts";
+import { RECOVERY_LIMIT_MS, untilNewestVersion, watchLogs } from "../plain-cluster.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { clientAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -35,22 +35,21 @@ export class HealingCluster {
   copies = 0;
   readonly #ids = new Map<SimNode, NodeId>();
 
-  constructor(seed: number, nodes: number, { trace }: SeedOptions) {
+  constructor({ seed, world, random }: SeedContext, nodes: number) {
     const flags = {
       default_replica_num: String(REPLICAS),
       dead_node_after_ms: String(DEAD_AFTER_MS),
       // New replicas then need snapshots.
       max_persist_raft_log_number_on_disk: "5",
     };
-    this.cluster = new SimCluster({ seed, nodes, flags });
-    this.random = new SeededRandom(seed);
+    this.cluster = new SimCluster({ seed, world, nodes, flags });
+    this.random = random;
     this.writers = new Writers(this.cluster, "no acknowledged write is missing");
     const shuffled = new Set<SimNode>();
     while (shuffled.size < nodes) shuffled.add(this.random.pick(this.cluster.nodes));
     const [contact, ...others] = shuffled;
     this.contact = contact as SimNode;
     this.others = others;
-    traceWorld(this.cluster, trace);
     watchLogs(this.cluster, ({ message, fields }) => {
       if (message.startsWith("node marked as dead")) this.marks++;
       if (message === "changing the members of a group" && fields["group"] !== groupName(META_GROUP))

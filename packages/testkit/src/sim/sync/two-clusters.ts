@@ -14,6 +14,8 @@ const SYNC_PORT = 5555;
 
 export interface TwoClustersOptions {
   readonly seed: number;
+  /** Default: a new one. */
+  readonly world?: World;
   readonly random: SeededRandom;
   /** Nodes will join and leave. */
   readonly isElastic: boolean;
@@ -34,8 +36,9 @@ export class TwoClusters {
   readonly #settings: () => SimSenderSettings;
   readonly #onRound: (report: RoundReport) => void;
 
-  constructor({ seed, random, isElastic, flags, changes, onRound }: TwoClustersOptions) {
-    const world = new World(seed, { taskModules: TASK_MODULES });
+  constructor(options: TwoClustersOptions) {
+    const { seed, random, isElastic, flags, changes, onRound } = options;
+    const world = options.world ?? new World(seed, { taskModules: TASK_MODULES });
     this.world = world;
     const common = { seed, isSupervised: true, world, changes, blockRows: drawBlockRows(seed) };
     // A machine whose node was removed needs other nodes to rejoin through.

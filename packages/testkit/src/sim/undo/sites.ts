@@ -1,8 +1,8 @@
 import type { Session } from "@ringtide/client";
-import type { SeededRandom } from "../../random/seeded-random.ts";
 import { ExportSite, LAKE } from "../export/export-site.ts";
 import { TableReader } from "../export/table-reader.ts";
 import { RECOVERY_LIMIT_MS } from "../plain-cluster.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { drawBlockRows, SMALL_SIZES } from "../sim-config.ts";
 import { TwoClusters } from "../sync/two-clusters.ts";
@@ -26,14 +26,15 @@ export interface Site {
 
 const flags = { write_operation_timeout_ms: String(WRITE_TIMEOUT_MS), expiry_interval_ms: "2000" };
 
-export function plainSite(seed: number): Site {
-  const cluster = new SimCluster({ seed, isSupervised: true, flags, blockRows: drawBlockRows(seed) });
+export function plainSite({ seed, world }: SeedContext): Site {
+  const cluster = new SimCluster({ seed, world, isSupervised: true, flags, blockRows: drawBlockRows(seed) });
   return { cluster };
 }
 
-export function syncedSite(seed: number, random: SeededRandom): Site {
+export function syncedSite({ seed, world, random }: SeedContext): Site {
   const clusters = new TwoClusters({
     seed,
+    world,
     random,
     isElastic: true,
     flags,
@@ -53,8 +54,8 @@ export function syncedSite(seed: number, random: SeededRandom): Site {
   return { cluster: clusters.edge, copy };
 }
 
-export function exportedSite(seed: number): Site {
-  const site = new ExportSite({ seed, flags, blockRows: drawBlockRows(seed) });
+export function exportedSite({ seed, world }: SeedContext): Site {
+  const site = new ExportSite({ seed, world, flags, blockRows: drawBlockRows(seed) });
   const readers = CHANGING.map(({ path }) => new TableReader(site.store, `${LAKE}/${path}`));
   const order = { do: "createExport", path: "root.live.**", mode: "FULL_AND_CONTINUOUS", destination: LAKE } as const;
   const copy: Copy = {

@@ -1,12 +1,11 @@
 import type { Session } from "@ringtide/client";
 import { type Clock, RingtideError, sleep } from "@ringtide/common";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { withDeadline } from "../../workload/deadline.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
-import { RECOVERY_LIMIT_MS, settle, traceWorld, untilNewestVersion } from "../plain-cluster.ts";
+import { RECOVERY_LIMIT_MS, settle, untilNewestVersion } from "../plain-cluster.ts";
 import { requireEqualReplicas } from "../quiet-point.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
 import * as events from "./disk-events.ts";
@@ -26,11 +25,9 @@ const HANG_EVERY = 8;
 
 /**
  * Runs a cluster whose nodes have up to three disks under writes, while replicas move and disks are added, fill up, are
- * unmounted and are lost. Never rejects: any error is returned as the failure.
+ * unmounted and are lost.
  */
-export async function runDisksSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
+export async function runDisks({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
   const changes = {
     ...SMALL_SIZES,
     memtableCloseBytes: 8 * KIB,
@@ -40,16 +37,10 @@ export async function runDisksSeed(seed: number, options: SeedOptions = {}): Pro
     // At the lower rate, flushes and compactions change a replica's files while they are copied.
     snapshotBytesPerSecond: random.pick([32 * KIB, 4096 * KIB]),
   };
-  const cluster = new SimCluster({ seed, changes });
-  traceWorld(cluster, options.trace);
-  const site = new DiskSite({ cluster, random, coverage, say: (line) => options.trace?.(`--- ${line}`) });
-  let failure: SeedFailure | undefined;
-  try {
-    await story(site, seed % HANG_EVERY === 0);
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
-  return resultOf(cluster, coverage, { seed, operations: coverage.get("row written"), failure });
+  const cluster = new SimCluster({ seed, world, changes });
+  const site = new DiskSite({ cluster, random, coverage, say });
+  await story(site, seed % HANG_EVERY === 0);
+  return coverage.get("row written");
 }
 
 async function story(site: DiskSite, hasHang: boolean): Promise<void> {

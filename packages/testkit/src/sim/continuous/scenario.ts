@@ -1,23 +1,21 @@
 import type { Session } from "@ringtide/client";
 import { sleep } from "@ringtide/common";
 import { EPOCH_MS } from "../../ports/sim-clock.ts";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import {
+  joinCluster,
   type PlainFaultsOptions,
   plainNemesis,
   RECOVERY_LIMIT_MS,
   settle,
   splitGroups,
-  traceWorld,
   untilNewestVersion,
 } from "../plain-cluster.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { drawBlockRows } from "../sim-config.ts";
-import type { SimNode } from "../sim-node.ts";
 import { RunnerFaults } from "./runner-faults.ts";
 import { DEVICES, SourceModel, WINDOW_MS, windowAt } from "./source-model.ts";
 
@@ -49,22 +47,12 @@ const CHAIN = [
 /** The rows of `root.known` are written in advance: one per window, with a value that identifies the window. */
 const knownValue = (start: number, device: string) => (start - EPOCH_MS) / WINDOW_MS + device.charCodeAt(1) * 1000;
 
-/** Runs a cluster with continuous queries under faults, and compares each window of their targets. Never rejects. */
-export async function runContinuousSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
-  const cluster = new SimCluster({ seed, isSupervised: true, blockRows: drawBlockRows(seed) });
-  traceWorld(cluster, options.trace);
-  const say = (line: string) => options.trace?.(`--- ${line}`);
+/** Runs a cluster with continuous queries under faults, and compares each window of their targets. */
+export async function runContinuous({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
+  const cluster = new SimCluster({ seed, world, isSupervised: true, blockRows: drawBlockRows(seed) });
   const plan = { kinds: KINDS, meanGapMs: random.between(1500, 5000) };
-  let failure: SeedFailure | undefined;
-  try {
-    await story(cluster, random, { coverage, say, plan, isElastic: seed % ELASTIC_EVERY === 0 });
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
-  const operations = coverage.get("window compared");
-  return resultOf(cluster, coverage, { seed, operations, failure });
+  await story(cluster, random, { coverage, say, plan, isElastic: seed % ELASTIC_EVERY === 0 });
+  return coverage.get("window compared");
 }
 
 async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFaultsOptions): Promise<void> {
@@ -86,11 +74,7 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   };
   const work = Promise.all([writer(), writer()]);
   work.catch(() => undefined); // its errors are handled below
-  const join = (node: SimNode, how: { readonly replace: boolean }) => {
-    node.renew(how);
-    node.start();
-  };
-  const nemesis = plainNemesis(cluster, random.fork(), join, faults);
+  const nemesis = plainNemesis(cluster, random.fork(), joinCluster, faults);
   const runnerFaults = new RunnerFaults(cluster, random.fork(), faults);
   const parts = [nemesis, runnerFaults];
   await cluster.run(3000);

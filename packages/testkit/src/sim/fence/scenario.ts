@@ -1,11 +1,11 @@
 import { type ForceReport, type OperatorCommand, operate } from "@ringtide/client";
 import type { RunningCluster } from "@ringtide/cluster";
 import { assert, type NodeId, parseAddress } from "@ringtide/common";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
-import { RECOVERY_LIMIT_MS, traceWorld } from "../plain-cluster.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { Coverage } from "../coverage.ts";
+import { RECOVERY_LIMIT_MS } from "../plain-cluster.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { clientAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -24,19 +24,11 @@ const OUTAGES = ["power loss", "partition", "pause"] as const;
 const RECONNECT_MS = 3000;
 const RETURN_MS = 8000;
 
-/**
- * Loses a majority, forces a quorum, and brings the lost nodes back while clients write at every node. Never rejects:
- * any error is returned as the failure.
- */
-export async function runFenceSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const run = new FenceRun(seed, options);
-  let failure: SeedFailure | undefined;
-  try {
-    await run.run();
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
-  return resultOf(run.cluster, run.coverage, { seed, operations: run.writers.acknowledged.length, failure });
+/** Loses a majority, forces a quorum, and brings the lost nodes back while clients write at every node. */
+export async function runFence(context: SeedContext): Promise<number> {
+  const run = new FenceRun(context);
+  await run.run();
+  return run.writers.acknowledged.length;
 }
 
 function running({ node, name, failure }: SimNode): RunningCluster {
@@ -50,10 +42,10 @@ function namesOf(nodes: readonly SimNode[]): string[] {
 
 class FenceRun {
   readonly cluster: SimCluster;
-  readonly coverage = new Coverage();
+  readonly coverage: Coverage;
   readonly writers: Writers;
   readonly #random: SeededRandom;
-  readonly #trace: SeedOptions["trace"];
+  readonly #say: (line: string) => void;
   readonly #lost: readonly SimNode[];
   readonly #survivors: readonly SimNode[];
   readonly #contacted: SimNode;
@@ -61,13 +53,13 @@ class FenceRun {
   readonly #older: SimNode | undefined;
   readonly #outage: (typeof OUTAGES)[number];
 
-  constructor(seed: number, { trace }: SeedOptions) {
-    const random = new SeededRandom(seed);
+  constructor({ seed, world, random, coverage, say }: SeedContext) {
+    this.coverage = coverage;
     const { nodes, replicas, lost } = random.pick(SHAPES);
-    this.cluster = new SimCluster({ seed, nodes, flags: { default_replica_num: String(replicas) } });
+    this.cluster = new SimCluster({ seed, world, nodes, flags: { default_replica_num: String(replicas) } });
     this.writers = new Writers(this.cluster, "no write acknowledged after the force is missing");
     this.#random = random;
-    this.#trace = trace;
+    this.#say = say;
     const chosen = new Set<SimNode>();
     while (chosen.size < lost) chosen.add(random.pick(this.cluster.nodes));
     this.#lost = [...chosen];
@@ -75,7 +67,6 @@ class FenceRun {
     this.#contacted = random.pick(this.#survivors);
     this.#outage = random.pick(OUTAGES);
     this.#older = random.chance(0.4) ? random.pick(this.#survivors) : undefined;
-    traceWorld(this.cluster, trace);
   }
 
   async run(): Promise<void> {
@@ -113,7 +104,7 @@ class FenceRun {
 
   #note(event: string): void {
     this.coverage.add(event);
-    this.#trace?.(`--- ${event}`);
+    this.#say(event);
   }
 
   async #form(): Promise<void> {

@@ -1,23 +1,21 @@
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
+import type { Coverage } from "../coverage.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { Troubles } from "../faults/troubles.ts";
 import {
+  joinCluster,
   type PlainFaultsOptions,
   plainNemesis,
   RECOVERY_LIMIT_MS,
   settle,
   splitGroups,
-  traceWorld,
   untilNewestVersion,
   watchLogs,
 } from "../plain-cluster.ts";
 import { requireEqualReplicas } from "../quiet-point.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
-import type { SimCluster } from "../sim-cluster.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { clientAddress } from "../sim-config.ts";
-import type { SimNode } from "../sim-node.ts";
 import { exportedSite, plainSite, type Site, syncedSite } from "./sites.ts";
 import { CHANGING, keysOf, MIRRORED } from "./statements.ts";
 import { TrashFaults } from "./trash-faults.ts";
@@ -26,7 +24,7 @@ import { UndoingClient } from "./undoing-client.ts";
 
 /** What a seed simulates besides the client. */
 interface Theme {
-  readonly site?: (seed: number, random: SeededRandom) => Site;
+  readonly site?: (context: SeedContext) => Site;
   /** The random faults. */
   readonly kinds?: readonly FaultKind[];
   readonly crashesAtCheckpoint?: true;
@@ -68,28 +66,20 @@ const EXPIRY_CHECK_MS = 11_000;
 /** Sync clients wait up to a minute between attempts. */
 const COPY_LIMIT_MS = 180_000;
 
-/** Runs a cluster under faults while a client writes, deletes and undoes. Never rejects. */
-export async function runUndoSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
+/** Runs a cluster under faults while a client writes, deletes and undoes. */
+export async function runUndo(context: SeedContext): Promise<number> {
+  const { seed, random, coverage, say } = context;
   const theme = THEMES[(seed - 1) % THEMES.length] as Theme;
-  const site = (theme.site ?? plainSite)(seed, random);
+  const site = (theme.site ?? plainSite)(context);
   const { cluster } = site;
-  traceWorld(cluster, options.trace);
   watchLogs(cluster, ({ message }) => {
     if (message === "compaction scheduled") coverage.add(message);
     if (message === "UNDO DELETION failed to read a copy of the trash") coverage.add("copy of the trash unreadable");
   });
-  const say = (line: string): void => options.trace?.(`--- ${cluster.world.nowMs.toFixed(0)} ${line}`);
   const plan = { kinds: theme.kinds ?? [], meanGapMs: random.between(2000, 5000) };
-  let failure: SeedFailure | undefined;
-  try {
-    await story(site, theme, random, { coverage, say, plan, isElastic: false });
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
+  await story(site, theme, random, { coverage, say, plan, isElastic: false });
   coverage.add("group that has split", splitGroups(cluster));
-  return resultOf(cluster, coverage, { seed, operations: coverage.get("read compared"), failure });
+  return coverage.get("read compared");
 }
 
 async function story(site: Site, theme: Theme, random: SeededRandom, options: PlainFaultsOptions): Promise<void> {
@@ -130,7 +120,7 @@ async function runRounds(
   random: SeededRandom,
   options: PlainFaultsOptions,
 ): Promise<void> {
-  const nemesis = plainNemesis(cluster, random.fork(), join, options);
+  const nemesis = plainNemesis(cluster, random.fork(), joinCluster, options);
   const faults = new TrashFaults(cluster, random.fork(), options);
   if (theme.kinds !== undefined) nemesis.start();
   cluster.world.network.owner.after(FAULTS_MS, "faults end", () => nemesis.stop());
@@ -142,7 +132,7 @@ async function runRounds(
   };
   for (let round = 0; round < ROUNDS; round++) {
     copy?.supervise();
-    if (theme.grows && round === 5) join(cluster.addNode(), { replace: false });
+    if (theme.grows && round === 5) joinCluster(cluster.addNode(), { replace: false });
     if (theme.crashesAtCheckpoint && round === 9) faults.crashAtCheckpoint();
     if (random.chance(0.15)) faults.damage(theme.losesTrash ? 0 : 1);
     const work = round % 9 === 0 ? client.deleteTwice({ flushes: round % 2 === 0, beforeSecond }) : client.round();
@@ -152,11 +142,6 @@ async function runRounds(
   nemesis.stop();
   faults.stop();
   for (const [kind, count] of nemesis.counts) options.coverage.add(kind, count);
-}
-
-function join(node: SimNode, how: { readonly replace: boolean }): void {
-  node.renew(how);
-  node.start();
 }
 
 /** A copy may keep the points of dropped series, but must have all that the cluster has. */

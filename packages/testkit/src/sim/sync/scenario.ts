@@ -1,11 +1,11 @@
 import type { Session } from "@ringtide/client";
 import type { RoundReport } from "@ringtide/sync-client";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import type { BesidesOptions } from "../besides.ts";
-import { Coverage } from "../coverage.ts";
-import { RECOVERY_LIMIT_MS, settle, splitGroups, traceWorld, watchLogs } from "../plain-cluster.ts";
+import type { Coverage } from "../coverage.ts";
+import { RECOVERY_LIMIT_MS, settle, splitGroups, watchLogs } from "../plain-cluster.ts";
 import { requireEqualReplicas } from "../quiet-point.ts";
-import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
 import { drawFlags, drawSizes } from "../simulation.ts";
@@ -27,12 +27,9 @@ const ELASTIC_EVERY = 3;
 /**
  * Runs a source cluster (`edge`), its sync clients and a target cluster (`centre`), and injects faults into all of
  * them. In the end the target must have the source's data plus its own older rows, and the replicas of each cluster
- * must agree. Never rejects: any error is returned as the failure.
+ * must agree.
  */
-export async function runSyncSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
-  const say = (line: string) => options.trace?.(`--- ${line}`);
+export async function runSync({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
   let rounds = 0;
   const onRound = ({ rows, ranges, rangesAhead }: RoundReport) => {
     rounds++;
@@ -44,26 +41,16 @@ export async function runSyncSeed(seed: number, options: SeedOptions = {}): Prom
   // The TTL of `KeptRows` deletes nothing while it can be undone.
   const changes = { ...drawSizes(random), undoHours: 0.001, raftLogBufferSize: SMALL_SIZES.raftLogBufferSize ?? 0 };
   const isElastic = seed % ELASTIC_EVERY === 1;
-  const clusters = new TwoClusters({ seed, random, isElastic, flags: drawFlags(random), changes, onRound });
-  const { scheduler } = clusters.world;
-  traceWorld(clusters.edge, options.trace);
+  const clusters = new TwoClusters({ seed, world, random, isElastic, flags: drawFlags(random), changes, onRound });
   watchLogs(clusters.edge, ({ message }) => {
     if (!message.endsWith("sync targets keep some rows")) return;
     clusters.hasHeldBack = true;
     coverage.add("deletion held back by the source");
   });
-  let failure: SeedFailure | undefined;
-  try {
-    await story(clusters, random, new SyncFaults(clusters, random.fork(), { coverage, say, isElastic }), coverage);
-    coverage.add("group that has split at the edge", splitGroups(clusters.edge));
-    coverage.add("group split at the target", splitGroups(clusters.centre));
-  } catch (error) {
-    failure = failureOf(seed, error);
-    options.trace?.(`failure: ${failure.invariant}: ${failure.message}`);
-  }
-  const { nowMs: virtualMs, eventCount: events, trace } = scheduler;
-  const traceHash = trace.text;
-  return { ...{ seed, virtualMs, events, operations: rounds, traceHash, failure }, coverage: coverage.toJSON() };
+  await story(clusters, random, new SyncFaults(clusters, random.fork(), { coverage, say, isElastic }), coverage);
+  coverage.add("group that has split at the edge", splitGroups(clusters.edge));
+  coverage.add("group split at the target", splitGroups(clusters.centre));
+  return rounds;
 }
 
 async function story(

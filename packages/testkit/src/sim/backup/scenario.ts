@@ -1,19 +1,18 @@
 import type { Session } from "@ringtide/client";
 import { META_GROUP, sleep } from "@ringtide/common";
 import { BACKUP_LINKS_MS } from "@ringtide/proto";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { besides } from "../besides.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
 import {
+  joinCluster,
   type PlainFaultsOptions,
   plainNemesis,
   RECOVERY_LIMIT_MS,
   settle,
   splitGroups,
-  traceWorld,
 } from "../plain-cluster.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import type { SimClient } from "../sim-cluster.ts";
 import { drawBlockRows } from "../sim-config.ts";
 import { drawFlags, drawSizes } from "../simulation.ts";
@@ -34,31 +33,22 @@ const ELASTIC_EVERY = 2;
 
 /**
  * Runs a cluster, programs that create and prune backups, and a store, and injects faults into all of them. Each backup
- * must contain everything acknowledged before it began. Some are restored as new clusters. Never rejects.
+ * must contain everything acknowledged before it began. Some are restored as new clusters.
  */
-export async function runBackupSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
+export async function runBackup({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
   const site = new BackupSite({
     seed,
+    world,
     flags: drawFlags(random),
     changes: drawSizes(random),
     blockRows: drawBlockRows(seed),
   });
   site.key = random.chance(0.5) ? random.bytes(32) : undefined;
-  traceWorld(site.cluster, options.trace);
-  const say = (line: string) => options.trace?.(`--- ${line}`);
-  let failure: SeedFailure | undefined;
-  try {
-    await story(site, random, { coverage, say, isElastic: seed % ELASTIC_EVERY === 1 });
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
+  await story(site, random, { coverage, say, isElastic: seed % ELASTIC_EVERY === 1 });
   coverage.add("answer of the store lost", site.store.lostAnswers);
   coverage.add("group retried", site.said.filter((line) => line.startsWith("retrying data(")).length);
   coverage.add("pruning ran during a backup", site.said.filter((line) => line.includes("was pruned during")).length);
-  const operations = coverage.get("backup created");
-  return resultOf(site.cluster, coverage, { seed, operations, failure });
+  return coverage.get("backup created");
 }
 
 async function story(site: BackupSite, random: SeededRandom, faults: PlainFaultsOptions): Promise<void> {
@@ -81,7 +71,7 @@ async function story(site: BackupSite, random: SeededRandom, faults: PlainFaults
     besides({ session, clock, random: own, stop: stop.signal, timeoutMs: 10_000 }, otherStatement(own));
   const work = Promise.all([client(change, 400), client(change, 400), client(other, 1000)]);
   work.catch(() => undefined); // its errors are handled below
-  const nemesis = plainNemesis(cluster, random.fork(), (node, how) => site.join(node, how), faults);
+  const nemesis = plainNemesis(cluster, random.fork(), joinCluster, faults);
   const programs = new BackupPrograms(site, random.fork(), faults);
   await cluster.run(random.between(500, 3000));
   for (const part of [nemesis, programs]) part.start();

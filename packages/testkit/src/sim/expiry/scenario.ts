@@ -1,20 +1,19 @@
-import { SeededRandom } from "../../random/seeded-random.ts";
-import { Coverage } from "../coverage.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
+import type { Coverage } from "../coverage.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import {
+  joinCluster,
   type PlainFaultsOptions,
   plainNemesis,
   RECOVERY_LIMIT_MS,
-  settle,
-  traceWorld,
+  recover,
   untilNewestVersion,
   watchLogs,
 } from "../plain-cluster.ts";
 import { requireEqualReplicas } from "../quiet-point.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { drawBlockRows } from "../sim-config.ts";
-import type { SimNode } from "../sim-node.ts";
 import { AgingClient } from "./aging-client.ts";
 
 const KIB = 1024;
@@ -27,13 +26,12 @@ const KINDS: readonly FaultKind[] = ["kill", "power loss", "power loss of all", 
 
 /**
  * Runs a cluster under faults while a client writes late rows, deletes, and lowers and raises TTLs, so that compactions
- * run for every reason. Never rejects: any error is returned as the failure.
+ * run for every reason.
  */
-export async function runExpirySeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
+export async function runExpiry({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
   const cluster = new SimCluster({
     seed,
+    world,
     isSupervised: true,
     blockRows: drawBlockRows(seed, [128, 1024]),
     flags: { expiry_interval_ms: String(random.pick([1000, 1000, 5000])) },
@@ -45,18 +43,10 @@ export async function runExpirySeed(seed: number, options: SeedOptions = {}): Pr
       compactionMaxBytes: random.pick([3 * KIB, 8 * KIB, 1024 * KIB]),
     },
   });
-  traceWorld(cluster, options.trace);
   countCompactions(cluster, coverage);
-  const say = (line: string) => options.trace?.(`--- ${line}`);
   const plan = { kinds: KINDS, meanGapMs: random.between(6000, 20_000) };
-  let failure: SeedFailure | undefined;
-  try {
-    await story(cluster, random, { coverage, say, plan, isElastic: seed % ELASTIC_EVERY === 0 });
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
-  const operations = coverage.get("series compared");
-  return resultOf(cluster, coverage, { seed, operations, failure });
+  await story(cluster, random, { coverage, say, plan, isElastic: seed % ELASTIC_EVERY === 0 });
+  return coverage.get("series compared");
 }
 
 function countCompactions(cluster: SimCluster, coverage: Coverage): void {
@@ -76,18 +66,10 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   const stop = new AbortController();
   const work = client.run(stop.signal);
   work.catch(() => undefined); // its errors are handled below
-  const join = (node: SimNode, how: { readonly replace: boolean }) => {
-    node.renew(how);
-    node.start();
-  };
-  const nemesis = plainNemesis(cluster, random.fork(), join, faults);
+  const nemesis = plainNemesis(cluster, random.fork(), joinCluster, faults);
   nemesis.start();
   await cluster.run(FAULTS_MS);
-  nemesis.stop();
-  stop.abort();
-  await settle(cluster);
-  await cluster.runFor(work, RECOVERY_LIMIT_MS);
-  for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
+  await recover(cluster, { nemesis, stop, work, coverage });
   await cluster.runFor(client.finish(), RECOVERY_LIMIT_MS);
   await requireEqualReplicas(cluster, session);
 }

@@ -1,19 +1,12 @@
 import type { RoundReport } from "@ringtide/sync-client";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
+import type { Coverage } from "../coverage.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { Troubles } from "../faults/troubles.ts";
-import {
-  type PlainFaultsOptions,
-  RECOVERY_LIMIT_MS,
-  settle,
-  traceWorld,
-  untilNewestVersion,
-  watchLogs,
-} from "../plain-cluster.ts";
+import { type PlainFaultsOptions, RECOVERY_LIMIT_MS, settle, untilNewestVersion, watchLogs } from "../plain-cluster.ts";
 import { requireEqualReplicas } from "../quiet-point.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -32,28 +25,18 @@ const KINDS: readonly FaultKind[] = ["kill", "power loss", "power loss of all", 
 
 /**
  * Runs a cluster under faults while its devices expire and return, and syncs it to a cluster without a TTL. In some
- * seeds, a node of either cluster has too low a max_series. Never rejects: any error is returned as the failure.
+ * seeds, a node of either cluster has too low a max_series.
  */
-export async function runSeriesSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
+export async function runSeries({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
   const onRound = ({ heldBack }: RoundReport) => coverage.add("deletion held back", heldBack ?? 0);
   const changes = { ...SMALL_SIZES, expiryIntervalMs: 500 };
-  const clusters = new TwoClusters({ seed, random, isElastic: true, flags: {}, changes, onRound });
+  const clusters = new TwoClusters({ seed, world, random, isElastic: true, flags: {}, changes, onRound });
   const { edge, centre } = clusters;
   if (seed % 2 === 0) setMaxSeries(edge.node(0), DEVICE_COUNT - 4);
   if (seed % 3 === 0) setMaxSeries(centre.node(0), DEVICE_COUNT / 2);
-  traceWorld(edge, options.trace);
-  const say = (line: string) => options.trace?.(`--- ${line}`);
   const plan = { kinds: KINDS, meanGapMs: random.between(10_000, 30_000) };
-  let failure: SeedFailure | undefined;
-  try {
-    await story(clusters, random, { coverage, say, plan, isElastic: seed % ELASTIC_EVERY === 3 });
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
-  const operations = coverage.get("live row read");
-  return resultOf(edge, coverage, { seed, operations, failure });
+  await story(clusters, random, { coverage, say, plan, isElastic: seed % ELASTIC_EVERY === 3 });
+  return coverage.get("live row read");
 }
 
 /** Sets the limit of the running node, and of its later starts. */

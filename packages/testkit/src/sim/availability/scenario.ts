@@ -1,10 +1,10 @@
 import type { RunningCluster } from "@ringtide/cluster";
 import { type GroupNumber, slotOf } from "@ringtide/common";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
-import { RECOVERY_LIMIT_MS, traceWorld, untilNewestVersion } from "../plain-cluster.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { Coverage } from "../coverage.ts";
+import { RECOVERY_LIMIT_MS, untilNewestVersion } from "../plain-cluster.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { clientAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -26,23 +26,15 @@ const IDLE_MS = 7000;
 /** The mean pauses between two rounds of calls. Calls take most of the simulation's time, so most pauses are long. */
 const PAUSE_MS = { short: 400, medium: 1500, long: 8000 };
 
-/** Holds one fault while callers use every node. Never rejects: any error is returned as the failure. */
-export async function runAvailabilitySeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const run = new AvailabilityRun(seed, options);
-  let failure: SeedFailure | undefined;
-  try {
-    await run.run();
-  } catch (error) {
-    failure = failureOf(seed, error);
-    failure = { ...failure, message: `${failure.message} (${run.description})` };
-  }
-  return resultOf(run.cluster, run.coverage, { seed, operations: run.coverage.get("call"), failure });
+/** Holds one fault while callers use every node. */
+export async function runAvailability(context: SeedContext): Promise<number> {
+  await new AvailabilityRun(context).run();
+  return context.coverage.get("call");
 }
 
 class AvailabilityRun {
   readonly cluster: SimCluster;
-  readonly coverage = new Coverage();
-  readonly description: string;
+  readonly coverage: Coverage;
   readonly #random: SeededRandom;
   readonly #say: (line: string) => void;
   readonly #elections: Elections;
@@ -52,8 +44,8 @@ class AvailabilityRun {
   readonly #victim: SimNode;
   readonly #other: SimNode;
 
-  constructor(seed: number, { trace }: SeedOptions) {
-    const random = new SeededRandom(seed);
+  constructor({ seed, world, random, coverage, say, describe }: SeedContext) {
+    this.coverage = coverage;
     const nodes = random.pick([3, 3, 3, 4, 4, 4, 5, 5, 6, 7, 8, 9]);
     const replicas = nodes >= 5 && random.chance(0.3) ? 5 : 3;
     const sites = 1 + random.below(3);
@@ -61,14 +53,14 @@ class AvailabilityRun {
     const [name, fault] = faults[seed % faults.length] as [string, LastingFault];
     this.cluster = new SimCluster({
       seed,
+      world,
       nodes,
       changes: {},
       flags: { default_replica_num: String(random.chance(0.2) ? 1 : replicas), internal_secret: "simulated" },
       location: (position) => `site${random.below(sites)}/rack${position}`,
     });
-    traceWorld(this.cluster, trace);
     this.#random = random;
-    this.#say = (line) => trace?.(`--- ${line}`);
+    this.#say = say;
     this.#elections = new Elections(this.cluster);
     this.#health = new HealthChecks(this.cluster, this.coverage);
     this.#replicas = replicas;
@@ -77,7 +69,7 @@ class AvailabilityRun {
     this.#victim = random.chance(0.3) ? this.cluster.node(0) : random.pick(this.cluster.nodes);
     this.#other = random.pick(this.cluster.nodes.filter((node) => node !== this.#victim));
     const place = fault.affects === "link" ? `${this.#victim.name} and ${this.#other.name}` : this.#victim.name;
-    this.description = `${name} at ${place}, ${nodes} nodes, ${replicas} replicas`;
+    describe(`${name} at ${place}, ${nodes} nodes, ${replicas} replicas`);
     this.coverage.add(name);
     this.coverage.add(`${nodes} nodes`);
   }
@@ -218,7 +210,7 @@ class AvailabilityRun {
       await cluster.run(this.#random.between(0.1, 5));
     }
     const startMs = cluster.world.nowMs;
-    this.#say(this.description);
+    this.#say("the fault begins");
     begin({ cluster, random: this.#random, victim: this.#victim, other: this.#other });
     await this.#call(callers, 3000, PAUSE_MS.short);
     await this.#call(callers, SETTLED_MS - 3000, PAUSE_MS.medium);

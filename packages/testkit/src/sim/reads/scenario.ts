@@ -1,10 +1,10 @@
 import type { Row } from "@ringtide/client";
 import { hasCode, META_GROUP, RingtideError, sleep } from "@ringtide/common";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
-import { traceWorld, untilNewestVersion, watchLogs } from "../plain-cluster.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { Coverage } from "../coverage.ts";
+import { untilNewestVersion, watchLogs } from "../plain-cluster.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { type SimClient, SimCluster } from "../sim-cluster.ts";
 import { clientAddress, drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -32,31 +32,23 @@ interface Reader extends SimClient {
   readonly only: SimNode | undefined;
 }
 
-/** Runs a cluster under faults, with clients that read acknowledged writes and long results. Never rejects. */
-export async function runReadsSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
+/** Runs a cluster under faults, with clients that read acknowledged writes and long results. */
+export async function runReads({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
   const nodes = seed % FIVE_EVERY === 0 ? 5 : 3;
   const cluster = new SimCluster({
     seed,
+    world,
     nodes,
     flags: { default_replica_num: String(nodes), ...LONG_READ_FLAGS },
     blockRows: drawBlockRows(seed),
   });
-  traceWorld(cluster, options.trace);
   watchLogs(cluster, ({ message }) => {
     if (message === "read resumed after its replica failed") coverage.add("read resumed");
   });
-  const outages = new Outages(cluster, random.fork(), coverage, (line) => options.trace?.(`--- ${line}`));
+  const outages = new Outages(cluster, random.fork(), coverage, say);
   const story = new Story(cluster, outages, coverage);
-  let failure: SeedFailure | undefined;
-  try {
-    await story.run(random, seed % 2 === 1);
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
-  const { operations } = story;
-  return resultOf(cluster, coverage, { seed, operations, failure });
+  await story.run(random, seed % 2 === 1);
+  return story.operations;
 }
 
 class Story {

@@ -1,23 +1,24 @@
 import { RingtideError, sleep } from "@ringtide/common";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { withDeadline } from "../../workload/deadline.ts";
 import type { BesidesOptions } from "../besides.ts";
 import { Violation } from "../checks/violation.ts";
 import { CountedRows } from "../counted-rows.ts";
-import { Coverage } from "../coverage.ts";
+import type { Coverage } from "../coverage.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { splitsToCome } from "../placement.ts";
 import {
+  joinCluster,
   type PlainFaultsOptions,
   plainNemesis,
   RECOVERY_LIMIT_MS,
+  recover,
   settle,
-  traceWorld,
   untilNewestVersion,
   watchLogs,
 } from "../plain-cluster.ts";
 import { requireEqualReplicas } from "../quiet-point.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 
@@ -36,13 +37,12 @@ const KINDS: readonly FaultKind[] = ["kill", "power loss", "power loss of all", 
 
 /**
  * Runs a cluster under faults while its groups outgrow group_split_bytes. In every second seed, a disk is low for a
- * while. Never rejects: any error is returned as the failure.
+ * while.
  */
-export async function runGrowthSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
+export async function runGrowth({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
   const cluster = new SimCluster({
     seed,
+    world,
     isSupervised: true,
     changes: {
       groupSplitBytes: SPLIT_BYTES,
@@ -52,16 +52,9 @@ export async function runGrowthSeed(seed: number, options: SeedOptions = {}): Pr
       compactionBytesPerSecond: random.pick([12 * KIB, 1024 * KIB]),
     },
   });
-  traceWorld(cluster, options.trace);
-  const say = (line: string) => options.trace?.(`--- ${line}`);
   const plan = { kinds: KINDS, meanGapMs: random.between(15_000, 40_000) };
-  let failure: SeedFailure | undefined;
-  try {
-    await story(cluster, random, seed % 2 === 0, { coverage, say, plan, isElastic: false });
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
-  return resultOf(cluster, coverage, { seed, operations: coverage.get("large row written"), failure });
+  await story(cluster, random, seed % 2 === 0, { coverage, say, plan, isElastic: false });
+  return coverage.get("large row written");
 }
 
 async function story(
@@ -81,14 +74,10 @@ async function story(
   const counted = new CountedRows({ ...client, random: random.fork(), splitsToCome: () => splitsToCome(cluster) });
   const work = Promise.all([counted.run(), writeLargeRows({ ...client, random: random.fork() }, coverage)]);
   work.catch(() => undefined); // its errors are handled below
-  const nemesis = plainNemesis(cluster, random.fork(), () => undefined, faults);
+  const nemesis = plainNemesis(cluster, random.fork(), joinCluster, faults);
   nemesis.start();
   await cluster.run(FAULTS_MS);
-  nemesis.stop();
-  stop.abort();
-  await settle(cluster);
-  await cluster.runFor(work, RECOVERY_LIMIT_MS);
-  for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
+  await recover(cluster, { nemesis, stop, work, coverage });
   for (let ms = 0; ms < SPLITS_END_MS && violations.length === 0 && !areMostSmall(cluster); ms += 1000)
     await cluster.run(1000);
   if (violations[0] !== undefined) throw violations[0];

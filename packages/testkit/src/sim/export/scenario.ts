@@ -1,12 +1,12 @@
 import type { Session } from "@ringtide/client";
 import { type Clock, sleep } from "@ringtide/common";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { type BesidesOptions, besides } from "../besides.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
-import { RECOVERY_LIMIT_MS, settle, splitGroups, traceWorld } from "../plain-cluster.ts";
+import type { Coverage } from "../coverage.ts";
+import { RECOVERY_LIMIT_MS, settle, splitGroups } from "../plain-cluster.ts";
 import { requireEqualReplicas } from "../quiet-point.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { drawBlockRows } from "../sim-config.ts";
 import { drawFlags, drawSizes } from "../simulation.ts";
 import { ExportFaults } from "./export-faults.ts";
@@ -31,13 +31,12 @@ const TIMES = 300;
 
 /**
  * Runs a cluster, its collectors, two SyncTools and a store, and injects faults into all of them. No commit may have
- * two rows for one device and time, and in the end the tables must match the cluster exactly. Never rejects.
+ * two rows for one device and time, and in the end the tables must match the cluster exactly.
  */
-export async function runExportSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
+export async function runExport({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
   const site = new ExportSite({
     seed,
+    world,
     flags: drawFlags(random),
     changes: drawSizes(random),
     blockRows: drawBlockRows(seed),
@@ -48,31 +47,21 @@ export async function runExportSeed(seed: number, options: SeedOptions = {}): Pr
     commitBytes: random.pick([100, 1024 * 1024]),
     tablePerMeasurement: seed % SPLIT_EVERY === 0,
   };
-  traceWorld(site.cluster, options.trace);
-  const say = (line: string) => options.trace?.(`--- ${line}`);
   const faults = new ExportFaults(site, random.fork(), { coverage, say, isElastic: seed % ELASTIC_EVERY === 1 });
-  let failure: SeedFailure | undefined;
   site.store.onCreated = (url, bytes) => {
     const [table, commit] = url.split("/_delta_log/");
     if (commit === undefined) return;
     coverage.add("commit");
     const missing = actionsIn(bytes).find(({ add }) => add && !site.store.objects.has(`${table}/${add.path}`));
     if (missing !== undefined)
-      failure ??= {
-        seed,
-        invariant: "a commit names only files that are there",
-        message: `${url}: ${missing.add?.path}`,
-      };
+      site.cluster.checks.report(
+        new Violation("a commit names only files that are there", `${url}: ${missing.add?.path}`),
+      );
   };
-  try {
-    await story(site, random, faults, coverage);
-  } catch (error) {
-    failure ??= failureOf(seed, error);
-  }
+  await story(site, random, faults, coverage);
   coverage.add("answer of the store lost", site.store.lostAnswers);
   coverage.add("group that has split", splitGroups(site.cluster));
-  const operations = coverage.get("commit");
-  return resultOf(site.cluster, coverage, { seed, operations, failure });
+  return coverage.get("commit");
 }
 
 async function story(site: ExportSite, random: SeededRandom, faults: ExportFaults, coverage: Coverage): Promise<void> {

@@ -1,7 +1,6 @@
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
 import { RECOVERY_LIMIT_MS } from "../plain-cluster.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { clientAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
 import { DEAD_AFTER_MS, HealingCluster, OVERDUE_MS } from "./healing-cluster.ts";
@@ -19,21 +18,16 @@ const STORIES = [
 
 const DAY_MS = 86_400_000;
 
-/** Checks that dead nodes are replaced, and no others. Never rejects: any error is returned as the failure. */
-export async function runHealSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const story = STORIES[(seed - 1) % STORIES.length] as (typeof STORIES)[number];
-  const healing = new HealingCluster(seed, story.nodes, options);
-  const coverage = new Coverage();
-  let failure: SeedFailure | undefined;
-  try {
-    await healing.start();
-    await story.run(healing);
-    await healing.finish();
-    coverage.add(story.name);
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
-  return resultOf(healing.cluster, coverage, { seed, operations: healing.writers.acknowledged.length, failure });
+/** Checks that dead nodes are replaced, and no others. */
+export async function runHeal(context: SeedContext): Promise<number> {
+  const story = STORIES[(context.seed - 1) % STORIES.length] as (typeof STORIES)[number];
+  context.describe(story.name);
+  const healing = new HealingCluster(context, story.nodes);
+  await healing.start();
+  await story.run(healing);
+  await healing.finish();
+  context.coverage.add(story.name);
+  return healing.writers.acknowledged.length;
 }
 
 async function twoNodesDie(healing: HealingCluster): Promise<void> {

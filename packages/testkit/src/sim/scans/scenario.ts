@@ -1,17 +1,16 @@
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import {
+  joinCluster,
   type PlainFaultsOptions,
   plainNemesis,
   RECOVERY_LIMIT_MS,
-  settle,
-  traceWorld,
+  recover,
   untilNewestVersion,
 } from "../plain-cluster.ts";
 import { requireEqualReplicas } from "../quiet-point.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { drawBlockRows } from "../sim-config.ts";
 import { ScanClient } from "./scan-client.ts";
@@ -20,31 +19,20 @@ import { SimScanThreads } from "./scan-threads.ts";
 const FAULTS_MS = 20_000;
 const KINDS: readonly FaultKind[] = ["kill", "power loss", "partition", "leader transfer"];
 
-/**
- * Runs a cluster under faults while its aggregates run as tasks, beside writes, flushes and compactions. Never rejects:
- * any error is returned as the failure.
- */
-export async function runScansSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
+/** Runs a cluster under faults while its aggregates run as tasks, beside writes, flushes and compactions. */
+export async function runScans({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
   const cluster = new SimCluster({
     seed,
+    world,
     isSupervised: true,
     blockRows: drawBlockRows(seed, [64, 256]),
     changes: { minGroupsPerNode: 1, compactionFiles: random.pick([3, 8]) },
     // Slow reads let flushes and compactions end while a scan is being planned.
     machine: () => ({ disk: { latency: { readMs: random.pick([0.1, 2]) } } }),
   });
-  traceWorld(cluster, options.trace);
-  const say = (line: string) => options.trace?.(`--- ${line}`);
   const plan = { kinds: KINDS, meanGapMs: random.between(6000, 20_000) };
-  let failure: SeedFailure | undefined;
-  try {
-    await story(cluster, random, { coverage, say, plan, isElastic: false });
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
-  return resultOf(cluster, coverage, { seed, operations: coverage.get("aggregate checked"), failure });
+  await story(cluster, random, { coverage, say, plan, isElastic: false });
+  return coverage.get("aggregate checked");
 }
 
 async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFaultsOptions): Promise<void> {
@@ -61,16 +49,12 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   const stop = new AbortController();
   const work = client.run(stop.signal);
   work.catch(() => undefined); // its errors are handled below
-  const nemesis = plainNemesis(cluster, random.fork(), () => undefined, faults);
+  const nemesis = plainNemesis(cluster, random.fork(), joinCluster, faults);
   nemesis.start();
   threads.hasFaults = true;
   await cluster.run(FAULTS_MS);
   threads.hasFaults = false;
-  nemesis.stop();
-  stop.abort();
-  await settle(cluster);
-  await cluster.runFor(work, RECOVERY_LIMIT_MS);
-  for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
+  await recover(cluster, { nemesis, stop, work, coverage });
   if (threads.violations[0] !== undefined) throw threads.violations[0];
   await cluster.runFor(client.finish(), RECOVERY_LIMIT_MS);
   await requireReleasedMemory(cluster);

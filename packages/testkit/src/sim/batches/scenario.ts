@@ -1,23 +1,23 @@
 import { groupName } from "@ringtide/common";
 import { decodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import { EntryKind } from "@ringtide/raft";
-import { SeededRandom } from "../../random/seeded-random.ts";
+import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
+import type { Coverage } from "../coverage.ts";
 import type { FaultKind } from "../faults/fault.ts";
 import { Troubles } from "../faults/troubles.ts";
 import {
+  joinCluster,
   type PlainFaultsOptions,
   plainNemesis,
   RECOVERY_LIMIT_MS,
-  settle,
+  recover,
   splitGroups,
-  traceWorld,
   untilNewestVersion,
   watchLogs,
 } from "../plain-cluster.ts";
 import { requireEqualReplicas } from "../quiet-point.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { ChurningClient } from "../series/churning-client.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
@@ -31,34 +31,23 @@ const FAULTS_MS = 25_000;
 const STEP_MS = 100;
 const KINDS: readonly FaultKind[] = ["kill", "power loss", "partition", "leader transfer", "leader transfer"];
 
-/**
- * Writes row batches under faults, while devices are deleted and expire, and groups split. Never rejects: any error is
- * returned as the failure.
- */
-export async function runBatchesSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const random = new SeededRandom(seed);
-  const coverage = new Coverage();
+/** Writes row batches under faults, while devices are deleted and expire, and groups split. */
+export async function runBatches({ seed, world, random, coverage, say }: SeedContext): Promise<number> {
   const sizes = { ...SMALL_SIZES, memtableCloseBytes: 32 * KIB };
   const cluster = new SimCluster({
     seed,
+    world,
     isSupervised: true,
     changes: { ...sizes, expiryIntervalMs: 500, commitDelayMs: random.pick([0, 0, 100]) },
   });
   // Only one node has a flush thread, so equal replicas show that files do not depend on it.
   cluster.node(0).portWrappers.push((ports) => ({ ...ports, flushCompute: ports.compute }));
-  traceWorld(cluster, options.trace);
   watchLogs(cluster, ({ message, fields }) => {
     if (message === "expired series removed") coverage.add("series expired", Number(fields["series"]));
   });
-  const say = (line: string) => options.trace?.(`--- ${line}`);
   const plan = { kinds: KINDS, meanGapMs: random.between(3000, 8000) };
-  let failure: SeedFailure | undefined;
-  try {
-    await story(cluster, random, { coverage, say, plan, isElastic: false });
-  } catch (error) {
-    failure = failureOf(seed, error);
-  }
-  return resultOf(cluster, coverage, { seed, operations: coverage.get("batch written"), failure });
+  await story(cluster, random, { coverage, say, plan, isElastic: false });
+  return coverage.get("batch written");
 }
 
 async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFaultsOptions): Promise<void> {
@@ -75,7 +64,7 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   const stop = new AbortController();
   const work = Promise.all([fleet.run(stop.signal), churn.run(stop.signal), widening.run(stop.signal)]);
   work.catch(() => undefined); // its errors are handled below
-  const nemesis = plainNemesis(cluster, random.fork(), () => undefined, faults);
+  const nemesis = plainNemesis(cluster, random.fork(), joinCluster, faults);
   nemesis.start();
   const ids = new IdCheck(coverage);
   // A batch follows a SPLIT in the log only if it reaches the leader before the SPLIT is committed.
@@ -92,14 +81,10 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
       coordinator?.writeMeta(undefined, { kind: "splitGroups", parts: 2 }).catch(() => undefined);
     await cluster.run(STEP_MS);
   }
-  nemesis.stop();
-  stop.abort();
-  await settle(cluster);
-  await cluster.runFor(work, RECOVERY_LIMIT_MS);
+  await recover(cluster, { nemesis, stop, work, coverage });
   ids.check(cluster);
   await failOverInDeletion(cluster, session, coverage);
   ids.check(cluster);
-  for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
   coverage.add("group that has split", splitGroups(cluster));
   await cluster.runFor(fleet.check(), RECOVERY_LIMIT_MS);
   await cluster.runFor(widening.check(), RECOVERY_LIMIT_MS);

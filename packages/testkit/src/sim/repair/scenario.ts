@@ -1,10 +1,8 @@
 import { NEWEST_CLUSTER_VERSION, type ReplicaStatus, replicaIn } from "@ringtide/cluster";
 import { assert, type Config } from "@ringtide/common";
-import { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
-import { Coverage } from "../coverage.ts";
-import { traceWorld } from "../plain-cluster.ts";
-import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { Coverage } from "../coverage.ts";
+import type { SeedContext } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -37,20 +35,13 @@ const POLL_MS = 1000;
 /** A case may need several commands, and a crash may interrupt each. */
 const DOCTOR_RUNS = 5;
 
-/** Runs one case of `cases.ts` until the group has recovered. Never rejects: any error is returned as the failure. */
-export async function runRepairSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
-  const { faults, crashPlan } = caseOf(seed);
-  const name = `${Object.values(faults).filter(Boolean).join(" ")}, crash after ${crashPlan}`;
-  options.trace?.(`--- ${name}`);
-  const run = new RepairRun(seed, faults, options);
-  let failure: SeedFailure | undefined;
-  try {
-    await run.run(crashPlan);
-  } catch (error) {
-    const found = failureOf(seed, error);
-    failure = { ...found, message: `${name}: ${found.message}` };
-  }
-  return resultOf(run.cluster, run.coverage, { seed, operations: run.group.points, failure });
+/** Runs one case of `cases.ts` until the group has recovered. */
+export async function runRepair(context: SeedContext): Promise<number> {
+  const { faults, crashPlan } = caseOf(context.seed);
+  context.describe(`${Object.values(faults).filter(Boolean).join(" ")}, crash after ${crashPlan}`);
+  const run = new RepairRun(context, faults);
+  await run.run(crashPlan);
+  return run.group.points;
 }
 
 function statusOf({ node }: SimNode): ReplicaStatus | undefined {
@@ -59,11 +50,11 @@ function statusOf({ node }: SimNode): ReplicaStatus | undefined {
 
 class RepairRun {
   readonly cluster: SimCluster;
-  readonly coverage = new Coverage();
+  readonly coverage: Coverage;
   readonly group: FaultyGroup;
   readonly #faults: RepairCase;
   readonly #isHeld: boolean;
-  readonly #trace: SeedOptions["trace"];
+  readonly #say: (line: string) => void;
   readonly #crashes: StepCrashes;
   readonly #spread: SpreadCheck;
   readonly #operator: Operator;
@@ -71,20 +62,21 @@ class RepairRun {
   /** The nodes that stay stopped for now. */
   #down: readonly SimNode[] = [];
 
-  constructor(seed: number, faults: RepairCase, { trace }: SeedOptions) {
+  constructor({ seed, world, random, coverage, say }: SeedContext, faults: RepairCase) {
+    this.coverage = coverage;
     // Only the cases that lose rows may need --allow-damaged, which a held cluster refuses.
     this.#isHeld = seed % 4 === 3 && !mayLoseRows(faults);
     const cluster = new SimCluster({
       seed,
+      world,
       changes: SETTINGS,
       flags: this.#isHeld ? { hold_upgrade_at: "0.4.0" } : {},
     });
-    traceWorld(cluster, trace);
     this.cluster = cluster;
     this.group = new FaultyGroup(cluster, faults);
     this.#faults = faults;
-    this.#trace = trace;
-    this.#crashes = new StepCrashes(cluster, new SeededRandom(seed), (event) => this.#note(event));
+    this.#say = say;
+    this.#crashes = new StepCrashes(cluster, random, (event) => this.#note(event));
     this.#spread = new SpreadCheck(cluster, () => faults.outage !== undefined || this.#crashes.restartMs > 0);
     this.#operator = new Operator(cluster, (node) => this.#spread.accepted.add(stateOf(node)));
     for (const node of cluster.nodes) node.ageIntervalMs = 3_600_000;
@@ -113,7 +105,7 @@ class RepairRun {
 
   #note(event: string): void {
     this.coverage.add(event);
-    this.#trace?.(`--- ${event}`);
+    this.#say(event);
   }
 
   #compareOften(): void {
