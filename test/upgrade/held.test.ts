@@ -1,7 +1,7 @@
 import { appendFileSync, cpSync } from "node:fs";
 import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
 import { FEATURES } from "@ringtide/common";
-import { amount } from "@ringtide/testkit/testing";
+import { isFull } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { CountingQuery } from "../support/counting-query.ts";
 import { portsFor } from "../support/ports.ts";
@@ -53,7 +53,7 @@ function useNewFeature({ address }: UpgradableNode): Promise<unknown> {
   return operate(parseAddress(address), { do: "setLeaderSites", sites: [] });
 }
 
-it.each(amount(["f7d665ff"], ["24583581", "f7d665ff"]))(
+it.each(isFull ? ["24583581", "f7d665ff"] : ["f7d665ff"])(
   "a held upgrade returns to version %s under load, with equal answers",
   async (commit) => {
     const cluster = new MixedCluster(commit);
