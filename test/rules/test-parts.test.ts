@@ -50,11 +50,11 @@ describe("CI", () => {
     expect(excluded.filter((path) => /model|simulator/.test(path))).toEqual([]);
   });
 
-  it("runs the rolling upgrades from the oldest and the newest release", () => {
+  it("runs the rolling upgrades from the oldest and the two newest releases", () => {
     const commits = readdirSync(`${ROOT}/test/upgrade/versions`).sort(
       (a, b) => releaseOf(a).clusterVersion - releaseOf(b).clusterVersion,
     );
     const included = commits.filter((commit) => !excluded.includes(`test/upgrade/rolling/${commit}.test.ts`));
-    expect(included).toEqual([commits[0], commits.at(-1)]);
+    expect(included).toEqual([commits[0], ...commits.slice(-2)]);
   });
 });

@@ -1,55 +1,108 @@
+export interface SlowTests {
+  /** A pattern of test files. */
+  readonly files: string;
+  /** What they test: names of packages, or of folders at the top of the repository. */
+  readonly packages: readonly string[];
+}
+
 /**
- * Test files that CI leaves out to stay within its time. Their tiers and `npm run test:full` still run them.
- * Model tests and the simulator do not belong here: shorten those instead.
+ * Test files that CI runs only if they or their packages have changed (`npm run test:changed`). Their tiers and
+ * `npm run test:full` always run them. Model tests and the simulator do not belong here: shorten those instead.
  */
-export const NOT_IN_CI: readonly string[] = [
-  // CI upgrades from the oldest and the newest release, and opens the directories and backups of all.
-  "test/upgrade/rolling/{c8c11993,7e4ced9c,24583581}.test.ts",
-  // This needs a cluster of its own, with several groups per node.
-  "test/upgrade/batched-reads.test.ts",
-  // This needs six nodes. CI compares the same kinds of queries with the model instead.
-  "test/upgrade/same-results.test.ts",
-  // CI runs the statements of the page on SQL, in programs.test.ts.
-  "test/upgrade/manuals.test.ts",
-  // These cover single features during an upgrade.
-  "test/upgrade/{archives,compression,disks,encodings,into-fleets,into-wildcards,large-last,replica-marks}.test.ts",
-  "test/upgrade/{console,fence,leader-sites,placement,resumed-reads,series,size-splits,sync-changes}.test.ts",
+export const SLOW_TESTS: readonly SlowTests[] = [
+  // CI always upgrades from the oldest and the two newest releases, and opens the directories and backups of all.
+  { files: "test/upgrade/rolling/{c8c11993,7e4ced9c}.test.ts", packages: ["cluster", "engine", "raftlog", "proto"] },
+  { files: "test/upgrade/{batched-reads,large-last,resumed-reads,same-results}.test.ts", packages: ["query"] },
+  { files: "test/upgrade/{into-fleets,manuals}.test.ts", packages: ["sql", "session"] },
+  { files: "test/upgrade/{disks,fence,placement,replica-marks,series,size-splits}.test.ts", packages: ["cluster"] },
+  { files: "test/upgrade/{compression,sync-changes}.test.ts", packages: ["rpc", "sync-client", "sync-server"] },
+  { files: "test/upgrade/encodings.test.ts", packages: ["tsfile"] },
+  { files: "test/upgrade/console.test.ts", packages: ["server"] },
 
   // These start many programs, several clusters or a browser, or write much data.
-  "test/e2e/access/{credentials,exports,first-password,root-password,senders,tls-scripts}.test.ts",
-  "test/e2e/alerts/receivers-file.test.ts",
-  "test/e2e/backup/{backup,carried-properties}.test.ts",
-  "test/e2e/client/{bad-input,unread-results}.test.ts",
-  "test/e2e/console/{access,dashboards,deletions,explorer,login,outages,pages,plot,reports,sites}.test.ts",
-  "test/e2e/console/{signals,sql-deletion,sql-editor,sql-outage,sql-results,tree}.test.ts",
-  "test/e2e/console/{alerts,watch-a-plant}.test.ts",
-  "test/e2e/continuous/tag-sets.test.ts",
-  "test/e2e/export/{programs,to-directory}.test.ts",
-  "test/e2e/http/{live,workbook}.test.ts",
-  "test/e2e/influxql/{deletions,limits,moving}.test.ts",
-  "test/e2e/import-influxdb/{access,interrupted,losses}.test.ts",
-  "test/e2e/iotdb/{iotdb-door,iotdb-manuals,iotdb-upkeep,moving-from-iotdb,undo}.test.ts",
-  "test/e2e/operations/{add-and-remove-scripts,container-health,disks,full-log-disk,nodetool,series-limit,usage}.test.ts",
-  "test/e2e/operations/monitoring/{moved-replicas,waiting}.test.ts",
-  "test/e2e/sql/{last-names,many-queries,select-into,sql-limits}.test.ts",
-  "test/e2e/sync/{changes,copies,encrypted,large-items,mutual,nodetool}.test.ts",
-  "test/e2e/sync/{sync-client,three-clusters,two-clusters,waiting-centre}.test.ts",
-  "test/e2e/tables/{catalog,command,containment,protocol,scans,schema}.test.ts",
-  "test/e2e/tables/pushdown/pushdown.test.ts",
-  "test/e2e/test-runs/interrupted.test.ts",
-  "test/e2e/tools/{csv,csv-export,csv-from-influxdb,expired-rows,help,host-flag,load-tsfile,node-choice}.test.ts",
-  "test/e2e/tools/{programs,quickstart,shell,signals,text-stays-text}.test.ts",
-  "packages/cli/test/local-cluster.e2e.test.ts",
-  "packages/session/test/into-fleets.long.test.ts",
-  "packages/tables/test/logins.e2e.test.ts",
-  "packages/tables/test/engine/values.long.test.ts",
-  "packages/testkit/test/{seed-pool,sim-command}.e2e.test.ts",
+  {
+    files: "test/e2e/access/{credentials,exports,first-password,root-password,senders,tls-scripts}.test.ts",
+    packages: ["session", "program", "rpc", "certs"],
+  },
+  { files: "test/e2e/alerts/receivers-file.test.ts", packages: ["server", "session"] },
+  { files: "test/e2e/backup/{backup,carried-properties}.test.ts", packages: ["backup", "object-store", "bulk"] },
+  { files: "test/e2e/client/{bad-input,unread-results}.test.ts", packages: ["client", "rpc", "server"] },
+  {
+    files: "test/e2e/console/{access,alerts,dashboards,deletions,login,outages,reports,sites,watch-a-plant}.test.ts",
+    packages: ["console", "server"],
+  },
+  {
+    files: "test/e2e/console/{explorer,pages,plot,signals,sql-deletion,sql-editor,sql-outage,sql-results,tree}.test.ts",
+    packages: ["console"],
+  },
+  { files: "test/e2e/continuous/tag-sets.test.ts", packages: ["session", "query"] },
+  { files: "test/e2e/export/{programs,to-directory}.test.ts", packages: ["export", "delta", "parquet"] },
+  { files: "test/e2e/http/{live,workbook}.test.ts", packages: ["http", "server"] },
+  { files: "test/e2e/influxql/{deletions,limits,moving}.test.ts", packages: ["influxql", "ingest"] },
+  { files: "test/e2e/import-influxdb/{access,interrupted,losses}.test.ts", packages: ["bulk"] },
+  {
+    files: "test/e2e/iotdb/{iotdb-door,iotdb-manuals,iotdb-upkeep,moving-from-iotdb,undo}.test.ts",
+    packages: ["iotdb", "iotdb-files", "thrift"],
+  },
+  {
+    files: "test/e2e/operations/{add-and-remove-scripts,container-health,nodetool,usage}.test.ts",
+    packages: ["nodetool", "server", "sbin"],
+  },
+  {
+    files: "test/e2e/operations/{disks,full-log-disk,series-limit}.test.ts",
+    packages: ["cluster", "engine", "raftlog"],
+  },
+  { files: "test/e2e/operations/monitoring/{moved-replicas,waiting}.test.ts", packages: ["server", "cluster"] },
+  {
+    files: "test/e2e/sql/{last-names,many-queries,select-into,sql-limits}.test.ts",
+    packages: ["sql", "query", "session"],
+  },
+  {
+    files: "test/e2e/sync/{changes,copies,encrypted,large-items,mutual,nodetool}.test.ts",
+    packages: ["sync-client", "sync-server"],
+  },
+  {
+    files: "test/e2e/sync/{sync-client,three-clusters,two-clusters,waiting-centre}.test.ts",
+    packages: ["sync-client", "sync-server"],
+  },
+  {
+    files: "test/e2e/tables/{catalog,command,containment,protocol,pushdown/pushdown,scans,schema}.test.ts",
+    packages: ["tables"],
+  },
+  { files: "test/e2e/test-runs/interrupted.test.ts", packages: ["testkit"] },
+  {
+    files: "test/e2e/tools/{csv,csv-export,csv-from-influxdb,expired-rows,load-tsfile,text-stays-text}.test.ts",
+    packages: ["bulk", "iotdb-files"],
+  },
+  {
+    files: "test/e2e/tools/{help,host-flag,node-choice,programs,quickstart,shell,signals}.test.ts",
+    packages: ["cli", "program", "shell", "bin", "sbin"],
+  },
+  { files: "packages/cli/test/local-cluster.e2e.test.ts", packages: ["cli"] },
+  { files: "packages/session/test/into-fleets.long.test.ts", packages: ["session", "query"] },
+  { files: "packages/tables/test/{logins.e2e,engine/values.long}.test.ts", packages: ["tables"] },
+  { files: "packages/testkit/test/{seed-pool,sim-command}.e2e.test.ts", packages: ["testkit"] },
 
-  // These are long examples on simulated nodes. CI runs a simulator mode for each of their subjects.
-  "packages/testkit/test/alert-rules.long.test.ts",
-  "packages/backup/test/backup-faults.long.test.ts",
-  "packages/cluster/test/repair/{comparison,jobs,replacing,scrub,state-repair}.long.test.ts",
-  "packages/export/test/{archive,export-faults,export-reports,export-tasks}.long.test.ts",
-  "packages/sync-client/test/{deletions,faults}.long.test.ts",
-  "packages/testkit/test/{continuous-cases,continuous-queries,series-expiry,size-splits,trash-space}.long.test.ts",
+  // These are long examples on simulated nodes. CI always runs a simulator mode for each of their subjects.
+  { files: "packages/backup/test/backup-faults.long.test.ts", packages: ["backup"] },
+  {
+    files: "packages/cluster/test/repair/{comparison,jobs,replacing,scrub,state-repair}.long.test.ts",
+    packages: ["cluster", "engine"],
+  },
+  {
+    files: "packages/export/test/{archive,export-faults,export-reports,export-tasks}.long.test.ts",
+    packages: ["export"],
+  },
+  { files: "packages/sync-client/test/{deletions,faults}.long.test.ts", packages: ["sync-client", "sync-server"] },
+  {
+    files: "packages/testkit/test/{alert-rules,continuous-cases,continuous-queries}.long.test.ts",
+    packages: ["session"],
+  },
+  {
+    files: "packages/testkit/test/{series-expiry,size-splits,trash-space}.long.test.ts",
+    packages: ["cluster", "engine"],
+  },
 ];
+
+/** What `TESTS=ci` leaves out. */
+export const NOT_IN_CI: readonly string[] = SLOW_TESTS.map(({ files }) => files);
