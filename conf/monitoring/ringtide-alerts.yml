@@ -206,6 +206,16 @@ groups:
             The machine is overloaded, swapping, or a paused virtual machine. The node gives up leadership if a stall
             exceeds loop_stall_limit_ms.
 
+      - alert: RingtideTimeUntrusted
+        expr: abs(ringtide_clock_untrusted_seconds) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clocks differ from the trusted time of node {{ $labels.instance }} by {{ $value | humanizeDuration }}"
+          description: >-
+            The clocks have jumped, or the cluster was off for long, so expired data is not deleted. If the clocks are
+            wrong, correct them. If they are right, run nodetool confirm-time with today's date.
+
       - alert: RingtideClockWrong
         expr: abs(ringtide_clock_ahead_seconds) > 10
         for: 5m

@@ -4,6 +4,7 @@ export type {
   CancelReport,
   Changed,
   ConfigReport,
+  ConfirmedTime,
   CopyReport,
   DiskMoveOrder,
   DiskReport,

@@ -59,7 +59,10 @@ export interface ClusterFront {
     | "usage"
   >;
   readonly metaFreshness: Pick<MetaFreshness, "pending" | "hearsMajority">;
-  readonly time: Pick<ClusterTime, "nowTicks" | "known" | "agreedMs" | "isSure">;
+  readonly time: Pick<
+    ClusterTime,
+    "nowTicks" | "known" | "agreedMs" | "trustedMs" | "isSure" | "clocksAgree" | "doubt"
+  >;
   readonly expiry: { readonly defaultTtlMs: number | undefined; readonly createsSeries: boolean };
   readonly queries: NodeQueries;
   readonly self: NodeId;

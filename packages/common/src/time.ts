@@ -13,6 +13,9 @@ export function floorDivide(a: bigint, b: bigint): bigint {
   return a % b < 0n ? quotient - 1n : quotient;
 }
 
+/** No release is this old, so a wall clock that shows an earlier time has not been set. */
+export const EARLIEST_CLOCK_MS: number = Date.UTC(2025, 0);
+
 /** Converts fractional milliseconds since 1970 to ticks. */
 export function ticksOf(wallMs: number, precision: Precision): bigint {
   const wholeMs = Math.floor(wallMs);

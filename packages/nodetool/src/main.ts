@@ -1,4 +1,5 @@
 import { config } from "./config.ts";
+import { confirmTime } from "./confirm-time.ts";
 import { disks } from "./disks.ts";
 import { doctor } from "./doctor.ts";
 import { drain } from "./drain.ts";
@@ -61,6 +62,7 @@ runTool({
     keep,
     replicas,
     maintenance,
+    confirmTime,
     drain,
     transferLeader,
     leaderSites,

@@ -33,6 +33,8 @@ export type OperatorCommand =
   | { readonly do: "keep"; readonly node: number }
   /** Keeps a node from being marked as dead. Without `forMs`, ends that and any probation. Returns `MaintenanceReport`. */
   | { readonly do: "maintenance"; readonly node: number; readonly forMs?: number }
+  /** Trusts the clocks, if they show `date` (YYYY-MM-DD). Returns `ConfirmedTime`. */
+  | { readonly do: "confirmTime"; readonly date: string }
   /** Changes the number of replicas of each slot. Returns `ReplicasReport`. */
   | { readonly do: "replicas"; readonly replicas: number }
   /** Returns `LeaderSitesReport`. */
@@ -174,6 +176,11 @@ export interface NodeNotice {
   readonly state: "silent" | "dead" | "maintenance" | "probation";
   /** For people: when the replicas are replaced, or why they are not. */
   readonly text: string;
+}
+
+export interface ConfirmedTime extends Changed {
+  /** What the clocks showed, in milliseconds since 1970. */
+  readonly timeMs: number;
 }
 
 export interface MaintenanceReport extends Changed {

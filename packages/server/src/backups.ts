@@ -35,7 +35,7 @@ const COMMANDS: Readonly<Record<BackupCommand["do"], Answer>> = {
   unlink: ({ cluster }, fields) => cluster.backupLinks.unlink(numberOf(fields, "run")),
   note: async ({ cluster }, fields) => {
     // A time in the future would suppress the warning about overdue backups.
-    const beganMs = Math.min(numberOf(fields, "beganMs"), Math.floor(cluster.time.nowMs));
+    const beganMs = Math.min(numberOf(fields, "beganMs"), Math.floor(cluster.time.agreedMs ?? cluster.time.nowMs));
     const sizeBytes = countOf(fields, "sizeBytes");
     await cluster.coordinator.writeMeta(undefined, { kind: "noteBackup", beganMs, sizeBytes });
   },

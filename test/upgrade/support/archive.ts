@@ -21,5 +21,6 @@ export function packDirectory(directory: string, archive: string, exclude: reado
 
 export function unpackDirectory(archive: string, directory: string): void {
   mkdirSync(directory, { recursive: true });
-  execFileSync("tar", ["-x", "-C", directory], { input: readCompressed(archive) });
+  // With their stored times, the files would tell a node that it has been down since the archive was made.
+  execFileSync("tar", ["-x", "-m", "-C", directory], { input: readCompressed(archive) });
 }

@@ -24,6 +24,14 @@ export interface ProofOfLife {
   readonly reachedMaxSeries?: number | undefined;
   readonly links?: LinkReport | undefined;
   readonly speed?: SpeedReport | undefined;
+  readonly time?: TimeReport | undefined;
+}
+
+/** A node's trusted time; see `ClusterTime`. */
+export interface TimeReport {
+  readonly trustedMs: number;
+  /** An operator has confirmed the time at this node. */
+  readonly isConfirmed: boolean;
 }
 
 /** For each port: the peers that a node does not hear, and those to which its link is broken; see `Links`. */

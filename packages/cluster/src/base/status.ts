@@ -262,6 +262,17 @@ export interface Slowness {
   readonly othersMs: number;
 }
 
+/** Says how the clocks of the majority differ from a node's trusted time. */
+export interface TimeDoubt {
+  readonly clocksMs: number;
+  /** Negative if the clocks are behind. */
+  readonly aheadMs: number;
+  /** The clocks cannot be right, so `now()` and rows without a timestamp use the trusted time. */
+  readonly isImpossible: boolean;
+  /** The time until the clocks are trusted. Absent if an operator must confirm them. */
+  readonly remainingMs?: number;
+}
+
 /** A node's report on itself. Older nodes may omit the optional fields. */
 export interface NodeStatus extends DoorsStatus, DisksStatus, TrashStatus {
   readonly node: NodeId;
@@ -279,6 +290,7 @@ export interface NodeStatus extends DoorsStatus, DisksStatus, TrashStatus {
   readonly logBytes?: number;
   /** The node's wall clock time, in milliseconds since 1970. */
   readonly wallMs?: number;
+  readonly timeDoubt?: TimeDoubt;
   /** The node is draining: it transfers its leaderships to other nodes and accepts none. */
   readonly drains?: boolean;
   /** The peers that the node does not hear on some port. Absent if there are none. */

@@ -8,6 +8,8 @@ interface FreeRange {
   end: bigint;
   /** The number of rows that the range was searched for. A smaller remainder is useless. */
   count: bigint;
+  /** The current time when the range was last searched or used. */
+  usedAt: bigint;
   /** False while the existing rows are being searched. */
   isKnown: boolean;
 }
@@ -23,6 +25,12 @@ export class FreeTimes {
     return this.#ranges.size === 0;
   }
 
+  /** Forgets the device's range if it was last used after `limit`, which means that the clocks were ahead. */
+  forgetAfter(device: string, limit: bigint): void {
+    const range = this.#ranges.get(device);
+    if (range?.isKnown === true && range.usedAt > limit) this.#ranges.delete(device);
+  }
+
   /** True if `count` timestamps are free at or after `now`. */
   has(device: string, count: number, now: bigint): boolean {
     const range = this.#ranges.get(device);
@@ -35,6 +43,7 @@ export class FreeTimes {
     if (range === undefined) return now;
     const first = later(range.next, now);
     range.next = first + BigInt(count);
+    range.usedAt = now;
     this.#ranges.delete(device);
     this.#ranges.set(device, range);
     return first;
@@ -64,7 +73,7 @@ export class FreeTimes {
   ): Promise<void> {
     const from = later(this.#ranges.get(device)?.next ?? now, now);
     // Rows that are written during the search shrink this range.
-    const range: FreeRange = { next: from, end: MAX_TIME, count: BigInt(count), isKnown: false };
+    const range: FreeRange = { next: from, end: MAX_TIME, count: BigInt(count), usedAt: now, isKnown: false };
     this.#ranges.set(device, range);
     this.#forgetOldest(MAX_DEVICES / pathWeight(device));
     for await (const time of rowTimes(from)) {

@@ -76,6 +76,8 @@ type Sent = Pick<GroupRequest, "session" | "sequence" | "payload">;
 const LOOK_AGAIN_MS = 500;
 /** Rows up to this far in the future count as current, because clients' clocks may be ahead. */
 const SOON_MS = 1000;
+/** Assigned timestamps keep ascending when the clocks go back by less than this. A larger step is a correction. */
+const MAX_STEP_BACK_MS = 60_000;
 
 /**
  * Proposes writes on the leader of a data group. Nodes of every release apply entries as they are, so the leader
@@ -331,9 +333,12 @@ export class LeaderWrites {
     if (this.#isRepeat(write)) return undefined;
     const change = this.#pendingChange(write.rows ?? [], applied);
     if (change !== undefined) return (deadline) => this.waitUntilApplied(change, deadline);
-    for (const [device, count] of countWithoutTime(write.rows ?? []))
+    const future = this.#parts.time.nowTicks(MAX_STEP_BACK_MS);
+    for (const [device, count] of countWithoutTime(write.rows ?? [])) {
+      this.#times.forgetAfter(device, future);
       if (!this.#times.has(device, count, now))
         return (deadline) => this.#searchFreeTimes(device, count, now, deadline);
+    }
     return undefined;
   }
 

@@ -17,6 +17,7 @@ import type { DataDisks } from "../disks/data-disks.ts";
 import { withDiskAdvice } from "../disks/failures.ts";
 import { checkFirstDirectory, openDataDisks } from "../disks/open-disks.ts";
 import { Ages } from "../formation/ages.ts";
+import { AGES_FILES } from "../formation/ages-file.ts";
 import {
   type Identity,
   IdentityFile,
@@ -34,6 +35,7 @@ import { RESTORE_FILE, type RestorePlan, restorePlanIn } from "../formation/rest
 import { formCluster, type SelfDescription } from "../formation/seed-formation.ts";
 import { rotateBytesOf } from "../group/log-retention.ts";
 import { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
+import { TimeFile } from "../health/time-file.ts";
 import { MetaState } from "../meta/state.ts";
 import { checkPlace } from "./address-book.ts";
 import { InternalDoors } from "./doors.ts";
@@ -98,6 +100,7 @@ export class ClusterNode {
       if (found.formation !== undefined) checkOwn(options, found.formation, found);
       const identity = new IdentityFile(disk, options.dataDirectory, found);
       if (found.isFenced) await reviewFence(options, self, identity, signal);
+      const timeFile = await openTimeFile(options, found);
       const ages = await checkWithMembers(options, identity);
       const loss = store.damage === undefined ? await lossOf(store.kv, options.dataDirectory, found) : undefined;
       if (loss !== undefined) await store.distrust(loss);
@@ -118,7 +121,7 @@ export class ClusterNode {
         rethrowRecordingRemoval(options, identity, error),
       );
       if (!found.storesMade) await finishFirstStart({ ...start, identity, kv: store.kv });
-      const cluster = await RunningCluster.open({ ...start, identity, ages, kv: store.kv, diskWatch, syncs });
+      const cluster = await RunningCluster.open({ ...start, identity, ages, timeFile, kv: store.kv, diskWatch, syncs });
       doors.run(cluster);
       cluster.start();
       if (found.formation === undefined) await versionAgreed(cluster, options, signal);
@@ -196,7 +199,7 @@ async function rethrowRecordingRemoval(
 }
 
 /** Prepares a new node's log and disks, and records that it has its stores. */
-async function finishFirstStart(start: Omit<ClusterStart, "ages" | "diskWatch" | "syncs">): Promise<void> {
+async function finishFirstStart(start: Omit<ClusterStart, "ages" | "timeFile" | "diskWatch" | "syncs">): Promise<void> {
   const { options, record, self, identity, disks, kv, log } = start;
   const { disk } = options.ports;
   // A joining node must not vote until it has caught up.
@@ -219,6 +222,13 @@ async function describeSelf(options: ClusterOptions, { nodeUuid, formation }: Id
   // Seeds of different releases compare this key, so its wording must not change.
   const agreement = { ...options.agreement, ...(restorePlan && { "what was restored": restorePlan.text }) };
   return { nodeUuid, clusterName, agreement, internalSecret, restorePlan };
+}
+
+/** A node rewrites its generations every hour. The log stands in for the releases that had none. */
+function openTimeFile(options: ClusterOptions, found: Identity): Promise<TimeFile> {
+  const { ports, dataDirectory, logDirectory, expiryIntervalMs } = options;
+  const activePaths = found.storesMade ? [`${dataDirectory}/${AGES_FILES[0]}`, logDirectory] : [];
+  return TimeFile.open({ ...ports, dataDirectory, expiryIntervalMs }, activePaths);
 }
 
 function watchSyncs(options: ClusterOptions): SyncWatch {

@@ -20,6 +20,7 @@ import { NodeSeries } from "../health/node-series.ts";
 import { Peers } from "../health/peers.ts";
 import { SenderTroubles } from "../health/sender-troubles.ts";
 import { SourceContacts } from "../health/source-contacts.ts";
+import type { TimeFile } from "../health/time-file.ts";
 import { callMetadata, MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
 import { type PeerAges, Transport, type TransportOptions } from "../transport/transport.ts";
 import { Membership } from "./membership.ts";
@@ -33,6 +34,7 @@ export interface ClusterStart {
   readonly identity: IdentityFile;
   readonly disks: DataDisks;
   readonly ages: Ages;
+  readonly timeFile: TimeFile;
   readonly kv: Kv;
   readonly log: RaftLog;
   readonly diskWatch: DiskWatch;
@@ -41,7 +43,7 @@ export interface ClusterStart {
 
 /** Creates what a node needs before it opens a replica: health checks, the transport, and file transfer. */
 export function createServices(
-  { options, record, self, identity, disks, ages, log, diskWatch, syncs }: ClusterStart,
+  { options, record, self, identity, disks, ages, timeFile, log, diskWatch, syncs }: ClusterStart,
   guard: StateGuard,
 ) {
   const { ports, maxEntryBytes } = options;
@@ -55,17 +57,12 @@ export function createServices(
     heldVersion: () => options.heldVersion,
   });
   const peers = new Peers({ ...options, ...ports, self });
-  // If dead nodes with unknown clocks counted, the slowest of the remaining clocks could decide the time alone.
-  // Lost nodes never return, so the survivors must agree on the time without them.
-  const clocks = (): readonly NodeId[] =>
-    membership.list
-      .filter(({ id, isDead, isLost }) => id === self || !(isLost || (isDead && peers.proofOf(id) === undefined)))
-      .map(({ id }) => id);
+  const clocks = (): readonly NodeId[] => membersWithClocks(self, membership, peers);
   const absences = new Absences({ self, options, peers, clock: ports.clock, members: () => membership.list });
   const fitness = new Fitness(self, peers);
   const replicas = new Replicas(self, peers);
   const metaVoters = (): readonly NodeId[] => replicas.metaVoters;
-  const time = new ClusterTime({ ...options, ...ports, self, members: clocks, metaVoters });
+  const time = new ClusterTime({ ...options, ...ports, self, members: clocks, metaVoters, file: timeFile });
   const series = new NodeSeries({ ...ports, self, options, peers, replicas });
   const onRemoved = removal(options, identity, replicas);
   const transport = new Transport({
@@ -89,8 +86,9 @@ export function createServices(
       reachedMaxSeries: series.reachedLimit,
       links: peers.links.report,
       speed: peers.speed.report,
+      time: time.report,
     }),
-    onWallTime: (peer, wallMs) => time.heard(peer, wallMs),
+    onWallTime: (peer, wallMs) => time.heard(peer, wallMs, peers.proofOf(peer)?.time),
     ages: agesOfPeers(ages, membership),
     onMessage: (message) => replicas.deliver(message),
     onLoss: (peer, port) => replicas.lost(peer, port),
@@ -98,7 +96,7 @@ export function createServices(
     onRemoved: ifProven(options, identity, onRemoved),
   });
   transport.setMembers(membership.list);
-  const files = new ReplicaFiles({ options, self, replicas, fitness, transport, disks, diskWatch }, guard);
+  const files = new ReplicaFiles({ options, self, replicas, fitness, transport, disks, diskWatch, time }, guard);
   const turns = new TurnQueue(ports.clock);
   const sourceContacts = new SourceContacts(ports.clock);
   const senderTroubles = new SenderTroubles();
@@ -109,6 +107,16 @@ export function createServices(
     ...{ membership, health, time, peers, fitness, replicas, series, transport, files, turns },
     ...{ sourceContacts, senderTroubles, exportPrograms: new ExportPrograms(ports.clock) },
   };
+}
+
+/**
+ * If dead nodes with unknown clocks counted, the slowest of the remaining clocks could decide the time alone. Lost nodes
+ * never return, so the survivors must agree on the time without them.
+ */
+function membersWithClocks(self: NodeId, membership: Membership, peers: Peers): readonly NodeId[] {
+  return membership.list
+    .filter(({ id, isDead, isLost }) => id === self || !(isLost || (isDead && peers.proofOf(id) === undefined)))
+    .map(({ id }) => id);
 }
 
 function agesOfPeers(ages: Ages, membership: Membership): PeerAges {

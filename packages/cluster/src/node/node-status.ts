@@ -53,6 +53,7 @@ export class NodeStatuses {
     const sources = sourceContacts.list;
     const exportPrograms = this.#services.exportPrograms.status;
     const unsavedProgress = this.#progress.unsaved;
+    const timeDoubt = this.#services.time.doubt;
     const { freeBytes } = diskWatch;
     const doors = options.doorAddresses?.() ?? {};
     return {
@@ -64,6 +65,7 @@ export class NodeStatuses {
       ...this.#trash.status(),
       logBytes: log.sizeBytes(),
       wallMs: options.ports.clock.wallMs(),
+      ...(timeDoubt !== undefined && { timeDoubt }),
       ...(unheard.length > 0 && { unheard }),
       ...(brokenLinks.length > 0 && { brokenLinks }),
       ...(slow !== undefined && { slow }),

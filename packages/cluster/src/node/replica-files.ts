@@ -4,6 +4,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { Replicas } from "../group/replicas.ts";
 import { BackupLinks } from "../hard-links/backup-links.ts";
 import { RangeLinks } from "../hard-links/range-links.ts";
+import type { ClusterTime } from "../health/cluster-time.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Fitness } from "../health/fitness.ts";
 import { DataFileSource } from "../repair/data-file-source.ts";
@@ -31,6 +32,7 @@ export interface StateGuard {
 interface ReplicaFilesParts {
   readonly options: ClusterOptions;
   readonly self: NodeId;
+  readonly time: ClusterTime;
   readonly replicas: Replicas;
   readonly fitness: Fitness;
   readonly transport: Pick<Transport, "bulkConnection">;
@@ -70,7 +72,7 @@ export class ReplicaFiles {
     const links = { disk, disks, clock, logger, replicas, fitness, confirmState, diskLevel, roomBytes: leastRoomBytes };
     this.rangeLinks = new RangeLinks(links);
     this.backupLinks = new BackupLinks({ ...links, snapshotBytesPerSecond, onRotten });
-    this.aside = new SetAside({ disk, disks, clock, logger, diskLevel, dataDirectory });
+    this.aside = new SetAside({ disk, disks, clock, logger, diskLevel, dataDirectory, time: parts.time });
     this.repairRate = new RepairRate(clock);
     const transfer = { disk, disks, clock, logger, replicas, connectionTo, makeRoom, passed };
     const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };

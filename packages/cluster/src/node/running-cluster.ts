@@ -521,6 +521,7 @@ export class RunningCluster implements ClusterFront {
     await this.#replaced.close();
     await this.#start.ages.close();
     this.transport.close();
+    await this.#start.timeFile.close();
     for (const replica of this.#replicas.all()) await replica.close();
     await this.trash.close();
     await log.close();

@@ -13,10 +13,12 @@ import {
 import type { GroupDisks } from "../base/group-disks.ts";
 import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { SnapshotExporter } from "../group/group-replica.ts";
+import type { ClusterTime } from "../health/cluster-time.ts";
 
 interface SetAsideParts {
   readonly disk: Disk;
   readonly clock: Clock;
+  readonly time: Pick<ClusterTime, "nowMs" | "isSure">;
   readonly logger: Logger;
   readonly disks: GroupDisks;
   /** The first data directory, which has the marks. */
@@ -102,7 +104,7 @@ export class SetAside {
     if (mark?.is === "out") return false;
     if (mark?.is === "begun") return true;
     const sinceMs = Math.round(clock.wallMs());
-    if (mark !== undefined && sinceMs - mark.sinceMs < DAY_MS) {
+    if (mark !== undefined && Math.abs(sinceMs - mark.sinceMs) < DAY_MS) {
       await this.#mark(group, { is: "out", sinceMs, isReplaced: true });
       logger.error("a replica differs again within a day; it stays out of service and needs operator action", {
         group: groupName(group),
@@ -117,8 +119,8 @@ export class SetAside {
 
   /** Keeps a replica's current state. A failure is only logged. */
   async keep(group: GroupNumber, exporter: SnapshotExporter): Promise<void> {
-    const { clock, logger, disks } = this.#parts;
-    const path = `${disks.directoryOf(group)}/${FOLDER}/${group}-${Math.round(clock.wallMs())}`;
+    const { time, logger, disks } = this.#parts;
+    const path = `${disks.directoryOf(group)}/${FOLDER}/${group}-${Math.round(time.nowMs)}`;
     await this.#export(path, exporter).then(
       () => logger.warn("the state of a replica is kept aside", { group: groupName(group), directory: path }),
       (error: unknown) => {
@@ -181,7 +183,7 @@ export class SetAside {
   }
 
   async #prune(): Promise<void> {
-    const { disk, disks, clock, diskLevel, logger } = this.#parts;
+    const { disk, disks, time, diskLevel, logger } = this.#parts;
     const states: { readonly directory: string; readonly name: string }[] = [];
     for (const directory of disks.directories.map((one) => `${one}/${FOLDER}`)) {
       const names = (await disk.stat(directory)) === undefined ? [] : await disk.list(directory);
@@ -192,7 +194,8 @@ export class SetAside {
       const [group = 0, sinceMs = 0] = name.split("-").map(Number);
       // Until the replica is replaced, it shares the files, so removing them would free no space.
       const isUsed = this.#marks.get(group)?.is === "begun";
-      if (isUsed || (diskLevel() === 0 && clock.wallMs() - sinceMs < KEEP_MS)) continue;
+      const isOld = time.isSure && time.nowMs - sinceMs >= KEEP_MS;
+      if (isUsed || (diskLevel() === 0 && !isOld)) continue;
       await disk.removeDir(`${directory}/${name}`);
       this.#count--;
       logger.info("the former state of a replica was removed", { directory: `${directory}/${name}` });

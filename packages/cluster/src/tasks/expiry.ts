@@ -150,7 +150,8 @@ export class Expiry {
     const { metaState, coordinator } = this.#parts;
     if (metaState.formation.restored === undefined) return false;
     const { firstDayMs } = metaState.backups;
-    if (firstDayMs !== undefined) return nowMs < firstDayMs + DAY_MS;
+    // A first day in the future was recorded by wrong clocks, and must not stop expiry until then.
+    if (firstDayMs !== undefined) return Math.abs(nowMs - firstDayMs) < DAY_MS;
     await coordinator.writeMeta(undefined, { kind: "noteFirstDay", beganMs: Math.floor(nowMs) });
     return true;
   }

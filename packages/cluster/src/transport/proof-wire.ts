@@ -24,6 +24,8 @@ export function proofToWire(proof: ProofOfLife): Init<BeatBatch> {
     syncMs: latencyToWire(speed?.syncMs),
     roundTripMs: latencyToWire(speed?.roundTripMs),
     isSlow: speed?.isSlow ?? false,
+    trustedMs: Math.max(0, Math.floor(proof.time?.trustedMs ?? 0)),
+    isTimeConfirmed: proof.time?.isConfirmed ?? false,
   };
 }
 
@@ -50,5 +52,6 @@ export function proofFromWire(batch: BeatBatch): ProofOfLife {
     // The empty lists of an older node do not mean that it hears everyone.
     links: knows({ clusterVersion }, "linkReports") ? links : undefined,
     speed: { syncMs: batch.syncMs || undefined, roundTripMs: batch.roundTripMs || undefined, isSlow: batch.isSlow },
+    time: batch.trustedMs === 0 ? undefined : { trustedMs: batch.trustedMs, isConfirmed: batch.isTimeConfirmed },
   };
 }

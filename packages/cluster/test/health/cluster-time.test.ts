@@ -1,6 +1,7 @@
 import { type Clock, type NodeId, nullLogger } from "@ringtide/common";
 import { describe, expect, it } from "vitest";
 import { ClusterTime } from "../../src/health/cluster-time.ts";
+import type { StoredTime } from "../../src/health/time-file.ts";
 
 const DAY_MS = 24 * 3_600_000;
 /** What correct clocks show when the test begins. */
@@ -24,7 +25,7 @@ class NodeClock implements Pick<Clock, "monotonicMs" | "wallMs" | "setTimer"> {
   }
 }
 
-function timeOf(members: readonly NodeId[], voters = members) {
+function timeOf(members: readonly NodeId[], voters = members, stored: StoredTime = {}) {
   const clock = new NodeClock();
   const time = new ClusterTime({
     self: 1,
@@ -33,6 +34,7 @@ function timeOf(members: readonly NodeId[], voters = members) {
     clock: clock as unknown as Clock,
     logger: nullLogger,
     precision: "ms",
+    file: { stored, markChanged: () => undefined, saveIfDue: () => undefined, save: () => Promise.resolve() },
   });
   const hear = (aheadMs: Readonly<Record<NodeId, number>>) => {
     for (const [member, ms] of Object.entries(aheadMs)) time.heard(Number(member), NOON_MS + clock.passedMs + ms);
@@ -80,7 +82,7 @@ describe("the time that a cluster agrees on", () => {
     expect(time.isSure).toBe(true);
   });
 
-  it("follows a forward jump after one day, and a backward jump immediately", () => {
+  it("follows a forward jump after one day, and a backward jump immediately but without deleting", () => {
     const { clock, time } = timeOf([1]);
     clock.aheadMs = 60 * DAY_MS;
     for (const [passedMs, aheadMs, isSure] of [
@@ -94,7 +96,51 @@ describe("the time that a cluster agrees on", () => {
     }
     clock.aheadMs = 0;
     time.tick();
-    expect([time.agreedMs, time.isSure]).toEqual([NOON_MS + DAY_MS, true]);
+    expect([time.agreedMs, time.isSure]).toEqual([NOON_MS + DAY_MS, false]);
+  });
+
+  it("is trusted after a month of downtime once the node has run for a day, in any number of starts", () => {
+    const first = timeOf([1], [1], { trustedMs: NOON_MS - 30 * DAY_MS });
+    first.clock.passedMs = DAY_MS / 2;
+    first.time.tick();
+    const { clock, time } = timeOf([1], [1], first.time);
+    expect([time.agreedMs, time.isSure]).toEqual([NOON_MS - 29.5 * DAY_MS, false]);
+    clock.passedMs = DAY_MS / 2;
+    time.tick();
+    expect([time.agreedMs, time.isSure]).toEqual([NOON_MS + DAY_MS / 2, true]);
+  });
+
+  it.each([365 * DAY_MS, 3650 * DAY_MS, -NOON_MS])("never trusts clocks that stay off by %i ms", (aheadMs) => {
+    const { clock, time } = timeOf([1]);
+    clock.aheadMs = aheadMs;
+    for (let day = 0; day < 500; day++) {
+      clock.passedMs = day * DAY_MS;
+      time.tick();
+      expect([time.agreedMs, time.isSure]).toEqual([NOON_MS + clock.passedMs, false]);
+    }
+    clock.aheadMs = 0;
+    time.tick();
+    expect(time.isSure).toBe(true);
+  });
+
+  it("is trusted a day after the clocks were set for the first time", () => {
+    const { clock, time } = timeOf([1], [1], { trustedMs: DAY_MS });
+    expect([time.nowMs, time.isSure]).toEqual([NOON_MS, false]);
+    clock.passedMs = DAY_MS;
+    time.tick();
+    expect(time.isSure).toBe(true);
+  });
+
+  it.each([
+    ["advanced by one peer", -365 * DAY_MS, true],
+    ["moved back only by a majority", 365 * DAY_MS, false],
+  ])("of a returning node is %s", (_, storedAheadMs, isOneEnough) => {
+    const { time } = timeOf([1, 2, 3], [1, 2, 3], { trustedMs: NOON_MS + storedAheadMs });
+    const report = { trustedMs: NOON_MS, isConfirmed: false };
+    time.heard(2, NOON_MS, report);
+    expect(time.isSure).toBe(isOneEnough);
+    time.heard(3, NOON_MS, report);
+    expect([time.agreedMs, time.isSure]).toEqual([NOON_MS, true]);
   });
 
   it("keeps ignoring a jump when it hears a peer for the first time", () => {

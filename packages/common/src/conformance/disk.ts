@@ -193,7 +193,7 @@ function directories(given: () => DiskFixture): void {
   it("knows the size and kind of a name, and whether it exists", async () => {
     const { disk, directory } = given();
     await disk.replaceFile(`${directory}/a`, pattern(1234));
-    expect(await disk.stat(`${directory}/a`)).toEqual({ sizeBytes: 1234, isDirectory: false });
+    expect(await disk.stat(`${directory}/a`)).toMatchObject({ sizeBytes: 1234, isDirectory: false });
     expect(await disk.stat(`${directory}/b`)).toBeUndefined();
     expect(await disk.stat(`${directory}/a/b`)).toBeUndefined();
   });

@@ -265,7 +265,7 @@ class NodeDisk implements Disk {
   async stat(path: string): Promise<DiskStat | undefined> {
     try {
       const found = await stat(path);
-      return { sizeBytes: found.size, isDirectory: found.isDirectory() };
+      return { sizeBytes: found.size, isDirectory: found.isDirectory(), modifiedMs: found.mtimeMs };
     } catch (error) {
       if (hasErrno(error, "ENOENT") || hasErrno(error, "ENOTDIR")) return undefined;
       throw diskError("stat", path, error);

@@ -33,6 +33,8 @@ export interface DiskFile {
 export interface DiskStat {
   readonly sizeBytes: number;
   readonly isDirectory: boolean;
+  /** The wall clock time of the last change. A simulated file has none. */
+  readonly modifiedMs?: number;
 }
 
 /**

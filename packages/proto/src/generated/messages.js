@@ -4135,6 +4135,8 @@ export const ringtide = $root.ringtide = (() => {
             BeatBatch.prototype.echoMs = 0;
             BeatBatch.prototype.sparseIntervalMs = 0;
             BeatBatch.prototype.heldVersion = 0;
+            BeatBatch.prototype.trustedMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            BeatBatch.prototype.isTimeConfirmed = false;
 
             BeatBatch.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4193,6 +4195,10 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(184).uint32(message.sparseIntervalMs);
                 if (message.heldVersion != null && $Object.hasOwnProperty.call(message, "heldVersion") && message.heldVersion !== 0)
                     writer.uint32(192).uint32(message.heldVersion);
+                if (message.trustedMs != null && $Object.hasOwnProperty.call(message, "trustedMs") && (typeof message.trustedMs === "object" ? message.trustedMs.low || message.trustedMs.high : message.trustedMs !== 0))
+                    writer.uint32(240).uint64(message.trustedMs);
+                if (message.isTimeConfirmed != null && $Object.hasOwnProperty.call(message, "isTimeConfirmed") && message.isTimeConfirmed !== false)
+                    writer.uint32(248).bool(message.isTimeConfirmed);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -4458,6 +4464,24 @@ export const ringtide = $root.ringtide = (() => {
                                 message.heldVersion = value;
                             else
                                 delete message.heldVersion;
+                            continue;
+                        }
+                    case 30: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.trustedMs = value;
+                            else
+                                delete message.trustedMs;
+                            continue;
+                        }
+                    case 31: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.isTimeConfirmed = value;
+                            else
+                                delete message.isTimeConfirmed;
                             continue;
                         }
                     }

@@ -411,6 +411,10 @@ export interface BeatBatch {
   readonly sparseIntervalMs: number;
   /** The cluster version at which the sender holds an upgrade, or 0. */
   readonly heldVersion: number;
+  /** The sender's trusted time, in ms since 1970, or 0 if it has none. Releases up to 0.5.0 ignore it. */
+  readonly trustedMs: number;
+  /** An operator has confirmed that time at the sender. */
+  readonly isTimeConfirmed: boolean;
 }
 export const BeatBatch: MessageType<BeatBatch> = messageType("BeatBatch", ringtide.v1["BeatBatch"] as never);
 

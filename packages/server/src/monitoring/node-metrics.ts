@@ -37,7 +37,8 @@ class ServingMetrics {
     gauges.logBytes.set(cluster.logBytes);
     gauges.statesAside.set(statesAside ?? 0);
     gauges.olderCopies.set(olderCopies?.length ?? 0);
-    gauges.clockAhead.set((clock.wallMs() - cluster.time.nowMs) / 1000);
+    gauges.clockAhead.set((clock.wallMs() - (cluster.time.doubt?.clocksMs ?? cluster.time.nowMs)) / 1000);
+    gauges.timeUntrusted.set((cluster.time.doubt?.aheadMs ?? 0) / 1000);
     gauges.clocksAgree.set(cluster.time.isSure ? 1 : 0);
     const memtables = replicas.map(({ group }) => cluster.replica(group)?.storage?.memtableBytes ?? 0);
     gauges.memory.set(
@@ -75,9 +76,13 @@ function servingGaugesIn(metrics: Metrics) {
       "clock_ahead_seconds",
       "How far the node's wall clock is ahead of the majority of the nodes; negative if it is behind",
     ),
+    timeUntrusted: gauge(
+      "clock_untrusted_seconds",
+      "How far the clocks of the majority are ahead of the node's trusted time; negative if behind, and 0 while they are trusted",
+    ),
     clocksAgree: gauge(
       "clocks_agree",
-      "1 if the wall clocks of all nodes agree. While it is 0, expired points are not deleted from disk",
+      "1 if the wall clocks of all nodes agree and are trusted. While it is 0, expired points are not deleted from disk",
     ),
     memory: gauge("memory_used_bytes", "Memory in use, by part of memory_budget_bytes", ["part"]),
     series: gauge("series", "Series in all replicas of the node"),

@@ -23,6 +23,7 @@ import { replicationProblems } from "./replication-problems.ts";
 import { settingProblems, settingRemarks } from "./setting-problems.ts";
 import { siteRemarks } from "./site-problems.ts";
 import { syncProblems } from "./sync-problems.ts";
+import { timeProblems } from "./time.ts";
 import { trashRemarks } from "./trash-problems.ts";
 
 /** The least time between the two samples. */
@@ -75,6 +76,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     forceProblems,
     nodeProblems,
     deadNodeProblems,
+    timeProblems,
     linkProblems,
     diskProblems,
     damageProblems,

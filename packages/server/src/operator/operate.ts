@@ -27,6 +27,7 @@ import { queriesReport } from "./queries.ts";
 import { removeNode } from "./removal.ts";
 import { configReport } from "./settings.ts";
 import { acknowledgeLosses, forgetSync, pauseCopy, syncReport } from "./sync.ts";
+import { confirmTime } from "./time.ts";
 import { usageReport } from "./usage.ts";
 import { verifyReport } from "./verify.ts";
 
@@ -74,6 +75,7 @@ const ORDERS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["remove", ({ cluster }, fields) => removeNode(cluster, nodeOf(cluster, fields), fields["isTrial"] === true)],
   ["keep", ({ cluster }, fields) => order(cluster, { kind: "keepNode", node: nodeOf(cluster, fields) })],
   ["maintenance", ({ cluster }, fields) => setMaintenance(cluster, fields)],
+  ["confirmTime", ({ cluster }, fields) => confirmTime(cluster, fields)],
   ["replicas", ({ cluster }, fields) => setReplicas(cluster, numberOf(fields, "replicas"))],
   ["drain", ({ cluster }) => drain(cluster, true)],
   ["undrain", ({ cluster }) => drain(cluster, false)],

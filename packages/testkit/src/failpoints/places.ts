@@ -16,7 +16,7 @@ const FILES: readonly (readonly [pattern: RegExp, place: string])[] = [
   [/\/disk\.json$/, "marker"],
   [/\/job\.json$/, "job"],
   // Generations and scrub progress.
-  [/\/(ages|ages-copy|scrub)\.json$/, "notes"],
+  [/\/(ages|ages-copy|scrub|time)\.json$/, "notes"],
   [/\/segment-\d+\.log$/, "log.segment"],
   [/\/hardstate$/, "log.hardstate"],
   [/\/cuts$/, "log.cuts"],
