@@ -4,7 +4,7 @@ import {
   type ContinuousQuery,
   MAX_CONTINUOUS_ERROR_LENGTH,
 } from "@ringtide/cluster";
-import { FIRST_RESERVED_SESSION, type RingtideError } from "@ringtide/common";
+import { counted, FIRST_RESERVED_SESSION, type RingtideError } from "@ringtide/common";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { RunTimes } from "./schedule.ts";
 
@@ -42,6 +42,8 @@ export class Assignment {
   waitsSinceMs: number | undefined;
   /** How many ticks before its rows a run may read. Set once looking back further has exceeded the query limits. */
   lookBackLimit: bigint | undefined;
+  /** The first run that began while the clocks were ahead of the trusted time. It may have been too early. */
+  firstDoubtful: bigint | undefined;
   readonly #notes: ClusterFront["progressNotes"];
   #progress: ContinuousProgress;
   #serial: number;
@@ -88,10 +90,16 @@ export class Assignment {
     });
   }
 
-  /** Skips the runs scheduled before `border`. */
-  skipTo(border: bigint, schedule: RunTimes): void {
+  /** Skips the runs scheduled before `border`. A `reason` is shown as the last error. */
+  skipTo(border: bigint, schedule: RunTimes, reason?: string): void {
     const runs = schedule.runsBetween(this.next ?? schedule.first, border);
-    if (runs > 0) this.#note({ ...this.#progress, next: String(border), skipped: this.#progress.skipped + runs });
+    if (runs <= 0) return;
+    this.#note({
+      ...this.#progress,
+      next: String(border),
+      skipped: this.#progress.skipped + runs,
+      ...(reason !== undefined && { error: `skipped ${counted(runs, "run")}, because ${reason}` }),
+    });
   }
 
   /** Marks the runs from `border` on as not done. */

@@ -1,4 +1,4 @@
-import { RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { EARLIEST_CLOCK_MS, RingtideError, TICKS_PER_MS, ticksOf } from "@ringtide/common";
 import { earlier } from "@ringtide/query";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
@@ -72,6 +72,10 @@ export class QueryRuns implements JobKind {
     const { schedule, timing } = definition;
     await this.#parts.chains.follow();
     const slowest = this.#upstream.slowestFor(definition);
+    const earliest = ticksOf(EARLIEST_CLOCK_MS, this.#options.precision);
+    // A query that was created in 1970 would otherwise write decades of empty windows.
+    if ((assignment.next ?? schedule.first) < earliest && now >= earliest)
+      assignment.skipTo(schedule.upTo(now), schedule, "the clock was not set when they were scheduled");
     if (timing.discards) {
       // The newest due run might never be ready, because its sources are always written slightly later.
       const ready = slowest === undefined ? now : schedule.firstReading(slowest.writtenBefore) - 1n;
@@ -103,6 +107,6 @@ export class QueryRuns implements JobKind {
     const edge = expiredBefore(longestTtlMs(reads, this.#options.cluster), this.#options);
     if (edge === undefined) return;
     const living = schedule.firstReading(translated ? edge : grid.lastTimeOfFirstFrom(edge));
-    assignment.skipTo(living <= now ? living : schedule.after(now), schedule);
+    assignment.skipTo(living <= now ? living : schedule.after(now), schedule, "their source rows had expired");
   }
 }

@@ -1,5 +1,6 @@
 import type { ContinuousQuery } from "@ringtide/cluster";
-import { asRingtideError, Deadline, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { asRingtideError, Deadline, RingtideError, TICKS_PER_MS, ticksOf } from "@ringtide/common";
+import { earlier } from "@ringtide/query";
 import type { SessionServiceOptions } from "../options.ts";
 import { Assignment } from "./assignment.ts";
 import type { RunTimes } from "./schedule.ts";
@@ -24,7 +25,7 @@ export const LOOK_EVERY_MS = 100;
 /** The limit on queries parsed per pass, so that it does not block the event loop. */
 const MAX_READ_AT_ONCE = 20;
 const RENEW_PAUSE_MS = 1000;
-/** If all clocks jump back by more than this, the runs of that period are repeated. */
+/** Runs that are further in the future than this were made while the clocks were ahead, and are repeated. */
 const SET_BACK_MS = 60_000n;
 
 /** Schedules the continuous queries and alert rules that the meta group has assigned to this node. */
@@ -102,9 +103,12 @@ export class Runner {
     const nowMs = clock.monotonicMs();
     this.#lookAtMs = nowMs + LOOK_EVERY_MS;
     // Until a majority has responded, the node knows only its own clock.
-    if (cluster.time.agreedMs === undefined) return;
+    const { agreedMs, doubt } = cluster.time;
+    if (agreedMs === undefined) return;
     const now = cluster.time.nowTicks();
-    const setBack = cluster.time.isSure ? now + SET_BACK_MS * TICKS_PER_MS[this.#options.precision] : undefined;
+    // Following such clocks would write months of empty windows.
+    const awaitsConfirmation = doubt !== undefined && doubt.remainingMs === undefined;
+    const queryNow = awaitsConfirmation ? ticksOf(agreedMs, this.#options.precision) : now;
     let read = 0;
     for (const assignment of this.#own.values()) {
       const kind = this.#kinds.get(assignment.kind);
@@ -115,15 +119,32 @@ export class Runner {
       if (job === undefined) continue;
       if (job.poll !== undefined && this.#hasFreshNumbers(assignment, nowMs)) job.poll();
       if (!isIdle || this.#runs[assignment.kind] >= MAX_RUNS) continue;
-      const { schedule } = job;
-      if (setBack !== undefined && assignment.last !== undefined && assignment.last > setBack) {
-        // A query writes no windows from before its creation, but a rule must not stop watching.
-        const waitsForFirst = now < schedule.first && assignment.kind !== "alert";
-        assignment.goBackTo(waitsForFirst ? schedule.first : schedule.after(now));
-      }
-      if ((assignment.next ?? schedule.first) <= now && this.#hasFreshNumbers(assignment, nowMs))
-        void this.#take(assignment, job, now);
+      const dueBy = assignment.kind === "alert" ? now : queryNow;
+      this.#returnFromFuture(assignment, job.schedule, now);
+      const next = assignment.next ?? job.schedule.first;
+      if (next > dueBy || !this.#hasFreshNumbers(assignment, nowMs)) continue;
+      if (doubt !== undefined && doubt.aheadMs > 0 && assignment.kind !== "alert") assignment.firstDoubtful ??= next;
+      void this.#take(assignment, job, dueBy);
     }
+  }
+
+  /**
+   * Reschedules an assignment that ran or was created while the clocks were ahead. A query goes back only to a trusted
+   * time, because it would overwrite its history if the clocks were behind. A rule must not stop watching.
+   */
+  #returnFromFuture(assignment: Assignment, schedule: RunTimes, now: bigint): void {
+    const { cluster, precision } = this.#options;
+    const { isSure, clocksAgree, doubt } = cluster.time;
+    if (!(assignment.kind === "alert" ? clocksAgree && doubt?.isImpossible !== true : isSure)) return;
+    const { last, next = schedule.first, firstDoubtful, query } = assignment;
+    assignment.firstDoubtful = undefined;
+    const future = now + SET_BACK_MS * TICKS_PER_MS[precision];
+    if (last !== undefined && last <= future) return;
+    const wasCreatedAhead = BigInt(query.order.created) > future;
+    if (last === undefined && !wasCreatedAhead) return;
+    const waitsForFirst = now < schedule.first && !wasCreatedAhead && assignment.kind !== "alert";
+    const border = earlier(waitsForFirst ? schedule.first : schedule.after(now), firstDoubtful ?? next);
+    if (border < next) assignment.goBackTo(border);
   }
 
   #createJob(assignment: Assignment, kind: JobKind): void {

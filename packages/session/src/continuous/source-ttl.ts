@@ -76,15 +76,18 @@ export function shortestTtl(patterns: readonly Pattern[], cluster: Cluster): Ttl
   return shortest?.ttlMs === FOREVER_MS ? undefined : shortest;
 }
 
-/** Returns the time before which this TTL hides points, `aheadMs` from now, or undefined if it hides none. */
+/**
+ * Returns the time before which this TTL may have hidden or deleted points, `aheadMs` from now, or undefined if it affects
+ * none. It uses the trusted time, because deleted points do not return when the clocks go back.
+ */
 export function expiredBefore(
   ttlMs: number | undefined,
   { cluster, precision }: SessionServiceOptions,
   aheadMs = 0,
 ): bigint | undefined {
-  const { agreedMs } = cluster.time;
-  if (ttlMs === undefined || agreedMs === undefined || ttlMs > agreedMs) return undefined;
-  return ticksOf(agreedMs + aheadMs - ttlMs, precision);
+  const { trustedMs } = cluster.time;
+  if (ttlMs === undefined || trustedMs === undefined || ttlMs > trustedMs) return undefined;
+  return ticksOf(trustedMs + aheadMs - ttlMs, precision);
 }
 
 /** Computes, for the columns of a result, the time before which their source points have expired. */
