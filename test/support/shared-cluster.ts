@@ -1,23 +1,23 @@
 /**
- * Clusters with default settings, shared by the test files of one worker, which run one at a time. The run's watchdog
- * kills them, so a file calls `sharedCluster()` in `beforeAll` and needs no `afterAll`.
+ * Clusters that are shared by the test files of one worker, which run one at a time. The run's watchdog kills them, so
+ * a file calls `sharedCluster()` in `beforeAll` and needs no `afterAll`.
  *
- * Start your own cluster to stop, add or remove nodes, to change root's password, or to create sync targets or exports.
- * Do the same to assert on log files, counters or data files, because these keep traces of earlier test files.
+ * Start your own cluster to leave nodes stopped, to add or remove nodes, or to change root's password. Do the same to
+ * assert on log files, counters, data files, sync senders or export tasks, which keep traces of earlier test files.
+ * Tests of the default profile expect no senders and no export tasks, so do not create any there.
  */
-import { isNodeRunning, type LocalClusterState } from "@ringtide/cli";
-import { connect, type Session } from "@ringtide/client";
+import { once } from "node:events";
+import http, { type IncomingMessage } from "node:http";
+import https from "node:https";
+import { text } from "node:stream/consumers";
+import { addressOf, isNodeRunning, type LocalClusterState } from "@ringtide/cli";
+import { connect, fetchStatus, type Session } from "@ringtide/client";
 import type { ConsoleDashboards } from "@ringtide/proto";
 import { eventually, isFull } from "@ringtide/testkit/testing";
-import {
-  caughtUp,
-  endTestCluster,
-  ledAtHome,
-  NO_TIMEOUTS,
-  rpcAddresses,
-  startTestCluster,
-  statusOf,
-} from "./cluster.ts";
+import { caughtUp, endTestCluster, ledAtHome, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "./cluster.ts";
+import { LocalCluster } from "./local-cluster.ts";
+import { asSetup } from "./run/setup-time.ts";
+import { authority, localCertificateFiles } from "./tls.ts";
 
 const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 
@@ -32,34 +32,77 @@ const LEFTOVERS: readonly { readonly list: string; readonly remove: (name: strin
   { list: "LIST ROLE", remove: (name) => `DROP ROLE ${quoted(name)}` },
 ];
 
-/** The running clusters, keyed by their number of nodes. */
-const clusters = new Map<number, LocalClusterState>();
+/** The options that connect to the profile "secured" as root. */
+export const SECURED_ROOT = { user: "root", password: "hunter2", tls: { authorities: authority.certificate } };
+
+type Login = Partial<typeof SECURED_ROOT>;
+
+interface Profile {
+  readonly login: Login;
+  start(nodes: number): Promise<LocalClusterState>;
+}
+
+/** Each profile keeps nodes running until the end of the run, so add one only for several files. */
+const PROFILES = {
+  default: { login: {}, start: (nodes) => startTestCluster({ nodes }) },
+  nanoseconds: { login: {}, start: (nodes) => startTestCluster({ nodes, flags: { timestamp_precision: "ns" } }) },
+  secured: { login: SECURED_ROOT, start: startSecured },
+} satisfies Record<string, Profile>;
+
+/** The default profile has three nodes unless a test asks for another number. The other profiles have one. */
+type SharedClusterOptions =
+  | { readonly profile?: "default"; readonly nodes?: number }
+  | { readonly profile: keyof typeof PROFILES; readonly nodes?: never };
+
+/** The running clusters, keyed by profile and number of nodes. */
+const clusters = new Map<string, LocalCluster>();
 
 /**
  * Returns a cluster with no storage groups, continuous queries, TTLs, templates or roles, and with root as its only
  * user. Each node has a replica of every group.
  */
-export async function sharedCluster({ nodes = 3 }: { readonly nodes?: number } = {}): Promise<LocalClusterState> {
-  const used = clusters.get(nodes);
-  // If it cannot be emptied, only this file fails: the next one starts a new cluster.
-  clusters.delete(nodes);
-  const isReusable = used !== undefined && (await isIntact(used));
-  if (isReusable) await empty(used);
-  else await endTestCluster(used);
-  const cluster = isReusable ? used : await startTestCluster({ nodes });
-  await ledAtHome(rpcAddresses(cluster));
-  clusters.set(nodes, cluster);
+export function sharedCluster({
+  profile = "default",
+  nodes = profile === "default" ? 3 : 1,
+}: SharedClusterOptions = {}): Promise<LocalClusterState> {
+  const { login, start } = PROFILES[profile];
+  const key = `${profile} ${nodes}`;
+  return asSetup(async () => {
+    // Read from the directory, because a test may have restarted a node.
+    const used = clusters.get(key)?.state;
+    // If it cannot be emptied, only this file fails: the next one starts a new cluster.
+    clusters.delete(key);
+    const isReusable = used !== undefined && (await isIntact(used, nodes, login));
+    if (isReusable) await empty(used, login);
+    else await endTestCluster(used);
+    const cluster = isReusable ? used : await start(nodes);
+    if (nodes > 1) await ledAtHome(rpcAddresses(cluster));
+    clusters.set(key, new LocalCluster(cluster.directory));
+    return cluster;
+  });
+}
+
+/** Starts nodes that accept only TLS connections, and only callers with a password. */
+async function startSecured(nodes: number): Promise<LocalClusterState> {
+  const cluster = await startTestCluster({ nodes, flags: { tls: "required", ...(await localCertificateFiles()) } });
+  const session = await connect({
+    addresses: rpcAddresses(cluster),
+    ...SECURED_ROOT,
+    password: "root",
+    ...NO_TIMEOUTS,
+  });
+  await session.execute(`ALTER USER root SET PASSWORD '${SECURED_ROOT.password}'`).finally(() => session.close());
   return cluster;
 }
 
-async function isIntact(cluster: LocalClusterState): Promise<boolean> {
+async function isIntact(cluster: LocalClusterState, nodes: number, login: Login): Promise<boolean> {
   if (!cluster.nodes.every(isNodeRunning)) return false;
-  return (await statusOf(rpcAddresses(cluster))).nodes.length === cluster.nodes.length;
+  return (await fetchStatus(addressOf(cluster.nodes[0]?.rpc ?? ""), login)).nodes.length === nodes;
 }
 
-async function empty(cluster: LocalClusterState): Promise<void> {
+async function empty(cluster: LocalClusterState, login: Login): Promise<void> {
   const addresses = rpcAddresses(cluster);
-  const session = await connect({ addresses, ...NO_TIMEOUTS });
+  const session = await connect({ addresses, ...login, ...NO_TIMEOUTS });
   try {
     await session.execute("SET SYSTEM TO WRITABLE");
     await session.execute("KILL ALL QUERIES");
@@ -70,25 +113,42 @@ async function empty(cluster: LocalClusterState): Promise<void> {
   } finally {
     await session.close();
   }
-  await dropEmptyDatabases(cluster);
-  await deleteDashboards(cluster);
-  await caughtUp(addresses);
-  await Promise.all(addresses.map(emptyAt));
+  await dropEmptyDatabases(cluster, login);
+  await deleteDashboards(cluster, login);
+  if (addresses.length > 1) await caughtUp(addresses);
+  await Promise.all(addresses.map((address) => emptyAt(address, login)));
+}
+
+/** Sends a POST if there is a body, and otherwise a GET. `fetch` cannot be given a certificate authority. */
+async function request(
+  { nodes }: LocalClusterState,
+  { user, password, tls }: Login,
+  path: string,
+  body?: string,
+): Promise<string> {
+  const sent = (tls === undefined ? http : https).request({
+    ...addressOf(nodes[0]?.http ?? ""),
+    path,
+    method: body === undefined ? "GET" : "POST",
+    auth: user && `${user}:${password}`,
+    ca: tls?.authorities,
+    agent: false,
+  });
+  const [response] = (await once(sent.end(body), "response")) as [IncomingMessage];
+  return text(response);
 }
 
 /** SQL does not list a database of InfluxQL whose last retention policy was dropped. */
-async function dropEmptyDatabases({ nodes }: LocalClusterState): Promise<void> {
-  const ask = async (q: string): Promise<string> =>
-    (await fetch(`http://${nodes[0]?.http}/query`, { method: "POST", body: new URLSearchParams({ q }) })).text();
+async function dropEmptyDatabases(cluster: LocalClusterState, login: Login): Promise<void> {
+  const ask = (q: string): Promise<string> => request(cluster, login, `/query?${new URLSearchParams({ q })}`, "");
   const rows: readonly string[][] = JSON.parse(await ask("SHOW DATABASES")).results[0].series[0].values ?? [];
   for (const [name] of rows) await ask(`DROP DATABASE ${JSON.stringify(name)}`);
 }
 
-async function deleteDashboards({ nodes }: LocalClusterState): Promise<void> {
-  const url = `http://${nodes[0]?.http}/console`;
-  const { dashboards } = (await (await fetch(`${url}/dashboards`)).json()) as ConsoleDashboards;
+async function deleteDashboards(cluster: LocalClusterState, login: Login): Promise<void> {
+  const { dashboards } = JSON.parse(await request(cluster, login, "/console/dashboards")) as ConsoleDashboards;
   for (const { id, revision } of dashboards)
-    await fetch(`${url}/delete-dashboard`, { method: "POST", body: JSON.stringify({ id, revision }) });
+    await request(cluster, login, "/console/delete-dashboard", JSON.stringify({ id, revision }));
 }
 
 /** Returns the number of objects that it removed. */
@@ -103,8 +163,8 @@ async function removeLeftovers(session: Session): Promise<number> {
 }
 
 /** Waits until the node's own replicas are empty too, so that a read at any consistency finds nothing. */
-async function emptyAt(address: string): Promise<void> {
-  const session = await connect({ addresses: [address], ...NO_TIMEOUTS });
+async function emptyAt(address: string, login: Login): Promise<void> {
+  const session = await connect({ addresses: [address], ...login, ...NO_TIMEOUTS });
   try {
     for (const list of [...LEFTOVERS.map((kind) => kind.list), "SHOW TIMESERIES"])
       await eventually(

@@ -16,14 +16,28 @@ export const foreignAuthority = await createAuthority(validNow());
 
 export const LOCAL = ["localhost", "127.0.0.1", "::1"];
 
+/** Writes the TLS files of a node on this machine, and returns its configuration keys. They last for the whole run. */
+export async function localCertificateFiles(): Promise<CertificateDirectory["files"]> {
+  const files = filesIn(mkdtempSync(join(tmpdir(), "ringtide-tls-")));
+  const { certificate, key } = await createCertificate(authority, LOCAL, validNow());
+  writeFileSync(files.tls_certificate, certificate);
+  writeFileSync(files.tls_key, key);
+  writeFileSync(files.tls_authorities, authority.certificate);
+  return files;
+}
+
+function filesIn(directory: string): Record<"tls_certificate" | "tls_key" | "tls_authorities", string> {
+  return {
+    tls_certificate: join(directory, "node.crt"),
+    tls_key: join(directory, "node.key"),
+    tls_authorities: join(directory, "ca.crt"),
+  };
+}
+
 /** The three TLS files of a node, in a directory that is removed when the test ends. */
 export class CertificateDirectory {
   readonly #directory = mkdtempSync(join(tmpdir(), "ringtide-tls-"));
-  readonly files = {
-    tls_certificate: join(this.#directory, "node.crt"),
-    tls_key: join(this.#directory, "node.key"),
-    tls_authorities: join(this.#directory, "ca.crt"),
-  };
+  readonly files = filesIn(this.#directory);
 
   constructor() {
     onTestFinished(() => rmSync(this.#directory, { recursive: true }));

@@ -1,7 +1,7 @@
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /** Tests that REVOKE removes privileges even if it names other paths or privileges than the GRANT did. */
 
@@ -9,13 +9,12 @@ let state: LocalClusterState | undefined;
 let root: Session;
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 1 });
+  state = await sharedCluster({ nodes: 1 });
   root = await connect({ addresses: [state.nodes[0]?.rpc ?? ""], user: "root", password: "root" });
 });
 
 afterAll(async () => {
   await root?.close();
-  await endTestCluster(state);
 });
 
 const listed = async (who: string) =>

@@ -1,8 +1,9 @@
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { caughtUp, rpcAddresses } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /** Tests that a user who may read only some series sees the cluster as if it had no others. */
 
@@ -18,11 +19,11 @@ async function as(user: string, password = PASSWORD): Promise<Session> {
   return connect({ addresses: state === undefined ? [] : rpcAddresses(state), user, password });
 }
 
-/** Waits until both nodes have the same privileges: a session may use either node. */
+/** Waits until all nodes have the same privileges: a session may use any node. */
 const replicated = () => caughtUp(state === undefined ? [] : rpcAddresses(state));
 
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 2 });
+  state = await sharedCluster();
   root = await as("root", "root");
   for (const device of ["root.pay.eu.d1", "root.pay.eu.d2", "root.pay.us.d1", "root.hidden.eu.d1", "root.open.d1"])
     await root.execute(`INSERT INTO ${device}(time, s, t) VALUES (1, 1, 2), (2, 3, 4)`);
@@ -39,7 +40,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await ann?.close();
   await root?.close();
-  await endTestCluster(state);
 });
 
 const textsOf = async (session: Session, sql: string): Promise<string[]> => {

@@ -1,7 +1,8 @@
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { rpcAddresses } from "../../support/cluster.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /** One device has more rows than a block. */
 const DEVICES = Array.from({ length: 200 }, (_, at) => ({
@@ -13,7 +14,7 @@ const ROWS = DEVICES.flatMap(({ device, times }) => times.map((time) => ({ time,
 let state: LocalClusterState;
 let session: Session;
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 1 });
+  state = await sharedCluster({ nodes: 1 });
   session = await connect({ addresses: rpcAddresses(state) });
   await session.insert(
     DEVICES.map(({ device, times }) => ({
@@ -25,7 +26,6 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await session.close();
-  await endTestCluster(state);
 });
 
 const rowsOf = async (sql: string) => (await session.execute(`${sql} ALIGN BY DEVICE`)).toArray();

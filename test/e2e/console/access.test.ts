@@ -1,16 +1,13 @@
-/** Who can reach the console, before and after root gets its password. The nodes accept both TLS and plain HTTP. */
+/** Who can reach the console, before and after root gets its password. The node accepts both TLS and plain HTTP. */
+
 import { once } from "node:events";
-import { mkdtempSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { createCertificate } from "@ringtide/certs";
 import type { LocalClusterState } from "@ringtide/cli";
 import { freePort } from "@ringtide/testkit/testing";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
-import { authority, LOCAL } from "../../support/tls.ts";
+import { localCertificateFiles } from "../../support/tls.ts";
 import { send, urlOf } from "../http/support.ts";
 import { accessibilityProblems, expectErrors, hasChromium, logIn, openConsole } from "./support.ts";
 
@@ -76,12 +73,7 @@ async function expectRefusals(page: Page, origin: string): Promise<void> {
 // The tests share the cluster in this order: first a user gets a password, then root.
 describe.skipIf(!hasChromium)("the console", () => {
   beforeAll(async () => {
-    const directory = mkdtempSync(join(tmpdir(), "ringtide-tls-"));
-    const { certificate, key } = await createCertificate(authority, LOCAL, { fromMs: Date.now() - 60_000, days: 30 });
-    const contents = { tls_certificate: certificate, tls_key: key, tls_authorities: authority.certificate };
-    for (const [name, text] of Object.entries(contents)) writeFileSync(join(directory, name), text);
-    const files = Object.fromEntries(Object.keys(contents).map((name) => [name, join(directory, name)]));
-    cluster = await startTestCluster({ flags: { tls: "optional", ...files } });
+    cluster = await startTestCluster({ nodes: 1, flags: { tls: "optional", ...(await localCertificateFiles()) } });
   });
 
   afterAll(() => endTestCluster(cluster));

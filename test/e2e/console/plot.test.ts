@@ -1,9 +1,11 @@
 /** Values and times that plots tend to get wrong, on a cluster whose times are nanoseconds. */
+
 import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { NO_TIMEOUTS, rpcAddresses } from "../../support/cluster.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 import { button, explorerLink, legendOf, readAfter, strokesOf } from "./plot-support.ts";
 import { expectErrors, hasChromium, NODE_DOWN, openConsole } from "./support.ts";
 
@@ -39,13 +41,12 @@ async function spansOf(page: Page): Promise<number[][]> {
 
 describe.skipIf(!hasChromium)("a plot", () => {
   beforeAll(async () => {
-    cluster = await startTestCluster({ flags: { timestamp_precision: "ns" } });
+    cluster = await sharedCluster({ profile: "nanoseconds" });
     session = await connect({ addresses: rpcAddresses(cluster), ...NO_TIMEOUTS });
   });
 
   afterAll(async () => {
     await session.close();
-    await endTestCluster(cluster);
   });
 
   describe.each([

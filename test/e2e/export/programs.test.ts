@@ -1,5 +1,4 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { createCertificate } from "@ringtide/certs";
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import type { ExportsReport } from "@ringtide/proto";
@@ -8,7 +7,8 @@ import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vite
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
 import { runScript, type Script } from "../../support/scripts.ts";
-import { authority, CertificateDirectory, LOCAL } from "../../support/tls.ts";
+import { SECURED_ROOT, sharedCluster } from "../../support/shared-cluster.ts";
+import { localCertificateFiles } from "../../support/tls.ts";
 
 let state: LocalClusterState;
 let session: Session;
@@ -117,25 +117,17 @@ it("rejects a collector_datadir on another file system, and names both directori
 });
 
 it("exports with passwords and TLS, and requires a login for the status page", async () => {
-  const certificates = new CertificateDirectory();
-  certificates.write(await createCertificate(authority, LOCAL, { fromMs: Date.now() - 1000, days: 1 }));
-  const secured = await startTestCluster({ nodes: 1, flags: { tls: "required", ...certificates.files } });
-  onTestFinished(() => endTestCluster(secured));
+  const secured = await sharedCluster({ profile: "secured" });
+  const certificates = await localCertificateFiles();
   const own = await ExportPrograms.of(secured);
   onTestFinished(() => own.end());
-  const root = await connect({
-    addresses: rpcAddresses(secured),
-    tls: { authorities: authority.certificate },
-    user: "root",
-    password: "root",
-  });
+  const root = await connect({ addresses: rpcAddresses(secured), ...SECURED_ROOT });
   onTestFinished(() => root.close());
   await root.execute("INSERT INTO root.a.d(time, s) VALUES (1, 7)");
-  await root.execute("ALTER USER root SET PASSWORD 'hunter2'");
   const password = `${secured.directory}/password`;
-  writeFileSync(password, "hunter2\n", { mode: 0o600 });
-  const ca = certificates.files.tls_authorities;
-  const files = Object.entries(certificates.files).flatMap(([key, path]) => [`--${key}`, path]);
+  writeFileSync(password, `${SECURED_ROOT.password}\n`, { mode: 0o600 });
+  const ca = certificates.tls_authorities;
+  const files = Object.entries(certificates).flatMap(([key, path]) => [`--${key}`, path]);
   const collector = own.collector(0, "--data_dirs", secured.directory, ...files);
   const tool = own.tool(1, { user: "root", password_file: password, tls_ca: ca });
   const create = ["--tls-ca", ca, "create", "-t", "root.a", "-m", "0", "-d", own.lake];
@@ -144,6 +136,8 @@ it("exports with passwords and TLS, and requires a login for the status page", a
   await has(own.lake, "root.a", [7]);
   const status = async (headers: Record<string, string>) =>
     (await fetch(`http://127.0.0.1:${own.port(1)}/status`, { headers })).status;
-  expect([await status({}), await status({ authorization: `Basic ${btoa("root:hunter2")}` })]).toEqual([401, 200]);
-  expect(collector.out + tool.out).not.toContain("hunter2");
+  expect([await status({}), await status({ authorization: `Basic ${btoa(`root:${SECURED_ROOT.password}`)}` })]).toEqual(
+    [401, 200],
+  );
+  expect(collector.out + tool.out).not.toContain(SECURED_ROOT.password);
 });

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import type { LocalClusterState } from "@ringtide/cli";
-import { afterAll, beforeAll, expect, it } from "vitest";
-import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { beforeAll, expect, it } from "vitest";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 import { button, openSql, run as runInConsole } from "../console/sql-support.ts";
 import { accessibilityProblems, expectErrors, hasChromium } from "../console/support.ts";
 import { send, urlOf } from "./support.ts";
@@ -33,7 +33,7 @@ async function run(sql: string): Promise<string> {
 }
 
 beforeAll(async () => {
-  cluster = await startTestCluster({ nodes: 1 });
+  cluster = await sharedCluster({ nodes: 1 });
   for (const [name, type] of Object.entries({ f: "FLOAT", i: "INT64", t: "TEXT", day: "DATE", b: "BOOLEAN" }))
     await run(`CREATE TIMESERIES root.x.d.${name} WITH DATATYPE=${type}`);
   await run(`INSERT INTO root.x.d(time, f, i, t, day, b) VALUES
@@ -41,8 +41,6 @@ beforeAll(async () => {
     (2026-10-25T00:30:00.001Z, null, null, '${"x".repeat(40_000)}', '1900-03-01', false),
     (2026-10-25T01:30:00.001Z, 0.1, -999999999999999, '=1+1', '2026-12-31', true)`);
 });
-
-afterAll(() => endTestCluster(cluster));
 
 /** Returns the lines of each workbook as it is displayed, with only the text cells in quotes. */
 async function opened(...responses: readonly Response[]): Promise<string[][]> {

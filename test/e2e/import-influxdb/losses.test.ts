@@ -1,6 +1,6 @@
-import { describe, expect, it, onTestFinished } from "vitest";
-import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import { describe, expect, it } from "vitest";
 import { runScript } from "../../support/scripts.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 import { send } from "../http/support.ts";
 import { InfluxClient } from "../influxql/support.ts";
 import {
@@ -42,8 +42,7 @@ describe.skipIf(!hasInflux)("import-influxdb", () => {
       times.map((time, i) => `m v=${i} ${time}`),
       "n",
     );
-    const cluster = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "ns" } });
-    onTestFinished(() => endTestCluster(cluster));
+    const cluster = await sharedCluster({ profile: "nanoseconds" });
     const pair = { influx, ringtide: new InfluxClient(cluster, "nanos") };
     expect(copiedPoints(await runImport(pair))).toBe(5);
     await expectEqualAnswers(pair, "SELECT * FROM m");

@@ -1,7 +1,6 @@
 import type { LocalClusterState } from "@ringtide/cli";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DATABASE, hasInfluxDb, startInfluxDb } from "../../compat/influxql/servers.ts";
-import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import type { InfluxDb } from "../../support/influxdb.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 import { LINES, RULES } from "./select-rules.ts";
@@ -78,10 +77,9 @@ describe("a cluster in milliseconds", () => {
 describe("a cluster in nanoseconds", () => {
   let state: LocalClusterState;
   beforeAll(async () => {
-    state = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "ns" } });
+    state = await sharedCluster({ profile: "nanoseconds" });
     await new InfluxClient(state, "db").write(LINES);
   });
-  afterAll(() => endTestCluster(state));
 
   followsTheRules(() => new InfluxClient(state, "db"));
 });

@@ -3,9 +3,10 @@ import type { LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { nameOfPlainNode, splitPath, tagOfNode } from "@ringtide/common";
 import { eventually, SEED, SeededRandom } from "@ringtide/testkit/testing";
-import { expect, it, onTestFinished } from "vitest";
-import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { expect, it } from "vitest";
+import { NO_TIMEOUTS, rpcAddresses } from "../../support/cluster.ts";
 import { startInflux } from "../../support/influxdb.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 import { send, urlOf } from "../http/support.ts";
 
 /** Sends the same random lines to InfluxDB 1.6 and to Ringtide, and reads both back. */
@@ -186,8 +187,7 @@ it.skipIf(!hasInflux)("InfluxDB behaves as the manual's table of differences say
 });
 
 it.skipIf(!hasInflux)(`10,000 random lines mean the same as in InfluxDB (seed ${SEED})`, async () => {
-  const state = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "ns" } });
-  onTestFinished(() => endTestCluster(state));
+  const state = await sharedCluster({ profile: "nanoseconds" });
   const influx = await startWithOneShard();
   const random = new SeededRandom(SEED);
   const line = lineMaker(random);

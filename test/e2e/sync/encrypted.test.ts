@@ -1,25 +1,22 @@
 import { writeFileSync } from "node:fs";
-import { createCertificate } from "@ringtide/certs";
 import { addressOf } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { runScript } from "../../support/scripts.ts";
-import { authority, CertificateDirectory, LOCAL } from "../../support/tls.ts";
+import { SECURED_ROOT, sharedCluster } from "../../support/shared-cluster.ts";
+import { authority, localCertificateFiles } from "../../support/tls.ts";
 
 it("sends over TLS as a user who may only write below one path", async () => {
-  const certificates = new CertificateDirectory();
-  const certificate = await createCertificate(authority, LOCAL, { fromMs: Date.now() - 1000, days: 1 });
-  certificates.write(certificate);
-  const flags = { tls: "required", ...certificates.files };
+  const files = await localCertificateFiles();
+  const flags = { tls: "required", ...files };
   const edge = await startTestCluster({ nodes: 1, flags });
   onTestFinished(() => endTestCluster(edge));
-  const centre = await startTestCluster({ nodes: 1, flags });
-  onTestFinished(() => endTestCluster(centre));
+  const centre = await sharedCluster({ profile: "secured" });
   const tls = { authorities: authority.certificate };
   const from = await connect({ addresses: [edge.nodes[0]?.rpc ?? ""], tls });
   onTestFinished(() => from.close());
-  const to = await connect({ addresses: [centre.nodes[0]?.rpc ?? ""], tls });
+  const to = await connect({ addresses: [centre.nodes[0]?.rpc ?? ""], ...SECURED_ROOT });
   onTestFinished(() => to.close());
   await from.execute("INSERT INTO root.line1.m1(time, s) VALUES (1, 1.5)");
   await to.execute("CREATE USER factory7 'seven-7'");
@@ -35,7 +32,7 @@ it("sends over TLS as a user who may only write below one path", async () => {
       ...["--data_dirs", edge.nodes[0]?.dataDirectory ?? "", "--user", "factory7", "--password_file", password],
       ...more,
     ]);
-  const encrypted = ["--tls_ca", certificates.files.tls_authorities];
+  const encrypted = ["--tls_ca", files.tls_authorities];
   expect(await run("--target_path", "root.f7")).toMatchObject({ code: 1, err: expect.stringContaining("TLS_FAILED") });
   expect(await run(...encrypted, "--target_path", "root.f8")).toMatchObject({
     code: 1,

@@ -2,8 +2,9 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { checksSpeed, eventually } from "@ringtide/testkit/testing";
 import type pg from "pg";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 import { childrenOf } from "./processes.ts";
-import { startTables, type Tables, textRows } from "./support.ts";
+import { type Tables, tablesOn, textRows } from "./support.ts";
 
 const PASSWORD = "a long password";
 const NAMES = `SELECT table_schema || '.' || table_name || '.' || column_name FROM information_schema.columns
@@ -13,7 +14,7 @@ let tables: Tables;
 let root: pg.Client;
 
 beforeAll(async () => {
-  tables = await startTables();
+  tables = await tablesOn(await sharedCluster({ nodes: 1 }));
   await eventually("the gateway prepares the catalog", () => childrenOf(tables.pid, "catalog").length === 1);
   await tables.write("plant", `pumps,pump=p1 flow=1,xmin=2 1000\nsecret_table secret_field=1 1000\nit's a"b=1 1000`);
   await tables.write("secret_schema", "m v=1 1000");

@@ -5,20 +5,13 @@ import { amount, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { rpcAddresses } from "../../support/cluster.ts";
 import { temporaryDirectory } from "../../support/scripts.ts";
-import {
-  hasPostgres,
-  type Server,
-  startGateway,
-  startPostgres,
-  startTables,
-  type Tables,
-  textRows,
-} from "./support.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
+import { hasPostgres, type Server, startGateway, startPostgres, type Tables, tablesOn, textRows } from "./support.ts";
 import { CONVERSATIONS, converse, FILES, frame, LOGIN, queries, startup } from "./wire.ts";
 
 let tables: Tables;
 beforeAll(async () => {
-  tables = await startTables({ files: FILES });
+  tables = await tablesOn(await sharedCluster({ nodes: 1 }), { files: FILES });
 });
 afterAll(() => tables.stop());
 

@@ -1,8 +1,9 @@
 import { amount, eventually } from "@ringtide/testkit/testing";
 import pg from "pg";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { sharedCluster } from "../../support/shared-cluster.ts";
 import { InfluxClient } from "../influxql/support.ts";
-import { startTables, type Tables, textRows } from "./support.ts";
+import { type Tables, tablesOn, textRows } from "./support.ts";
 
 /** Tests which tables and columns exist, and how statements name them. */
 
@@ -18,7 +19,7 @@ const lines = (count: number, line: (at: number) => string): string[] =>
 const UNKNOWN = { code: "42P01" };
 
 beforeAll(async () => {
-  tables = await startTables({ files: { "Assets.csv": "pump;kw\n007;1,5\n" } });
+  tables = await tablesOn(await sharedCluster({ nodes: 1 }), { files: { "Assets.csv": "pump;kw\n007;1,5\n" } });
   root = await tables.connect();
 });
 

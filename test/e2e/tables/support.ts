@@ -119,6 +119,19 @@ export async function startTables(
     for (const { pid } of readCluster().nodes.filter(isNodeRunning)) process.kill(pid, "SIGKILL");
   });
   const cluster = readCluster();
+  const tables = await tablesOn(cluster, options);
+  return {
+    ...tables,
+    async stop() {
+      await tables.stop();
+      cancel();
+      await endTestCluster(cluster);
+    },
+  };
+}
+
+/** Starts a gateway for a running cluster. `stop` leaves the cluster running. */
+export async function tablesOn(cluster: LocalClusterState, options: GatewayOptions = {}): Promise<Tables> {
   const gateway = await startGateway(rpcAddresses(cluster), options);
   const session = await connect({ addresses: rpcAddresses(cluster), ...NO_TIMEOUTS });
   return {
@@ -133,8 +146,6 @@ export async function startTables(
     async stop() {
       await gateway.stop();
       await session.close();
-      cancel();
-      await endTestCluster(cluster);
     },
   };
 }
