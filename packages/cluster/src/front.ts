@@ -52,6 +52,7 @@ export interface ClusterFront {
     | "writeMeta"
     | "writeDeadline"
     | "retryCause"
+    | "waitsForLeader"
     | "catchUpMeta"
     | "catchUpMetaForWrite"
     | "hasCurrentMeta"

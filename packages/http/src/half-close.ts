@@ -25,13 +25,17 @@ export class DisconnectProbe {
   readonly #clock: Clock;
   #timer: ReturnType<Clock["setTimer"]> | undefined;
   #sentBytes = 0;
+  #startMs: number | undefined;
 
   constructor(response: ServerResponse, clock: Clock) {
     this.#response = response;
     this.#clock = clock;
   }
 
-  start(): void {
+  /** A half-close within `graceMs` is not probed. Only the first call counts. */
+  start(graceMs = 0): void {
+    if (this.#startMs !== undefined) return;
+    this.#startMs = this.#clock.monotonicMs() + graceMs;
     const { socket } = this.#response.req;
     if (socket.readableEnded) this.#poll();
     else socket.once("end", this.#poll);
@@ -50,6 +54,7 @@ export class DisconnectProbe {
 
   readonly #poll = (): void => {
     const { socket, headersSent } = this.#response;
+    if (this.#clock.monotonicMs() < (this.#startMs ?? 0)) return;
     if (headersSent || this.#sentBytes === PREFIX.length) return;
     // A response has no socket while the one before it is being sent.
     if (socket?.writable === true) {

@@ -25,10 +25,16 @@ export const STALL_MS = 10_000;
 export const KEEP_ALIVE_MS = 120_000;
 /** InfluxDB's clients use this instead of their own backoff, and drop a batch after five attempts. */
 export const RETRY_AFTER_SECONDS = 10;
+/** A client that disconnects sooner has not timed out: it never meant to wait for the response. */
+export const MIN_TIMEOUT_MS = 500;
 /** How long an endless response may take to send its last bytes when the server drains. */
 export const END_STREAMS_MS = 200;
 /** How long the rest of a refused body is discarded, so that a client that sends before it reads gets the response. */
 export const LINGER_MS = 30_000;
+/** Discarding a body costs a fifth as much as writing it, so an overloaded node discards only this much. */
+export const DISCARD_BYTES_PER_SECOND = 8 * MIB;
+/** Beyond that rate, the client has this long to read its response. The connection then closes with the body unread. */
+export const UNREAD_CLOSE_MS = 2000;
 
 /**
  * A gzip body may expand to `GZIP_FREE_BYTES`, plus `MAX_GZIP_RATIO` times its compressed size. Lines that differ only

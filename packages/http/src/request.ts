@@ -2,9 +2,10 @@ import type { IncomingMessage } from "node:http";
 import { assert, bytesText, type Clock, Deadline, hasCode, RingtideError, within } from "@ringtide/common";
 import type { BodyBudget } from "./body-budget.ts";
 import { gunzipped } from "./gzip.ts";
+import type { DisconnectProbe } from "./half-close.ts";
 import { JsonShape, parseJson } from "./json.ts";
-import { LINGER_MS, MEMORY_WAIT_MS, STALL_MS, STREAM_WINDOW_BYTES } from "./limits.ts";
-import type { HttpRequest, Method } from "./route.ts";
+import { LINGER_MS, MEMORY_WAIT_MS, MIN_TIMEOUT_MS, STALL_MS, STREAM_WINDOW_BYTES } from "./limits.ts";
+import type { HttpRequest, MemoryWait, Method } from "./route.ts";
 import type { Target } from "./target.ts";
 import { ClientWait } from "./wait.ts";
 
@@ -14,6 +15,7 @@ const UTF8 = new TextDecoder("utf-8", { fatal: true });
 interface RequestParts {
   readonly clock: Clock;
   readonly budget: BodyBudget;
+  readonly probe: DisconnectProbe;
   /** Sends `100 Continue`, if the client waits for it. */
   readonly invite: (() => void) | undefined;
 }
@@ -29,6 +31,7 @@ export class IncomingRequest implements HttpRequest {
   readonly #authority: string | undefined;
   readonly #parts: RequestParts;
   readonly #abort = new AbortController();
+  #abandoned: AbortSignal | undefined;
   #wait: ClientWait;
   #isRead = false;
   #isReleased = false;
@@ -51,6 +54,19 @@ export class IncomingRequest implements HttpRequest {
     return this.#abort.signal;
   }
 
+  abandoned(): AbortSignal {
+    if (this.#abandoned !== undefined) return this.#abandoned;
+    const { clock, probe } = this.#parts;
+    const grace = new Deadline(clock, MIN_TIMEOUT_MS);
+    const controller = new AbortController();
+    probe.start(MIN_TIMEOUT_MS);
+    this.signal.addEventListener("abort", () => {
+      if (grace.isOver) controller.abort(this.signal.reason);
+    });
+    this.#abandoned = controller.signal;
+    return controller.signal;
+  }
+
   /** True if the client has not sent all of its body yet. */
   get isIncomplete(): boolean {
     const hasBody = this.header("transfer-encoding") !== undefined || Number(this.header("content-length")) > 0;
@@ -70,9 +86,10 @@ export class IncomingRequest implements HttpRequest {
     return encoding === "gzip" || encoding === "x-gzip" ? "gzip" : undefined;
   }
 
-  async *chunks(): AsyncGenerator<Uint8Array> {
+  async *chunks(waitForMemory: MemoryWait = (memory) => memory): AsyncGenerator<Uint8Array> {
     for await (const chunk of this.#decoded()) {
-      await this.#holdStreamed(Math.min(chunk.length, STREAM_WINDOW_BYTES - this.#heldBytes));
+      const bytes = Math.min(chunk.length, STREAM_WINDOW_BYTES - this.#heldBytes);
+      if (!this.#tryHoldStreamed(bytes)) await waitForMemory(this.#holdStreamed(bytes));
       yield chunk;
     }
   }
@@ -137,17 +154,23 @@ export class IncomingRequest implements HttpRequest {
     this.#heldBytes += bytes;
   }
 
+  #tryHoldStreamed(bytes: number): boolean {
+    if (this.#isReleased) throw answered();
+    if (bytes > 0 && !this.#parts.budget.takeStreamed(this, bytes, this.#heldBytes)) return false;
+    this.#heldBytes += bytes;
+    return true;
+  }
+
   /** The socket is not read while this waits for memory, so TCP slows the sender down. */
   async #holdStreamed(bytes: number): Promise<void> {
     const { budget, clock } = this.#parts;
-    const deadline = new Deadline(clock, MEMORY_WAIT_MS);
-    for (;;) {
-      if (this.#isReleased) throw answered();
-      if (bytes === 0 || budget.takeStreamed(this, bytes, this.#heldBytes)) break;
-      await within(budget.released, clock, deadline.leftMs, () => budget.overloaded());
-      this.signal.throwIfAborted();
-    }
-    this.#heldBytes += bytes;
+    const hold = async (): Promise<void> => {
+      do {
+        await budget.released;
+        this.signal.throwIfAborted();
+      } while (!this.#tryHoldStreamed(bytes));
+    };
+    await within(hold(), clock, MEMORY_WAIT_MS, () => budget.overloaded());
   }
 
   #decoded(): AsyncIterable<Uint8Array> {

@@ -51,7 +51,7 @@ export class ResponseWriter {
       "x-content-type-options": "nosniff",
       ...(isWhole && status !== 204 && { "content-length": String(content.length) }),
       ...(challenges && { "www-authenticate": 'Basic realm="ringtide", charset="UTF-8"' }),
-      ...(status === 503 && { "retry-after": this.#retryAfter() }),
+      ...(status === 503 && { "retry-after": this.#retryAfter(answer.retryAfterMs) }),
       ...headers,
     });
     onHead();
@@ -81,10 +81,10 @@ export class ResponseWriter {
   }
 
   /** InfluxDB's JavaScript client takes the seconds for milliseconds. Given a date, it uses its own backoff. */
-  #retryAfter(): string {
+  #retryAfter(delayMs: number = RETRY_AFTER_SECONDS * 1000): string {
     if (!this.#response.req.headers["user-agent"]?.startsWith("influxdb-client-js/"))
-      return String(RETRY_AFTER_SECONDS);
-    return new Date(this.#clock.wallMs() + RETRY_AFTER_SECONDS * 1000).toUTCString();
+      return String(Math.round(delayMs / 1000));
+    return new Date(this.#clock.wallMs() + delayMs).toUTCString();
   }
 
   async #drop(body: AsyncIterable<unknown>): Promise<void> {

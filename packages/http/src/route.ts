@@ -2,6 +2,8 @@ import type { RingtideError } from "@ringtide/common";
 
 export type Method = "GET" | "POST";
 
+export type MemoryWait = (memory: Promise<void>) => Promise<void>;
+
 /** A request whose head has arrived. Its body can be read once, by one of the three methods. */
 export interface HttpRequest {
   /** HEAD counts as GET. */
@@ -16,8 +18,16 @@ export interface HttpRequest {
   readonly signal: AbortSignal;
   /** `name` is in lower case. */
   header(name: string): string | undefined;
-  /** The decompressed body, read as fast as the caller takes it. Throws if it stalls or expands beyond the limit. */
-  chunks(): AsyncIterable<Uint8Array>;
+  /**
+   * Returns a signal that aborts if the client gives up waiting. It ignores a client that disconnects right after the first
+   * call, because simple devices do not wait for a response, and expect their write to take effect.
+   */
+  abandoned(): AbortSignal;
+  /**
+   * The decompressed body, read as fast as the caller takes it. Throws if it stalls or expands beyond the limit.
+   * `waitForMemory` wraps each wait for the node's limit on bodies, and may end it by rejecting.
+   */
+  chunks(waitForMemory?: MemoryWait): AsyncIterable<Uint8Array>;
   /** The whole body as text. Throws at once if it is longer than `maxBytes`. */
   text(maxBytes: number): Promise<string>;
   /** The whole body, parsed. Throws if it is longer than `maxBytes`, nested too deeply or not JSON. */
@@ -30,6 +40,8 @@ export interface HttpResponse {
   readonly headers?: Readonly<Record<string, string>>;
   /** An iterable is sent as fast as the client reads. If it throws, the connection is cut, so the client sees an error. */
   readonly body?: string | Uint8Array | AsyncIterable<string | Uint8Array>;
+  /** Set for a write that was rejected because of overload. It replaces the default of `Retry-After`. */
+  readonly retryAfterMs?: number | undefined;
   /** Called when an iterable body has ended. HTTP/1.0 has no trailers. */
   readonly trailers?: () => Readonly<Record<string, string>>;
 }
@@ -65,7 +77,7 @@ export interface UserRoute<Caller> extends RouteBase {
   readonly isPublic?: false;
   /**
    * Set if senders give up after a few seconds, so that the login may not wait long either. Such a request
-   * ends soon by itself, so the server does not check whether its client has left.
+   * ends soon by itself, so the server does not check whether its client has left, unless the route calls `abandoned`.
    */
   readonly hasDeadline?: boolean;
   /** Replaces the port's login. The rules for foreign pages and for requests without a password still apply. */

@@ -7,6 +7,7 @@ import {
   type Deferred,
   deferred,
   RingtideError,
+  sleep,
   yieldTurn,
 } from "@ringtide/common";
 import type { OpenDoorPort, Port } from "@ringtide/rpc";
@@ -16,6 +17,7 @@ import { type Connection, Connections } from "./connections.ts";
 import { allowHalfClose, DisconnectProbe } from "./half-close.ts";
 import { HeadBudget } from "./head-budget.ts";
 import {
+  DISCARD_BYTES_PER_SECOND,
   END_STREAMS_MS,
   type HttpLimits,
   KEEP_ALIVE_MS,
@@ -23,13 +25,15 @@ import {
   MAX_PIPELINED,
   RESERVE_CONNECTIONS,
   STALL_MS,
+  STREAM_WINDOW_BYTES,
+  UNREAD_CLOSE_MS,
 } from "./limits.ts";
 import { refuseMalformed, refusePlain } from "./raw-responses.ts";
 import { IncomingRequest } from "./request.ts";
 import { ResponseWriter, textResponse } from "./response.ts";
 import type { HttpRequest, HttpResponse, LoggedIn, Route, UserRoute } from "./route.ts";
 import { Router } from "./router.ts";
-import { statusOf } from "./status.ts";
+import { retryAfterMsOf, statusOf } from "./status.ts";
 import { type Target, targetOf } from "./target.ts";
 
 export interface HttpServerOptions<Caller> {
@@ -70,6 +74,8 @@ export class HttpServer<Caller> {
   readonly #endless = new Map<Exchange, { readonly route: UserRoute<Caller>; readonly close: () => void }>();
   /** Set once the server drains. Resolves when no admitted request is left. */
   #drained: Deferred<void> | undefined;
+  /** The time at which the bodies discarded under overload are within `DISCARD_BYTES_PER_SECOND`. */
+  #discardDueMs = Number.NEGATIVE_INFINITY;
 
   private constructor(options: HttpServerOptions<Caller>, port: Port, heads: HeadBudget) {
     this.#heads = heads;
@@ -155,7 +161,7 @@ export class HttpServer<Caller> {
     if (releaseHead === undefined) return;
     const target = targetOf(message);
     const probe = new DisconnectProbe(response, clock);
-    const request = new IncomingRequest(message, target, { clock, budget, invite });
+    const request = new IncomingRequest(message, target, { clock, budget, probe, invite });
     const abort = () => request.abort();
     connection.requests.add(abort);
     const release = () => {
@@ -189,7 +195,8 @@ export class HttpServer<Caller> {
       // Closing a socket with unread bytes resets it, and the client would lose the response.
       if (isIncomplete && request.method === "POST") {
         this.#dismiss(exchange);
-        await request.discard();
+        if (answer.retryAfterMs === undefined || this.#mayDiscard(request)) await request.discard();
+        else await sleep(clock, UNREAD_CLOSE_MS).then(() => this.#connections.close(connection));
       }
       if (!response.writableEnded) response.end();
       connection.isResponding = false;
@@ -200,6 +207,15 @@ export class HttpServer<Caller> {
       this.#dismiss(exchange);
       release();
     }
+  }
+
+  /** Counts a body that was rejected because of overload. Returns false if the last second's allowance is used up. */
+  #mayDiscard(request: HttpRequest): boolean {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (this.#discardDueMs > nowMs) return false;
+    const bytes = Math.min(Number(request.header("content-length") ?? STREAM_WINDOW_BYTES), STREAM_WINDOW_BYTES);
+    this.#discardDueMs = Math.max(this.#discardDueMs, nowMs - 1000) + (1000 * bytes) / DISCARD_BYTES_PER_SECOND;
+    return true;
   }
 
   async #answer(exchange: Exchange): Promise<HttpResponse> {
@@ -228,7 +244,7 @@ export class HttpServer<Caller> {
     } catch (thrown) {
       const error = asRingtideError(thrown);
       this.#logBug(request, error);
-      return route.errorResponse(error, statusOf(error), request);
+      return { ...route.errorResponse(error, statusOf(error), request), retryAfterMs: retryAfterMsOf(error) };
     } finally {
       request.release();
     }

@@ -47,15 +47,20 @@ export async function answer(message: Uint8Array, client: ClientConnection): Pro
     return call.refuse(Fault.UNKNOWN_METHOD, `Invalid method name: '${call.name}'`);
   const method = METHODS[call.name as keyof Calls] as Method<object, unknown>;
   const perform = CALLS[call.name as keyof Calls] as (args: object, client: ClientConnection) => unknown;
-  let args: object;
-  try {
-    args = call.read(method.arguments);
-  } catch (error) {
-    return call.refuse(Fault.PROTOCOL_ERROR, asRingtideError(error).message);
-  }
-  try {
+  const respond = async (): Promise<Uint8Array> => {
+    let args: object;
+    try {
+      args = call.read(method.arguments);
+    } catch (error) {
+      return call.refuse(Fault.PROTOCOL_ERROR, asRingtideError(error).message);
+    }
     if (call.name.endsWith("V2")) client.hasLaterRelease();
     return call.reply(method.answer, { success: withNotes(await perform(args, client), method, client) });
+  };
+  try {
+    // Decoding the arguments is much of the work of an insert, so admission comes first.
+    const needsAdmission = client.isLoggedIn && call.name.startsWith("insert");
+    return await (needsAdmission ? client.admit(message.length, respond) : respond());
   } catch (error) {
     client.options.calls.failed(error);
     const failure = FAILURES.get(method.result);

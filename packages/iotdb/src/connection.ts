@@ -1,5 +1,12 @@
 import { type DoorName, knows, RingtideError } from "@ringtide/common";
-import { DIALECTS, type Dialect, type DialectName, type DoorHost, type Principal } from "@ringtide/session";
+import {
+  DIALECTS,
+  type Dialect,
+  type DialectName,
+  type DoorHost,
+  type Principal,
+  type WriteSender,
+} from "@ringtide/session";
 import { ClientSession } from "./client-session.ts";
 import type { OpenSessionRequest } from "./generated/messages.ts";
 import { notLoggedIn, Statuses } from "./status.ts";
@@ -31,6 +38,7 @@ export class ClientConnection {
   readonly options: DoorOptions;
   readonly #from: string;
   readonly #gone = new AbortController();
+  readonly #sender: WriteSender = { protocol: "iotdb", abandoned: () => this.#gone.signal };
   #session: ClientSession | undefined;
   /** The dialect that the last login requested, even if it was refused. */
   #asked: DialectName = "iotdb-0.12";
@@ -83,6 +91,17 @@ export class ClientConnection {
   get session(): ClientSession {
     if (this.#session === undefined) throw notLoggedIn();
     return this.#session;
+  }
+
+  /** Runs an insert call when the node has capacity for it. */
+  admit<T>(bytes: number, act: () => Promise<T>): Promise<T> {
+    return this.options.serving().sessions.writeGate.run(this.#sender, bytes, act);
+  }
+
+  /** Like `admit`, for statements that may be inserts. */
+  admitSql<T>(statements: readonly string[], act: () => Promise<T>): Promise<T> {
+    this.requireLogIn();
+    return this.options.serving().sessions.writeGate.runSql(this.#sender, statements, act);
   }
 
   requireLogIn(): void {

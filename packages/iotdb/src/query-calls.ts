@@ -19,7 +19,11 @@ import { SUCCESS } from "./status.ts";
 /** The statements that a call accepts. */
 type Taken = "any" | "queries" | "updates";
 
-async function run(
+function run(request: ExecuteRequest, client: ClientConnection, taken: Taken, form: Form): Promise<ExecuteResponse> {
+  return client.admitSql([request.sql], () => runAdmitted(request, client, taken, form));
+}
+
+async function runAdmitted(
   request: ExecuteRequest,
   client: ClientConnection,
   taken: Taken,
@@ -128,7 +132,8 @@ export const queryCalls = {
     lastData({ ...request, paths: [`${request.prefix.join(".")}.**`], from: MIN_TIME }, client, "blocks"),
   fetchResults: ({ request }, client) => fetchMore(client.session, request.query, request.fetchSize, "rows"),
   fetchResultsV2: ({ request }, client) => fetchMore(client.session, request.query, request.fetchSize, "blocks"),
-  executeBatchStatement: ({ request }, client) => executeBatch(client, request.statements),
+  executeBatchStatement: ({ request }, client) =>
+    client.admitSql(request.statements, () => executeBatch(client, request.statements)),
   closeOperation: ({ request }, client) => {
     const session = client.session;
     if (request.query !== undefined) session.closeQuery(request.query);

@@ -83,7 +83,7 @@ export class Node {
       readiness.waitsFor(undefined);
       await setFirstPassword(cluster, options, readiness);
       reload?.follow((now) => cluster.changeLimits(clusterLimits(now, options.heapLimitBytes)));
-      sessions = openSessions(options, cluster, receivers);
+      sessions = openSessions(options, cluster, receivers, doors);
       const writes = new WriteCheck(cluster, ports.clock, config);
       cluster.whileRunning(writes);
       readiness.serves({
@@ -127,6 +127,7 @@ function openSessions(
   { config, home, ports, parsing = ports.compute, passwords, audit, issueOwnerKey, reload }: NodeOptions,
   cluster: RunningCluster,
   receivers: HttpReceivers,
+  doors: Doors,
 ): SessionService {
   const options: SessionServiceOptions = {
     cluster,
@@ -142,6 +143,7 @@ function openSessions(
     queryMemoryBytes: config.queryMemoryBytes,
     allQueriesMemoryBytes: memoryShares(config).queryBytes,
     writesInFlightBytes: memoryShares(config).writesInFlightBytes,
+    onShed: (protocol, reason) => doors.countShed(protocol, reason),
     ...sessionLimits(config),
     maxSessions: config.maxConcurrentClientNum,
     passwords,

@@ -4,6 +4,7 @@ import type { ImportCommand, ImportItem } from "@ringtide/engine";
 import type { Guard } from "./access/guard.ts";
 import type { Need } from "./access/needs.ts";
 import type { Principal } from "./access/principal.ts";
+import type { WriteGate } from "./write-gate.ts";
 
 /** Part of a change range that a source cluster sends. */
 export interface SentImport {
@@ -11,6 +12,8 @@ export interface SentImport {
   /** The target path, at or below which all its data is written. */
   readonly path: string;
   readonly command: ImportCommand;
+  /** Aborted when the sync client disconnects. */
+  readonly signal?: AbortSignal;
 }
 
 /** The audit log's `what` for an import. Filters select by it, so do not reword it. */
@@ -26,8 +29,8 @@ export function needsOfImport(path: string): readonly Need[] {
 
 /** Writes rows from a source cluster on behalf of a user. */
 export async function takeImport(
-  { principal, path, command }: SentImport,
-  { cluster, guard }: { readonly cluster: ClusterFront; readonly guard: Guard },
+  { principal, path, command, signal }: SentImport,
+  { cluster, guard, gate }: { readonly cluster: ClusterFront; readonly guard: Guard; readonly gate: WriteGate },
 ): Promise<Written> {
   guard.requireCurrent(principal);
   const deletes = command.items.some(({ kind }) => kind === "deletion");
@@ -40,7 +43,8 @@ export async function takeImport(
       "SOURCE_MISMATCH",
       `the rows of ${source.clusterName} go to ${source.targetPath}, not to ${path}`,
     );
-  const end = guard.limits.begin(principal.name, bytesOf(command.items));
+  const bytes = bytesOf(command.items);
+  const end = guard.limits.begin(principal.name, bytes);
   try {
     // If a series cannot be widened here, its rows are rejected and reported when they arrive.
     const paths = command.items.flatMap((item) =>
@@ -52,7 +56,8 @@ export async function takeImport(
         "this node has not yet learned that all nodes support sync protocol 3: retry",
       );
     if (paths.length > 0 && source !== undefined) await cluster.data.widen({ paths, onlyInferred: false });
-    const written = await cluster.data.write(command, undefined);
+    const sender = { protocol: "sync", ...(signal && { abandoned: () => signal }) } as const;
+    const written = await gate.run(sender, bytes, () => cluster.data.write(command, undefined));
     if (deletes) guard.note(principal, "deletes", `${command.items.length} deletions of another cluster below ${path}`);
     return written;
   } finally {

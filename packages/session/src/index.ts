@@ -35,4 +35,5 @@ export type { TranslatedQuery, TranslatedRun, Translator } from "./translator.ts
 export { knownEverywhere } from "./upkeep/known-everywhere.ts";
 export { MAX_REPORTED_QUERIES } from "./upkeep/running-queries.ts";
 export { usageOf } from "./upkeep/usage.ts";
+export type { ShedReason, WriteProgress, WriteProtocol, WriteSender } from "./write-gate.ts";
 export { writtenRows } from "./writes.ts";

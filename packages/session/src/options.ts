@@ -4,6 +4,7 @@ import type { Audit } from "./access/audit.ts";
 import type { PerUser } from "./access/user-limits.ts";
 import type { Receivers } from "./receivers.ts";
 import type { Translator } from "./translator.ts";
+import type { WriteGateOptions } from "./write-gate.ts";
 
 /** A configuration key whose value differs from the one that the node was running with. */
 export interface ReloadedKey {
@@ -34,6 +35,8 @@ export interface SessionServiceOptions {
   readonly allQueriesMemoryBytes: number;
   /** The memory for the writes in flight of clients without sessions; see SharedSessions. */
   readonly writesInFlightBytes: number;
+  /** Counts a write that was rejected or dropped because of overload. */
+  readonly onShed?: WriteGateOptions["onShed"];
   /** The maximum number of queries that execute concurrently on this node. Others wait. */
   readonly maxQueryConcurrency: number;
   /** A session that is idle for longer is closed. */

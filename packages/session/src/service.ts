@@ -30,14 +30,26 @@ import { TagChanges } from "./tags/tag-changes.ts";
 import { TemplateChanges } from "./templates/changes.ts";
 import { existingSeries } from "./templates/search.ts";
 import { UndoStatements } from "./undo/undo-statements.ts";
+import { WriteGate } from "./write-gate.ts";
 import { Writes } from "./writes.ts";
 
 const SWEEP_MS = 10_000;
+
+function writeGateOf({ clock, random, cluster, onShed }: SessionServiceOptions): WriteGate {
+  return new WriteGate({
+    clock,
+    random,
+    isStalled: () => cluster.coordinator.waitsForLeader || cluster.data.commitDelayMs > 0,
+    onShed: (protocol, reason) => onShed?.(protocol, reason),
+  });
+}
 
 /** A node's sessions, statements and inserts. Every listener translates its protocol to these calls. */
 export class SessionService {
   /** For listeners whose clients have no sessions of their own. */
   readonly shared: SharedSessions;
+  /** Listeners pass every write through it, before they parse the rows. */
+  readonly writeGate: WriteGate;
   readonly #options: SessionServiceOptions;
   readonly #sessions: OpenSessions;
   readonly #executors: Executors;
@@ -67,6 +79,7 @@ export class SessionService {
     const retryCause = (withinMs: number) => options.cluster.coordinator.retryCause(withinMs);
     const maxBytes = options.writesInFlightBytes;
     this.shared = new SharedSessions({ clock, random, maxBytes, guard: this.#guard, open, existing, retryCause });
+    this.writeGate = writeGateOf(options);
     const gate = new QueryGate({
       clock: options.clock,
       queryMemoryBytes: options.queryMemoryBytes,
@@ -295,7 +308,7 @@ export class SessionService {
 
   /** Writes part of what a source cluster sends. A retry has no further effect. */
   import(sent: SentImport): Promise<Written> {
-    return takeImport(sent, { cluster: this.#options.cluster, guard: this.#guard });
+    return takeImport(sent, { cluster: this.#options.cluster, guard: this.#guard, gate: this.writeGate });
   }
 
   /**
@@ -346,6 +359,7 @@ export class SessionService {
 
   shutdown(): void {
     this.#sweep.cancel();
+    this.writeGate.close();
     this.#runner.stop();
     this.#sessions.closeAll();
   }

@@ -81,7 +81,7 @@ async function takeItems(
     if (items.length === 0) return;
     const { origin, border, cut, splits, targetPath: path } = range;
     const command = { kind: "import", origin, border, cut, splits, items } as const;
-    const take = () => sessions.import({ principal, path, command });
+    const take = () => sessions.import({ principal, path, command, signal });
     try {
       const { affected, expired } = await withRetries(take, clock, retryTimeoutMs, signal);
       taken.affected += affected;

@@ -188,6 +188,13 @@ export class Coordinator {
     }
   }
 
+  /** True if a write has just been retried for a reason other than load, such as an election. */
+  get waitsForLeader(): boolean {
+    const last = this.#lastRetry;
+    if (last === undefined || last.error.code === "OVERLOADED") return false;
+    return this.#parts.options.ports.clock.monotonicMs() - last.atMs <= LONGEST_PAUSE_MS;
+  }
+
   /** Says why this node has retried a write in the last `withinMs`. It may be any user's, so no path is named. */
   retryCause(withinMs: number): string | undefined {
     const { clock } = this.#parts.options.ports;

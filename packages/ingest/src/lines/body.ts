@@ -1,5 +1,5 @@
 import { type Compute, RingtideError, yieldTurn } from "@ringtide/common";
-import type { Caller, DoorHost } from "@ringtide/session";
+import type { Caller, DoorHost, WriteProgress, WriteSender } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import { ParsedRows } from "../rows/parsed-rows.ts";
 import { ThreadRows } from "../rows/thread-rows.ts";
@@ -26,6 +26,8 @@ const PIECE_BYTES = 256 * 1024;
 const THREAD_PIECES_PER_BATCH = 4;
 /** A body up to this size is parsed on the event loop, even if there are threads. */
 const SMALL_BODY_BYTES = 64 * 1024;
+/** Bounds the memory of a body that arrives a few bytes at a time. */
+const MAX_CHUNKS = 1024;
 
 /** What the requests of one port share. */
 export interface LineParts {
@@ -40,6 +42,13 @@ export interface LineParts {
 export class BodyWrite {
   readonly #parts: LineParts;
   readonly #caller: Caller;
+  readonly #sender: WriteSender;
+  /** The chunks that wait for admission. */
+  readonly #received: Uint8Array[] = [];
+  #receivedBytes = 0;
+  #admittedBytes = 0;
+  /** The total wait for memory and admission. */
+  #queuedMs = 0;
   readonly #settings: BodySettings;
   #progress: Pick<Piece, "line" | "file">;
   readonly #report = new Report();
@@ -56,9 +65,16 @@ export class BodyWrite {
    */
   #waitedMs: number;
 
-  constructor(parts: LineParts, caller: Caller, file: ExportFile, unit: TimeUnit) {
+  constructor(
+    parts: LineParts,
+    caller: Caller,
+    file: ExportFile,
+    unit: TimeUnit,
+    sender: WriteSender = { protocol: "line" },
+  ) {
     this.#parts = parts;
     this.#caller = caller;
+    this.#sender = sender;
     this.#waitedMs = caller.logInMs ?? 0;
     const { metaState, time } = caller.node.cluster;
     const { salt } = metaState.formation.slotStrategy;
@@ -69,26 +85,71 @@ export class BodyWrite {
   /** Resolves when every line is committed or refused. If it rejects, earlier lines may have been written. */
   async run(chunks: AsyncIterable<Uint8Array>): Promise<Report> {
     const { host, writer } = this.#parts;
+    const { writeGate, shared } = this.#caller.node.sessions;
+    writeGate.check("line");
     const { maxBatchBytes } = writer;
     const pieceBytes =
       host.writeThreads === undefined ? Math.min(PIECE_BYTES, maxBatchBytes) : maxBatchBytes / THREAD_PIECES_PER_BATCH;
     // Pieces end at fixed positions, so the batches do not depend on how the network has divided the body.
     const buffer = new PieceBuffer(Math.ceil(pieceBytes));
-    for await (const chunk of this.#timed(chunks))
+    for await (const chunk of this.#timed(chunks)) {
+      this.#received.push(chunk);
+      this.#receivedBytes += chunk.length;
+      // Under load, a usual body is admitted as a whole. Otherwise it is parsed while the rest arrives.
+      const enoughBytes = writeGate.isLightlyLoaded ? pieceBytes : maxBatchBytes;
+      if (this.#receivedBytes >= enoughBytes || this.#received.length >= MAX_CHUNKS)
+        await this.#admit(() => this.#parseReceived(buffer));
+    }
+    await this.#admit(async () => {
+      await this.#parseReceived(buffer);
+      while (await this.#parse(buffer, true)) await this.#sendInTurn();
+      this.#send();
+      await shared.inTime(this.#writing, this.#waitedMs);
+    });
+    return this.#report;
+  }
+
+  /** Puts the wait for the memory of the next chunk under the time limits of admission. */
+  async waitForMemory(memory: Promise<void>, declaredBytes: number): Promise<void> {
+    const { host, writer } = this.#parts;
+    const sinceMs = host.clock.monotonicMs();
+    const bytes = Math.min(Math.max(declaredBytes, this.#receivedBytes), writer.maxBatchBytes);
+    await this.#caller.node.sessions.writeGate.waitFor(this.#sender, bytes, memory, this.#admission);
+    this.#queuedMs += host.clock.monotonicMs() - sinceMs;
+  }
+
+  /** A body of many batches may take any time, so each of its later waits has a time limit of its own. */
+  get #admission(): WriteProgress {
+    const isContinued = this.#admittedBytes >= this.#parts.writer.maxBatchBytes;
+    return { isContinued, waitedMs: isContinued ? 0 : this.#queuedMs };
+  }
+
+  async #admit(act: () => Promise<void>): Promise<void> {
+    const { clock } = this.#parts.host;
+    const sinceMs = clock.monotonicMs();
+    const start = (): Promise<void> => {
+      this.#queuedMs += clock.monotonicMs() - sinceMs;
+      return act();
+    };
+    await this.#caller.node.sessions.writeGate.run(this.#sender, this.#receivedBytes, start, this.#admission);
+    this.#admittedBytes += this.#receivedBytes;
+    this.#receivedBytes = 0;
+  }
+
+  /** Moves the received chunks to the buffer, and parses each piece that they complete. */
+  async #parseReceived(buffer: PieceBuffer): Promise<void> {
+    const { host, writer } = this.#parts;
+    for (let chunk = this.#received.shift(); chunk !== undefined; chunk = this.#received.shift())
       for (let at = 0; at < chunk.length; ) {
         at += buffer.fill(chunk.subarray(at));
         if (!buffer.isFull) continue;
         while (await this.#parse(buffer, false)) await this.#sendInTurn();
         if (buffer.bytes.length > MAX_OPEN_BYTES) await this.#giveUp();
         const refusalBytes = REFUSAL_BYTES * (this.#refusals.length + this.#collisions.length);
-        if (host.writeThreads !== undefined || this.#batch.sizeBytes + refusalBytes >= maxBatchBytes)
+        if (host.writeThreads !== undefined || this.#batch.sizeBytes + refusalBytes >= writer.maxBatchBytes)
           await this.#sendInTurn();
         await yieldTurn(host.clock);
       }
-    while (await this.#parse(buffer, true)) await this.#sendInTurn();
-    this.#send();
-    await this.#caller.node.sessions.shared.inTime(this.#writing, this.#waitedMs);
-    return this.#report;
   }
 
   /** Waits for the previous batch, and then starts to write the current one. */

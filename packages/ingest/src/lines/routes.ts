@@ -100,7 +100,9 @@ async function write(parts: LineParts, api: Api, request: HttpRequest, caller: C
     );
   const policy = query.get("rp") ?? "";
   const file = new ExportFile(database, policy, caller.node.cluster.metaState.policies.pathOf(database, policy));
-  const report = await new BodyWrite(parts, caller, file, unit).run(request.chunks());
+  const body = new BodyWrite(parts, caller, file, unit, { protocol: "line", abandoned: () => request.abandoned() });
+  const declaredBytes = Number(request.header("content-length") ?? 0);
+  const report = await body.run(request.chunks((memory) => body.waitForMemory(memory, declaredBytes)));
   if (report.badLines === 0) return { status: 204, headers: INFLUX_HEADERS };
   // Some senders repeat a batch after 403, so it is only for a body of which nothing can be written.
   const isForbidden = report.points === 0 && report.codes.size === 1 && report.codes.has("NO_PERMISSION");

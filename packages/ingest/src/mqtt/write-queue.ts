@@ -191,9 +191,12 @@ export class WriteQueue {
     const { host, writer, stopping } = this.#parts;
     const { arrivedMs, sender } = receipts[0] as Receipt;
     const caller = { ...this.caller, principal: { ...this.caller.principal, from: sender.from } };
+    const { writeGate } = caller.node.sessions;
     for (let pauseMs = FIRST_PAUSE_MS; batch.rows > 0; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
       try {
-        const { refusals } = await writer.write(caller, batch);
+        const { refusals } = await writeGate.run({ protocol: "mqtt" }, batch.sizeBytes, () =>
+          writer.write(caller, batch),
+        );
         for (const refusal of refusals) (receipts[refusal.origin] as Receipt).refusal ??= refusal;
         break;
       } catch (thrown) {

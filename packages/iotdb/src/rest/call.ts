@@ -1,6 +1,6 @@
 import { assert, inTurns, randomId } from "@ringtide/common";
 import type { HttpRequest, HttpResponse } from "@ringtide/http";
-import type { Caller, DoorHost, Session, StatementResult } from "@ringtide/session";
+import type { Caller, DoorHost, Session, StatementResult, WriteSender } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { ClientNames } from "../client-names.ts";
 import { Cursor } from "../cursor.ts";
@@ -29,6 +29,7 @@ export class Call {
   readonly host: DoorHost;
   readonly request: HttpRequest;
   readonly caller: Caller;
+  readonly sender: WriteSender = { protocol: "rest", abandoned: () => this.request.abandoned() };
   readonly #memory: ResultMemory;
   #session: Session | undefined;
   #statements = 0;

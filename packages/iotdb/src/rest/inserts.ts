@@ -30,14 +30,19 @@ interface Outcome {
   expired: ExpiredRows | undefined;
 }
 
+type InsertReader = (fields: Fields, quotesKeywords: boolean) => Generator<void, Insert>;
+
 /** Decodes an insert request and writes its rows. */
-export async function insert(
-  call: Call,
-  read: (fields: Fields, quotesKeywords: boolean) => Generator<void, Insert>,
-): Promise<HttpResponse> {
+export async function insert(call: Call, read: InsertReader): Promise<HttpResponse> {
+  const { writeGate } = call.caller.node.sessions;
+  writeGate.check("rest");
+  const body = await call.request.text(MAX_BODY_BYTES);
+  return writeGate.run(call.sender, body.length, () => insertBody(call, body, read));
+}
+
+function insertBody(call: Call, body: string, read: InsertReader): Promise<HttpResponse> {
   const { clock } = call.host;
   const { sessions } = call.caller.node;
-  const body = await call.request.text(MAX_BODY_BYTES);
   return write(call, body.length, async (numbered, outcome) => {
     const fields = await inTurns(clock, Fields.of(body));
     const { lots, isAligned, rejected } = await inTurns(clock, read(fields, sessions.quotesKeywords));

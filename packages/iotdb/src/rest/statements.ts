@@ -46,6 +46,10 @@ function respond(call: Call, fields: Fields, statement: Statement, sql: string):
 
 export async function nonQuery(call: Call): Promise<HttpResponse> {
   const sql = (await call.fields()).string("sql");
+  return call.caller.node.sessions.writeGate.runSql(call.sender, [sql], () => executeNonQuery(call, sql));
+}
+
+async function executeNonQuery(call: Call, sql: string): Promise<HttpResponse> {
   const statement = await call.parse(sql);
   if (statement.kind === "insert") return insertStatement(call, statement, sql);
   if (!writesAndReturnsRows(statement.kind) && isQuery(statement, call.session.dialect))

@@ -27,7 +27,17 @@ import {
   OperateRequest,
   RingRequest,
 } from "@ringtide/proto";
-import { type CallCounts, callerOf, type Door, type Principal, withEarlierTypes } from "@ringtide/session";
+import {
+  type CallCounts,
+  callerOf,
+  type Door,
+  type Principal,
+  type Session,
+  type SessionService,
+  type StatementResult,
+  withEarlierTypes,
+} from "@ringtide/session";
+import type { Statement } from "@ringtide/sql";
 import { answerSums } from "@ringtide/sync-server";
 import { answerBackup, readForBackup } from "../backups.ts";
 import { answerCopy } from "../copies.ts";
@@ -195,18 +205,10 @@ async function* execute(
     const { sessions, cluster } = readiness.require();
     const session = sessions.session(request.session);
     session.noteStatement(request.statementId);
-    const statement = await sessions.parse(session, request.sql);
-    const result = await sessions.perform(session, statement, {
-      sql: request.sql,
-      statementId: request.statementId,
-      numbering: { sequence: request.sequence, acknowledged: request.acknowledged, retry: request.retry },
-      timeoutMs: request.timeoutMs,
-      consistency: consistencyOf(request.consistency),
-      takesPoints: request.takesLastPoints && request.knowsLaterTypes,
-      mixesDevices: request.takesDeviceRuns,
-      takesHints: request.takesHints,
-      signal,
-    });
+    const sender = { protocol: "client", abandoned: () => signal } as const;
+    const { statement, result } = await sessions.writeGate.runSql(sender, [request.sql], () =>
+      parseAndPerform(sessions, session, request, signal),
+    );
     if (result.kind === "rows") {
       const rows = request.knowsLaterTypes ? result.rows : withEarlierTypes(result.rows);
       yield* sendRows({ ...result, rows }, request, () => calls.done("query", sinceMs));
@@ -224,6 +226,27 @@ async function* execute(
     calls.failed(error);
     throw asClientError(error);
   }
+}
+
+async function parseAndPerform(
+  sessions: SessionService,
+  session: Session,
+  request: ExecuteRequest,
+  signal: AbortSignal,
+): Promise<{ readonly statement: Statement; readonly result: StatementResult }> {
+  const statement = await sessions.parse(session, request.sql);
+  const result = await sessions.perform(session, statement, {
+    sql: request.sql,
+    statementId: request.statementId,
+    numbering: { sequence: request.sequence, acknowledged: request.acknowledged, retry: request.retry },
+    timeoutMs: request.timeoutMs,
+    consistency: consistencyOf(request.consistency),
+    takesPoints: request.takesLastPoints && request.knowsLaterTypes,
+    mixesDevices: request.takesDeviceRuns,
+    takesHints: request.takesHints,
+    signal,
+  });
+  return { statement, result };
 }
 
 function consistencyOf(text: string): Consistency | undefined {

@@ -1,6 +1,6 @@
 import type { DoorAddresses, DoorsStatus } from "@ringtide/cluster";
 import { type DoorName, doorSettings } from "@ringtide/common";
-import type { Door, DoorHost, OpenDoor } from "@ringtide/session";
+import type { Door, DoorHost, OpenDoor, ShedReason, WriteProtocol } from "@ringtide/session";
 import { Activity } from "../monitoring/activity.ts";
 import type { NodeOptions } from "../node-options.ts";
 import { CallMetrics } from "./call-metrics.ts";
@@ -41,11 +41,17 @@ export class Doors {
     const { clientPorts = [], protocols = [] } = Object.groupBy(this.#protocols.status, ({ protocol }) =>
       isClientPort(protocol) ? "clientPorts" : "protocols",
     );
+    const { shedWrites } = this.#protocols;
     return {
+      ...(shedWrites && { shedWrites }),
       ...(protocols.length > 0 && { protocols }),
       ...(clientPorts.length > 0 && { clientPorts }),
       ...(this.#unopened.size > 0 && { unopenedPorts: Object.fromEntries(this.#unopened) }),
     };
+  }
+
+  countShed(protocol: WriteProtocol, reason: ShedReason): void {
+    this.#protocols.shed(protocol, reason);
   }
 
   /** Opens the early listeners (monitoring) or the client-facing ones. Skips those that are already open. */
@@ -106,6 +112,7 @@ export class Doors {
     const open = sockets.portOf(door);
     return async (server, protocol) => {
       const opened = await open(server, protocol);
+      server.on("connection", () => this.#parts.readiness.serving?.sessions.writeGate.noteConnection());
       const { port } = doorSettings(config, door).address;
       if (opened === undefined && port !== 0) this.#unopened.set(door, port);
       return opened;

@@ -24,7 +24,7 @@ import {
   type RawColumn,
   type RawTablet,
 } from "@ringtide/proto";
-import { asBatch, type CallCounts, type DeviceRows } from "@ringtide/session";
+import { asBatch, type CallCounts, type DeviceRows, type WriteSender } from "@ringtide/session";
 import {
   type Column,
   DataType,
@@ -55,7 +55,8 @@ export class InsertStream {
   #requests = 0;
   #bytes = 0;
   #paused = false;
-  #closed = false;
+  readonly #closed = new AbortController();
+  readonly #sender: WriteSender = { protocol: "client", abandoned: () => this.#closed.signal };
   #answers: Init<InsertResponse>[] = [];
   #whenAnswered: (() => void) | undefined;
 
@@ -63,9 +64,7 @@ export class InsertStream {
     this.#stream = stream;
     this.#options = options;
     stream.onMessage((message) => this.#receive(message));
-    stream.onClose(() => {
-      this.#closed = true;
-    });
+    stream.onClose(() => this.#closed.abort());
     stream.beforeEnd(() => this.#allAnswered());
   }
 
@@ -93,34 +92,41 @@ export class InsertStream {
       this.#stream.close(asRingtideError(error));
       return;
     }
-    for (const request of requests) this.#begin(request);
+    const { sessions, calls } = this.#options;
+    const sinceMs = calls.nowMs;
+    this.#requests += requests.length;
+    for (const request of requests) this.#bytes += sizeOf(request);
+    const insertAll = (): Promise<unknown> => Promise.all(requests.map((request) => this.#begin(request, sinceMs)));
+    sessions.writeGate.run(this.#sender, message.length, insertAll).catch((error: unknown) => {
+      for (const request of requests) this.#fail(request, error);
+    });
     this.#flow();
   }
 
-  #begin(request: InsertRequest): void {
-    const sizeBytes = sizeOf(request);
-    this.#requests++;
-    this.#bytes += sizeBytes;
+  /** Resolves when the insert has a response. Never rejects. */
+  async #begin(request: InsertRequest, sinceMs: number): Promise<void> {
     const { cluster, calls } = this.#options;
     const { sequence } = request;
-    const sinceMs = calls.nowMs;
-    const written = ({ affected, expired, redirect }: Written) => {
-      calls.inserted(sinceMs, affected);
-      this.#answer({ sequence, affected, expired: expired?.rows, redirect: redirectTo(cluster, redirect) }, sizeBytes);
-    };
-    const failed = (error: unknown) => {
-      calls.failed(error);
-      const known = asClientError(error);
-      const { code, message } = known;
-      this.#answer({ sequence, error: { code, message, detailsJson: detailsJson(known) } }, sizeBytes);
-    };
     try {
-      this.#insert(request)
-        .then(written, failed)
-        .catch((error: unknown) => this.#stream.close(asRingtideError(error)));
+      const { affected, expired, redirect } = await this.#insert(request);
+      calls.inserted(sinceMs, affected);
+      this.#answer(
+        { sequence, affected, expired: expired?.rows, redirect: redirectTo(cluster, redirect) },
+        sizeOf(request),
+      );
     } catch (error) {
-      failed(error);
+      this.#fail(request, error);
     }
+  }
+
+  #fail(request: InsertRequest, error: unknown): void {
+    this.#options.calls.failed(error);
+    const known = asClientError(error);
+    const { code, message } = known;
+    this.#answer(
+      { sequence: request.sequence, error: { code, message, detailsJson: detailsJson(known) } },
+      sizeOf(request),
+    );
   }
 
   /** Pauses a client that exceeds its insert window. A client within the window is never paused. */
@@ -165,7 +171,7 @@ export class InsertStream {
   #sendAnswers(): void {
     const responses = this.#answers;
     this.#answers = [];
-    if (!this.#closed) this.#stream.write(encodeMessage(InsertResponses, { responses }));
+    if (!this.#closed.signal.aborted) this.#stream.write(encodeMessage(InsertResponses, { responses }));
     this.#noteAnswered();
   }
 }

@@ -7,7 +7,7 @@ import {
   type RingtideError,
 } from "@ringtide/common";
 import type { ProtocolEvents, ProtocolStatus, TopicEvents } from "@ringtide/proto";
-import type { Adjustment, Protocol, ProtocolCounts, TopicCount } from "@ringtide/session";
+import type { Adjustment, Protocol, ProtocolCounts, ShedReason, TopicCount, WriteProtocol } from "@ringtide/session";
 
 const PROTOCOLS: readonly Protocol[] = ["sql", "rest", "line", "mqtt"];
 const MAX_EXAMPLE_LENGTH = 300;
@@ -50,6 +50,9 @@ export class ProtocolCounters implements ProtocolCounts {
   readonly #written: Counter;
   readonly #refused: Counter;
   readonly #adjusted: Counter;
+  readonly #shed: Counter;
+  readonly #shedTotals: Record<ShedReason, number> = { rejected: 0, abandoned: 0 };
+  #lastShedMs: number | undefined;
 
   constructor(metrics: Metrics, clock: Clock) {
     this.#clock = clock;
@@ -68,11 +71,17 @@ export class ProtocolCounters implements ProtocolCounts {
       help: "Timestamps, values and messages that were changed or skipped without an error, by reason",
       labels: ["protocol", "reason"],
     });
+    this.#shed = metrics.counter({
+      name: "ringtide_shed_writes_total",
+      help: "Write requests that an overloaded node rejected (reason rejected), or dropped because the sender had disconnected (reason abandoned)",
+      labels: ["protocol", "reason"],
+    });
     // Prometheus sees the first event as an increase only if the counter starts at 0, so the usual ones do.
     for (const protocol of PROTOCOLS) {
       this.#written.add(0, { protocol });
       for (const code of ["TYPE_MISMATCH", "UNAUTHENTICATED"]) this.#refused.add(0, { protocol, code });
       this.#adjusted.add(0, { protocol, reason: "expired" });
+      this.#shed.add(0, { protocol, reason: "rejected" });
     }
   }
 
@@ -104,6 +113,17 @@ export class ProtocolCounters implements ProtocolCounts {
     if (count === 0) return;
     this.#add(this.#tallyOf(protocol).adjusted, how, count, example, topics);
     this.#adjusted.add(count, { protocol, reason: how });
+  }
+
+  shed(protocol: WriteProtocol, reason: ShedReason): void {
+    this.#shed.add(1, { protocol, reason });
+    this.#shedTotals[reason]++;
+    this.#lastShedMs = this.#clock.monotonicMs();
+  }
+
+  get shedWrites(): Readonly<Record<ShedReason | "agoMs", number>> | undefined {
+    if (this.#lastShedMs === undefined) return undefined;
+    return { ...this.#shedTotals, agoMs: Math.round(this.#clock.monotonicMs() - this.#lastShedMs) };
   }
 
   /** Leaves out the errors on which the client libraries retry by themselves. */

@@ -58,7 +58,8 @@ export class SqlRoute implements UserRoute<Caller> {
   async handle(request: HttpRequest, caller: Caller): Promise<HttpResponse> {
     const asked = await readRequest(request);
     const prepared = asked.format === "xlsx" ? await prepareDownload(asked, request, caller) : undefined;
-    return this.run(asked, request, caller, prepared);
+    const sender = { protocol: "sql", abandoned: () => request.abandoned() } as const;
+    return caller.node.sessions.writeGate.runSql(sender, [asked.sql], () => this.run(asked, request, caller, prepared));
   }
 
   async run(

@@ -1,0 +1,441 @@
+import {
+  type Clock,
+  type Deferred,
+  deferred,
+  type Random,
+  RingtideError,
+  randomBelow,
+  type Timer,
+} from "@ringtide/common";
+
+const KIB = 1024;
+
+/** The writes in progress are limited to what the node has recently completed in this time. So is an overloaded queue. */
+const TARGET_MS = 1000;
+/** This many writes or bytes may always be in progress, so that the limit can grow after an idle period. */
+const MIN_WRITES = 4;
+const MIN_BYTES = 2048 * KIB;
+/** A write that takes longer waits for something other than capacity, and no longer counts against the limit. */
+const STUCK_MS = 5000;
+/** The bytes that are admitted in one event loop iteration, so that probes and heartbeats are served in between. */
+const TURN_BYTES = 512 * KIB;
+/** The work of a request apart from its rows, as the equivalent number of bytes. */
+const REQUEST_BYTES = 2 * KIB;
+/** Parsing SQL costs about this many times more per byte than the other formats. */
+const SQL_FACTOR = 8;
+/** The longest pause in admissions while the ports accept connections. */
+const MAX_PAUSE_MS = 2000;
+/** A pause also ends after this many connections without a write, so that readers cannot hold writes back. */
+const MAX_OTHER_CONNECTIONS = 16;
+/** After a pause that was ended by these limits, there is none for this long. */
+const NO_PAUSE_MS = 500;
+
+/** Bulk loaders have at most this many connections. They wait patiently, and some of them never retry. */
+const FEW_SENDERS = 64;
+/** The longest wait if there are more senders. It outlasts an election, and leaves 2 s of Telegraf's 5 s for the write. */
+const SHORT_WAIT_MS = 3000;
+/** This many abandoned requests in short succession show that the queue is too long for the senders' timeouts. */
+const ABANDONED_REQUESTS = 4;
+/** A queue counts as overloaded for this long after the last sign of overload. */
+const OVERLOAD_MS = 5000;
+const SWEEP_MS = 100;
+const MIN_RETRY_AFTER_MS = 500;
+
+interface Policy {
+  readonly maxWaitMs: number;
+  /** The mean delay that a rejected sender is asked for. Absent if the protocol has backpressure instead. */
+  readonly retryAfterMs?: number;
+}
+
+/** InfluxDB's clients drop a batch after five attempts, so these must not follow each other quickly. */
+const HTTP: Policy = { maxWaitMs: 30_000, retryAfterMs: 10_000 };
+/** IoTDB's clients do not retry, MQTT cannot reject a message, and a sync client would resend its whole window. */
+const BACKPRESSURE: Policy = { maxWaitMs: 30_000 };
+const POLICIES = {
+  line: HTTP,
+  sql: HTTP,
+  rest: HTTP,
+  // By default, the client library gives up on an attempt after 10 s, and does not tell the node.
+  client: { maxWaitMs: 7000, retryAfterMs: 2000 },
+  iotdb: BACKPRESSURE,
+  mqtt: BACKPRESSURE,
+  sync: BACKPRESSURE,
+} satisfies Record<string, Policy>;
+
+export type WriteProtocol = keyof typeof POLICIES;
+
+/** Why a write was not executed: the node rejected it, or its sender disconnected while it waited. */
+export type ShedReason = "rejected" | "abandoned";
+
+/** The origin of writes: a connection, or an HTTP request. */
+export interface WriteSender {
+  readonly protocol: WriteProtocol;
+  /** Returns a signal that aborts when the sender gives up. It is called only if a write has to wait. */
+  readonly abandoned?: () => AbortSignal;
+}
+
+/** The history of a request that is admitted in several parts. */
+export interface WriteProgress {
+  /** How long its earlier parts have waited, which counts against its time limit. */
+  readonly waitedMs: number;
+  /** True if rejecting it would waste much earlier work, so that it may wait longer. */
+  readonly isContinued: boolean;
+}
+
+const NEW_REQUEST: WriteProgress = { waitedMs: 0, isContinued: false };
+
+export interface WriteGateOptions {
+  readonly clock: Clock;
+  readonly random: Random;
+  /**
+   * True while writes wait for a leader or for `commit_delay_ms`. Their number then says nothing about the load, and must
+   * not hold back the writes to other groups.
+   */
+  readonly isStalled: () => boolean;
+  readonly onShed: (protocol: WriteProtocol, reason: ShedReason) => void;
+}
+
+interface Write {
+  readonly queue: Queue;
+  readonly bytes: number;
+}
+
+interface WaitingWrite extends Write {
+  readonly sender: WriteSender;
+  readonly signal: AbortSignal | undefined;
+  readonly sinceMs: number;
+  readonly isContinued: boolean;
+  /** Undefined while it waits for memory instead of admission. */
+  readonly start: (() => void) | undefined;
+  readonly reject: (error: RingtideError) => void;
+}
+
+/** The waiting writes of one protocol. */
+class Queue {
+  readonly protocol: WriteProtocol;
+  readonly policy: Policy;
+  /** In order of arrival. */
+  readonly waiting = new Set<WaitingWrite>();
+  waitingBytes = 0;
+  running = 0;
+  /** Advances with each admission. The queue with the lowest value goes next, so protocols get equal shares. */
+  servedBytes = 0;
+  overloadedUntilMs = Number.NEGATIVE_INFINITY;
+  #abandonedAtMs: readonly number[] = [];
+
+  constructor(protocol: WriteProtocol) {
+    this.protocol = protocol;
+    this.policy = POLICIES[protocol];
+  }
+
+  get mayReject(): boolean {
+    return this.policy.retryAfterMs !== undefined;
+  }
+
+  get hasManySenders(): boolean {
+    return new Set(this.waiting.values().map(({ sender }) => sender)).size > FEW_SENDERS;
+  }
+
+  noteAbandoned(nowMs: number): void {
+    const recent = this.#abandonedAtMs.filter((atMs) => nowMs - atMs < OVERLOAD_MS);
+    this.#abandonedAtMs = [...recent, nowMs].slice(-ABANDONED_REQUESTS);
+    if (this.#abandonedAtMs.length === ABANDONED_REQUESTS) this.overloadedUntilMs = nowMs + OVERLOAD_MS;
+  }
+
+  /**
+   * Returns the oldest write that can start. An overloaded queue that cannot reject returns the newest, because the
+   * sender of the oldest would time out before its response.
+   */
+  next(nowMs: number): WaitingWrite | undefined {
+    const canStart = ({ start }: WaitingWrite): boolean => start !== undefined;
+    if (!this.mayReject && nowMs < this.overloadedUntilMs) return Array.from(this.waiting).findLast(canStart);
+    return this.waiting.values().find(canStart);
+  }
+}
+
+/**
+ * Admission control for the writes of all protocols. It starts only as much work as the node completes in about a second.
+ * Other writes wait unparsed, where rejecting or dropping them wastes little. A listener calls `run` with bytes that it
+ * has already received, so a slow sender holds no capacity.
+ */
+export class WriteGate {
+  readonly #options: WriteGateOptions;
+  readonly #queues = new Map<WriteProtocol, Queue>();
+  /** The writes that count against the limit, with their start times, oldest first. */
+  readonly #running = new Map<Write, number>();
+  #runningBytes = 0;
+  #waiting = 0;
+  /** The bytes of completed writes as of `#completedAtMs`. They decay with the time constant `TARGET_MS`. */
+  #completedBytes = 0;
+  #completedAtMs: number;
+  /** The `servedBytes` of the queue that was served last. An idle queue earns no credit beyond that. */
+  #servedBytes = 0;
+  #turnBytes = 0;
+  #isScheduled = false;
+  #hasAccepted = false;
+  #connectionsSinceWrite = 0;
+  #noPauseUntilMs = Number.NEGATIVE_INFINITY;
+  #sweep: Timer | undefined;
+  #isClosed = false;
+
+  constructor(options: WriteGateOptions) {
+    this.#options = options;
+    this.#completedAtMs = options.clock.monotonicMs();
+  }
+
+  get waitingCount(): number {
+    return this.#waiting;
+  }
+
+  get isLightlyLoaded(): boolean {
+    return this.#waiting === 0 && this.#running.size < MIN_WRITES;
+  }
+
+  /**
+   * Call it when a port has accepted a connection. Node.js accepts only one per event loop iteration, so admissions pause
+   * to keep iterations short. Otherwise senders and probes would time out in the kernel's listen queue.
+   */
+  noteConnection(): void {
+    this.#hasAccepted = true;
+    this.#connectionsSinceWrite++;
+  }
+
+  /** Throws OVERLOADED if a new write would wait too long. Call it before reading a body. */
+  check(protocol: WriteProtocol): void {
+    this.#connectionsSinceWrite = 0;
+    const queue = this.#queueOf(protocol);
+    if (this.#isTooLong(queue)) throw this.#reject(queue);
+  }
+
+  /**
+   * Runs `act` when the node has capacity for it, synchronously if possible. Otherwise rejects with OVERLOADED, or with
+   * NET_CLOSED if the sender has left.
+   */
+  run<T>(
+    sender: WriteSender,
+    sizeBytes: number,
+    act: () => Promise<T>,
+    progress: WriteProgress = NEW_REQUEST,
+  ): Promise<T> {
+    const { waitedMs, isContinued } = progress;
+    const queue = this.#queueOf(sender.protocol);
+    const write: Write = { queue, bytes: sizeBytes + REQUEST_BYTES };
+    this.#connectionsSinceWrite = 0;
+    if (this.#waiting === 0 && this.#hasRoom(queue)) return this.#execute(write, act);
+    if (!isContinued && this.#isTooLong(queue)) return Promise.reject(this.#reject(queue));
+    const { promise, resolve, reject }: Deferred<T> = deferred();
+    const start = (): void => void this.#execute(write, act, signal).then(resolve, reject);
+    const signal = sender.abandoned?.();
+    this.#enqueue({ ...write, sender, signal, sinceMs: this.#nowMs - waitedMs, isContinued, start, reject });
+    return promise;
+  }
+
+  /** Like `run`, for parsing and executing SQL. Only INSERT statements need admission. */
+  runSql<T>(sender: WriteSender, statements: readonly string[], act: () => Promise<T>): Promise<T> {
+    const length = statements.reduce((sum, sql) => sum + (isInsert(sql) ? sql.length : 0), 0);
+    return length === 0 ? act() : this.run(sender, SQL_FACTOR * length, act);
+  }
+
+  /** Counts a request as queued until `memory` for its body is available, and rejects it by the same rules as `run`. */
+  async waitFor(sender: WriteSender, bytes: number, memory: Promise<void>, progress: WriteProgress): Promise<void> {
+    const { waitedMs, isContinued } = progress;
+    const { promise, reject } = deferred<never>();
+    const queue = this.#queueOf(sender.protocol);
+    const signal = sender.abandoned?.();
+    const write = {
+      queue,
+      bytes,
+      sender,
+      signal,
+      sinceMs: this.#nowMs - waitedMs,
+      isContinued,
+      start: undefined,
+      reject,
+    };
+    this.#enqueue(write);
+    try {
+      await Promise.race([memory, promise]);
+    } finally {
+      this.#dequeue(write);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#sweep?.cancel();
+    for (const { waiting } of this.#queues.values()) for (const write of waiting) this.#fail(write, stopping());
+  }
+
+  get #nowMs(): number {
+    return this.#options.clock.monotonicMs();
+  }
+
+  #queueOf(protocol: WriteProtocol): Queue {
+    let queue = this.#queues.get(protocol);
+    if (queue === undefined) {
+      queue = new Queue(protocol);
+      this.#queues.set(protocol, queue);
+    }
+    return queue;
+  }
+
+  #recentBytes(nowMs: number): number {
+    return this.#completedBytes * Math.exp((this.#completedAtMs - nowMs) / TARGET_MS);
+  }
+
+  #isBelowLimit(writes: number, bytes: number): boolean {
+    return writes < MIN_WRITES || bytes < MIN_BYTES || bytes < this.#recentBytes(this.#nowMs);
+  }
+
+  #hasRoom(queue: Queue): boolean {
+    if (this.#turnBytes >= TURN_BYTES) return false;
+    return (
+      queue.running === 0 || this.#isBelowLimit(this.#running.size, this.#runningBytes) || this.#options.isStalled()
+    );
+  }
+
+  /** The expected wait is only an estimate, so it rejects a write only after real waits have been too long. */
+  #isTooLong(queue: Queue): boolean {
+    if (!queue.mayReject || this.#isBelowLimit(queue.waiting.size, queue.waitingBytes)) return false;
+    return this.#nowMs < queue.overloadedUntilMs;
+  }
+
+  async #execute<T>(write: Write, act: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    const { queue, bytes } = write;
+    this.#running.set(write, this.#nowMs);
+    this.#runningBytes += bytes;
+    queue.running++;
+    this.#turnBytes += bytes;
+    if (this.#turnBytes >= TURN_BYTES) this.#schedule();
+    try {
+      const result = await act();
+      const nowMs = this.#nowMs;
+      this.#completedBytes = this.#recentBytes(nowMs) + bytes;
+      this.#completedAtMs = nowMs;
+      return result;
+    } finally {
+      if (signal?.aborted === true) queue.noteAbandoned(this.#nowMs);
+      this.#release(write);
+      if (this.#waiting > 0) this.#schedule();
+    }
+  }
+
+  #release(write: Write): void {
+    if (!this.#running.delete(write)) return;
+    this.#runningBytes -= write.bytes;
+    write.queue.running--;
+  }
+
+  #enqueue(write: WaitingWrite): void {
+    if (this.#isClosed) {
+      write.reject(stopping());
+      return;
+    }
+    write.queue.waiting.add(write);
+    write.queue.waitingBytes += write.bytes;
+    this.#waiting++;
+    this.#scheduleSweep();
+    this.#schedule();
+  }
+
+  #dequeue(write: WaitingWrite): void {
+    if (!write.queue.waiting.delete(write)) return;
+    write.queue.waitingBytes -= write.bytes;
+    this.#waiting--;
+  }
+
+  #fail(write: WaitingWrite, error: RingtideError): void {
+    this.#dequeue(write);
+    write.reject(error);
+  }
+
+  #schedule(sinceMs: number = this.#nowMs): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#options.clock.endOfTurn(() => {
+      const nowMs = this.#nowMs;
+      const isTooLong = nowMs - sinceMs >= MAX_PAUSE_MS || this.#connectionsSinceWrite > MAX_OTHER_CONNECTIONS;
+      if (this.#hasAccepted && isTooLong) this.#noPauseUntilMs = nowMs + NO_PAUSE_MS;
+      const pauses = this.#hasAccepted && nowMs >= this.#noPauseUntilMs;
+      this.#isScheduled = false;
+      this.#hasAccepted = false;
+      if (pauses) this.#schedule(sinceMs);
+      else this.#admit();
+    });
+  }
+
+  #admit(): void {
+    this.#turnBytes = 0;
+    for (let write = this.#next(); write !== undefined; write = this.#next()) {
+      if (write.signal?.aborted === true) {
+        this.#drop(write);
+        continue;
+      }
+      this.#dequeue(write);
+      this.#servedBytes = Math.max(this.#servedBytes, write.queue.servedBytes);
+      write.queue.servedBytes = this.#servedBytes + write.bytes;
+      write.start?.();
+    }
+  }
+
+  #next(): WaitingWrite | undefined {
+    let next: WaitingWrite | undefined;
+    for (const queue of this.#queues.values()) {
+      if (queue.waiting.size === 0 || !this.#hasRoom(queue)) continue;
+      if (next === undefined || queue.servedBytes < next.queue.servedBytes) next = queue.next(this.#nowMs) ?? next;
+    }
+    return next;
+  }
+
+  #scheduleSweep(): void {
+    this.#sweep ??= this.#options.clock.setTimer(SWEEP_MS, () => {
+      this.#sweep = undefined;
+      const nowMs = this.#nowMs;
+      for (const [write, sinceMs] of this.#running) if (nowMs - sinceMs >= STUCK_MS) this.#release(write);
+      for (const queue of this.#queues.values()) this.#expire(queue, nowMs);
+      if (this.#waiting === 0) return;
+      this.#scheduleSweep();
+      this.#schedule();
+    });
+  }
+
+  /** Removes the writes that were abandoned or have waited too long. */
+  #expire(queue: Queue, nowMs: number): void {
+    const isStrict = queue.mayReject && (nowMs < queue.overloadedUntilMs || queue.hasManySenders);
+    for (const write of queue.waiting) {
+      const maxWaitMs = isStrict && !write.isContinued ? SHORT_WAIT_MS : queue.policy.maxWaitMs;
+      if (write.signal?.aborted === true) this.#drop(write);
+      else if (nowMs - write.sinceMs >= maxWaitMs) this.#fail(write, this.#reject(queue));
+    }
+  }
+
+  #drop(write: WaitingWrite): void {
+    write.queue.noteAbandoned(this.#nowMs);
+    this.#options.onShed(write.queue.protocol, "abandoned");
+    this.#fail(write, new RingtideError("NET_CLOSED", "the sender disconnected while its write waited for admission"));
+  }
+
+  /** Counts a rejection, and returns its error. The delay is random, so that the senders do not all return at once. */
+  #reject(queue: Queue): RingtideError {
+    const { random, onShed } = this.#options;
+    const { retryAfterMs: meanMs = TARGET_MS } = queue.policy;
+    queue.overloadedUntilMs = this.#nowMs + OVERLOAD_MS;
+    onShed(queue.protocol, "rejected");
+    const retryAfterMs = MIN_RETRY_AFTER_MS + randomBelow(random, 2 * (meanMs - MIN_RETRY_AFTER_MS));
+    return new RingtideError(
+      "OVERLOADED",
+      `this node receives writes faster than it can commit them, and ${this.#waiting} are waiting: retry later`,
+      { details: { retryAfterMs, isShed: true } },
+    );
+  }
+}
+
+/** Looks only at the first word, because parsing is most of the work that needs admission. */
+function isInsert(sql: string): boolean {
+  const start = sql.slice(0, KIB).replace(/--[^\n]*|\/\*.*?\*\//gs, " ");
+  return /^\s*insert\b/i.test(start);
+}
+
+function stopping(): RingtideError {
+  return new RingtideError("SHUTTING_DOWN", "this node is stopping: use another node");
+}

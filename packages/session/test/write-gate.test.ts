@@ -1,0 +1,145 @@
+import { asRingtideError, type Clock, Exclusive, type RingtideError, sleep } from "@ringtide/common";
+import { World } from "@ringtide/testkit";
+import { SEED } from "@ringtide/testkit/testing";
+import { expect, it } from "vitest";
+import { WriteGate, type WriteProtocol } from "../src/write-gate.ts";
+
+const MIB = 1_048_576;
+const WRITE_MS = 50;
+const WRITES_PER_SECOND = 1000 / WRITE_MS;
+
+/** A gate in virtual time, in front of a resource that completes one write at a time. */
+class Site {
+  readonly clock: Clock;
+  readonly gate: WriteGate;
+  readonly shed = { rejected: 0, abandoned: 0 };
+  readonly resource = new Exclusive();
+  isStalled = false;
+  executed = 0;
+  /** The writes that completed while their senders were waiting. */
+  acknowledged = 0;
+  readonly #world = new World(SEED);
+
+  constructor() {
+    const { clock, random } = this.#world.addMachine("node").start();
+    this.clock = clock;
+    this.gate = new WriteGate({
+      clock,
+      random,
+      isStalled: () => this.isStalled,
+      onShed: (_, reason) => this.shed[reason]++,
+    });
+  }
+
+  async run(forMs: number): Promise<void> {
+    await this.#world.scheduler.run(this.#world.nowMs + forMs);
+  }
+
+  async write(protocol: WriteProtocol, timeoutMs = 60_000, writeMs = WRITE_MS): Promise<RingtideError | undefined> {
+    const timeout = new AbortController();
+    const timer = this.clock.setTimer(timeoutMs, () => timeout.abort());
+    try {
+      await this.gate.run({ protocol, abandoned: () => timeout.signal }, (MIB * writeMs) / WRITE_MS, () => {
+        this.executed++;
+        return this.resource.run(() => sleep(this.clock, writeMs));
+      });
+      if (!timeout.signal.aborted) this.acknowledged++;
+      return undefined;
+    } catch (error) {
+      return asRingtideError(error);
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  /** Starts writes at a multiple of the capacity. */
+  async offer(protocol: WriteProtocol, factor: number, seconds: number, timeoutMs: number): Promise<void> {
+    for (let step = 0; step < 5 * seconds; step++) {
+      for (let i = 0; i < (factor * WRITES_PER_SECOND) / 5; i++) void this.write(protocol, timeoutMs);
+      await this.run(200);
+    }
+  }
+}
+
+it.each([
+  ["line", 2, 5000],
+  ["line", 10, 5000],
+  ["line", 2, 2500],
+  ["client", 10, 5000],
+  ["iotdb", 2, 5000],
+  ["iotdb", 10, 5000],
+] as const)(
+  "keeps its rate for %s at %d times the capacity and a timeout of %d ms",
+  async (protocol, factor, timeoutMs) => {
+    const site = new Site();
+    await site.offer(protocol, factor, 20, timeoutMs);
+    expect(site.acknowledged).toBeGreaterThan(0.8 * 20 * WRITES_PER_SECOND);
+    await site.run(5000);
+    expect(site.gate.waitingCount).toBe(0);
+    expect(site.executed + site.shed.rejected + site.shed.abandoned).toBe(factor * 20 * WRITES_PER_SECOND);
+    expect(site.shed.rejected > 0).toBe(protocol !== "iotdb");
+  },
+);
+
+it("rejects at once while it is overloaded, and spreads the retries", async () => {
+  const site = new Site();
+  await site.offer("line", 10, 4, 5000);
+  expect(() => site.gate.check("line")).toThrow("faster than it can commit");
+  const errors = await Promise.all(Array.from({ length: 50 }, () => site.write("line")));
+  const seconds = errors.map((error) => Math.round(Number(error?.details["retryAfterMs"]) / 1000));
+  expect(new Set(seconds).size).toBeGreaterThan(10);
+  expect(seconds.filter((each) => !(each >= 1 && each <= 19))).toEqual([]);
+});
+
+it("lets the workers of a bulk loader wait", async () => {
+  const site = new Site();
+  for (let worker = 0; worker < 64; worker++) void site.write("line", 60_000, 200);
+  await site.run(15_000);
+  expect(site.acknowledged).toBe(64);
+});
+
+it("rejects none of many senders during a short stall", async () => {
+  const site = new Site();
+  void site.resource.run(() => sleep(site.clock, 2000));
+  for (let sender = 0; sender < 600; sender++) void site.write("line", 5000, 1);
+  await site.run(4000);
+  expect(site.acknowledged).toBe(600);
+});
+
+it.each([
+  ["at once if they wait for a leader", true, 100],
+  ["after a while otherwise", false, 5500],
+])("admits writes beside stuck ones %s", async (_, isStalled, withinMs) => {
+  const site = new Site();
+  site.isStalled = isStalled;
+  for (let i = 0; i < 6; i++) void site.gate.run({ protocol: "line" }, MIB, () => sleep(site.clock, 30_000));
+  void site.write("line");
+  await site.run(withinMs);
+  expect(site.acknowledged).toBe(1);
+});
+
+it("serves one protocol beside the backlog of another", async () => {
+  const site = new Site();
+  for (let i = 0; i < 500; i++) void site.write("iotdb");
+  const writes = Array.from({ length: 10 }, () => site.write("mqtt", 2000));
+  await site.run(4000);
+  expect(await Promise.all(writes)).toEqual(Array(10).fill(undefined));
+});
+
+it("applies its time limit to requests that wait for memory", async () => {
+  const site = new Site();
+  const progress = { waitedMs: 2000, isContinued: false };
+  const wait = (): Promise<void> => site.gate.waitFor({ protocol: "line" }, MIB, sleep(site.clock, 2000), progress);
+  const waits = Promise.allSettled(Array.from({ length: 100 }, wait));
+  await site.run(3000);
+  expect(await waits).toMatchObject(Array(100).fill({ reason: { code: "OVERLOADED" } }));
+});
+
+it("queues only inserts, and fails them when the node stops", async () => {
+  const site = new Site();
+  void site.write("sql");
+  const statements = ["SELECT insert FROM root.a", "/* a */ -- b\n Insert INTO root.a(s) VALUES (1)"];
+  const results = statements.map((sql) => site.gate.runSql({ protocol: "sql" }, [sql], async () => "done"));
+  site.gate.close();
+  expect(await Promise.allSettled(results)).toMatchObject([{ value: "done" }, { reason: { code: "SHUTTING_DOWN" } }]);
+});
