@@ -114,6 +114,10 @@ export const BENCH: Script = {
       description:
         "the queries of TSBS over thousands of hosts, in InfluxQL (--influxql) or their load (--load-only), compared with other databases",
     },
+    overload: {
+      file: "bench/peers/overload.ts",
+      description: "600 senders that offer 2 and 10 times the capacity, compared with other databases",
+    },
     versus: {
       file: "bench/peers/versus.ts",
       description:

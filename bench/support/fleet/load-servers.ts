@@ -24,6 +24,8 @@ interface Internals {
 
 export interface Running {
   readonly pids: readonly number[];
+  /** The HTTP port of each node on 127.0.0.1. */
+  readonly ports: readonly number[];
   readonly dataDirectories: readonly string[];
   /** `sender` counts from 0. */
   write(body: Buffer, sender: number): Promise<unknown>;
@@ -84,6 +86,7 @@ export function ownServer(scratch: string, { memoryLimitBytes, ...options }: Own
       for (const http of clients) await http.call("GET", "/ready");
       return {
         pids: cluster.pids,
+        ports: clients.map(({ port }) => port),
         dataDirectories: cluster.nodes.map(({ dataDirectory }) => dataDirectory),
         // The senders are spread over the nodes, as behind a load balancer.
         write: (body, sender) => (clients[sender % clients.length] as HttpClient).call("POST", "/write?db=bench", body),
@@ -117,6 +120,7 @@ export function peerServer(scratch: string, peer: FleetPeer): Server {
       close = () => database.close();
       return {
         pids: processes.pids,
+        ports: [database.port],
         dataDirectories: [database.dataDirectory],
         write: (body) => database.write(body),
         untilReadable: () => database.untilReadable(),

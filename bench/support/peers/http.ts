@@ -13,19 +13,19 @@ export class HttpError extends Error {
 /** An HTTP client for one local server, with keep-alive connections. */
 export class HttpClient {
   readonly #host: string;
-  readonly #port: number;
+  readonly port: number;
   readonly #agent = new Agent({ keepAlive: true });
 
   constructor(port: number, host = "127.0.0.1") {
     this.#host = host;
-    this.#port = port;
+    this.port = port;
   }
 
   /** Returns the response body. Rejects unless the status is 2xx. */
   call(method: "GET" | "POST", path: string, body?: Buffer): Promise<string> {
     return new Promise((resolve, reject) => {
       const headers = body === undefined ? {} : { "content-length": body.length };
-      const options = { host: this.#host, port: this.#port, agent: this.#agent, method, path, headers };
+      const options = { host: this.#host, port: this.port, agent: this.#agent, method, path, headers };
       const sent = request(options, (response) => {
         const parts: Buffer[] = [];
         response.on("data", (part: Buffer) => parts.push(part));

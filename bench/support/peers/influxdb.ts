@@ -78,6 +78,7 @@ export async function startInfluxdb(directory: string, processes: ServerProcesse
   await rowsOf(`CREATE DATABASE ${DATABASE}`);
   const withoutTimes = (rows: readonly (readonly number[])[]) => rows.map((row) => row.slice(1));
   return {
+    port: http.port,
     dataDirectory: `${directory}/db`,
     write: async (lines, precision) =>
       void (await http.call("POST", `/write?db=${DATABASE}&precision=${precision ?? "n"}`, lines)),

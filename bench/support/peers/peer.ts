@@ -33,6 +33,8 @@ export interface TimeRange {
 export interface Database {
   /** Has everything that the database stores, but not its configuration or its text log. */
   readonly dataDirectory: string;
+  /** Its HTTP port on 127.0.0.1. */
+  readonly port: number;
   /** Timestamps are nanoseconds, unless `precision` is given. */
   write(lines: Buffer, precision?: "ms"): Promise<void>;
   /** Returns the response to a GET request. */

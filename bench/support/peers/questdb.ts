@@ -78,6 +78,7 @@ async function start(
     (await query("SELECT count() FROM wal_tables() WHERE writerTxn <> sequencerTxn")).dataset[0]?.[0] === 0;
   const untilApplied = () => processes.until(isApplied, APPLIED_MS);
   return {
+    port: http.port,
     dataDirectory: `${directory}/db`,
     write: async (lines, precision) => void (await http.call("POST", `/write?precision=${precision ?? "n"}`, lines)),
     untilReadable: untilApplied,

@@ -125,6 +125,7 @@ async function start(directory: string, processes: ServerProcesses): Promise<Dat
   await processes.until(() => http.answers("/health"), READY_MS);
   const flush = async () => void (await http.call("GET", "/internal/force_flush"));
   return {
+    port: http.port,
     dataDirectory: flags.storageDataPath,
     write: async (lines, precision) => void (await http.call("POST", `/write?precision=${precision ?? "ns"}`, lines)),
     untilReadable: flush,
