@@ -58,7 +58,11 @@ function lost({ rstCode }: ClientHttp2Stream, peer: string): RingtideError {
 /** Cancels a call that is still running, and discards its unread data. */
 export function cancel(call: ClientHttp2Stream): void {
   if (call.readableEnded) return;
+  // Node keeps a stream that the peer has ended until all of its data has been read. A reused stream is then only half
+  // closed, because this side keeps it open for the next request.
+  const hasPeerEnded = call.closed
+    ? call.rstCode === constants.NGHTTP2_NO_ERROR
+    : call.state.state === constants.NGHTTP2_STREAM_STATE_HALF_CLOSED_REMOTE;
   if (!call.closed) call.close(constants.NGHTTP2_CANCEL);
-  // Node keeps a stream that ended normally until all of its data has been read.
-  else if (call.rstCode === constants.NGHTTP2_NO_ERROR) call.destroy();
+  if (hasPeerEnded) call.destroy();
 }

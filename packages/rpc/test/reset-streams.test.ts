@@ -7,7 +7,7 @@ import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNet } from "../src/index.ts";
 import { KEEP_KEY } from "../src/kept-stream.ts";
-import { HIGH_WATER_BYTES } from "../src/settings.ts";
+import { HIGH_WATER_BYTES, PortSetting } from "../src/settings.ts";
 import { framed } from "./support/framed.ts";
 
 const MESSAGE = Uint8Array.of(1);
@@ -77,17 +77,23 @@ it("delivers a complete response that precedes a reset during a write", async ()
   expect(await Array.fromAsync(messages, ({ length }) => length)).toEqual([HIGH_WATER_BYTES, HIGH_WATER_BYTES, 1]);
 });
 
-it("lets the process exit after the caller abandons a response that has arrived completely", async () => {
+it.each([
+  ["a stream for one call", {}],
+  ["a reused stream", { customSettings: { [PortSetting.keepsStreams]: 1 } }],
+])("lets the process exit after the caller abandons a complete response on %s", async (_stream, settings) => {
   const activeSockets = () => process.getActiveResourcesInfo().filter((kind) => kind === "TCPSocketWrap").length;
   const arrived = Promise.withResolvers();
-  const server = createServer();
+  const server = createServer({ settings });
   server.on("session", (session) => {
     session.unref();
     session.on("stream", (stream) => {
       stream.resume();
       stream.respond(GRPC, { waitForTrailers: true });
-      stream.on("wantTrailers", () => stream.sendTrailers({ "grpc-status": "0" }));
-      stream.on("close", () => session.ping(arrived.resolve));
+      stream.on("wantTrailers", () => {
+        stream.sendTrailers({ "grpc-status": "0" });
+        // The first ping may overtake the trailers.
+        session.ping(() => session.ping(arrived.resolve));
+      });
       // The second message fills the caller's buffer, so the third stays in the stream.
       stream.end(Buffer.concat([zeros(1), zeros(HIGH_WATER_BYTES), zeros(100_000)]));
     });
