@@ -129,7 +129,7 @@ export class CallServer {
   get running(): number {
     let running = this.#singleRequests;
     for (const requests of this.#kept) if (requests.isAnswering) running++;
-    for (const stream of this.#duplex) if (stream.answersLater) running++;
+    for (const stream of this.#duplex) if (stream.answersLater || stream.queuedBytes > 0) running++;
     return running;
   }
 

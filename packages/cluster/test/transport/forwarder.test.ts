@@ -1,9 +1,10 @@
-import type { Listener } from "@ringtide/common";
+import { type Listener, type MessageStream, RingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
+import { encodeMessage, ForwardRequest } from "@ringtide/proto";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { afterEach, expect, it } from "vitest";
 import { RequestKind } from "../../src/base/request.ts";
-import { Forwarder } from "../../src/transport/forwarder.ts";
+import { Forwarder, serveForward } from "../../src/transport/forwarder.ts";
 import { netOnLoopback } from "../support/net.ts";
 
 let listener: Listener | undefined;
@@ -43,4 +44,37 @@ it("reports an unknown outcome for a sent write when it closes", async () => {
   await arrived.promise;
   forwarder.close();
   await expect(write).rejects.toMatchObject({ code: "NET_CLOSED", spec: { outcomeKnown: false } });
+});
+
+it.each(["has failed", "is open"])("a stopping node sends the queued responses of a stream that %s", async (state) => {
+  // The responses exceed the caller's flow-control window.
+  const count = 100;
+  const report = "x".repeat(90_000);
+  const net = netOnLoopback();
+  let served: MessageStream | undefined;
+  let applied = 0;
+  listener = await net.listen({
+    duplex: {
+      Raft: (stream) => stream.onMessage(() => undefined),
+      Forward: (stream) => {
+        served = stream;
+        serveForward(stream, async () => ({ index: ++applied, affected: 1, report }));
+      },
+    },
+  });
+  const connection = net.connect(listener);
+  closes.push(() => connection.close());
+  connection.duplex("Raft").onMessage(() => undefined);
+  const stream = connection.duplex("Forward");
+  let received = 0;
+  stream.onMessage(() => received++);
+  const ended = new Promise((resolve) => stream.onClose(resolve));
+  stream.pause(true);
+  for (let id = 1; id <= count; id++) stream.write(encodeMessage(ForwardRequest, { id, kind: RequestKind.WRITE }));
+  await expect.poll(() => applied).toBe(count);
+  if (state === "has failed") served?.close(new RingtideError("NET_CLOSED", "the stream has failed"));
+  const stopped = listener.close(HANG_LIMIT_MS);
+  stream.pause(false);
+  await Promise.all([ended, stopped]);
+  expect(received).toBe(count);
 });
