@@ -141,3 +141,23 @@ it("a node without a majority takes writes and passwords as it knows them, and s
   const device = DEVICES.find((each) => coordinator.leaderOf(data.placeOf(each).group) === self);
   await (await at.connect(cluster, { addresses })).sql(`INSERT INTO ${device}(time, s) VALUES (2, 2)`);
 });
+
+it.each([
+  ["without a password", {}, /^accepted$/],
+  ["with an unknown password", { user: "ada", password: "guess" }, /still catching up/],
+])("a node that cannot catch up answers its first login %s before the client gives up", async (_, as, answer) => {
+  const at = await backingUp();
+  const { cluster } = at;
+  const away = cluster.node(2);
+  await at.sql("CREATE USER ada 'secret'");
+  await cluster.run(40_000);
+  away.kill();
+  await cluster.run(5000);
+  for (const other of othersOf(cluster, away))
+    cluster.world.network.blockPort(away.name, other, away.config.internalMetaPort);
+  await ABSENCES["killed"]?.comeBack(cluster, away);
+  const startMs = cluster.world.nowMs;
+  const logIn = cluster.connect({ addresses: [clientAddress(away.name)], requestTimeoutMs: 5000, ...as });
+  expect(await at.during(logIn.then(() => "accepted", String))).toMatch(answer);
+  expect(cluster.world.nowMs - startMs).toBeLessThan(4500);
+});
