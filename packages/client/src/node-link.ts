@@ -18,6 +18,7 @@ import {
   OpenSessionRequest,
   OpenSessionResponse,
 } from "@ringtide/proto";
+import type { ClusterCheck } from "./cluster-check.ts";
 import { InsertStream } from "./insert-stream.ts";
 import { NodeMonitor, type PingOptions, type PingResult, type Suspicion } from "./node-monitor.ts";
 
@@ -46,6 +47,7 @@ export class NodeLink {
   takesPlainRows = false;
   readonly #inserts: Connection;
   readonly #settings: LinkSettings;
+  readonly #clusterCheck: ClusterCheck;
   #opening: Promise<OpenSessionResponse> | undefined;
   #isOpen = false;
   #stream: InsertStream | undefined;
@@ -53,10 +55,12 @@ export class NodeLink {
   constructor(
     address: Address,
     settings: LinkSettings,
+    clusterCheck: ClusterCheck,
     findAlternative: (suspicion: Suspicion) => Promise<NodeLink | undefined>,
   ) {
     this.address = addressText(address);
     this.#settings = settings;
+    this.#clusterCheck = clusterCheck;
     const options = {
       service: CLIENT_SERVICE,
       metadata: {},
@@ -103,6 +107,11 @@ export class NodeLink {
     const opened = decodeMessage(OpenSessionResponse, answer, "response to OpenSession");
     if (opened.protocol < CLIENT_PROTOCOL.min || opened.protocol > CLIENT_PROTOCOL.max)
       throw new RingtideError("UNSUPPORTED", `${this.address} uses protocol ${opened.protocol}; update the client`);
+    const refusal = this.#clusterCheck.refusalOf(this.address, opened);
+    if (refusal !== undefined) {
+      await this.#closeSession();
+      throw refusal;
+    }
     this.takesPlainRows = opened.takesPlainRows;
     this.#isOpen = true;
     return opened;
@@ -157,12 +166,14 @@ export class NodeLink {
   /** Closes the session at the node, if it is reachable, and then the connections. */
   async close(): Promise<void> {
     this.#stream?.close();
-    if (this.#opening !== undefined) {
-      const request = encodeMessage(CloseSessionRequest, { session: this.#settings.session });
-      // If the call is lost, the node drops the session after its idle timeout.
-      await this.calls.unary("CloseSession", request, { timeoutMs: CONNECT_TIMEOUT_MS }).catch(() => undefined);
-    }
+    if (this.#opening !== undefined) await this.#closeSession();
     this.calls.close();
     this.#inserts.close();
+  }
+
+  async #closeSession(): Promise<void> {
+    const request = encodeMessage(CloseSessionRequest, { session: this.#settings.session });
+    // If the call is lost, the node drops the session after its idle timeout.
+    await this.calls.unary("CloseSession", request, { timeoutMs: CONNECT_TIMEOUT_MS }).catch(() => undefined);
   }
 }

@@ -1,4 +1,5 @@
 import { assert, type Clock, parseAddress, pathWeight, RecentlyUsed } from "@ringtide/common";
+import { ClusterCheck } from "./cluster-check.ts";
 import { type LinkSettings, NodeLink } from "./node-link.ts";
 import type { PingResult, Suspicion } from "./node-monitor.ts";
 
@@ -25,6 +26,7 @@ export class NodePool {
   readonly #failures = new Map<NodeLink, Failure>();
   /** The nodes that have responded and not failed since. */
   readonly #working = new Set<NodeLink>();
+  readonly #clusterCheck = new ClusterCheck();
   #home = 0;
   #searches = 0;
 
@@ -37,11 +39,17 @@ export class NodePool {
   add(address: string): NodeLink | undefined {
     const known = this.#links.get(address);
     if (known !== undefined || this.#links.size >= MAX_NODES) return known;
-    const link: NodeLink = new NodeLink(parseAddress(address), this.#settings, (suspicion) =>
+    const link: NodeLink = new NodeLink(parseAddress(address), this.#settings, this.#clusterCheck, (suspicion) =>
       this.#findAlternative(link, suspicion),
     );
     this.#links.set(link.address, link);
     return link;
+  }
+
+  /** Adds an address that the application gave. */
+  addGiven(address: string): void {
+    const link = this.add(address);
+    if (link !== undefined) this.#clusterCheck.addGiven(link.address);
   }
 
   get links(): readonly NodeLink[] {

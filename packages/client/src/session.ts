@@ -109,7 +109,7 @@ export class Session {
 
   /** Opens the session at the first node that responds. If none does, fails with the last node's error. */
   async open(addresses: readonly string[], timeoutMs = 0): Promise<void> {
-    for (const address of addresses) this.#pool.add(address);
+    for (const address of addresses) this.#pool.addGiven(address);
     this.#welcome(await openFirst(this.#pool, this.#settings.clock, timeoutMs));
   }
 

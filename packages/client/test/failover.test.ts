@@ -287,3 +287,42 @@ describe("a node that accepts the connection and then falls silent", () => {
     expect(received(a, b, c).map(({ retry }) => retry)).toEqual([false, false]);
   });
 });
+
+describe("another cluster at a node's address", () => {
+  /** Makes a node belong to another cluster, which knows the session only once it is opened there. */
+  function replace(node: FakeNode): number[] {
+    const stored: number[] = [];
+    const openedBefore = node.opened.length;
+    node.welcome = { clusterUuid: "other" };
+    node.onInsert = ({ sequence }) => {
+      if (node.opened.length === openedBefore) return refusal(sequence, "SESSION_UNKNOWN");
+      stored.push(sequence);
+      return { sequence };
+    };
+    return stored;
+  }
+
+  async function openAtOwnCluster() {
+    const { a, b, c, open } = await setUp();
+    const nodes = [a, b, c].map(({ address }) => ({ address }));
+    for (const node of [a, b, c]) node.welcome = { clusterUuid: "own", nodes };
+    return { a, b, c, session: await open() };
+  }
+
+  it("gets no rows, even while the session's own cluster is down", async () => {
+    const { a, b, c, session } = await openAtOwnCluster();
+    const stored = replace(a);
+    await session.insert(ROW);
+    expect(stored).toEqual([]);
+    await Promise.all([b.stop(), c.stop()]);
+    await expect(session.insert(ROW)).rejects.toThrow();
+    expect(stored).toEqual([]);
+  });
+
+  it("is used if it answers at all given addresses, as after a restore", async () => {
+    const { a, b, c, session } = await openAtOwnCluster();
+    const stored = [a, b, c].map(replace);
+    await session.insert(ROW);
+    expect(stored.flat()).toHaveLength(1);
+  });
+});
