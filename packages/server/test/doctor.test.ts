@@ -75,6 +75,11 @@ const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: st
     soundCluster({ 3: { replicas: { damagedFiles: 2 } } }),
     "2 data files of data(1,0) on node 3 are damaged",
   ],
+  [
+    "wrong-address",
+    soundCluster({ 1: { node: { wrongAddresses: [{ node: 3, address: "c:9003", found: "node 2" }] } } }),
+    "node 2 answers at c:9003, the address of node 3, when node 1 calls it",
+  ],
   ["node-stale", soundCluster({ 1: { node: { olderCopies: [2] } }, 2: undefined }), "node 2 cannot start: its data"],
   ["replica-out", soundCluster({ 3: { replicas: { differs: "out" } } }), "on node 3 diverged from the majority twice"],
   [

@@ -3,7 +3,7 @@ import { META_GROUP, utf8Bytes } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { GROUP, newRequest } from "../support/nodes.ts";
 import { formSmall, range, timesAt, writeLarge } from "../support/small-logs.ts";
-import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
+import { addressesOf, simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
 /**
  * Writes until every node has truncated the group's log. With many storage groups, the meta group's log is truncated
@@ -100,6 +100,23 @@ it("rebuilds two damaged stores of three from the third, without a leader", () =
       expect(await timesAt(nodes.node(id))).toEqual(range(61));
       expect(nodes.hasInstalledSnapshot(id)).toBe(true);
     }
+  }));
+
+it("rebuilds a damaged store after the nodes have rotated their addresses", () =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 3);
+    await fill(nodes, 60);
+    await nodes.stop(1, 2, 3);
+    rot(nodes, 1);
+    rot(nodes, 2);
+    const starts = [1, 2, 3].map((id) => {
+      const addresses = addressesOf((id % 3) + 1);
+      nodes.world.network.assignName(addresses.host, nodes.machine(id).name);
+      return nodes.start(id, { changes: { addresses } });
+    });
+    await Promise.all(starts);
+    await hasAll(nodes, 2);
+    expect(await timesAt(nodes.node(2))).toEqual(range(60));
   }));
 
 it("logs that it waits for the other nodes while they are down, and can be stopped", () =>

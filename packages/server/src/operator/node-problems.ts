@@ -1,5 +1,5 @@
 import { NEAR_MAX_SERIES, type NodeRecord, type NodeStatus } from "@ringtide/cluster";
-import { msText } from "@ringtide/common";
+import { msText, type NodeId } from "@ringtide/common";
 import type { Problem, Remark } from "@ringtide/proto";
 import { brokenPairs } from "../health/links.ts";
 import { SLOW_SYNC_MS } from "../health/replica-health.ts";
@@ -13,7 +13,7 @@ type Check = (status: NodeStatus, node: NodeRecord, evidence: Evidence) => Probl
 export function nodeProblems(evidence: Evidence): readonly Problem[] {
   const { nodes, statuses } = evidence;
   // A node that joined while the statuses were collected has not been asked.
-  return nodes
+  const ofNodes = nodes
     .filter(({ id, isLost }) => isLost !== true && statuses.has(id))
     .flatMap((node) => {
       const status = statuses.get(node.id);
@@ -21,6 +21,22 @@ export function nodeProblems(evidence: Evidence): readonly Problem[] {
         return hasOlderCopy(node, statuses) ? [] : [missingDisk(node.id, evidence) ?? isDown(node, evidence)];
       return CHECKS.flatMap((check) => check(status, node, evidence) ?? []);
     });
+  return [...nodes.flatMap(({ id }) => wrongAddress(id, evidence) ?? []), ...ofNodes];
+}
+
+/** Reports a node at whose address other nodes reach someone else. */
+function wrongAddress(id: NodeId, evidence: Evidence): Problem | undefined {
+  for (const [caller, status] of evidence.statuses) {
+    const wrong = status?.wrongAddresses?.find(({ node }) => node === id);
+    if (wrong === undefined) continue;
+    return {
+      problem: "wrong-address",
+      text: `${wrong.found} answers at ${wrong.address}, the address of node ${id}, when node ${caller} calls it`,
+      advice: `if node ${id} is down, start it at any free address. If it is running, correct its cluster_rpc_ip, or the DNS or hosts entry that node ${caller} uses for it. All members need the same internal_secret`,
+      commands: [nodetool(evidence, "status")],
+    };
+  }
+  return undefined;
 }
 
 /** Reported in addition to `node-down`, on which scripts rely for as long as a node does not respond. */

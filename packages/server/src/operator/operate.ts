@@ -140,7 +140,15 @@ function rangeOf(fields: Fields) {
 function nodeOf({ members }: RunningCluster, fields: Fields): number {
   if (fields["node"] !== undefined) return numberOf(fields, "node");
   const { host, metaPort } = fields;
-  const found = members.find(({ addresses }) => addresses.host === host && addresses.metaPort === metaPort);
+  const there = members.filter(({ addresses }) => addresses.host === host && addresses.metaPort === metaPort);
+  // A node that is being replaced shares its address with its replacement, and comes first.
+  const staying = there.filter(({ isLost, isLeaving }) => !(isLost && isLeaving));
+  if (staying.length > 1)
+    throw new RingtideError(
+      "ADDRESS_IN_USE",
+      `nodes ${staying.map(({ id }) => id).join(" and ")} were last seen at ${String(host)}:${String(metaPort)}: use nodetool, and name the node by its id`,
+    );
+  const [found] = there;
   if (found !== undefined) return found.id;
   const known = members.slice(0, NAMED_NODES).map(({ addresses }) => `${addresses.host}:${addresses.metaPort}`);
   throw new RingtideError(
