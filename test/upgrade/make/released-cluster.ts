@@ -39,6 +39,7 @@ export class ReleasedCluster {
   }
 
   pack(archive: string): void {
-    packDirectory(this.directory, archive, ["run", "node.log", "LOCK", "LOG", "LOG.old"]);
+    // With time.json, the nodes would doubt the clock of a test that opens the archive months later.
+    packDirectory(this.directory, archive, ["run", "time.json", "node.log", "LOCK", "LOG", "LOG.old"]);
   }
 }

@@ -18,6 +18,8 @@ const FAULT_FLOORS: Readonly<Record<FaultKind, number>> = {
   "reorder messages": 70,
   "clock skew": 75,
   "clock jump": 60,
+  "wrong clock at boot": 20,
+  "wrong clocks at boot of all": 40,
   "slow disk": 50,
   "stalled disk": 70,
   "disk full": 75,

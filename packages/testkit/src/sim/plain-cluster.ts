@@ -18,6 +18,9 @@ import { OWNER_KEY, type SimNode } from "./sim-node.ts";
 const NOT_HERE: readonly FaultKind[] = [
   ...(["rotten log", "rotten file", "rotten store"] as const),
   ...(["empty disk", "older copy", "membership change"] as const),
+  // The models of these scenarios assume clocks that are roughly right.
+  "wrong clock at boot",
+  "wrong clocks at boot of all",
 ];
 export const RECOVERY_LIMIT_MS = 90_000;
 

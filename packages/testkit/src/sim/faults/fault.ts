@@ -23,6 +23,8 @@ export const FAULT_KINDS = [
   "reorder messages",
   "clock skew",
   "clock jump",
+  "wrong clock at boot",
+  "wrong clocks at boot of all",
   "slow disk",
   "stalled disk",
   "disk full",

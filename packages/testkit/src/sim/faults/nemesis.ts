@@ -1,7 +1,7 @@
 import type { Owner } from "../../ports/owner.ts";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import { hasGrown, splitsToCome } from "../placement.ts";
-import { clockJump, clockSkew } from "./clock-faults.ts";
+import { clockJump, clockSkew, wrongClockAtBoot, wrongClocksAtBootOfAll } from "./clock-faults.ts";
 import { flush, leaderTransfer, membershipChange } from "./cluster-actions.ts";
 import { olderCopy } from "./copy-faults.ts";
 import {
@@ -59,6 +59,8 @@ const STARTS: Readonly<Record<FaultKind, StartFault>> = {
   "reorder messages": reorderMessages,
   "clock skew": clockSkew,
   "clock jump": clockJump,
+  "wrong clock at boot": wrongClockAtBoot,
+  "wrong clocks at boot of all": wrongClocksAtBootOfAll,
   "slow disk": slowDisk,
   "stalled disk": stalledDisk,
   "disk full": fullDisk,

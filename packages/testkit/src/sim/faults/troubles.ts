@@ -22,6 +22,11 @@ export class Troubles {
   readonly #delays: Overlap<string, number>;
   readonly #losses = new Set<Partial<MessageFaults>>();
   readonly #clocks = new Overlap<SimNode, number>(({ machine }, rate) => machine.setClockRate(rate ?? 1));
+  readonly #appliedErrorsMs = new Map<SimNode, number>();
+  readonly #clockErrors = new Overlap<SimNode, number>((node, errorMs = 0) => {
+    node.machine.jumpWall(errorMs - (this.#appliedErrorsMs.get(node) ?? 0));
+    this.#appliedErrorsMs.set(node, errorMs);
+  });
   readonly #slow = new Overlap<SimNode, number>(({ machine }, factor) => machine.disk.device.slow(factor ?? 1));
   readonly #stalled = new Overlap<SimNode, true>(({ machine }, isStalled) => {
     if (isStalled) machine.disk.device.stall();
@@ -85,6 +90,10 @@ export class Troubles {
 
   clockRate(node: SimNode, rate: number): Undo {
     return this.#clocks.begin(node, rate);
+  }
+
+  clockError(node: SimNode, errorMs: number): Undo {
+    return this.#clockErrors.begin(node, errorMs);
   }
 
   slowDisk(node: SimNode, factor: number): Undo {
