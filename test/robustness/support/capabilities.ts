@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 
 /** Features that only some machines offer to tests. */
-export type Capability = "namespaces" | "mounts" | "systemd" | "failover" | "etcd";
+export type Capability = "namespaces" | "packet filters" | "mounts" | "systemd" | "failover" | "etcd";
 
 const PROBES: Readonly<Record<Capability, { readonly needs: string; readonly commands: readonly string[][] }>> = {
   namespaces: {
@@ -9,6 +9,13 @@ const PROBES: Readonly<Record<Capability, { readonly needs: string; readonly com
     commands: [
       ["ip", "netns", "add", `rtprobe${process.pid}`],
       ["ip", "netns", "del", `rtprobe${process.pid}`],
+    ],
+  },
+  "packet filters": {
+    needs: "root, iproute2 and nftables",
+    commands: [
+      ["unshare", "--net", "nft", "add table ip probe"],
+      ["unshare", "--net", "tc", ..."qdisc add dev lo root tbf rate 1mbit burst 4k latency 100ms".split(" ")],
     ],
   },
   failover: {

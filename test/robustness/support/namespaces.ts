@@ -25,6 +25,8 @@ export class Namespaces implements Network {
   readonly #subnet: string;
   /** The blocked directions. */
   readonly #cuts = new Map<string, { readonly from: number; readonly to: number }>();
+  /** The nodes that have packet filter rules. */
+  readonly #filtering = new Set<number>();
   #nodes = 0;
   #settled: () => void = () => undefined;
 
@@ -135,7 +137,36 @@ export class Namespaces implements Network {
     await Promise.all([this.isolate(node), this.cutLink(node, HOST_NUMBER)]);
   }
 
+  /** Like a tunnel with a small MTU that sends no ICMP errors. Needs nftables. */
+  dropLargePackets(from: number, to: number): Promise<void> {
+    return this.#dropIncoming(from, to, "ip length > 1400");
+  }
+
+  /** Needs nftables. */
+  blockPort(from: number, to: number, port: number): Promise<void> {
+    return this.#dropIncoming(from, to, `tcp dport ${port}`);
+  }
+
+  async #dropIncoming(from: number, to: number, condition: string): Promise<void> {
+    this.#filtering.add(to);
+    const commands = [
+      "add table ip faults",
+      "add chain ip faults incoming { type filter hook input priority 0; }",
+      `add rule ip faults incoming ip saddr ${this.hostOf(from)} ${condition} drop`,
+    ];
+    await ip("netns", "exec", this.#namespace(to), "nft", commands.join("; "));
+  }
+
+  /** Limits the traffic to a node for the rest of the test. Packets that do not fit in a queue of 100 ms are dropped. */
+  async limitRate(node: number, kilobitsPerSecond: number): Promise<void> {
+    const limit = ["tbf", "rate", `${kilobitsPerSecond}kbit`, "burst", "4k", "latency", "100ms"];
+    await run("tc", ["-n", this.#bridge, "qdisc", "add", "dev", `${this.#prefix}p${node}`, "root", ...limit]);
+  }
+
   async heal(): Promise<void> {
+    for (const node of this.#filtering)
+      await ip("netns", "exec", this.#namespace(node), "nft", "delete table ip faults");
+    this.#filtering.clear();
     const cuts = [...this.#cuts.values()];
     this.#cuts.clear();
     await Promise.all(cuts.map(({ from, to }) => this.#changeNeighbor("del", from, to)));

@@ -17,3 +17,9 @@ export const PROTOCOL_VERSION = 1;
 
 /** The size limit of messages that carry no log entries, fragments or results. */
 export const MAX_CONTROL_BYTES = 4 * 1024 * 1024;
+
+/**
+ * Why a peer's port carries no traffic although its heartbeats arrive. `port`: connections fail. `mtu`: only small
+ * messages pass. `handshake`: TCP connects, but the TLS or HTTP/2 handshake does not finish.
+ */
+export type BlockCause = "port" | "mtu" | "handshake";

@@ -1,7 +1,7 @@
 import type { Address, DoorName, GroupNumber, NodeId } from "@ringtide/common";
 import type { StateDigest } from "@ringtide/engine";
 import type { CopyBorder, CopyNotices, CopyRefusal, ProtocolStatus, ToolProgress } from "@ringtide/proto";
-import type { GroupPort } from "./group-port.ts";
+import type { BlockCause, GroupPort } from "./group-port.ts";
 import type { ProgressNote } from "./progress.ts";
 import type { DiskLevel } from "./proof-of-life.ts";
 
@@ -234,6 +234,8 @@ export interface DiskMove {
 
 /** What a node reports about its data directories. Nodes of 0.3 and earlier send none of it. */
 export interface DisksStatus {
+  /** Absent before 0.6. */
+  readonly spaceShortages?: readonly SpaceShortage[];
   /** In the order of `data_dirs`. */
   readonly disks?: readonly DiskStatus[];
   readonly diskMove?: DiskMove;
@@ -248,11 +250,22 @@ export interface DisksStatus {
   readonly lostDisks?: readonly { readonly directory: string; readonly groups: readonly GroupNumber[] }[];
 }
 
+/** A snapshot or file repair that does not fit above the disk's reserve. */
+export interface SpaceShortage {
+  readonly group: GroupNumber;
+  readonly directory: string;
+  readonly neededBytes: number;
+  /** How much space has to be freed. */
+  readonly missingBytes: number;
+}
+
 /** Messages of `from` do not arrive at `to`, although a third node reaches both. */
 export interface BrokenLink {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly port: GroupPort;
+  /** Present if `from` still receives the heartbeats of `to`. No third node is needed then. */
+  readonly cause?: BlockCause;
 }
 
 /** The median sync time or round trip of a slow node, and that of the other nodes. */

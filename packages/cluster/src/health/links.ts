@@ -1,5 +1,5 @@
 import type { Logger, NodeId } from "@ringtide/common";
-import { GROUP_PORTS, type GroupPort } from "../base/group-port.ts";
+import { type BlockCause, GROUP_PORTS, type GroupPort } from "../base/group-port.ts";
 import { areSame } from "../base/members.ts";
 import type { LinkReport } from "../base/proof-of-life.ts";
 import type { BrokenLink } from "../base/status.ts";
@@ -18,6 +18,10 @@ interface Link {
   sparseIntervalMs: number;
   /** Since when the connection for entries and writes has been lost. Heartbeats have a connection of their own. */
   disconnectedSinceMs?: number | undefined;
+  /** Why that connection fails, if it did so while heartbeats arrived. */
+  blockCause?: BlockCause | undefined;
+  /** Another link of this node or of the peer has failed, so this one may have the same fault. */
+  needsProbe?: boolean;
   /** Since when the peer has been reporting that it does not hear this node. */
   reportedSinceMs?: number | undefined;
   isBroken: boolean;
@@ -29,6 +33,12 @@ interface Link {
 const REPORT_HEARTBEATS = 2;
 /** The connections of a node that was down return one by one, so its links are judged this many times later. */
 const RECONNECT_FACTOR = 5;
+
+const BLOCK_TEXTS: Readonly<Record<BlockCause, string>> = {
+  port: "connections to its port fail; check the firewall",
+  mtu: "large packets to or from it are lost; check the MTU",
+  handshake: "connections to its port stall during the handshake; check the MTU",
+};
 
 /**
  * Tracks which peers this node can exchange messages with. A link is *broken* if its ends cannot, while a third node
@@ -70,8 +80,11 @@ export class Links {
     const arrivedOn = this.#linkTo(peer, port);
     arrivedOn.heardAtMs = this.#nowMs;
     arrivedOn.sparseIntervalMs = sparseIntervalMs;
+    const before = this.#reports.get(peer);
     this.#reports.set(peer, report);
     for (const reported of GROUP_PORTS) {
+      for (const other of report?.[reported].broken ?? [])
+        if (before?.[reported].broken.includes(other) !== true) this.#requestProbes([peer, other]);
       const link = this.#linkTo(peer, reported);
       if (report?.[reported].unheard.includes(this.#options.self)) link.reportedSinceMs ??= this.#nowMs;
       else link.reportedSinceMs = undefined;
@@ -79,10 +92,35 @@ export class Links {
   }
 
   /** Records the state of the connection for entries and writes. A firewall may block it and let heartbeats pass. */
-  setConnected(peer: NodeId, port: GroupPort, isConnected: boolean): void {
+  setConnection(peer: NodeId, port: GroupPort, state: "connected" | "lost" | BlockCause): void {
+    const { logger } = this.#options;
     const link = this.#linkTo(peer, port);
-    if (isConnected) link.disconnectedSinceMs = undefined;
-    else link.disconnectedSinceMs ??= this.#nowMs;
+    if (state === "lost") link.disconnectedSinceMs ??= this.#nowMs;
+    else if (state === "connected") {
+      if (link.blockCause !== undefined) logger.info("a peer's port is no longer blocked", { peer, port });
+      link.disconnectedSinceMs = undefined;
+      link.blockCause = undefined;
+    } else if (state !== link.blockCause) {
+      logger.warn(`a peer's heartbeats arrive, but ${BLOCK_TEXTS[state]}`, { peer, port });
+      link.blockCause = state;
+      // The probe has already waited, so the peer is unreachable at once.
+      const sinceMs = this.#nowMs - 2 * this.#unheardAfterMs;
+      link.disconnectedSinceMs = Math.min(link.disconnectedSinceMs ?? sinceMs, sinceMs);
+      this.#requestProbes(this.#others);
+    }
+  }
+
+  #requestProbes(nodes: readonly NodeId[]): void {
+    for (const node of nodes.filter((each) => this.#others.includes(each)))
+      for (const port of GROUP_PORTS) this.#linkTo(node, port).needsProbe = true;
+  }
+
+  /** Returns true once after another link of either end has failed. */
+  takeProbeRequest(peer: NodeId, port: GroupPort): boolean {
+    const link = this.#linkTo(peer, port);
+    const { needsProbe = false } = link;
+    link.needsProbe = false;
+    return needsProbe;
   }
 
   /** How long a node has sent no heartbeat on either port. */
@@ -158,12 +196,18 @@ export class Links {
     );
   }
 
-  /** The broken links of this node, each in the direction that it knows to have failed. */
+  /**
+   * The broken links of this node, each in the direction that it knows to have failed. A blocked port counts even
+   * without a third node, because the heartbeats show that the peer is running.
+   */
   get broken(): readonly BrokenLink[] {
     const { self } = this.#options;
     return GROUP_PORTS.flatMap((port) =>
-      this.#own[port].broken.map((peer) => {
-        const isHeard = this.#elapsedMs(this.#linkTo(peer, port).heardAtMs) < this.#unheardAfterMs;
+      this.#others.flatMap((peer): BrokenLink | BrokenLink[] => {
+        const { heardAtMs, blockCause, isBroken } = this.#linkTo(peer, port);
+        const isHeard = this.#elapsedMs(heardAtMs) < this.#unheardAfterMs;
+        if (isHeard && blockCause !== undefined) return { from: self, to: peer, port, cause: blockCause };
+        if (!isBroken) return [];
         return isHeard ? { from: self, to: peer, port } : { from: peer, to: self, port };
       }),
     );

@@ -28,12 +28,15 @@ export class RoundTrips {
     return { sentMs, echoMs: known === undefined ? 0 : sentMs + known.offsetMs };
   }
 
-  heard(peer: NodeId, { sentMs, echoMs }: HeartbeatTimes): void {
-    if (sentMs === 0) return;
+  /** Returns the round trip that this heartbeat shows, or 0 if it shows none. */
+  heard(peer: NodeId, { sentMs, echoMs }: HeartbeatTimes): number {
+    if (sentMs === 0) return 0;
     const known = this.#peers.get(peer) ?? { offsetMs: 0, roundTrips: new RecentDurations(this.#clock) };
     this.#peers.set(peer, known);
     known.offsetMs = sentMs - this.#clock.monotonicMs();
-    if (echoMs !== 0) known.roundTrips.addSince(echoMs);
+    if (echoMs === 0) return 0;
+    known.roundTrips.addSince(echoMs);
+    return Math.max(0, this.#clock.monotonicMs() - echoMs);
   }
 
   /**

@@ -150,9 +150,9 @@ export class InternalDoors {
     if (receiver !== nodeUuid) throw wrongNodeError(`its UUID is ${nodeUuid}, not ${receiver}`);
   }
 
-  async #ping(caller: Caller): Promise<Uint8Array> {
+  async #ping(padding: Uint8Array, caller: Caller): Promise<Uint8Array> {
     this.#rejectMisdirected(caller);
-    return encodeMessage(Nothing, {});
+    return padding;
   }
 
   /**
@@ -195,7 +195,7 @@ export class InternalDoors {
     return {
       unary: {
         Hello: async (request, caller) => this.#hello(request, caller),
-        Ping: (_, caller) => this.#ping(caller),
+        Ping: (padding, caller) => this.#ping(padding, caller),
         LocalStatus: async (request, caller) => {
           const { cluster } = this.#member(caller);
           decodeMessage(Nothing, request, `status request of ${caller.remote}`);
@@ -268,7 +268,7 @@ export class InternalDoors {
         },
       },
       unary: {
-        Ping: (_, caller) => this.#ping(caller),
+        Ping: (padding, caller) => this.#ping(padding, caller),
         OpenSnapshot: async (bytes, caller) => {
           const request = decodeMessage(OpenSnapshotRequest, bytes, "request for a snapshot");
           this.#rejectMisdirected(caller);

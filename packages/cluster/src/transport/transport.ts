@@ -5,6 +5,7 @@ import {
   type Connection,
   type GroupNumber,
   hasCode,
+  knows,
   type Logger,
   type MessageStream,
   type Metrics,
@@ -30,7 +31,7 @@ import { RECEIVER_KEY } from "./call-options.ts";
 import { Forwarder } from "./forwarder.ts";
 import { Outbox } from "./outbox.ts";
 import { PeerConnection, wrongNodeError } from "./peer-connection.ts";
-import { PortProbe } from "./port-probe.ts";
+import { type PeerCondition, PING_BYTES, PortProbe } from "./port-probe.ts";
 import { proofFromWire, proofToWire } from "./proof-wire.ts";
 import { fromWire, sizeOfMessage, toWire } from "./raft-wire.ts";
 import { RemoteReads } from "./remote-reads.ts";
@@ -59,6 +60,8 @@ export interface TransportOptions {
   readonly connectTimeoutMs: number;
   /** See `ConnectOptions`. */
   readonly tcpTimeoutMs?: number;
+  /** Scales the time after which a port counts as blocked. */
+  readonly electionMinMs?: number;
   readonly maxMessageBytes: number;
   readonly maxQueuedBytesPerPeer: number;
   readonly proofOfLife: () => ProofOfLife;
@@ -77,6 +80,12 @@ export interface TransportOptions {
 }
 
 const MAX_BATCH_BYTES = 1024 * 1024;
+
+/** A port that is in use is pinged at this interval. It grows in a large cluster, which limits each node's total rate. */
+const PING_INTERVAL_MS = { min: 400, perPeer: 25 } as const;
+/** All ports also get a large ping in turn, one per interval, so that a fault is found before a failover needs the port. */
+const ROTATION_INTERVAL_MS = 2000;
+const JUMBO_EVERY_ROTATIONS = 8;
 
 /** How often peers get heartbeats; see `HeartbeatRates`. */
 export interface HeartbeatSchedule {
@@ -140,6 +149,8 @@ export class Transport {
   #isMisdirected: (member: MemberRecord) => boolean = () => false;
   #isClosed = false;
   readonly #malformed;
+  #rotationPings = 0;
+  #nextRotationMs = 0;
 
   constructor(options: TransportOptions) {
     this.#options = options;
@@ -186,7 +197,10 @@ export class Transport {
     const channels = this.#peers.get(message.to)?.ports[portOf(message.group)];
     if (channels === undefined) return;
     if (isHeartbeat(message)) channels.heartbeats.send(message);
-    else channels.raft.send(message);
+    else {
+      channels.raft.send(message);
+      channels.probe.request(PING_BYTES.empty);
+    }
   }
 
   /** Whether appends of this group are still waiting to be sent to the peer. */
@@ -195,30 +209,35 @@ export class Transport {
   }
 
   readConnection(peer: NodeId): Connection {
-    return this.#require(peer).reads;
+    return this.#use(peer, "data", PING_BYTES.full).reads;
   }
 
   remoteReads(peer: NodeId): RemoteReads {
-    return this.#require(peer).remoteReads;
+    return this.#use(peer, "data", PING_BYTES.full).remoteReads;
   }
 
   /** The connection for snapshots and repair. */
   bulkConnection(peer: NodeId): Connection {
-    return this.#require(peer).bulk;
+    return this.#use(peer, "data", PING_BYTES.full).bulk;
   }
 
   metaConnection(peer: NodeId): Connection {
-    return this.#require(peer).ports.meta.connection;
+    return this.#use(peer, "meta", PING_BYTES.empty).ports.meta.connection;
   }
 
   forwarder(peer: NodeId, group: GroupNumber): Forwarder {
-    return this.#require(peer).ports[portOf(group)].forwarder;
+    return this.#use(peer, portOf(group), PING_BYTES.empty).ports[portOf(group)].forwarder;
   }
 
-  #require(peer: NodeId): PeerChannels {
+  /**
+   * Returns a peer's connections, and requests a ping of the port. An empty ping is enough for traffic on the ping's own
+   * connection, because a lost packet also blocks everything behind it.
+   */
+  #use(peer: NodeId, port: GroupPort, pingBytes: number): PeerChannels {
     const channels = this.#peers.get(peer);
     if (channels === undefined)
       throw new RingtideError("NET_UNREACHABLE", `node ${this.#options.self} has no address for node ${peer}`);
+    channels.ports[port].probe.request(pingBytes);
     return channels;
   }
 
@@ -278,7 +297,13 @@ export class Transport {
     const number = port === "meta" ? member.addresses.metaPort : member.addresses.dataPort;
     const connection = this.#connect(member, SERVICES[port], number);
     const heartbeatConnection = this.#connect(member, HEARTBEAT_SERVICE, number + 1);
-    const probe = new PortProbe(connection, (isConnected) => peers.links.setConnected(member.id, port, isConnected));
+    const probe = new PortProbe({
+      connection,
+      connect: () => this.#connect(member, SERVICES[port], number),
+      clock,
+      timeouts: this.#options,
+      onChange: (state) => peers.links.setConnection(member.id, port, state),
+    });
     const sparse: SparseInterval = { wantedMs: 0, announcedMs: 0 };
     const encodeHeartbeats = (batch: readonly Message[]): Uint8Array => {
       sparse.announcedMs = sparse.wantedMs;
@@ -362,18 +387,36 @@ export class Transport {
       ages.exchange(from, batch.age, batch.heardAge);
       if (!ages.mayTakePart) return;
       peers.heard(from, port, proofFromWire(batch), batch.sparseIntervalMs);
-      peers.roundTrips.heard(from, batch);
-      this.#checkPort(from, port);
+      const roundTripMs = peers.roundTrips.heard(from, batch);
+      this.#checkPorts(from, { roundTripMs, echoesPings: knows(batch, "echoedPings"), drains: batch.drains });
       if (batch.wallMs > 0) onWallTime(from, batch.wallMs);
       for (const wire of batch.messages) this.#deliver(fromWire(wire), from);
     });
   }
 
   /** Keeps a stream open to every peer that is heard, so that a blocked port is found before a failover needs it. */
-  #checkPort(peer: NodeId, port: GroupPort): void {
-    const channels = this.#peers.get(peer)?.ports[port];
-    channels?.raft.keepOpen();
-    channels?.probe.pingIfLost(this.#options.connectTimeoutMs);
+  #checkPorts(peer: NodeId, condition: PeerCondition): void {
+    const ports = this.#peers.get(peer)?.ports;
+    if (ports === undefined) return;
+    this.#rotatePings();
+    const intervalMs = Math.max(PING_INTERVAL_MS.min, this.#peers.size * PING_INTERVAL_MS.perPeer);
+    for (const port of GROUP_PORTS) {
+      const { raft, probe } = ports[port];
+      raft.keepOpen();
+      if (this.#options.peers.links.takeProbeRequest(peer, port)) probe.request(PING_BYTES.jumbo);
+      probe.heard(condition, intervalMs);
+    }
+  }
+
+  #rotatePings(): void {
+    const { clock, self } = this.#options;
+    if (clock.monotonicMs() < this.#nextRotationMs) return;
+    this.#nextRotationMs = clock.monotonicMs() + ROTATION_INTERVAL_MS;
+    const probes = GROUP_PORTS.flatMap((port) => Array.from(this.#peers.values(), ({ ports }) => ports[port].probe));
+    // The offset keeps nodes that start together from pinging the same peer.
+    const turn = self + this.#rotationPings++;
+    const isJumbo = Math.floor(turn / probes.length) % JUMBO_EVERY_ROTATIONS === 1;
+    probes[turn % probes.length]?.request(isJumbo ? PING_BYTES.jumbo : PING_BYTES.full);
   }
 
   /** Nodes of 0.5 and earlier name the receiver only in their messages. 0 means that a message names none. */
@@ -386,6 +429,8 @@ export class Transport {
     if (message.from !== from || message.to !== this.#options.self) {
       throw new RingtideError("FRAME_MALFORMED", `node ${from} sent a message from ${message.from} to ${message.to}`);
     }
+    // Heartbeats and votes would let a node win and keep a leadership although it cannot replicate entries.
+    if (this.#peers.get(from)?.ports[portOf(message.group)].probe.isBlocked === true) return;
     this.#options.onMessage(message);
   }
 

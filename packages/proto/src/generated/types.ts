@@ -321,6 +321,12 @@ export interface JsonText {
 }
 export const JsonText: MessageType<JsonText> = messageType("JsonText", ringtide.v1["JsonText"] as never);
 
+/** Makes a message large enough to test the MTU. */
+export interface Padding {
+  readonly bytes: Uint8Array;
+}
+export const Padding: MessageType<Padding> = messageType("Padding", ringtide.v1["Padding"] as never);
+
 export interface RaftBatch {
   readonly messages: readonly RaftMessage[];
 }

@@ -47,6 +47,10 @@ export function brokenPairText({ nodes: [first, second] }: BrokenPair): string {
 /** Returns nodes that all reach each other, by omitting one end of each broken link. A larger set may exist. */
 export function fullyConnected(nodes: readonly NodeId[], pairs: readonly BrokenPair[]): readonly NodeId[] {
   const kept = new Set(nodes);
-  for (const pair of pairs) if (pair.nodes.every((node) => kept.has(node))) kept.delete(pair.nodes[1]);
+  const brokenAt = (node: NodeId): number => pairs.filter((pair) => pair.nodes.includes(node)).length;
+  for (const pair of pairs) {
+    const [first, second] = pair.nodes;
+    if (kept.has(first) && kept.has(second)) kept.delete(brokenAt(first) > brokenAt(second) ? first : second);
+  }
   return Array.from(kept);
 }

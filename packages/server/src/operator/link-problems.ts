@@ -1,3 +1,4 @@
+import type { NodeRecord } from "@ringtide/cluster";
 import { quoted } from "@ringtide/program";
 import type { Problem } from "@ringtide/proto";
 import { type BrokenPair, brokenPairs, brokenPairText } from "../health/links.ts";
@@ -7,12 +8,11 @@ import type { Evidence } from "./facts.ts";
 /** Reports each pair of running nodes that cannot reach each other. */
 export function linkProblems(evidence: Evidence): readonly Problem[] {
   return brokenPairs(evidence.statuses, evidence.earlier).map((pair) => {
+    const blocked = blockedLink(pair, evidence);
+    if (blocked !== undefined) return blocked;
     const [first, second] = pair.nodes;
     const ends = evidence.nodes.filter(({ id }) => pair.nodes.includes(id));
-    const ports = ends.map(
-      ({ addresses: { host, metaPort, dataPort } }) =>
-        `ports ${metaPort}, ${metaPort + 1}, ${dataPort} and ${dataPort + 1} of ${host}`,
-    );
+    const ports = ends.map(({ addresses }) => portsText(addresses));
     return {
       problem: "link-broken",
       text: `${brokenPairText(pair)}: ${directionText(pair)}`,
@@ -22,6 +22,45 @@ export function linkProblems(evidence: Evidence): readonly Problem[] {
       ),
     };
   });
+}
+
+/** With the IPv4 and ICMP headers, this fills a packet of 1,500 bytes. */
+const FULL_PING_BYTES = 1472;
+
+/** Explains a link that carries heartbeats but no other traffic. */
+function blockedLink(pair: BrokenPair, evidence: Evidence): Problem | undefined {
+  const blocked = pair.links.filter(({ cause }) => cause !== undefined);
+  const link = blocked.find(({ cause }) => cause !== "port") ?? blocked[0];
+  const target = evidence.nodes.find(({ id }) => id === link?.to)?.addresses;
+  if (link === undefined || target === undefined) return undefined;
+  const { from, to, cause } = link;
+  const host = quoted(target.host);
+  if (cause !== "port") {
+    const symptom = cause === "mtu" ? "large packets are lost" : "new connections stall during their handshake";
+    return {
+      problem: "link-broken",
+      text: `${brokenPairText(pair)}: heartbeats pass, but ${symptom}`,
+      advice:
+        "the likely cause is a VPN, tunnel or switch with a smaller MTU than the nodes' interfaces. Lower the MTU of those interfaces, clamp the TCP MSS on the tunnel, or let ICMP's \"fragmentation needed\" messages pass",
+      commands: [
+        onHost(evidence, from, `ping -c 3 -M do -s ${FULL_PING_BYTES} ${host}`),
+        onHost(evidence, from, `tracepath ${host}`),
+      ],
+    };
+  }
+  const ports = blocked
+    .filter((each) => each.from === from)
+    .map(({ port }) => (port === "meta" ? target.metaPort : target.dataPort));
+  return {
+    problem: "link-broken",
+    text: `${brokenPairText(pair)}: node ${from} receives the heartbeats of node ${to}, but cannot connect to its port ${ports.join(" or ")}`,
+    advice: `the likely cause is a firewall rule or a route. Node ${from} needs ${portsText(target)}`,
+    commands: ports.map((port) => onHost(evidence, from, `nc -vz -w 3 ${host} ${port}`)),
+  };
+}
+
+function portsText({ host, metaPort, dataPort }: NodeRecord["addresses"]): string {
+  return `ports ${metaPort}, ${metaPort + 1}, ${dataPort} and ${dataPort + 1} of ${host}`;
 }
 
 function directionText({ nodes, links }: BrokenPair): string {

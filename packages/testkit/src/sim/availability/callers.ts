@@ -1,5 +1,6 @@
 import type { Session } from "@ringtide/client";
 import { type Clock, RingtideError, randomId, sleep } from "@ringtide/common";
+import { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
 import type { SimClient, SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -77,6 +78,8 @@ interface Endpoint {
 /** Writers and readers at every node and in the client library, and what the cluster has told them. */
 export class Callers {
   readonly all: Caller[] = [];
+  /** If not 0, each event also has an incompressible text of this length, so that it needs large packets. */
+  eventTextBytes = 0;
   readonly #cluster: SimCluster;
   /** One device of each data group. */
   readonly #devices: readonly string[];
@@ -147,8 +150,11 @@ export class Callers {
   async #writeEvent(endpoint: Endpoint): Promise<void> {
     const event = this.#events.size + 1;
     this.#events.set(event, "unknown");
+    const random = new SeededRandom(event);
+    const text = Array.from({ length: this.eventTextBytes }, () => random.below(36).toString(36)).join("");
+    const row = text === "" ? `(event) VALUES (${event})` : `(event, note) VALUES (${event}, '${text}')`;
     try {
-      await endpoint.execute(`INSERT INTO ${endpoint.eventDevice}(event) VALUES (${event})`);
+      await endpoint.execute(`INSERT INTO ${endpoint.eventDevice}${row}`);
       this.#events.set(event, "acknowledged");
     } catch (error) {
       if (error instanceof RingtideError && error.spec.outcomeKnown) this.#events.set(event, "rejected");

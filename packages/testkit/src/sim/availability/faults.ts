@@ -5,8 +5,8 @@ import type { SimNode } from "../sim-node.ts";
 /** The longest time that a call may take during a fault, with the default timeouts. */
 const STALL_MS = 3500;
 const HUNG_DISK_STALL_MS = 5500;
-/** If heartbeats still arrive, only the keepalive of a connection shows that its port is blocked. */
-const KEEPALIVE_MS = 10_000;
+/** If heartbeats still arrive, a node first has to rule out that the connection is only congested. */
+export const BLOCKED_STALL_MS = 5500;
 
 interface FaultScene {
   readonly cluster: SimCluster;
@@ -64,7 +64,7 @@ export const LASTING_FAULTS: Readonly<Record<string, LastingFault>> = {
     cluster.world.network.cut(victim.name, other.name),
   ),
   "port and its heartbeats blocked": fault("link", (scene) => blockPorts(scene, [0, 1])),
-  "port blocked": fault("link", (scene) => blockPorts(scene, [0]), KEEPALIVE_MS + STALL_MS),
+  "port blocked": fault("link", (scene) => blockPorts(scene, [0]), BLOCKED_STALL_MS),
   "slow disk": fault("speed", ({ victim, random }) => victim.machine.disk.device.delaySyncs(random.between(60, 200))),
   "slow network": fault("speed", (scene) => {
     const delayMs = scene.random.between(40, 200);

@@ -1,0 +1,124 @@
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createAuthority, createCertificate } from "@ringtide/certs";
+import { addressOf } from "@ringtide/cli";
+import { type DoctorReport, operate } from "@ringtide/client";
+import { checksSpeed, eventually, letTimePass } from "@ringtide/testkit/testing";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { canTest } from "../robustness/support/capabilities.ts";
+import { Cluster } from "../robustness/support/cluster.ts";
+import { Namespaces } from "../robustness/support/namespaces.ts";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
+
+/** Each node has its own address. */
+const HTTP_PORT = 18_080;
+const DEVICES = 20;
+const MAX_RETRIES = 10;
+const RETRY_PAUSE_MS = 200;
+/** Allows for one split vote. */
+const STALL_MS = 8000;
+/** Longer than the keepalive takes to replace a stuck connection. */
+const HOLD_SECONDS = 12;
+
+async function tlsSettings(network: Namespaces): Promise<Record<string, string>> {
+  const directory = mkdtempSync(join(tmpdir(), "ringtide-tls-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const validity = { fromMs: Date.now() - 60_000, days: 365 };
+  const authority = await createAuthority(validity);
+  const hosts = [1, 2, 3].map((node) => network.hostOf(node));
+  const { certificate, key } = await createCertificate(authority, hosts, validity);
+  const contents = { tls_certificate: certificate, tls_key: key, tls_authorities: authority.certificate };
+  for (const [name, text] of Object.entries(contents)) writeFileSync(join(directory, name), text);
+  return { tls: "optional", ...Object.fromEntries(Object.keys(contents).map((name) => [name, join(directory, name)])) };
+}
+
+async function started(usesTls: boolean): Promise<{ readonly cluster: Cluster; readonly network: Namespaces }> {
+  const network = new Namespaces();
+  const tls = usesTls ? await tlsSettings(network) : {};
+  const settings = { http_port: String(HTTP_PORT), http_needs_password: "false", ...tls };
+  const cluster = await Cluster.start({ program: "server", network, settings });
+  onTestFinished(() => cluster.end());
+  await eventually("node 1 leads a data group", async () => (await cluster.groupsLedBy(1)).join().includes("data"));
+  for (const node of cluster.nodes) await write(node);
+  return { cluster, network };
+}
+
+/** Writes to all groups, and retries like a sender while the node asks for that. */
+async function write({ spec }: NodeProcess, bytesPerDevice = 1000): Promise<void> {
+  const lines = Array.from(
+    { length: DEVICES },
+    (_, i) => `d${i} v="${randomBytes(bytesPerDevice).toString("base64")}"`,
+  );
+  const send = async (): Promise<string> => {
+    const response = await fetch(`http://${spec.host}:${HTTP_PORT}/write?db=plant`, {
+      method: "POST",
+      body: lines.join("\n"),
+    });
+    return `${response.status} ${await response.text()}`;
+  };
+  let result = await send();
+  for (let retries = 0; retries < MAX_RETRIES && result.startsWith("503"); retries++) {
+    await letTimePass(RETRY_PAUSE_MS);
+    result = await send();
+  }
+  expect(result).toBe("204 ");
+}
+
+function readiness({ nodes }: Cluster): Promise<number[]> {
+  return Promise.all(
+    nodes.map(async ({ spec }) => (await fetch(`http://${spec.host}:${HTTP_PORT}/ready?writes`)).status),
+  );
+}
+
+async function linkProblems({ rpc }: NodeProcess): Promise<string[]> {
+  const { problems } = await operate<DoctorReport>(addressOf(rpc), { do: "doctor" });
+  return problems.filter(({ problem }) => problem === "link-broken").map(({ text, advice }) => `${text}; ${advice}`);
+}
+
+type Begin = (network: Namespaces, other: number, dataPort: number) => Promise<void>;
+
+describe.runIf(canTest("links that carry only heartbeats", "packet filters"))("three nodes", () => {
+  it.each<[string, boolean, Begin, RegExp]>([
+    ["receives no large packets", false, (network, other) => network.dropLargePackets(other, 1), /MTU/],
+    ["sends no large packets, with TLS", true, (network, other) => network.dropLargePackets(1, other), /MTU/],
+    [
+      "has a blocked data port",
+      false,
+      (network, other, port) => network.blockPort(other, 1, port),
+      /its port.*firewall/,
+    ],
+  ])("keep serving while one %s, and report it", async (name, usesTls, begin, cause) => {
+    const { cluster, network } = await started(usesTls);
+    const writeAtOthers = () => Promise.all(cluster.nodes.slice(1).map((node) => write(node)));
+    await Promise.all([2, 3].map((other) => begin(network, other, cluster.node(1).spec.ports.data)));
+    const startMs = performance.now();
+    await writeAtOthers();
+    const stallMs = Math.round(performance.now() - startMs);
+    console.log(`a node ${name}: writes stalled for ${stallMs} ms`);
+    if (checksSpeed) expect(stallMs).toBeLessThan(STALL_MS);
+
+    await expect.poll(() => readiness(cluster)).toEqual([503, 200, 200]);
+    for (let second = 0; second < HOLD_SECONDS; second++) {
+      await Promise.all([writeAtOthers(), letTimePass(1000)]);
+      expect(await readiness(cluster)).toEqual([503, 200, 200]);
+    }
+    await expect
+      .poll(() => linkProblems(cluster.node(2)))
+      .toEqual([expect.stringMatching(cause), expect.stringMatching(cause)]);
+
+    await network.heal();
+    await expect.poll(() => readiness(cluster)).toEqual([200, 200, 200]);
+    await write(cluster.node(1));
+    await expect.poll(() => linkProblems(cluster.node(2))).toEqual([]);
+  });
+
+  it("do not mistake a saturated link of 1 Mbit/s for a blocked one", async () => {
+    const { cluster, network } = await started(false);
+    await network.limitRate(1, 1000);
+    for (let round = 0; round < 3; round++) await write(cluster.node(2), 25_000);
+    await cluster.caughtUp();
+    for (const { output } of cluster.nodes) expect(output).not.toContain("heartbeats arrive, but");
+  });
+});
