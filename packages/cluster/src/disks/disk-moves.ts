@@ -15,6 +15,7 @@ import { leaveLeadership } from "../group/leadership.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Peers } from "../health/peers.ts";
+import { keepingFree } from "../health/transfer-space.ts";
 import { hasRoomFor, LOW_WATER_MARGIN, nextMove } from "./balance.ts";
 import { type DataDisks, removeOldFolder } from "./data-disks.ts";
 import type { DiskGuard } from "./disk-guard.ts";
@@ -219,16 +220,15 @@ export class DiskMoves {
   }
 
   async #carryOut(replica: DataReplica, progress: Progress): Promise<void> {
-    const { options, peers, health, diskWatch } = this.#parts;
-    const { disk, clock } = options.ports;
+    const { options, peers, health } = this.#parts;
+    const { clock } = options.ports;
+    const disk = keepingFree(options.ports.disk, options.diskLowWaterBytes, "disk_low_water_bytes");
     const { raft } = replica;
     const { to } = progress;
     const onCopied = (bytes: number) => {
       progress.copiedBytes += bytes;
       progress.totalBytes = Math.max(progress.totalBytes, progress.copiedBytes);
       if (raft.stopped !== undefined) throw raft.stopped;
-      if (diskWatch.levelOf(to) > 0)
-        throw new RingtideError("DISK_FULL", `${to} fell below disk_low_water_bytes during the move`);
     };
     const { signal } = this.#closed;
     const bytesPerSecond = options.snapshotBytesPerSecond;

@@ -55,6 +55,7 @@ export class NodeStatuses {
     const unsavedProgress = this.#progress.unsaved;
     const timeDoubt = this.#services.time.doubt;
     const { freeBytes } = diskWatch;
+    const spaceShortages = files.space.shortages;
     const doors = options.doorAddresses?.() ?? {};
     return {
       node: self,
@@ -62,6 +63,7 @@ export class NodeStatuses {
       ...health.proof(),
       diskFreeBytes: Number.isFinite(freeBytes) ? freeBytes : null,
       ...this.#moves.status(),
+      ...(spaceShortages.length > 0 && { spaceShortages }),
       ...this.#trash.status(),
       logBytes: log.sizeBytes(),
       wallMs: options.ports.clock.wallMs(),

@@ -7,6 +7,7 @@ import { RangeLinks } from "../hard-links/range-links.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Fitness } from "../health/fitness.ts";
+import { TransferSpace } from "../health/transfer-space.ts";
 import { DataFileSource } from "../repair/data-file-source.ts";
 import { FileRepair, type FileRepairOptions } from "../repair/file-repair.ts";
 import { askOfLosses } from "../repair/losses.ts";
@@ -44,6 +45,7 @@ const MAINTENANCE_INTERVAL_MS = 1000;
 
 /** Creates, starts, ticks and closes the parts of a node that transfer, repair or hard-link the files of replicas. */
 export class ReplicaFiles {
+  readonly space: TransferSpace;
   readonly snapshots: Snapshots;
   readonly rangeLinks: RangeLinks;
   readonly backupLinks: BackupLinks;
@@ -62,8 +64,16 @@ export class ReplicaFiles {
     const { options, self, replicas, fitness, transport, disks, diskWatch } = parts;
     const { dataDirectory, catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond, diskReserveBytes } = options;
     const { disk, clock, compute, logger, metrics } = options.ports;
-    const makeRoom = async (group: GroupNumber, bytes: number) =>
-      (await guard.makeRoom(disks.directoryOf(group), bytes + diskReserveBytes)) - diskReserveBytes;
+    this.space = new TransferSpace({
+      disk,
+      clock,
+      disks,
+      diskWatch,
+      reserveBytes: diskReserveBytes,
+      hasReplica: (group) => replicas.get(group) !== undefined,
+      makeRoom: guard.makeRoom,
+    });
+    const makeRoom = (group: GroupNumber, bytes: number) => this.space.makeRoom(group, bytes);
     const diskLevel = () => diskWatch.level;
     const connectionTo = (peer: NodeId) => transport.bulkConnection(peer);
     const passed = (bytes: number, signal: AbortSignal) => this.repairRate.passed(bytes, signal);
@@ -74,7 +84,7 @@ export class ReplicaFiles {
     this.backupLinks = new BackupLinks({ ...links, snapshotBytesPerSecond, onRotten });
     this.aside = new SetAside({ disk, disks, clock, logger, diskLevel, dataDirectory, time: parts.time });
     this.repairRate = new RepairRate(clock);
-    const transfer = { disk, disks, clock, logger, replicas, connectionTo, makeRoom, passed };
+    const transfer = { disk: this.space.disk, disks, clock, logger, replicas, connectionTo, makeRoom, passed };
     const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };
     const snapshots = new Snapshots({
       ...transfer,

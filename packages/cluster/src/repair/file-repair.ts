@@ -225,11 +225,12 @@ export class FileRepair {
         const part = (offset: number) => this.#part(peer, group, identity.name, offset);
         const { receivedBytes } = await receiveFile(disk, newPath, identity.sizeBytes, part);
         await storage.replaceFile(identity.name, newPath);
-        await disk.unlink(newPath);
         return { from: [peer], blocks: 0, receivedBytes };
       } catch (error) {
         signal.throwIfAborted();
         onFailure(peer, error);
+      } finally {
+        await disk.unlink(newPath);
       }
     }
     return undefined;

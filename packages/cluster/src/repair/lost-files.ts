@@ -175,7 +175,8 @@ export class LostFiles {
         from: peer,
         reason: message,
       });
-      if (!losesOthers) {
+      // A lack of space on this node is no reason to give up the rows that the peer has.
+      if (!losesOthers || code === "DISK_FULL") {
         await disk.unlink(newPath);
         throw new RingtideError(
           "LOSS_REFUSED",

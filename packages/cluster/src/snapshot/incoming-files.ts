@@ -100,6 +100,12 @@ export class IncomingFiles {
     return undefined;
   }
 
+  /** Frees the space of the files received so far. */
+  async discardFiles(directory: string): Promise<void> {
+    for (const name of await this.#disk.list(directory))
+      if (name !== MANIFEST) await this.#disk.unlink(`${directory}/${name}`);
+  }
+
   async remove(group: GroupNumber): Promise<void> {
     const stored = this.#stored.get(group);
     this.#stored.delete(group);

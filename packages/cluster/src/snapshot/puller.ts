@@ -60,6 +60,12 @@ export interface SnapshotPullerOptions {
 }
 
 const OPEN_TIMEOUT_MS = 60_000;
+/** The pause after a discarded transfer. Under a quota, the free space looks sufficient and every attempt fails. */
+const BACKOFF_MS = { min: 2000, max: 300_000 } as const;
+
+function bytesOf(files: readonly FileIdentity[]): number {
+  return files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}
 
 interface Pull {
   readonly group: GroupNumber;
@@ -83,6 +89,7 @@ export class SnapshotPuller {
   /** Why the last pull of each group failed. */
   readonly #troubles = new Map<GroupNumber, RingtideError>();
   readonly #waiting = new Map<GroupNumber, { readonly from: NodeId; readonly index: number }>();
+  readonly #backoffs = new Map<GroupNumber, { readonly pauseMs: number; readonly untilMs: number }>();
   readonly #abort = new AbortController();
 
   constructor(options: SnapshotPullerOptions) {
@@ -115,6 +122,8 @@ export class SnapshotPuller {
   /** Called when a leader reports that this node's replica needs a snapshot. */
   offer(group: GroupNumber, from: NodeId, index: number): void {
     if (this.#abort.signal.aborted || !this.#options.isNeeded(group, index)) return;
+    const backoff = this.#backoffs.get(group);
+    if (backoff !== undefined && this.#options.clock.monotonicMs() < backoff.untilMs) return;
     if (this.#running !== undefined) {
       this.#waiting.set(group, { from, index });
       return;
@@ -137,8 +146,10 @@ export class SnapshotPuller {
     return pull;
   }
 
-  /** Removes the files of a snapshot whose replica has caught up without it. */
+  /** Removes the files of a snapshot whose replica has caught up without it, or has left this node. */
   tick(): void {
+    const pulled = this.#pulling?.group;
+    if (pulled !== undefined && this.#options.isUseless(pulled, Number.POSITIVE_INFINITY)) this.giveUp(pulled);
     if (this.#abort.signal.aborted || this.#running !== undefined) return;
     const group = this.#incoming.find(this.#options.isUseless);
     if (group !== undefined)
@@ -212,7 +223,7 @@ export class SnapshotPuller {
   }
 
   async #fetchAndInstall(pull: Pull, manifest: SnapshotManifest): Promise<void> {
-    const { clock, logger, disk, install } = this.#options;
+    const { clock, logger, install } = this.#options;
     const { group, from, limit, progress } = pull;
     const startedMs = clock.monotonicMs();
     const directory = await this.#incoming.prepare(manifest);
@@ -222,17 +233,12 @@ export class SnapshotPuller {
     };
     const check = { signal: limit.signal, onRead };
     const present = await this.#options.present(manifest, check);
-    const missingBytes = await this.#requireRoom(directory, manifest, present);
-    const sizeBytes = manifest.files.reduce((sum, file) => sum + file.sizeBytes, 0);
-    progress.begin(sizeBytes, missingBytes);
-    let receivedBytes = 0;
-    for (const file of manifest.files) {
-      if (present.has(file.name)) continue;
-      // The replica finds an empty file damaged whenever it opens, and then tries to repair it from all members.
-      if (manifest.damaged?.includes(file.name)) await disk.replaceFile(`${directory}/${file.name}`, new Uint8Array(0));
-      else receivedBytes += await this.#receive(pull, directory, manifest.index, file);
-    }
-    await disk.syncDir(directory);
+    const missing = manifest.files.filter(({ name }) => !present.has(name));
+    const receivedBytes = await this.#receiveAll(pull, directory, manifest, missing).catch(async (error: unknown) => {
+      if (hasCode(error, "DISK_FULL")) await this.#discard(pull, directory, missing);
+      throw error;
+    });
+    this.#backoffs.delete(group);
     const checked = await this.#check(directory, manifest, check);
     limit.signal.throwIfAborted();
     try {
@@ -252,26 +258,52 @@ export class SnapshotPuller {
     });
   }
 
-  /**
-   * Returns the size of the missing files. Throws DISK_FULL unless they fit above the disk reserve, which is left for
-   * the node's own writes.
-   */
-  async #requireRoom(
+  /** Returns the number of bytes received. */
+  async #receiveAll(
+    pull: Pull,
     directory: string,
-    { group, files }: SnapshotManifest,
-    present: ReadonlySet<string>,
+    manifest: SnapshotManifest,
+    missing: readonly FileIdentity[],
   ): Promise<number> {
-    const { disk, makeRoom } = this.#options;
+    const { disk } = this.#options;
     let missingBytes = 0;
-    for (const { name, sizeBytes } of files)
-      if (!present.has(name))
-        missingBytes += Math.max(0, sizeBytes - ((await disk.stat(`${directory}/${name}`))?.sizeBytes ?? 0));
+    for (const { name, sizeBytes } of missing)
+      missingBytes += Math.max(0, sizeBytes - ((await disk.stat(`${directory}/${name}`))?.sizeBytes ?? 0));
+    await this.#requireRoom(pull.group, missingBytes);
+    pull.progress.begin(bytesOf(manifest.files), missingBytes);
+    let receivedBytes = 0;
+    for (const file of missing) {
+      // The replica finds an empty file damaged whenever it opens, and then tries to repair it from all members.
+      if (manifest.damaged?.includes(file.name)) await disk.replaceFile(`${directory}/${file.name}`, new Uint8Array(0));
+      else receivedBytes += await this.#receive(pull, directory, manifest.index, file);
+    }
+    await disk.syncDir(directory);
+    return receivedBytes;
+  }
+
+  /** Throws DISK_FULL unless the bytes fit above the disk reserve, which is left for the node's own writes. */
+  async #requireRoom(group: GroupNumber, missingBytes: number): Promise<void> {
+    const { disks, makeRoom } = this.#options;
     const roomBytes = await makeRoom(group, missingBytes);
-    if (missingBytes <= roomBytes) return missingBytes;
+    if (missingBytes <= roomBytes) return;
     throw new RingtideError(
       "DISK_FULL",
-      `the snapshot needs ${missingBytes} more bytes, but ${directory} has ${roomBytes} above disk_reserve_bytes: free some space, and the transfer resumes automatically`,
+      `the snapshot needs ${missingBytes} more bytes, but ${disks.directoryOf(group)} has ${roomBytes} above disk_reserve_bytes: free some space, and the transfer restarts automatically`,
     );
+  }
+
+  /** Removes the files of a snapshot that does not fit, because the node's own writes may need their space. */
+  async #discard({ group, progress }: Pull, directory: string, missing: readonly FileIdentity[]): Promise<void> {
+    const { clock, logger, makeRoom } = this.#options;
+    await this.#incoming.discardFiles(directory);
+    // The node must report the whole size as needed, not only the part that was left.
+    await makeRoom(group, bytesOf(missing));
+    const { receivedBytes } = progress.now;
+    if (receivedBytes === 0) return;
+    const pauseMs = Math.min(BACKOFF_MS.max, BACKOFF_MS.min + 2 * (this.#backoffs.get(group)?.pauseMs ?? 0));
+    this.#backoffs.set(group, { pauseMs, untilMs: clock.monotonicMs() + pauseMs });
+    const fields = { code: "DISK_FULL", group: groupName(group), receivedBytes, pauseMs };
+    logger.warn("the disk filled up during a snapshot transfer; the received files were removed", fields);
   }
 
   /** Returns the number of bytes received. A file that the sender reports as damaged is removed, not resumed. */
@@ -311,6 +343,7 @@ export class SnapshotPuller {
     const message = encodeMessage(FilePartRequest, request);
     for await (const chunk of fromPeer({ ...call, request: message, signal: limit.signal })) {
       limit.progressed();
+      await this.#requireRoom(group, progress.now.missingBytes);
       progress.went(chunk.length);
       yield chunk;
     }

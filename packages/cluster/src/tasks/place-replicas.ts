@@ -1,6 +1,7 @@
 import type { GroupNumber, NodeId } from "@ringtide/common";
 import { balanceRound } from "./balance-replicas.ts";
 import {
+  accepts,
   crowding,
   fits,
   isDead,
@@ -90,7 +91,7 @@ function resize(layout: ReplicaLayout, group: LayoutGroup, replicas: number): vo
   const lacksRoom = (node: LayoutNode): number => Number(!fits(group, node, node.given.room));
   while (group.members.length < replicas) {
     const best = minimum(
-      layout.nodes.filter((node) => node.given.isOpen && !node.groups.has(group)),
+      layout.nodes.filter((node) => accepts(node, group) && !node.groups.has(group)),
       (a, b) => crowding(group, a) - crowding(group, b) || lacksRoom(a) - lacksRoom(b) || bestTargetFirst(group, a, b),
     );
     const next = best ?? leaving.shift();

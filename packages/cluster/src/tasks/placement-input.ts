@@ -88,6 +88,7 @@ export function placementInput(
       isLeaving,
       isDead: node.isDead === true && !isLeaving,
       isOpen: !isLeaving && node.isDead !== true && status?.diskLevel === 0,
+      refusedGroups: status?.spaceShortages?.map(({ group }) => group) ?? [],
       isDown: status === undefined,
       isUnreliable: node.maintenanceUntilMs !== undefined || isOnProbation(node, nowMs),
       place: placeOf(node),

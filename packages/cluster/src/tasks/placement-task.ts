@@ -27,6 +27,8 @@ interface PlacementTaskParts {
 const INTERVAL_MS = 1000;
 /** Planning asks every node and takes CPU time, so it is rare while only the sizes of the groups change. */
 const IDLE_INTERVAL_MS = 60_000;
+/** Only the statuses show that the target of a move lacks space, or has space again. */
+const WATCH_INTERVAL_MS = 5000;
 /** Nodes that join within this time are planned together. */
 const SETTLE_MS = 2000;
 /** Replicas move when all groups have split, or when none has split for this long. */
@@ -66,6 +68,7 @@ export class PlacementTask {
     this.#round()
       .then((next) => {
         if (next === "idle") this.#idle = { inputs, untilMs: nowMs + IDLE_INTERVAL_MS };
+        if (next === "watch") this.#idle = { inputs, untilMs: nowMs + WATCH_INTERVAL_MS };
       })
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
@@ -101,7 +104,7 @@ export class PlacementTask {
   }
 
   /** Returns "poll" while it waits for something that only the statuses show, such as the cleaning after a split. */
-  async #round(): Promise<"idle" | "poll"> {
+  async #round(): Promise<"idle" | "watch" | "poll"> {
     const { state, coordinator, absences } = this.#parts;
     const { plan } = state;
     const waitsForSplits = this.#waitsForSplits();
@@ -113,6 +116,7 @@ export class PlacementTask {
     const statuses = await this.#parts.statuses();
     // The plan may have changed during the status requests.
     if (state.plan.isPaused) return "poll";
+    if (await this.#revertMoveToFullTarget(statuses)) return "poll";
     const due = this.#due(statuses);
     // Recovery goes before splits, but a dead node that cannot be replaced must not prevent them.
     const recovery = due.filter((move) => this.#dropped(move).some(({ isDead }) => isDead));
@@ -126,7 +130,9 @@ export class PlacementTask {
         ? !absences.isSilent(id) && plan.nodes.some((node) => node.id === id && !node.isLost)
         : status.replicas.some(({ filesToClean }) => filesToClean !== undefined),
     );
-    return isIncomplete || starting.length > 0 || ready.length < due.length ? "poll" : "idle";
+    if (isIncomplete || starting.length > 0 || ready.length < due.length) return "poll";
+    const isMoving = state.table.groups.some(({ wanted }) => wanted !== undefined);
+    return isMoving || statuses.values().some((status) => status?.spaceShortages !== undefined) ? "watch" : "idle";
   }
 
   async #splitIfNeeded(): Promise<boolean> {
@@ -154,6 +160,28 @@ export class PlacementTask {
       if (home === undefined) continue;
       await coordinator.writeMeta(undefined, { kind: "moveGroup", group, home, wanted: members });
       logger.warn("move reverted, because its target is dead", { group: groupName(group), targets });
+      return true;
+    }
+    return false;
+  }
+
+  /** Takes a target that has run out of space out of its move. It deletes its replica, and the group is planned again. */
+  async #revertMoveToFullTarget(statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): Promise<boolean> {
+    const { state, coordinator, logger } = this.#parts;
+    for (const plan of state.table.groups) {
+      const full = fullTargets(plan, state.members, statuses);
+      if (full.length === 0) continue;
+      const { group, members } = plan;
+      const remaining = (plan.wanted ?? []).filter((id) => !full.includes(id));
+      // Other targets continue. The group keeps all its live members meanwhile, so that it never has fewer than before.
+      const others = remaining.filter((id) => !members.includes(id));
+      const live = members.filter((id) => state.members.some((node) => node.id === id && !node.isLost && !node.isDead));
+      const kept = others.length === 0 ? members : [...new Set([...live, ...remaining])];
+      const home = [plan.home, ...live].find((id) => live.includes(id));
+      if (home === undefined) continue;
+      await coordinator.writeMeta(undefined, { kind: "moveGroup", group, home, wanted: kept });
+      const fields = { code: "DISK_FULL", group: groupName(group), targets: full };
+      logger.warn("move reverted, because its target lacks disk space", fields);
       return true;
     }
     return false;
@@ -192,6 +220,32 @@ export class PlacementTask {
     const added = state.members.filter(({ id }) => after.includes(id) && !before.includes(id));
     return added.some((node) => isOnProbation(node, time.nowMs));
   }
+}
+
+/**
+ * The targets of a running move that have no space for their replica. A move that restores redundancy or empties a node
+ * may go below the low watermark, but one that only improves the balance may not.
+ */
+function fullTargets(
+  { group, members, wanted }: DataGroupPlan,
+  nodes: readonly NodeRecord[],
+  statuses: ReadonlyMap<NodeId, NodeStatus | undefined>,
+): readonly NodeId[] {
+  if (wanted === undefined) return [];
+  const isRequired =
+    wanted.length > members.length ||
+    nodes.some(({ id, isLeaving, isLost, isDead }) => (isLeaving || isLost || isDead) && members.includes(id));
+  // A target that already votes has its data, and the replica that it replaces may be gone.
+  const voters = [...members, ...wanted].flatMap((id) => {
+    const replica = replicaIn(statuses.get(id), group);
+    // A new replica's log may still end at an old configuration.
+    return members.includes(id) || replica?.role === "leader" ? (replica?.voters ?? []) : [];
+  });
+  return wanted.filter((id) => {
+    const status = statuses.get(id);
+    if (status === undefined || members.includes(id) || voters.includes(id)) return false;
+    return status.diskLevel > (isRequired ? 1 : 0) || status.spaceShortages?.some((each) => each.group === group);
+  });
 }
 
 /** A running move is redirected even without a majority, so that its target can be removed. */

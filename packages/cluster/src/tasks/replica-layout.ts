@@ -30,6 +30,8 @@ export interface PlaceableNode {
   readonly room?: Room;
   /** The room for the replicas of dead nodes. Default: unlimited. */
   readonly recoveryRoom?: Room;
+  /** The groups whose files the node has refused for lack of space. */
+  readonly refusedGroups?: readonly GroupNumber[];
   /** The node's load cannot be compared with that of the others now, so balancing gives it nothing. */
   readonly isLoadUnknown?: boolean;
 }
@@ -135,7 +137,7 @@ export class ReplicaLayout {
 
   /** The rules for every move that no operator has requested. */
   mayMove(group: LayoutGroup, from: LayoutNode, to: LayoutNode): boolean {
-    if (!to.given.isOpen || group.members.includes(to) || group.given.isOffline === true) return false;
+    if (!accepts(to, group) || group.members.includes(to) || group.given.isOffline === true) return false;
     if (this.#hasDeadNode && givesMajority(group, from, to)) return false;
     if (group.isRecovering && !fits(group, to, to.given.recoveryRoom)) return false;
     return isDead(from) || fits(group, to, to.given.room);
@@ -153,6 +155,10 @@ function updateSums(group: LayoutGroup, node: LayoutNode, sign: 1 | -1): void {
 function givesMajority({ members }: LayoutGroup, from: LayoutNode, to: LayoutNode): boolean {
   const inSite = members.filter(({ site }) => site === to.site).length;
   return from.site !== to.site && inSite === Math.floor(members.length / 2);
+}
+
+export function accepts({ given }: LayoutNode, group: LayoutGroup): boolean {
+  return given.isOpen && given.refusedGroups?.includes(group.given.group) !== true;
 }
 
 export function isDead({ given }: LayoutNode): boolean {

@@ -187,6 +187,22 @@ it("refuses moves that cannot be made, and lets a read that has begun finish on 
     expect(() => cluster.moveReplica(GROUP, SECOND)).toThrow(/too little above disk_low_water_bytes/);
   }));
 
+it("aborts a move whose target fills up between two measurements, and removes the copy", () =>
+  simulate(async (nodes) => {
+    await withSecondDisk(nodes, 1);
+    await nodes.stop(1);
+    const { cluster } = await startWith(nodes, 1, [SECOND], { diskLowWaterBytes: 2_000_000, diskReserveBytes: 1000 });
+    await untilWhole(nodes, 1);
+    const { disk } = nodes.machine(1);
+    disk.device.onNext("write", "/moving/", () => {
+      disk.totalBytes = disk.usedBytes + 2_000_000;
+    });
+    expect(await refusal(cluster.moveReplica(GROUP, nodes.directory(1)))).toMatch(/^DISK_FULL.*disk_low_water_bytes/);
+    expect(cluster.localStatus().diskMoveFailure).toMatchObject({ group: GROUP, code: "DISK_FULL" });
+    expect(nodes.files(1).list("moving")).toEqual([]);
+    expect(await timesAt(nodes.node(1))).toEqual(range(ROWS));
+  }));
+
 it("moves no replica while a member has an earlier release", () =>
   simulate(async (nodes) => {
     nodes.machine(1).addDisk(SECOND);

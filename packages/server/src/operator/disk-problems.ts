@@ -7,7 +7,11 @@ import type { Evidence } from "./facts.ts";
 
 /** Finds disks that are short of space or were lost. */
 export function diskProblems(evidence: Evidence): readonly Problem[] {
-  return statusesOf(evidence).flatMap((status) => [...spaceProblems(status, evidence), ...lostDisks(status, evidence)]);
+  return statusesOf(evidence).flatMap((status) => [
+    ...spaceProblems(status, evidence),
+    ...transferProblems(status, evidence),
+    ...lostDisks(status, evidence),
+  ]);
 }
 
 /** Explains why a node is down, if it has told another node that one of its disks is not mounted. */
@@ -74,6 +78,39 @@ function remedyFor({ directory, replicas }: DiskStatus, { node, disks = [], disk
   return `${free}, or move replicas off it, as in: ${moveCommand(node, groupName(largest.group), target.directory)}`;
 }
 
+function shortagesOf({ node, spaceShortages = [], replicas }: NodeStatus): readonly {
+  readonly hasReplica: boolean;
+  readonly text: string;
+  readonly remedy: string;
+}[] {
+  return spaceShortages.map(({ group, directory, neededBytes, missingBytes }) => ({
+    hasReplica: replicas.some((replica) => replica.group === group),
+    text: `node ${node} has no space for ${bytesText(neededBytes)} of ${groupName(group)} above disk_reserve_bytes`,
+    remedy: `free at least ${bytesText(missingBytes)} on the file system of ${directory}`,
+  }));
+}
+
+function transferProblems(status: NodeStatus, evidence: Evidence): readonly Problem[] {
+  return shortagesOf(status)
+    .filter(({ hasReplica }) => hasReplica)
+    .map(({ text, remedy }) => ({
+      problem: "transfer-no-space",
+      text: `${text}, so that replica cannot catch up or be repaired`,
+      advice: `${remedy}. The transfer then restarts automatically`,
+      commands: [onHost(evidence, status.node, "df -h"), nodetool(evidence, "disks")],
+    }));
+}
+
+function revertedMoves(status: NodeStatus): readonly Remark[] {
+  return shortagesOf(status)
+    .filter(({ hasReplica }) => !hasReplica)
+    .map(({ text, remedy }) => ({
+      remark: "move-reverted",
+      text: `${text}, so the move to it was reverted`,
+      advice: `the replica goes to another node if one has space. Otherwise ${remedy}, or add a node`,
+    }));
+}
+
 function lostDisks({ node, lostDisks: lost = [] }: NodeStatus, evidence: Evidence): readonly Problem[] {
   return lost.map(({ directory, groups }) => {
     const isOnlyHere = (group: number) =>
@@ -97,7 +134,11 @@ function namesOf(groups: readonly number[]): string {
 
 /** Describes what happens on the disks and is no failure: moves, and disks that are not in use yet. */
 export function diskRemarks(evidence: Evidence): readonly Remark[] {
-  return statusesOf(evidence).flatMap((status) => [...moveRemarks(status), ...emptyDisks(status)]);
+  return statusesOf(evidence).flatMap((status) => [
+    ...moveRemarks(status),
+    ...revertedMoves(status),
+    ...emptyDisks(status),
+  ]);
 }
 
 function moveRemarks({ node, diskMove, diskMoveFailure }: NodeStatus): readonly Remark[] {
