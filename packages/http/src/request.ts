@@ -54,9 +54,13 @@ export class IncomingRequest implements HttpRequest {
     return this.#abort.signal;
   }
 
-  abandoned(): AbortSignal {
+  abandoned(isOverloaded: boolean): AbortSignal {
     if (this.#abandoned !== undefined) return this.#abandoned;
     const { clock, probe } = this.#parts;
+    if (isOverloaded) {
+      probe.start();
+      return this.signal;
+    }
     const grace = new Deadline(clock, MIN_TIMEOUT_MS);
     const controller = new AbortController();
     probe.start(MIN_TIMEOUT_MS);

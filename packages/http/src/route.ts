@@ -20,9 +20,10 @@ export interface HttpRequest {
   header(name: string): string | undefined;
   /**
    * Returns a signal that aborts if the client gives up waiting. It ignores a client that disconnects right after the first
-   * call, because simple devices do not wait for a response, and expect their write to take effect.
+   * call, because simple devices do not wait for a response, and expect their write to take effect. On an overloaded
+   * node, such a client has more likely timed out before its connection was accepted, so it is not ignored.
    */
-  abandoned(): AbortSignal;
+  abandoned(isOverloaded: boolean): AbortSignal;
   /**
    * The decompressed body, read as fast as the caller takes it. Throws if it stalls or expands beyond the limit.
    * `waitForMemory` wraps each wait for the node's limit on bodies, and may end it by rejecting.
@@ -40,7 +41,7 @@ export interface HttpResponse {
   readonly headers?: Readonly<Record<string, string>>;
   /** An iterable is sent as fast as the client reads. If it throws, the connection is cut, so the client sees an error. */
   readonly body?: string | Uint8Array | AsyncIterable<string | Uint8Array>;
-  /** Set for a write that was rejected because of overload. It replaces the default of `Retry-After`. */
+  /** Set for a request that was rejected because of overload. It replaces the default of `Retry-After`. */
   readonly retryAfterMs?: number | undefined;
   /** Called when an iterable body has ended. HTTP/1.0 has no trailers. */
   readonly trailers?: () => Readonly<Record<string, string>>;

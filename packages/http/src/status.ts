@@ -1,4 +1,5 @@
 import { type ErrorCode, isTransient, type RingtideError } from "@ringtide/common";
+import { RETRY_AFTER_SECONDS } from "./limits.ts";
 
 const STATUSES: Partial<Record<ErrorCode, number>> = {
   UNAUTHENTICATED: 401,
@@ -7,9 +8,10 @@ const STATUSES: Partial<Record<ErrorCode, number>> = {
   INTERNAL: 500,
 };
 
-/** Returns the delay that admission control has chosen for a write. Other errors have delays for the client library. */
-export function retryAfterMsOf({ details }: RingtideError): number | undefined {
-  return details["isShed"] === true ? Number(details["retryAfterMs"]) : undefined;
+/** Returns the delay after OVERLOADED. Only admission control chooses one that suits HTTP senders. */
+export function retryAfterMsOf({ code, details }: RingtideError): number | undefined {
+  if (code !== "OVERLOADED") return undefined;
+  return details["isShed"] === true ? Number(details["retryAfterMs"]) : RETRY_AFTER_SECONDS * 1000;
 }
 
 /** Returns 503 for an error that may pass, and 4xx for one that cannot. Senders drop a batch on 4xx. */

@@ -15,6 +15,8 @@ const TARGET_MS = 1000;
 /** This many writes or bytes may always be in progress, so that the limit can grow after an idle period. */
 const MIN_WRITES = 4;
 const MIN_BYTES = 2048 * KIB;
+/** Under overload, those minimums could be seconds of work for a slow machine. Two writes still overlap CPU and disk. */
+const MIN_WRITES_OVERLOADED = 2;
 /** A write that takes longer waits for something other than capacity, and no longer counts against the limit. */
 const STUCK_MS = 5000;
 /** The bytes that are admitted in one event loop iteration, so that probes and heartbeats are served in between. */
@@ -34,10 +36,12 @@ const NO_PAUSE_MS = 500;
 const FEW_SENDERS = 64;
 /** The longest wait if there are more senders. It outlasts an election, and leaves 2 s of Telegraf's 5 s for the write. */
 const SHORT_WAIT_MS = 3000;
-/** This many abandoned requests in short succession show that the queue is too long for the senders' timeouts. */
-const ABANDONED_REQUESTS = 4;
+/** If this many senders give up in short succession, the queue is too long for their timeouts. */
+const ABANDONING_SENDERS = 4;
 /** A queue counts as overloaded for this long after the last sign of overload. */
 const OVERLOAD_MS = 5000;
+/** Early rejections prolong that state only up to this time, or they would continue at a load that could simply wait. */
+const MAX_OVERLOAD_MS = 20_000;
 const SWEEP_MS = 100;
 const MIN_RETRY_AFTER_MS = 500;
 
@@ -71,7 +75,7 @@ export type ShedReason = "rejected" | "abandoned";
 export interface WriteSender {
   readonly protocol: WriteProtocol;
   /** Returns a signal that aborts when the sender gives up. It is called only if a write has to wait. */
-  readonly abandoned?: () => AbortSignal;
+  readonly abandoned?: (isOverloaded: boolean) => AbortSignal;
 }
 
 /** The history of a request that is admitted in several parts. */
@@ -120,8 +124,9 @@ class Queue {
   running = 0;
   /** Advances with each admission. The queue with the lowest value goes next, so protocols get equal shares. */
   servedBytes = 0;
-  overloadedUntilMs = Number.NEGATIVE_INFINITY;
-  #abandonedAtMs: readonly number[] = [];
+  #longWaitAtMs = Number.NEGATIVE_INFINITY;
+  #overloadedUntilMs = Number.NEGATIVE_INFINITY;
+  #abandoned: readonly { readonly signal: AbortSignal; readonly atMs: number }[] = [];
 
   constructor(protocol: WriteProtocol) {
     this.protocol = protocol;
@@ -136,10 +141,24 @@ class Queue {
     return new Set(this.waiting.values().map(({ sender }) => sender)).size > FEW_SENDERS;
   }
 
-  noteAbandoned(nowMs: number): void {
-    const recent = this.#abandonedAtMs.filter((atMs) => nowMs - atMs < OVERLOAD_MS);
-    this.#abandonedAtMs = [...recent, nowMs].slice(-ABANDONED_REQUESTS);
-    if (this.#abandonedAtMs.length === ABANDONED_REQUESTS) this.overloadedUntilMs = nowMs + OVERLOAD_MS;
+  isOverloaded(nowMs: number): boolean {
+    return nowMs < this.#overloadedUntilMs;
+  }
+
+  noteLongWait(nowMs: number): void {
+    this.#longWaitAtMs = nowMs;
+    this.#overloadedUntilMs = nowMs + OVERLOAD_MS;
+  }
+
+  noteRejection(nowMs: number): void {
+    this.#overloadedUntilMs = Math.min(nowMs + OVERLOAD_MS, this.#longWaitAtMs + MAX_OVERLOAD_MS);
+  }
+
+  /** The writes of one sender share a signal, and count once. */
+  noteAbandoned(signal: AbortSignal, nowMs: number): void {
+    const others = this.#abandoned.filter((each) => each.signal !== signal && nowMs - each.atMs < OVERLOAD_MS);
+    this.#abandoned = [...others, { signal, atMs: nowMs }].slice(-ABANDONING_SENDERS);
+    if (this.#abandoned.length === ABANDONING_SENDERS) this.noteLongWait(nowMs);
   }
 
   /**
@@ -148,7 +167,7 @@ class Queue {
    */
   next(nowMs: number): WaitingWrite | undefined {
     const canStart = ({ start }: WaitingWrite): boolean => start !== undefined;
-    if (!this.mayReject && nowMs < this.overloadedUntilMs) return Array.from(this.waiting).findLast(canStart);
+    if (!this.mayReject && this.isOverloaded(nowMs)) return Array.from(this.waiting).findLast(canStart);
     return this.waiting.values().find(canStart);
   }
 }
@@ -225,7 +244,7 @@ export class WriteGate {
     if (!isContinued && this.#isTooLong(queue)) return Promise.reject(this.#reject(queue));
     const { promise, resolve, reject }: Deferred<T> = deferred();
     const start = (): void => void this.#execute(write, act, signal).then(resolve, reject);
-    const signal = sender.abandoned?.();
+    const signal = sender.abandoned?.(queue.isOverloaded(this.#nowMs));
     this.#enqueue({ ...write, sender, signal, sinceMs: this.#nowMs - waitedMs, isContinued, start, reject });
     return promise;
   }
@@ -241,7 +260,7 @@ export class WriteGate {
     const { waitedMs, isContinued } = progress;
     const { promise, reject } = deferred<never>();
     const queue = this.#queueOf(sender.protocol);
-    const signal = sender.abandoned?.();
+    const signal = sender.abandoned?.(queue.isOverloaded(this.#nowMs));
     const write = {
       queue,
       bytes,
@@ -283,21 +302,25 @@ export class WriteGate {
     return this.#completedBytes * Math.exp((this.#completedAtMs - nowMs) / TARGET_MS);
   }
 
-  #isBelowLimit(writes: number, bytes: number): boolean {
-    return writes < MIN_WRITES || bytes < MIN_BYTES || bytes < this.#recentBytes(this.#nowMs);
+  #isBelowLimit(queue: Queue, writes: number, bytes: number): boolean {
+    const nowMs = this.#nowMs;
+    const isFew = queue.isOverloaded(nowMs) ? writes < MIN_WRITES_OVERLOADED : writes < MIN_WRITES || bytes < MIN_BYTES;
+    return isFew || bytes < this.#recentBytes(nowMs);
   }
 
   #hasRoom(queue: Queue): boolean {
     if (this.#turnBytes >= TURN_BYTES) return false;
     return (
-      queue.running === 0 || this.#isBelowLimit(this.#running.size, this.#runningBytes) || this.#options.isStalled()
+      queue.running === 0 ||
+      this.#isBelowLimit(queue, this.#running.size, this.#runningBytes) ||
+      this.#options.isStalled()
     );
   }
 
   /** The expected wait is only an estimate, so it rejects a write only after real waits have been too long. */
   #isTooLong(queue: Queue): boolean {
-    if (!queue.mayReject || this.#isBelowLimit(queue.waiting.size, queue.waitingBytes)) return false;
-    return this.#nowMs < queue.overloadedUntilMs;
+    if (!queue.mayReject || !queue.isOverloaded(this.#nowMs)) return false;
+    return !this.#isBelowLimit(queue, queue.waiting.size, queue.waitingBytes);
   }
 
   async #execute<T>(write: Write, act: () => Promise<T>, signal?: AbortSignal): Promise<T> {
@@ -314,7 +337,7 @@ export class WriteGate {
       this.#completedAtMs = nowMs;
       return result;
     } finally {
-      if (signal?.aborted === true) queue.noteAbandoned(this.#nowMs);
+      if (signal?.aborted === true) queue.noteAbandoned(signal, this.#nowMs);
       this.#release(write);
       if (this.#waiting > 0) this.#schedule();
     }
@@ -368,7 +391,7 @@ export class WriteGate {
     this.#turnBytes = 0;
     for (let write = this.#next(); write !== undefined; write = this.#next()) {
       if (write.signal?.aborted === true) {
-        this.#drop(write);
+        this.#drop(write, write.signal);
         continue;
       }
       this.#dequeue(write);
@@ -401,16 +424,19 @@ export class WriteGate {
 
   /** Removes the writes that were abandoned or have waited too long. */
   #expire(queue: Queue, nowMs: number): void {
-    const isStrict = queue.mayReject && (nowMs < queue.overloadedUntilMs || queue.hasManySenders);
+    const isStrict = queue.mayReject && (queue.isOverloaded(nowMs) || queue.hasManySenders);
     for (const write of queue.waiting) {
       const maxWaitMs = isStrict && !write.isContinued ? SHORT_WAIT_MS : queue.policy.maxWaitMs;
-      if (write.signal?.aborted === true) this.#drop(write);
-      else if (nowMs - write.sinceMs >= maxWaitMs) this.#fail(write, this.#reject(queue));
+      if (write.signal?.aborted === true) this.#drop(write, write.signal);
+      else if (nowMs - write.sinceMs >= maxWaitMs) {
+        queue.noteLongWait(nowMs);
+        this.#fail(write, this.#reject(queue));
+      }
     }
   }
 
-  #drop(write: WaitingWrite): void {
-    write.queue.noteAbandoned(this.#nowMs);
+  #drop(write: WaitingWrite, signal: AbortSignal): void {
+    write.queue.noteAbandoned(signal, this.#nowMs);
     this.#options.onShed(write.queue.protocol, "abandoned");
     this.#fail(write, new RingtideError("NET_CLOSED", "the sender disconnected while its write waited for admission"));
   }
@@ -419,7 +445,7 @@ export class WriteGate {
   #reject(queue: Queue): RingtideError {
     const { random, onShed } = this.#options;
     const { retryAfterMs: meanMs = TARGET_MS } = queue.policy;
-    queue.overloadedUntilMs = this.#nowMs + OVERLOAD_MS;
+    queue.noteRejection(this.#nowMs);
     onShed(queue.protocol, "rejected");
     const retryAfterMs = MIN_RETRY_AFTER_MS + randomBelow(random, 2 * (meanMs - MIN_RETRY_AFTER_MS));
     return new RingtideError(

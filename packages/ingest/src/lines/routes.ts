@@ -100,7 +100,10 @@ async function write(parts: LineParts, api: Api, request: HttpRequest, caller: C
     );
   const policy = query.get("rp") ?? "";
   const file = new ExportFile(database, policy, caller.node.cluster.metaState.policies.pathOf(database, policy));
-  const body = new BodyWrite(parts, caller, file, unit, { protocol: "line", abandoned: () => request.abandoned() });
+  const body = new BodyWrite(parts, caller, file, unit, {
+    protocol: "line",
+    abandoned: (isOverloaded: boolean) => request.abandoned(isOverloaded),
+  });
   const declaredBytes = Number(request.header("content-length") ?? 0);
   const report = await body.run(request.chunks((memory) => body.waitForMemory(memory, declaredBytes)));
   if (report.badLines === 0) return { status: 204, headers: INFLUX_HEADERS };

@@ -29,7 +29,10 @@ export class Call {
   readonly host: DoorHost;
   readonly request: HttpRequest;
   readonly caller: Caller;
-  readonly sender: WriteSender = { protocol: "rest", abandoned: () => this.request.abandoned() };
+  readonly sender: WriteSender = {
+    protocol: "rest",
+    abandoned: (isOverloaded: boolean) => this.request.abandoned(isOverloaded),
+  };
   readonly #memory: ResultMemory;
   #session: Session | undefined;
   #statements = 0;
