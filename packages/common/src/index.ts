@@ -20,6 +20,7 @@ export { listedName, nameOfPlainNode, plainNode, tagNode, tagOfNode } from "./pa
 export * from "./ports/index.ts";
 export { printable, printableLines, printableMessage } from "./printable.ts";
 export * from "./privileges.ts";
+export { keepFirstOpen, ReopenedFiles } from "./reopened-files.ts";
 export {
   type DroppedOwner,
   type PolicyChange,

@@ -28,6 +28,7 @@ export function wrapFile(inner: DiskFile, changes: Partial<DiskFile>): DiskFile 
   const inTwoSteps = changes.write !== undefined || changes.datasync !== undefined;
   const file: DiskFile = {
     descriptor: inner.descriptor,
+    linkPath: inner.linkPath,
     read: (into, position) => inner.read(into, position),
     write: (parts, position) => inner.write(parts, position),
     datasync: () => inner.datasync(),

@@ -15,6 +15,7 @@ const NEEDLESS = [
   "repair",
   "aside",
   "moving",
+  "open-files",
   TRASH_FOLDER,
   "scrub.json",
   "job.json",

@@ -1,4 +1,4 @@
-import { readSync } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import { constants, getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { asRingtideError, assert, type ErrorCode } from "../errors.ts";
@@ -12,7 +12,8 @@ export interface WorkerRequest {
   readonly module: string;
   readonly name: string;
   readonly input: unknown;
-  readonly descriptors: readonly number[];
+  /** For each shared file, its descriptor, or its `linkPath` if it has none. */
+  readonly descriptors: readonly (number | string)[];
 }
 
 export type WorkerAnswer =
@@ -56,10 +57,12 @@ workerData.ballast = new ArrayBuffer(workerData.ballastBytes);
  * Reads on this thread. The thread pool also serves the log, and a read in it could outlive a worker that dies, and so
  * the descriptor.
  */
-function sharedFile(descriptor: number): SharedFile {
+function sharedFile(source: number | string): SharedFile {
   return {
     read: async (into, position) => {
+      let descriptor: number | undefined;
       try {
+        descriptor = typeof source === "string" ? openSync(source, "r") : source;
         let done = 0;
         while (done < into.length) {
           const count = readSync(descriptor, into, done, into.length - done, position + done);
@@ -68,7 +71,9 @@ function sharedFile(descriptor: number): SharedFile {
         }
         return done;
       } catch (error) {
-        throw diskError("read", `descriptor ${descriptor}`, error);
+        throw diskError("read", typeof source === "string" ? source : `descriptor ${source}`, error);
+      } finally {
+        if (descriptor !== undefined && descriptor !== source) closeSync(descriptor);
       }
     },
   };

@@ -210,7 +210,8 @@ class Thread {
   }
 }
 
-function descriptorOf({ descriptor }: SharedFile): number {
+function descriptorOf({ descriptor, linkPath }: SharedFile): number | string {
+  if (linkPath !== undefined) return linkPath;
   assert(descriptor !== undefined && descriptor >= 0, "a file that is shared with a worker thread is open");
   return descriptor;
 }

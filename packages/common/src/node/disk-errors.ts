@@ -36,6 +36,7 @@ function reasonOf(operation: string, errno: string): string {
   // Linux gives the same error for both causes.
   if (operation === "link" && errno === "EPERM")
     return `the file system does not support hard links (as with exFAT or FAT), or ${processUser()} does not own the file (EPERM)`;
+  if (errno === "EMFILE") return "the process has reached its open file limit; raise LimitNOFILE or ulimit -n (EMFILE)";
   if (errno === "EROFS") return "the file system is mounted read-only (EROFS)";
   if (errno === "ENOTDIR") return "a part of that path is a file, not a directory (ENOTDIR)";
   return CODES[errno] === "DISK_DENIED" ? `${processUser()} has no permission (${errno})` : errno;

@@ -10,7 +10,7 @@ export interface TaskPorts {
 }
 
 /** An open file that a task may read. */
-export type SharedFile = Pick<DiskFile, "read" | "descriptor">;
+export type SharedFile = Pick<DiskFile, "read" | "descriptor" | "linkPath">;
 
 /**
  * A function that may run in a worker thread. `module` is the URL of a module, relative to `import.meta.url`. `name` is

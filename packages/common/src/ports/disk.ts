@@ -8,6 +8,8 @@ export type OpenMode = "read" | "readWrite" | "create";
 export interface DiskFile {
   /** The operating system's descriptor, through which worker threads read the file. A simulated file has none. */
   readonly descriptor?: number | undefined;
+  /** For a file that keeps no descriptor: a hard link that exists until `close`, which worker threads open instead. */
+  readonly linkPath?: string | undefined;
   /**
    * Reads up to `into.length` bytes at `position`. Returns how many were read, which are fewer only at the end of the
    * file.

@@ -3,6 +3,7 @@ import {
   ByteReader,
   ByteWriter,
   type ComputeTask,
+  keepFirstOpen,
   Pacer,
   RingtideError,
   readInSteps,
@@ -40,12 +41,15 @@ export const COMPACT_FILES: ComputeTask<CompactionInput, FinishedFile | undefine
   name: "compactFiles",
 };
 
+/** FULL MERGE may have more inputs than the open file limit allows. */
+const MAX_OPEN_INPUTS = 16;
+
 /**
  * Compacts several data files into one, in a worker thread. Returns undefined if no data is left. Throws DISK_CORRUPT
  * (details: path) for a damaged input.
  */
 export async function compactFiles(input: CompactionInput, ports: TaskPorts): Promise<FinishedFile | undefined> {
-  const files = new StoredFiles(readInSteps(ports.disk));
+  const files = new StoredFiles(readInSteps(keepFirstOpen(ports.disk, MAX_OPEN_INPUTS)));
   try {
     for (const { index, name } of input.inputs) await files.open(index, `${input.directory}/${name}`);
     const rate = new ByteRate(ports.clock, input.bytesPerSecond);

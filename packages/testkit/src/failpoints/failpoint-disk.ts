@@ -85,6 +85,10 @@ class FailpointFile implements DiskFile {
     this.#step = step;
   }
 
+  get linkPath(): string | undefined {
+    return this.#inner.linkPath;
+  }
+
   get descriptor(): number | undefined {
     return this.#inner.descriptor;
   }
