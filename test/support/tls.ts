@@ -10,7 +10,7 @@ import { onTestFinished } from "vitest";
 const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
 
-const validNow = () => ({ fromMs: Date.now() - HOUR_MS, days: 30 });
+const validNow = () => ({ fromMs: Date.now() - HOUR_MS, days: 365 });
 export const authority = await createAuthority(validNow());
 export const foreignAuthority = await createAuthority(validNow());
 

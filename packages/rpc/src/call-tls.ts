@@ -1,5 +1,10 @@
 import { isIP } from "node:net";
-import tls, { type ConnectionOptions, type PeerCertificate, type TLSSocket } from "node:tls";
+import tls, {
+  type ConnectionOptions,
+  type DetailedPeerCertificate,
+  type PeerCertificate,
+  type TLSSocket,
+} from "node:tls";
 import { type Address, RingtideError } from "@ringtide/common";
 import type { Certificates } from "./certificates.ts";
 import { MIN_TLS } from "./key-material.ts";
@@ -61,14 +66,13 @@ function authoritiesOf({ authorities }: ClientTls): string | string[] {
 /** Describes what is wrong with the peer's certificate, or returns undefined if it is trusted. */
 export function certificateProblem(call: CallTls, { host }: Address, socket: TLSSocket): string | undefined {
   if (socket.authorized || (!isNodeTls(call) && call.isUnverified === true)) return undefined;
-  const certificate = socket.getPeerCertificate();
+  const certificate = socket.getPeerCertificate(true);
   const about = describe(certificate);
   const code = String(socket.authorizationError);
   switch (code) {
     case "CERT_HAS_EXPIRED":
-      return `its certificate has expired: ${about}. Renew it on the node`;
     case "CERT_NOT_YET_VALID":
-      return `its certificate is not valid yet: ${about}. Check the clocks`;
+      return validityProblem(certificate, code === "CERT_HAS_EXPIRED");
     case "ERR_TLS_CERT_ALTNAME_INVALID": {
       const names = certificate.subjectaltname ?? "no address";
       return `its certificate is for ${names}, not for ${expectedName(call, host)}: ${about}. Use one of those addresses, or create a certificate for this one`;
@@ -76,6 +80,22 @@ export function certificateProblem(call: CallTls, { host }: Address, socket: TLS
     default:
       return `its certificate is not signed by a trusted authority (${code}): ${about}. Specify the CA that signed it, such as the ca.crt from certs.sh`;
   }
+}
+
+/** OpenSSL does not say which certificate of the chain is outside its validity period. */
+function validityProblem(own: DetailedPeerCertificate, hasExpired: boolean): string {
+  const now = new Date();
+  const chain = new Set([own]);
+  // The loop also visits what it adds, and a root is its own issuer.
+  for (const { issuerCertificate } of chain) if (issuerCertificate) chain.add(issuerCertificate);
+  const invalid =
+    Array.from(chain).find((one) => (hasExpired ? new Date(one.valid_to) <= now : new Date(one.valid_from) > now)) ??
+    own;
+  const name = invalid === own ? "its certificate" : "the certificate of its CA";
+  const clock = `the caller's clock, which shows ${now.toISOString()}`;
+  if (!hasExpired) return `${name} is not valid yet: ${describe(invalid)}. Check ${clock}`;
+  const renew = invalid === own ? "Renew it on the node" : "Replace it on the nodes and clients";
+  return `${name} has expired: ${describe(invalid)}. ${renew}, or correct ${clock}`;
 }
 
 function describe({ subject, issuer, valid_from: from, valid_to: to }: PeerCertificate): string {

@@ -1,12 +1,29 @@
 import { stat } from "node:fs/promises";
-import { asRingtideError, type Clock, type Logger, type Timer } from "@ringtide/common";
-import { type CertificateFiles, type KeyMaterial, readKeyMaterial } from "./key-material.ts";
+import { type Address, addressText, asRingtideError, type Clock, type Logger, type Timer } from "@ringtide/common";
+import { type CertificateFiles, type CertificateValidity, type KeyMaterial, readKeyMaterial } from "./key-material.ts";
 
 /** How often the files are checked for changes. */
 const POLL_MS = 10_000;
 const DAY_MS = 24 * 60 * 60 * 1000;
 /** How long before a certificate expires the warnings start. */
-const WARN_BEFORE_MS = 14 * DAY_MS;
+const WARN_BEFORE_MS = 30 * DAY_MS;
+/** Nodes reconnect far more often than this, so an older rejection is of a peer that has stopped. */
+const REJECTION_MS = 30_000;
+
+export function certificateState(
+  { fromMs, untilMs }: CertificateValidity,
+  nowMs: number,
+): "valid" | "expiring" | "expired" | "not-yet-valid" {
+  if (nowMs < fromMs) return "not-yet-valid";
+  if (nowMs > untilMs) return "expired";
+  return untilMs - nowMs <= WARN_BEFORE_MS ? "expiring" : "valid";
+}
+
+/** A peer whose certificate this node did not accept. */
+interface Rejection {
+  readonly address: Address;
+  readonly reason: string;
+}
 
 export interface CertificatesOptions {
   readonly files: CertificateFiles;
@@ -28,6 +45,8 @@ export class Certificates {
   #lastStamp: string;
   #refusedStamp = "";
   #warnAtMs = Number.NEGATIVE_INFINITY;
+  #warnedStates = "";
+  readonly #rejections = new Map<string, { readonly rejection: Rejection; readonly atMs: number }>();
   #timer: Timer | undefined;
 
   private constructor(options: CertificatesOptions, current: KeyMaterial, stamp: string) {
@@ -51,6 +70,20 @@ export class Certificates {
     return this.#current;
   }
 
+  get status(): { readonly chain: readonly CertificateValidity[]; readonly rejected: readonly Rejection[] } {
+    return {
+      chain: this.#current.chain,
+      rejected: Array.from(this.#rejections.values(), ({ rejection }) => rejection),
+    };
+  }
+
+  /** Records why a peer's certificate was rejected, or that it was accepted. */
+  recordVerification(address: Address, reason: string | undefined): void {
+    const key = addressText(address);
+    if (reason === undefined) this.#rejections.delete(key);
+    else this.#rejections.set(key, { rejection: { address, reason }, atMs: this.#options.clock.monotonicMs() });
+  }
+
   close(): void {
     this.#timer?.cancel();
   }
@@ -65,6 +98,8 @@ export class Certificates {
 
   async #look(): Promise<void> {
     const { files, host, clock, logger } = this.#options;
+    for (const [key, { atMs }] of this.#rejections)
+      if (clock.monotonicMs() - atMs > REJECTION_MS) this.#rejections.delete(key);
     const stamp = await stampOf(files);
     // The three files do not change atomically, so wait until they are the same in two consecutive checks.
     const isSettled = stamp === this.#lastStamp;
@@ -74,7 +109,8 @@ export class Certificates {
         this.#current = await readKeyMaterial(files, host, clock.wallMs());
         this.#usedStamp = stamp;
         this.#warnAtMs = Number.NEGATIVE_INFINITY;
-        logger.info("certificate reloaded; new connections use it", { until: dateText(this.#current.endsAtMs) });
+        const untilMs = Math.min(...this.#current.chain.map((certificate) => certificate.untilMs));
+        logger.info("certificate reloaded; new connections use it", { until: dateText(untilMs) });
       } catch (error) {
         if (stamp !== this.#refusedStamp)
           logger.error("certificate reload failed; keeping the old certificate", {
@@ -86,16 +122,21 @@ export class Certificates {
     this.#warnOfEnd();
   }
 
-  /** Warns at startup and once per day if the certificate expires soon. */
+  /** Logs each certificate that is invalid or expires soon: when that changes, and once per day. */
   #warnOfEnd(): void {
-    const { clock, logger, files } = this.#options;
-    const nowMs = clock.wallMs();
-    const { endsAtMs } = this.#current;
-    if (nowMs < this.#warnAtMs || endsAtMs - nowMs > WARN_BEFORE_MS) return;
-    this.#warnAtMs = nowMs + DAY_MS;
-    const fields = { file: files.tls_certificate, until: dateText(endsAtMs) };
-    if (endsAtMs < nowMs) logger.error("the certificate has expired: other nodes and clients refuse it", fields);
-    else logger.warn("the certificate expires soon: renew it", fields);
+    const { clock, logger } = this.#options;
+    const { chain } = this.#current;
+    const states = chain.map((certificate) => certificateState(certificate, clock.wallMs()));
+    if (clock.monotonicMs() < this.#warnAtMs && states.join() === this.#warnedStates) return;
+    this.#warnAtMs = clock.monotonicMs() + DAY_MS;
+    this.#warnedStates = states.join();
+    for (const [i, { file, subject, fromMs, untilMs }] of chain.entries()) {
+      const fields = { file, subject, from: dateText(fromMs), until: dateText(untilMs) };
+      if (states[i] === "expiring") logger.warn("the certificate expires soon: renew it", fields);
+      if (states[i] === "expired")
+        logger.error("the certificate has expired: other nodes and clients refuse it", fields);
+      if (states[i] === "not-yet-valid") logger.error("the certificate is not valid yet: check the clock", fields);
+    }
   }
 }
 

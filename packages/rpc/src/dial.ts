@@ -183,6 +183,7 @@ function dialOnce(target: Target, tls: CallTls | undefined, tunnel?: Socket): Pr
       }
       socket = openTls(tcp, tls, address, {
         secured(problem) {
+          if (isNodeTls(tls)) tls.certificates.recordVerification(address, problem);
           if (problem === undefined) begin();
           else give(tlsError(tls, `${peer} is not trusted: ${problem}`));
         },

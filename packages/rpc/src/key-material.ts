@@ -18,7 +18,16 @@ export interface KeyMaterial {
   readonly authorities: Buffer;
   /** The TLS context for connections to other nodes. */
   readonly context: SecureContext;
-  readonly endsAtMs: number;
+  /** The node's certificate, and then its issuers. TLS needs all of them to be valid. */
+  readonly chain: readonly CertificateValidity[];
+}
+
+export interface CertificateValidity {
+  readonly kind: "node" | "ca";
+  readonly file: string;
+  readonly subject: string;
+  readonly fromMs: number;
+  readonly untilMs: number;
 }
 
 export const MIN_TLS = "TLSv1.2";
@@ -39,16 +48,30 @@ export async function readKeyMaterial(files: CertificateFiles, host: string, now
   const refuse = (cause: string) => refusal(files, "tls_certificate", cause);
   if (!own.checkPrivateKey(privateKeyIn(key, files)))
     throw refusal(files, "tls_key", "is not the key of tls_certificate");
-  if (nowMs > Date.parse(own.validTo)) throw refuse(`expired on ${own.validTo}: renew it`);
-  if (nowMs < Date.parse(own.validFrom)) throw refuse(`is not valid before ${own.validFrom}: check the clock`);
-  if (!isTrusted(chain, trusted)) throw refuse("is not signed by any of tls_authorities");
+  const clock = `this machine's clock shows ${new Date(nowMs).toISOString()}`;
+  if (nowMs > Date.parse(own.validTo)) throw refuse(`expired on ${own.validTo}: renew it (${clock})`);
+  if (nowMs < Date.parse(own.validFrom))
+    throw refuse(`is not valid before ${own.validFrom}: check the clock (${clock})`);
+  const path = pathOf(own, chain, trusted, nowMs);
+  if (!path.some((signed) => trusted.some((authority) => isSignedBy(signed, authority))))
+    throw refuse("is not signed by any of tls_authorities");
   if ((isIP(host) === 0 ? own.checkHost(host) : own.checkIP(host)) === undefined)
     throw refuse(
       `is for ${own.subjectAltName ?? "no address"}, but others reach this node as ${host} (cluster_rpc_ip)`,
     );
+  const validities = path.map(
+    (one): CertificateValidity => ({
+      kind: one === own ? "node" : "ca",
+      file: trusted.includes(one) ? files.tls_authorities : files.tls_certificate,
+      // A certificate with alternative names needs no subject.
+      subject: (one.subject || "no subject").replaceAll("\n", ", "),
+      fromMs: Date.parse(one.validFrom),
+      untilMs: Date.parse(one.validTo),
+    }),
+  );
   try {
     const context = createSecureContext({ cert: certificate, key, ca: authorities, minVersion: MIN_TLS });
-    return { certificate, key, authorities, context, endsAtMs: Date.parse(own.validTo) };
+    return { certificate, key, authorities, context, chain: validities };
   } catch (error) {
     throw refuse(`cannot be used: ${asRingtideError(error).message}`);
   }
@@ -84,15 +107,30 @@ function privateKeyIn(pem: Buffer, files: CertificateFiles): KeyObject {
   }
 }
 
-/** True if the first certificate chains to a trusted CA, directly or through the other certificates in its file. */
-function isTrusted(chain: readonly X509Certificate[], authorities: readonly X509Certificate[]): boolean {
-  let certificate: X509Certificate | undefined = chain[0];
-  for (let steps = 0; steps < chain.length && certificate !== undefined; steps++) {
-    const signed: X509Certificate = certificate;
-    if (authorities.some((authority) => isSignedBy(signed, authority))) return true;
-    certificate = chain.find((other) => other !== signed && isSignedBy(signed, other));
+/**
+ * Returns a certificate and its issuers, up to the root. Like OpenSSL, it prefers a trusted issuer, and among the copies
+ * of a renewed one, a copy that is valid. Other certificates in the files have no effect, even if they have expired.
+ */
+function pathOf(
+  own: X509Certificate,
+  chain: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
+  nowMs: number,
+): X509Certificate[] {
+  const usableUntilMs = ({ validFrom, validTo }: X509Certificate): number =>
+    nowMs < Date.parse(validFrom) ? 0 : Date.parse(validTo);
+  const candidates = [trusted, chain].flatMap((list) => list.toSorted((a, b) => usableUntilMs(b) - usableUntilMs(a)));
+  const path: X509Certificate[] = [];
+  let next: X509Certificate | undefined = own;
+  while (next !== undefined) {
+    const signed: X509Certificate = next;
+    path.push(signed);
+    if (signed.subject === signed.issuer && signed.verify(signed.publicKey)) break;
+    next = candidates.find(
+      (issuer) => path.every((known) => known.fingerprint256 !== issuer.fingerprint256) && isSignedBy(signed, issuer),
+    );
   }
-  return false;
+  return path;
 }
 
 function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {

@@ -61,6 +61,9 @@ function contextOf({ certificate, key, authorities }: KeyMaterial) {
 function reasonOf(error: NodeJS.ErrnoException, { authorizationError }: TLSSocket): string {
   // Node's types declare an Error, but the value is a code.
   const refused = authorizationError as unknown;
+  if (refused === "CERT_HAS_EXPIRED") return "the caller's certificate or that of its CA has expired";
+  if (refused === "CERT_NOT_YET_VALID")
+    return "the caller's certificate or that of its CA is not valid yet: check this node's clock";
   if (refused) return `the caller has no certificate signed by tls_authorities (${String(refused)})`;
   if (error.code === "ECONNRESET") return "the caller aborted the handshake: it may not trust this node's certificate";
   return handshakeText(error);
