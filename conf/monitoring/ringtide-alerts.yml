@@ -273,6 +273,43 @@ groups:
             Connections above max_concurrent_client_num are refused. Look for clients that open a session per request,
             or raise the limit.
 
+      - alert: RingtideCertificateExpiring
+        expr: ringtide_certificate_expiry_timestamp_seconds - time() < 30 * 86400 > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate of node {{ $labels.instance }} expires within 30 days"
+          description: >-
+            nodetool doctor names the certificate. Renew it, or nodes and clients will be unable to connect.
+
+      # Uses the last known value, because an expired certificate also makes scrapes fail.
+      - alert: RingtideCertificateExpired
+        expr: last_over_time(ringtide_certificate_expiry_timestamp_seconds[3d]) <= time()
+        labels: { severity: critical }
+        annotations:
+          summary: "A certificate of node {{ $labels.instance }} has expired"
+          description: >-
+            New TLS connections fail. Replace the certificate's files; the node loads them without a restart.
+
+      - alert: RingtideCertificateNotYetValid
+        expr: ringtide_certificate_valid_in_seconds > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A certificate of node {{ $labels.instance }} is not valid yet"
+          description: >-
+            New TLS connections between nodes fail. Check the node's clock.
+
+      - alert: RingtideClientConnectionsUsedUp
+        expr: ringtide_client_connections > 0.9 * ringtide_client_connections_limit
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The open file limit of node {{ $labels.instance }} leaves little room for more clients"
+          description: >-
+            Further connections will be refused. Raise the limit (LimitNOFILE in the systemd unit, or ulimit -n) and
+            restart the node.
+
       - alert: RingtideOpenFilesUsedUp
         expr: process_open_fds{job="ringtide"} > 0.9 * process_max_fds{job="ringtide"}
         for: 5m

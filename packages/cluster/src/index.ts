@@ -37,6 +37,7 @@ export {
   type NodeHistory,
   type NodeSettings,
   type NodeStatus,
+  type OpenFilesStatus,
   type ReceiversStatus,
   type ReplicaStatus,
   replicaIn,
@@ -51,6 +52,7 @@ export type { Consistency, OnServed, Served } from "./coordinator/group-reader.t
 export type { ListedQuery, OwnQueries, QueriesQuestion } from "./coordinator/node-queries.ts";
 export type { RestoreReport } from "./data/restore-request.ts";
 export type { NewSeries } from "./data/series-limit.ts";
+export { DataFileDescriptors } from "./disks/open-files.ts";
 export type { RestorePlan } from "./formation/restored.ts";
 export type { ClusterFront } from "./front.ts";
 export { type GroupBudgets, groupShares } from "./group/group-host.ts";

@@ -296,10 +296,15 @@ export const ERRORS = {
     retryable: true,
     outcomeUnknown: true,
   }),
-  ADDRESS_IN_USE: spec(4004, 500, "Another process listens on that port."),
-  TOO_MANY_CONNECTIONS: spec(4005, 413, "Connections or sessions have reached max_concurrent_client_num.", {
-    retryable: true,
-  }),
+  ADDRESS_IN_USE: spec(4004, 500, "Another process listens on that port, or an outgoing connection holds it."),
+  TOO_MANY_CONNECTIONS: spec(
+    4005,
+    413,
+    "Connections or sessions have reached max_concurrent_client_num, or what the open file limit allows.",
+    {
+      retryable: true,
+    },
+  ),
   UNAUTHENTICATED: spec(4006, 600, "Credentials are missing or wrong."),
   HOST_UNRESOLVED: spec(4007, 706, "A host name does not resolve."),
   TLS_FAILED: spec(

@@ -1,9 +1,11 @@
 import type { Socket } from "node:net";
-import type { Port } from "@ringtide/rpc";
+import type { RingtideError } from "@ringtide/common";
+import { type Port, remoteOf } from "@ringtide/rpc";
 
 /** A TCP connection, from before its TLS handshake. */
 export interface Connection {
   readonly key: string;
+  readonly remote: string;
   readonly socket: Socket;
   /** The functions that abort its requests, the first of which is being served. */
   readonly requests: Set<() => void>;
@@ -22,12 +24,14 @@ export interface Connection {
 export class Connections {
   readonly #limit: number;
   readonly #reports: Port["reports"];
+  readonly #budget: Port["budget"];
   /** By the addresses of both ends, which a TLS socket shares with its TCP socket. */
   readonly #all = new Map<string, Connection>();
   /** In least recently used order. */
   readonly #idle = new Set<Connection>();
 
-  constructor(limit: number, reports: Port["reports"]) {
+  constructor(limit: number, { reports, budget }: Port) {
+    this.#budget = budget;
     this.#limit = limit;
     this.#reports = reports;
   }
@@ -38,6 +42,7 @@ export class Connections {
     if (socket.destroyed || socket.remoteAddress === undefined) return void socket.destroy();
     const connection: Connection = {
       key,
+      remote: remoteOf(socket),
       socket,
       requests: new Set(),
       served: Promise.resolve(),
@@ -58,6 +63,18 @@ export class Connections {
   /** Returns undefined if the connection has closed. */
   of(socket: Socket): Connection | undefined {
     return this.#all.get(keyOf(socket));
+  }
+
+  /** A connection beyond the node's budget also replaces an idle one. Returns the error if there is none. */
+  refusalOf({ remote }: Connection): RingtideError | undefined {
+    const budget = this.#budget;
+    if (budget === undefined || budget.admits(remote)) return undefined;
+    for (const idle of this.#idle) {
+      if (idle.requests.size > 0 || !budget.replace(idle.socket, remote)) continue;
+      this.close(idle);
+      return undefined;
+    }
+    return budget.refusalOf(remote);
   }
 
   setBusy(connection: Connection): void {

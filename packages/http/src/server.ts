@@ -83,7 +83,7 @@ export class HttpServer<Caller> {
     this.#port = port;
     this.#router = new Router(options.routes());
     this.#access = new Access(options.access);
-    this.#connections = new Connections(options.limits.maxRequests + RESERVE_CONNECTIONS, port.reports);
+    this.#connections = new Connections(options.limits.maxRequests + RESERVE_CONNECTIONS, port);
   }
 
   /** Returns undefined if the port is disabled or cannot be opened. */
@@ -225,7 +225,10 @@ export class HttpServer<Caller> {
     const route = this.#router.find(method, request.path);
     if (route === undefined) return this.#answerWithoutRoute(method, request);
     try {
-      if (route.isPublic === true) return await route.handle(request);
+      if (route.isPublic === true) {
+        this.#port.budget?.protect(exchange.connection.remote);
+        return await route.handle(request);
+      }
       const refusal = this.#access.foreignPage(request);
       if (refusal !== undefined) throw refusal;
       this.#admit(exchange);
@@ -269,6 +272,11 @@ export class HttpServer<Caller> {
         "TOO_MANY_CONNECTIONS",
         `this port has ${maxRequests} requests in progress, the limit of max_concurrent_client_num: retry later`,
       );
+    }
+    const refusal = this.#connections.refusalOf(exchange.connection);
+    if (refusal !== undefined) {
+      exchange.response.setHeader("connection", "close");
+      throw refusal;
     }
     this.#admitted.add(exchange);
     this.#connections.setBusy(exchange.connection);

@@ -1,6 +1,6 @@
 import { createServer, type Socket } from "node:net";
 import { asRingtideError, type DoorName, RingtideError, type Timer } from "@ringtide/common";
-import { type Guest, type Port, TLS_ONLY } from "@ringtide/rpc";
+import { type Guest, type Port, remoteOf, TLS_ONLY } from "@ringtide/rpc";
 import type { Door, DoorHost } from "@ringtide/session";
 import { Frames } from "@ringtide/thrift";
 import { answer } from "./calls.ts";
@@ -43,10 +43,10 @@ async function openPort(host: DoorHost, clients: Clients): Promise<Port | undefi
   let count = 0;
   const accept = (socket: Socket, refusal?: RingtideError) => {
     if (port === undefined) return;
-    const { reports } = port;
+    const { reports, budget } = port;
     reports.connections(++count);
     socket.on("close", () => reports.connections(--count));
-    clients.accept(socket, { door: "iotdb", refusal, reports });
+    clients.accept(socket, { door: "iotdb", refusal: refusal ?? budget?.refusalOf(remoteOf(socket)), reports });
   };
   const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS }, (socket) =>
     accept(socket),
@@ -143,7 +143,7 @@ class Connection {
   constructor(socket: Socket, options: DoorOptions, unfinished: { bytes: number }, events: ConnectionEvents) {
     this.#socket = socket;
     this.#options = options;
-    this.#client = new ClientConnection(options, `${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`);
+    this.#client = new ClientConnection(options, remoteOf(socket));
     this.#frames = new Frames(options.maxMessageBytes);
     this.#unfinished = unfinished;
     this.#events = events;

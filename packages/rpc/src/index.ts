@@ -1,7 +1,9 @@
 export { listenWhenFree } from "./busy-ports.ts";
 export type { CallTls, ClientTls } from "./call-tls.ts";
-export { Certificates } from "./certificates.ts";
+export { Certificates, certificateState } from "./certificates.ts";
+export { ConnectionBudget, remoteOf, SPARE_CONNECTIONS_PER_PORT } from "./connection-budget.ts";
 export { doorPort, type OpenDoorPort, openOptional } from "./door-port.ts";
+export type { CertificateValidity } from "./key-material.ts";
 export type { Guest, Guests } from "./listener.ts";
 export { createNet, type NetOptions } from "./net.ts";
 export { type Port, PortOpener, type PortRules, type PortTls, TLS_ONLY } from "./port.ts";

@@ -169,7 +169,9 @@ class GrpcListener implements Listener, CallHost {
   #handOver(socket: Socket, { remote, refusal }: ConnectionWatch, guests: Guests): void {
     this.#connections.delete(remote);
     refusal?.report?.();
-    if (this.#port !== undefined) guests(socket, { refusal: refusal?.error, reports: this.#port.reports });
+    if (this.#port === undefined) return;
+    const { budget, reports } = this.#port;
+    guests(socket, { refusal: refusal?.error ?? budget?.refusalOf(remote), reports });
   }
 
   #tooMany(): Refusal {
@@ -202,7 +204,7 @@ class GrpcListener implements Listener, CallHost {
     return Math.max(MIN_WINDOW_BYTES, Math.min(WINDOW_BYTES, Math.floor(sharedWindowBytes / this.#accepted)));
   }
 
-  admit(caller: Caller): void {
+  admit(caller: Caller, path?: string): void {
     if (this.#closing) throw this.#stopping();
     const connection = this.#connections.get(caller.remote);
     if (connection?.refusal !== undefined) {
@@ -210,7 +212,19 @@ class GrpcListener implements Listener, CallHost {
       connection.refusal.report?.();
       throw connection.refusal.error;
     }
+    if (path !== undefined) this.#checkBudget(caller, path);
     this.#options.authorize?.(caller);
+  }
+
+  #checkBudget({ remote }: Caller, path: string): void {
+    const budget = this.#port?.budget;
+    if (budget === undefined || budget.admits(remote)) return;
+    if (this.#options.operatorMethods?.some((method) => path.endsWith(`/${method}`))) {
+      budget.protect(remote);
+      return;
+    }
+    this.#connections.get(remote)?.sayGoodbye();
+    throw budget.refusalOf(remote);
   }
 
   failed(caller: Caller, error: unknown): void {

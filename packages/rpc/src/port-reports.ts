@@ -35,10 +35,10 @@ export class PortReports {
     this.#connections.set(count, this.#label);
   }
 
-  /** Records a connection above the port's limit. */
-  aboveLimit(remote: string | undefined): void {
+  /** Records a connection above a limit. */
+  aboveLimit(remote: string | undefined, reason = "the port has reached its connection limit"): void {
     this.#counters.refused.add(1, this.#label);
-    this.log("warn", "refused a connection: the port has reached its connection limit", remote, {
+    this.log("warn", `refused a connection: ${reason}`, remote, {
       code: "TOO_MANY_CONNECTIONS",
     });
   }
@@ -76,7 +76,7 @@ function countersIn(metrics: Metrics): Counters {
   return {
     denied: counter("denied", "Connections from addresses that are not in the port's allowlist"),
     garbage: counter("garbage", "Connections closed because of malformed input"),
-    refused: counter("refused", "Connections refused because the port reached its limit"),
+    refused: counter("refused", "Connections refused because of max_concurrent_client_num or the open file limit"),
     tlsFailures: counter(
       "tls_failures",
       "Connections refused because the TLS handshake failed or the caller did not use TLS",

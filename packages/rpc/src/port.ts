@@ -2,6 +2,7 @@ import { BlockList, type Server, type Socket } from "node:net";
 import type { Address, Network } from "@ringtide/common";
 import { listenWhenFree } from "./busy-ports.ts";
 import type { Certificates } from "./certificates.ts";
+import { type ConnectionBudget, PortBudget, remoteOf } from "./connection-budget.ts";
 import { type PortEnvironment, PortReports } from "./port-reports.ts";
 import { TLS_HANDSHAKE } from "./settings.ts";
 import { TlsServer } from "./tls-server.ts";
@@ -11,6 +12,8 @@ export interface PortRules {
   /** The allowlist. An empty list allows all addresses. */
   readonly allowed?: readonly Network[];
   readonly tls?: PortTls;
+  /** The limit that the port shares with others. */
+  readonly budget?: ConnectionBudget | undefined;
 }
 
 export interface PortTls {
@@ -38,6 +41,8 @@ export interface Port {
   readonly address: Address;
   /** Where the protocol reports misbehaving callers. */
   readonly reports: PortReports;
+  /** The protocol must ask it before it serves a client. */
+  readonly budget: PortBudget | undefined;
   /** Stops accepting connections. Resolves when all existing ones have closed. */
   close(): Promise<void>;
 }
@@ -75,6 +80,7 @@ export class PortOpener {
 class GuardedPort implements Port {
   readonly address: Address;
   readonly reports: PortReports;
+  readonly budget: PortBudget | undefined;
   readonly #server: Server;
   readonly #rules: PortRules;
   readonly #protocol: PortProtocol;
@@ -88,6 +94,7 @@ class GuardedPort implements Port {
   constructor(server: Server, address: Address, rules: PortRules, protocol: PortProtocol, reports: PortReports) {
     this.address = address;
     this.reports = reports;
+    this.budget = rules.budget && new PortBudget(rules.budget, reports);
     this.#server = server;
     this.#rules = rules;
     this.#protocol = protocol;
@@ -121,7 +128,10 @@ class GuardedPort implements Port {
     if (this.#allowed !== undefined && !isIn(this.#allowed, socket.remoteAddress)) {
       this.reports.denied(socket.remoteAddress);
       socket.destroy();
-    } else if (this.#tls === undefined) this.#serve(socket);
+      return;
+    }
+    this.budget?.add(socket);
+    if (this.#tls === undefined) this.#serve(socket);
     else this.#awaitFirstByte(socket, this.#tls);
   }
 
@@ -175,10 +185,6 @@ class GuardedPort implements Port {
       for (const socket of this.#waiting.values()) socket.destroy();
     });
   }
-}
-
-function remoteOf({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`;
 }
 
 function listOf(networks: readonly Network[]): BlockList | undefined {

@@ -147,7 +147,7 @@ export class CallServer {
     const call = new ServedCall(stream, { remote, metadata: metadataOf(headers) }, this.#host, gzip);
     const path = headers[":path"] ?? "";
     try {
-      this.#host.admit(call.caller);
+      this.#host.admit(call.caller, path);
       const serve = this.#methods.get(path);
       // Released sync clients and backup tools look for the method path in this message.
       if (serve === undefined) throw new RingtideError("UNSUPPORTED", `this port has no method ${path}`);

@@ -9,8 +9,8 @@ import { errorTrailers, OK_TRAILERS, RESPONSE_HEAD } from "./status.ts";
 export interface CallHost {
   readonly maxMessageBytes: number;
   readonly gzip: GzipThreads;
-  /** Throws to refuse the call. */
-  admit(caller: Caller): void;
+  /** Throws to refuse the call. `path` is the method of a new stream, and undefined for later calls on that stream. */
+  admit(caller: Caller, path?: string): void;
   /** Called with every error that ends a call. */
   failed(caller: Caller, error: unknown): void;
 }

@@ -1,9 +1,10 @@
 import type { ClusterOptions, ClusterVersion, Ports } from "@ringtide/cluster";
 import type { Compression, Compute, Config, DoorName, HttpClient, Passwords } from "@ringtide/common";
 import type { ScanThreads } from "@ringtide/query";
-import type { Guests, OpenDoorPort } from "@ringtide/rpc";
+import type { Certificates, Guests, OpenDoorPort } from "@ringtide/rpc";
 import type { Audit, ReceiversConfig } from "@ringtide/session";
 import type { EncoderVersion } from "@ringtide/tsfile";
+import type { OpenFileBudget } from "./open-file-budget.ts";
 import type { ConfigReload } from "./reload.ts";
 
 /** Network access for the listeners that do not use Ringtide's own protocol. */
@@ -51,6 +52,8 @@ export interface NodeOptions {
   readonly resolves?: (host: string) => Promise<boolean>;
   /** Without it, only Ringtide's own protocol is served. */
   readonly sockets?: DoorSockets;
+  readonly certificates?: Certificates | undefined;
+  readonly openFiles?: OpenFileBudget | undefined;
   /** The newest block encoder that this node advertises, to simulate an older release. Default: the newest. */
   readonly encoderVersion?: EncoderVersion;
   /** The newest cluster version that this node advertises. Default: the newest. */

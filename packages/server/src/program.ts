@@ -24,6 +24,7 @@ import {
   holdingClock,
   limitGarbage,
   machineMemory,
+  openFileLimit,
   openLevelKv,
   readConfigFiles,
   releaseUnusedMemory,
@@ -35,7 +36,7 @@ import {
 } from "@ringtide/common/node";
 import { systemHttp } from "@ringtide/common/node/http";
 import { CLIENT_SERVICE } from "@ringtide/proto";
-import { createNet } from "@ringtide/rpc";
+import { createNet, type NetOptions } from "@ringtide/rpc";
 import { type Arguments, readArguments, textFor } from "./arguments.ts";
 import { auditTo } from "./audit-log.ts";
 import { consoleUrl } from "./console/files.ts";
@@ -45,6 +46,7 @@ import { RealSockets } from "./doors/sockets.ts";
 import { firstPasswordOption } from "./first-password-file.ts";
 import { Node } from "./node.ts";
 import type { NodeOptions } from "./node-options.ts";
+import { OpenFileBudget } from "./open-file-budget.ts";
 import { OPEN_TO_ALL } from "./operator/reports.ts";
 import { issueOwnerKey, ownerDoor, writeOwnerDoor } from "./owner-files.ts";
 import { stayAliveUntil, stopBySignal } from "./process.ts";
@@ -94,10 +96,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const metrics = createMetrics();
   const stop = new AbortController();
   const environment = { logger, metrics, clock: systemClock, signal: stop.signal };
-  const rules = await openDoorRules(config, args.home, environment);
-  const sockets = new RealSockets(config, rules, environment);
-  const guestsOf = (service: string) => (service === CLIENT_SERVICE ? sockets.admit : undefined);
-  const net = createNet({ ...environment, ...rules.net, guestsOf });
+  const { net, disk, ...connections } = await openResources(config, args.home, environment);
   const resolves = (host: string) => net.resolves(host);
   await checkStart(config, { mode: args.join === undefined ? "seed" : "add", firstFormation, resolves });
   const firstPassword = firstPasswordOption(firstFormation);
@@ -115,7 +114,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     receivers,
     http: systemHttp,
     home: args.home,
-    ports: wrap({ ...MACHINE, net, compute, ...writeThreads(config), logger, metrics }),
+    ports: wrap({ ...MACHINE, disk, net, compute, ...writeThreads(config), logger, metrics }),
     parsing: createCompute({ threads: 1, isUrgent: true }),
     scans: scanThreads(config),
     heapLimitBytes: machineMemory().heapLimitBytes,
@@ -127,7 +126,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     join: args.join,
     signal: stop.signal,
     resolves,
-    sockets,
+    ...connections,
   });
   // The timers of this clock keep the process alive, so a hung shutdown cannot exit as if it were clean.
   const heed = stopBySignal({ clock: holdingClock, logger, graceMs: config.shutdownGraceMs, die: fail }, (signal) => {
@@ -141,6 +140,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   }, fail);
   stayAliveUntil(node);
   const { cluster } = await node;
+  if (connections.openFiles !== undefined) connections.openFiles.nodeCount = () => cluster.members.length;
   giveUp?.cancel();
   writeOwnerDoor(dataDirectory, ownerDoor(config, args.home));
   warnWhenOpen(cluster, config, logger);
@@ -148,6 +148,24 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   announceReady(cluster, config);
   // The compaction thread starts later, under load, and can reuse the code compiled so far.
   flushCompileCache();
+}
+
+/** Sets up the network and the disk, which share the open file limit. */
+async function openResources(
+  config: Config,
+  home: string,
+  environment: NetOptions,
+): Promise<Pick<Ports, "net" | "disk"> & Pick<NodeOptions, "sockets" | "certificates" | "openFiles">> {
+  const limit = openFileLimit();
+  const openFiles =
+    limit === undefined ? undefined : new OpenFileBudget(limit, config, { ...environment, disk: MACHINE.disk });
+  if (openFiles !== undefined)
+    environment.logger.info("open file limit", { limit, maxClientConnections: openFiles.connections.limit() });
+  const rules = await openDoorRules(config, home, environment, openFiles?.connections);
+  const sockets = new RealSockets(config, rules, environment);
+  const guestsOf = (service: string) => (service === CLIENT_SERVICE ? sockets.admit : undefined);
+  const net = createNet({ ...environment, ...rules.net, guestsOf });
+  return { net, disk: openFiles?.dataFiles.disk ?? MACHINE.disk, sockets, certificates: rules.certificates, openFiles };
 }
 
 /** Sets up what a running node reads again: its configuration and its receivers of alerts. */

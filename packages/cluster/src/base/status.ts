@@ -151,6 +151,34 @@ export interface DoorsStatus {
   readonly clientPorts?: readonly ProtocolStatus[];
   /** The configured port numbers that the node could not open. Absent if there are none. */
   readonly unopenedPorts?: Readonly<Partial<Record<DoorName, number>>>;
+  /** Absent without TLS, and before 0.6. */
+  readonly certificates?: CertificatesStatus | undefined;
+  /** Absent if the system does not report its limit, and before 0.6. */
+  readonly openFiles?: OpenFilesStatus | undefined;
+}
+
+interface CertificatesStatus {
+  /** The node's certificate, and then its issuers. */
+  readonly chain: readonly {
+    readonly kind: "node" | "ca";
+    readonly file: string;
+    readonly subject: string;
+    readonly fromMs: number;
+    readonly untilMs: number;
+  }[];
+  /** The peers whose certificates the node has recently rejected. */
+  readonly rejected: readonly { readonly address: Address; readonly reason: string }[];
+}
+
+export interface OpenFilesStatus {
+  readonly limit: number;
+  /** On all client ports together. */
+  readonly connections: number;
+  readonly maxConnections: number;
+  /** The connections refused since the node started, and the age of the last refusal. */
+  readonly refusals?: { readonly count: number; readonly agoMs: number } | undefined;
+  /** The data files that keep no descriptor. */
+  readonly linkedFiles: number;
 }
 
 /** What a node did in 10 s. The latencies are 99th percentiles, and null if there was no such call. */

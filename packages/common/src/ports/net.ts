@@ -72,6 +72,8 @@ export interface ListenOptions {
   readonly sharedWindowBytes?: number;
   /** The log text for callers that speak Thrift, as IoTDB clients do. Their connections are closed. */
   readonly thriftCallers?: string;
+  /** Methods that are served even if the open file limit leaves no room for more clients. */
+  readonly operatorMethods?: readonly string[];
   /** Called before any handler. Throws to refuse the call. */
   readonly authorize?: (caller: Caller) => void;
 }

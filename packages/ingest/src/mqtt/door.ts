@@ -1,7 +1,7 @@
 import { createServer, type Socket } from "node:net";
 import { type Clock, RingtideError } from "@ringtide/common";
 import { isSameMachine } from "@ringtide/http";
-import { TLS_ONLY } from "@ringtide/rpc";
+import { remoteOf, TLS_ONLY } from "@ringtide/rpc";
 import type { Door, DoorHost, OpenDoor } from "@ringtide/session";
 import type { Connection, Link } from "./connection.ts";
 import { CONNECT_MS } from "./message.ts";
@@ -36,7 +36,7 @@ async function open(host: DoorHost): Promise<OpenDoor> {
     },
   });
   if (port === undefined) return CLOSED;
-  const { reports } = port;
+  const { reports, budget } = port;
   const listener = new MqttListener(host, reports);
   reports.connections(0);
 
@@ -46,7 +46,7 @@ async function open(host: DoorHost): Promise<OpenDoor> {
       sockets.delete(socket);
       reports.connections(sockets.size);
     });
-    serve(socket, listener.accept(linkOf(socket, host.clock), refusal));
+    serve(socket, listener.accept(linkOf(socket, host.clock), refusal ?? budget?.refusalOf(remoteOf(socket))));
   }
 
   return {
@@ -67,7 +67,7 @@ function serve(socket: Socket, connection: Connection): void {
 
 function linkOf(socket: Socket, clock: Clock): Link {
   return {
-    from: `${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`,
+    from: remoteOf(socket),
     isLocal: isSameMachine(socket),
     // After the client's FIN, a write would destroy the socket along with what it has not delivered yet.
     write: (bytes) => !socket.writable || socket.write(bytes),

@@ -59,6 +59,7 @@ export function clientDoor(net: Net, readiness: Readiness): Door {
       const listener = await net.listen(address, {
         service: CLIENT_SERVICE,
         handlers: handlers({ readiness, calls }),
+        operatorMethods: ["NodeStatus", "Ring", "Operate"],
         maxConnections: config.maxConcurrentClientNum,
         maxMessageBytes: config.raftLogBufferSize + FRAMING_ROOM_BYTES,
       });

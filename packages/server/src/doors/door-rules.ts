@@ -1,11 +1,13 @@
 import { resolve } from "node:path";
-import { type Clock, type Config, DOORS, type DoorName, doorSettings, type Logger } from "@ringtide/common";
+import { type Clock, type Config, type DoorName, doorSettings, type Logger } from "@ringtide/common";
 import { CLIENT_SERVICE, SYNC_SERVICE } from "@ringtide/proto";
-import { Certificates, type NetOptions, type PortRules, type PortTls } from "@ringtide/rpc";
+import { Certificates, type ConnectionBudget, type NetOptions, type PortRules, type PortTls } from "@ringtide/rpc";
+import { clientPortsOf } from "../open-file-budget.ts";
 
 /** Which connections each port accepts, and the settings for calls to other nodes. */
 export interface DoorRules {
   readonly net: Pick<NetOptions, "rulesOf" | "tls" | "compresses" | "ownPorts">;
+  readonly certificates: Certificates | undefined;
   readonly of: (door: DoorName) => PortRules;
 }
 
@@ -14,13 +16,14 @@ export async function openDoorRules(
   config: Config,
   home: string,
   environment: { readonly clock: Clock; readonly logger: Logger },
+  budget?: ConnectionBudget,
 ): Promise<DoorRules> {
   const { tls, internalAllow } = config;
   const certificates = tls === "off" ? undefined : await openCertificates(config, home, environment);
   const tlsOf = (asksCertificate: boolean): { readonly tls?: PortTls } =>
     certificates === undefined ? {} : { tls: { certificates, isRequired: tls === "required", asksCertificate } };
   const internal = { allowed: internalAllow, ...tlsOf(true) };
-  const rulesOf = (door: DoorName) => ({ allowed: doorSettings(config, door).allowed, ...tlsOf(false) });
+  const rulesOf = (door: DoorName) => ({ allowed: doorSettings(config, door).allowed, budget, ...tlsOf(false) });
   const doors = new Map([
     [CLIENT_SERVICE, rulesOf("client")],
     [SYNC_SERVICE, rulesOf("sync")],
@@ -33,14 +36,9 @@ export async function openDoorRules(
       compresses: config.rpcCompressionEnable,
       ...(certificates !== undefined && { tls: { certificates, isOptional: tls === "optional" } }),
     },
+    certificates,
     of: rulesOf,
   };
-}
-
-/** The numbers of all enabled ports except the internal ones. */
-function clientPortsOf(config: Config): number[] {
-  const doors = Object.keys(DOORS) as DoorName[];
-  return doors.map((door) => doorSettings(config, door).address.port).filter((port) => port !== 0);
 }
 
 function openCertificates(

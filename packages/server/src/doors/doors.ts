@@ -38,12 +38,15 @@ export class Doors {
 
   /** The listeners' part of the node's status. */
   get status(): DoorsStatus {
+    const { certificates, openFiles } = this.#options;
     const { clientPorts = [], protocols = [] } = Object.groupBy(this.#protocols.status, ({ protocol }) =>
       isClientPort(protocol) ? "clientPorts" : "protocols",
     );
     const { shedWrites } = this.#protocols;
     return {
       ...(shedWrites && { shedWrites }),
+      ...(certificates !== undefined && { certificates: certificates.status }),
+      ...(openFiles !== undefined && { openFiles: openFiles.status }),
       ...(protocols.length > 0 && { protocols }),
       ...(clientPorts.length > 0 && { clientPorts }),
       ...(this.#unopened.size > 0 && { unopenedPorts: Object.fromEntries(this.#unopened) }),

@@ -4,6 +4,7 @@ import type { FragmentMemory } from "@ringtide/query";
 import type { Readiness, Serving } from "../readiness.ts";
 import { AlertMetrics } from "./alert-metrics.ts";
 import { BackupMetrics } from "./backup-metrics.ts";
+import { ConnectionMetrics } from "./connection-metrics.ts";
 import { CopyMetrics } from "./copy-metrics.ts";
 import { DiskMetrics } from "./disk-metrics.ts";
 import { HealthMetrics } from "./health-metrics.ts";
@@ -177,6 +178,7 @@ export class NodeMetrics {
         readonly serving: ServingMetrics;
         readonly replicas: ReplicaMetrics;
         readonly disks: DiskMetrics;
+        readonly connections: ConnectionMetrics;
         readonly copies: CopyMetrics;
         readonly backups: BackupMetrics;
         readonly alerts: AlertMetrics;
@@ -223,6 +225,7 @@ export class NodeMetrics {
         serving: new ServingMetrics(this.#options),
         replicas: new ReplicaMetrics(metrics),
         disks: new DiskMetrics(metrics),
+        connections: new ConnectionMetrics(metrics),
         copies: new CopyMetrics(metrics),
         backups: new BackupMetrics(metrics),
         alerts: new AlertMetrics(metrics),
@@ -230,7 +233,9 @@ export class NodeMetrics {
       };
       this.#ofCluster.serving.read(readiness.serving);
       this.#ofCluster.replicas.read(readiness.serving.cluster);
-      this.#ofCluster.disks.read(readiness.serving.cluster.localStatus());
+      const status = readiness.serving.cluster.localStatus();
+      this.#ofCluster.disks.read(status);
+      this.#ofCluster.connections.read(status, clock.wallMs());
       this.#ofCluster.copies.read(readiness.serving.cluster);
       this.#ofCluster.backups.read(readiness.serving);
       this.#ofCluster.alerts.read(readiness.serving);

@@ -4,6 +4,7 @@ import { toleranceOf } from "../health/sites.ts";
 import type { Serving, Statuses } from "../readiness.ts";
 import { alertProblems } from "./alert-problems.ts";
 import { backupProblems } from "./backup-problems.ts";
+import { certificateProblems, certificateRemarks } from "./certificate-problems.ts";
 import { installationOf } from "./commands.ts";
 import { continuousProblems, continuousRemarks } from "./continuous-problems.ts";
 import { damageProblems } from "./damage-problems.ts";
@@ -16,6 +17,7 @@ import { linkProblems } from "./link-problems.ts";
 import { moveProblems } from "./move-problems.ts";
 import { mqttProblems, mqttRemarks } from "./mqtt-problems.ts";
 import { deadNodeProblems, nodeProblems, nodeRemarks, noticeRemarks } from "./node-problems.ts";
+import { openFileProblems, openFileRemarks } from "./open-file-problems.ts";
 import { protocolProblems, protocolRemarks } from "./protocol-problems.ts";
 import { protocolsReport } from "./protocols.ts";
 import { repairProblems } from "./repair-problems.ts";
@@ -74,6 +76,7 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
 export function problemsOf(evidence: Evidence): readonly Problem[] {
   return [
     forceProblems,
+    certificateProblems,
     nodeProblems,
     deadNodeProblems,
     timeProblems,
@@ -90,6 +93,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     backupProblems,
     continuousProblems,
     alertProblems,
+    openFileProblems,
     protocolProblems,
     mqttProblems,
     settingProblems,
@@ -105,6 +109,8 @@ export function remarksOf(evidence: Evidence): readonly Remark[] {
     diskRemarks,
     trashRemarks,
     continuousRemarks,
+    certificateRemarks,
+    openFileRemarks,
     protocolRemarks,
     mqttRemarks,
     settingRemarks,

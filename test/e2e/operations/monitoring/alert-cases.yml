@@ -238,3 +238,32 @@ tests:
         exp_samples:
           - { labels: '{alertname="RingtideSeriesNearLimit", instance="a"}', value: 1 }
           - { labels: '{alertname="RingtideSeriesLimit", instance="b"}', value: 1 }
+
+  - name: a certificate raises an alert until it is renewed, even if its expiry ends the scrapes
+    interval: 1m
+    input_series:
+      - { series: 'ringtide_certificate_expiry_timestamp_seconds{job="ringtide", instance="a"}', values: "5400x90" }
+      - { series: 'ringtide_certificate_expiry_timestamp_seconds{job="ringtide", instance="b"}', values: "2500000x90 2700000x30" }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 70m
+        exp_samples:
+          - { labels: '{alertname="RingtideCertificateExpiring", instance="a"}', value: 1 }
+          - { labels: '{alertname="RingtideCertificateExpiring", instance="b"}', value: 1 }
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 2h
+        exp_samples:
+          - { labels: '{alertname="RingtideCertificateExpired", instance="a"}', value: 1 }
+
+  - name: other causes of refused connections raise alerts
+    interval: 1m
+    input_series:
+      - { series: 'ringtide_certificate_valid_in_seconds{job="ringtide", instance="a"}', values: "1e9x10" }
+      - { series: 'ringtide_client_connections{job="ringtide", instance="b"}', values: "550x10" }
+      - { series: 'ringtide_client_connections_limit{job="ringtide", instance="b"}', values: "560x10" }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RingtideCertificateNotYetValid", instance="a"}', value: 1 }
+          - { labels: '{alertname="RingtideClientConnectionsUsedUp", instance="b"}', value: 1 }

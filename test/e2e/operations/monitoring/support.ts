@@ -58,7 +58,8 @@ export function promtool(args: readonly string[], input = ""): string {
 /** The sections of the manual's list of metrics, each with a pattern for the names after `ringtide_`. */
 const SUBJECTS: Readonly<Record<string, RegExp>> = {
   Node: /^(?:process|build|clocks?|main_loop|memory|ready|series)(?:_|$)/,
-  "Requests and connections": /^(?:connections|failed|insert|net|peer|protocol|read_|scan|sessions|statement)/,
+  "Requests and connections":
+    /^(?:certificate|client|connections|failed|insert|net|peer|protocol|read_|scan|sessions|shed|statement)/,
   Replication: /^(?:group|link|member|node|older|replica|site|snapshots|states|tolerable|under)/,
   Storage: /^(?:compaction|damaged|data|disk|engine|expired|oldest|raftlog|repair|scrub)/,
   "Alert rules and backups": /^(?:alert|backup)/,

@@ -1,0 +1,56 @@
+import { DataFileDescriptors, type OpenFilesStatus } from "@ringtide/cluster";
+import { type Clock, type Config, type Disk, DOORS, type DoorName, doorSettings, type Logger } from "@ringtide/common";
+import { threadCounts } from "@ringtide/common/node";
+import { ConnectionBudget, SPARE_CONNECTIONS_PER_PORT } from "@ringtide/rpc";
+
+const DATA_FILE_SHARE = 1 / 8;
+/** Node.js itself, the listeners, the log, the key-value store, and the files of flushes, snapshots and backups. */
+const BASE_FILES = 160;
+/** A worker thread's event loop, and the file that it reads or writes. */
+const FILES_PER_THREAD = 6;
+/** The inputs that a compaction has open at most. */
+const FILES_PER_COMPACTION = 24;
+/** Six connections in each direction, and some that are being replaced. */
+const FILES_PER_PEER = 16;
+
+/** Divides the open file limit, so that client connections cannot take the descriptors that storage and peers need. */
+export class OpenFileBudget {
+  readonly connections: ConnectionBudget;
+  readonly dataFiles: DataFileDescriptors;
+  /** The size of the cluster. Until the node has joined, it is the number of seeds. */
+  nodeCount: () => number;
+  readonly #limit: number;
+
+  constructor(
+    limit: number,
+    config: Config,
+    { disk, clock, logger }: { readonly disk: Disk; readonly clock: Clock; readonly logger: Logger },
+  ) {
+    const maxDataFiles = Math.floor(limit * DATA_FILE_SHARE);
+    const { query, write, compaction } = threadCounts(config);
+    const threadFiles = (query + write + compaction) * FILES_PER_THREAD + compaction * FILES_PER_COMPACTION;
+    const spareConnections = clientPortsOf(config).length * SPARE_CONNECTIONS_PER_PORT;
+    const available = limit - maxDataFiles - BASE_FILES - threadFiles - spareConnections;
+    const maxConnections = (): number => Math.max(0, available - (this.nodeCount() - 1) * FILES_PER_PEER);
+    this.#limit = limit;
+    this.nodeCount = () => Math.max(1, config.seedNodes.length);
+    this.connections = new ConnectionBudget(limit, maxConnections, clock);
+    this.dataFiles = new DataFileDescriptors(disk, maxDataFiles, logger);
+  }
+
+  get status(): OpenFilesStatus {
+    return {
+      limit: this.#limit,
+      connections: this.connections.admitted.size,
+      maxConnections: this.connections.limit(),
+      refusals: this.connections.refusals,
+      linkedFiles: this.dataFiles.linkedFiles,
+    };
+  }
+}
+
+/** The numbers of all enabled ports except the internal ones. */
+export function clientPortsOf(config: Config): number[] {
+  const doors = Object.keys(DOORS) as DoorName[];
+  return doors.map((door) => doorSettings(config, door).address.port).filter((port) => port !== 0);
+}
