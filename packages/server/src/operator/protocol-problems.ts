@@ -6,17 +6,47 @@ import { isRetried, protocolsReport } from "./protocols.ts";
 
 /** A rejection stops being a problem after this time, because the counters only restart with the node. */
 const RECENT_MS = 5 * 60_000;
+/** Overload is a problem for this long after the last shed write, and then a note for a day. */
+const OVERLOADED_MS = 60_000;
+const DAY_MS = 86_400_000;
 /** Nobody reads the errors that these senders get, and they drop what is rejected. */
 const UNATTENDED: Readonly<Record<string, string>> = { line: "line protocol", mqtt: "MQTT" };
 
 /** Finds HTTP and MQTT ports that are closed although they are configured, and senders that lose data. */
 export function protocolProblems(evidence: Evidence): readonly Problem[] {
-  return [...unopenedPorts(evidence), ...rejectedWrites(evidence, false), ...lostTimes(evidence)];
+  return [
+    ...unopenedPorts(evidence),
+    ...rejectedWrites(evidence, false),
+    ...lostTimes(evidence),
+    ...overloadedNodes(evidence, 0, OVERLOADED_MS),
+  ];
 }
 
-/** Anyone who reaches a port can cause these rejections, so they must not change doctor's exit code. */
+/** Neither past overload nor the rejections that anyone who reaches a port can cause may change doctor's exit code. */
 export function protocolRemarks(evidence: Evidence): readonly Remark[] {
-  return rejectedWrites(evidence, true).map(({ text, advice }) => ({ remark: "sender-refused", text, advice }));
+  return [
+    ...rejectedWrites(evidence, true).map(({ text, advice }) => ({ remark: "sender-refused", text, advice })),
+    ...overloadedNodes(evidence, OVERLOADED_MS, DAY_MS).map(({ text, advice }) => ({
+      remark: "was-overloaded",
+      text,
+      advice,
+    })),
+  ];
+}
+
+/** Finds the nodes whose last shed write has an age in the given range. */
+function overloadedNodes(evidence: Evidence, minAgeMs: number, maxAgeMs: number): readonly Problem[] {
+  return Array.from(evidence.statuses).flatMap(([node, status]) => {
+    const shed = status?.shedWrites;
+    if (shed === undefined || shed.agoMs < minAgeMs || shed.agoMs >= maxAgeMs) return [];
+    return {
+      problem: "overloaded",
+      text: `node ${node} received more writes than it could commit, ${durationText(shed.agoMs)} ago. Since its start, it has rejected ${shed.rejected} requests, and dropped ${shed.abandoned} whose senders had disconnected`,
+      advice:
+        "senders that retry lose nothing while their buffers last, and a backlog after an outage clears by itself. If the overload persists, spread the senders over all nodes, or add nodes",
+      commands: [nodetool(evidence, "protocols")],
+    };
+  });
 }
 
 /** A wrong password, or bytes that are not MQTT, such as those of a port scanner. */
