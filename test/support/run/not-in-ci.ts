@@ -24,6 +24,11 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     files: "test/e2e/access/{credentials,exports,first-password,root-password,senders,tls-scripts}.test.ts",
     packages: ["session", "program", "rpc", "certs"],
   },
+  { files: "test/e2e/access/certificate-expiry.test.ts", packages: ["rpc", "certs", "server"] },
+  {
+    files: "test/{e2e/operations/open-file-limit,upgrade/open-files}.test.ts",
+    packages: ["rpc", "http", "cluster", "server"],
+  },
   { files: "test/e2e/alerts/receivers-file.test.ts", packages: ["server", "session"] },
   { files: "test/e2e/backup/{backup,carried-properties}.test.ts", packages: ["backup", "object-store", "bulk"] },
   { files: "test/e2e/client/{bad-input,unread-results}.test.ts", packages: ["client", "rpc", "server"] },
