@@ -5,8 +5,8 @@
 import { rmSync } from "node:fs";
 import { Cluster } from "../../test/robustness/support/cluster.ts";
 import { portsFor } from "../../test/support/ports.ts";
+import { nodesOfRelease, SEEDS } from "../../test/upgrade/support/released-nodes.ts";
 import { ReleasedPrograms } from "../../test/upgrade/support/released-programs.ts";
-import { SEEDS, UpgradableNode } from "../../test/upgrade/support/upgradable-node.ts";
 import { endOnSignal, makeRunDirectory } from "./run-directory.ts";
 import type { TargetArguments } from "./target.ts";
 
@@ -42,23 +42,23 @@ export async function startRelease(commit: string, { dir, set }: TargetArguments
   const ports = await portsFor(SEEDS);
   const programs = new ReleasedPrograms(commit);
   const directory = makeRunDirectory(dir);
-  const nodes = ports.map((_, i) => new UpgradableNode(i + 1, directory, ports, programs));
+  const nodes = nodesOfRelease(programs, directory, ports);
   const end = async (): Promise<void> => {
-    await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
+    await Promise.all(nodes.map((node) => node.kill()));
     rmSync(directory, { recursive: true, force: true });
     programs.remove();
   };
   endOnSignal(end);
   const flags = set.flatMap((pair) => `--${pair}`.split("=", 2));
   try {
-    await Promise.all(nodes.map((node) => node.start("released", flags)));
+    await Promise.all(nodes.map((node) => node.startAs("released", flags)));
   } catch (error) {
     await end();
     throw error;
   }
   return {
     name: programs.release.number,
-    addresses: nodes.map(({ address }) => address),
+    addresses: nodes.map(({ rpc }) => rpc),
     logFiles: nodes.map(({ logFile }) => logFile),
     end,
   };

@@ -46,7 +46,12 @@ export class LocalCluster {
 
   /** Runs a command of `local-cluster.sh`, such as `kill 2`. */
   async control(...args: readonly string[]): Promise<void> {
-    await succeeded(runScript("local-cluster.sh", [...args, "--dir", this.directory], { checkout: this.checkout }));
+    await this.script("local-cluster.sh", ...args, "--dir", this.directory);
+  }
+
+  /** Runs a script of `sbin` with exactly these arguments. Throws unless it exits with 0. */
+  async script(name: string, ...args: readonly string[]): Promise<void> {
+    await succeeded(runScript(name, args, { checkout: this.checkout }));
   }
 
   /** Opens a session for the rest of the test. */

@@ -10,8 +10,8 @@ it.each([
   ["released", "today", { requestTimeoutMs: 2000 }],
 ] as const)("the library (%s) leaves a silent node (%s), with version 24583581", async (library, version, options) => {
   const { programs, nodes } = await releasedNodes("24583581");
-  await Promise.all(nodes.map((node) => node.start(version)));
-  const addresses = nodes.map(({ address }) => address);
+  await Promise.all(nodes.map((node) => node.startAs(version)));
+  const addresses = nodes.map(({ rpc }) => rpc);
   await caughtUp(addresses);
   const link = await Link.to(today.parseAddress(addresses[0] as string).port);
   onTestFinished(() => link.close());

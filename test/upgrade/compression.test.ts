@@ -1,15 +1,15 @@
 import { addressOf } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { succeeded } from "../support/backups.ts";
 import { caughtUp, endTestCluster, NO_TIMEOUTS, startTestCluster } from "../support/cluster.ts";
 import { runScript } from "../support/scripts.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /* 0.3.0 accepts rpc_compression_enable=true without compressing, and refuses every compressed message. */
 
-type Site = Pick<UpgradableNode, "address" | "sync" | "dataDirectory">;
+type Site = Pick<NodeProcess, "rpc" | "sync" | "dataDirectory">;
 
 const COMPRESSION = ["--rpc_compression_enable", "true"];
 /** Enough devices that every node leads a group with some of them. */
@@ -17,8 +17,8 @@ const DEVICES = 8;
 /** Enough rows that log entries, results and sync messages are worth compressing. */
 const ROWS = 1500;
 
-async function run({ address }: Site, statements: readonly string[]) {
-  const session = await connect({ addresses: [address], ...NO_TIMEOUTS });
+async function run({ rpc }: Site, statements: readonly string[]) {
+  const session = await connect({ addresses: [rpc], ...NO_TIMEOUTS });
   try {
     for (const sql of statements.slice(0, -1)) await session.execute(sql);
     return (await (await session.execute(statements.at(-1) ?? "")).toArray()).map(({ values }) => values);
@@ -44,12 +44,12 @@ async function expectRows(site: Site, path: string): Promise<void> {
 
 it("nodes and sync clients with compression work with 0.3.0, before and during its upgrade", async () => {
   const { home, nodes } = await releasedNodes("7e4ced9c");
-  await Promise.all(nodes.map((node) => node.start("released", COMPRESSION)));
-  const addresses = nodes.map(({ address }) => address);
+  await Promise.all(nodes.map((node) => node.startAs("released", COMPRESSION)));
+  const addresses = nodes.map(({ rpc }) => rpc);
   const state = await startTestCluster({ nodes: 1, flags: { cluster_name: "today" } });
   onTestFinished(() => endTestCluster(state));
   const { rpc = "", sync = "", dataDirectory = "" } = state.nodes[0] ?? {};
-  const today = { address: rpc, sync, dataDirectory };
+  const today = { rpc, sync, dataDirectory };
   const send = async (from: Site, to: Site, group: string): Promise<void> => {
     await write(from, `root.${group}`);
     const flags = ["--home", home, "--data_dirs", from.dataDirectory, "--server_port", `${addressOf(to.sync).port}`];
@@ -58,18 +58,18 @@ it("nodes and sync clients with compression work with 0.3.0, before and during i
     await succeeded(runScript("start-sync-client.sh", [...flags, ...what, ...once]));
     await expectRows(to, `root.far.${group}`);
   };
-  const older = nodes[0] as UpgradableNode;
+  const older = nodes[0] as NodeProcess;
   await send(today, older, "there");
   await send(older, today, "back");
 
   // After the second node, some connections are compressed and others are not.
   for (const [i, node] of nodes.entries()) {
     await node.stop();
-    await node.start("today", COMPRESSION);
+    await node.startAs("today", COMPRESSION);
     await caughtUp(addresses);
     await write(node, `root.step${i}`);
     await caughtUp(addresses);
     for (const reader of nodes) await expectRows(reader, `root.step${i}`);
-    for (const { log } of nodes) expect(log).not.toMatch(/compressed message|FRAME_MALFORMED/);
+    for (const { output } of nodes) expect(output).not.toMatch(/compressed message|FRAME_MALFORMED/);
   }
 });

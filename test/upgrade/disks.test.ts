@@ -4,6 +4,7 @@ import { destroyCluster, type LocalClusterState, startCluster, stopCluster } fro
 import { HANG_LIMIT_MS, isFull } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { Load } from "../robustness/support/load.ts";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { rowsAt } from "../robustness/support/verify.ts";
 import { caughtUp, rpcAddresses } from "../support/cluster.ts";
@@ -11,7 +12,6 @@ import { disksOf, move, nodetoolAt, placesOf } from "../support/disks.ts";
 import { portsFor } from "../support/ports.ts";
 import { sameAgain } from "./support/answers.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 import { copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
 
 const AS_IT_WAS_MADE = { nodes: undefined, replicas: undefined, basePort: undefined, flags: {} };
@@ -64,16 +64,16 @@ describe.concurrent("the data directory", () => {
 
 it("a node takes a second disk during a rolling upgrade, and moves replicas only after the last upgrade", async () => {
   const { nodes } = await releasedNodes("7e4ced9c");
-  const [first, second, third] = nodes as [UpgradableNode, UpgradableNode, UpgradableNode];
-  const addresses = nodes.map(({ address }) => address);
-  const at = { number: 1, rpc: first.address };
-  const added = ({ dataDirectory }: UpgradableNode) => `${dataDirectory}2`;
-  await Promise.all(nodes.map((node) => node.start("released")));
+  const [first, second, third] = nodes as [NodeProcess, NodeProcess, NodeProcess];
+  const addresses = nodes.map(({ rpc }) => rpc);
+  const at = { number: 1, rpc: first.rpc };
+  const added = ({ dataDirectory }: NodeProcess) => `${dataDirectory}2`;
+  await Promise.all(nodes.map((node) => node.startAs("released")));
   const load = await Load.start({ addresses, writers: 3, paceMs: 50 });
   onTestFinished(() => load.stop());
-  const restart = async (node: UpgradableNode, version: "released" | "today") => {
+  const restart = async (node: NodeProcess, version: "released" | "today") => {
     await node.stop();
-    await node.start(version, version === "today" ? ["--data_dirs", `${node.dataDirectory},${added(node)}`] : []);
+    await node.startAs(version, version === "today" ? ["--data_dirs", `${node.dataDirectory},${added(node)}`] : []);
     await caughtUp(addresses);
     await load.goesOn("a restart");
   };
@@ -87,7 +87,7 @@ it("a node takes a second disk during a rolling upgrade, and moves replicas only
     err: expect.stringMatching(/^UNSUPPORTED: replicas can move between disks once all nodes have version/),
   });
   for (const words of [["disks"], ["move-disk", "data(1,0)", "2", added(second)]])
-    expect(await nodetoolAt({ rpc: second.address }, ...words)).toMatchObject({
+    expect(await nodetoolAt({ rpc: second.rpc }, ...words)).toMatchObject({
       code: 1,
       err: expect.stringMatching(/^UNSUPPORTED: the node at .* runs an earlier release/),
     });
@@ -100,7 +100,7 @@ it("a node takes a second disk during a rolling upgrade, and moves replicas only
   await load.goesOn("the move");
   await load.stop();
   await caughtUp(addresses);
-  const session = await connectPinned(first.address, HANG_LIMIT_MS);
+  const session = await connectPinned(first.rpc, HANG_LIMIT_MS);
   onTestFinished(() => session.close());
   for (const writer of load.writers) {
     const { rows } = await rowsAt(session, writer, 1, writer.lastTime + 1, "weak");

@@ -5,13 +5,14 @@ import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import * as current from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { succeeded } from "../support/backups.ts";
 import { caughtUp, endTestCluster, startTestCluster } from "../support/cluster.ts";
 import { portsFor } from "../support/ports.ts";
 import { runScript } from "../support/scripts.ts";
 import { encodedColumns } from "./dataset/encoded.ts";
+import { nodesOfRelease, SEEDS } from "./support/released-nodes.ts";
 import { type Client, ReleasedPrograms } from "./support/released-programs.ts";
-import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 /* The encodings of encoder version 3 must not reach a client, a node or a sync target of an earlier release. */
@@ -24,17 +25,17 @@ const EXPECTED = Array.from({ length: ROWS }, (_, row) => COLUMNS.map(({ values 
 
 const programs = new ReleasedPrograms("7e4ced9c");
 const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-let nodes: readonly UpgradableNode[] = [];
+let nodes: readonly NodeProcess[] = [];
 let state: LocalClusterState;
 
 beforeAll(async () => {
   const ports = await portsFor(SEEDS);
-  nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, programs));
-  await Promise.all(nodes.map((node) => node.start("released")));
+  nodes = nodesOfRelease(programs, home, ports);
+  await Promise.all(nodes.map((node) => node.startAs("released")));
   state = await startTestCluster({ nodes: 1, flags: { cluster_name: "today" } });
 });
 afterAll(async () => {
-  await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
+  await Promise.all(nodes.map((node) => node.kill()));
   await endTestCluster(state);
   programs.remove();
   rmSync(home, { recursive: true, force: true });
@@ -82,9 +83,9 @@ async function compactedBytes(dataDirectory: string): Promise<number> {
 }
 
 it("the current client library writes to a 0.3.0 cluster", async () => {
-  const { address } = nodes[0] as UpgradableNode;
-  await write(address, "root.old.d", "client");
-  await expectRows(current, address, "root.old.d");
+  const { rpc } = nodes[0] as NodeProcess;
+  await write(rpc, "root.old.d", "client");
+  await expectRows(current, rpc, "root.old.d");
 });
 
 it("a compaction applies the new encodings, and released clients and a 0.3.0 sync target get the same rows", async () => {
@@ -100,19 +101,19 @@ it("a compaction applies the new encodings, and released clients and a 0.3.0 syn
       released.remove();
     }
   }
-  const target = nodes[0] as UpgradableNode;
+  const target = nodes[0] as NodeProcess;
   const flags = ["--home", home, "--data_dirs", dataDirectory, "--server_port", `${addressOf(target.sync).port}`];
   await succeeded(runScript("start-sync-client.sh", [...flags, "--target_path", "root.far", "--once"]));
-  await expectRows(current, target.address, "root.far.new.d");
+  await expectRows(current, target.rpc, "root.far.new.d");
 });
 
 it("an upgraded node writes and compacts what the nodes of 0.3.0 read", async () => {
-  const [upgraded] = nodes as [UpgradableNode];
-  const addresses = nodes.map(({ address }) => address);
+  const [upgraded] = nodes as [NodeProcess];
+  const addresses = nodes.map(({ rpc }) => rpc);
   await upgraded.stop();
-  await upgraded.start("today");
+  await upgraded.startAs("today");
   await caughtUp(addresses);
-  await write(upgraded.address, "root.mixed.d", "node");
+  await write(upgraded.rpc, "root.mixed.d", "node");
   await caughtUp(addresses);
   const sizes = await Promise.all(nodes.map(({ dataDirectory }) => compactedBytes(dataDirectory)));
   expect(new Set(sizes).size).toBe(1);

@@ -1,27 +1,27 @@
 import { connect } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { caughtUp, NO_TIMEOUTS } from "../support/cluster.ts";
 import { type Finished, runScript } from "../support/scripts.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /** With two replicas, one lost node costs two groups their majority, and leaves a survivor of each version. */
 const FLAGS = ["--default_replica_num", "2"];
 const DEVICES = 12;
 
-function nodetool({ address }: UpgradableNode, ...args: readonly string[]): Promise<Finished> {
-  const [host, port] = address.split(":") as [string, string];
+function nodetool({ rpc }: NodeProcess, ...args: readonly string[]): Promise<Finished> {
+  const [host, port] = rpc.split(":") as [string, string];
   return runScript("nodetool.sh", ["-h", host, "-p", port, ...args]);
 }
 
 it("force-quorum and remove work with a survivor of version 24583581, which is reported as lacking the fence", async () => {
   const { nodes } = await releasedNodes("24583581");
-  const [upgraded, released, lost] = nodes as [UpgradableNode, UpgradableNode, UpgradableNode];
-  await Promise.all(nodes.map((node) => node.start("released", FLAGS)));
+  const [upgraded, released, lost] = nodes as [NodeProcess, NodeProcess, NodeProcess];
+  await Promise.all(nodes.map((node) => node.startAs("released", FLAGS)));
   await upgraded.stop();
-  await upgraded.start("today", FLAGS);
-  await caughtUp(nodes.map(({ address }) => address));
-  await lost.stop("SIGKILL");
+  await upgraded.startAs("today", FLAGS);
+  await caughtUp(nodes.map(({ rpc }) => rpc));
+  await lost.kill();
 
   await expect
     .poll(async () => (await nodetool(released, "force-quorum")).out)
@@ -36,11 +36,11 @@ it("force-quorum and remove work with a survivor of version 24583581, which is r
   });
 
   // The released node learns of the fence from its first heartbeat, which may be before or after it is ready.
-  await Promise.allSettled([lost.start("released", FLAGS)]);
-  await expect.poll(() => lost.log).toContain("this node was removed from the cluster");
+  await Promise.allSettled([lost.startAs("released", FLAGS)]);
+  await expect.poll(() => lost.output).toContain("this node was removed from the cluster");
 
   expect(await nodetool(released, "remove", "3")).toMatchObject({ code: 0, out: expect.stringMatching(/^removed/) });
-  const session = await connect({ addresses: [released.address], ...NO_TIMEOUTS });
+  const session = await connect({ addresses: [released.rpc], ...NO_TIMEOUTS });
   onTestFinished(() => session.close());
   for (let i = 0; i < DEVICES; i++) await session.execute(`INSERT INTO root.plant.d${i}(time, v) VALUES (${i}, 1)`);
   const result = await session.execute("SELECT v FROM root.plant.*", { consistency: "strong" });

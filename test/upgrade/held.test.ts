@@ -3,16 +3,16 @@ import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
 import { FEATURES } from "@ringtide/common";
 import { isFull } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { CountingQuery } from "../support/counting-query.ts";
 import { portsFor } from "../support/ports.ts";
 import { MixedCluster } from "./rolling/mixed-cluster.ts";
 import { answerOf } from "./support/answers.ts";
 import { comparedFrom, readAsUser } from "./support/asking.ts";
 import { linesAreWritten } from "./support/line-protocol.ts";
-import { releasedNodes } from "./support/released-nodes.ts";
+import { nodesOfRelease, releasedNodes } from "./support/released-nodes.ts";
 import { at, createUntagged, tagsAreFound, tagsWork } from "./support/tags.ts";
 import { setTemplate, templateWorks } from "./support/templates.ts";
-import { UpgradableNode } from "./support/upgradable-node.ts";
 
 const holdAt = (release: string): string[] => ["--hold_upgrade_at", release];
 const QUERIES = [
@@ -24,18 +24,18 @@ const QUERIES = [
   "LIST USER",
 ];
 
-function run({ address }: UpgradableNode, ...statements: readonly string[]): Promise<void> {
-  return at(address, async (session) => {
+function run({ rpc }: NodeProcess, ...statements: readonly string[]): Promise<void> {
+  return at(rpc, async (session) => {
     for (const sql of statements) await (await session.execute(sql)).toArray();
   });
 }
 
-function answersAt({ address }: UpgradableNode): Promise<unknown[]> {
-  return at(address, (session) => Promise.all(QUERIES.map((sql) => answerOf(session, sql, { consistency: "strong" }))));
+function answersAt({ rpc }: NodeProcess): Promise<unknown[]> {
+  return at(rpc, (session) => Promise.all(QUERIES.map((sql) => answerOf(session, sql, { consistency: "strong" }))));
 }
 
 /** Leaves changes in compacted files, in flushed files and in the log. */
-function work(node: UpgradableNode): Promise<void> {
+function work(node: NodeProcess): Promise<void> {
   const inserts = (time: number) =>
     ["a", "b", "c", "d"].map((device) => `INSERT INTO root.week.${device}(time, v, s) VALUES (${time}, 1.5, 'on')`);
   const compacted = [...inserts(1), "FLUSH", ...inserts(2), "DELETE FROM root.week.a.v WHERE time = 1", "FULL MERGE"];
@@ -43,14 +43,14 @@ function work(node: UpgradableNode): Promise<void> {
   return run(node, ...compacted, ...inserts(3), "FLUSH", ...logged);
 }
 
-async function upgradeFindings({ address }: UpgradableNode): Promise<string[]> {
-  const { problems, remarks = [] } = await operate<DoctorReport>(parseAddress(address), { do: "doctor" });
+async function upgradeFindings({ rpc }: NodeProcess): Promise<string[]> {
+  const { problems, remarks = [] } = await operate<DoctorReport>(parseAddress(rpc), { do: "doctor" });
   const names = [...problems.map(({ problem }) => problem), ...remarks.map(({ remark }) => `note: ${remark}`)];
   return names.filter((name) => name.includes("upgrade"));
 }
 
-function useNewFeature({ address }: UpgradableNode): Promise<unknown> {
-  return operate(parseAddress(address), { do: "setLeaderSites", sites: [] });
+function useNewFeature({ rpc }: NodeProcess): Promise<unknown> {
+  return operate(parseAddress(rpc), { do: "setLeaderSites", sites: [] });
 }
 
 it.each(isFull ? ["24583581", "f7d665ff"] : ["f7d665ff"])(
@@ -64,9 +64,9 @@ it.each(isFull ? ["24583581", "f7d665ff"] : ["f7d665ff"])(
     for (const node of cluster.nodes) await cluster.replace(node, "today", node === second ? hold : []);
     await work(first);
     await linesAreWritten(first, cluster);
-    await createUntagged(first.address);
+    await createUntagged(first.rpc);
     await tagsWork(cluster.addresses);
-    await setTemplate(third.address);
+    await setTemplate(third.rpc);
     expect(await readAsUser("held", first, second)).toBe("");
     const counting = await CountingQuery.create(cluster.addresses);
     await expect.poll(() => upgradeFindings(third)).toEqual(["note: upgrade-held"]);
@@ -91,14 +91,16 @@ it.each(isFull ? ["24583581", "f7d665ff"] : ["f7d665ff"])(
 
 it("the only node that holds an upgrade of version 24583581 cannot be removed", async () => {
   const { nodes } = await releasedNodes("24583581");
-  const [first, holder] = nodes as [UpgradableNode, UpgradableNode];
+  const [first, holder] = nodes as [NodeProcess, NodeProcess];
   const flags = ["--default_replica_num", "1"];
-  await Promise.all(nodes.map((node) => node.start("released", flags)));
+  await Promise.all(nodes.map((node) => node.startAs("released", flags)));
   await Promise.all(nodes.map((node) => node.stop()));
-  await Promise.all(nodes.map((node) => node.start("today", node === holder ? [...flags, ...holdAt("0.4.0")] : flags)));
+  await Promise.all(
+    nodes.map((node) => node.startAs("today", node === holder ? [...flags, ...holdAt("0.4.0")] : flags)),
+  );
   await expect.poll(() => upgradeFindings(first)).toEqual(["note: upgrade-held"]);
 
-  const remove = (node: number) => operate(parseAddress(first.address), { do: "remove", node });
+  const remove = (node: number) => operate(parseAddress(first.rpc), { do: "remove", node });
   await expect(remove(2)).rejects.toThrow("removing node 2 would finish the upgrade");
   expect(await remove(3)).toMatchObject({ changed: true });
   await expect(useNewFeature(first)).rejects.toMatchObject({ code: "UNSUPPORTED" });
@@ -109,13 +111,13 @@ it("a single node returns to version 24583581 after a crash, and later finishes 
   const conf = `${home}/conf`;
   const restoreConf = () => cpSync(programs.conf, conf, { recursive: true });
   const hold = () => appendFileSync(`${conf}/ringtide-cluster.properties`, "hold_upgrade_at = 0.4.0\r\n");
-  const node = new UpgradableNode(1, home, await portsFor(1), programs, conf);
-  onTestFinished(async () => void (await node.stop("SIGKILL")));
+  const [node] = nodesOfRelease(programs, home, await portsFor(1), conf) as [NodeProcess];
+  onTestFinished(() => node.kill());
   const restart = async (version: "released" | "today") => {
-    await node.stop("SIGKILL");
+    await node.kill();
     restoreConf();
     if (version === "today") hold();
-    await node.start(version, ["--default_replica_num", "1"]);
+    await node.startAs(version, ["--default_replica_num", "1"]);
   };
   await restart("released");
   await restart("today");

@@ -1,10 +1,10 @@
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { refusal } from "../support/backing-up.ts";
 import { caughtUp } from "../support/cluster.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 const DEVICES = 400;
 const FIELDS = Array.from({ length: 10 }, (_, i) => `f${i}`);
@@ -14,18 +14,18 @@ const MEANS = "SELECT avg(*) INTO root.means.::(::) FROM root.raw.** GROUP BY ([
 
 it("an upgraded node runs a SELECT INTO that is too large for 0.4.0 on the replicas of 0.4.0", async () => {
   const { nodes } = await releasedNodes("24583581");
-  const [first] = nodes as [UpgradableNode];
-  await Promise.all(nodes.map((node) => node.start("released", FLAGS)));
-  const released = await connectPinned(first.address, HANG_LIMIT_MS);
+  const [first] = nodes as [NodeProcess];
+  await Promise.all(nodes.map((node) => node.startAs("released", FLAGS)));
+  const released = await connectPinned(first.rpc, HANG_LIMIT_MS);
   const insert = (i: number) => `INSERT INTO root.raw.d${i}(time, ${FIELDS}) VALUES (1, ${FIELDS.map(() => 1.5)})`;
   await Promise.all(Array.from({ length: DEVICES }, (_, i) => released.execute(insert(i))));
   expect(await refusal(released.execute(MEANS))).toMatch(/^QUERY_TOO_LARGE/);
   await released.close();
 
   await first.stop();
-  await first.start("today", FLAGS);
-  await caughtUp(nodes.map(({ address }) => address));
-  const session = await connectPinned(first.address, HANG_LIMIT_MS);
+  await first.startAs("today", FLAGS);
+  await caughtUp(nodes.map(({ rpc }) => rpc));
+  const session = await connectPinned(first.rpc, HANG_LIMIT_MS);
   const valuesOf = async (sql: string) => (await (await session.execute(sql)).toArray()).map(({ values }) => values);
   await session.execute("CREATE TIMESERIES root.means.d99.f9 WITH DATATYPE=TEXT");
   expect(await refusal(session.execute(MEANS))).toMatch(/^TYPE_MISMATCH: INTO: root.means.d99.f9 .*another target$/);

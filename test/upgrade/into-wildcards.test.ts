@@ -1,10 +1,10 @@
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { refusal } from "../support/backing-up.ts";
 import { caughtUp } from "../support/cluster.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /** Enough devices that every group has some. */
 const DEVICES = 12;
@@ -12,15 +12,15 @@ const MEANS = "SELECT avg(*) INTO root.means.::(::) FROM root.raw.** GROUP BY ([
 
 it("SELECT avg(*) INTO fails on a text series as before, and skips it after the last upgrade", async () => {
   const { nodes } = await releasedNodes("7e4ced9c");
-  const [first, ...others] = nodes as [UpgradableNode, ...UpgradableNode[]];
-  await Promise.all(nodes.map((node) => node.start("released")));
-  const upgrade = async (node: UpgradableNode) => {
+  const [first, ...others] = nodes as [NodeProcess, ...NodeProcess[]];
+  await Promise.all(nodes.map((node) => node.startAs("released")));
+  const upgrade = async (node: NodeProcess) => {
     await node.stop();
-    await node.start("today");
-    await caughtUp(nodes.map(({ address }) => address));
+    await node.startAs("today");
+    await caughtUp(nodes.map(({ rpc }) => rpc));
   };
   await upgrade(first);
-  const session = await connectPinned(first.address, HANG_LIMIT_MS);
+  const session = await connectPinned(first.rpc, HANG_LIMIT_MS);
   for (let i = 0; i < DEVICES; i++)
     await session.execute(`INSERT INTO root.raw.d${i}(time, heat, state) VALUES (1, 1.5, 'on')`);
   expect(await refusal(session.execute(MEANS))).toMatch(/^SQL_SEMANTIC: .*avg needs numbers/);

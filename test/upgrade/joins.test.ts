@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { releasedNodes } from "./support/released-nodes.ts";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
+import { releasedNodes, SEEDS } from "./support/released-nodes.ts";
 import { at } from "./support/tags.ts";
-import { SEEDS, type UpgradableNode } from "./support/upgradable-node.ts";
 
 const FLAGS = { released: [], today: ["--hold_upgrade_at", "0.4.0"] };
 
@@ -11,12 +11,12 @@ it.each([
   ["released", "today"],
 ] as const)("a node (%s) joins members of the other version (%s)", async (ofJoining, ofMembers) => {
   const { nodes } = await releasedNodes("24583581", SEEDS + 1);
-  const [first, joining] = [nodes[0], nodes[SEEDS]] as [UpgradableNode, UpgradableNode];
-  await Promise.all(nodes.slice(0, SEEDS).map((node) => node.start(ofMembers, FLAGS[ofMembers])));
-  await at(first.address, (session) => session.execute("INSERT INTO root.plant.pump(time, v) VALUES (1, 1.5)"));
+  const [first, joining] = [nodes[0], nodes[SEEDS]] as [NodeProcess, NodeProcess];
+  await Promise.all(nodes.slice(0, SEEDS).map((node) => node.startAs(ofMembers, FLAGS[ofMembers])));
+  await at(first.rpc, (session) => session.execute("INSERT INTO root.plant.pump(time, v) VALUES (1, 1.5)"));
 
-  await joining.start(ofJoining, FLAGS[ofJoining]);
-  const rows = await at(joining.address, async (session) => {
+  await joining.startAs(ofJoining, FLAGS[ofJoining]);
+  const rows = await at(joining.rpc, async (session) => {
     await session.execute("INSERT INTO root.plant.pump(time, v) VALUES (2, 2.5)");
     return (await session.execute("SELECT v FROM root.plant.pump")).toArray();
   });

@@ -17,8 +17,8 @@ const ROWS = DEVICES.flatMap((device, time) =>
 
 it("both client libraries get a large SELECT LAST from every node while version 7e4ced9c is upgraded", async () => {
   const { programs, nodes } = await releasedNodes("7e4ced9c");
-  await Promise.all(nodes.map((node) => node.start("released")));
-  const addresses = nodes.map(({ address }) => address);
+  await Promise.all(nodes.map((node) => node.startAs("released")));
+  const addresses = nodes.map(({ rpc }) => rpc);
   const released = await programs.client();
   const writer = await released.connect({ addresses });
   await writer.insert(
@@ -38,7 +38,7 @@ it("both client libraries get a large SELECT LAST from every node while version 
   for (const node of nodes) {
     await askEverywhere();
     await node.stop();
-    await node.start("today");
+    await node.startAs("today");
     await caughtUp(addresses);
   }
   // This report needs cluster version 4.

@@ -4,9 +4,9 @@ import type { Session } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
+import type { NodeProcess, Version } from "../robustness/support/node-process.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode, Version } from "./support/upgradable-node.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 type Manual = Readonly<Record<string, readonly string[]>>;
@@ -39,16 +39,16 @@ async function outcomeOf(session: Session, sql: string): Promise<Outcome> {
 
 /** Runs each page on a new node, so that the pages do not interfere. */
 async function runPage(commit: string, version: Version, statements: readonly string[]): Promise<Outcome[]> {
-  const [node] = (await releasedNodes(commit, 1)).nodes as [UpgradableNode];
-  await node.start(version, ["--default_replica_num", "1"]);
-  const session = await connectPinned(node.address, HANG_LIMIT_MS);
+  const [node] = (await releasedNodes(commit, 1)).nodes as [NodeProcess];
+  await node.startAs(version, ["--default_replica_num", "1"]);
+  const session = await connectPinned(node.rpc, HANG_LIMIT_MS);
   const createsThem = statements.some((sql) => /^CREATE .* root\.sg\b/.test(sql));
   for (const sql of createsThem ? [] : ROWS) await session.execute(sql);
   const ordered = statements.toSorted((a, b) => Number(LOCKS_OUT.test(a)) - Number(LOCKS_OUT.test(b)));
   const outcomes: Outcome[] = [];
   for (const sql of ordered) outcomes.push(await outcomeOf(session, sql));
   await session.close();
-  await node.stop("SIGKILL");
+  await node.kill();
   return outcomes;
 }
 

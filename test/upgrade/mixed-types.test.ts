@@ -1,11 +1,11 @@
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { refusal } from "../support/backing-up.ts";
 import { caughtUp } from "../support/cluster.ts";
 import { expectDeviceTagsWork, expectNewerSqlRefused, expectNewerSqlWorks } from "./support/newer-sql.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /** Enough devices that every group has some. */
 const DEVICES = 12;
@@ -19,11 +19,11 @@ const BY_LEVEL = "SELECT sum(abs(*)) FROM root.fleet.** GROUP BY LEVEL = 1";
 
 it("a text among numbers is skipped, and newer SQL is accepted, only after the last upgrade", async () => {
   const { nodes } = await releasedNodes("24583581");
-  const [first, ...others] = nodes as [UpgradableNode, ...UpgradableNode[]];
+  const [first, ...others] = nodes as [NodeProcess, ...NodeProcess[]];
   await Promise.all(
-    nodes.map((node) => (node === first ? node.start("today", LITTLE_MEMORY) : node.start("released"))),
+    nodes.map((node) => (node === first ? node.startAs("today", LITTLE_MEMORY) : node.startAs("released"))),
   );
-  const session = await connectPinned(first.address, HANG_LIMIT_MS);
+  const session = await connectPinned(first.rpc, HANG_LIMIT_MS);
   const rows = async (sql = FILTERED) => (await session.execute(sql)).toArray();
   for (let i = 0; i < DEVICES; i++) await session.execute(`INSERT INTO root.raw.d${i}(time, v) VALUES (1, 1.5)`);
   expect(await rows()).toHaveLength(DEVICES);
@@ -50,8 +50,8 @@ it("a text among numbers is skipped, and newer SQL is accepted, only after the l
 
   for (const node of others) {
     await node.stop();
-    await node.start("today");
-    await caughtUp(nodes.map(({ address }) => address));
+    await node.startAs("today");
+    await caughtUp(nodes.map(({ rpc }) => rpc));
   }
   await expect.poll(() => rows()).toHaveLength(DEVICES);
   expect(await rows(BY_HOST)).toHaveLength(HOSTS);

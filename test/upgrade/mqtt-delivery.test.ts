@@ -26,7 +26,9 @@ it("an MQTT client that a node of 0.4.0 disconnects continues its session at an 
   const { nodes } = await releasedNodes("24583581");
   const ports = [await freePort(), await freePort(), 0] as const;
   const [upgraded, released] = ports;
-  await Promise.all(nodes.map((node, i) => node.start(i === 0 ? "today" : "released", ["--mqtt_port", `${ports[i]}`])));
+  await Promise.all(
+    nodes.map((node, i) => node.startAs(i === 0 ? "today" : "released", ["--mqtt_port", `${ports[i]}`])),
+  );
   const large = publish(2, "x".repeat(1_200_000));
   expect(await exchange(released, [publish(1, "1")])).toEqual(["connack", "pubrec"]);
   expect(await exchange(released, [large])).not.toContain("pubrec");
@@ -37,8 +39,8 @@ it("an MQTT client that a node of 0.4.0 disconnects continues its session at an 
     publish(3, "2", { retain: true }),
   ];
   expect(await exchange(upgraded, resumed)).toEqual(["connack", "pubcomp", "pubrec", "pubrec"]);
-  for (const { address } of nodes) {
-    const session = await connectPinned(address, HANG_LIMIT_MS);
+  for (const { rpc } of nodes) {
+    const session = await connectPinned(rpc, HANG_LIMIT_MS);
     const rows = await (await session.execute("SELECT v FROM root.mqtt.hall", { consistency: "strong" })).toArray();
     await session.close();
     expect(rows.map(({ values }) => values[0])).toEqual([1, 2]);

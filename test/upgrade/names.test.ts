@@ -1,12 +1,12 @@
 import { addressOf } from "@ringtide/cli";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { refusal } from "../support/backing-up.ts";
 import { caughtUp, endTestCluster, startTestCluster } from "../support/cluster.ts";
 import { runScript } from "../support/scripts.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 const LONG = "x".repeat(16_000);
 /** Enough devices that nodes of both releases lead some of them. */
@@ -16,8 +16,8 @@ const QUERY = "BEGIN SELECT count(v) INTO root.counts.d(n--comment\n) FROM root.
 const DASHED_QUERY = QUERY.replace("\n", "");
 
 /** Returns the rows of the last statement, as text. */
-async function run({ address }: { readonly address: string }, ...statements: readonly string[]): Promise<string[]> {
-  const session = await connectPinned(address, HANG_LIMIT_MS);
+async function run({ rpc }: { readonly rpc: string }, ...statements: readonly string[]): Promise<string[]> {
+  const session = await connectPinned(rpc, HANG_LIMIT_MS);
   try {
     for (const sql of statements.slice(0, -1)) await session.execute(sql);
     return (await (await session.execute(statements.at(-1) ?? "")).toArray()).map(({ values }) => values.join(" "));
@@ -30,18 +30,18 @@ const insert = (device: string, name = "v") => `INSERT INTO ${device}(time, ${na
 
 it("names keep their meaning during an upgrade from 0.4.0, and long paths wait for its end", async () => {
   const { nodes, home } = await releasedNodes("24583581");
-  const [first, second, third] = nodes as [UpgradableNode, UpgradableNode, UpgradableNode];
-  await Promise.all(nodes.map((node) => node.start("released")));
-  const upgrade = async (node: UpgradableNode) => {
+  const [first, second, third] = nodes as [NodeProcess, NodeProcess, NodeProcess];
+  await Promise.all(nodes.map((node) => node.startAs("released")));
+  const upgrade = async (node: NodeProcess) => {
     await node.stop();
-    await node.start("today");
-    await caughtUp(nodes.map(({ address }) => address));
+    await node.startAs("today");
+    await caughtUp(nodes.map(({ rpc }) => rpc));
   };
   const edge = await startTestCluster({ nodes: 1, flags: { cluster_name: "edge" } });
   onTestFinished(() => endTestCluster(edge));
-  const { rpc: address = "", dataDirectory = "" } = edge.nodes[0] ?? {};
+  const { rpc = "", dataDirectory = "" } = edge.nodes[0] ?? {};
   const sync = async (device: string) => {
-    await run({ address }, insert(`root.edge.${device}`), insert(`root.edge.${device}${LONG}`));
+    await run({ rpc }, insert(`root.edge.${device}`), insert(`root.edge.${device}${LONG}`));
     const flags = ["--home", home, "--data_dirs", dataDirectory, "--server_port", `${addressOf(second.sync).port}`];
     return (await runScript("start-sync-client.sh", [...flags, "--target_path", "root.far", "--once"])).err;
   };
@@ -62,8 +62,8 @@ it("names keep their meaning during an upgrade from 0.4.0, and long paths wait f
   for (const node of [first, second])
     for (let n = 0; n < DEVICES; n++) expect(await refusal(run(node, halves(n)))).toMatch(/^PATH_INVALID/);
   // A target of 0.4.0 gets a widened series as an ordinary DOUBLE series.
-  await run({ address }, "CREATE TIMESERIES root.wide.d.w INT64", "INSERT INTO root.wide.d(time, w) VALUES (1, 7)");
-  await run({ address }, "ALTER TIMESERIES root.wide.d.w SET DATA TYPE DOUBLE");
+  await run({ rpc }, "CREATE TIMESERIES root.wide.d.w INT64", "INSERT INTO root.wide.d(time, w) VALUES (1, 7)");
+  await run({ rpc }, "ALTER TIMESERIES root.wide.d.w SET DATA TYPE DOUBLE");
   expect(await sync("early")).toContain("upgrade the target to 0.5.0");
   expect(await run(second, "SELECT sum(w) FROM root.far.wide.d")).toEqual(["7"]);
 

@@ -1,22 +1,17 @@
 import { addressOf } from "@ringtide/cli";
 import { connect, fetchRing, fetchStatus, type MovesReport, operate } from "@ringtide/client";
 import { expect, it } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { caughtUp, NO_TIMEOUTS } from "../support/cluster.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 const SITES = ["east", "east", "west"];
 
 it("a cluster that version 24583581 has placed well moves no data, and weights wait for the upgrade", async () => {
   const { nodes } = await releasedNodes("24583581");
-  const addresses = nodes.map(({ address }) => address);
-  const flagsOf = (node: UpgradableNode) => [
-    "--default_replica_num",
-    "2",
-    "--location",
-    `${SITES[nodes.indexOf(node)]}`,
-  ];
-  await Promise.all(nodes.map((node) => node.start("released", flagsOf(node))));
+  const addresses = nodes.map(({ rpc }) => rpc);
+  const flagsOf = (node: NodeProcess) => ["--default_replica_num", "2", "--location", `${SITES[nodes.indexOf(node)]}`];
+  await Promise.all(nodes.map((node) => node.startAs("released", flagsOf(node))));
   const address = addressOf(addresses[0] as string);
   const members = async () => (await fetchRing(address)).groups.map((group) => group.members);
   const moves = () => operate<MovesReport>(address, { do: "moves" });
@@ -34,7 +29,7 @@ it("a cluster that version 24583581 has placed well moves no data, and weights w
     expect(await weights()).toEqual([1, 1, 1]);
     await node.stop();
     // The nodes record their weights at different times, so the weight must be too close to 1 to cause a move.
-    await node.start("today", [...flagsOf(node), "--weight", "1.01"]);
+    await node.startAs("today", [...flagsOf(node), "--weight", "1.01"]);
     await caughtUp(addresses);
     expect(await moves()).toMatchObject({ moves: [], waiting: [] });
   }

@@ -2,9 +2,9 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { addressOf } from "@ringtide/cli";
 import { connect, operate } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { caughtUp } from "../support/cluster.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /** Enough devices that every group has some. */
 const DEVICES = 12;
@@ -17,10 +17,10 @@ const MARKS = [
 
 it("0.4.0 and the current version return a replica to service that the other one has marked as differing", async () => {
   const { nodes } = await releasedNodes("24583581");
-  const [tried, other] = nodes as [UpgradableNode, UpgradableNode];
-  const addresses = nodes.map(({ address }) => address);
-  await Promise.all(nodes.map((node) => node.start("released")));
-  const session = await connect({ addresses: [other.address] });
+  const [tried, other] = nodes as [NodeProcess, NodeProcess];
+  const addresses = nodes.map(({ rpc }) => rpc);
+  await Promise.all(nodes.map((node) => node.startAs("released")));
+  const session = await connect({ addresses: [other.rpc] });
   onTestFinished(() => session.close());
   for (let i = 0; i < DEVICES; i++) await session.execute(`INSERT INTO root.marks.d${i}(time, s) VALUES (1, 1.5)`);
   await session.execute("FLUSH");
@@ -32,11 +32,11 @@ it("0.4.0 and the current version return a replica to service that the other one
     await tried.stop();
     mkdirSync(`${tried.dataDirectory}/aside`, { recursive: true });
     writeFileSync(path, JSON.stringify([[group, { ...mark, sinceMs: Date.now() }]]));
-    await tried.start(version);
+    await tried.startAs(version);
     await expect.poll(() => JSON.parse(readFileSync(path, "utf8"))).toMatchObject([[group, { is: "done" }]]);
     await caughtUp(addresses);
     if (version === "released") continue;
     const order = { do: "beginJob", kind: "partial", from: 1, allowsDamaged: true } as const;
-    await expect(operate(addressOf(tried.address), order)).rejects.toMatchObject({ code: "UNSUPPORTED" });
+    await expect(operate(addressOf(tried.rpc), order)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   }
 });

@@ -1,9 +1,9 @@
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { caughtUp } from "../support/cluster.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /** Forms that the manual of 0.3.0 allows, although their runs do not add up to one SELECT over all time. */
 const INEXACT = [
@@ -17,13 +17,13 @@ const ALARMS = "SELECT sum(s) FROM root.a.d GROUP BY ([0, 2), 1ms) HAVING max_va
 
 it("the continuous queries and the HAVING of 0.3.0 work on a released and on an upgraded node", async () => {
   const { nodes } = await releasedNodes("7e4ced9c");
-  const [upgraded, released] = nodes as [UpgradableNode, UpgradableNode];
-  await Promise.all(nodes.map((node) => node.start("released")));
+  const [upgraded, released] = nodes as [NodeProcess, NodeProcess];
+  await Promise.all(nodes.map((node) => node.startAs("released")));
   await upgraded.stop();
-  await upgraded.start("today");
-  await caughtUp(nodes.map(({ address }) => address));
+  await upgraded.startAs("today");
+  await caughtUp(nodes.map(({ rpc }) => rpc));
   for (const node of [released, upgraded]) {
-    const session = await connectPinned(node.address, HANG_LIMIT_MS);
+    const session = await connectPinned(node.rpc, HANG_LIMIT_MS);
     await session.execute("INSERT INTO root.a.d(time, s, alarm) VALUES (0, 10, 0), (1, 20, 1)");
     for (const rest of INEXACT) {
       const { notes } = await session.execute(`CREATE CQ q RESAMPLE ${rest}`);

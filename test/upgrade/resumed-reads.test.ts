@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { caughtUp, ledAtHome } from "../support/cluster.ts";
 import { digestOfResult, groupOfDevice, writeRandomRows } from "../support/long-results.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 const DEVICE = "root.long.d0";
 const SQL = `SELECT * FROM ${DEVICE}`;
@@ -10,26 +10,26 @@ const SIZE = { rows: 700_000, columns: 4 };
 
 it("a query that loses its replica fails while version 7e4ced9c is a member, and continues after the upgrade", async () => {
   const { nodes } = await releasedNodes("7e4ced9c");
-  await Promise.all(nodes.map((node) => node.start("released")));
-  const addresses = nodes.map(({ address }) => address);
+  await Promise.all(nodes.map((node) => node.startAs("released")));
+  const addresses = nodes.map(({ rpc }) => rpc);
   await writeRandomRows(addresses, [DEVICE], SIZE);
   await ledAtHome(addresses);
   const group = await groupOfDevice(addresses[0] as string, DEVICE);
-  const leader = nodes.find(({ address }) => address === group.leader) as UpgradableNode;
-  const [asked, third] = nodes.filter((node) => node !== leader) as [UpgradableNode, UpgradableNode];
-  const upgrade = async (node: UpgradableNode) => {
+  const leader = nodes.find(({ rpc }) => rpc === group.leader) as NodeProcess;
+  const [asked, third] = nodes.filter((node) => node !== leader) as [NodeProcess, NodeProcess];
+  const upgrade = async (node: NodeProcess) => {
     await node.stop();
-    await node.start("today");
+    await node.startAs("today");
     await caughtUp(addresses);
     await ledAtHome(addresses);
   };
-  const killingLeader = () => digestOfResult(asked.address, SQL, async () => void (await leader.stop("SIGKILL")));
+  const killingLeader = () => digestOfResult(asked.rpc, SQL, () => leader.kill());
 
   await upgrade(asked);
-  const undisturbed = await digestOfResult(asked.address, SQL);
+  const undisturbed = await digestOfResult(asked.rpc, SQL);
   expect(undisturbed.rows).toBe(SIZE.rows);
   await expect(killingLeader()).rejects.toMatchObject({ code: "NET_CLOSED" });
-  expect(asked.log).not.toContain("read resumed");
+  expect(asked.output).not.toContain("read resumed");
 
   await upgrade(leader);
   await upgrade(third);
@@ -37,5 +37,5 @@ it("a query that loses its replica fails while version 7e4ced9c is a member, and
   const usage = () => fetch(`http://${asked.http}/console/usage`, { headers: { "ringtide-console": "1" } });
   await expect.poll(async () => (await usage()).json()).not.toHaveProperty("error");
   expect(await killingLeader()).toEqual(undisturbed);
-  expect(asked.log).toContain("read resumed after its replica failed");
+  expect(asked.output).toContain("read resumed after its replica failed");
 });

@@ -5,11 +5,12 @@ import { basename, dirname, join } from "node:path";
 import * as today from "@ringtide/client";
 import { SEED } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { NodeProcess, Version } from "../robustness/support/node-process.ts";
 import { portsFor } from "../support/ports.ts";
+import { nodesOfRelease } from "./support/released-nodes.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
 import { ROW_INPUTS } from "./support/row-inputs.ts";
 import { RowSender, SINGLE_NODE } from "./support/row-sender.ts";
-import { UpgradableNode, type Version } from "./support/upgradable-node.ts";
 
 /** A compaction would replace the files under comparison. */
 const FLAGS = [...SINGLE_NODE, "--compaction_files", "1000"];
@@ -38,7 +39,7 @@ function partsOf(path: string) {
 }
 
 /** Flushes, and describes the files that the flush has written. */
-async function flush(node: UpgradableNode, { session }: RowSender) {
+async function flush(node: NodeProcess, { session }: RowSender) {
   const files = () => globSync(`${node.dataDirectory}/groups/*/*.tsfile`).sort();
   const before = files();
   await session.execute("FLUSH");
@@ -49,7 +50,7 @@ async function flush(node: UpgradableNode, { session }: RowSender) {
 
 describe(`the same rows and flush positions give the same data files as in 0.4.0 (SEED=${SEED})`, () => {
   const cleanups: (() => unknown)[] = [];
-  const targets: { readonly node: UpgradableNode; readonly sender: RowSender }[] = [];
+  const targets: { readonly node: NodeProcess; readonly sender: RowSender }[] = [];
 
   beforeAll(async () => {
     const programs = new ReleasedPrograms("24583581");
@@ -57,9 +58,9 @@ describe(`the same rows and flush positions give the same data files as in 0.4.0
     const start = async (version: Version, flags: readonly string[] = []) => {
       const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
       cleanups.push(() => rmSync(home, { recursive: true, force: true }));
-      const node = new UpgradableNode(1, home, await portsFor(1), programs);
-      cleanups.push(() => node.stop("SIGKILL"));
-      await node.start(version, [...FLAGS, ...flags]);
+      const [node] = nodesOfRelease(programs, home, await portsFor(1)) as [NodeProcess];
+      cleanups.push(() => node.kill());
+      await node.startAs(version, [...FLAGS, ...flags]);
       const sender = await RowSender.connect(node, version === "today" ? today : await programs.client());
       cleanups.push(() => sender.session.close());
       return { node, sender };

@@ -1,17 +1,17 @@
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { refusal } from "../support/backing-up.ts";
 import { caughtUp, ledAtHome } from "../support/cluster.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /** Enough devices that every node leads a group with some of them. */
 const HOSTS = Array.from({ length: 24 }, (_, i) => `h${i}`);
 const FLAGS = ["--max_series", String(HOSTS.length), "--expiry_interval_ms", "500"];
 
-async function run({ address }: UpgradableNode, sql: string): Promise<readonly string[]> {
-  const session = await connectPinned(address, HANG_LIMIT_MS);
+async function run({ rpc }: NodeProcess, sql: string): Promise<readonly string[]> {
+  const session = await connectPinned(rpc, HANG_LIMIT_MS);
   try {
     const result = await session.execute(sql, { consistency: "strong" });
     return (await result.toArray()).map(({ values }) => values.join(" "));
@@ -20,19 +20,19 @@ async function run({ address }: UpgradableNode, sql: string): Promise<readonly s
   }
 }
 
-async function write({ http }: UpgradableNode, database: string, lines: readonly string[]): Promise<number> {
+async function write({ http }: NodeProcess, database: string, lines: readonly string[]): Promise<number> {
   const request = { method: "POST", body: lines.join("\n") };
   return (await fetch(`http://${http}/write?db=${database}&precision=ms`, request)).status;
 }
 
 it("only upgraded leaders apply max_series, and series expire only after the last upgrade", async () => {
   const { nodes } = await releasedNodes("7e4ced9c");
-  const [first, second, third] = nodes as [UpgradableNode, UpgradableNode, UpgradableNode];
-  const addresses = nodes.map(({ address }) => address);
-  await Promise.all(nodes.map((node) => node.start("released")));
-  const upgrade = async (node: UpgradableNode) => {
+  const [first, second, third] = nodes as [NodeProcess, NodeProcess, NodeProcess];
+  const addresses = nodes.map(({ rpc }) => rpc);
+  await Promise.all(nodes.map((node) => node.startAs("released")));
+  const upgrade = async (node: NodeProcess) => {
     await node.stop();
-    await node.start("today", FLAGS);
+    await node.startAs("today", FLAGS);
     await caughtUp(addresses);
   };
 

@@ -5,16 +5,17 @@ import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { succeeded } from "../support/backups.ts";
 import { caughtUp, endTestCluster, startTestCluster } from "../support/cluster.ts";
 import { portsFor } from "../support/ports.ts";
 import { runScript } from "../support/scripts.ts";
+import { nodesOfRelease, SEEDS } from "./support/released-nodes.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
-import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
 
 /* Syncs deletions and properties both ways between a current cluster and a 0.3.0 cluster that is being upgraded. */
 
-type Site = Pick<UpgradableNode, "address" | "sync" | "dataDirectory">;
+type Site = Pick<NodeProcess, "rpc" | "sync" | "dataDirectory">;
 
 const DAY = 86_400_000;
 const NOW = Date.now();
@@ -23,30 +24,30 @@ const DEVICES = Array.from({ length: 8 }, (_, i) => `d${i}`);
 
 const programs = new ReleasedPrograms("7e4ced9c");
 const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-let nodes: readonly UpgradableNode[] = [];
+let nodes: readonly NodeProcess[] = [];
 let state: LocalClusterState;
-let older: UpgradableNode;
+let older: NodeProcess;
 let today: Site;
 
 beforeAll(async () => {
   const ports = await portsFor(SEEDS);
-  nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, programs));
-  older = nodes[0] as UpgradableNode;
-  await Promise.all(nodes.map((node) => node.start("released")));
+  nodes = nodesOfRelease(programs, home, ports);
+  older = nodes[0] as NodeProcess;
+  await Promise.all(nodes.map((node) => node.startAs("released")));
   state = await startTestCluster({ nodes: 1, flags: { cluster_name: "today" } });
   const { rpc = "", sync = "", dataDirectory = "" } = state.nodes[0] ?? {};
-  today = { address: rpc, sync, dataDirectory };
+  today = { rpc, sync, dataDirectory };
 });
 afterAll(async () => {
-  await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
+  await Promise.all(nodes.map((node) => node.kill()));
   await endTestCluster(state);
   programs.remove();
   rmSync(home, { recursive: true, force: true });
 });
 
 /** Returns the rows of the last statement. */
-async function run({ address }: Site, ...statements: readonly string[]) {
-  const session = await connect({ addresses: [address] });
+async function run({ rpc }: Site, ...statements: readonly string[]) {
+  const session = await connect({ addresses: [rpc] });
   try {
     for (const sql of statements.slice(0, -1)) await session.execute(sql);
     return await (await session.execute(statements.at(-1) ?? "")).toArray();
@@ -90,11 +91,11 @@ async function story(edge: Site, centre: Site, group: string, meanwhile: () => P
   return { said, counts: counts[0]?.values.map(Number), tags: tags.slice(0, 3) };
 }
 
-async function upgrade(some: readonly UpgradableNode[]): Promise<void> {
+async function upgrade(some: readonly NodeProcess[]): Promise<void> {
   for (const node of some) {
     await node.stop();
-    await node.start("today");
-    await caughtUp(nodes.map(({ address }) => address));
+    await node.startAs("today");
+    await caughtUp(nodes.map(({ rpc }) => rpc));
   }
 }
 
@@ -115,7 +116,7 @@ it("a cluster with nodes of both releases logs nothing that 0.3.0 cannot apply",
   await upgrade([older]);
   expect(await story(today, older, "b")).toMatchObject({ counts: LIMITED });
   expect(await story(older, today, "c")).toMatchObject({ counts: HELD_BACK, tags: [OWN, OWN, MERGED] });
-  await caughtUp(nodes.map(({ address }) => address));
+  await caughtUp(nodes.map(({ rpc }) => rpc));
 });
 
 it("deletions from before the upgrade are held back and reported, and later ones are limited", async () => {
@@ -123,9 +124,9 @@ it("deletions from before the upgrade are held back and reported, and later ones
   expect(left).toEqual({ counts: HELD_BACK, tags: [OWN, OWN, MERGED] });
   expect(said).toContain("deletions held back in 2 series");
   await eventually("the cluster has version 4", async () =>
-    nodes.some(({ log }) => log.includes("newer version of the cluster")),
+    nodes.some(({ output }) => output.includes("newer version of the cluster")),
   );
-  await caughtUp(nodes.map(({ address }) => address));
+  await caughtUp(nodes.map(({ rpc }) => rpc));
   expect(await story(older, today, "e")).toMatchObject({ counts: LIMITED, tags: [OWN, OWN, MERGED] });
   expect(await story(today, older, "f")).toMatchObject({ counts: LIMITED, tags: [OWN, OWN, MERGED] });
 });

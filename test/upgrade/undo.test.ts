@@ -1,12 +1,12 @@
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { InfluxClient } from "../e2e/influxql/support.ts";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { refusal } from "../support/backing-up.ts";
 import { caughtUp } from "../support/cluster.ts";
 import { filesWith } from "../support/files-with.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /** Enough devices that every group has some. */
 const DEVICES = 12;
@@ -15,15 +15,15 @@ const MARKER = "secret-7f3a91";
 
 it("deletions work beside nodes of 0.4.0, and can be undone and purged only after the last upgrade", async () => {
   const { nodes } = await releasedNodes("24583581");
-  const [first, ...others] = nodes as [UpgradableNode, ...UpgradableNode[]];
-  await Promise.all(nodes.map((node) => node.start("released")));
-  const upgrade = async (node: UpgradableNode) => {
+  const [first, ...others] = nodes as [NodeProcess, ...NodeProcess[]];
+  await Promise.all(nodes.map((node) => node.startAs("released")));
+  const upgrade = async (node: NodeProcess) => {
     await node.stop();
-    await node.start("today");
-    await caughtUp(nodes.map(({ address }) => address));
+    await node.startAs("today");
+    await caughtUp(nodes.map(({ rpc }) => rpc));
   };
   await upgrade(first);
-  const session = await connectPinned(first.address, HANG_LIMIT_MS);
+  const session = await connectPinned(first.rpc, HANG_LIMIT_MS);
   const rows = async (sql = "SELECT s FROM root.a.* ALIGN BY DEVICE") => (await session.execute(sql)).toArray();
   const notes = async (sql: string) => (await session.execute(sql)).notes.join();
   const fill = async () => {
@@ -104,7 +104,7 @@ it("deletions work beside nodes of 0.4.0, and can be undone and purged only afte
   expect(await early.rows(`${hourly}; SHOW CONTINUOUS QUERIES`)).toHaveLength(1);
   expect(await early.rows(`${newDefault}; SELECT v FROM m`)).toEqual([]);
 
-  const storesMarker = ({ dataDirectory }: UpgradableNode): boolean => filesWith(MARKER, dataDirectory).length > 0;
+  const storesMarker = ({ dataDirectory }: NodeProcess): boolean => filesWith(MARKER, dataDirectory).length > 0;
   expect(nodes.filter(storesMarker)).toHaveLength(nodes.length);
   await session.execute("PURGE DELETIONS");
   expect(await rows("SELECT t FROM root.erased.d")).toHaveLength(1);

@@ -1,28 +1,28 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { connect } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
 import { caughtUp } from "../support/cluster.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
 import { isBefore } from "./support/releases.ts";
-import type { UpgradableNode } from "./support/upgradable-node.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 const FILLER = Buffer.alloc(1000, 0xa5);
 const MAX_ROWS = 1000;
 
-const endsWithFiller = ({ dataDirectory }: UpgradableNode) =>
+const endsWithFiller = ({ dataDirectory }: NodeProcess) =>
   readFileSync(`${dataDirectory}/log/segment-0000000001.log`).subarray(-FILLER.length).equals(FILLER);
 
 it.each(readdirSync(VERSIONS))("version %s starts on the log of a current node that was killed", async (version) => {
   const { programs, nodes } = await releasedNodes(version);
-  const [tried, other] = nodes as [UpgradableNode, UpgradableNode];
-  const addresses = nodes.map(({ address }) => address);
-  await Promise.all(nodes.map((node) => node.start("released")));
+  const [tried, other] = nodes as [NodeProcess, NodeProcess];
+  const addresses = nodes.map(({ rpc }) => rpc);
+  await Promise.all(nodes.map((node) => node.startAs("released")));
   await tried.stop();
-  await tried.start("today");
+  await tried.startAs("today");
   await caughtUp(addresses);
 
-  const session = await connect({ addresses: [other.address] });
+  const session = await connect({ addresses: [other.rpc] });
   onTestFinished(() => session.close());
   let rows = 0;
   do {
@@ -30,15 +30,15 @@ it.each(readdirSync(VERSIONS))("version %s starts on the log of a current node t
       await session.execute(`INSERT INTO root.back.d(time, s) VALUES (${rows}, 1.5)`);
     await caughtUp(addresses);
   } while (!endsWithFiller(tried) && rows < MAX_ROWS);
-  await tried.stop("SIGKILL");
+  await tried.kill();
   expect(endsWithFiller(tried)).toBe(true);
 
-  await tried.start("released");
+  await tried.startAs("released");
   await caughtUp(addresses);
   // Only releases that do not write the filler themselves mistake it for a torn record.
-  expect(tried.log.includes("torn tail of the log")).toBe(isBefore(programs.release, "0.3.0"));
-  expect(tried.log).not.toMatch(/damaged or missing|entries are missing|lacks entries/);
-  const reader = await connect({ addresses: [tried.address] });
+  expect(tried.output.includes("torn tail of the log")).toBe(isBefore(programs.release, "0.3.0"));
+  expect(tried.output).not.toMatch(/damaged or missing|entries are missing|lacks entries/);
+  const reader = await connect({ addresses: [tried.rpc] });
   onTestFinished(() => reader.close());
   expect(await (await reader.execute("SELECT s FROM root.back.d")).toArray()).toHaveLength(rows);
 });

@@ -12,7 +12,7 @@ export interface Writing {
   /** Waits for the compaction that FULL MERGE has started. */
   readonly merged: () => Promise<void>;
   /** Restarts all nodes, which moves the data in the key-value store's log into its tables. */
-  readonly restart: () => void;
+  readonly restart: () => Promise<void>;
 }
 
 const MERGED_ROWS = ROWS * 0.9;
@@ -41,7 +41,7 @@ export async function writeDataset(writing: Writing, withRegular: boolean): Prom
   await writing.merged();
   if (withRegular) await regular(writing, MERGED_ROWS, FILE_ROWS);
   await steps(writing, [...SCHEMA_FILES, ...FLEET_FILES, ...SITE_FILES, ...FILES]);
-  writing.restart();
+  await writing.restart();
   if (withRegular) await regular(writing, FILE_ROWS, ROWS);
   await steps(writing, [...SCHEMA_TAIL, ...FLEET_TAIL, ...SITE_TAIL, ...TAIL]);
 }

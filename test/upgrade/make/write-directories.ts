@@ -1,5 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { move, placesOf } from "../../support/disks.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 import { FLEET_QUERIES } from "../dataset/fleet.ts";
 import { checkRegular, readOdd } from "../dataset/read.ts";
 import { SCHEMA_QUERIES } from "../dataset/schema.ts";
@@ -8,7 +9,7 @@ import { writeDataset } from "../dataset/write.ts";
 import { answerOf } from "../support/answers.ts";
 import { merged } from "../support/merged.ts";
 import { VERSIONS } from "../support/versions.ts";
-import { ReleasedCluster } from "./released-cluster.ts";
+import { killAll, pack, startRelease } from "./clusters.ts";
 import { writeBackup } from "./write-backup.ts";
 
 interface Kind {
@@ -46,7 +47,7 @@ const KINDS: readonly Kind[] = [
 /** The kind of directory that the release also backs up. */
 const BACKED_UP = "three-nodes";
 
-async function moveToSecondDisk({ addresses, directory }: ReleasedCluster): Promise<void> {
+async function moveToSecondDisk({ addresses, directory }: LocalCluster): Promise<void> {
   const node = { number: 1, rpc: addresses[0] ?? "" };
   const second = `${directory}/node-1/disk2`;
   for (const [group, place] of await placesOf(node)) if (place !== second) await move(node, group, second);
@@ -57,16 +58,16 @@ export async function writeDirectories(checkout: string, temporary: string, comm
   const { connect, tabletFromArrays } = await import(`${checkout}/packages/client/src/index.ts`);
   for (const kind of KINDS) {
     const target = `${VERSIONS}/${commit}/${kind.name}`;
-    const cluster = new ReleasedCluster(checkout, `${temporary}/${kind.name}`, kind.nodes, kind.settings);
+    const cluster = await startRelease(checkout, `${temporary}/${kind.name}`, kind.nodes, kind.settings);
     try {
       if (kind.settings.includes(TWO_DISKS)) await moveToSecondDisk(cluster);
       writeFileSync(`${cluster.directory}/alert-receivers.json`, JSON.stringify(RECEIVERS));
-      const node = cluster.nodes[0] as SiteNode;
+      const node = cluster.node(1) as SiteNode;
       await writeSiteObjects(node);
       const session = await connect({ addresses: cluster.addresses });
-      const restart = () => {
-        cluster.launch("stop");
-        cluster.launch("start");
+      const restart = async () => {
+        await cluster.control("stop");
+        await cluster.control("start");
       };
       const writing = { session, tabletFromArrays, merged: () => merged(cluster.directory), restart };
       await writeDataset(writing, kind.withRegular);
@@ -78,16 +79,16 @@ export async function writeDirectories(checkout: string, temporary: string, comm
       const site = { writtenMs: Date.now(), objects: await readSiteObjects(node) };
       writeFileSync(`${target}.site.json`, JSON.stringify(site));
       await session.close();
-      if (kind.end === "stop") cluster.launch("stop");
-      else cluster.kill();
-      cluster.pack(`${target}.tar.br`);
+      if (kind.end === "stop") await cluster.control("stop");
+      else await killAll(cluster);
+      pack(cluster, `${target}.tar.br`);
       // The backup comes after packing, because it flushes the rows that should be only in the log.
       if (kind.name === BACKED_UP) {
-        cluster.launch("start");
-        writeBackup(cluster, commit, kind.name);
+        await cluster.control("start");
+        await writeBackup(cluster, commit, kind.name);
       }
     } finally {
-      cluster.kill();
+      await killAll(cluster);
     }
   }
 }

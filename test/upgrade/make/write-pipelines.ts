@@ -4,6 +4,7 @@ import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "n
 import { parseAddress, type Session } from "@ringtide/client";
 import { eventually, freePort } from "@ringtide/testkit/testing";
 import { columnOf } from "../../support/export/programs.ts";
+import type { LocalCluster } from "../../support/local-cluster.ts";
 import {
   ALL_ROWS,
   AT_CENTRE,
@@ -20,7 +21,7 @@ import {
 } from "../dataset/pipelines.ts";
 import { answerOf } from "../support/answers.ts";
 import type { Client } from "../support/released-programs.ts";
-import { ReleasedCluster } from "./released-cluster.ts";
+import { killAll, pack, startRelease } from "./clusters.ts";
 
 const SOURCE_SECONDS = 600;
 /**
@@ -32,14 +33,16 @@ const SAVED_RUNS = 25;
 const SYNC_BYTES_PER_SECOND = 20_000;
 
 interface Site {
-  readonly checkout: string;
-  readonly cluster: ReleasedCluster;
+  readonly cluster: LocalCluster;
   readonly session: Session;
 }
 
 /** Runs a program of the release in the cluster's directory, and kills it when `work` is done. */
 async function whileRunning(site: Site, script: string, flags: readonly string[], work: () => Promise<void>) {
-  const child = spawn(`${site.checkout}/sbin/${script}`, flags, { cwd: site.cluster.directory, stdio: "inherit" });
+  const child = spawn(`${site.cluster.checkout}/sbin/${script}`, flags, {
+    cwd: site.cluster.directory,
+    stdio: "inherit",
+  });
   const ended = once(child, "exit");
   try {
     await work();
@@ -82,7 +85,7 @@ async function exportFirstRows(edge: Site): Promise<void> {
   await whileRunning(edge, "start-data-collector.sh", collector, () =>
     whileRunning(edge, "start-synctool.sh", tool, async () => {
       const task = ["-t", `${STORAGE_GROUP}.**`, "-m", "2", "-d", DESTINATION];
-      edge.cluster.run("synctool-helper.sh", "-h", addresses.join(), "create", ...task);
+      await edge.cluster.script("synctool-helper.sh", "-h", addresses.join(), "create", ...task);
       await eventually(
         "the table has all rows",
         async () => (await rowsOf(STORAGE_GROUP)) === DEVICES.length * FIRST_ROWS,
@@ -113,17 +116,17 @@ async function syncPartOfBacklog(edge: Site, centre: Site, flags: readonly strin
 
 async function write(edge: Site, centre: Site): Promise<Omit<PipelineFacts, "stoppedMs">> {
   const { directory, addresses } = edge.cluster;
-  const flags = syncFlags(directory, parseAddress(centre.cluster.nodes[0]?.sync ?? "").port);
+  const flags = syncFlags(directory, parseAddress(centre.cluster.node(1).sync ?? "").port);
   await createContinuousQueries(edge);
   await edge.session.execute(`CREATE TIMESERIES ${STORAGE_GROUP}.m0.v WITH DATATYPE=DOUBLE TAGS(hall='7')`);
   await edge.session.insert(DEVICES.map((device) => lineRows(device, 0, FIRST_ROWS)));
-  edge.cluster.run("start-sync-client.sh", ...flags, "--once");
+  await edge.cluster.script("start-sync-client.sh", ...flags, "--once");
   await centre.session.execute(`DELETE FROM ${AT_CENTRE}.*.* WHERE time = ${DELETED_AT_CENTRE}`);
   await exportFirstRows(edge);
-  edge.cluster.run("backup.sh", "--to", `${directory}/backups`, "-h", addresses.join());
+  await edge.cluster.script("backup.sh", "--to", `${directory}/backups`, "-h", addresses.join());
   // These leave digests in the log and a job state on disk.
   for (const depth of ["--advanced", "--deep"])
-    edge.cluster.run("nodetool.sh", "-h", addresses.join(), "verify", depth);
+    await edge.cluster.script("nodetool.sh", "-h", addresses.join(), "verify", depth);
 
   await edge.session.insert(DEVICES.map((device) => lineRows(device, FIRST_ROWS, ALL_ROWS)));
   await edge.session.execute(`DELETE FROM ${STORAGE_GROUP}.m1.* WHERE time >= 10 AND time < ${10 + DELETED_ROWS}`);
@@ -136,20 +139,20 @@ async function write(edge: Site, centre: Site): Promise<Omit<PipelineFacts, "sto
 /** Runs continuous queries, sync, an export and a backup on the release. Then kills it all and packs both clusters. */
 export async function writePipelines(checkout: string, temporary: string, target: string): Promise<void> {
   const { connect } = (await import(`${checkout}/packages/client/src/index.ts`)) as Client;
-  const clusters = new Map<string, ReleasedCluster>();
+  const clusters = new Map<string, LocalCluster>();
   const start = async (name: string): Promise<Site> => {
-    const cluster = new ReleasedCluster(checkout, `${temporary}/${name}`, 1, [`cluster_name=${name}`]);
+    const cluster = await startRelease(checkout, `${temporary}/${name}`, 1, [`cluster_name=${name}`]);
     clusters.set(name, cluster);
-    return { checkout, cluster, session: await connect({ addresses: cluster.addresses }) };
+    return { cluster, session: await connect({ addresses: cluster.addresses }) };
   };
   let facts: Omit<PipelineFacts, "stoppedMs">;
   try {
     const [edge, centre] = [await start("edge"), await start("centre")];
     facts = await write(edge, centre).finally(() => Promise.all([edge.session.close(), centre.session.close()]));
   } finally {
-    for (const cluster of clusters.values()) cluster.kill();
+    for (const cluster of clusters.values()) await killAll(cluster);
   }
   mkdirSync(target, { recursive: true });
   writeFileSync(`${target}/facts.json`, `${JSON.stringify({ ...facts, stoppedMs: Date.now() }, null, 2)}\n`);
-  for (const [name, cluster] of clusters) cluster.pack(`${target}/${name}.tar.br`);
+  for (const [name, cluster] of clusters) pack(cluster, `${target}/${name}.tar.br`);
 }

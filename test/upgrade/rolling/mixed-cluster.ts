@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import * as today from "@ringtide/client";
 import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
+import type { NodeProcess, Version } from "../../robustness/support/node-process.ts";
 import { connectPinned } from "../../robustness/support/pinned-session.ts";
 import { caughtUp, statusOf } from "../../support/cluster.ts";
 import { portsFor } from "../../support/ports.ts";
@@ -14,10 +15,10 @@ import { Hosts, rowsOfHosts } from "../support/hosts.ts";
 import { Load } from "../support/load.ts";
 import { compareNodes } from "../support/mixed-state.ts";
 import { Pace } from "../support/pace.ts";
+import { nodesOfRelease, SEEDS } from "../support/released-nodes.ts";
 import { ReleasedPrograms } from "../support/released-programs.ts";
 import type { Release } from "../support/releases.ts";
 import { Sensors } from "../support/sensors.ts";
-import { SEEDS, UpgradableNode, type Version } from "../support/upgradable-node.ts";
 
 /** Three nodes of a release, under load from both its client library and the current one. */
 export class MixedCluster {
@@ -25,7 +26,7 @@ export class MixedCluster {
   /** The nodes also receive line protocol and MQTT, which needs release 0.4.0 or later. */
   readonly hasSensors: boolean;
   readonly home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-  readonly nodes: UpgradableNode[] = [];
+  readonly nodes: NodeProcess[] = [];
   readonly loads: Load[] = [];
   readonly hosts = new Hosts();
   /** Stops the programs that run beside the cluster across several tests. */
@@ -36,7 +37,7 @@ export class MixedCluster {
   readonly #beginMs = performance.now();
   #fleet: Fleet | undefined;
   #sensors: readonly Sensors[] = [];
-  #joining: UpgradableNode | undefined;
+  #joining: NodeProcess | undefined;
 
   constructor(version: string, { hasSensors = false } = {}) {
     this.hasSensors = hasSensors;
@@ -50,7 +51,7 @@ export class MixedCluster {
     this.hosts.abandon();
     for (const sensors of this.#sensors) sensors.abandon();
     for (const stop of this.beforeEnd.toReversed()) await stop();
-    await Promise.all(this.nodes.map((node) => node.stop("SIGKILL")));
+    await Promise.all(this.nodes.map((node) => node.kill()));
     rmSync(this.home, { recursive: true, force: true });
     this.#programs.remove();
     console.log(this.#report.join("\n"));
@@ -64,12 +65,12 @@ export class MixedCluster {
   }
 
   get addresses(): string[] {
-    return this.nodes.map(({ address }) => address);
+    return this.nodes.map(({ rpc }) => rpc);
   }
 
-  async start(): Promise<[UpgradableNode, UpgradableNode, UpgradableNode]> {
+  async start(): Promise<[NodeProcess, NodeProcess, NodeProcess]> {
     const ports = await portsFor(SEEDS + 1);
-    this.nodes.push(...ports.map((_, i) => new UpgradableNode(i + 1, this.home, ports, this.#programs)));
+    this.nodes.push(...nodesOfRelease(this.#programs, this.home, ports));
     this.#joining = this.nodes.pop();
     await Promise.all(this.nodes.map((node) => this.#startNode(node, "released")));
     const released = await this.#programs.client();
@@ -83,11 +84,11 @@ export class MixedCluster {
     await this.hosts.start([released, today], this.addresses, this.#pace);
     if (this.hasSensors) this.#sensors = Sensors.start(this.nodes, this.#pace);
     await this.#sensorsProgress();
-    return [...this.nodes] as [UpgradableNode, UpgradableNode, UpgradableNode];
+    return [...this.nodes] as [NodeProcess, NodeProcess, NodeProcess];
   }
 
-  #startNode(node: UpgradableNode, version: Version, flags: readonly string[] = []): Promise<void> {
-    return node.start(version, [...(this.hasSensors ? node.mqttFlags : []), ...flags]);
+  #startNode(node: NodeProcess, version: Version, flags: readonly string[] = []): Promise<void> {
+    return node.startAs(version, [...(this.hasSensors ? ["--mqtt_port", String(node.spec.ports.mqtt)] : []), ...flags]);
   }
 
   /** Ensures that the sensors write to the cluster in its current state, however fast the test's steps are. */
@@ -110,10 +111,11 @@ export class MixedCluster {
     this.#report.push(`${seconds.padStart(5)} s  ${what}; ${rows} rows so far`);
   }
 
-  async replace(node: UpgradableNode, by: Version, flags: readonly string[] = []): Promise<void> {
+  async replace(node: NodeProcess, by: Version, flags: readonly string[] = []): Promise<void> {
     this.#pace.isClusterChanging = true;
     await caughtUp(this.addresses);
-    expect(await node.stop()).toBe(0);
+    await node.stop();
+    expect((await node.ended).code).toBe(0);
     await this.#startNode(node, by, flags);
     await caughtUp(this.addresses);
     await this.#sensorsProgress();
@@ -126,7 +128,7 @@ export class MixedCluster {
   async finishesUpgrade(): Promise<void> {
     this.#pace.isClusterChanging = true;
     await eventually("the cluster uses what is new", () =>
-      this.nodes.some((node) => node.log.includes("newer version of the cluster")),
+      this.nodes.some((node) => node.output.includes("newer version of the cluster")),
     );
     await this.#sensorsProgress();
     this.#pace.isClusterChanging = false;
@@ -135,7 +137,7 @@ export class MixedCluster {
   /** Runs the mixed cases and the fleet queries at every member. */
   async compare(step: string): Promise<void> {
     const asked = await Promise.all(
-      this.nodes.map(async (node) => ({ node, session: await connectPinned(node.address, HANG_LIMIT_MS) })),
+      this.nodes.map(async (node) => ({ node, session: await connectPinned(node.rpc, HANG_LIMIT_MS) })),
     );
     const { differences, answers } = await compareNodes(step, asked, this.release);
     await Promise.all(asked.map(({ session }) => session.close()));
@@ -152,25 +154,25 @@ export class MixedCluster {
   }
 
   /** Polls, because a node that responds slowly is shown without a version. */
-  showsVersions(asked: UpgradableNode, versions: readonly unknown[]): Promise<void> {
+  showsVersions(asked: NodeProcess, versions: readonly unknown[]): Promise<void> {
     return eventually(`node ${this.nodes.indexOf(asked) + 1} shows the versions ${versions.join()}`, async () => {
-      const shown = (await statusOf([asked.address])).nodes.map((node) => node.version);
+      const shown = (await statusOf([asked.rpc])).nodes.map((node) => node.version);
       return isDeepStrictEqual(shown, versions);
     });
   }
 
-  backUp(at: UpgradableNode): Promise<Finished> {
-    return runScript("backup.sh", ["--to", join(this.home, "backups"), "-h", at.address]);
+  backUp(at: NodeProcess): Promise<Finished> {
+    return runScript("backup.sh", ["--to", join(this.home, "backups"), "-h", at.rpc]);
   }
 
   /** Adds a fourth node, which runs the current version. */
-  async join(): Promise<UpgradableNode> {
-    const joining = this.#joining as UpgradableNode;
+  async join(): Promise<NodeProcess> {
+    const joining = this.#joining as NodeProcess;
     this.#pace.isClusterChanging = true;
     this.nodes.push(joining);
     await this.#startNode(joining, "today");
     await eventually("the groups have split, and replicas have moved to the node that joined", async () => {
-      const { groups } = await statusOf([joining.address]);
+      const { groups } = await statusOf([joining.rpc]);
       const [, ...own] = groups.filter(({ replicas }) => replicas.some(({ node, serves }) => node === 4 && serves));
       return own.length * SEEDS >= groups.length;
     });

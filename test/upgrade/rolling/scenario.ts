@@ -3,6 +3,7 @@ import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { VERSION } from "@ringtide/common";
 import { eventually, isFull } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
+import type { NodeProcess } from "../../robustness/support/node-process.ts";
 import { caughtUp } from "../../support/cluster.ts";
 import { CountingQuery } from "../../support/counting-query.ts";
 import { askAsIotdb, comparedFrom, groupsFor, readAsUser, verifiedFrom } from "../support/asking.ts";
@@ -23,7 +24,6 @@ import {
   wordsAreFound,
 } from "../support/tags.ts";
 import { setTemplate, templatesAreRefused, templateWorks } from "../support/templates.ts";
-import type { UpgradableNode } from "../support/upgradable-node.ts";
 import { becomesReadOnly, refusesNewUpkeep } from "../support/upkeep.ts";
 import { usageIsRefused, usageWorks } from "../support/usage.ts";
 import type { MixedCluster } from "./mixed-cluster.ts";
@@ -41,8 +41,8 @@ interface WhileMixed {
 /** The cluster, and the programs that run alongside it once its first node is upgraded. */
 interface Site {
   readonly cluster: MixedCluster;
-  readonly first: UpgradableNode;
-  readonly second: UpgradableNode;
+  readonly first: NodeProcess;
+  readonly second: NodeProcess;
   readonly partner: SyncPartner;
   readonly exporter: Exporter;
 }
@@ -54,13 +54,13 @@ async function refusesVersion3({ cluster, first, second, partner, exporter }: Si
   // Old replicas cannot filter results by a user's privileges.
   if (hasUsers) expect(await groupsFor("early", first)).toBe("NO_PERMISSION");
   await refusesNewUpkeep(first);
-  await expect(CountingQuery.create([first.address])).rejects.toThrow(
+  await expect(CountingQuery.create([first.rpc])).rejects.toThrow(
     /^continuous queries can be created once .*node 2 (runs 0\.[12]\.0|does not answer)/,
   );
-  const refused = operate(parseAddress(first.address), { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false });
+  const refused = operate(parseAddress(first.rpc), { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false });
   await expect(refused, "old replicas cannot replace files").rejects.toMatchObject({ code: "UNSUPPORTED" });
-  await tagsAreRefused(first.address);
-  await templatesAreRefused(first.address);
+  await tagsAreRefused(first.rpc);
+  await templatesAreRefused(first.rpc);
   await partner.isRefused();
   expect((await exporter.create()).err).toMatch(/^UNSUPPORTED: .*node 2 (runs 0\.[12]\.0|does not answer)/);
   for (const at of [first, second])
@@ -69,21 +69,21 @@ async function refusesVersion3({ cluster, first, second, partner, exporter }: Si
 }
 
 /** Checks that the only upgraded node rejects the features of cluster version 4. */
-async function refusesVersion4(cluster: MixedCluster, upgraded: UpgradableNode): Promise<void> {
+async function refusesVersion4(cluster: MixedCluster, upgraded: NodeProcess): Promise<void> {
   const hasVersion3 = !isBefore(cluster.release, "0.3.0");
-  await tagQueriesAreRefused(upgraded.address);
+  await tagQueriesAreRefused(upgraded.rpc);
   await tagSetsAreRefused(upgraded, hasVersion3);
   await usageIsRefused(upgraded, hasVersion3);
   cluster.say("tag sets, the new functions and InfluxQL are refused");
 }
 
-async function usesVersion4(cluster: MixedCluster, asked: UpgradableNode): Promise<void> {
+async function usesVersion4(cluster: MixedCluster, asked: NodeProcess): Promise<void> {
   await tagSetsWork(cluster.nodes);
   await usageWorks(asked);
   cluster.say("tag sets, the new functions and InfluxQL work");
 }
 
-function replicasAgree(at: UpgradableNode, when: string): Promise<void> {
+function replicasAgree(at: NodeProcess, when: string): Promise<void> {
   return eventually(`all replicas agree ${when}`, async () => (await comparedFrom(at)) === "agrees");
 }
 
@@ -101,7 +101,7 @@ async function operates({ cluster, first, second, partner }: Site, user: string)
 /** Starts to use the features of cluster version 3. The export and the continuous query keep running afterward. */
 async function startsVersion3({ cluster, second, exporter }: Site): Promise<CountingQuery> {
   await tagsWork(cluster.addresses);
-  await setTemplate(second.address);
+  await setTemplate(second.rpc);
   await templateWorks("first", cluster.addresses);
   expect(await exporter.create()).toMatchObject({ code: 0 });
   expect(await exporter.create(HOSTS)).toMatchObject({ code: 0 });
@@ -115,7 +115,7 @@ async function startsVersion3({ cluster, second, exporter }: Site): Promise<Coun
 async function startsVersion3AndRestarts(site: Site): Promise<CountingQuery> {
   const { cluster } = site;
   const counting = await startsVersion3(site);
-  const runner = cluster.nodes[(await counting.node()) - 1] as UpgradableNode;
+  const runner = cluster.nodes[(await counting.node()) - 1] as NodeProcess;
   for (const node of isFull ? cluster.nodes : [runner]) await cluster.replace(node, "today");
   return counting;
 }
@@ -145,8 +145,8 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
   expect(await readAsUser("early", first, second)).toBe(whileMixed.user);
   await linesAreWritten(first, cluster);
   cluster.say("line protocol is written through the upgraded node");
-  await createUntagged(first.address);
-  if (!isBefore(release, "0.2.0")) await childSeriesAreListed(first.address);
+  await createUntagged(first.rpc);
+  if (!isBefore(release, "0.2.0")) await childSeriesAreListed(first.rpc);
   if (isBefore(release, "0.4.0")) await refusesVersion4(cluster, first);
   else await usesVersion4(cluster, first);
   expect(cluster.failures).toEqual([]);
@@ -155,7 +155,7 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
 
 async function operateMixed(
   cluster: MixedCluster,
-  [first, second, third]: readonly [UpgradableNode, UpgradableNode, UpgradableNode],
+  [first, second, third]: readonly [NodeProcess, NodeProcess, NodeProcess],
   whileMixed: WhileMixed,
 ): Promise<LaterSteps> {
   const { release, nodes } = cluster;
@@ -177,7 +177,7 @@ async function operateMixed(
   };
 }
 
-async function replaceOtherNodes(site: Site, third: UpgradableNode, running: CountingQuery | undefined): Promise<void> {
+async function replaceOtherNodes(site: Site, third: NodeProcess, running: CountingQuery | undefined): Promise<void> {
   const { cluster, second } = site;
   const { release } = cluster;
   await cluster.replace(third, "released");
@@ -198,7 +198,7 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
   expect(cluster.failures).toEqual([]);
 }
 
-async function useNewFeatures(site: Site, third: UpgradableNode, running: CountingQuery | undefined): Promise<void> {
+async function useNewFeatures(site: Site, third: NodeProcess, running: CountingQuery | undefined): Promise<void> {
   const { cluster, second, partner, exporter } = site;
   await usesVersion4(cluster, third);
   expect(await askAsIotdb(third, "late")).toBe(200);
@@ -224,7 +224,7 @@ async function useNewFeatures(site: Site, third: UpgradableNode, running: Counti
 export async function addNode(cluster: MixedCluster): Promise<void> {
   const { nodes } = cluster;
   expect(nodes.map(({ version }) => version)).toEqual(["today", "today", "today"]);
-  const [first, second] = nodes as [UpgradableNode, UpgradableNode];
+  const [first, second] = nodes as [NodeProcess, NodeProcess];
   const joining = await cluster.join();
   await cluster.compare("joined");
   await tagsAreFound(cluster.addresses);

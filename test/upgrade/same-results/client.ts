@@ -4,9 +4,9 @@ import type { Asked } from "@ringtide/testkit/sql-model/random-answers";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { answerOf } from "../../compat/influxql/answers.ts";
 import { ask } from "../../compat/influxql/servers.ts";
+import type { NodeProcess } from "../../robustness/support/node-process.ts";
 import { connectPinned } from "../../robustness/support/pinned-session.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
-import type { UpgradableNode } from "../support/upgradable-node.ts";
 
 export const IOTDB_DIALECTS = ["V_0_12", "V_0_13", "V_1_0"] as const;
 
@@ -50,14 +50,14 @@ export class Client {
     this.#iotdb = iotdb;
   }
 
-  static async connect(node: UpgradableNode, zone: string): Promise<Client> {
+  static async connect(node: NodeProcess, zone: string): Promise<Client> {
     const iotdb = new Map<string, IotdbClient>();
     for (const dialect of IOTDB_DIALECTS) {
       const client = await IotdbClient.connect(node.iotdb, dialect);
       await client.call("setTimeZone", { request: { zone } });
       iotdb.set(dialect, client);
     }
-    return new Client(`http://${node.http}`, await connectPinned(node.address, HANG_LIMIT_MS, zone), iotdb);
+    return new Client(`http://${node.http}`, await connectPinned(node.rpc, HANG_LIMIT_MS, zone), iotdb);
   }
 
   run(query: Query): Promise<Outcome> {

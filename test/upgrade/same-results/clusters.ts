@@ -6,10 +6,11 @@ import type { Writer } from "@ringtide/testkit/sql-model/write-series";
 import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { onTestFinished } from "vitest";
 import { type Data, loadRingtide } from "../../compat/influxql/servers.ts";
+import type { NodeProcess, Version } from "../../robustness/support/node-process.ts";
 import { connectPinned } from "../../robustness/support/pinned-session.ts";
 import { portsFor } from "../../support/ports.ts";
+import { nodesOfRelease } from "../support/released-nodes.ts";
 import { ReleasedPrograms } from "../support/released-programs.ts";
-import { UpgradableNode, type Version } from "../support/upgradable-node.ts";
 
 /**
  * With one replica per group, each node must serve the reads of its own groups. Fewer automatic compactions keep the
@@ -24,20 +25,20 @@ const FLAGS = Object.entries({
 
 interface Cluster {
   readonly home: string;
-  readonly nodes: readonly [UpgradableNode, UpgradableNode];
+  readonly nodes: readonly [NodeProcess, NodeProcess];
   readonly session: Session;
 }
 
 async function startCluster(programs: ReleasedPrograms, first: Version, second: Version): Promise<Cluster> {
   const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
   const ports = await portsFor(2);
-  const nodes = [new UpgradableNode(1, home, ports, programs), new UpgradableNode(2, home, ports, programs)] as const;
+  const nodes = nodesOfRelease(programs, home, ports) as [NodeProcess, NodeProcess];
   onTestFinished(async () => {
-    await Promise.all(nodes.map((node) => node.stop("SIGKILL")));
+    await Promise.all(nodes.map((node) => node.kill()));
     rmSync(home, { recursive: true, force: true });
   });
-  await Promise.all([nodes[0].start(first, FLAGS), nodes[1].start(second, FLAGS)]);
-  const session = await connectPinned(nodes[0].address, HANG_LIMIT_MS);
+  await Promise.all([nodes[0].startAs(first, FLAGS), nodes[1].startAs(second, FLAGS)]);
+  const session = await connectPinned(nodes[0].rpc, HANG_LIMIT_MS);
   onTestFinished(() => session.close());
   return { home, nodes, session };
 }
@@ -46,7 +47,7 @@ async function startCluster(programs: ReleasedPrograms, first: Version, second: 
 async function untilVersion({ nodes }: Cluster, version: number): Promise<void> {
   for (const [name, number] of Object.entries({ "version of the cluster": version, encoder: 3 })) {
     const line = `"version":${number},"message":"switched to a newer ${name}`;
-    await eventually(`a node logs ${line}`, () => nodes.some(({ log }) => log.includes(line)));
+    await eventually(`a node logs ${line}`, () => nodes.some(({ output }) => output.includes(line)));
   }
 }
 
@@ -129,7 +130,7 @@ export class Clusters implements Writer {
   }
 }
 
-export function dataFilesOf({ dataDirectory }: UpgradableNode): readonly string[] {
+export function dataFilesOf({ dataDirectory }: NodeProcess): readonly string[] {
   return globSync(`${dataDirectory}/groups/*/*.tsfile`);
 }
 

@@ -1,9 +1,9 @@
 import { connect } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
+import type { NodeProcess } from "../../robustness/support/node-process.ts";
 import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
 import { HOSTS, type Hosts } from "./hosts.ts";
-import type { UpgradableNode } from "./upgradable-node.ts";
 
 const TABLE = "root.iotdb";
 const PATH = `${TABLE}.exported`;
@@ -11,18 +11,18 @@ const PATH = `${TABLE}.exported`;
 /** Exports rows from a cluster that is being upgraded. Its programs start once the first node is upgraded. */
 export class Exporter {
   readonly #programs: ExportPrograms;
-  readonly #node: UpgradableNode;
+  readonly #node: NodeProcess;
 
-  private constructor(programs: ExportPrograms, node: UpgradableNode) {
+  private constructor(programs: ExportPrograms, node: NodeProcess) {
     this.#programs = programs;
     this.#node = node;
   }
 
-  static async start(directory: string, nodes: readonly UpgradableNode[]): Promise<Exporter> {
-    const programs = await ExportPrograms.of({ directory, nodes: nodes.map(({ address }) => ({ rpc: address })) });
+  static async start(directory: string, nodes: readonly NodeProcess[]): Promise<Exporter> {
+    const programs = await ExportPrograms.of({ directory, nodes: nodes.map(({ rpc }) => ({ rpc })) });
     programs.collector(0, "--data_dirs", nodes.map(({ dataDirectory }) => dataDirectory).join());
     programs.tool(1, { commit_interval_ms: "2000" });
-    return new Exporter(programs, nodes[0] as UpgradableNode);
+    return new Exporter(programs, nodes[0] as NodeProcess);
   }
 
   create(path = PATH) {
@@ -31,7 +31,7 @@ export class Exporter {
 
   /** Writes a row, and waits until the table has every row exactly once. */
   async follows(time: number): Promise<void> {
-    const session = await connect({ addresses: [this.#node.address] });
+    const session = await connect({ addresses: [this.#node.rpc] });
     await session.execute(`INSERT INTO ${PATH}(time, s) VALUES (${time}, 1)`);
     const { length } = await (await session.execute(`SELECT s FROM ${PATH}`)).toArray();
     await session.close();

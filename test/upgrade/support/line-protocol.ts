@@ -1,8 +1,8 @@
 import { operate, type ProtocolsReport, parseAddress } from "@ringtide/client";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
+import type { NodeProcess } from "../../robustness/support/node-process.ts";
 import { connectPinned } from "../../robustness/support/pinned-session.ts";
-import type { UpgradableNode } from "./upgradable-node.ts";
 
 /** Enough devices for every group to own some, so that released nodes lead some of the writes. */
 const HOSTS = Array.from({ length: 24 }, (_, i) => `web${i}`);
@@ -10,7 +10,7 @@ const HOSTS = Array.from({ length: 24 }, (_, i) => `web${i}`);
 const BUSY_ROWS = 200;
 
 /** Sends a batch as Telegraf does, which repeats it after a 503. */
-async function write(node: UpgradableNode, lines: readonly string[]): Promise<void> {
+async function write(node: NodeProcess, lines: readonly string[]): Promise<void> {
   const send = async () => {
     const body = lines.join("\n");
     const response = await fetch(`http://${node.http}/write?db=lines&precision=ms`, { method: "POST", body });
@@ -22,8 +22,8 @@ async function write(node: UpgradableNode, lines: readonly string[]): Promise<vo
 
 /** Writes through the only upgraded node, and reads the rows at every node. */
 export async function linesAreWritten(
-  upgraded: UpgradableNode,
-  { nodes, hasSensors }: { readonly nodes: readonly UpgradableNode[]; readonly hasSensors: boolean },
+  upgraded: NodeProcess,
+  { nodes, hasSensors }: { readonly nodes: readonly NodeProcess[]; readonly hasSensors: boolean },
 ): Promise<void> {
   await write(upgraded, [
     ...HOSTS.map((host) => `cpu,host=${host} idle=0.5 1`),
@@ -34,18 +34,18 @@ export async function linesAreWritten(
     upgraded,
     HOSTS.map((host) => `cpu,host=${host} idle=2i 2`),
   );
-  for (const { address } of nodes) {
-    const session = await connectPinned(address, HANG_LIMIT_MS);
+  for (const { rpc } of nodes) {
+    const session = await connectPinned(rpc, HANG_LIMIT_MS);
     try {
       const valuesOf = async (sql: string) =>
         (await (await session.execute(sql, { consistency: "strong" })).toArray()).flatMap(({ values }) => values);
-      expect(await valuesOf("SELECT sum(idle) FROM root.lines.cpu.*"), address).toEqual(HOSTS.map(() => 2.5));
-      expect((await valuesOf("SELECT count(used) FROM root.lines.disk.*")).map(Number), address).toEqual([BUSY_ROWS]);
+      expect(await valuesOf("SELECT sum(idle) FROM root.lines.cpu.*"), rpc).toEqual(HOSTS.map(() => 2.5));
+      expect((await valuesOf("SELECT count(used) FROM root.lines.disk.*")).map(Number), rpc).toEqual([BUSY_ROWS]);
     } finally {
       await session.close();
     }
   }
   // Released nodes send no counters.
-  const { protocols } = await operate<ProtocolsReport>(parseAddress(upgraded.address), { do: "protocols" });
+  const { protocols } = await operate<ProtocolsReport>(parseAddress(upgraded.rpc), { do: "protocols" });
   expect(protocols.map(({ protocol }) => protocol)).toEqual(hasSensors ? ["line", "mqtt"] : ["line"]);
 }

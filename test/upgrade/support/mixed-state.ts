@@ -1,13 +1,13 @@
 import type { Session } from "@ringtide/client";
 import { isFull } from "@ringtide/testkit/testing";
+import type { NodeProcess, Version } from "../../robustness/support/node-process.ts";
 import { caughtUp } from "../../support/cluster.ts";
 import { type Correction, MIXED_CASES, type MixedCase } from "../mixed-cases.ts";
 import { answerOf } from "./answers.ts";
 import { isBefore, type Release } from "./releases.ts";
-import type { UpgradableNode, Version } from "./upgradable-node.ts";
 
 interface Asked {
-  readonly node: UpgradableNode;
+  readonly node: NodeProcess;
   readonly session: Session;
 }
 
@@ -34,7 +34,7 @@ export async function compareNodes(step: string, asked: readonly Asked[], releas
   const written = await Promise.all(
     cases.map((one, c) => Promise.all(writers.map((at, i) => write(one, at, `root.${step}${c}via${i}`)))),
   );
-  await caughtUp(asked.map(({ node }) => node.address));
+  await caughtUp(asked.map(({ node }) => node.rpc));
   const seen = await Promise.all(cases.map((one, c) => readEverywhere(one, written[c] ?? [], asked)));
   return {
     differences: cases.flatMap((one, c) => differencesOf(one, seen[c] ?? [], release)),

@@ -1,9 +1,9 @@
 import type { Session } from "@ringtide/client";
 import { expect } from "vitest";
+import type { NodeProcess } from "../../robustness/support/node-process.ts";
 import { NO_TIMEOUTS } from "../../support/cluster.ts";
 import type { Client } from "./released-programs.ts";
 import type { Request } from "./row-inputs.ts";
-import type { UpgradableNode } from "./upgradable-node.ts";
 
 /** The flags for a node that is a cluster of its own. */
 export const SINGLE_NODE = ["--default_replica_num", "1"];
@@ -11,17 +11,17 @@ export const SINGLE_NODE = ["--default_replica_num", "1"];
 /** Sends requests to one node, each after the response to the previous one. */
 export class RowSender {
   readonly session: Session;
-  readonly #node: UpgradableNode;
+  readonly #node: NodeProcess;
   readonly #client: Client;
 
-  private constructor(node: UpgradableNode, client: Client, session: Session) {
+  private constructor(node: NodeProcess, client: Client, session: Session) {
     this.#node = node;
     this.#client = client;
     this.session = session;
   }
 
-  static async connect(node: UpgradableNode, client: Client): Promise<RowSender> {
-    return new RowSender(node, client, await client.connect({ addresses: [node.address], ...NO_TIMEOUTS }));
+  static async connect(node: NodeProcess, client: Client): Promise<RowSender> {
+    return new RowSender(node, client, await client.connect({ addresses: [node.rpc], ...NO_TIMEOUTS }));
   }
 
   async send(database: string, requests: readonly Request[]): Promise<void> {

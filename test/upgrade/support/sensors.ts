@@ -1,11 +1,11 @@
 import { connect, parseAddress } from "@ringtide/client";
 import { amount, eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
+import type { NodeProcess } from "../../robustness/support/node-process.ts";
 import { NO_TIMEOUTS } from "../../support/cluster.ts";
 import { Publisher } from "../../support/mqtt-publisher.ts";
 import { rowsWithRetries } from "./load.ts";
 import type { Pace } from "./pace.ts";
-import type { UpgradableNode } from "./upgradable-node.ts";
 
 const START_MS = 1_700_000_000_000;
 const APART_MS = amount(200, 20);
@@ -44,7 +44,7 @@ interface Protocol {
   readonly devicePath: (device: number | "*") => string;
   readonly markerPath: string;
   /** Returns true if the node has acknowledged the whole round, and false if the sender must repeat it. */
-  send(node: UpgradableNode, round: number): Promise<boolean>;
+  send(node: NodeProcess, round: number): Promise<boolean>;
   close?(): void;
 }
 
@@ -53,7 +53,7 @@ class LineProtocol implements Protocol {
   readonly devicePath = (device: number | "*") => `root.sensors.fleet.${device === "*" ? "*" : `n:${device}`}`;
   readonly markerPath = "root.sensors.marker";
 
-  async send({ http }: UpgradableNode, round: number): Promise<boolean> {
+  async send({ http }: NodeProcess, round: number): Promise<boolean> {
     const lines = rowsOfRound(round).map(({ device, time, fields }) => {
       const texts = fields.map(([name, value]) => `${name}=${JSON.stringify(value)}${name === "count" ? "i" : ""}`);
       return `fleet,n=${device} ${texts.join()} ${time}`;
@@ -77,12 +77,12 @@ class Mqtt implements Protocol {
   readonly name = "MQTT";
   readonly devicePath = (device: number | "*") => `root.mqtt.fleet.${device === "*" ? "*" : `d${device}`}`;
   readonly markerPath = "root.mqtt.marker";
-  readonly #publishers = new Map<UpgradableNode, Publisher>();
+  readonly #publishers = new Map<NodeProcess, Publisher>();
   /** By message id. */
   readonly #reasonCodes = new Map<number, number>();
   #lastId = 0;
 
-  async send(node: UpgradableNode, round: number): Promise<boolean> {
+  async send(node: NodeProcess, round: number): Promise<boolean> {
     const publisher = this.#publisherAt(node);
     if (!(await publisher.accepted)) return false;
     const messages = rowsOfRound(round).map(({ device, time, fields }) => ({
@@ -101,7 +101,7 @@ class Mqtt implements Protocol {
     return isAcknowledged();
   }
 
-  #publisherAt(node: UpgradableNode): Publisher {
+  #publisherAt(node: NodeProcess): Publisher {
     const open = this.#publishers.get(node);
     if (open !== undefined && !open.isClosed) return open;
     const publisher = new Publisher(parseAddress(node.mqtt), {
@@ -125,7 +125,7 @@ class Mqtt implements Protocol {
 export class Sensors {
   readonly failures: string[] = [];
   readonly #protocol: Protocol;
-  readonly #nodes: readonly UpgradableNode[];
+  readonly #nodes: readonly NodeProcess[];
   /** How often each acknowledged round was sent. */
   readonly #attempts: number[] = [];
   readonly #done: Promise<void>;
@@ -133,11 +133,11 @@ export class Sensors {
   #turn = 0;
 
   /** Starts one fleet for line protocol and one for MQTT. Nodes that are added to `nodes` later get rounds too. */
-  static start(nodes: readonly UpgradableNode[], pace: Pace): Sensors[] {
+  static start(nodes: readonly NodeProcess[], pace: Pace): Sensors[] {
     return [new LineProtocol(), new Mqtt()].map((protocol) => new Sensors(protocol, nodes, pace));
   }
 
-  private constructor(protocol: Protocol, nodes: readonly UpgradableNode[], pace: Pace) {
+  private constructor(protocol: Protocol, nodes: readonly NodeProcess[], pace: Pace) {
     this.#protocol = protocol;
     this.#nodes = nodes;
     this.#done = this.#write(pace)
@@ -156,7 +156,7 @@ export class Sensors {
       let isAcknowledged = false;
       await eventually("a node acknowledges the round", async () => {
         attempts++;
-        const node = this.#nodes[this.#turn++ % this.#nodes.length] as UpgradableNode;
+        const node = this.#nodes[this.#turn++ % this.#nodes.length] as NodeProcess;
         isAcknowledged = await this.#protocol.send(node, this.#attempts.length);
         return isAcknowledged || !this.#running;
       });

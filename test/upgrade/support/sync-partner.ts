@@ -2,10 +2,10 @@ import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { amount, eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
+import type { NodeProcess } from "../../robustness/support/node-process.ts";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { Script } from "../../support/scripts.ts";
 import { HOSTS, type Hosts, rowsOfHosts } from "./hosts.ts";
-import type { UpgradableNode } from "./upgradable-node.ts";
 
 const OWN = "root.partner";
 /** Clusters that sync to each other need separate paths. */
@@ -18,10 +18,10 @@ const PERIOD_SECONDS = amount(3, 2);
  */
 export class SyncPartner {
   readonly #state: LocalClusterState;
-  readonly #node: UpgradableNode;
+  readonly #node: NodeProcess;
   readonly #senders: readonly Script[];
 
-  private constructor(state: LocalClusterState, node: UpgradableNode, theirs: readonly string[]) {
+  private constructor(state: LocalClusterState, node: NodeProcess, theirs: readonly string[]) {
     this.#state = state;
     this.#node = node;
     const { dataDirectory = "", sync = "" } = state.nodes[0] ?? {};
@@ -35,7 +35,7 @@ export class SyncPartner {
   }
 
   /** `theirs` lists the storage groups that `node` sends. */
-  static async start(node: UpgradableNode, theirs: readonly string[]): Promise<SyncPartner> {
+  static async start(node: NodeProcess, theirs: readonly string[]): Promise<SyncPartner> {
     const state = await startTestCluster({ nodes: 1, flags: { cluster_name: "partner" } });
     const session = await connect({ addresses: [state.nodes[0]?.rpc ?? ""] });
     await session.execute(`INSERT INTO ${OWN}.d(time, s) VALUES (1, 1.5), (2, 2.5)`);
@@ -52,8 +52,8 @@ export class SyncPartner {
   /** Waits until each cluster has the other's rows as of this call. The sync clients are not restarted. */
   async hasAll(devices: readonly string[]): Promise<void> {
     const here = this.#state.nodes[0]?.rpc ?? "";
-    await this.#arrives(here, this.#node.address, `${OWN}.d`);
-    for (const device of devices) await this.#arrives(this.#node.address, here, device);
+    await this.#arrives(here, this.#node.rpc, `${OWN}.d`);
+    for (const device of devices) await this.#arrives(this.#node.rpc, here, device);
   }
 
   /** Waits until this cluster has each row that the hosts have written so far. */

@@ -1,7 +1,7 @@
 import { eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
+import type { NodeProcess } from "../../robustness/support/node-process.ts";
 import { at } from "./tags.ts";
-import type { UpgradableNode } from "./upgradable-node.ts";
 
 /* What needs the feature `tagSets`. It reads the rows of `linesAreWritten`: 24 hosts with the values 0.5 and 2. */
 
@@ -58,14 +58,14 @@ const INFLUXQL: readonly (readonly [statement: string, name: string, part: strin
   ["SHOW SERIES", "SHOW SERIES", '["cpu,host=web23"]'],
 ];
 
-async function influxql({ http }: UpgradableNode, statement: string): Promise<string> {
+async function influxql({ http }: NodeProcess, statement: string): Promise<string> {
   return await (await fetch(`http://${http}/query?db=lines&q=${encodeURIComponent(statement)}`)).text();
 }
 
 /** `node` must be a current node, and another must run 0.3.0 or an earlier release. */
-export async function tagSetsAreRefused(node: UpgradableNode, hasContinuousQueries: boolean): Promise<void> {
+export async function tagSetsAreRefused(node: NodeProcess, hasContinuousQueries: boolean): Promise<void> {
   const creates = CONTINUOUS.map(([select, name]) => [`CREATE CQ early BEGIN SELECT ${select} END`, name] as const);
-  await at(node.address, async (session) => {
+  await at(node.rpc, async (session) => {
     for (const [sql, name] of [...STATEMENTS, ...(hasContinuousQueries ? creates : [])])
       await expect(session.execute(sql), sql).rejects.toMatchObject({
         code: "UNSUPPORTED",
@@ -83,18 +83,18 @@ export async function tagSetsAreRefused(node: UpgradableNode, hasContinuousQueri
 }
 
 /** All nodes must run 0.4.0 or later. */
-export async function tagSetsWork(nodes: readonly UpgradableNode[]): Promise<void> {
+export async function tagSetsWork(nodes: readonly NodeProcess[]): Promise<void> {
   for (const node of nodes) {
     await eventually("the node knows tag sets", async () => !(await influxql(node, "SHOW SERIES")).includes('"error"'));
     for (const [statement, , part] of INFLUXQL) expect(await influxql(node, statement)).toContain(part);
-    await at(node.address, async (session) => {
+    await at(node.rpc, async (session) => {
       for (const [sql, , value] of STATEMENTS) {
         const rows = await (await session.execute(sql, { consistency: "strong" })).toArray();
         expect(Number(rows.at(-1)?.values.at(-1)), sql).toBe(value);
       }
     });
   }
-  await at(nodes[0]?.address ?? "", async (session) => {
+  await at(nodes[0]?.rpc ?? "", async (session) => {
     // Rows of the future keep every run supplied, however slow the machine is.
     const rows = Array.from({ length: 600 }, (_, i) => `(${(Math.floor(Date.now() / 1000) + i) * 1000}, 1)`);
     await session.execute(`INSERT INTO root.ahead.m.host:a(time, v) VALUES ${rows.join()}`);

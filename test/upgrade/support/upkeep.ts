@@ -1,11 +1,11 @@
 import { connect } from "@ringtide/client";
 import { asRingtideError } from "@ringtide/common";
 import { expect } from "vitest";
-import type { UpgradableNode } from "./upgradable-node.ts";
+import type { NodeProcess } from "../../robustness/support/node-process.ts";
 
 /** Returns the code and message of the statement's error, or "". */
-async function outcomeOf({ address }: UpgradableNode, sql: string): Promise<string> {
-  const session = await connect({ addresses: [address] });
+async function outcomeOf({ rpc }: NodeProcess, sql: string): Promise<string> {
+  const session = await connect({ addresses: [rpc] });
   try {
     await (await session.execute(sql)).toArray();
     return "";
@@ -17,7 +17,7 @@ async function outcomeOf({ address }: UpgradableNode, sql: string): Promise<stri
 }
 
 /** `node` must be current, node 2 must run a release before 0.3.0, and `root.iotdb` must be a storage group. */
-export async function refusesNewUpkeep(node: UpgradableNode): Promise<void> {
+export async function refusesNewUpkeep(node: NodeProcess): Promise<void> {
   for (const sql of [
     "SET SYSTEM TO READONLY",
     "SET TTL TO root.iotdb.early INF",
@@ -37,7 +37,7 @@ export async function refusesNewUpkeep(node: UpgradableNode): Promise<void> {
 }
 
 /** All nodes must be current, and no client may be writing. */
-export async function becomesReadOnly(one: UpgradableNode, other: UpgradableNode): Promise<void> {
+export async function becomesReadOnly(one: NodeProcess, other: NodeProcess): Promise<void> {
   const insert = "INSERT INTO root.iotdb.writable(time, s) VALUES (1, 1)";
   expect(await outcomeOf(one, "SET SYSTEM TO READONLY")).toBe("");
   expect(await outcomeOf(other, insert)).toMatch(/^READ_ONLY/);
