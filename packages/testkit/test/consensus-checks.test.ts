@@ -41,15 +41,15 @@ function checked() {
         status,
       },
     });
-  return { images, observe };
+  return { images, observe, checks };
 }
 
 /**
  * In a single event, the leader (node 1) commits entry 1 and begins a membership change with entry 2. Its own disk has
  * neither entry; the disks of `holders` have entry 1.
  */
-function commitBeforeChange(holders: readonly NodeId[]): void {
-  const { images, observe } = checked();
+function commitBeforeChange(holders: readonly NodeId[]): ConsensusChecks {
+  const { images, observe, checks } = checked();
   for (const image of images.values()) {
     image.hardState(SEGMENT, GROUP, { term: 1, vote: 1 });
     image.beginSync(SEGMENT)();
@@ -61,6 +61,7 @@ function commitBeforeChange(holders: readonly NodeId[]): void {
     image.beginSync(SEGMENT)();
   }
   observe({ ...begun, commit: 1, lastIndex: 2, configuration: CHANGED, configurationIndex: 2 });
+  return checks;
 }
 
 it("an entry may have been committed by the configuration before a later membership change", () => {
@@ -70,6 +71,14 @@ it("an entry may have been committed by the configuration before a later members
 it("an entry that no quorum has is not committed, whichever members count", () => {
   expect(() => commitBeforeChange([2])).toThrow("commits 1");
   expect(() => commitBeforeChange([4, 5])).toThrow("commits 1");
+});
+
+it("a forced quorum may discard a committed entry only if no survivor knew of the commit", () => {
+  expect(commitBeforeChange([2, 3]).forced(2, GROUP, [1, 3])).toBe(1);
+  expect(commitBeforeChange([2, 3]).forced(4, GROUP, [1, 2, 3])).toBe(0);
+  expect(() => commitBeforeChange([2, 3]).forced(4, GROUP, [2, 3])).toThrow(
+    "without entry 1, which node 1 has committed",
+  );
 });
 
 it("a vote counts when the voter has only a later term on its disk, but not when it has nothing or another vote", () => {

@@ -140,7 +140,10 @@ it("a node that compacted its intact copy before it learned of the loss gets the
   expect([0, 1].map((position) => storageOf(position)?.damagedFiles().length)).toEqual([1, 1]);
   await expect(cluster.runFor(accept(cluster, file), 60_000)).rejects.toMatchObject({ code: "LOSS_REFUSED" });
   const shown = await cluster.runFor(accept(cluster, file, undefined, true), 60_000);
+  const lastIndex = cluster.node(0).node?.cluster.replica(group)?.raft.status().lastIndex ?? 0;
   await cluster.runFor(accept(cluster, file, shown.lossId, true), 60_000);
+  // The third node keeps the rows that the others have given up, until a comparison finds that.
+  cluster.checks.differences.plant({ node: 3, group, index: lastIndex + 1 });
   last.start();
   await expectRest(cluster, file, shown, 2 * ROWS);
 });
