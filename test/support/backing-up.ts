@@ -1,6 +1,6 @@
 import { type BackupOptions, parseKeep, Repository, tidy, verify } from "@ringtide/backup";
 import { operate, type Session } from "@ringtide/client";
-import { asRingtideError, parseAddress } from "@ringtide/common";
+import { asRingtideError, assert, parseAddress } from "@ringtide/common";
 import type { ObjectStore } from "@ringtide/object-store";
 import type { DoctorReport } from "@ringtide/proto";
 import type { SimCluster, SimClusterOptions, SimNode } from "@ringtide/testkit";
@@ -43,6 +43,12 @@ export async function backingUp(options: Partial<SimClusterOptions> = {}) {
     ...{ site, cluster, store, process, during, connect, write, restoreOn, ...own },
     backUp: (changes?: Partial<BackupOptions>, of?: SimCluster) => during(site.backUp(process, changes, of)),
     verify: (isDeep = true) => during(repository().then((opened) => verify(opened, { isDeep }))),
+    /** Confirms the clocks, as an operator does after a long shutdown. */
+    confirmTime: async (of = cluster) => {
+      const time = of.node(0).node?.cluster.time;
+      assert(time !== undefined, "the first node runs");
+      await during(time.known.then(() => time.confirm()));
+    },
     tidying,
     tidy: (keep: string) => during(tidying(keep)),
     /** The names of the objects in a folder of the store. */

@@ -112,7 +112,7 @@ describe("a restored cluster", () => {
       restored.node(0).kill();
       restored.node(0).machine.jumpWall(hours * HOUR_MS);
       await restored.form();
-      await at.during(restored.node(0).node?.cluster.time.confirm() ?? expect.unreachable());
+      await at.confirmTime(restored);
       expect(await deletable()).toHaveLength(count);
     }
   });

@@ -133,6 +133,23 @@ describe("an alert rule", () => {
     expect(at.received()).toEqual(["firing hot", "resolved hot", "firing hot"]);
   });
 
+  it.each([
+    ["in 1970", -EPOCH_MS],
+    ["a year ahead", 365 * 86_400_000],
+  ])("keeps watching through a boot %s and its correction", async (_, errorMs) => {
+    const at = await alerting();
+    const node = at.cluster.node(0);
+    await at.sql(hot());
+    node.kill();
+    node.machine.jumpWall(errorMs);
+    await at.cluster.form();
+    await at.cluster.run(10_000);
+    await at.measure(95);
+    node.machine.jumpWall(-errorMs);
+    await at.measure(20, 20, 95);
+    expect(at.received()).toEqual(["firing hot", "resolved hot", "firing hot"]);
+  });
+
   it("keeps the first and the current episode for a failing receiver, and counts the others", async () => {
     const at = await alerting();
     at.hook.status = 503;

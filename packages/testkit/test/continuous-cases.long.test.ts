@@ -37,6 +37,7 @@ async function running(options: Partial<SimClusterOptions> = { nodes: 1 }, zone 
       for (const node of cluster.nodes) node.kill();
       await cluster.run(forMs);
       await cluster.form();
+      await at.confirmTime();
       await cluster.run(4000);
     },
   };

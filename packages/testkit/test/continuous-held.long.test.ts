@@ -18,6 +18,7 @@ async function plant(flags: Record<string, string> = {}) {
       cluster.node(0).kill();
       await cluster.run(untilMs(time));
       await cluster.form();
+      await at.confirmTime();
       await cluster.run(8000);
     },
     /** Writes two machines, whose counters reset, and whose states change rarely and at other times. */

@@ -100,6 +100,7 @@ describe("continuous queries", () => {
       counting("short", "", interval).replace("root.a.d0", "root.short.d"),
     );
     await at.switchOff(24 * 60 * MINUTE_MS);
+    await at.confirmTime();
     await at.cluster.run(1500 / minutes);
     const early = (await at.show()).filter((row) => row["state"] === "behind").map((row) => Number(row["lag"]));
     expect(early).toHaveLength(3);

@@ -147,6 +147,7 @@ async function site(seed: number, zone: string) {
     cluster.node(0).kill();
     await cluster.run(forMs);
     await cluster.form();
+    await at.confirmTime();
   };
   /** Checks that the target has only rows that the SELECT returns, and all of those since the query was created. */
   const expectRule = async (query: Query, createdMs: number, source = query.source) => {

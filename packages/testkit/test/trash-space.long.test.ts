@@ -136,11 +136,12 @@ it("a repair that lacks room releases trash, and UNDO uses another node's copy",
 });
 
 it("a TTL can be undone after 23 hours and a restart, and frees its space after 24", async () => {
-  const { cluster, sql, count, bytesIn } = await withRows();
+  const { cluster, sql, count, bytesIn, confirmTime } = await withRows();
   const restartAfter = async (ms: number) => {
     cluster.node(0).kill();
     await cluster.run(ms);
     await cluster.form();
+    await confirmTime();
     await cluster.run(30_000);
   };
   await sql("SET TTL TO root.big 1d");

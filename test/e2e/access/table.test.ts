@@ -149,6 +149,7 @@ const ORDERS: Readonly<Record<string, readonly OperatorCommand[]>> = {
     { do: "remove", node: 99 },
     { do: "keep", node: 99 },
     { do: "maintenance", node: 99 },
+    { do: "confirmTime", date: "2000-01-01" },
     { do: "replicas", replicas: 1 },
     { do: "undrain" },
     { do: "setLeaderSites", sites: [] },

@@ -164,6 +164,8 @@ it("shows the leader sites, and refuses a site without a node", async () => {
   expect(await json(1, "leader-sites", "--all")).toEqual({ sites: [], nodes: [1, 2, 3, 4], groupsElsewhere: [] });
   expect((await ask(1, "maintenance", "2", "--for", "2h")).out).toContain("node 2 is in maintenance for 2.0 h");
   expect(await json(1, "maintenance", "2", "--end")).toEqual({ node: 2, changed: true });
+  expect(await json(1, "confirm-time", new Date().toISOString().slice(0, 10))).toMatchObject({ changed: false });
+  expect((await ask(1, "confirm-time", "2026-02-30")).err).toContain("expected today's date as YYYY-MM-DD");
 });
 
 it("transfers leadership, and the new leader stays", async () => {
