@@ -40,11 +40,11 @@ export interface LogInRequest {
 /** Root's password in a new cluster, as in IoTDB. */
 const INITIAL_PASSWORD = "root";
 
-/** How long one login waits for the meta leader in all. It covers an election, and is shorter than clients' timeouts. */
+/** How long a node tries to ask the meta leader whether an unknown password is new. It covers an election. */
 const CONFIRM_MS = 4000;
 
-/** The wait for the meta leader where it is unlikely to change the outcome. */
-const BRIEF_CONFIRM_MS = 1000;
+/** How long a node tries to ask the meta leader whether the cluster still requires no passwords. */
+const CONFIRM_OPEN_MS = 1000;
 
 /** How long a login with a deadline waits for this node to catch up. */
 const SHORT_WAIT_MS = 2000;
@@ -76,24 +76,23 @@ export class LogIns {
   async logIn(given: LogInRequest): Promise<Principal> {
     const request = { ...given, user: given.user.normalize("NFC") };
     const { metaState, metaFreshness, coordinator } = this.#options.cluster;
-    const deadline = new Deadline(this.#options.clock, CONFIRM_MS);
+    // The wait to catch up counts toward this. Otherwise both waits together would reach the timeout of clients.
+    const openDeadline = new Deadline(this.#options.clock, CONFIRM_OPEN_MS);
     const catchUp = metaFreshness.pending();
     if (catchUp !== undefined)
       await (request.hasDeadline ? within(catchUp, this.#options.clock, SHORT_WAIT_MS, stillBehind) : catchUp);
-    // Read once, because the time in the queue of password checks does not count.
-    const { leftMs } = deadline;
-    const briefMs = Math.min(leftMs, BRIEF_CONFIRM_MS);
     const { access } = metaState;
     if (countsAsRoot(request, access)) {
       // A node that was down may not know yet that the cluster requires passwords.
-      if (!this.#isUpToDate) this.#isUpToDate = (await coordinator.catchUpMetaForWrite(briefMs)) === "leader";
+      if (!this.#isUpToDate)
+        this.#isUpToDate = (await coordinator.catchUpMetaForWrite(openDeadline.leftMs)) === "leader";
       if (countsAsRoot(request, access)) return this.#welcome(ROOT_USER, request);
     }
     if (request.user === "") return this.#refuse(request);
     if (await this.#isRight(request)) return this.#welcome(request.user, request);
     // The user may just have been created, or the password changed, through another node.
     const before = access.changes;
-    const served = await coordinator.catchUpMetaForWrite(metaFreshness.hearsMajority ? leftMs : briefMs);
+    const served = await coordinator.catchUpMetaForWrite(metaFreshness.hearsMajority ? CONFIRM_MS : undefined);
     if (access.changes !== before && (await this.#isRight(request))) return this.#welcome(request.user, request);
     return served === "leader" ? this.#refuse(request) : this.#refuseUnconfirmed(request);
   }
