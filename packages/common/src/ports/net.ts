@@ -82,7 +82,7 @@ export interface Listener {
   readonly address: Address;
   /**
    * Refuses new calls, lets running calls finish for up to `graceMs`, then ends everything. Waits for unary calls and
-   * server streams. Waits for a duplex stream only while `beforeEnd` waits for answers.
+   * server streams. Waits for a duplex stream only while it has unsent messages, or `beforeEnd` waits for answers.
    */
   close(graceMs: number): Promise<void>;
 }
