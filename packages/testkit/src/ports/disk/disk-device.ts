@@ -73,7 +73,7 @@ interface Failing {
 interface Awaited {
   readonly operation: DiskOperationName;
   readonly path: string;
-  readonly then: () => void;
+  readonly then: (path: string) => void;
 }
 
 interface Pending {
@@ -142,7 +142,7 @@ export class DiskDevice {
    * Calls `then` once, when the next operation `operation` on a path that contains `path` has taken effect, but before
    * the program learns of it. Returns a function that cancels this.
    */
-  onNext(operation: DiskOperationName, path: string, then: () => void): () => void {
+  onNext(operation: DiskOperationName, path: string, then: (path: string) => void): () => void {
     const added: Awaited = { operation, path, then };
     this.#awaited.push(added);
     return () => {
@@ -154,7 +154,7 @@ export class DiskDevice {
     if (this.#awaited.length === 0) return;
     const told = this.#awaited.filter(({ operation, path }) => operation === name && at.includes(path));
     this.#awaited = this.#awaited.filter((awaited) => !told.includes(awaited));
-    for (const { then } of told) then();
+    for (const { then } of told) then(at);
   }
 
   /** Cancels all planned failures and restores the usual speed. */

@@ -7,6 +7,7 @@ const STALL_MS = 3500;
 const HUNG_DISK_STALL_MS = 5500;
 /** If heartbeats still arrive, a node first has to rule out that the connection is only congested. */
 export const BLOCKED_STALL_MS = 5500;
+export const VPN_MTU_BYTES = 1400;
 
 interface FaultScene {
   readonly cluster: SimCluster;
@@ -24,11 +25,27 @@ export interface LastingFault {
    */
   readonly affects: "node" | "link" | "speed" | "all";
   readonly stallMs: number;
+  /** The nodes find the fault by probing, one link after the other. */
+  readonly sparesHeartbeats?: boolean;
   readonly begin: (scene: FaultScene) => void;
 }
 
 function fault(affects: LastingFault["affects"], begin: LastingFault["begin"], stallMs = STALL_MS): LastingFault {
   return { affects, stallMs, begin };
+}
+
+function blockage(affects: LastingFault["affects"], begin: LastingFault["begin"]): LastingFault {
+  return { affects, stallMs: BLOCKED_STALL_MS, sparesHeartbeats: true, begin };
+}
+
+/** Drops the large packets either to or from the victim. */
+function limitMtu({ cluster, random, victim }: FaultScene, peers: readonly string[]): void {
+  const { network } = cluster.world;
+  const isIncoming = random.chance(0.5);
+  for (const peer of peers) {
+    if (isIncoming) network.limitMtu(peer, victim.name, VPN_MTU_BYTES);
+    else network.limitMtu(victim.name, peer, VPN_MTU_BYTES);
+  }
 }
 
 /** The machines of all other nodes and of the clients. */
@@ -64,7 +81,7 @@ export const LASTING_FAULTS: Readonly<Record<string, LastingFault>> = {
     cluster.world.network.cut(victim.name, other.name),
   ),
   "port and its heartbeats blocked": fault("link", (scene) => blockPorts(scene, [0, 1])),
-  "port blocked": fault("link", (scene) => blockPorts(scene, [0]), BLOCKED_STALL_MS),
+  "port blocked": blockage("link", (scene) => blockPorts(scene, [0])),
   "slow disk": fault("speed", ({ victim, random }) => victim.machine.disk.device.delaySyncs(random.between(60, 200))),
   "slow network": fault("speed", (scene) => {
     const delayMs = scene.random.between(40, 200);
@@ -75,6 +92,12 @@ export const LASTING_FAULTS: Readonly<Record<string, LastingFault>> = {
   }),
   "all disks slow": fault("all", ({ cluster }) => {
     for (const { machine } of cluster.nodes) machine.disk.device.delaySyncs(100);
+  }),
+  "small MTU on a link": blockage("link", (scene) => limitMtu(scene, [scene.other.name])),
+  "small MTU at a node": blockage("node", (scene) => limitMtu(scene, otherNodes(scene))),
+  "data port blocked for all": blockage("node", (scene) => {
+    const { name, config } = scene.victim;
+    for (const other of otherNodes(scene)) scene.cluster.world.network.blockPort(other, name, config.internalDataPort);
   }),
 };
 

@@ -120,7 +120,9 @@ export class HealthChecks {
 
   #connects(from: SimNode, to: SimNode, group: GroupNumber): boolean {
     const port = group === META_GROUP ? to.config.internalMetaPort : to.config.internalDataPort;
-    return !this.#cluster.world.network.isBlocked({ from: from.name, to: to.name, listener: `${to.name}:${port}` });
+    const { network } = this.#cluster.world;
+    if (Number.isFinite(network.mtuBytes(from.name, to.name))) return false;
+    return !network.isBlocked({ from: from.name, to: to.name, listener: `${to.name}:${port}` });
   }
 }
 

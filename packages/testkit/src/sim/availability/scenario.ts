@@ -10,7 +10,7 @@ import { clientAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
 import { Callers } from "./callers.ts";
 import { Elections } from "./elections.ts";
-import { endFaults, LASTING_FAULTS, type LastingFault } from "./faults.ts";
+import { endFaults, LASTING_FAULTS, type LastingFault, VPN_MTU_BYTES } from "./faults.ts";
 import { HealthChecks } from "./health-checks.ts";
 import { checkLatency, checkLeadersKnown, checkLeadersStay, checkStalls, type Period } from "./service-checks.ts";
 
@@ -137,9 +137,9 @@ class AvailabilityRun {
       this.#random.pick(this.#workingNodes),
       callers.all,
     );
-    const { affects } = this.#fault;
+    const { affects, sparesHeartbeats = false } = this.#fault;
     const isRight =
-      findings.includes("link-broken") === (affects === "link") &&
+      findings.includes("link-broken") === (affects === "link" || sparesHeartbeats) &&
       findings.includes("node-slow") === (affects === "speed");
     if (!isRight) throw new Violation("doctor names the fault", `it reports [${findings.join(", ")}]`);
     return tolerableFailures;
@@ -168,6 +168,7 @@ class AvailabilityRun {
     const victim = runningOn(this.#victim);
     const devices = deviceOfEachGroup(victim);
     const callers = new Callers(cluster, [...devices.values()]);
+    if (this.#fault.sparesHeartbeats) callers.eventTextBytes = 2 * VPN_MTU_BYTES;
     // Events cross the fault: the victim writes to a group that it follows, and all others to one that it leads.
     const deviceWhereVictimIs = (role: string): string => {
       const [, device] =

@@ -2,6 +2,7 @@ import { equalBytes, type GroupNumber } from "@ringtide/common";
 import { SECTOR_BYTES } from "../../ports/disk/sim-file.ts";
 import { keyBytes } from "../../ports/kv/kv-store.ts";
 import { type LogReader, readRecords } from "../checks/log-parser.ts";
+import { Violation } from "../checks/violation.ts";
 import type { SimNode } from "../sim-node.ts";
 import { crashBetweenSteps, KILL, POWER_LOSS } from "./crash.ts";
 import {
@@ -77,6 +78,49 @@ export const fullDisk: StartFault = (scene) => {
       scene.say(`disk of ${node.name} has room again`);
     },
   };
+};
+
+/** The files that snapshots and repairs receive. The first capture group is their directory. */
+const TRANSFERRED_FILE = /^(\/data\/(?:incoming\/\d+|repair))\/(?:state|[^/]+\.tsfile)$/;
+
+/** Fills a node's disk down to its reserve as soon as it receives a file, and checks that the transfer stops. */
+function fillInTransfer(scene: Scene, node: SimNode): Undo {
+  const { disk } = node.machine;
+  const { diskReserveBytes } = node.config;
+  // Each transfer may have measured the free space just before the disk filled up, so one write is excused.
+  const excused = new Set<string>();
+  let unfill: Undo | undefined;
+  const onWrite = (path: string): void => {
+    stopWatching = disk.device.onNext("write", "", onWrite);
+    const directory = TRANSFERRED_FILE.exec(path)?.[1];
+    if (directory === undefined) return;
+    if (unfill === undefined) {
+      scene.say(`disk of ${node.name} fills up while it receives ${path}`);
+      scene.count("disk filled during a transfer");
+      unfill = scene.troubles.fillDisk(node, diskReserveBytes);
+    } else if (disk.freeBytes >= diskReserveBytes) excused.delete(directory);
+    else if (!excused.has(directory)) excused.add(directory);
+    else scene.accuse(new Violation("transfers spare the disk reserve", `${node.name} keeps writing ${path}`));
+  };
+  let stopWatching = disk.device.onNext("write", "", onWrite);
+  return () => {
+    stopWatching();
+    unfill?.();
+  };
+}
+
+/** Waits for transfers to any node. One node is cut off first, so that it may need a snapshot. */
+export const fullDiskInTransfer: StartFault = (scene) => {
+  const { cluster, random, troubles } = scene;
+  const lagging = spareNode(scene);
+  if (lagging === undefined) return undefined;
+  scene.say(`${lagging.name} is cut off, and disks will fill up during transfers`);
+  const others = cluster.nodes.filter((node) => node !== lagging).map(({ name }) => name);
+  const reconnect = troubles.part([lagging.name], others);
+  const cutMs = random.between(3000, 10_000);
+  cluster.world.network.owner.after(cutMs, "reconnect", reconnect);
+  const end = together([reconnect, ...cluster.nodes.map((node) => fillInTransfer(scene, node))]);
+  return { forMs: cutMs + random.between(4000, 12_000), end };
 };
 
 function failing(operation: "write" | "datasync", what: string): StartFault {

@@ -6,6 +6,7 @@ import { flush, leaderTransfer, membershipChange } from "./cluster-actions.ts";
 import { olderCopy } from "./copy-faults.ts";
 import {
   fullDisk,
+  fullDiskInTransfer,
   rottenFile,
   rottenLog,
   rottenStore,
@@ -28,6 +29,7 @@ import {
   UPKEEP_KIND,
 } from "./fault.ts";
 import {
+  blockedPort,
   dropMessages,
   duplicateMessages,
   isolatedNode,
@@ -37,6 +39,7 @@ import {
   reorderMessages,
   resetConnections,
   slowLink,
+  smallMtu,
 } from "./network-faults.ts";
 import { cleanRestart, crashInUpkeep, emptyDisk, kill, losePower, losePowerOfAll, pause } from "./process-faults.ts";
 import { answersLostInSplit, voterLostInSplit } from "./split-faults.ts";
@@ -51,6 +54,8 @@ const STARTS: Readonly<Record<FaultKind, StartFault>> = {
   partition,
   "one-way partition": oneWayPartition,
   "isolated node": isolatedNode,
+  "small MTU": smallMtu,
+  "blocked port": blockedPort,
   "reset connections": resetConnections,
   "slow link": slowLink,
   "late answers": lateAnswers,
@@ -64,6 +69,7 @@ const STARTS: Readonly<Record<FaultKind, StartFault>> = {
   "slow disk": slowDisk,
   "stalled disk": stalledDisk,
   "disk full": fullDisk,
+  "disk full in a transfer": fullDiskInTransfer,
   "write error": writeError,
   "sync error": syncError,
   "rotten log": rottenLog,

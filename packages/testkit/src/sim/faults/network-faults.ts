@@ -42,6 +42,36 @@ export const isolatedNode: StartFault = (scene) => {
   return healed(scene, undo, scene.random.between(500, 15_000), "isolation");
 };
 
+/** Picks one direction of one link, or of all links of a node. */
+function someDirections(scene: Scene): readonly (readonly [from: string, to: string])[] {
+  const { random } = scene;
+  const [node = "", ...others] = shuffled(random, names(scene));
+  const isOutgoing = random.chance(0.5);
+  return (random.chance(0.5) ? others : others.slice(0, 1)).map((other) =>
+    isOutgoing ? [node, other] : [other, node],
+  );
+}
+
+export const smallMtu: StartFault = (scene) => {
+  const bytes = scene.random.pick([576, 1400, 8500]);
+  const undos = someDirections(scene).map(([from, to]) => {
+    scene.say(`${from} to ${to} drops packets above ${bytes} bytes`);
+    return scene.troubles.limitMtu(from, to, bytes);
+  });
+  return healed(scene, together(undos), scene.random.between(1000, 15_000), "small MTU");
+};
+
+/** Blocks a meta or data port, but not its heartbeats. */
+export const blockedPort: StartFault = (scene) => {
+  const { internalMetaPort, internalDataPort } = scene.cluster.node(0).config;
+  const port = scene.random.pick([internalMetaPort, internalDataPort]);
+  const undos = someDirections(scene).map(([from, to]) => {
+    scene.say(`${from} cannot reach ${to}:${port}`);
+    return scene.troubles.blockPort(from, to, port);
+  });
+  return healed(scene, together(undos), scene.random.between(1000, 15_000), "blocked port");
+};
+
 export const resetConnections: StartFault = (scene) => {
   const [a, b] = shuffled(scene.random, upNodes(scene));
   if (a === undefined || b === undefined) return undefined;

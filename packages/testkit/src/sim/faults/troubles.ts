@@ -20,6 +20,7 @@ export class Troubles {
   readonly #cluster: SimCluster;
   readonly #cuts: Overlap<string, true>;
   readonly #delays: Overlap<string, number>;
+  readonly #mtus: Overlap<string, number>;
   readonly #losses = new Set<Partial<MessageFaults>>();
   readonly #clocks = new Overlap<SimNode, number>(({ machine }, rate) => machine.setClockRate(rate ?? 1));
   readonly #appliedErrorsMs = new Map<SimNode, number>();
@@ -49,6 +50,7 @@ export class Troubles {
       if (isCut) network.cut(...ends(way));
       else network.heal(...ends(way));
     });
+    this.#mtus = new Overlap((way, bytes) => network.limitMtu(...ends(way), bytes ?? Number.POSITIVE_INFINITY));
     this.#delays = new Overlap((way, extraMs) => network.delay(...ends(way), extraMs ?? 0));
   }
 
@@ -60,6 +62,14 @@ export class Troubles {
   /** Blocks everything between two sets of machines. */
   part(these: readonly string[], those: readonly string[]): Undo {
     return together(these.flatMap((a) => those.flatMap((b) => [this.cut(a, b), this.cut(b, a)])));
+  }
+
+  blockPort(from: string, to: string, port: number): Undo {
+    return this.cut(from, `${to}:${port}`);
+  }
+
+  limitMtu(from: string, to: string, bytes: number): Undo {
+    return this.#mtus.begin(`${from}>${to}`, bytes);
   }
 
   delay(from: string, to: string, extraMs: number): Undo {
