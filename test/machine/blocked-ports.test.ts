@@ -45,23 +45,20 @@ async function started(usesTls: boolean): Promise<{ readonly cluster: Cluster; r
   return { cluster, network };
 }
 
-/** Writes to all groups, and retries like a sender while the node asks for that. */
-async function write({ spec }: NodeProcess, bytesPerDevice = 1000): Promise<void> {
-  const lines = Array.from(
-    { length: DEVICES },
-    (_, i) => `d${i} v="${randomBytes(bytesPerDevice).toString("base64")}"`,
-  );
-  const send = async (): Promise<string> => {
-    const response = await fetch(`http://${spec.host}:${HTTP_PORT}/write?db=plant`, {
-      method: "POST",
-      body: lines.join("\n"),
-    });
-    return `${response.status} ${await response.text()}`;
-  };
-  let result = await send();
+/** Writes to all groups, and returns the response. */
+async function send({ spec }: NodeProcess, bytesPerDevice = 1000): Promise<string> {
+  const lineOf = (device: number): string => `d${device} v="${randomBytes(bytesPerDevice).toString("base64")}"`;
+  const body = Array.from({ length: DEVICES }, (_, device) => lineOf(device)).join("\n");
+  const response = await fetch(`http://${spec.host}:${HTTP_PORT}/write?db=plant`, { method: "POST", body });
+  return `${response.status} ${await response.text()}`;
+}
+
+/** Retries like a sender, while the node asks for that. */
+async function write(node: NodeProcess): Promise<void> {
+  let result = await send(node);
   for (let retries = 0; retries < MAX_RETRIES && result.startsWith("503"); retries++) {
     await letTimePass(RETRY_PAUSE_MS);
-    result = await send();
+    result = await send(node);
   }
   expect(result).toBe("204 ");
 }
@@ -117,8 +114,9 @@ describe.runIf(canTest("links that carry only heartbeats", "packet filters"))("t
   it("do not mistake a saturated link of 1 Mbit/s for a blocked one", async () => {
     const { cluster, network } = await started(false);
     await network.limitRate(1, 1000);
-    for (let round = 0; round < 3; round++) await write(cluster.node(2), 25_000);
-    await cluster.caughtUp();
+    // Each request occupies the link for 5 s, so it may time out.
+    for (let round = 0; round < 3; round++) expect(await send(cluster.node(2), 25_000)).toMatch(/^(204|503)/);
+    await letTimePass(HOLD_SECONDS * 1000);
     for (const { output } of cluster.nodes) expect(output).not.toContain("heartbeats arrive, but");
   });
 });

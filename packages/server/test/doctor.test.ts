@@ -47,6 +47,18 @@ const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: st
     soundCluster({ 1: { node: { unheard: [2] } }, 2: { node: { unheard: [1] } } }),
     "neither receives the other's messages",
   ],
+  [
+    "link-broken",
+    soundCluster({ 2: { node: { brokenLinks: [{ from: 2, to: 1, port: "data", cause: "handshake" }] } } }),
+    "heartbeats pass, but new connections stall during their handshake",
+  ],
+  [
+    "transfer-no-space",
+    soundCluster({
+      2: { node: { spaceShortages: [{ group: 16, directory: "/a", neededBytes: MIB, missingBytes: 1 }] } },
+    }),
+    "node 2 has no space for",
+  ],
   ["node-drained", soundCluster({ 1: { node: { drains: true } } }), "node 1 was drained"],
   [
     "no-secret",
