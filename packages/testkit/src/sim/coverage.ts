@@ -36,6 +36,7 @@ const FAULT_FLOORS: Readonly<Record<FaultKind, number>> = {
   "leader transfer": 60,
   "membership change": 20,
   flush: 50,
+  "burst of senders": 30,
   "crash in background work": 380,
   "differing replica": 30,
   "node joins": 65,
@@ -54,6 +55,7 @@ export type Floors = Readonly<Record<string, number>>;
  */
 export const DEFAULT_FLOORS: Floors = {
   ...Object.fromEntries(Object.entries(FAULT_FLOORS).map(([kind, floor]) => [`fault: ${kind}`, floor])),
+  "write rejected by admission control": 100,
   "memtable flushed": 7500,
   "files compacted": 3000,
   "state digest confirmed": 20_000,

@@ -41,6 +41,7 @@ export const FAULT_KINDS = [
   "leader transfer",
   "membership change",
   "flush",
+  "burst of senders",
 ] as const;
 /** Every seed has this fault. It waits for moments so rare that other faults hardly ever hit them. */
 export const UPKEEP_KIND = "crash in background work";

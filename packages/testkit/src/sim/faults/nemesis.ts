@@ -28,6 +28,7 @@ import {
   shuffled,
   UPKEEP_KIND,
 } from "./fault.ts";
+import { burstOfSenders } from "./load-faults.ts";
 import {
   blockedPort,
   dropMessages,
@@ -80,6 +81,7 @@ const STARTS: Readonly<Record<FaultKind, StartFault>> = {
   "leader transfer": leaderTransfer,
   "membership change": membershipChange,
   flush,
+  "burst of senders": burstOfSenders,
   [UPKEEP_KIND]: crashInUpkeep,
   [STATE_KIND]: differingReplica,
   "node joins": nodeJoins,
