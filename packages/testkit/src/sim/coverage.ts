@@ -35,6 +35,8 @@ const FAULT_FLOORS: Readonly<Record<FaultKind, number>> = {
   "older copy": 20,
   "leader transfer": 60,
   "membership change": 20,
+  "stale host names": 15,
+  "swapped addresses": 10,
   flush: 50,
   "burst of senders": 30,
   "crash in background work": 380,

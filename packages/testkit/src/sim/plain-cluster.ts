@@ -21,6 +21,9 @@ const NOT_HERE: readonly FaultKind[] = [
   // The models of these scenarios assume clocks that are roughly right.
   "wrong clock at boot",
   "wrong clocks at boot of all",
+  // These scenarios reach a particular node by its host name.
+  "stale host names",
+  "swapped addresses",
 ];
 export const RECOVERY_LIMIT_MS = 90_000;
 

@@ -53,6 +53,8 @@ export class SimNode {
   readonly onRenewed: (() => void)[] = [];
   /** Limits the next start to the format versions of this release. Later starts use the newest versions. */
   release: Release | undefined;
+  /** Replaces `cluster_rpc_ip` from the next start on. */
+  advertisedHost: string | undefined;
   /** How the node joins a cluster with an empty disk. If undefined, it forms one with the other seed nodes. */
   join: NodeOptions["join"];
   /** Returns the nodes that a joining node contacts, as its operator would list them. */
@@ -146,8 +148,10 @@ export class SimNode {
 
   #configToStart(): Config {
     const running = this.join === undefined ? [] : this.runningNodes();
-    if (running.length === 0) return this.config;
-    return { ...this.config, seedNodes: running.map(seedAddress) };
+    const { advertisedHost } = this;
+    const config = advertisedHost === undefined ? this.config : { ...this.config, clusterRpcIp: advertisedHost };
+    if (running.length === 0) return config;
+    return { ...config, seedNodes: running.map(seedAddress) };
   }
 
   /** Puts an empty disk into the machine, which must be off. The next start joins the cluster as a new node. */

@@ -41,6 +41,8 @@ export const FAULT_KINDS = [
   "leader transfer",
   "membership change",
   "flush",
+  "stale host names",
+  "swapped addresses",
   "burst of senders",
 ] as const;
 /** Every seed has this fault. It waits for moments so rare that other faults hardly ever hit them. */

@@ -1,6 +1,7 @@
 import type { Owner } from "../../ports/owner.ts";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import { hasGrown, splitsToCome } from "../placement.ts";
+import { staleHostNames, swappedAddresses } from "./address-faults.ts";
 import { clockJump, clockSkew, wrongClockAtBoot, wrongClocksAtBootOfAll } from "./clock-faults.ts";
 import { flush, leaderTransfer, membershipChange } from "./cluster-actions.ts";
 import { olderCopy } from "./copy-faults.ts";
@@ -81,6 +82,8 @@ const STARTS: Readonly<Record<FaultKind, StartFault>> = {
   "leader transfer": leaderTransfer,
   "membership change": membershipChange,
   flush,
+  "stale host names": staleHostNames,
+  "swapped addresses": swappedAddresses,
   "burst of senders": burstOfSenders,
   [UPKEEP_KIND]: crashInUpkeep,
   [STATE_KIND]: differingReplica,
@@ -129,10 +132,11 @@ export function drawPlan(random: SeededRandom): FaultPlan {
 
 /**
  * Adapts a plan to a seed in which nodes join and leave. The cluster then changes the members of its groups
- * automatically, so manual membership changes are left out.
+ * automatically, so manual membership changes are left out. So are swapped addresses, because a replacement names the
+ * lost node by its address.
  */
 export function makeElastic({ kinds, meanGapMs }: FaultPlan): FaultPlan {
-  const others = kinds.filter((kind) => kind !== "membership change");
+  const others = kinds.filter((kind) => kind !== "membership change" && kind !== "swapped addresses");
   return {
     kinds: others.length > 0 ? others : ["kill"],
     meanGapMs: Math.min(meanGapMs, LONGEST_ELASTIC_GAP_MS),
