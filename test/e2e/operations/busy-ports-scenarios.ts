@@ -7,7 +7,7 @@ import { asRingtideError, assert, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { createNet } from "@ringtide/rpc";
 import { createGrpcJsNet } from "@ringtide/rpc/grpc-js";
-import { PROJECT, Script, temporaryDirectory } from "../../support/scripts.ts";
+import { PROJECT, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
 
 const HOST = "127.0.0.1";
 const PORT = 40_010;
@@ -61,11 +61,16 @@ async function startNode(onWait: (holder: Socket, node: Script) => void): Promis
 }
 
 async function basePort(): Promise<string> {
-  const { choosePorts } = await import("@ringtide/cli");
   const holder = await hold(PORT);
   await listen(PORT, "127.0.0.2");
-  setTimeout(() => holder.resetAndDestroy(), 500);
-  return String((await choosePorts(1, PORT))[0]?.meta);
+  const directory = ["--dir", temporaryDirectory()];
+  const start = new Script("local-cluster.sh", ["start", ...directory, "--nodes", "1", "--base-port", `${PORT}`]);
+  start.child.stderr?.on("data", () => {
+    if (start.err.includes("waiting") && !holder.destroyed) holder.resetAndDestroy();
+  });
+  const { code, err } = await start.finished();
+  await runScript("local-cluster.sh", ["stop", ...directory]);
+  return `${err}exit code ${code}`;
 }
 
 async function listener(): Promise<string> {

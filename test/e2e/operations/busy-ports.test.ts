@@ -24,7 +24,7 @@ it.runIf(hasNamespaces)("SIGTERM ends that wait", async () => {
 it.runIf(hasNamespaces)(
   "the check of --base-port waits too, also if a server has that port on another address",
   async () => {
-    expect(await outcomeOf("base-port")).toBe("40010");
+    expect(await outcomeOf("base-port")).toMatch(/:40010 is in use by an outgoing connection.*\nexit code 0$/);
   },
 );
 

@@ -243,7 +243,10 @@ tests:
     interval: 1m
     input_series:
       - { series: 'ringtide_certificate_expiry_timestamp_seconds{job="ringtide", instance="a"}', values: "5400x90" }
-      - { series: 'ringtide_certificate_expiry_timestamp_seconds{job="ringtide", instance="b"}', values: "2500000x90 2700000x30" }
+      - {
+          series: 'ringtide_certificate_expiry_timestamp_seconds{job="ringtide", instance="b"}',
+          values: "2500000x90 2700000x30",
+        }
     promql_expr_test:
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 70m
