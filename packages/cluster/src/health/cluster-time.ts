@@ -221,7 +221,7 @@ export class ClusterTime {
     return offsets[Math.floor(members.length / 2)];
   }
 
-  /** Trusts the majority's time, or doubts it. */
+  /** Decides whether to trust the majority's time. */
   #follow(clocksOffsetMs: number, atMs: number): void {
     const ownOffsetMs = this.#trustedOffsetMs ?? clocksOffsetMs;
     const trustedOffsetMs = isClose(ownOffsetMs, clocksOffsetMs)
