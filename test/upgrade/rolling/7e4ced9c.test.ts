@@ -1,33 +1,7 @@
-import { afterAll, beforeAll, describe, it } from "vitest";
-import { MixedCluster } from "./mixed-cluster.ts";
-import { addNode, type LaterSteps, type MixedStep, replaceFirstNode } from "./scenario.ts";
+import { describeRollingUpgrade } from "./rolling-upgrade.ts";
 
-describe("a cluster of version 7e4ced9c", () => {
-  let cluster: MixedCluster;
-  beforeAll(() => {
-    cluster = new MixedCluster("7e4ced9c");
-  });
-  afterAll(() => cluster.end());
-
-  let mixed: MixedStep;
-  let later: LaterSteps;
-
-  it("serves its load with one node upgraded, with no rejected request or wrong result", async () => {
-    mixed = await replaceFirstNode(cluster, {
-      reports: { itself: "0.3.0", others: "0.3.0" },
-      wildcard: 200,
-      user: "",
-    });
-  });
-
-  it("syncs, exports and backs up as far as its release allows", async () => {
-    later = await mixed.operateMixed();
-  });
-
-  it("is upgraded node by node under load, with no rejected request, lost or duplicate row, or wrong result", () =>
-    later.replaceOtherNodes());
-
-  it("then has the new features, and its sync and export have every row once", () => later.useNewFeatures());
-
-  it("then adds a node under the same load, and has every row", () => addNode(cluster));
+describeRollingUpgrade("7e4ced9c", {
+  reports: { itself: "0.3.0", others: "0.3.0" },
+  wildcard: 200,
+  user: "",
 });

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import * as today from "@ringtide/client";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 import type { NodeProcess, Version } from "../../robustness/support/node-process.ts";
@@ -68,6 +69,10 @@ export class MixedCluster {
     return this.nodes.map(({ rpc }) => rpc);
   }
 
+  get seeds(): [NodeProcess, NodeProcess, NodeProcess] {
+    return this.nodes.slice(0, SEEDS) as [NodeProcess, NodeProcess, NodeProcess];
+  }
+
   async start(): Promise<[NodeProcess, NodeProcess, NodeProcess]> {
     const ports = await portsFor(SEEDS + 1);
     this.nodes.push(...nodesOfRelease(this.#programs, this.home, ports));
@@ -84,7 +89,7 @@ export class MixedCluster {
     await this.hosts.start([released, today], this.addresses, this.#pace);
     if (this.hasSensors) this.#sensors = Sensors.start(this.nodes, this.#pace);
     await this.#sensorsProgress();
-    return [...this.nodes] as [NodeProcess, NodeProcess, NodeProcess];
+    return this.seeds;
   }
 
   #startNode(node: NodeProcess, version: Version, flags: readonly string[] = []): Promise<void> {
@@ -94,6 +99,13 @@ export class MixedCluster {
   /** Ensures that the sensors write to the cluster in its current state, however fast the test's steps are. */
   async #sensorsProgress(): Promise<void> {
     await Promise.all(this.#sensors.map((sensors) => sensors.progress()));
+  }
+
+  /** Pauses the sensors during `work`, so that only its own messages change the counters of the protocols. */
+  async withoutSensors(work: () => Promise<void>): Promise<void> {
+    const { promise: done, resolve } = Promise.withResolvers<void>();
+    await Promise.all(this.#sensors.map((sensors) => sensors.pauseUntil(done)));
+    await work().finally(resolve);
   }
 
   /** Checks at every node what line protocol and MQTT have written so far. */
@@ -122,6 +134,14 @@ export class MixedCluster {
     this.#pace.isClusterChanging = false;
     const program = by === "today" ? "today" : this.release.number;
     this.say(`node ${this.nodes.indexOf(node) + 1} runs again, with the program of ${program}`);
+  }
+
+  /** Upgrades those of the first `count` nodes that still run the release. After the last node, finishes the upgrade. */
+  async upgradeFirst(count: number): Promise<void> {
+    const released = this.seeds.slice(0, count).filter(({ version }) => version === "released");
+    for (const node of released) await this.replace(node, "today");
+    const isLast = count === SEEDS && released.length > 0;
+    if (isLast && this.release.clusterVersion < NEWEST_CLUSTER_VERSION) await this.finishesUpgrade();
   }
 
   /** Waits, with the loads at full rate, until the cluster has switched to the newest cluster version. */

@@ -1,5 +1,4 @@
 import { operate, parseAddress } from "@ringtide/client";
-import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { VERSION } from "@ringtide/common";
 import { eventually, isFull } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
@@ -29,7 +28,7 @@ import { usageIsRefused, usageWorks } from "../support/usage.ts";
 import type { MixedCluster } from "./mixed-cluster.ts";
 
 /** The expected responses of a cluster in which only some nodes are upgraded. */
-interface WhileMixed {
+export interface WhileMixed {
   /** The version that a released node reports for itself, and the version that it shows for other nodes. */
   readonly reports: { readonly itself: string | null; readonly others: string | undefined };
   /** The status that an IoTDB client gets for a path with a wildcard. */
@@ -127,14 +126,15 @@ export interface MixedStep {
 
 /** The steps that follow the second one, in their order. */
 export interface LaterSteps {
-  replaceOtherNodes(): Promise<void>;
+  replaceSecondNode(): Promise<void>;
+  replaceLastNode(): Promise<void>;
   useNewFeatures(): Promise<void>;
 }
 
-/** Starts the cluster, and upgrades its first node. */
+/** Upgrades the first node of a running cluster. */
 export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileMixed): Promise<MixedStep> {
   const { release } = cluster;
-  const [first, second, third] = await cluster.start();
+  const [first, second, third] = cluster.seeds;
 
   await cluster.replace(first, "today");
   const { itself, others } = whileMixed.reports;
@@ -172,12 +172,13 @@ async function operateMixed(
   }
   expect(cluster.failures).toEqual([]);
   return {
-    replaceOtherNodes: () => replaceOtherNodes(site, third, counting),
+    replaceSecondNode: () => replaceSecondNode(site, third, counting),
+    replaceLastNode: () => replaceLastNode(cluster),
     useNewFeatures: () => useNewFeatures(site, third, counting),
   };
 }
 
-async function replaceOtherNodes(site: Site, third: NodeProcess, running: CountingQuery | undefined): Promise<void> {
+async function replaceSecondNode(site: Site, third: NodeProcess, running: CountingQuery | undefined): Promise<void> {
   const { cluster, second } = site;
   const { release } = cluster;
   await cluster.replace(third, "released");
@@ -191,8 +192,11 @@ async function replaceOtherNodes(site: Site, third: NodeProcess, running: Counti
       members: 0,
     });
   }
-  await cluster.replace(third, "today");
-  if (release.clusterVersion < NEWEST_CLUSTER_VERSION) await cluster.finishesUpgrade();
+  expect(cluster.failures).toEqual([]);
+}
+
+async function replaceLastNode(cluster: MixedCluster): Promise<void> {
+  await cluster.upgradeFirst(cluster.seeds.length);
   await caughtUp(cluster.addresses);
   await cluster.compare("all");
   expect(cluster.failures).toEqual([]);

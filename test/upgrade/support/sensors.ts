@@ -131,6 +131,8 @@ export class Sensors {
   readonly #done: Promise<void>;
   #running = true;
   #turn = 0;
+  #round: Promise<void> = Promise.resolve();
+  #pause: Promise<void> | undefined;
 
   /** Starts one fleet for line protocol and one for MQTT. Nodes that are added to `nodes` later get rounds too. */
   static start(nodes: readonly NodeProcess[], pace: Pace): Sensors[] {
@@ -152,17 +154,26 @@ export class Sensors {
 
   async #write(pace: Pace): Promise<void> {
     while (this.#running) {
+      if (this.#pause !== undefined) await this.#pause;
+      this.#pause = undefined;
       let attempts = 0;
       let isAcknowledged = false;
-      await eventually("a node acknowledges the round", async () => {
+      this.#round = eventually("a node acknowledges the round", async () => {
         attempts++;
         const node = this.#nodes[this.#turn++ % this.#nodes.length] as NodeProcess;
         isAcknowledged = await this.#protocol.send(node, this.#attempts.length);
         return isAcknowledged || !this.#running;
       });
+      await this.#round;
       if (isAcknowledged) this.#attempts.push(attempts);
       await pace.pause(APART_MS);
     }
+  }
+
+  /** Waits for the current round, and starts no other before `resumed` resolves. */
+  pauseUntil(resumed: Promise<void>): Promise<void> {
+    this.#pause = resumed;
+    return this.#round;
   }
 
   /** Waits until as many more rounds are acknowledged as there are nodes. */

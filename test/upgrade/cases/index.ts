@@ -1,0 +1,18 @@
+import type { UpgradeCase } from "../rolling/upgrade-case.ts";
+import { archives } from "./archives.ts";
+import { intoWildcards } from "./into-wildcards.ts";
+import { leaderSites } from "./leader-sites.ts";
+import { lines } from "./lines.ts";
+import { mixedTypes } from "./mixed-types.ts";
+import { mqttDelivery } from "./mqtt-delivery.ts";
+import { mqttRules } from "./mqtt-rules.ts";
+
+export const UPGRADE_CASES: readonly UpgradeCase[] = [
+  archives,
+  intoWildcards,
+  leaderSites,
+  lines,
+  mixedTypes,
+  mqttDelivery,
+  mqttRules,
+];
