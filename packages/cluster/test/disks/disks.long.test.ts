@@ -259,6 +259,8 @@ it("replaces a node whose first directory is stale, and reuses the files on its 
     const image = new DiskImage(nodes.machine(3).disk);
     await startWith(nodes, 3, [SECOND]);
     await nodes.pass(5000);
+    const files = nodes.replica(3).storage.files().length;
+    expect(files).toBeGreaterThan(0);
     nodes.kill(3);
     image.putBack(nodes.machine(3).disk);
     expect(await refusal(startWith(nodes, 3, [SECOND]))).toMatch(/^DATA_DIR_STALE/);
@@ -266,7 +268,7 @@ it("replaces a node whose first directory is stale, and reuses the files on its 
     await nodes.until("the old node has left", () => cluster.members.every(({ id }) => id !== 3));
     expect(await timesAt(nodes.node(3))).toEqual(range(ROWS));
     const reuses = nodes.logged("reusing data files of the replaced node").map(({ fields }) => fields);
-    expect(reuses).toContainEqual({ group: groupName(GROUP), files: 1 });
+    expect(reuses).toContainEqual({ group: groupName(GROUP), files });
     await nodes.until("the old node's files are gone", () => !second.exists("replaced"));
     expect(nodes.machine(3).crossings).toEqual([]);
   }));
