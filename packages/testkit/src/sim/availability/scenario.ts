@@ -228,8 +228,13 @@ class AvailabilityRun {
       checkLatency(fast, usual, late);
     }
     const faulty = affects === "link" ? [this.#victim.name, this.#other.name] : [this.#victim.name];
-    checkLeadersStay(this.#elections, startMs, affects === "all" ? [] : faulty);
-    checkLeadersStay(this.#elections, settled.startMs, []);
+    if (affects === "node" && this.#fault.sparesHeartbeats) {
+      // The first node to notice sees only its own link broken. It may hand over, and then gets its groups back once.
+      checkLeadersStay(this.#elections, startMs + AFTER_FAULT_MS, []);
+    } else {
+      checkLeadersStay(this.#elections, startMs, affects === "all" ? [] : faulty);
+      checkLeadersStay(this.#elections, settled.startMs, []);
+    }
     await this.#diagnose(callers);
   }
 
