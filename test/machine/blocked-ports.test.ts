@@ -1,11 +1,11 @@
-import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createAuthority, createCertificate } from "@ringtide/certs";
 import { addressOf } from "@ringtide/cli";
 import { type DoctorReport, operate } from "@ringtide/client";
-import { checksSpeed, eventually, letTimePass } from "@ringtide/testkit/testing";
+import { SeededRandom } from "@ringtide/testkit";
+import { checksSpeed, eventually, letTimePass, SEED } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { canTest } from "../robustness/support/capabilities.ts";
 import { Cluster } from "../robustness/support/cluster.ts";
@@ -45,9 +45,15 @@ async function started(usesTls: boolean): Promise<{ readonly cluster: Cluster; r
   return { cluster, network };
 }
 
+const random = new SeededRandom(SEED);
+
+function randomText(bytes: number): string {
+  return Buffer.from(Array.from({ length: bytes }, () => random.below(256))).toString("base64");
+}
+
 /** Writes to all groups, and returns the response. */
 async function send({ spec }: NodeProcess, bytesPerDevice = 1000): Promise<string> {
-  const lineOf = (device: number): string => `d${device} v="${randomBytes(bytesPerDevice).toString("base64")}"`;
+  const lineOf = (device: number): string => `d${device} v="${randomText(bytesPerDevice)}"`;
   const body = Array.from({ length: DEVICES }, (_, device) => lineOf(device)).join("\n");
   const response = await fetch(`http://${spec.host}:${HTTP_PORT}/write?db=plant`, { method: "POST", body });
   return `${response.status} ${await response.text()}`;
