@@ -6,6 +6,7 @@ import {
   RingtideError,
   randomBelow,
   type Timer,
+  yieldTurn,
 } from "@ringtide/common";
 
 const KIB = 1024;
@@ -192,6 +193,7 @@ export class WriteGate {
   #turnBytes = 0;
   #isScheduled = false;
   #hasAccepted = false;
+  #isPaused = false;
   #connectionsSinceWrite = 0;
   #noPauseUntilMs = Number.NEGATIVE_INFINITY;
   #sweep: Timer | undefined;
@@ -217,6 +219,12 @@ export class WriteGate {
   noteConnection(): void {
     this.#hasAccepted = true;
     this.#connectionsSinceWrite++;
+  }
+
+  /** Yields between the steps of an admitted write, and waits for the end of such a pause. */
+  async yieldTurn(): Promise<void> {
+    do await yieldTurn(this.#options.clock);
+    while (this.#isPaused);
   }
 
   /** Throws OVERLOADED if a new write would wait too long. Call it before reading a body. */
@@ -379,10 +387,10 @@ export class WriteGate {
       const nowMs = this.#nowMs;
       const isTooLong = nowMs - sinceMs >= MAX_PAUSE_MS || this.#connectionsSinceWrite > MAX_OTHER_CONNECTIONS;
       if (this.#hasAccepted && isTooLong) this.#noPauseUntilMs = nowMs + NO_PAUSE_MS;
-      const pauses = this.#hasAccepted && nowMs >= this.#noPauseUntilMs;
+      this.#isPaused = this.#hasAccepted && nowMs >= this.#noPauseUntilMs;
       this.#isScheduled = false;
       this.#hasAccepted = false;
-      if (pauses) this.#schedule(sinceMs);
+      if (this.#isPaused) this.#schedule(sinceMs);
       else this.#admit();
     });
   }

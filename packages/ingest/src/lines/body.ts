@@ -1,4 +1,4 @@
-import { type Compute, RingtideError, yieldTurn } from "@ringtide/common";
+import { type Compute, RingtideError } from "@ringtide/common";
 import type { Caller, DoorHost, WriteProgress, WriteSender } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import { ParsedRows } from "../rows/parsed-rows.ts";
@@ -148,7 +148,7 @@ export class BodyWrite {
         const refusalBytes = REFUSAL_BYTES * (this.#refusals.length + this.#collisions.length);
         if (host.writeThreads !== undefined || this.#batch.sizeBytes + refusalBytes >= writer.maxBatchBytes)
           await this.#sendInTurn();
-        await yieldTurn(host.clock);
+        await this.#caller.node.sessions.writeGate.yieldTurn();
       }
   }
 
