@@ -84,7 +84,7 @@ const MAX_BATCH_BYTES = 1024 * 1024;
 /** A port that is in use is pinged at this interval. It grows in a large cluster, which limits each node's total rate. */
 const PING_INTERVAL_MS = { min: 400, perPeer: 25 } as const;
 /** All ports also get a large ping in turn, one per interval, so that a fault is found before a failover needs the port. */
-const ROTATION_INTERVAL_MS = 2000;
+const ROTATION_INTERVAL_MS = { min: 2000, perPeer: 200 } as const;
 const JUMBO_EVERY_ROTATIONS = 8;
 
 /** How often peers get heartbeats; see `HeartbeatRates`. */
@@ -199,7 +199,8 @@ export class Transport {
     if (isHeartbeat(message)) channels.heartbeats.send(message);
     else {
       channels.raft.send(message);
-      channels.probe.request(PING_BYTES.empty);
+      // No quorum depends on a port with sparse heartbeats, and the meta leader has one for each learner.
+      if (channels.sparse.wantedMs === 0) channels.probe.request(PING_BYTES.empty);
     }
   }
 
@@ -411,7 +412,8 @@ export class Transport {
   #rotatePings(): void {
     const { clock, self } = this.#options;
     if (clock.monotonicMs() < this.#nextRotationMs) return;
-    this.#nextRotationMs = clock.monotonicMs() + ROTATION_INTERVAL_MS;
+    const intervalMs = Math.max(ROTATION_INTERVAL_MS.min, this.#peers.size * ROTATION_INTERVAL_MS.perPeer);
+    this.#nextRotationMs = clock.monotonicMs() + intervalMs;
     const probes = GROUP_PORTS.flatMap((port) => Array.from(this.#peers.values(), ({ ports }) => ports[port].probe));
     // The offset keeps nodes that start together from pinging the same peer.
     const turn = self + this.#rotationPings++;
