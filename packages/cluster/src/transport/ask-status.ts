@@ -9,7 +9,7 @@ export const STATUS_TIMEOUT_MS = 1000;
 export async function askStatus(transport: Transport, node: NodeId, logger: Logger): Promise<NodeStatus | undefined> {
   try {
     const reply = await transport
-      .metaConnection(node)
+      .statusConnection(node)
       .unary("LocalStatus", encodeMessage(Nothing, {}), { timeoutMs: STATUS_TIMEOUT_MS });
     const status = JSON.parse(decodeMessage(JsonText, reply, "status").json) as NodeStatus;
     // A node of 0.5 or earlier also answers calls that are meant for another node.

@@ -226,6 +226,11 @@ export class Transport {
     return this.#use(peer, "meta", PING_BYTES.empty).ports.meta.connection;
   }
 
+  /** The meta connection, without a ping: status requests go to all nodes, and no write or query waits for them. */
+  statusConnection(peer: NodeId): Connection {
+    return this.#require(peer).ports.meta.connection;
+  }
+
   forwarder(peer: NodeId, group: GroupNumber): Forwarder {
     return this.#use(peer, portOf(group), PING_BYTES.empty).ports[portOf(group)].forwarder;
   }
@@ -235,10 +240,15 @@ export class Transport {
    * connection, because a lost packet also blocks everything behind it.
    */
   #use(peer: NodeId, port: GroupPort, pingBytes: number): PeerChannels {
+    const channels = this.#require(peer);
+    channels.ports[port].probe.request(pingBytes);
+    return channels;
+  }
+
+  #require(peer: NodeId): PeerChannels {
     const channels = this.#peers.get(peer);
     if (channels === undefined)
       throw new RingtideError("NET_UNREACHABLE", `node ${this.#options.self} has no address for node ${peer}`);
-    channels.ports[port].probe.request(pingBytes);
     return channels;
   }
 
