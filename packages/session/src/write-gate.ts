@@ -39,6 +39,8 @@ const FEW_SENDERS = 64;
 const SHORT_WAIT_MS = 3000;
 /** If this many senders give up in short succession, the queue is too long for their timeouts. */
 const ABANDONING_SENDERS = 4;
+/** A sender that leaves sooner says nothing about the queue: some devices never wait for a response. */
+const MIN_TIMEOUT_MS = 500;
 /** A queue counts as overloaded for this long after the last sign of overload. */
 const OVERLOAD_MS = 5000;
 /** Early rejections prolong that state only up to this time, or they would continue at a load that could simply wait. */
@@ -156,7 +158,8 @@ class Queue {
   }
 
   /** The writes of one sender share a signal, and count once. */
-  noteAbandoned(signal: AbortSignal, nowMs: number): void {
+  noteAbandoned({ signal, sinceMs }: WaitingWrite, nowMs: number): void {
+    if (signal === undefined || nowMs - sinceMs < MIN_TIMEOUT_MS) return;
     const others = this.#abandoned.filter((each) => each.signal !== signal && nowMs - each.atMs < OVERLOAD_MS);
     this.#abandoned = [...others, { signal, atMs: nowMs }].slice(-ABANDONING_SENDERS);
     if (this.#abandoned.length === ABANDONING_SENDERS) this.noteLongWait(nowMs);
@@ -251,9 +254,11 @@ export class WriteGate {
     if (this.#waiting === 0 && this.#hasRoom(queue)) return this.#execute(write, act);
     if (!isContinued && this.#isTooLong(queue)) return Promise.reject(this.#reject(queue));
     const { promise, resolve, reject }: Deferred<T> = deferred();
-    const start = (): void => void this.#execute(write, act, signal).then(resolve, reject);
+    const start = (): void => void this.#execute(write, act, waiting).then(resolve, reject);
     const signal = sender.abandoned?.(queue.isOverloaded(this.#nowMs));
-    this.#enqueue({ ...write, sender, signal, sinceMs: this.#nowMs - waitedMs, isContinued, start, reject });
+    const sinceMs = this.#nowMs - waitedMs;
+    const waiting: WaitingWrite = { ...write, sender, signal, sinceMs, isContinued, start, reject };
+    this.#enqueue(waiting);
     return promise;
   }
 
@@ -331,7 +336,7 @@ export class WriteGate {
     return !this.#isBelowLimit(queue, queue.waiting.size, queue.waitingBytes);
   }
 
-  async #execute<T>(write: Write, act: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  async #execute<T>(write: Write, act: () => Promise<T>, waited?: WaitingWrite): Promise<T> {
     const { queue, bytes } = write;
     this.#running.set(write, this.#nowMs);
     this.#runningBytes += bytes;
@@ -345,7 +350,7 @@ export class WriteGate {
       this.#completedAtMs = nowMs;
       return result;
     } finally {
-      if (signal?.aborted === true) queue.noteAbandoned(signal, this.#nowMs);
+      if (waited?.signal?.aborted === true) queue.noteAbandoned(waited, this.#nowMs);
       this.#release(write);
       if (this.#waiting > 0) this.#schedule();
     }
@@ -399,7 +404,7 @@ export class WriteGate {
     this.#turnBytes = 0;
     for (let write = this.#next(); write !== undefined; write = this.#next()) {
       if (write.signal?.aborted === true) {
-        this.#drop(write, write.signal);
+        this.#drop(write);
         continue;
       }
       this.#dequeue(write);
@@ -435,7 +440,7 @@ export class WriteGate {
     const isStrict = queue.mayReject && (queue.isOverloaded(nowMs) || queue.hasManySenders);
     for (const write of queue.waiting) {
       const maxWaitMs = isStrict && !write.isContinued ? SHORT_WAIT_MS : queue.policy.maxWaitMs;
-      if (write.signal?.aborted === true) this.#drop(write, write.signal);
+      if (write.signal?.aborted === true) this.#drop(write);
       else if (nowMs - write.sinceMs >= maxWaitMs) {
         queue.noteLongWait(nowMs);
         this.#fail(write, this.#reject(queue));
@@ -443,8 +448,8 @@ export class WriteGate {
     }
   }
 
-  #drop(write: WaitingWrite, signal: AbortSignal): void {
-    write.queue.noteAbandoned(signal, this.#nowMs);
+  #drop(write: WaitingWrite): void {
+    write.queue.noteAbandoned(write, this.#nowMs);
     this.#options.onShed(write.queue.protocol, "abandoned");
     this.#fail(write, new RingtideError("NET_CLOSED", "the sender disconnected while its write waited for admission"));
   }

@@ -91,6 +91,22 @@ it("rejects at once while it is overloaded, and spreads the retries", async () =
   expect(seconds.filter((each) => !(each >= 1 && each <= 19))).toEqual([]);
 });
 
+it("recovers from overload although some devices never wait for a response", async () => {
+  const site = new Site();
+  // Like an HTTP request, such a device counts as gone only while the queue is overloaded.
+  const abandoned = (isOverloaded: boolean): AbortSignal =>
+    isOverloaded ? AbortSignal.abort() : new AbortController().signal;
+  const failuresOfRound = async (): Promise<number> => {
+    const write = (): Promise<void> => site.gate.run({ protocol: "line", abandoned }, 100, () => sleep(site.clock, 10));
+    const results = Promise.allSettled(Array.from({ length: 200 }, write));
+    await site.run(1000);
+    return (await results).filter(({ status }) => status === "rejected").length;
+  };
+  await site.offer("line", 10, 4, 5000);
+  for (let second = 0; second < 30; second++) await failuresOfRound();
+  expect(await failuresOfRound()).toBe(0);
+});
+
 it("lets the workers of a bulk loader wait", async () => {
   const site = new Site();
   for (let worker = 0; worker < 64; worker++) void site.write("line", 60_000, 200);
