@@ -4,6 +4,8 @@ import { globSync } from "node:fs";
 import type { SlowTests } from "../../test/support/run/not-in-ci.ts";
 
 const RECENT_SECONDS = 4 * 3600;
+/** A change to the libraries, the common package or the shared test helpers can affect any test. */
+const SHARED = /^(package-lock\.json$|packages\/common\/src\/|test\/(robustness\/)?support\/)/;
 
 function git(root: string, ...args: string[]): string {
   return execFileSync("git", args, { cwd: root, encoding: "utf8", maxBuffer: 2 ** 28, input: "" }).trim();
@@ -27,8 +29,7 @@ export function changedFiles(root: string, base: string): string[] {
 }
 
 function belongsTo(path: string, name: string): boolean {
-  // A new version of a library can affect any package.
-  return path === "package-lock.json" || path.startsWith(`packages/${name}/src/`) || path.startsWith(`${name}/`);
+  return SHARED.test(path) || path.startsWith(`packages/${name}/src/`) || path.startsWith(`${name}/`);
 }
 
 /**

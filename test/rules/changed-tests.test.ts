@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { appendFileSync, existsSync, mkdirSync, rmSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { ROOT } from "../../scripts/named-programs.ts";
@@ -59,4 +59,11 @@ it("selects all tests without an older commit, and after a change of libraries",
 it("each slow test names packages that exist", () => {
   const exists = (name: string) => existsSync(join(ROOT, "packages", name)) || existsSync(join(ROOT, name));
   expect(SLOW_TESTS.filter(({ packages }) => packages.length === 0 || !packages.every(exists))).toEqual([]);
+});
+
+it("a change to any package or to the shared test helpers selects slow tests", () => {
+  const sources = readdirSync(join(ROOT, "packages")).map((name) => `packages/${name}/src/index.ts`);
+  const entries = [{ files: "test/a1", packages: SLOW_TESTS.flatMap(({ packages }) => packages) }];
+  const paths = [...sources, "test/support/cluster.ts", "test/robustness/support/node-process.ts"];
+  expect(paths.filter((path) => affectedTests(root, entries, [path]).length === 0)).toEqual([]);
 });

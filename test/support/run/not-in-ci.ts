@@ -11,12 +11,15 @@ export interface SlowTests {
  */
 export const SLOW_TESTS: readonly SlowTests[] = [
   // CI always upgrades from the oldest and the two newest releases, and opens the directories and backups of all.
-  { files: "test/upgrade/rolling/{c8c11993,7e4ced9c}.test.ts", packages: ["cluster", "engine", "raftlog", "proto"] },
+  {
+    files: "test/upgrade/rolling/{c8c11993,7e4ced9c}.test.ts",
+    packages: ["cluster", "engine", "raft", "raftlog", "proto"],
+  },
   { files: "test/upgrade/{batched-reads,large-last,resumed-reads,same-results}.test.ts", packages: ["query"] },
   { files: "test/upgrade/{into-fleets,manuals}.test.ts", packages: ["sql", "session"] },
   {
     files: "test/upgrade/{addresses,disks,fence,placement,replica-marks,series,size-splits}.test.ts",
-    packages: ["cluster"],
+    packages: ["cluster", "raft"],
   },
   { files: "test/upgrade/{compression,sync-changes}.test.ts", packages: ["rpc", "sync-client", "sync-server"] },
   { files: "test/upgrade/encodings.test.ts", packages: ["tsfile"] },
