@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { readdirSync } from "node:fs";
+import { readdirSync, renameSync } from "node:fs";
 import { connect as connectTcp, type Socket } from "node:net";
 import { addressOf } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
@@ -151,3 +151,42 @@ it.runIf(process.platform === "linux")(
     expect(node.log).not.toMatch(/EMFILE|failed to link/);
   },
 );
+
+/** Starts a node on which most data files keep no descriptor. Each file has one row. */
+async function nodeWithLinks(files: number): Promise<{ node: NodeProcess; session: Session; folder: string }> {
+  const {
+    nodes: [node],
+  } = await nodesOn([HOST]);
+  await start(node, 128, {
+    compaction_files: "1000",
+    query_threads: "2",
+    write_threads: "-1",
+    compaction_threads: "1",
+  });
+  const session = await sessionAt(node);
+  for (let time = 0; time < files; time++) {
+    await session.execute(`INSERT INTO root.a.d(time, s) VALUES (${time}, 1)`);
+    await session.execute("FLUSH");
+  }
+  return { node, session, folder: `${node.dataDirectory}/open-files` };
+}
+
+it.runIf(process.platform === "linux")("a purge waits until no link to an old data file is left", async () => {
+  const { session, folder } = await nodeWithLinks(80);
+  const oldLinks = readdirSync(folder);
+  await session.execute("DELETE FROM root.a.d.s");
+  // The inputs of a compaction are closed one at a time, which takes longer than the purge's other steps.
+  await session.execute("FULL MERGE");
+  await session.execute("PURGE DELETIONS");
+  expect(readdirSync(folder).filter((name) => oldLinks.includes(name))).toEqual([]);
+});
+
+it.runIf(process.platform === "linux")("a data file that cannot be reopened does not count as damaged", async () => {
+  const { node, session, folder } = await nodeWithLinks(20);
+  const select = async (): Promise<unknown[]> => (await session.execute("SELECT s FROM root.a.d")).toArray();
+  renameSync(folder, `${folder}.away`);
+  await expect(select()).rejects.toThrow("was removed while the node was using it");
+  renameSync(`${folder}.away`, folder);
+  expect(await select()).toHaveLength(20);
+  expect(node.output).not.toContain("damaged");
+});

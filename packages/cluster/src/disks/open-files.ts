@@ -58,7 +58,8 @@ export class DataFileDescriptors {
   async #open(path: string, folder: string): Promise<DiskFile> {
     const file = await this.#inner.open(path, "read");
     if (this.#descriptors < this.#limit) return this.#counted(file);
-    const linkPath = `${folder}/${this.#nextLink++}`;
+    // A purge recognizes old data files by their names.
+    const linkPath = `${folder}/${this.#nextLink++}_${path.slice(path.lastIndexOf("/") + 1)}`;
     try {
       await this.#inner.mkdir(folder);
       await this.#inner.link(path, linkPath);
@@ -92,6 +93,7 @@ export class DataFileDescriptors {
     return this.#inner.open(path, "read").catch((cause: unknown) => {
       if (!hasCode(cause, "DISK_NOT_FOUND")) throw cause;
       throw new RingtideError("DISK_IO", `${path} was removed while the node was using it: restart the node`, {
+        details: cause.details,
         cause,
       });
     });

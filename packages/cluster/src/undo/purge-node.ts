@@ -41,6 +41,7 @@ const FOLDERS = [
   "moving",
   "repair",
   "backup-links",
+  "open-files",
   "sync-client",
   "export",
 ];

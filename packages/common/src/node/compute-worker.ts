@@ -71,7 +71,8 @@ function sharedFile(source: number | string): SharedFile {
         }
         return done;
       } catch (error) {
-        throw diskError("read", typeof source === "string" ? source : `descriptor ${source}`, error);
+        const operation = descriptor === undefined ? "open" : "read";
+        throw diskError(operation, typeof source === "string" ? source : `descriptor ${source}`, error);
       } finally {
         if (descriptor !== undefined && descriptor !== source) closeSync(descriptor);
       }

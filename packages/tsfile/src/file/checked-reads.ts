@@ -22,7 +22,8 @@ async function readOnce(file: SharedFile, path: string, offset: number, into: Ui
   try {
     return await file.read(into, offset);
   } catch (error) {
-    if (!hasCode(error, "DISK_IO")) throw error;
+    // Some files are opened for each read. A failure to open one, as at the open file limit, says nothing about its bytes.
+    if (!hasCode(error, "DISK_IO") || error.details["operation"] === "open") throw error;
     throw corrupt(path, offset, `the disk cannot read ${into.length} bytes`, error);
   }
 }
