@@ -62,7 +62,7 @@ export interface ClusterFront {
   readonly metaFreshness: Pick<MetaFreshness, "pending" | "hearsMajority">;
   readonly time: Pick<
     ClusterTime,
-    "nowTicks" | "known" | "agreedMs" | "trustedMs" | "isSure" | "clocksAgree" | "doubt"
+    "nowMs" | "nowTicks" | "known" | "agreedMs" | "trustedMs" | "isSure" | "clocksAgree" | "doubt"
   >;
   readonly expiry: { readonly defaultTtlMs: number | undefined; readonly createsSeries: boolean };
   readonly queries: NodeQueries;

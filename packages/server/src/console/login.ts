@@ -23,7 +23,9 @@ export class ConsoleLogins {
 
   constructor(host: DoorHost, dataDirectory: string) {
     this.#host = host;
-    this.#tokens = new Tokens(host, dataDirectory);
+    // By this machine's clock, a boot in 1970 or years ahead would end all logins, also those of wall screens.
+    const clock = { wallMs: (): number => Math.floor(host.serving().cluster.time.nowMs) };
+    this.#tokens = new Tokens({ clock, random: host.random, logger: host.logger }, dataDirectory);
   }
 
   /** Authenticates a request of the console. It is not audited, because only the form checks a password. */

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { asRingtideError, readSealedJson, saltOf, sealedJson } from "@ringtide/common";
+import { asRingtideError, type Clock, readSealedJson, saltOf, sealedJson } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
 import type { DoorHost } from "@ringtide/session";
 
@@ -26,7 +26,9 @@ interface Login {
   renewedMs?: number;
 }
 
-type Environment = Pick<DoorHost, "clock" | "random" | "logger">;
+interface Environment extends Pick<DoorHost, "random" | "logger"> {
+  readonly clock: Pick<Clock, "wallMs">;
+}
 
 export class Tokens {
   readonly #environment: Environment;
@@ -134,6 +136,8 @@ export class Tokens {
 }
 
 function isExpired({ createdMs, usedMs, renewedMs }: Login, nowMs: number): boolean {
+  // A login that was last used while the clocks were ahead would otherwise last until they get there.
+  if (Math.max(usedMs, renewedMs ?? usedMs) - nowMs >= IDLE_MS) return true;
   if (renewedMs !== undefined) return nowMs - renewedMs >= LIFETIME_MS;
   return nowMs - usedMs >= IDLE_MS || nowMs - createdMs >= LIFETIME_MS;
 }

@@ -65,6 +65,16 @@ it("keeps a wall screen logged in until a week after its last renewal, also acro
   expect(await start().userOf(token, unchanged)).toBeUndefined();
 });
 
+it("ends a login that was issued while the clocks were far ahead", async () => {
+  const { start, time } = setUp();
+  time.nowMs = 365 * 24 * HOUR_MS;
+  const token = await start().issue("ann", CREDENTIAL);
+  time.nowMs -= 2 * HOUR_MS;
+  expect(await start().userOf(token, unchanged)).toBe("ann");
+  time.nowMs = 0;
+  expect(await start().userOf(token, unchanged)).toBeUndefined();
+});
+
 it("keeps the newest 20 logins of a user, and 1,000 in all", async () => {
   const tokens = setUp().start();
   const issue = (users: readonly string[]) => Promise.all(users.map((user) => tokens.issue(user, CREDENTIAL)));
