@@ -13,6 +13,7 @@ export {
   type FormationRecord,
   isInLeaderSite,
   isOnProbation,
+  MAX_MAINTENANCE_DAYS,
   type MemberRecord,
   type NodeAddresses,
   type NodeRecord,

@@ -38,8 +38,14 @@ export interface Probation {
   readonly untilMs: number;
 }
 
+/** A mistyped duration must not disable the replacement of a node for good. */
+export const MAX_MAINTENANCE_DAYS = 30;
+export const MAX_PROBATION_MS = 86_400_000;
+
 export function isOnProbation({ probation }: NodeRecord, nowMs: number): boolean {
-  return probation !== undefined && probation.returns > 1 && nowMs < probation.untilMs;
+  if (probation === undefined || probation.returns <= 1) return false;
+  // An end far beyond the longest probation was recorded by clocks that were ahead.
+  return nowMs < probation.untilMs && probation.untilMs - nowMs < 2 * MAX_PROBATION_MS;
 }
 
 /** The settings that the nodes agree on when the cluster forms. Every member stores them in its data directory. */

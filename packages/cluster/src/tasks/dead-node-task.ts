@@ -1,5 +1,5 @@
 import { asRingtideError, type Clock, knows, type Logger, type NodeId } from "@ringtide/common";
-import type { NodeRecord, Probation } from "../base/members.ts";
+import { MAX_MAINTENANCE_DAYS, MAX_PROBATION_MS, type NodeRecord, type Probation } from "../base/members.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { Absences } from "../health/absences.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
@@ -10,14 +10,15 @@ interface DeadNodeTaskParts {
   readonly state: MetaState;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly absences: Absences;
-  readonly time: Pick<ClusterTime, "majorityMs">;
+  readonly time: Pick<ClusterTime, "majorityMs" | "isSure">;
   readonly options: { readonly deadNodeAfterMs: number };
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 const INTERVAL_MS = 500;
-const MAX_PROBATION_MS = 24 * 3_600_000;
+/** Maintenance that ends later than this was begun while the clocks were ahead. */
+const MAX_REMAINING_MS = (MAX_MAINTENANCE_DAYS + 1) * 24 * 3_600_000;
 /** Earlier returns no longer count once the last probation has been over for this long. */
 const FORGET_RETURNS_MS = 7 * 24 * 3_600_000;
 
@@ -57,12 +58,20 @@ export class DeadNodeTask {
       if (node.isLost) continue;
       const nowMs = time.majorityMs;
       const { id, isDead, maintenanceUntilMs } = node;
-      if (nowMs !== undefined && maintenanceUntilMs !== undefined && nowMs >= maintenanceUntilMs)
+      if (
+        nowMs !== undefined &&
+        maintenanceUntilMs !== undefined &&
+        this.#isMaintenanceOver(maintenanceUntilMs - nowMs)
+      )
         await this.#endMaintenance(id, maintenanceUntilMs);
       else if (nowMs !== undefined && isDead && absences.isPresent(id)) await this.#markAlive(node, nowMs);
       else if (!isDead && absences.isSilent(id)) await this.#markDeadIfDue(node);
       else this.#obstacles.delete(id);
     }
+  }
+
+  #isMaintenanceOver(remainingMs: number): boolean {
+    return remainingMs <= 0 || (this.#parts.time.isSure && remainingMs > MAX_REMAINING_MS);
   }
 
   async #endMaintenance(node: NodeId, ifUntilMs: number): Promise<void> {

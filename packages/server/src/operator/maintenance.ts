@@ -1,20 +1,17 @@
-import type { RunningCluster } from "@ringtide/cluster";
+import { MAX_MAINTENANCE_DAYS, type RunningCluster } from "@ringtide/cluster";
 import { knows, RingtideError } from "@ringtide/common";
 import type { MaintenanceReport } from "@ringtide/proto";
 import { type Fields, numberOf } from "../fields.ts";
-
-/** A mistyped duration must not disable the replacement of a node for good. */
-const MAX_DAYS = 30;
 
 /** Keeps a node from being marked as dead for `forMs`. Without that field, ends its maintenance and its probation. */
 export async function setMaintenance(cluster: RunningCluster, fields: Fields): Promise<MaintenanceReport> {
   const { coordinator, metaState, time } = cluster;
   const node = numberOf(fields, "node");
   const forMs = fields["forMs"] === undefined ? undefined : numberOf(fields, "forMs");
-  if (forMs !== undefined && forMs > MAX_DAYS * 86_400_000)
+  if (forMs !== undefined && forMs > MAX_MAINTENANCE_DAYS * 86_400_000)
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
-      `maintenance can last at most ${MAX_DAYS} days: repeat the command later to extend it`,
+      `maintenance can last at most ${MAX_MAINTENANCE_DAYS} days: repeat the command later to extend it`,
     );
   await coordinator.confirmMeta();
   if (!knows(metaState, "deadNodes"))
