@@ -1,11 +1,14 @@
 import { readdirSync, utimesSync } from "node:fs";
 import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
 import { expect, it } from "vitest";
+import { InfluxClient } from "../e2e/influxql/support.ts";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
+import { wallClockOptions } from "../support/wall-clock.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
 import { at } from "./support/tags.ts";
 
 const DAY_MS = 86_400_000;
+const ONE_REPLICA = ["--default_replica_num", "1"];
 const HOLD = ["--hold_upgrade_at", "0.5.0"];
 
 function rowCount({ rpc }: NodeProcess, sql = "SELECT s FROM root.g.d"): Promise<number> {
@@ -40,4 +43,52 @@ it("the first start on directories of version f7d665ff doubts clocks that are a 
   await first.startAs("released");
   await rowCount(first, "INSERT INTO root.g.d(s) VALUES (2)");
   await expect.poll(() => rowCount(first)).toBe(1);
+});
+
+it("a continuous query of version f7d665ff leaves expired windows alone when the TTL grows in a held upgrade", async () => {
+  const [node] = (await releasedNodes("f7d665ff", 1)).nodes as [NodeProcess];
+  const influx = new InfluxClient(`http://${node.http}`, "plant");
+  const write = async (ageMs: number): Promise<void> => {
+    const body = `m v=1 ${Date.now() - ageMs}`;
+    const response = await fetch(`http://${node.http}/write?db=plant&precision=ms`, { method: "POST", body });
+    expect(response.status).toBe(204);
+  };
+  const results = () => influx.rows("SELECT * FROM n");
+  await node.startAs("released", ONE_REPLICA);
+  await influx.rows("CREATE DATABASE plant WITH DURATION 2d NAME raw");
+  await influx.rows(
+    "CREATE CONTINUOUS QUERY q ON plant RESAMPLE EVERY 1s FOR 5d BEGIN SELECT sum(v) INTO n FROM m GROUP BY time(1h) END",
+  );
+  await node.stop();
+
+  await node.startAs("today", [...ONE_REPLICA, ...HOLD]);
+  await write(0);
+  await expect.poll(results).toHaveLength(1);
+  await influx.rows("ALTER RETENTION POLICY raw ON plant DURATION 9d");
+  await write(3 * DAY_MS);
+  await write(DAY_MS);
+  await expect.poll(results).toHaveLength(2);
+  await node.stop();
+
+  // The earlier release continues the query, and recomputes all windows.
+  await node.startAs("released", ONE_REPLICA);
+  await expect.poll(results).toHaveLength(3);
+});
+
+it("a console login of version f7d665ff survives boots in 1970 and ten years ahead", async () => {
+  const [node] = (await releasedNodes("f7d665ff", 1)).nodes as [NodeProcess];
+  const headers = { "ringtide-console": "1", connection: "close" };
+  const post = (path: string, body: string) => fetch(`http://${node.http}${path}`, { method: "POST", body, headers });
+  await node.startAs("released", ONE_REPLICA);
+  await post("/sql", "ALTER USER root SET PASSWORD 'a long password'");
+  const login = await post("/console/login", JSON.stringify({ user: "root", password: "a long password" }));
+  const cookie = login.headers.get("set-cookie")?.split(";")[0] ?? "";
+  expect(cookie).not.toBe("");
+  for (const wallMs of [DAY_MS, Date.now() + 3650 * DAY_MS]) {
+    await node.stop();
+    node.startWith({ args: ONE_REPLICA, environment: { NODE_OPTIONS: wallClockOptions(wallMs) } });
+    await node.prints("ready: clients on");
+    const session = await fetch(`http://${node.http}/console/session`, { headers: { ...headers, cookie } });
+    expect(await session.json()).toMatchObject({ login: { user: "root" } });
+  }
 });

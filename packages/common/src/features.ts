@@ -170,6 +170,8 @@ export const FEATURES = {
   tables: 5,
   /** The plan accepts a node's new address while another node is still recorded there. */
   swappedAddresses: 6,
+  /** The progress of a continuous query says which runs must be repeated, and which windows must not be. */
+  continuousHistory: 6,
   /** A node echoes the padding of a ping. Its peers check this in its heartbeats, without waiting for the cluster. */
   echoedPings: 6,
 } as const;

@@ -1,5 +1,6 @@
 import { operate } from "@ringtide/client";
-import { parseAddress } from "@ringtide/common";
+import { isOnProbation } from "@ringtide/cluster";
+import { assert, parseAddress } from "@ringtide/common";
 import { describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
 import { clientAddress, EPOCH_MS } from "../src/index.ts";
@@ -59,6 +60,23 @@ async function siteWithTtl(nodes: number) {
     deletions: (await at.rows("SHOW DELETIONS")).length,
   });
   return { ...at, kept };
+}
+
+/** Has counted the rows of one window under a TTL, with a query that recomputes the last five minutes. */
+async function siteWithHistory(ttlMs: number) {
+  const at = await site(1, { undo_hours: "0" });
+  // Expiry deletes points only if they are a large part of their file.
+  const rows = Array.from({ length: 1000 }, (_, i) => `(${EPOCH_MS + i}, ${Math.sin(i)})`);
+  await at.sql(
+    `INSERT INTO root.raw.d(time, s) VALUES ${rows.join()}`,
+    "FLUSH",
+    `SET TTL TO root.raw ${ttlMs}`,
+    "CREATE CQ c RESAMPLE FOR 5m BEGIN SELECT count(s) INTO root.t.c(n) FROM root.raw.d GROUP BY (5s) END",
+  );
+  await at.cluster.run(10_000);
+  const history = () => at.rows("SELECT n FROM root.t.c WHERE n > 0");
+  expect(await history()).toHaveLength(1);
+  return { ...at, history };
 }
 
 const ALL = { rows: 1, deletions: 1 };
@@ -165,7 +183,44 @@ describe("a continuous query", () => {
     expect(Math.abs(Math.max(...(await at.times("SELECT n FROM root.t.c"))) - at.nowMs())).toBeLessThan(3000);
   });
 
-  it("repeats the runs that it made too early", async () => {
+  it.each(["UNSET TTL TO root.raw", "SET TTL TO root.raw 1d"])(
+    "keeps its history after %s and a restart",
+    async (sql) => {
+      const at = await siteWithHistory(20_000);
+      await at.cluster.run(60_000);
+      await at.sql(sql);
+      await at.boot(0);
+      expect(await at.rows("SELECT s FROM root.raw.d")).toEqual([]);
+      expect(await at.history()).toHaveLength(1);
+      await at.sql(`INSERT INTO root.raw.d(time, s) VALUES (${at.nowMs() - 25_000}, 1)`);
+      await at.cluster.run(10_000);
+      expect(await at.history()).toHaveLength(2);
+    },
+  );
+
+  it("stores no progress that 0.5.0 does not know while the upgrade is held", async () => {
+    const at = await site(1, { hold_upgrade_at: "0.5.0" });
+    await at.sql("INSERT INTO root.raw.d(s) VALUES (1)", "SET TTL TO root.raw 1d", COUNTING);
+    await at.cluster.run(15_000);
+    const progress = at.cluster.node(0).node?.cluster.metaState.scheduledQueries[0]?.progress ?? {};
+    expect(Object.keys(progress).sort()).toEqual(["last", "next", "output", "skipped"]);
+  });
+
+  it("keeps its history when trusted clocks are set back, after they have expired its source", async () => {
+    const at = await siteWithHistory(600_000);
+    for (const errorMs of [YEAR_MS, 0]) {
+      await at.boot(errorMs);
+      await at.confirm(errorMs);
+      await at.cluster.run(30_000);
+    }
+    expect(await at.rows("SELECT s FROM root.raw.d")).toEqual([]);
+    expect(await at.history()).toHaveLength(1);
+    await at.sql(`INSERT INTO root.raw.d(time, s) VALUES (${at.nowMs() - 10_000}, 1)`);
+    await at.cluster.run(10_000);
+    expect(await at.history()).toHaveLength(2);
+  });
+
+  it.each(["while it runs", "by a boot"])("repeats early runs when the clocks are corrected %s", async (how) => {
     const at = await site(1);
     await at.sql("INSERT INTO root.raw.d(time, s) VALUES (1, 1)", COUNTING);
     await at.boot(0);
@@ -173,7 +228,7 @@ describe("a continuous query", () => {
     await at.cluster.run(20_000);
     await at.sql(`INSERT INTO root.raw.d(time, s) VALUES (${at.nowMs()}, 1)`);
     await at.cluster.run(5000);
-    await at.correct();
+    await (how === "by a boot" ? at.boot(0) : at.correct());
     expect(await at.rows("SELECT n FROM root.t.c WHERE n > 0")).toHaveLength(1);
   });
 
@@ -199,5 +254,52 @@ describe("a continuous query", () => {
     await at.cluster.run(10_000);
     expect(at.areAllSure()).toBe(true);
     expect(await at.rows("SELECT n FROM root.t.c WHERE time < now()")).not.toEqual([]);
+  });
+});
+
+describe("pruning of backups", () => {
+  it.each([
+    ["cluster", "in 1970", -EPOCH_MS],
+    ["cluster", "a year ahead", YEAR_MS],
+    ["cluster", "ten years ahead", TEN_YEARS_MS],
+    ["backup machine", "in 1970", -EPOCH_MS],
+    ["backup machine", "ten years ahead", TEN_YEARS_MS],
+  ])("keeps the newest backups whole when the %s is %s", async (wrong, _, errorMs) => {
+    const at = await site(1);
+    const machine = at.cluster.world.machines.find(({ name }) => name === at.process.owner.name);
+    assert(machine !== undefined, "the backup runs on a machine");
+    await at.backUp();
+    if (wrong === "cluster") await at.boot(errorMs);
+    else machine.jumpWall(errorMs);
+    await at.write(2);
+    await at.backUp();
+    expect(await at.tidy("2,7d")).toMatchObject({ removed: [] });
+    if (wrong === "cluster") await at.correct();
+    else machine.jumpWall(-errorMs);
+    await at.write(3);
+    const { backup } = await at.backUp();
+    expect(await at.tidy("1d")).toMatchObject({ kept: [backup.number] });
+    const restored = await at.connect(await at.restored(1));
+    expect(await restored.rows()).toEqual(await at.rows());
+  });
+});
+
+describe("clocks that were a year ahead", () => {
+  it("leave no node in maintenance for a year", async () => {
+    const at = await site(1);
+    const address = parseAddress(clientAddress(at.cluster.node(0).name));
+    const untilMs = () => at.cluster.node(0).node?.cluster.members[0]?.maintenanceUntilMs;
+    await at.boot(YEAR_MS);
+    await at.during(operate(address, { do: "maintenance", node: 1, forMs: HOUR_MS }, { net: at.process.net }));
+    await at.cluster.run(2000);
+    expect(untilMs()).toBeDefined();
+    await at.correct();
+    expect(untilMs()).toBeUndefined();
+  });
+
+  it("leave no node on probation for a year", () => {
+    const addresses = { host: "a", metaPort: 1, dataPort: 2, clientPort: 3 };
+    const node = { id: 1, uuid: "a", addresses, probation: { returns: 2, untilMs: YEAR_MS + DAY_MS } };
+    expect([isOnProbation(node, YEAR_MS), isOnProbation(node, 0)]).toEqual([true, false]);
   });
 });

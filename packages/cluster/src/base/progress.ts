@@ -23,6 +23,12 @@ export interface ContinuousProgress {
   };
   /** Set while the next run fails: `passing` if the cause is transient, `lasting` if it needs operator action. */
   readonly trouble?: "passing" | "lasting";
+  /** The first run that began while the clocks were ahead of the trusted time. Requires cluster version 6. */
+  readonly firstDoubtful?: string;
+  /** The shortest TTL of the sources at the last run, if they had one. Requires cluster version 6. */
+  readonly sourceTtlMs?: number;
+  /** Earlier windows are not recomputed, because their source rows had once expired. Requires cluster version 6. */
+  readonly finalBefore?: string;
   /** For an alert rule: in runs before this time, no instance fires because it is silent. */
   readonly silentFrom?: string;
   /** For an alert rule: why the last delivery failed. */

@@ -121,6 +121,7 @@ function readAssignment({ place, before, node }: CommandFields): Assignment | un
 function readNote({ place, attempt, serial, progress }: CommandFields): ProgressNote | undefined {
   const { next, last, skipped, output, error, omission, trouble, silentFrom, deliveryError }: CommandFields =
     Object(progress);
+  const { firstDoubtful, sourceTtlMs, finalBefore }: CommandFields = Object(progress);
   const { text, until, isRemark }: CommandFields = Object(omission);
   const { points, targets, emptyRuns }: CommandFields = Object(output);
   if (!isCount(place) || !isCount(attempt) || !isCount(serial) || !isCount(skipped)) return undefined;
@@ -135,6 +136,9 @@ function readNote({ place, attempt, serial, progress }: CommandFields): Progress
       ...(isText(text, MAX_CONTINUOUS_ERROR_LENGTH) &&
         isTicks(until) && { omission: { text, until, ...(isRemark === true && { isRemark }) } }),
       ...((trouble === "passing" || trouble === "lasting") && { trouble }),
+      ...(isTicks(firstDoubtful) && { firstDoubtful }),
+      ...(isCount(sourceTtlMs) && { sourceTtlMs }),
+      ...(isTicks(finalBefore) && { finalBefore }),
       ...(isTicks(silentFrom) && { silentFrom }),
       ...(isText(deliveryError, MAX_CONTINUOUS_ERROR_LENGTH) && { deliveryError }),
     },

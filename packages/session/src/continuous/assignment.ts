@@ -4,7 +4,8 @@ import {
   type ContinuousQuery,
   MAX_CONTINUOUS_ERROR_LENGTH,
 } from "@ringtide/cluster";
-import { counted, FIRST_RESERVED_SESSION, type RingtideError } from "@ringtide/common";
+import { counted, FIRST_RESERVED_SESSION, knows, type RingtideError } from "@ringtide/common";
+import { earlier, later } from "@ringtide/query";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { RunTimes } from "./schedule.ts";
 
@@ -44,19 +45,21 @@ export class Assignment {
   lookBackLimit: bigint | undefined;
   /** The first run that began while the clocks were ahead of the trusted time. It may have been too early. */
   firstDoubtful: bigint | undefined;
-  readonly #notes: ClusterFront["progressNotes"];
+  /** Earlier windows are not recomputed, because their source rows had once expired. */
+  finalBefore: bigint | undefined;
+  readonly #cluster: Pick<ClusterFront, "progressNotes" | "metaState">;
   #progress: ContinuousProgress;
   #serial: number;
   #failure: RingtideError | undefined;
   #pauseMs = FIRST_PAUSE_MS;
 
-  constructor(query: ContinuousQuery, notes: ClusterFront["progressNotes"]) {
+  constructor(query: ContinuousQuery, cluster: Pick<ClusterFront, "progressNotes" | "metaState">) {
     const { place, attempt, progress, serial } = query;
     this.query = query;
     this.kind = query.alert === undefined ? "continuous query" : "alert";
     this.session = FIRST_RESERVED_SESSION + place;
     this.numbers = new WriteNumbers(this.session, attempt * WRITES_PER_ATTEMPT);
-    this.#notes = notes;
+    this.#cluster = cluster;
     this.#progress = progress;
     this.#serial = serial;
     this.#readBorders();
@@ -69,10 +72,10 @@ export class Assignment {
 
   /** Records a run as complete. Call it only after all its points are written. */
   done(border: bigint, schedule: RunTimes, { output, isIncomplete, warning, omission }: RunOutcome = {}): void {
-    const { trouble: _, omission: earlier, ...progress } = this.#progress;
+    const { trouble: _, omission: previous, ...progress } = this.#progress;
     // A run without output has not looked at the series.
-    const isOver = earlier !== undefined && output !== undefined && BigInt(earlier.until) < border;
-    const kept = isOver ? undefined : earlier;
+    const isOver = previous !== undefined && output !== undefined && BigInt(previous.until) < border;
+    const kept = isOver ? undefined : previous;
     // A remark must not replace a problem that is still to be reported.
     const reported = omission?.isRemark === true ? (kept ?? omission) : (omission ?? kept);
     this.#failure = undefined;
@@ -105,7 +108,27 @@ export class Assignment {
   /** Marks the runs from `border` on as not done. */
   goBackTo(border: bigint): void {
     const { last: _, ...progress } = this.#progress;
-    this.#note({ ...progress, next: String(border) });
+    const { finalBefore } = this;
+    this.#note({
+      ...progress,
+      next: String(border),
+      ...(finalBefore !== undefined && { finalBefore: String(earlier(finalBefore, border)) }),
+    });
+  }
+
+  setFirstDoubtful(border: bigint | undefined): void {
+    if (border === this.firstDoubtful) return;
+    const { firstDoubtful: _, ...progress } = this.#progress;
+    this.#note({ ...progress, ...(border !== undefined && { firstDoubtful: String(border) }) });
+  }
+
+  setSourceTtl(sourceTtlMs: number | undefined): void {
+    const { sourceTtlMs: previous, ...progress } = this.#progress;
+    if (sourceTtlMs !== previous) this.#note({ ...progress, ...(sourceTtlMs !== undefined && { sourceTtlMs }) });
+  }
+
+  markFinalBefore(time: bigint): void {
+    this.#note({ ...this.#progress, finalBefore: String(later(time, this.finalBefore ?? time)) });
   }
 
   get progress(): ContinuousProgress {
@@ -143,13 +166,19 @@ export class Assignment {
     const { place, attempt } = this.query;
     this.#progress = progress;
     this.#readBorders();
-    this.#notes.add({ place, attempt, serial: ++this.#serial, progress });
+    const { progressNotes, metaState } = this.#cluster;
+    // Older nodes would drop these fields, and their meta state would then differ from that of newer nodes.
+    const { firstDoubtful: _firstDoubtful, sourceTtlMs: _sourceTtlMs, finalBefore: _finalBefore, ...older } = progress;
+    const stored = knows(metaState, "continuousHistory") ? progress : older;
+    progressNotes.add({ place, attempt, serial: ++this.#serial, progress: stored });
   }
 
   #readBorders(): void {
-    const { next, last } = this.#progress;
+    const { next, last, firstDoubtful, finalBefore } = this.#progress;
     this.next = next === undefined ? undefined : BigInt(next);
     this.last = last === undefined ? undefined : BigInt(last);
+    this.firstDoubtful = firstDoubtful === undefined ? undefined : BigInt(firstDoubtful);
+    this.finalBefore = finalBefore === undefined ? undefined : BigInt(finalBefore);
   }
 }
 

@@ -16,7 +16,7 @@ import { hasNoTime } from "./dependences.ts";
 import { type Ask, type Beginning, EXPIRY_MARGIN_MS, LookBack } from "./look-back.ts";
 import type { RunRows } from "./row-grid.ts";
 import type { RunRange } from "./schedule.ts";
-import { SourceExpiry } from "./source-ttl.ts";
+import { SourceExpiry, trackSourceTtl } from "./source-ttl.ts";
 
 export interface RunParts {
   readonly guard: Guard;
@@ -65,7 +65,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     const onSkip = () => {
       skipsNewRows = true;
     };
-    const limited = limitTargets(options, definition, { rows, newFrom, beginning, beganMs, onSkip });
+    const limited = limitTargets(options, definition, { assignment, rows, newFrom, beginning, beganMs, onSkip });
     const plain = statementOver(definition, { start: beginning.from, end: rows.readEnd });
     const body = wildcardTypes === undefined ? plain : reportingExcluded(plain);
     const writing = { numbers: assignment.numbers, onTargets: limited, isContinuous: true };
@@ -163,6 +163,7 @@ export function statementOver({ statement: { body }, grid, dependences }: SqlDef
 }
 
 interface RunPlan {
+  readonly assignment: Assignment;
   readonly rows: RunRows;
   readonly newFrom: bigint;
   readonly beginning: Beginning;
@@ -175,17 +176,21 @@ interface RunPlan {
 function limitTargets(options: SessionServiceOptions, definition: SqlDefinition, plan: RunPlan): OnTargets | undefined {
   const { select } = definition.statement.body;
   if (hasNoTime(select)) return undefined;
-  const { rows, newFrom, beginning, beganMs, onSkip } = plan;
+  const { assignment, rows, newFrom, beginning, beganMs, onSkip } = plan;
   const holdsValues = usesHeldValues(select);
   return ({ sources }) => {
     // The read has already started, so it sees everything that has not expired by now.
     const expiry = new SourceExpiry(definition, options);
+    trackSourceTtl(assignment, definition.reads, options);
+    const { last, finalBefore = rows.start } = assignment;
+    // A new window has no result to protect. After going back, the query does not know which windows are new.
+    const writableFrom = later(rows.start, last === undefined ? finalBefore : earlier(finalBefore, newFrom));
     const now = options.cluster.time.nowTicks();
     const wasSlow = definition.dependences.length > 0 && options.clock.monotonicMs() - beganMs > EXPIRY_MARGIN_MS;
     const rangeOf = (scope: string, expiredBefore: bigint | undefined): RunRange => {
       const edge = expiredBefore ?? beginning.from;
       // What the look-back found may have expired since.
-      let safe = wasSlow && edge > beginning.from ? newFrom : rows.start;
+      let safe = wasSlow && edge > beginning.from ? later(newFrom, writableFrom) : writableFrom;
       // A held value needs a point before its window. In the older half of the TTL, that point may have expired since
       // an earlier run wrote the correct result.
       if (holdsValues && expiredBefore !== undefined) safe = later(safe, earlier(newFrom, (expiredBefore + now) / 2n));

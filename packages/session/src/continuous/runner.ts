@@ -81,7 +81,8 @@ export class Runner {
 
   /** Starts the queries newly assigned to this node, and aborts those that it has lost. */
   #follow(): void {
-    const { metaState, self, progressNotes } = this.#options.cluster;
+    const { cluster } = this.#options;
+    const { metaState, self } = cluster;
     if (metaState.scheduledQueries === this.#followed || this.#isStopped) return;
     this.#followed = metaState.scheduledQueries;
     // A rule without a creator still has to report that it fails.
@@ -95,7 +96,7 @@ export class Runner {
       this.#own.delete(place);
     }
     for (const query of own)
-      if (!this.#own.has(query.place)) this.#own.set(query.place, new Assignment(query, progressNotes));
+      if (!this.#own.has(query.place)) this.#own.set(query.place, new Assignment(query, cluster));
   }
 
   #startDue(): void {
@@ -123,7 +124,8 @@ export class Runner {
       this.#returnFromFuture(assignment, job.schedule, now);
       const next = assignment.next ?? job.schedule.first;
       if (next > dueBy || !this.#hasFreshNumbers(assignment, nowMs)) continue;
-      if (doubt !== undefined && doubt.aheadMs > 0 && assignment.kind !== "alert") assignment.firstDoubtful ??= next;
+      if (doubt !== undefined && doubt.aheadMs > 0 && assignment.kind !== "alert")
+        assignment.setFirstDoubtful(assignment.firstDoubtful ?? next);
       void this.#take(assignment, job, dueBy);
     }
   }
@@ -137,14 +139,19 @@ export class Runner {
     const { isSure, clocksAgree, doubt } = cluster.time;
     if (!(assignment.kind === "alert" ? clocksAgree && doubt?.isImpossible !== true : isSure)) return;
     const { last, next = schedule.first, firstDoubtful, query } = assignment;
-    assignment.firstDoubtful = undefined;
+    assignment.setFirstDoubtful(undefined);
     const future = now + SET_BACK_MS * TICKS_PER_MS[precision];
     if (last !== undefined && last <= future) return;
     const wasCreatedAhead = BigInt(query.order.created) > future;
     if (last === undefined && !wasCreatedAhead) return;
     const waitsForFirst = now < schedule.first && !wasCreatedAhead && assignment.kind !== "alert";
     const border = earlier(waitsForFirst ? schedule.first : schedule.after(now), firstDoubtful ?? next);
-    if (border < next) assignment.goBackTo(border);
+    if (border >= next) return;
+    const { sourceTtlMs } = assignment.progress;
+    // If the wrong clocks were trusted, source rows have expired by them.
+    if (firstDoubtful === undefined && sourceTtlMs !== undefined)
+      assignment.markFinalBefore(next - ticksOf(sourceTtlMs, precision));
+    assignment.goBackTo(border);
   }
 
   #createJob(assignment: Assignment, kind: JobKind): void {

@@ -9,11 +9,12 @@ import {
   ttlFinder,
   ttlTopOf,
 } from "@ringtide/common";
-import type { ResultSources, SourcedColumn } from "@ringtide/query";
+import { earlier, type ResultSources, type SourcedColumn } from "@ringtide/query";
 import { type Call, nodesOfTarget, seriesIn } from "@ringtide/sql";
 import type { Pattern } from "../into/paths.ts";
 import { mayMatch } from "../into/pattern-index.ts";
 import type { SessionServiceOptions } from "../options.ts";
+import type { Assignment } from "./assignment.ts";
 import type { SqlDefinition } from "./definition.ts";
 import { callsIn } from "./dependences.ts";
 
@@ -88,6 +89,21 @@ export function expiredBefore(
   const { trustedMs } = cluster.time;
   if (ttlMs === undefined || trustedMs === undefined || ttlMs > trustedMs) return undefined;
   return ticksOf(trustedMs + aheadMs - ttlMs, precision);
+}
+
+/** Records the sources' TTL. If it has grown, the windows that had expired become final: deleted rows do not return. */
+export function trackSourceTtl(
+  assignment: Assignment,
+  reads: readonly Pattern[],
+  options: SessionServiceOptions,
+): void {
+  const { cluster } = options;
+  const { last, progress } = assignment;
+  const ttlMs = cluster.metaState.ttls.length === 0 ? undefined : shortestTtl(reads, cluster)?.ttlMs;
+  const hasGrown = (ttlMs ?? FOREVER_MS) > (progress.sourceTtlMs ?? FOREVER_MS);
+  const edge = hasGrown ? expiredBefore(progress.sourceTtlMs, options) : undefined;
+  if (edge !== undefined && last !== undefined) assignment.markFinalBefore(earlier(edge, last));
+  assignment.setSourceTtl(ttlMs);
 }
 
 /** Computes, for the columns of a result, the time before which their source points have expired. */

@@ -11,7 +11,7 @@ import type { Assignment, RunOutcome } from "./assignment.ts";
 import type { TranslatedDefinition } from "./definition.ts";
 import { creatorOf, earlyRunNote, omissionOf, type RunParts } from "./run.ts";
 import type { RunRange } from "./schedule.ts";
-import { expiredBefore, shortestTtl } from "./source-ttl.ts";
+import { expiredBefore, shortestTtl, trackSourceTtl } from "./source-ttl.ts";
 
 const EXPIRY_MARGIN_MS = 60_000;
 
@@ -30,6 +30,7 @@ export async function computeTranslatedRun(
 ): Promise<RunOutcome> {
   const { assignment, definition, border, isEarly } = run;
   const { session, request } = creatorOf(options, assignment, definition);
+  trackSourceTtl(assignment, definition.reads, options);
   const { start, end, isPartlyExpired } = rangeOf(options, run);
   const query: TranslatedRun["query"] = async (statement) => {
     await guard.requireFor(session, statement, request.sql);
@@ -85,13 +86,15 @@ export async function computeTranslatedRun(
  */
 function rangeOf(
   options: SessionServiceOptions,
-  { definition: { schedule, reads }, border }: Run,
+  { assignment: { finalBefore }, definition: { schedule, reads }, border }: Run,
 ): RunRange & { readonly isPartlyExpired: boolean } {
   const windows = schedule.windowsOf(border);
+  const startFrom = (time: bigint): bigint =>
+    later(windows.start, earlier(schedule.windowStartFrom(time), schedule.incompleteFrom(border)));
+  const writableFrom = finalBefore === undefined ? windows.start : startFrom(finalBefore);
   const edge = expiredBefore(shortestTtl(reads, options.cluster)?.ttlMs, options);
-  if (edge === undefined) return { ...windows, isPartlyExpired: false };
+  if (edge === undefined) return { start: writableFrom, end: windows.end, isPartlyExpired: false };
   // Expiry advances while the run reads one measurement after the other.
-  const safe = schedule.windowStartFrom(edge + ticksOf(EXPIRY_MARGIN_MS, options.precision));
-  const start = later(windows.start, earlier(safe, schedule.incompleteFrom(border)));
+  const start = later(writableFrom, startFrom(edge + ticksOf(EXPIRY_MARGIN_MS, options.precision)));
   return { start, end: windows.end, isPartlyExpired: start < edge };
 }
