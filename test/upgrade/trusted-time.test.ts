@@ -3,6 +3,8 @@ import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
 import { expect, it } from "vitest";
 import { InfluxClient } from "../e2e/influxql/support.ts";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
+import { succeeded } from "../support/backups.ts";
+import { runScript } from "../support/scripts.ts";
 import { wallClockOptions } from "../support/wall-clock.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
 import { at } from "./support/tags.ts";
@@ -91,4 +93,26 @@ it("a console login of version f7d665ff survives boots in 1970 and ten years ahe
     const session = await fetch(`http://${node.http}/console/session`, { headers: { ...headers, cookie } });
     expect(await session.json()).toMatchObject({ login: { user: "root" } });
   }
+});
+
+it("a backup that version f7d665ff dated in the future is reported, and replaced after the upgrade", async () => {
+  const { nodes, home } = await releasedNodes("f7d665ff", 1);
+  const [node] = nodes as [NodeProcess];
+  const backUp = () => succeeded(runScript("backup.sh", ["--to", `${home}/store`, "-h", node.rpc]));
+  const environment = { NODE_OPTIONS: wallClockOptions(Date.now() + 365 * DAY_MS) };
+  node.startWith({ version: "released", args: ONE_REPLICA, environment });
+  await node.prints("ready: clients on");
+  await backUp();
+  await node.stop();
+
+  // A replica of the earlier release would keep the later time, so all replicas must.
+  await node.startAs("today", [...ONE_REPLICA, ...HOLD]);
+  await backUp();
+  expect(await problemsAt(node)).toContain("backup-old");
+  await node.stop();
+
+  await node.startAs("today", ONE_REPLICA);
+  await node.prints("switched to a newer");
+  await backUp();
+  expect(await problemsAt(node)).not.toContain("backup-old");
 });

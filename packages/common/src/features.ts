@@ -174,6 +174,8 @@ export const FEATURES = {
   continuousHistory: 6,
   /** A node echoes the padding of a ping. Its peers check this in its heartbeats, without waiting for the cluster. */
   echoedPings: 6,
+  /** The record of a backup can replace one that a wrong clock has dated in the future. */
+  correctedBackupTimes: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

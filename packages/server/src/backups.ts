@@ -34,10 +34,18 @@ const COMMANDS: Readonly<Record<BackupCommand["do"], Answer>> = {
   distrust: ({ cluster }, fields) => cluster.backupLinks.distrust(linksIn(fields), textOf(fields, "name")),
   unlink: ({ cluster }, fields) => cluster.backupLinks.unlink(numberOf(fields, "run")),
   note: async ({ cluster }, fields) => {
+    const nowMs = Math.floor(cluster.time.nowMs);
     // A time in the future would suppress the warning about overdue backups.
-    const beganMs = Math.min(numberOf(fields, "beganMs"), Math.floor(cluster.time.agreedMs ?? cluster.time.nowMs));
+    const beganMs = Math.min(numberOf(fields, "beganMs"), nowMs);
     const sizeBytes = countOf(fields, "sizeBytes");
-    await cluster.coordinator.writeMeta(undefined, { kind: "noteBackup", beganMs, sizeBytes });
+    const lastMs = cluster.metaState.backups.last?.beganMs ?? 0;
+    const isCorrection = lastMs > nowMs && knows(cluster.metaState, "correctedBackupTimes");
+    await cluster.coordinator.writeMeta(undefined, {
+      kind: "noteBackup",
+      beganMs,
+      sizeBytes,
+      ...(isCorrection && { replacesMs: lastMs }),
+    });
   },
 };
 

@@ -130,6 +130,8 @@ describe("a boot with a wrong clock", () => {
     await at.correct();
     await at.sql("INSERT INTO root.raw.e(s) VALUES (2)");
     expect(await at.rows("SELECT s FROM root.raw.e WHERE time <= now()")).toHaveLength(1);
+    expect(await at.problems()).toContainEqual(expect.objectContaining({ problem: "backup-old" }));
+    await at.backUp();
     expect(at.cluster.node(0).node?.cluster.metaState.backups.last?.beganMs).toBeLessThan(at.nowMs());
   });
 

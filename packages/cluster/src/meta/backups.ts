@@ -3,17 +3,18 @@ import type { LastBackup } from "@ringtide/proto";
 import type { CommandFields, MetaPart } from "./part.ts";
 
 export type BackupNote =
-  /** No effect if a later backup is recorded. */
-  | ({ readonly kind: "noteBackup" } & LastBackup)
+  /** No effect if a later backup is recorded, unless `replacesMs` is its time. */
+  | ({ readonly kind: "noteBackup"; readonly replacesMs?: number } & LastBackup)
   /** Records the start of a restored cluster's first day. No effect if it is already recorded. */
   | { readonly kind: "noteFirstDay"; readonly beganMs: number };
 
 const isWhole = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 
-export function readBackupNote({ kind, beganMs, sizeBytes }: CommandFields): BackupNote | undefined {
+export function readBackupNote({ kind, beganMs, sizeBytes, replacesMs }: CommandFields): BackupNote | undefined {
   if (!isWhole(beganMs)) return undefined;
   if (kind === "noteFirstDay") return { kind, beganMs };
-  return kind === "noteBackup" && isWhole(sizeBytes) ? { kind, beganMs, sizeBytes } : undefined;
+  if (kind !== "noteBackup" || !isWhole(sizeBytes)) return undefined;
+  return { kind, beganMs, sizeBytes, ...(isWhole(replacesMs) && { replacesMs }) };
 }
 
 interface Known {
@@ -37,7 +38,7 @@ export class Backups implements MetaPart<BackupNote, StoredBackups> {
   execute(note: BackupNote): ApplyOutcome {
     const { last, firstDayMs = note.beganMs } = this.known;
     if (note.kind === "noteFirstDay") this.#known = { ...this.known, firstDayMs };
-    else if (note.beganMs >= (last?.beganMs ?? 0))
+    else if (last === undefined || note.beganMs >= last.beganMs || note.replacesMs === last.beganMs)
       this.#known = { ...this.known, last: { beganMs: note.beganMs, sizeBytes: note.sizeBytes } };
     return { ok: true, affected: 1 };
   }
