@@ -16,7 +16,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     packages: ["cluster", "engine", "raft", "raftlog", "proto"],
   },
   { files: "test/upgrade/{batched-reads,large-last,resumed-reads,same-results}.test.ts", packages: ["query"] },
-  { files: "test/upgrade/{into-fleets,manuals}.test.ts", packages: ["sql", "session"] },
+  { files: "test/upgrade/manuals.test.ts", packages: ["sql", "session"] },
   {
     files: "test/upgrade/{addresses,disks,fence,placement,replica-marks,series,size-splits}.test.ts",
     packages: ["cluster", "raft"],
@@ -48,7 +48,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   },
   { files: "test/e2e/continuous/tag-sets.test.ts", packages: ["session", "query"] },
   { files: "test/e2e/export/{programs,to-directory}.test.ts", packages: ["export", "delta", "parquet"] },
-  { files: "test/e2e/http/{live,workbook}.test.ts", packages: ["http", "server"] },
+  { files: "test/e2e/http/live.test.ts", packages: ["http", "server"] },
   { files: "test/e2e/influxql/{deletions,limits,moving}.test.ts", packages: ["influxql", "ingest"] },
   { files: "test/e2e/import-influxdb/{access,interrupted,losses}.test.ts", packages: ["bulk"] },
   {
@@ -69,7 +69,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     packages: ["sql", "query", "session"],
   },
   {
-    files: "test/e2e/sync/{changes,copies,encrypted,large-items,mutual,nodetool}.test.ts",
+    files: "test/e2e/sync/{changes,copies,large-items,mutual,nodetool}.test.ts",
     packages: ["sync-client", "sync-server"],
   },
   {
