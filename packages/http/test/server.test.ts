@@ -1,4 +1,6 @@
 import { RingtideError } from "@ringtide/common";
+import { systemClock } from "@ringtide/common/node";
+import { ConnectionBudget } from "@ringtide/rpc";
 import { expect, it } from "vitest";
 import { ask, exchange, headOf, route, serve, until, Wire } from "./support.ts";
 
@@ -108,4 +110,15 @@ it("aborts the requests that outlast the grace period", async () => {
   time.fire();
   await drained;
   expect([await running, held[0]?.aborted]).toEqual(["", true]);
+});
+
+it("replaces an idle connection at the open file limit without counting a refusal", async () => {
+  const budget = new ConnectionBudget(1024, () => 8, systemClock);
+  const { port, lines, gate } = await serve({ rules: { budget } });
+  gate.resolve();
+  for (let i = 0; i < 9; i++)
+    await new Wire(port, headOf("POST /held?u=a&p=b", { "content-length": 0 })).gets("released");
+  expect(budget.admitted.size).toBe(8);
+  expect(budget.refusals).toBeUndefined();
+  expect(JSON.stringify(lines)).toContain("closed an idle connection");
 });

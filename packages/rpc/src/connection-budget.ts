@@ -96,7 +96,9 @@ export class PortBudget {
   replace(idle: Socket, remote: string): boolean {
     const excess = this.#find(remote);
     if (excess === undefined || !this.#budget.admitted.delete(idle)) return false;
-    this.#reports.aboveLimit(remoteOf(idle), this.#budget.refuse().message);
+    this.#reports.log("warn", "closed an idle connection to stay within the open file limit", remoteOf(idle), {
+      maxConnections: this.#budget.limit(),
+    });
     this.#release(excess.socket);
     this.#budget.admitted.add(excess.socket);
     return true;
