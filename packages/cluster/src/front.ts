@@ -23,6 +23,8 @@ export interface ClusterData {
   write(what: DeviceWrite, request: RequestId | undefined): Promise<Written>;
   /** How long `commit_delay_ms` would hold a small insert that begins now. */
   readonly commitDelayMs: number;
+  /** The number of inserts that it holds now. An insert counts once for each of its groups. */
+  readonly delayedInserts: number;
   delete(what: PatternDeletion, request: RequestId | undefined): Promise<Written>;
   /** Changes integer series to DOUBLE, each on its own. The caller checks privileges. */
   widen(what: Widening): Promise<WideningReport>;
@@ -52,7 +54,7 @@ export interface ClusterFront {
     | "writeMeta"
     | "writeDeadline"
     | "retryCause"
-    | "waitsForLeader"
+    | "writesWithoutLeader"
     | "catchUpMeta"
     | "catchUpMetaForWrite"
     | "hasCurrentMeta"

@@ -57,7 +57,9 @@ export class BodyBudget {
   give(request: object, bytes: number): void {
     if (bytes === 0) return;
     this.#usedBytes -= bytes;
-    this.#exempt.delete(request);
+    const exemptBytes = (this.#exempt.get(request) ?? 0) - bytes;
+    if (exemptBytes > 0) this.#exempt.set(request, exemptBytes);
+    else this.#exempt.delete(request);
     this.#released.resolve();
     this.#released = deferred();
   }

@@ -98,6 +98,12 @@ export class IncomingRequest implements HttpRequest {
     }
   }
 
+  keepOnly(bytes: number): void {
+    if (bytes >= this.#heldBytes) return;
+    this.#parts.budget.give(this, this.#heldBytes - bytes);
+    this.#heldBytes = bytes;
+  }
+
   text(maxBytes: number): Promise<string> {
     return this.#text(maxBytes, undefined);
   }
@@ -117,8 +123,7 @@ export class IncomingRequest implements HttpRequest {
   release(): void {
     this.#isReleased = true;
     if (this.#isRead) this.#wait.fail(answered());
-    this.#parts.budget.give(this, this.#heldBytes);
-    this.#heldBytes = 0;
+    this.keepOnly(0);
   }
 
   /** Discards the rest of the body, until it ends, stalls or has taken `LINGER_MS`. */

@@ -29,6 +29,8 @@ export interface HttpRequest {
    * `waitForMemory` wraps each wait for the node's limit on bodies, and may end it by rejecting.
    */
   chunks(waitForMemory?: MemoryWait): AsyncIterable<Uint8Array>;
+  /** Declares that the route still holds only this much of the chunks, so that other requests can use the memory. */
+  keepOnly(bytes: number): void;
   /** The whole body as text. Throws at once if it is longer than `maxBytes`. */
   text(maxBytes: number): Promise<string>;
   /** The whole body, parsed. Throws if it is longer than `maxBytes`, nested too deeply or not JSON. */

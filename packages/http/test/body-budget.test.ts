@@ -15,3 +15,13 @@ it.each([8, 16, 128])("large streamed bodies leave room for statements and small
   expect(budget.takeStreamed({}, 30, 0)).toBe(true);
   expect(() => budget.take(MIB, 0)).not.toThrow();
 });
+
+it("passes an exemption on only when all bytes above the share are returned", () => {
+  const budget = new BodyBudget(8 * MIB);
+  const slow = {};
+  for (const request of [{}, slow, {}]) expect(budget.takeStreamed(request, 4 * MIB, 0)).toBe(true);
+  budget.give(slow, 3 * MIB);
+  expect(budget.takeStreamed({}, MIB, 0)).toBe(false);
+  budget.give(slow, MIB);
+  expect(budget.takeStreamed({}, MIB, 0)).toBe(true);
+});

@@ -28,6 +28,7 @@ function write(
   parts: readonly (string | number)[],
   writer = new BatchWriter(node.host, "line"),
   logInMs = 0,
+  keepOnly?: (bytes: number) => void,
 ): Promise<Report> {
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for (const part of parts)
@@ -41,7 +42,7 @@ function write(
       { ...caller, logInMs },
       new ExportFile("db", ""),
       "ms",
-    ).run(chunks()),
+    ).run(chunks(), keepOnly),
   );
 }
 
@@ -89,4 +90,21 @@ it("responds within 4 s, including a slow login", async () => {
 it("does not count a wait against a sender that was still sending", async () => {
   const body = ["m0 v=1 1\n", "m0 v=2 2\n", 2900, "m0 v=3 3"];
   expect(await write(body, new SlowWriter(node.host, "line"))).toMatchObject({ points: 3 });
+});
+
+it.each([
+  ["slow sender returns its memory if others wait for it", 1500, 2000, [256 * 1024]],
+  ["slow sender keeps its memory if nobody waits", 1500, 1, []],
+  ["fast sender keeps its memory", 100, 200, []],
+])("a %s", async (_, pauseMs, waitMs, expected) => {
+  const memory = sleep(node.host.clock, waitMs);
+  const waiting = caller.node.sessions.writeGate.waitFor({ protocol: "line" }, 1, memory, {
+    waitedMs: 0,
+    isContinued: false,
+  });
+  const kept: number[] = [];
+  const parts = [`m0 v=1 1\n${`#${"x".repeat(1022)}\n`.repeat(600)}`, pauseMs, "m1 v=", "1 1\n"];
+  expect(await write(parts, undefined, 0, (bytes) => kept.push(bytes))).toMatchObject({ points: 2, badLines: 0 });
+  await node.run(waiting);
+  expect(kept).toEqual(expected);
 });

@@ -143,7 +143,7 @@ function openSessions(
     queryMemoryBytes: config.queryMemoryBytes,
     allQueriesMemoryBytes: memoryShares(config).queryBytes,
     writesInFlightBytes: memoryShares(config).writesInFlightBytes,
-    onShed: (protocol, reason) => doors.countShed(protocol, reason),
+    onShed: (protocol, reason, isOverloaded) => doors.countShed(protocol, reason, isOverloaded),
     ...sessionLimits(config),
     maxSessions: config.maxConcurrentClientNum,
     passwords,

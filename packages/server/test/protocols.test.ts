@@ -34,6 +34,18 @@ it("exports what each protocol wrote, refused and adjusted as metrics", async ()
   );
 });
 
+it("reports overload only for writes that were shed because of it", () => {
+  const { one, facts } = twoNodes();
+  const problems = (): string[] => {
+    const { shedWrites } = one;
+    return problemsOf(facts({ 1: { node: { ...(shedWrites && { shedWrites }) } } })).map(({ problem }) => problem);
+  };
+  one.shed("line", "abandoned", false);
+  expect(problems()).toEqual([]);
+  one.shed("iotdb", "abandoned", true);
+  expect(problems()).toEqual(["overloaded"]);
+});
+
 it("adds up the nodes that respond, and keeps the most recent example of each reason", () => {
   const { time, one, two, facts } = twoNodes();
   one.written("line", 10);

@@ -39,8 +39,8 @@ function writeGateOf({ clock, random, cluster, onShed }: SessionServiceOptions):
   return new WriteGate({
     clock,
     random,
-    isStalled: () => cluster.coordinator.waitsForLeader || cluster.data.commitDelayMs > 0,
-    onShed: (protocol, reason) => onShed?.(protocol, reason),
+    stalledWrites: () => cluster.coordinator.writesWithoutLeader + cluster.data.delayedInserts,
+    onShed: (protocol, reason, isOverloaded) => onShed?.(protocol, reason, isOverloaded),
   });
 }
 

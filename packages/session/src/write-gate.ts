@@ -45,6 +45,12 @@ const MIN_TIMEOUT_MS = 500;
 const OVERLOAD_MS = 5000;
 /** Early rejections prolong that state only up to this time, or they would continue at a load that could simply wait. */
 const MAX_OVERLOAD_MS = 20_000;
+/** A queue that rejects writes is no longer overloaded once it has been empty for this long. */
+const DRAINED_MS = 500;
+/** If the node has writes to work on for less than this share of the time, slow senders cause the waits for memory. */
+const MIN_BUSY_SHARE = 2 / 3;
+/** The weight of the latest sample in a moving average. */
+const SAMPLE_WEIGHT = 0.1;
 const SWEEP_MS = 100;
 const MIN_RETRY_AFTER_MS = 500;
 
@@ -95,11 +101,12 @@ export interface WriteGateOptions {
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * True while writes wait for a leader or for `commit_delay_ms`. Their number then says nothing about the load, and must
-   * not hold back the writes to other groups.
+   * The number of writes that wait for a leader or for `commit_delay_ms`. They use no capacity, and must not hold back
+   * other writes.
    */
-  readonly isStalled: () => boolean;
-  readonly onShed: (protocol: WriteProtocol, reason: ShedReason) => void;
+  readonly stalledWrites: () => number;
+  /** `isOverloaded` is false if a sender disconnected from a queue of normal length. */
+  readonly onShed: (protocol: WriteProtocol, reason: ShedReason, isOverloaded: boolean) => void;
 }
 
 interface Write {
@@ -127,6 +134,7 @@ class Queue {
   running = 0;
   /** Advances with each admission. The queue with the lowest value goes next, so protocols get equal shares. */
   servedBytes = 0;
+  #removedAtMs = Number.NEGATIVE_INFINITY;
   #longWaitAtMs = Number.NEGATIVE_INFINITY;
   #overloadedUntilMs = Number.NEGATIVE_INFINITY;
   #abandoned: readonly { readonly signal: AbortSignal; readonly atMs: number }[] = [];
@@ -144,8 +152,29 @@ class Queue {
     return new Set(this.waiting.values().map(({ sender }) => sender)).size > FEW_SENDERS;
   }
 
+  add(write: WaitingWrite, nowMs: number): void {
+    if (this.#isDrained(nowMs)) this.endOverload();
+    this.waiting.add(write);
+    this.waitingBytes += write.bytes;
+  }
+
+  remove(write: WaitingWrite, nowMs: number): boolean {
+    if (!this.waiting.delete(write)) return false;
+    this.waitingBytes -= write.bytes;
+    this.#removedAtMs = nowMs;
+    return true;
+  }
+
   isOverloaded(nowMs: number): boolean {
-    return nowMs < this.#overloadedUntilMs;
+    return nowMs < this.#overloadedUntilMs && !this.#isDrained(nowMs);
+  }
+
+  #isDrained(nowMs: number): boolean {
+    return this.mayReject && this.waiting.size === 0 && nowMs - this.#removedAtMs >= DRAINED_MS;
+  }
+
+  endOverload(): void {
+    this.#overloadedUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   noteLongWait(nowMs: number): void {
@@ -187,7 +216,15 @@ export class WriteGate {
   /** The writes that count against the limit, with their start times, oldest first. */
   readonly #running = new Map<Write, number>();
   #runningBytes = 0;
+  /** Unlike `#running`, this includes the writes that are stuck. */
+  #unfinished = 0;
+  /** A moving average of the size of admitted writes. */
+  #meanBytes = 0;
   #waiting = 0;
+  /** The part of `#waiting` that waits for memory. */
+  #waitingForMemory = 0;
+  /** A moving average over the sweeps: how often a write was running or ready to run. */
+  #busyShare = 1;
   /** The bytes of completed writes as of `#completedAtMs`. They decay with the time constant `TARGET_MS`. */
   #completedBytes = 0;
   #completedAtMs: number;
@@ -213,6 +250,11 @@ export class WriteGate {
 
   get isLightlyLoaded(): boolean {
     return this.#waiting === 0 && this.#running.size < MIN_WRITES;
+  }
+
+  /** True if requests wait for memory although the node has capacity for them. */
+  get lacksOnlyMemory(): boolean {
+    return this.#waiting > 0 && this.#waiting === this.#waitingForMemory;
   }
 
   /**
@@ -268,7 +310,10 @@ export class WriteGate {
     return length === 0 ? act() : this.run(sender, SQL_FACTOR * length, act);
   }
 
-  /** Counts a request as queued until `memory` for its body is available, and rejects it by the same rules as `run`. */
+  /**
+   * Counts a request as queued until `memory` for its body is available. A busy node rejects it by the same rules as
+   * `run`. An idle node does not, so `memory` needs a time limit of its own.
+   */
   async waitFor(sender: WriteSender, bytes: number, memory: Promise<void>, progress: WriteProgress): Promise<void> {
     const { waitedMs, isContinued } = progress;
     const { promise, reject } = deferred<never>();
@@ -302,6 +347,10 @@ export class WriteGate {
     return this.#options.clock.monotonicMs();
   }
 
+  get #isIdle(): boolean {
+    return this.#busyShare < MIN_BUSY_SHARE;
+  }
+
   #queueOf(protocol: WriteProtocol): Queue {
     let queue = this.#queues.get(protocol);
     if (queue === undefined) {
@@ -323,11 +372,10 @@ export class WriteGate {
 
   #hasRoom(queue: Queue): boolean {
     if (this.#turnBytes >= TURN_BYTES) return false;
-    return (
-      queue.running === 0 ||
-      this.#isBelowLimit(queue, this.#running.size, this.#runningBytes) ||
-      this.#options.isStalled()
-    );
+    if (queue.running === 0 || this.#isBelowLimit(queue, this.#running.size, this.#runningBytes)) return true;
+    // The gate does not know which writes are stalled, so it estimates the size of the others.
+    const active = this.#unfinished - this.#options.stalledWrites();
+    return active < this.#running.size && this.#isBelowLimit(queue, active, active * this.#meanBytes);
   }
 
   /** The expected wait is only an estimate, so it rejects a write only after real waits have been too long. */
@@ -340,6 +388,8 @@ export class WriteGate {
     const { queue, bytes } = write;
     this.#running.set(write, this.#nowMs);
     this.#runningBytes += bytes;
+    this.#unfinished++;
+    this.#meanBytes += SAMPLE_WEIGHT * (bytes - this.#meanBytes);
     queue.running++;
     this.#turnBytes += bytes;
     if (this.#turnBytes >= TURN_BYTES) this.#schedule();
@@ -351,6 +401,7 @@ export class WriteGate {
       return result;
     } finally {
       if (waited?.signal?.aborted === true) queue.noteAbandoned(waited, this.#nowMs);
+      this.#unfinished--;
       this.#release(write);
       if (this.#waiting > 0) this.#schedule();
     }
@@ -367,17 +418,17 @@ export class WriteGate {
       write.reject(stopping());
       return;
     }
-    write.queue.waiting.add(write);
-    write.queue.waitingBytes += write.bytes;
+    write.queue.add(write, this.#nowMs);
     this.#waiting++;
+    if (write.start === undefined) this.#waitingForMemory++;
     this.#scheduleSweep();
     this.#schedule();
   }
 
   #dequeue(write: WaitingWrite): void {
-    if (!write.queue.waiting.delete(write)) return;
-    write.queue.waitingBytes -= write.bytes;
+    if (!write.queue.remove(write, this.#nowMs)) return;
     this.#waiting--;
+    if (write.start === undefined) this.#waitingForMemory--;
   }
 
   #fail(write: WaitingWrite, error: RingtideError): void {
@@ -428,6 +479,8 @@ export class WriteGate {
       this.#sweep = undefined;
       const nowMs = this.#nowMs;
       for (const [write, sinceMs] of this.#running) if (nowMs - sinceMs >= STUCK_MS) this.#release(write);
+      const isBusy = this.#running.size > 0 || this.#waiting > this.#waitingForMemory;
+      this.#busyShare += SAMPLE_WEIGHT * (Number(isBusy) - this.#busyShare);
       for (const queue of this.#queues.values()) this.#expire(queue, nowMs);
       if (this.#waiting === 0) return;
       this.#scheduleSweep();
@@ -437,11 +490,12 @@ export class WriteGate {
 
   /** Removes the writes that were abandoned or have waited too long. */
   #expire(queue: Queue, nowMs: number): void {
+    if (this.#isIdle) queue.endOverload();
     const isStrict = queue.mayReject && (queue.isOverloaded(nowMs) || queue.hasManySenders);
     for (const write of queue.waiting) {
       const maxWaitMs = isStrict && !write.isContinued ? SHORT_WAIT_MS : queue.policy.maxWaitMs;
       if (write.signal?.aborted === true) this.#drop(write);
-      else if (nowMs - write.sinceMs >= maxWaitMs) {
+      else if (!this.#isIdle && nowMs - write.sinceMs >= maxWaitMs) {
         queue.noteLongWait(nowMs);
         this.#fail(write, this.#reject(queue));
       }
@@ -449,8 +503,9 @@ export class WriteGate {
   }
 
   #drop(write: WaitingWrite): void {
-    write.queue.noteAbandoned(write, this.#nowMs);
-    this.#options.onShed(write.queue.protocol, "abandoned");
+    const { queue } = write;
+    if (!this.#isIdle) queue.noteAbandoned(write, this.#nowMs);
+    this.#options.onShed(queue.protocol, "abandoned", queue.isOverloaded(this.#nowMs));
     this.#fail(write, new RingtideError("NET_CLOSED", "the sender disconnected while its write waited for admission"));
   }
 
@@ -459,7 +514,7 @@ export class WriteGate {
     const { random, onShed } = this.#options;
     const { retryAfterMs: meanMs = TARGET_MS } = queue.policy;
     queue.noteRejection(this.#nowMs);
-    onShed(queue.protocol, "rejected");
+    onShed(queue.protocol, "rejected", true);
     const retryAfterMs = MIN_RETRY_AFTER_MS + randomBelow(random, 2 * (meanMs - MIN_RETRY_AFTER_MS));
     return new RingtideError(
       "OVERLOADED",

@@ -14,7 +14,8 @@ class Site {
   readonly gate: WriteGate;
   readonly shed = { rejected: 0, abandoned: 0 };
   readonly resource = new Exclusive();
-  isStalled = false;
+  stalledWrites = 0;
+  signsOfOverload = 0;
   executed = 0;
   /** The writes that completed while their senders were waiting. */
   acknowledged = 0;
@@ -26,8 +27,11 @@ class Site {
     this.gate = new WriteGate({
       clock,
       random,
-      isStalled: () => this.isStalled,
-      onShed: (_, reason) => this.shed[reason]++,
+      stalledWrites: () => this.stalledWrites,
+      onShed: (_, reason, isOverloaded) => {
+        this.shed[reason]++;
+        if (isOverloaded) this.signsOfOverload++;
+      },
     });
   }
 
@@ -52,6 +56,15 @@ class Site {
     }
   }
 
+  /** Starts a write that waits for a leader or for the commit delay. */
+  stall(bytes: number, forMs: number): Promise<void> {
+    return this.gate.run({ protocol: "line" }, bytes, async () => {
+      this.stalledWrites++;
+      await sleep(this.clock, forMs);
+      this.stalledWrites--;
+    });
+  }
+
   /** Starts writes at a multiple of the capacity. */
   async offer(protocol: WriteProtocol, factor: number, seconds: number, timeoutMs: number): Promise<void> {
     for (let step = 0; step < 5 * seconds; step++) {
@@ -68,6 +81,7 @@ it.each([
   ["client", 10, 5000],
   ["iotdb", 2, 5000],
   ["iotdb", 10, 5000],
+  ["sync", 10, 5000],
 ] as const)(
   "keeps its rate for %s at %d times the capacity and a timeout of %d ms",
   async (protocol, factor, timeoutMs) => {
@@ -77,7 +91,8 @@ it.each([
     await site.run(5000);
     expect(site.gate.waitingCount).toBe(0);
     expect(site.executed + site.shed.rejected + site.shed.abandoned).toBe(factor * 20 * WRITES_PER_SECOND);
-    expect(site.shed.rejected > 0).toBe(protocol !== "iotdb");
+    expect(site.shed.rejected > 0).toBe(protocol === "line" || protocol === "client");
+    expect(site.signsOfOverload).toBeGreaterThan(0);
   },
 );
 
@@ -127,11 +142,54 @@ it.each([
   ["after a while otherwise", false, 5500],
 ])("admits writes beside stuck ones %s", async (_, isStalled, withinMs) => {
   const site = new Site();
-  site.isStalled = isStalled;
+  site.stalledWrites = isStalled ? 6 : 0;
   for (let i = 0; i < 6; i++) void site.gate.run({ protocol: "line" }, MIB, () => sleep(site.clock, 30_000));
   void site.write("line");
   await site.run(withinMs);
   expect(site.acknowledged).toBe(1);
+});
+
+it.each([1, 200])("keeps its rate under overload while %d writes are stalled", async (count) => {
+  const site = new Site();
+  for (let i = 0; i < count; i++) void site.stall(100, 30_000);
+  await site.offer("line", 10, 20, 5000);
+  expect(site.acknowledged).toBeGreaterThan(0.8 * 20 * WRITES_PER_SECOND);
+});
+
+it("admits the small writes of many senders within one commit delay", async () => {
+  const site = new Site();
+  for (let i = 0; i < 3000; i++) void site.stall(100, 1000);
+  await site.run(500);
+  expect(site.stalledWrites).toBe(3000);
+});
+
+it("accepts bursts again as soon as an overload has ended", async () => {
+  const site = new Site();
+  await site.offer("line", 10, 6, 5000);
+  await site.run(3500);
+  const { rejected } = site.shed;
+  for (let burst = 0; burst < 5; burst++) {
+    for (let i = 0; i < 20; i++) void site.write("line");
+    await site.run(4000);
+  }
+  expect(site.shed.rejected).toBe(rejected);
+});
+
+it("does not take one sender that gives up for overload", async () => {
+  const site = new Site();
+  for (let i = 0; i < 40; i++) void site.write("line");
+  void site.write("line", 600);
+  await site.run(3000);
+  expect(site).toMatchObject({ shed: { abandoned: 1 }, signsOfOverload: 0 });
+});
+
+it("does not take waits for memory on an idle node for overload", async () => {
+  const site = new Site();
+  const progress = { waitedMs: 0, isContinued: false };
+  const wait = (): Promise<void> => site.gate.waitFor({ protocol: "line" }, MIB, sleep(site.clock, 8000), progress);
+  void Promise.allSettled(Array.from({ length: 100 }, wait));
+  await site.offer("line", 0.25, 9, 5000);
+  expect(site.shed.rejected).toBe(0);
 });
 
 it("serves one protocol beside the backlog of another", async () => {
@@ -144,6 +202,7 @@ it("serves one protocol beside the backlog of another", async () => {
 
 it("applies its time limit to requests that wait for memory", async () => {
   const site = new Site();
+  void site.write("line", 60_000, 3000);
   const progress = { waitedMs: 2000, isContinued: false };
   const wait = (): Promise<void> => site.gate.waitFor({ protocol: "line" }, MIB, sleep(site.clock, 2000), progress);
   const waits = Promise.allSettled(Array.from({ length: 100 }, wait));

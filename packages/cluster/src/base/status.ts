@@ -149,7 +149,7 @@ export interface DoorsStatus {
   readonly protocols?: readonly ProtocolStatus[];
   /** The same for the client port (`client`) and the IoTDB port (`iotdb`). Their `points` count rows. */
   readonly clientPorts?: readonly ProtocolStatus[];
-  /** The writes that admission control has shed since the node started. Absent if there are none. */
+  /** The writes that admission control has shed since the node started. Absent until an overload, which `agoMs` dates. */
   readonly shedWrites?: { readonly rejected: number; readonly abandoned: number; readonly agoMs: number };
   /** The configured port numbers that the node could not open. Absent if there are none. */
   readonly unopenedPorts?: Readonly<Partial<Record<DoorName, number>>>;

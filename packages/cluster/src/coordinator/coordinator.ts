@@ -96,6 +96,7 @@ export class Coordinator {
   readonly #metaRaft: RaftGroup;
   /** The size of the writes that are waiting to retry after OVERLOADED. */
   #waitingBytes = 0;
+  #writesWithoutLeader = 0;
   /** The last failed attempt of a write that was then retried. */
   #lastRetry: { readonly group: GroupNumber; readonly error: RingtideError; readonly atMs: number } | undefined;
 
@@ -153,6 +154,7 @@ export class Coordinator {
     const { clock } = this.#parts.options.ports;
     let retry = request?.retry ?? false;
     let pauseMs = RETRY_PAUSE_MS;
+    let seeksLeader = false;
     for (let attempt = 0; ; attempt++) {
       const asked = {
         group,
@@ -164,7 +166,8 @@ export class Coordinator {
       };
       try {
         const target = this.#target(group, attempt);
-        const applied = await this.#requestAt(target, asked, options.attemptMs ?? deadline.leftMs, isOnce);
+        const response = this.#requestAt(target, asked, options.attemptMs ?? deadline.leftMs, isOnce);
+        const applied = await (seeksLeader ? this.#withoutLeader(response) : response);
         this.#leaders.remember(group, target);
         return applied;
       } catch (error) {
@@ -177,6 +180,7 @@ export class Coordinator {
         if (!mayRepeat || deadline.leftMs <= pauseMs * 2) throw unresolved(known, retry);
         retry ||= unknown && request !== undefined;
         this.#lastRetry = { group, error: known, atMs: clock.monotonicMs() };
+        seeksLeader = !isFull;
         if (isFull) {
           await this.#waitForRoom(asked.payload.length, pauseMs, unresolved(known, retry));
           pauseMs = Math.min(pauseMs * 2, LONGEST_PAUSE_MS);
@@ -184,15 +188,19 @@ export class Coordinator {
         }
         pauseMs = RETRY_PAUSE_MS;
       }
-      await sleep(clock, pauseMs);
+      await this.#withoutLeader(sleep(clock, pauseMs));
     }
   }
 
-  /** True if a write has just been retried for a reason other than load, such as an election. */
-  get waitsForLeader(): boolean {
-    const last = this.#lastRetry;
-    if (last === undefined || last.error.code === "OVERLOADED") return false;
-    return this.#parts.options.ports.clock.monotonicMs() - last.atMs <= LONGEST_PAUSE_MS;
+  /** Counts a write in `writesWithoutLeader` during one of its steps. */
+  #withoutLeader<T>(step: Promise<T>): Promise<T> {
+    this.#writesWithoutLeader++;
+    return step.finally(() => this.#writesWithoutLeader--);
+  }
+
+  /** The number of writes that are being retried for a reason other than load, such as an election. */
+  get writesWithoutLeader(): number {
+    return this.#writesWithoutLeader;
   }
 
   /** Says why this node has retried a write in the last `withinMs`. It may be any user's, so no path is named. */

@@ -143,6 +143,10 @@ export class DataRouter {
     });
   }
 
+  get delayedInserts(): number {
+    return this.#entries.delayedInserts;
+  }
+
   get commitDelayMs(): number {
     return this.#entries.delayMs;
   }

@@ -70,6 +70,10 @@ export class SharedEntries {
     return options.commitDelayMs === 0 ? 0 : Math.max(0, this.#sentMs + options.commitDelayMs - clock.monotonicMs());
   }
 
+  get delayedInserts(): number {
+    return this.#isDue ? 0 : this.#open.values().reduce((count, { inserts }) => count + inserts.length, 0);
+  }
+
   /** Makes a single attempt. */
   add(group: GroupNumber, insert: BatchInsert, sizeBytes: number, answer: Answer): void {
     const epoch = this.#parts.metaState.epochOf(group);

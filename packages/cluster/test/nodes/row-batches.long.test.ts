@@ -100,7 +100,9 @@ it("inserts wait for commit_delay_ms in one entry, and are acknowledged only whe
     await nodes.pass(100);
   }
   expect(lastIndex()).toBe(before);
+  expect(leader.cluster.data.delayedInserts).toBe(8);
   await nodes.during(Promise.all(writes));
+  expect(leader.cluster.data.delayedInserts).toBe(0);
   expect(appliedAtResponse).toEqual(writes.map(() => before + 1));
   expect(nodes.world.nowMs - startMs).toBeLessThan(1100);
 });
@@ -337,4 +339,17 @@ it("while a member has an earlier version, rows are written as blocks, each in i
   const before = raft.status().lastIndex;
   expect(await nodes.during(Promise.all([1, 2, 3].map((time) => write(node, rowOf(a, time, 1)))))).toEqual([1, 1, 1]);
   expect(raft.status().lastIndex).toBe(before + 3);
+});
+
+it("counts the writes that wait for a leader until they end", async () => {
+  const { nodes, follower, a, b } = await prepared();
+  const others = [...nodes.running.keys()].filter((id) => nodes.node(id) !== follower);
+  for (const id of others) nodes.kill(id);
+  await nodes.pass(3000);
+  const { coordinator } = follower.cluster;
+  const writes = Promise.all([a, b].map((device) => write(follower, rowOf(device, 1, 1))));
+  await nodes.pass(500);
+  expect(coordinator.writesWithoutLeader).toBe(2);
+  await nodes.during(writes);
+  expect(coordinator.writesWithoutLeader).toBe(0);
 });

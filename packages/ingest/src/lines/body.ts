@@ -28,6 +28,8 @@ const THREAD_PIECES_PER_BATCH = 4;
 const SMALL_BODY_BYTES = 64 * 1024;
 /** Bounds the memory of a body that arrives a few bytes at a time. */
 const MAX_CHUNKS = 1024;
+/** A sender is slow once the node has waited this long for its chunks in total. */
+const SLOW_SENDER_MS = 1000;
 
 /** What the requests of one port share. */
 export interface LineParts {
@@ -49,6 +51,8 @@ export class BodyWrite {
   #admittedBytes = 0;
   /** The total wait for memory and admission. */
   #queuedMs = 0;
+  /** The total wait for the sender. */
+  #senderMs = 0;
   readonly #settings: BodySettings;
   #progress: Pick<Piece, "line" | "file">;
   readonly #report = new Report();
@@ -82,8 +86,11 @@ export class BodyWrite {
     this.#progress = { line: 1, file };
   }
 
-  /** Resolves when every line is committed or refused. If it rejects, earlier lines may have been written. */
-  async run(chunks: AsyncIterable<Uint8Array>): Promise<Report> {
+  /**
+   * Resolves when every line is committed or refused. If it rejects, earlier lines may have been written.
+   * If other requests need the memory of a slow sender, its batch is written early, and `keepOnly` gets the size of the rest.
+   */
+  async run(chunks: AsyncIterable<Uint8Array>, keepOnly?: (bytes: number) => void): Promise<Report> {
     const { host, writer } = this.#parts;
     const { writeGate, shared } = this.#caller.node.sessions;
     writeGate.check("line");
@@ -92,12 +99,18 @@ export class BodyWrite {
       host.writeThreads === undefined ? Math.min(PIECE_BYTES, maxBatchBytes) : maxBatchBytes / THREAD_PIECES_PER_BATCH;
     // Pieces end at fixed positions, so the batches do not depend on how the network has divided the body.
     const buffer = new PieceBuffer(Math.ceil(pieceBytes));
+    let newBytes = 0;
     for await (const chunk of this.#timed(chunks)) {
+      newBytes += chunk.length;
       this.#received.push(chunk);
       this.#receivedBytes += chunk.length;
       // Under load, a usual body is admitted as a whole. Otherwise it is parsed while the rest arrives.
       const enoughBytes = writeGate.isLightlyLoaded ? pieceBytes : maxBatchBytes;
-      if (this.#receivedBytes >= enoughBytes || this.#received.length >= MAX_CHUNKS)
+      if (newBytes > pieceBytes && this.#senderMs >= SLOW_SENDER_MS && writeGate.lacksOnlyMemory) {
+        await this.#admit(() => this.#writeReceived(buffer));
+        keepOnly?.(Math.max(Math.ceil(pieceBytes), buffer.bytes.length));
+        newBytes = 0;
+      } else if (this.#receivedBytes >= enoughBytes || this.#received.length >= MAX_CHUNKS)
         await this.#admit(() => this.#parseReceived(buffer));
     }
     await this.#admit(async () => {
@@ -115,7 +128,10 @@ export class BodyWrite {
     const sinceMs = host.clock.monotonicMs();
     const bytes = Math.min(Math.max(declaredBytes, this.#receivedBytes), writer.maxBatchBytes);
     await this.#caller.node.sessions.writeGate.waitFor(this.#sender, bytes, memory, this.#admission);
-    this.#queuedMs += host.clock.monotonicMs() - sinceMs;
+    const waitedMs = host.clock.monotonicMs() - sinceMs;
+    this.#queuedMs += waitedMs;
+    // `#timed` sees this wait as part of the wait for the chunk.
+    this.#senderMs -= waitedMs;
   }
 
   /** A body of many batches may take any time, so each of its later waits has a time limit of its own. */
@@ -150,6 +166,13 @@ export class BodyWrite {
           await this.#sendInTurn();
         await this.#caller.node.sessions.writeGate.yieldTurn();
       }
+  }
+
+  /** Writes all complete pieces, so that only the buffer still takes memory. */
+  async #writeReceived(buffer: PieceBuffer): Promise<void> {
+    await this.#parseReceived(buffer);
+    await this.#sendInTurn();
+    await this.#caller.node.sessions.shared.inTime(this.#writing);
   }
 
   /** Waits for the previous batch, and then starts to write the current one. */
@@ -209,7 +232,9 @@ export class BodyWrite {
     const { clock } = this.#parts.host;
     let askedMs = clock.monotonicMs();
     const deduct = (): void => {
-      this.#waitedMs = Math.max(0, this.#waitedMs - (clock.monotonicMs() - askedMs));
+      const elapsedMs = clock.monotonicMs() - askedMs;
+      this.#senderMs += elapsedMs;
+      this.#waitedMs = Math.max(0, this.#waitedMs - elapsedMs);
     };
     for await (const chunk of chunks) {
       deduct();

@@ -105,7 +105,8 @@ async function write(parts: LineParts, api: Api, request: HttpRequest, caller: C
     abandoned: (isOverloaded: boolean) => request.abandoned(isOverloaded),
   });
   const declaredBytes = Number(request.header("content-length") ?? 0);
-  const report = await body.run(request.chunks((memory) => body.waitForMemory(memory, declaredBytes)));
+  const chunks = request.chunks((memory) => body.waitForMemory(memory, declaredBytes));
+  const report = await body.run(chunks, (bytes) => request.keepOnly(bytes));
   if (report.badLines === 0) return { status: 204, headers: INFLUX_HEADERS };
   // Some senders repeat a batch after 403, so it is only for a body of which nothing can be written.
   const isForbidden = report.points === 0 && report.codes.size === 1 && report.codes.has("NO_PERMISSION");

@@ -53,8 +53,8 @@ export class Doors {
     };
   }
 
-  countShed(protocol: WriteProtocol, reason: ShedReason): void {
-    this.#protocols.shed(protocol, reason);
+  countShed(protocol: WriteProtocol, reason: ShedReason, isOverloaded: boolean): void {
+    this.#protocols.shed(protocol, reason, isOverloaded);
   }
 
   /** Opens the early listeners (monitoring) or the client-facing ones. Skips those that are already open. */

@@ -115,10 +115,10 @@ export class ProtocolCounters implements ProtocolCounts {
     this.#adjusted.add(count, { protocol, reason: how });
   }
 
-  shed(protocol: WriteProtocol, reason: ShedReason): void {
+  shed(protocol: WriteProtocol, reason: ShedReason, isOverloaded: boolean): void {
     this.#shed.add(1, { protocol, reason });
     this.#shedTotals[reason]++;
-    this.#lastShedMs = this.#clock.monotonicMs();
+    if (isOverloaded) this.#lastShedMs = this.#clock.monotonicMs();
   }
 
   get shedWrites(): Readonly<Record<ShedReason | "agoMs", number>> | undefined {
