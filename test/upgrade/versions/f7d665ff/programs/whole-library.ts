@@ -202,6 +202,8 @@ for await (const event of session.watch("SELECT LAST idle FROM root.library.cpu.
   if (event.kind !== "snapshot") break;
   await session.execute("INSERT INTO root.library.cpu.host:a(time, idle) VALUES (3, 4)");
 }
+// The program runs twice on one cluster, and the second run must see a change too.
+await session.execute("DELETE FROM root.library.cpu.host:a.idle WHERE time = 3");
 await operate(address, { do: "setMqttRule", topics: "library/+", settings: ["time=ts"] }, { timeoutMs: 60_000 });
 console.log((await operate<MqttRulesReport>(address, { do: "mqttRules" })).rules);
 console.log((await operate<LeaderSitesReport>(address, { do: "setLeaderSites", sites: [] })).sites);
