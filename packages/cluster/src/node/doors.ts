@@ -195,7 +195,8 @@ export class InternalDoors {
     return {
       unary: {
         Hello: async (request, caller) => this.#hello(request, caller),
-        Ping: (padding, caller) => this.#ping(padding, caller),
+        Ping: (nothing, caller) => this.#ping(nothing, caller),
+        Echo: (padding, caller) => this.#ping(padding, caller),
         LocalStatus: async (request, caller) => {
           const { cluster } = this.#member(caller);
           decodeMessage(Nothing, request, `status request of ${caller.remote}`);
@@ -268,7 +269,8 @@ export class InternalDoors {
         },
       },
       unary: {
-        Ping: (padding, caller) => this.#ping(padding, caller),
+        Ping: (nothing, caller) => this.#ping(nothing, caller),
+        Echo: (padding, caller) => this.#ping(padding, caller),
         OpenSnapshot: async (bytes, caller) => {
           const request = decodeMessage(OpenSnapshotRequest, bytes, "request for a snapshot");
           this.#rejectMisdirected(caller);

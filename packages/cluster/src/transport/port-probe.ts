@@ -4,7 +4,7 @@
  */
 
 import { asRingtideError, type Clock, type Connection, hasCode, type RingtideError } from "@ringtide/common";
-import { encodeMessage, Padding } from "@ringtide/proto";
+import { encodeMessage, Nothing, Padding } from "@ringtide/proto";
 import type { BlockCause } from "../base/group-port.ts";
 
 /** `full` fills an Ethernet frame, and `jumbo` a jumbo frame. The peer echoes a ping, which tests both directions. */
@@ -262,7 +262,8 @@ async function ping(
   timeoutMs: number,
 ): Promise<RingtideError | undefined> {
   try {
-    await connection.unary("Ping", encodeMessage(Padding, { bytes: PADDING.subarray(0, bytes) }), { timeoutMs });
+    if (bytes === 0) await connection.unary("Ping", encodeMessage(Nothing, {}), { timeoutMs });
+    else await connection.unary("Echo", encodeMessage(Padding, { bytes: PADDING.subarray(0, bytes) }), { timeoutMs });
     return undefined;
   } catch (error) {
     return isNetworkError(error) ? asRingtideError(error) : undefined;
