@@ -49,7 +49,7 @@ export const PARTS: readonly Part[] = [
   simulatorPart("simulator-modes-2", 22, MODES.slice(HALF_OF_MODES)),
   { name: "long", budgetMinutes: 18, files: find([inPackages("long")], [SIMULATOR, ...MODES]) },
   { name: "upgrade", budgetMinutes: 20, files: find([inFolder("upgrade")], [ROLLING_UPGRADES]) },
-  { name: "rolling-upgrades", budgetMinutes: 20, files: find([ROLLING_UPGRADES]) },
+  { name: "rolling-upgrades", budgetMinutes: 20, workers: 1, files: find([ROLLING_UPGRADES]) },
   { name: "e2e", budgetMinutes: 28, files: find([inFolder("e2e"), inPackages("e2e")], [CONSOLE_AND_TABLES]) },
   { name: "console-and-tables", budgetMinutes: 15, files: find([CONSOLE_AND_TABLES]) },
   { name: "faults", budgetMinutes: 25, files: find([inFolder("faults")], [QUERY_FAULTS]) },

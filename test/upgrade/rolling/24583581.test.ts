@@ -1,7 +1,13 @@
+import { isFull } from "@ringtide/testkit/testing";
 import { describeRollingUpgrade } from "./rolling-upgrade.ts";
 
-describeRollingUpgrade("24583581", {
-  reports: { itself: "0.4.0", others: "0.4.0" },
-  wildcard: 200,
-  user: "",
-});
+// Two cores cannot carry this whole scenario beside that of the newest release, which also has sensors.
+describeRollingUpgrade(
+  "24583581",
+  {
+    reports: { itself: "0.4.0", others: "0.4.0" },
+    wildcard: 200,
+    user: "",
+  },
+  { onlyCases: !isFull },
+);

@@ -7,7 +7,8 @@ import { MixedCluster } from "./mixed-cluster.ts";
 import { addNode, type LaterSteps, type MixedStep, replaceFirstNode, type WhileMixed } from "./scenario.ts";
 
 /** Declares the steps of a release's rolling upgrade as tests, with the release's cases between them. */
-export function describeRollingUpgrade(commit: string, whileMixed: WhileMixed): void {
+export function describeRollingUpgrade(commit: string, whileMixed: WhileMixed, { onlyCases = false } = {}): void {
+  const step = it.skipIf(onlyCases);
   const release = releaseOf(commit);
   const hasSensors = !isBefore(release, "0.4.0");
   let cluster: MixedCluster;
@@ -39,22 +40,24 @@ export function describeRollingUpgrade(commit: string, whileMixed: WhileMixed): 
     afterAll(() => cluster.end());
 
     declareCases("before", 0);
-    it("serves its load with one node upgraded, with no rejected request or wrong result", async () => {
+    step("serves its load with one node upgraded, with no rejected request or wrong result", async () => {
       mixed = await replaceFirstNode(cluster, whileMixed);
     });
     declareCases("whileMixed", 1);
-    it("syncs, exports and backs up as far as its release allows", async () => {
+    step("syncs, exports and backs up as far as its release allows", async () => {
       later = await mixed.operateMixed();
     });
-    it("restarts a released node and upgrades the second one under load", () => later.replaceSecondNode());
+    step("restarts a released node and upgrades the second one under load", () => later.replaceSecondNode());
     declareCases("whileMixed", 2);
-    it("finishes its upgrade under load, with no rejected request, lost or duplicate row, or wrong result", () =>
-      later.replaceLastNode());
+    step("finishes its upgrade under load, with no rejected request, lost or duplicate row, or wrong result", () =>
+      later.replaceLastNode(),
+    );
     if (hasSensors)
-      it("has lost and doubled nothing that line protocol and MQTT sent during the upgrade", () =>
-        cluster.checkSensors());
-    it("then has the new features, and its sync and export have every row once", () => later.useNewFeatures());
+      step("has lost and doubled nothing that line protocol and MQTT sent during the upgrade", () =>
+        cluster.checkSensors(),
+      );
+    step("then has the new features, and its sync and export have every row once", () => later.useNewFeatures());
     declareCases("after", 3);
-    it("then adds a node under the same load, and has every row", () => addNode(cluster));
+    step("then adds a node under the same load, and has every row", () => addNode(cluster));
   });
 }
