@@ -2,6 +2,8 @@ import { bytesText, deferred, RingtideError } from "@ringtide/common";
 
 /** Streamed bodies wait above this share of the limit, so that a write load leaves room for statements. */
 const STREAM_SHARE = 1 / 2;
+/** No large body starts above this share, so that those which are partly read have room to finish. */
+const START_SHARE = 3 / 8;
 /** Bodies of up to a 256th of the limit may use this share, so that large imports do not block sensors. */
 const SMALL_STREAM_SHARE = 3 / 4;
 const SMALL_BODY_SHARE = 1 / 256;
@@ -40,9 +42,11 @@ export class BodyBudget {
   }
 
   /** Takes bytes for a streamed body. Returns false if the request must wait for `released` and try again. */
-  takeStreamed(request: object, bytes: number, heldBytes: number): boolean {
-    const isSmall = heldBytes + bytes <= this.#limitBytes * SMALL_BODY_SHARE;
-    if (this.#countedBytes() + bytes > this.#limitBytes * (isSmall ? SMALL_STREAM_SHARE : STREAM_SHARE)) {
+  takeStreamed(request: object, bytes: number, heldBytes: number, declaredBytes = 0): boolean {
+    const countedBytes = this.#countedBytes();
+    const isSmall = Math.max(declaredBytes, heldBytes + bytes) <= this.#limitBytes * SMALL_BODY_SHARE;
+    const waitsToStart = !isSmall && heldBytes === 0 && countedBytes > this.#limitBytes * START_SHARE;
+    if (waitsToStart || countedBytes + bytes > this.#limitBytes * (isSmall ? SMALL_STREAM_SHARE : STREAM_SHARE)) {
       if (this.#exempt.size >= MAX_EXEMPT && !this.#exempt.has(request)) return false;
       this.#exempt.set(request, (this.#exempt.get(request) ?? 0) + bytes);
     }

@@ -32,7 +32,7 @@ export const END_STREAMS_MS = 200;
 /** How long the rest of a refused body is discarded, so that a client that sends before it reads gets the response. */
 export const LINGER_MS = 30_000;
 /** Discarding a body costs a fifth as much as writing it, so an overloaded node discards only this much. */
-export const DISCARD_BYTES_PER_SECOND = 8 * MIB;
+export const DISCARD_BYTES_PER_SECOND = 2 * MIB;
 /** Beyond that rate, the client has this long to read its response. The connection then closes with the body unread. */
 export const UNREAD_CLOSE_MS = 2000;
 

@@ -165,7 +165,8 @@ export class IncomingRequest implements HttpRequest {
 
   #tryHoldStreamed(bytes: number): boolean {
     if (this.#isReleased) throw answered();
-    if (bytes > 0 && !this.#parts.budget.takeStreamed(this, bytes, this.#heldBytes)) return false;
+    const declaredBytes = Number(this.header("content-length") ?? 0);
+    if (bytes > 0 && !this.#parts.budget.takeStreamed(this, bytes, this.#heldBytes, declaredBytes)) return false;
     this.#heldBytes += bytes;
     return true;
   }

@@ -25,3 +25,16 @@ it("passes an exemption on only when all bytes above the share are returned", ()
   budget.give(slow, MIB);
   expect(budget.takeStreamed({}, MIB, 0)).toBe(true);
 });
+
+it("lets bodies finish before it starts more of them", () => {
+  const budget = new BodyBudget(128 * MIB);
+  const bodyBytes = 12 * CHUNK_BYTES;
+  const bodies: { held: number }[] = [];
+  for (let turn = 0; turn < 600; turn++) {
+    bodies.push({ held: 0 });
+    for (const body of bodies)
+      if (body.held < bodyBytes && budget.takeStreamed(body, CHUNK_BYTES, body.held, bodyBytes))
+        body.held += CHUNK_BYTES;
+  }
+  expect(bodies.filter(({ held }) => held > 0 && held < bodyBytes).length).toBe(0);
+});

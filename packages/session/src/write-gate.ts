@@ -131,6 +131,8 @@ class Queue {
   /** In order of arrival. */
   readonly waiting = new Set<WaitingWrite>();
   waitingBytes = 0;
+  /** The part of `waitingBytes` that is received, and waits only for admission. */
+  receivedBytes = 0;
   running = 0;
   /** Advances with each admission. The queue with the lowest value goes next, so protocols get equal shares. */
   servedBytes = 0;
@@ -156,11 +158,13 @@ class Queue {
     if (this.#isDrained(nowMs)) this.endOverload();
     this.waiting.add(write);
     this.waitingBytes += write.bytes;
+    if (write.start !== undefined) this.receivedBytes += write.bytes;
   }
 
   remove(write: WaitingWrite, nowMs: number): boolean {
     if (!this.waiting.delete(write)) return false;
     this.waitingBytes -= write.bytes;
+    if (write.start !== undefined) this.receivedBytes -= write.bytes;
     this.#removedAtMs = nowMs;
     return true;
   }
@@ -276,7 +280,7 @@ export class WriteGate {
   check(protocol: WriteProtocol): void {
     this.#connectionsSinceWrite = 0;
     const queue = this.#queueOf(protocol);
-    if (this.#isTooLong(queue)) throw this.#reject(queue);
+    if (this.#isTooLong(queue, queue.waitingBytes)) throw this.#reject(queue);
   }
 
   /**
@@ -294,7 +298,8 @@ export class WriteGate {
     const write: Write = { queue, bytes: sizeBytes + REQUEST_BYTES };
     this.#connectionsSinceWrite = 0;
     if (this.#waiting === 0 && this.#hasRoom(queue)) return this.#execute(write, act);
-    if (!isContinued && this.#isTooLong(queue)) return Promise.reject(this.#reject(queue));
+    // Requests that wait for memory are behind this write, so they do not delay it.
+    if (!isContinued && this.#isTooLong(queue, queue.receivedBytes)) return Promise.reject(this.#reject(queue));
     const { promise, resolve, reject }: Deferred<T> = deferred();
     const start = (): void => void this.#execute(write, act, waiting).then(resolve, reject);
     const signal = sender.abandoned?.(queue.isOverloaded(this.#nowMs));
@@ -379,9 +384,9 @@ export class WriteGate {
   }
 
   /** The expected wait is only an estimate, so it rejects a write only after real waits have been too long. */
-  #isTooLong(queue: Queue): boolean {
+  #isTooLong(queue: Queue, bytesAhead: number): boolean {
     if (!queue.mayReject || !queue.isOverloaded(this.#nowMs)) return false;
-    return !this.#isBelowLimit(queue, queue.waiting.size, queue.waitingBytes);
+    return !this.#isBelowLimit(queue, queue.waiting.size, bytesAhead);
   }
 
   async #execute<T>(write: Write, act: () => Promise<T>, waited?: WaitingWrite): Promise<T> {

@@ -210,6 +210,19 @@ it("applies its time limit to requests that wait for memory", async () => {
   expect(await waits).toMatchObject(Array(100).fill({ reason: { code: "OVERLOADED" } }));
 });
 
+it("does not reject a received write because others wait for memory", async () => {
+  const site = new Site();
+  await site.offer("line", 10, 6, 5000);
+  const progress = { waitedMs: 0, isContinued: false };
+  const wait = (): Promise<void> => site.gate.waitFor({ protocol: "line" }, MIB, sleep(site.clock, 2000), progress);
+  void Promise.allSettled(Array.from({ length: 100 }, wait));
+  await site.run(1000);
+  expect(() => site.gate.check("line")).toThrow("faster than it can commit");
+  const write = site.write("line");
+  await site.run(2000);
+  expect(await write).toBeUndefined();
+});
+
 it("queues only inserts, and fails them when the node stops", async () => {
   const site = new Site();
   void site.write("sql");
