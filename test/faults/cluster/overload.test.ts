@@ -3,13 +3,15 @@ import { Agent, request } from "node:http";
 import { connect as connectSocket } from "node:net";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
+import { encodeItems } from "@ringtide/engine";
 import { checksSpeed, eventually, letTimePass } from "@ringtide/testkit/testing";
 import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 import { send, sendWithRetries, urlOf } from "../../e2e/http/support.ts";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
-import { publishAs } from "../../support/mqtt-publisher.ts";
+import { Publisher, publishAs } from "../../support/mqtt-publisher.ts";
 import { runScript } from "../../support/scripts.ts";
+import { chunkOf, greet, rowsOf, Sender, syncConnection } from "../../support/sync-client.ts";
 
 /** Senders deliver their backlogs to one node at once, as after an outage. */
 
@@ -34,6 +36,16 @@ const TABLET = JSON.stringify({
   data_types: ["INT64"],
   timestamps: range(60_000),
   values: [range(60_000)],
+});
+
+const MESSAGE = JSON.stringify({
+  device: "root.db.d",
+  measurements: ["v"],
+  timestamps: range(5000),
+  values: range(5000).map((i) => [i]),
+});
+const SYNC_ROWS = rowsOf({ major: 2 ** 33, minor: 1 }, "root.db.d", range(8192).map(BigInt), {
+  v: ["DOUBLE", range(8192).map(Math.sin)],
 });
 
 /** Makes one attempt. Returns the delay before a retry, or undefined if the write was acknowledged. */
@@ -86,19 +98,60 @@ async function iotdbSender(): Promise<Attempt> {
   };
 }
 
+let lastSenderId = 0;
+
+async function mqttSender(): Promise<Attempt> {
+  const clientId = `device-${++lastSenderId}`;
+  return async () => {
+    const { promise, resolve } = Promise.withResolvers<number | undefined>();
+    const publisher = new Publisher(addressOf(state.nodes[0]?.mqtt ?? ""), {
+      clientId,
+      protocolVersion: 5,
+      acknowledged: (_, reasonCode) => resolve(reasonCode),
+      closed: () => resolve(undefined),
+    });
+    publisher.publish("backlog", MESSAGE, 1);
+    const reasonCode = await Promise.race([promise, letTimePass(TIMEOUT_MS)]);
+    publisher.close();
+    if (reasonCode === undefined) return 100;
+    expect(reasonCode).toBe(0);
+    return undefined;
+  };
+}
+
+async function syncSender(): Promise<Attempt> {
+  const feed = ++lastSenderId;
+  let minor = 0;
+  return async () => {
+    const connection = syncConnection(addressOf(state.nodes[0]?.sync ?? ""));
+    const timeout = setTimeout(() => connection.close(), TIMEOUT_MS);
+    try {
+      await greet(connection, { feed });
+      const sender = new Sender(connection);
+      const chunk = chunkOf(encodeItems([{ ...SYNC_ROWS, place: { major: 2 ** 33, minor: ++minor } }]));
+      const answers = await Promise.all([
+        sender.range({ feed, end: { index: 9, name: feed } }),
+        sender.part({ chunk }),
+      ]);
+      for (const { error } of answers) if (error) throw error;
+      return undefined;
+    } catch (error) {
+      expect(error).toMatchObject({ code: expect.stringMatching(/^NET_|^OVERLOADED$/) as string });
+      return 100;
+    } finally {
+      clearTimeout(timeout);
+      connection.close();
+    }
+  };
+}
+
 async function shedWrites(): Promise<number> {
   const { text } = await send(`${urlOf(state)}/metrics`);
   return text.matchAll(/^ringtide_shed_writes_total\S* (\d+)/gm).reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
-it.each([
-  // With a fraction of a core, a node cannot even accept and reject 600 connections within their timeout.
-  ["line protocol", checksSpeed ? 600 : 250, httpSender("/write?db=db&precision=ms", LINES)],
-  ["SQL over HTTP", 600, httpSender("/sql", INSERT)],
-  ["IoTDB's REST API", 600, httpSender("/rest/v2/insertTablet", TABLET)],
-  ["the client library", 300, librarySender],
-  ["IoTDB's RPC", 600, iotdbSender],
-])("keeps acknowledging %s from %d senders that time out and retry", async (_, senders, open) => {
+/** Checks that the node acknowledges writes and answers probes during the load, and that it recovers. */
+async function expectProgress(senders: number, open: () => Promise<Attempt>): Promise<void> {
   const first = await open();
   const untilWritten = (): Promise<unknown> =>
     eventually("a write succeeds", async () => (await first(LOAD_MS)) === undefined);
@@ -129,10 +182,29 @@ it.each([
   );
   if (checksSpeed) expect(probeMs).toBeLessThan(1000);
   await untilWritten();
+}
+
+it.each([
+  // With a fraction of a core, a node cannot even accept and reject 600 connections within their timeout.
+  ["line protocol", checksSpeed ? 600 : 250, httpSender("/write?db=db&precision=ms", LINES)],
+  ["SQL over HTTP", 600, httpSender("/sql", INSERT)],
+  ["IoTDB's REST API", 600, httpSender("/rest/v2/insertTablet", TABLET)],
+  ["the client library", 300, librarySender],
+  ["IoTDB's RPC", 600, iotdbSender],
+])("keeps acknowledging %s from %d senders that time out and retry", async (_, senders, open) => {
+  await expectProgress(senders, open);
   expect(await shedWrites()).toBeGreaterThan(0);
   const { out } = await runScript("nodetool.sh", ["-p", `${addressOf(state.nodes[0]?.rpc ?? "").port}`, "doctor"]);
   expect(out).toContain("overloaded: node 1 received more writes");
 });
+
+// These protocols slow their senders down before admission, so the node need not shed any write.
+it.each([
+  ["MQTT", 600, mqttSender],
+  ["sync", 600, syncSender],
+])("keeps acknowledging %s from %d senders that time out and reconnect", (_, senders, open) =>
+  expectProgress(senders, open),
+);
 
 it("serves a bulk loader without rejections while slow senders are in the middle of their bodies", async () => {
   const path = "/write?db=db&precision=ms";
@@ -154,5 +226,25 @@ it("serves a bulk loader without rejections while slow senders are in the middle
   }
   sendChunk("");
   expect(new Set(await Promise.all(responses))).toEqual(new Set(["HTTP/1.1 204"]));
+  expect(await shedWrites()).toBe(0);
+});
+
+it("writes a large body while slow uploads have sent more than the memory for bodies", async () => {
+  const url = `${urlOf(state)}/write?db=db&precision=ms`;
+  await sendWithRetries(url, LINES);
+  const uploads = range(24).map(() => request(url, { method: "POST", agent: false }));
+  const responses = Promise.all(uploads.map((upload) => once(upload, "response")));
+  // Comments take the memory of a body, but little time.
+  const padding = `#${"x".repeat(1022)}\n`.repeat(4096);
+  for (const [i, upload] of uploads.entries()) upload.write(`slow v=1 ${i}\n${padding}`);
+  const trickle = setInterval(() => {
+    for (const upload of uploads) upload.write("\n");
+  }, 200);
+  onTestFinished(() => clearInterval(trickle));
+  await letTimePass(3000);
+  expect((await send(url, LINES)).status).toBe(204);
+  clearInterval(trickle);
+  for (const upload of uploads) upload.end();
+  expect(await responses).toMatchObject(Array(24).fill([{ statusCode: 204 }]));
   expect(await shedWrites()).toBe(0);
 });
