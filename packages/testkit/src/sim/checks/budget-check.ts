@@ -1,5 +1,5 @@
 import { groupShares } from "@ringtide/cluster";
-import { type Config, type GroupNumber, groupName } from "@ringtide/common";
+import { type Config, type GroupNumber, groupName, META_GROUP } from "@ringtide/common";
 import type { RaftStatus } from "@ringtide/raft";
 import { groupBudgets } from "@ringtide/server";
 import { Violation } from "./violation.ts";
@@ -40,8 +40,10 @@ export class BudgetCheck {
 
   observe(group: GroupNumber, status: RaftStatus, memtableBytes: number): void {
     const { role, unappliedBytes, leaderReady, lastIndex, applied, commit } = status;
+    // The core accepts one entry of any size when nothing else waits. A template can be larger than a simulated write.
+    const isSingleMetaEntry = group === META_GROUP && lastIndex === applied + 1;
     // A new leader may still hold a follower's backlog. Once ready, it may exceed the limit by one entry.
-    if (leaderReady && unappliedBytes > (LEADER_ENTRIES + 1) * this.#entryBytes)
+    if (leaderReady && !isSingleMetaEntry && unappliedBytes > (LEADER_ENTRIES + 1) * this.#entryBytes)
       this.#fail(group, `${unappliedBytes} unapplied bytes as leader`);
     const before = this.#full.get(group);
     if (role === "follower" && before?.applied === applied && lastIndex > before.lastIndex)
