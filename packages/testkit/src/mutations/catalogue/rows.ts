@@ -42,8 +42,8 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
   {
     name: "batches-of-a-body-overtake",
     file: BODY,
-    pattern: "await this.#caller.node.sessions.shared.inTime(this.#writing);",
-    replacement: "this.#writing = Promise.resolve();",
+    pattern: "await this.#caller.node.sessions.shared.inTime(this.#writing);\n    this.#waitedMs",
+    replacement: "this.#writing = Promise.resolve();\n    this.#waitedMs",
     what: "a batch does not wait for the previous one of its body, so the earlier of two points may win",
   },
   {
