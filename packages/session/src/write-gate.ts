@@ -5,6 +5,7 @@ import {
   type Random,
   RingtideError,
   randomBelow,
+  skipBlank,
   type Timer,
   yieldTurn,
 } from "@ringtide/common";
@@ -531,8 +532,8 @@ export class WriteGate {
 
 /** Looks only at the first word, because parsing is most of the work that needs admission. */
 function isInsert(sql: string): boolean {
-  const start = sql.slice(0, KIB).replace(/--[^\n]*|\/\*.*?\*\//gs, " ");
-  return /^\s*insert\b/i.test(start);
+  const start = skipBlank(sql, 0);
+  return /^insert\b/i.test(sql.slice(start));
 }
 
 function stopping(): RingtideError {

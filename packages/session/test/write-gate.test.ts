@@ -226,7 +226,7 @@ it("does not reject a received write because others wait for memory", async () =
 it("queues only inserts, and fails them when the node stops", async () => {
   const site = new Site();
   void site.write("sql");
-  const statements = ["SELECT insert FROM root.a", "/* a */ -- b\n Insert INTO root.a(s) VALUES (1)"];
+  const statements = ["SELECT insert FROM root.a", `/* ${"a".repeat(5000)} */ -- b\n Insert INTO root.a(s) VALUES (1)`];
   const results = statements.map((sql) => site.gate.runSql({ protocol: "sql" }, [sql], async () => "done"));
   site.gate.close();
   expect(await Promise.allSettled(results)).toMatchObject([{ value: "done" }, { reason: { code: "SHUTTING_DOWN" } }]);
