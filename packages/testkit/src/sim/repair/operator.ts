@@ -61,6 +61,7 @@ export class Operator {
     const source = from === undefined ? undefined : this.#choose(from);
     const command = { ...order, ...(source !== undefined && { from: source }) };
     this.transcript.push(JSON.stringify(command));
+    this.#cluster.checks.differences.decide(GROUP);
     try {
       await this.#run({ do: "beginJob", ...command });
     } catch (error) {
