@@ -218,15 +218,33 @@ export function checkFormation(value: unknown, source: string): FormationRecord 
     record !== null &&
     typeof record.clusterUuid === "string" &&
     typeof record.clusterName === "string" &&
-    Array.isArray(record.members) &&
-    record.members.length > 0 &&
-    record.members.every(
-      (m) =>
-        Number.isSafeInteger(m?.id) && m.id > 0 && typeof m.uuid === "string" && typeof m.addresses?.host === "string",
-    ) &&
+    areMembers(record.members) &&
     Number.isSafeInteger(record.replicas) &&
     Number.isSafeInteger(record.groupsPerHeader) &&
     Number.isSafeInteger(record.slotStrategy?.slotCount);
   if (!sound) throw new RingtideError("FRAME_MALFORMED", `${source}: not a formation record`);
   return record;
+}
+
+/** Parses the members that a peer reports. `source` names it in errors. */
+export function parseKnownMembers(json: string, source: string): KnownMembers {
+  const message = `${source}: not a list of members`;
+  let known: KnownMembers | null;
+  try {
+    known = JSON.parse(json) as KnownMembers | null;
+  } catch (cause) {
+    throw new RingtideError("FRAME_MALFORMED", message, { cause });
+  }
+  if (known === null || !Number.isSafeInteger(known.index) || !areMembers(known.nodes))
+    throw new RingtideError("FRAME_MALFORMED", message);
+  return known;
+}
+
+function areMembers(members: readonly NodeRecord[]): boolean {
+  const isMember = (node: NodeRecord): boolean =>
+    Number.isSafeInteger(node?.id) &&
+    node.id > 0 &&
+    typeof node.uuid === "string" &&
+    typeof node.addresses?.host === "string";
+  return Array.isArray(members) && members.length > 0 && members.every(isMember);
 }

@@ -2,7 +2,7 @@ import { asRingtideError, RingtideError, sleep } from "@ringtide/common";
 import { fencedError } from "../base/fenced.ts";
 import { memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
-import { type IdentityFile, isFencedIn, type KnownMembers, knownMembersIn } from "./identity.ts";
+import { type IdentityFile, isFencedIn, knownMembersIn, parseKnownMembers } from "./identity.ts";
 import { meet, possibleAddresses } from "./meet.ts";
 
 /** With this file in the data directory, the operator states that no silent member has fenced the node. */
@@ -53,7 +53,8 @@ export async function liftUnconfirmedFence(
       if (memberOf(asked.nodes, hello.nodeUuid) === undefined) continue;
       answered.add(hello.nodeUuid);
       // Members may have joined or left since this node last ran.
-      const reported = hello.knownMembers === "" ? known : (JSON.parse(hello.knownMembers) as KnownMembers);
+      const reported =
+        hello.knownMembers === "" ? known : parseKnownMembers(hello.knownMembers, `hello of node ${hello.nodeUuid}`);
       if (reported.index > known.index) known = reported;
     }
     if (memberOf(known.nodes, now.nodeUuid) === undefined) throw ownFenceError(options);
