@@ -159,9 +159,17 @@ describe("a site that was off", () => {
   it("for two hours trusts its clocks five minutes later", async () => {
     const at = await site(1);
     await at.boot(2 * HOUR_MS);
-    expect(await at.doubts()).toMatchObject([{ advice: expect.stringContaining("in 5 min") }]);
+    expect(await at.doubts()).toEqual([]);
+    expect(await at.remarks()).toContainEqual(
+      expect.objectContaining({ remark: "time-untrusted", advice: expect.stringContaining("in 5 min") }),
+    );
     await at.cluster.run(300_000);
     expect(at.areAllSure()).toBe(true);
+
+    // No downtime explains the same jump on a running node.
+    at.setClocks(4 * HOUR_MS);
+    await at.cluster.run(10_000);
+    expect(await at.doubts()).toHaveLength(1);
   });
 });
 

@@ -312,6 +312,8 @@ export interface TimeDoubt {
   readonly aheadMs: number;
   /** The clocks cannot be right, so `now()` and rows without a timestamp use the trusted time. */
   readonly isImpossible: boolean;
+  /** The node found the difference when it started, and an ordinary shutdown would explain it. */
+  readonly mayBeDowntime: boolean;
   /** The time until the clocks are trusted. Absent if an operator must confirm them. */
   readonly remainingMs?: number;
 }

@@ -176,6 +176,7 @@ export class ClusterTime {
       clocksMs,
       aheadMs: Math.round(aheadMs),
       isImpossible: isImpossible(clocksMs, clocksMs - aheadMs),
+      mayBeDowntime: this.#isStarting && aheadMs > 0 && untilMs !== undefined,
       ...(untilMs !== undefined && { remainingMs: Math.max(0, Math.round(untilMs - atMs)) }),
     };
   }

@@ -25,7 +25,7 @@ import { replicationProblems } from "./replication-problems.ts";
 import { settingProblems, settingRemarks } from "./setting-problems.ts";
 import { siteRemarks } from "./site-problems.ts";
 import { syncProblems } from "./sync-problems.ts";
-import { timeProblems } from "./time.ts";
+import { timeProblems, timeRemarks } from "./time.ts";
 import { trashRemarks } from "./trash-problems.ts";
 
 /** The least time between the two samples. */
@@ -105,6 +105,7 @@ export function remarksOf(evidence: Evidence): readonly Remark[] {
   return [
     nodeRemarks,
     noticeRemarks,
+    timeRemarks,
     siteRemarks,
     diskRemarks,
     trashRemarks,

@@ -1,7 +1,7 @@
 /* Reports that the cluster does not trust its clocks, and lets the operator confirm them. */
 import type { RunningCluster } from "@ringtide/cluster";
 import { counted, durationText, listed, RingtideError } from "@ringtide/common";
-import type { ConfirmedTime, Problem } from "@ringtide/proto";
+import type { ConfirmedTime, Problem, Remark } from "@ringtide/proto";
 import { type Fields, textOf } from "../fields.ts";
 import { onHost } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
@@ -13,8 +13,18 @@ const MAX_ZONE_OFFSET_MS = 14 * HOUR_MS;
 const MAX_LISTED_NODES = 10;
 
 export function timeProblems(evidence: Evidence): readonly Problem[] {
+  return findingsOf(evidence, { mayBeDowntime: false });
+}
+
+/** A cluster that was off for a weekend is healthy, so the wait after its start does not change the exit code. */
+export function timeRemarks(evidence: Evidence): readonly Remark[] {
+  const findings = findingsOf(evidence, { mayBeDowntime: true });
+  return findings.map(({ problem, text, advice }) => ({ remark: problem, text, advice }));
+}
+
+function findingsOf(evidence: Evidence, { mayBeDowntime }: { readonly mayBeDowntime: boolean }): readonly Problem[] {
   const doubts = Array.from(evidence.statuses).flatMap(([node, status]) =>
-    status?.timeDoubt === undefined ? [] : [{ node, ...status.timeDoubt }],
+    status?.timeDoubt?.mayBeDowntime === mayBeDowntime ? [{ node, ...status.timeDoubt }] : [],
   );
   if (doubts[0] === undefined) return [];
   const { node, clocksMs, aheadMs, isImpossible, remainingMs } = doubts[0];
