@@ -1,4 +1,4 @@
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { connect, type DoctorReport, operate, parseAddress } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
 import type { NodeProcess } from "../robustness/support/node-process.ts";
@@ -35,9 +35,11 @@ it.runIf(process.platform === "linux")(
     expect(await remarksAt(released)).not.toContain("open-file-limit-low");
 
     await Promise.all(nodes.map((node) => node.kill()));
-    expect(readdirSync(`${upgraded.dataDirectory}/open-files`)).not.toEqual([]);
+    const links = `${upgraded.dataDirectory}/backup-links/open-files`;
+    expect(readdirSync(links)).not.toEqual([]);
     await Promise.all(nodes.map((node) => node.startAs("released", args)));
     expect(await (await session.execute("SELECT s FROM root.a.d")).toArray()).toHaveLength(FILES);
     expect(upgraded.output).not.toContain("damaged");
+    expect(existsSync(links)).toBe(false);
   },
 );

@@ -116,7 +116,7 @@ it.runIf(process.platform === "linux")(
       nodes: [node],
     } = await nodesOn([HOST]);
     const settings = { compaction_files: "1000", query_threads: "2", write_threads: "-1", compaction_threads: "1" };
-    const links = (): number => readdirSync(`${node.dataDirectory}/open-files`).length;
+    const links = (): number => readdirSync(`${node.dataDirectory}/backup-links/open-files`).length;
     await start(node, 128, settings);
     const session = await sessionAt(node);
     const expectAllRows = async (): Promise<void> => {
@@ -168,7 +168,7 @@ async function nodeWithLinks(files: number): Promise<{ node: NodeProcess; sessio
     await session.execute(`INSERT INTO root.a.d(time, s) VALUES (${time}, 1)`);
     await session.execute("FLUSH");
   }
-  return { node, session, folder: `${node.dataDirectory}/open-files` };
+  return { node, session, folder: `${node.dataDirectory}/backup-links/open-files` };
 }
 
 it.runIf(process.platform === "linux")("a purge waits until no link to an old data file is left", async () => {

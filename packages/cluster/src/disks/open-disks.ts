@@ -7,8 +7,8 @@ import { roomiest } from "./balance.ts";
 import { DataDisks, groupFolders, removeOldFolder, withGroups } from "./data-disks.ts";
 import { ifLost } from "./failures.ts";
 import { MARKER_FILE, markerPath, readMarker, writeMarker } from "./marker.ts";
-import { removeOpenFileLinks } from "./open-files.ts";
 import { movingIn } from "./replica-copy.ts";
+import { removeTemporaryLinks } from "./temporary-links.ts";
 
 export interface DiskOptions extends DataDirectories, Pick<ClusterOptions, "logDirectory" | "diskLowWaterBytes"> {
   readonly ports: Pick<Ports, "disk" | "clock" | "random" | "logger">;
@@ -70,10 +70,10 @@ export async function openDataDisks(options: DiskOptions, identity: IdentityFile
   const { disk, logger } = options.ports;
   const parts = { ...options, disk, identity };
   const before = identity.now.disks ?? [];
-  await removeOpenFileLinks(disk, options.dataDirectory);
+  await removeTemporaryLinks(disk, options.dataDirectory);
   if (before.length === 0 && directoriesOf(options).length === 1) return new DataDisks(parts, []);
   const found = await recognize(options, identity.now);
-  for (const directory of found.keys()) await removeOpenFileLinks(disk, directory);
+  for (const directory of found.keys()) await removeTemporaryLinks(disk, directory);
   const present = await markNew(options, identity.now.nodeUuid, found);
   const lost = before.filter(({ id }) => !present.some((one) => one.id === id));
   const noted = await withReplicasOf(lost, present, options);

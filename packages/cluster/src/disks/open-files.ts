@@ -11,18 +11,10 @@ import {
   wrapDisk,
   wrapFile,
 } from "@ringtide/common";
+import { temporaryLinksIn } from "./temporary-links.ts";
 
 /** Captures the data directory. */
 const DATA_FILE = /^(.*)\/(?:groups|trash)\/[^/]+\/[^/]+\.tsfile$/;
-
-/** Removes the links that a killed process left in a data directory. Call it before any data file is opened. */
-export async function removeOpenFileLinks(disk: Disk, directory: string): Promise<void> {
-  if ((await disk.stat(openFilesIn(directory))) !== undefined) await disk.removeDir(openFilesIn(directory));
-}
-
-function openFilesIn(directory: string): string {
-  return `${directory}/open-files`;
-}
 
 /**
  * Limits the descriptors of data files. Further files are opened for each read, through a hard link. Like a descriptor,
@@ -45,7 +37,9 @@ export class DataFileDescriptors {
     this.disk = wrapDisk(inner, {
       open: (path, mode) => {
         const directory = mode === "read" ? DATA_FILE.exec(path)?.[1] : undefined;
-        return directory === undefined ? inner.open(path, mode) : this.#open(path, openFilesIn(directory));
+        return directory === undefined
+          ? inner.open(path, mode)
+          : this.#open(path, `${temporaryLinksIn(directory)}/open-files`);
       },
     });
   }

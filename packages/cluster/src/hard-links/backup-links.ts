@@ -2,6 +2,7 @@ import { ByteRate, Deadline, type GroupNumber, groupName, hasCode, RingtideError
 import { dataFilesOf, type FileIdentity, type ReplicaStorage, stateFileOf } from "@ringtide/engine";
 import { BACKUP_LINKS_MS, BACKUP_READ_BYTES, type LinkedFile, type LinkedGroup } from "@ringtide/proto";
 import { FileReader, readAt } from "@ringtide/tsfile";
+import { temporaryLinksIn } from "../disks/temporary-links.ts";
 import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
 import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
@@ -33,8 +34,6 @@ interface Held extends OfLinks, LinkDirectory {
 /** A replica that takes longer than this to flush is lagging, and the backup tries another one. */
 const LINK_MS = 15_000;
 const LOOK_MS = 20;
-/** The folder for the links in each data directory. It is removed at startup. */
-const FOLDER = "backup-links";
 /** Limits disk usage: every run has its own state file for each group. */
 const MAX_RUNS = 8;
 
@@ -56,13 +55,6 @@ export class BackupLinks {
       logger.warn("failed to remove the backup's hard links", { directory, reason: String(error) });
     this.#held = new HeldLinks({ disk, clock, keepMs: BACKUP_LINKS_MS, onRemovalFailure });
     this.#rate = new ByteRate(options.clock, options.snapshotBytesPerSecond);
-  }
-
-  /** Removes links left over from before the restart. */
-  async start(): Promise<void> {
-    const { disk, disks } = this.#options;
-    for (const directory of disks.directories.map((one) => `${one}/${FOLDER}`))
-      if ((await disk.stat(directory)) !== undefined) await disk.removeDir(directory);
   }
 
   /**
@@ -109,7 +101,7 @@ export class BackupLinks {
     if (runs.add(run).size > MAX_RUNS) throw new RingtideError("OVERLOADED", `${MAX_RUNS} backups are already running`);
     const before = this.#find({ run, group });
     if (before !== undefined) this.#drop(before, "replaced by newer links");
-    const directory = `${this.#options.disks.directoryOf(group)}/${FOLDER}/${group}-${++this.#made}`;
+    const directory = `${temporaryLinksIn(this.#options.disks.directoryOf(group))}/${group}-${++this.#made}`;
     try {
       const manifest = await storage.exportSnapshot(directory);
       const described: LinkedFile[] = [];

@@ -15,7 +15,6 @@ const NEEDLESS = [
   "repair",
   "aside",
   "moving",
-  "open-files",
   TRASH_FOLDER,
   "scrub.json",
   "job.json",

@@ -112,8 +112,7 @@ export class ReplicaFiles {
   }
 
   async start(): Promise<void> {
-    for (const part of [this.snapshots, this.fileRepair, this.rangeLinks, this.backupLinks, this.aside])
-      await part.start();
+    for (const part of [this.snapshots, this.fileRepair, this.rangeLinks, this.aside]) await part.start();
   }
 
   /** Verifies a replica's data file after a link to it turned out to be damaged. Damage triggers a repair. */

@@ -41,7 +41,6 @@ const FOLDERS = [
   "moving",
   "repair",
   "backup-links",
-  "open-files",
   "sync-client",
   "export",
 ];
