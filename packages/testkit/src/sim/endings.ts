@@ -13,6 +13,17 @@ const EXCUSES: Readonly<Record<string, { readonly faults: readonly FaultKind[]; 
   NODE_REMOVED: { faults: ["node leaves", "lost disk"], counts: "removed node refused" },
 };
 
+/** Errors with which members may refuse a joining node, and the faults that justify them. */
+const JOIN_REFUSALS: Readonly<Record<string, readonly FaultKind[]>> = {
+  ADDRESS_IN_USE: ["stale host names", "swapped addresses"],
+  DISK_FULL: ["disk full in a transfer"],
+};
+
+/** Whether the cluster had a reason not to admit a node for a while. */
+export function mayRefuseJoin(error: RingtideError, happened: ReadonlyMap<FaultKind, number>): boolean {
+  return error.spec.retryable || (JOIN_REFUSALS[error.code] ?? []).some((kind) => happened.has(kind));
+}
+
 /** Checks a process that has exited on its own. That is a violation unless an injected fault justifies it. */
 export function judgeEnd(
   name: string,

@@ -3,7 +3,7 @@ import { SeededRandom } from "../random/seeded-random.ts";
 import { callGood } from "./call-good.ts";
 import { AnswerCheck } from "./checks/answer-check.ts";
 import type { Coverage } from "./coverage.ts";
-import { judgeEnd } from "./endings.ts";
+import { judgeEnd, mayRefuseJoin } from "./endings.ts";
 import { rotAllFiles, rotOnTwo } from "./faults/disk-faults.ts";
 import { createScene, type Scene } from "./faults/fault.ts";
 import { drawPlan, makeElastic, Nemesis } from "./faults/nemesis.ts";
@@ -204,7 +204,8 @@ export class Simulation {
       this.#coverage.add("node refused to risk a vote");
     } else if (error.code === "DISK_CORRUPT" && this.scene.strangers.has(node)) this.#coverage.add("stranger refused");
     // The cluster could not admit the node for a while. It is restarted and retries.
-    else if (this.cluster.checks.idOf(node) === 0 && error.spec.retryable) this.#coverage.add("join given up");
+    else if (this.cluster.checks.idOf(node) === 0 && mayRefuseJoin(error, this.nemesis.counts))
+      this.#coverage.add("join given up");
     // The lost node has been removed by now. The new one joins without replacing it, as the error advises.
     else if (node.join?.replace === true && error.code === "NODE_UNKNOWN" && this.nemesis.counts.has("node leaves"))
       node.join = { replace: false };
