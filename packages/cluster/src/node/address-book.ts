@@ -106,6 +106,15 @@ export class AddressBook {
     return this.#advertised.get(id) ?? addresses;
   }
 
+  /** The members that call these addresses their own. With stale host names, this node may reach them at others. */
+  ownersOf(addresses: NodeAddresses): readonly NodeRecord[] {
+    const { membership, state } = this.#parts;
+    return membership.list.filter((member) => {
+      const recorded = memberOf(state.members, member.uuid) ?? member;
+      return addressText(this.#advertisedBy(recorded)) === addressText(addresses);
+    });
+  }
+
   get #others(): readonly NodeRecord[] {
     const { list, self } = this.#parts.membership;
     return list.filter(({ id, isLost }) => id !== self && isLost !== true);

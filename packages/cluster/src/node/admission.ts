@@ -50,7 +50,7 @@ function readPlace(json: string, remote: string): NodePlace {
 /** Returns the member that the new node replaces. Throws NODE_UNKNOWN if no member has its addresses. */
 function memberAt(cluster: RunningCluster, addresses: NodeAddresses): number {
   const text = addressText(addresses);
-  const there = cluster.members.filter((member) => addressText(member.addresses) === text);
+  const there = cluster.addressBook.ownersOf(addresses);
   const notLost = there.filter(({ isLost }) => isLost !== true);
   if (notLost.length > 1)
     throw new RingtideError(
@@ -60,5 +60,8 @@ function memberAt(cluster: RunningCluster, addresses: NodeAddresses): number {
   // A fenced node is lost before it is replaced.
   const found = notLost[0] ?? there.at(-1);
   if (found !== undefined) return found.id;
-  throw new RingtideError("NODE_UNKNOWN", `no member has the address ${text}: add the node without --replace`);
+  throw new RingtideError(
+    "NODE_UNKNOWN",
+    `no member has the address ${text}: add the node without --replace. If the lost node had another address, remove it afterward with nodetool remove`,
+  );
 }

@@ -92,6 +92,21 @@ it("nodes whose host names all lead to the wrong machine serve, and use the name
     }
   }));
 
+it("a node that was lost while its host name was stale is replaced under that name", () =>
+  simulate(async (nodes) => {
+    await form(nodes);
+    for (const id of [1, 2, 3]) nodes.kill(id);
+    for (const id of [1, 2, 3]) nodes.world.network.assignName(`n${id}`, `n${(id % 3) + 1}`);
+    await Promise.all([1, 2, 3].map((id) => nodes.start(id)));
+    await nodes.pass(10_000);
+    nodes.kill(3);
+    for (const id of [1, 2, 3]) nodes.world.network.assignName(`n${id}`, `n${id}`);
+    await nodes.pass(5000);
+    await startAt(nodes, 4, 3, { join: { replace: true } });
+    const notLost = nodes.node(4).cluster.members.filter(({ isLost }) => isLost !== true);
+    expect(notLost.map(({ id }) => id)).toEqual([1, 2, 4]);
+  }));
+
 it.each([
   ["another member", undefined, "node 2"],
   ["another cluster", {}, "a node of another cluster"],
