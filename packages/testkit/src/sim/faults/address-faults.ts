@@ -1,6 +1,15 @@
 import type { SimNode } from "../sim-node.ts";
 import { type Scene, type StartFault, shuffled, startAgain, upNodes } from "./fault.ts";
 
+/** True if all nodes run at their own addresses, and each of them has recorded that for `member`. */
+export function isKnownAtOwnAddress({ cluster }: Scene, member: SimNode): boolean {
+  const expected = String(cluster.checks.idOf(member));
+  return cluster.nodes.every(({ advertisedHost, node }) => {
+    const there = node?.cluster.metaState.members.filter(({ addresses }) => addresses.host === member.name);
+    return advertisedHost === undefined && (there === undefined || there.map(({ id }) => id).join() === expected);
+  });
+}
+
 /** Picks two or more running nodes, and gives each the host name of the next. Picks none during another such fault. */
 function rotateNames(scene: Scene): ReadonlyMap<SimNode, string> {
   const { cluster, random } = scene;
@@ -32,6 +41,8 @@ export const staleHostNames: StartFault = (scene) => {
 
 /** Machines lose power, and boot with each other's addresses. Sometimes one of them stays off. */
 export const swappedAddresses: StartFault = (scene) => {
+  // `--replace` identifies the lost member by its address, so an operator has to give the new node that one.
+  if (scene.cluster.nodes.some(({ join }) => join?.replace === true)) return undefined;
   const names = rotateNames(scene);
   if (names.size === 0) return undefined;
   const nodes = [...names.keys()];

@@ -1,6 +1,7 @@
 import { knows, type NodeId } from "@ringtide/common";
 import { hasSettledMembers } from "../placement.ts";
 import type { SimNode } from "../sim-node.ts";
+import { isKnownAtOwnAddress } from "./address-faults.ts";
 import { canSpareCopies, type Scene, type StartFault, spareNode, startAgain, upNodes } from "./fault.ts";
 
 const MOST_NODES = 6;
@@ -88,7 +89,7 @@ export const lostDisk: StartFault = (scene) => {
   const { cluster, damaged, say } = scene;
   const isSafe = adviser(scene) !== undefined && canSpareCopies(scene);
   const node = isSafe ? spareNode(scene) : undefined;
-  if (node === undefined) return undefined;
+  if (node === undefined || !isKnownAtOwnAddress(scene, node)) return undefined;
   say(`${node.name} has lost its disk, and is replaced`);
   node.kill();
   damaged.set(node, { repair: () => undefined, isGone: () => hasSettledMembers(cluster) });
