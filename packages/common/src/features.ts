@@ -176,6 +176,8 @@ export const FEATURES = {
   echoedPings: 6,
   /** The record of a backup can replace one that a wrong clock has dated in the future. */
   correctedBackupTimes: 6,
+  /** Replicas report the points that a note of the result is about. */
+  queryFindings: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -126,6 +126,8 @@ export interface ResultSet {
   readonly timesOrdered: boolean;
   /** Hints for the user, for example about paths that matched no series. */
   readonly notes?: readonly string[];
+  /** Further notes, about the points that the query has read. Call it after the last batch that is needed. */
+  readonly finalNotes?: () => readonly string[];
   readonly operation: "QUERY" | "AGGREGATION" | "GROUPBYTIME" | "GROUP_BY_FILL" | "FILL" | "LAST" | "SHOW";
   /** Set only with `takesPoints`. The single batch then holds the points for these names; see `lastRowsOf`. */
   readonly lastNames?: LastNames;

@@ -10,4 +10,6 @@ export interface AskedProperties {
   readonly needsPoint?: boolean;
   /** The tag keys whose values the replica reports for each series. */
   readonly tagKeys?: readonly string[] | undefined;
+  /** Asks the replica to send its `Findings`. Requires cluster version 6. */
+  readonly reportsFindings?: boolean;
 }

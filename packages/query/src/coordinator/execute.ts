@@ -56,6 +56,7 @@ import { prepareSelect } from "./prepare.ts";
 import { closingBatches, type FragmentRequest, plainFragment, QueryRun } from "./reply.ts";
 import { show } from "./show.ts";
 import { sourcesOf } from "./sources.ts";
+import { notesOnFindings } from "./warnings.ts";
 
 /**
  * Runs a query across the cluster, and resolves when the columns are known. Rows are fetched as the batches are read;
@@ -147,6 +148,7 @@ async function runSelect(
     columns: columns.map(({ name, type }) => ({ name, ...typedAs(type) })),
     ...(last !== undefined && { lastNames: last.names }),
     batches: closingBatches(run, answer.hasTime || returnsPartitions ? batches : mapBatches(batches, withoutTimes)),
+    finalNotes: () => notesOnFindings(run, query),
     sources: () => sourcesOf(statement, rows, planned.found),
   };
 }
@@ -238,7 +240,7 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
  */
 async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps): Promise<PlanRows> {
   const { source, merge } = plan;
-  const { budget, pacer, notes } = query;
+  const { budget, pacer, notes, findings } = query;
   // Planning a long statement is slow, and so is encoding its fragments, so yield in between.
   if (pacer.isDue) await pacer.pace();
   const fleet = query.options.streamsFleet === true ? fleetInputOf(plan, query.cluster) : undefined;
@@ -249,7 +251,7 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
       ? runInputs(query, merge, watched)
       : (fleet?.read(query, (inner) => runPlan(query, inner, watched)) ?? readGroups(query, plan)));
   const inOrder: StepContext["inOrder"] = source.answers.order ?? ((series) => series);
-  const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes };
+  const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes, findings };
   let rows: Rows = watched?.watch(merged, fleet?.lastStep ?? merge) ?? merged;
   let aligned: Rows["aligned"] = [];
   for (const step of steps) {

@@ -2,6 +2,7 @@ import { asRingtideError, type GroupNumber, groupName, hasCode, knows, RingtideE
 import { NEWEST_ENCODER_VERSION, sliceBatch } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, ReadBlocks, Resumption } from "../api.ts";
 import { type MemoryBudget, type QueryPacer, throwIfAborted } from "../budget.ts";
+import type { Findings } from "../findings.ts";
 import type { Fragment, ResolvedSeries } from "../model.ts";
 import { columnBytes, seriesBytes } from "../series.ts";
 import { encodeFragment } from "../wire/fragment.ts";
@@ -18,6 +19,7 @@ export interface StreamingRun {
   readonly budget: MemoryBudget;
   readonly pacer: QueryPacer;
   readonly signal: AbortSignal;
+  readonly findings: Findings;
 }
 
 type SeriesMessage = Extract<Message, { kind: "series" }>;
@@ -98,6 +100,10 @@ export class GroupStream {
   #take(message: Message): SeriesMessage | DataMessage | undefined {
     if (message.kind === "blocks") {
       this.blocks = message.blocks;
+      return undefined;
+    }
+    if (message.kind === "findings") {
+      for (const finding of message.findings) this.#run.findings.add(finding);
       return undefined;
     }
     if (message.kind === "series") return this.#hasAllSeries ? this.#checkSeries(message) : this.#addSeries(message);

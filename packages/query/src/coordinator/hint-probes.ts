@@ -3,6 +3,7 @@ import { abortWith, RingtideError } from "@ringtide/common";
 import { type Expression, isTimeName, oneLine, type Place, parse, type SelectStatement, seriesIn } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
+import type { Finding } from "../findings.ts";
 import type { RowColumn, Rows } from "../model.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
 import { readPaths } from "../plan/select.ts";
@@ -11,6 +12,8 @@ import { noteMeasurements } from "./notes.ts";
 import { prepareSelect } from "./prepare.ts";
 import { QueryRun } from "./reply.ts";
 
+/** A suggestion repeats the statement, and must fit into an HTTP header. */
+const MAX_STATEMENT_LENGTH = 1500;
 const MAX_PREVIEW_BYTES = 128 * 1024;
 const MAX_PREVIEW_BATCHES = 256;
 /** The time limit for all probes of one query. */
@@ -18,6 +21,26 @@ const MAX_PROBE_MS = 1000;
 const SAMPLE_ROWS = 256;
 const NO_TIME_SERIES = /^no series (?:match )?\S+\.time(?:stamp)?(?:$|[,:])/i;
 const TIMED_OUT = new RingtideError("QUERY_CANCELLED", "the check for a hint took too long");
+
+export interface CheckedSelect {
+  readonly run: QueryRun;
+  /** The statement, or one of its subqueries. */
+  readonly select: SelectStatement;
+  readonly probes: Probes;
+}
+
+/** The findings of one kind. */
+export interface FindingSummary {
+  readonly run: QueryRun;
+  readonly select: SelectStatement;
+  readonly findings: readonly Finding[];
+  /** Such as "12" or "at least 1000". */
+  readonly count: string;
+  /** The earliest of `findings`. */
+  readonly example: Finding;
+  /** The series and the time of the example, as in "root.a.kwh at 2026-01-01T06:00:00.000Z". */
+  readonly place: string;
+}
 
 /** The first batches of a result. They are read ahead, because notes are sent before the rows. */
 export class Preview {
@@ -165,7 +188,7 @@ export function suggest(
   edits: readonly Edit[],
   clause = "",
 ): Suggestion | undefined {
-  if (edits.length === 0 && clause === "") return undefined;
+  if (sql.length > MAX_STATEMENT_LENGTH || (edits.length === 0 && clause === "")) return undefined;
   try {
     const text = `${oneLine(applyEdits(sql, edits)).replace(/ ?;$/, "")} ${clause}`.trim();
     const parsed = parse(text, { precision, zone });

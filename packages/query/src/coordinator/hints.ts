@@ -40,9 +40,8 @@ import { valuesOfSet } from "../set-batch.ts";
 import { counterCallsIn, DecreaseObserver } from "./decreases.ts";
 import { type Edit, Preview, Probes, type Scope, type Suggestion, sampleOf, suggest } from "./hint-probes.ts";
 import type { QueryRun } from "./reply.ts";
+import { checkStatement } from "./warnings.ts";
 
-/** A hint repeats the statement, and must fit into an HTTP header. */
-const MAX_STATEMENT_LENGTH = 1500;
 /** How many values are searched for gaps, and how many series with gaps are then probed. */
 const MAX_INSPECTED_VALUES = 4096;
 const MAX_PROBED_SERIES = 3;
@@ -77,29 +76,30 @@ interface Inspection {
   readonly probes: Probes;
 }
 
-/** Runs a plan, and adds at most one hint to the notes. */
+/** Runs a plan, and adds the hints of `warnings.ts` to the notes, or else at most one about the first rows. */
 export function runWithHints<R extends Rows>(
   run: QueryRun,
   select: SelectStatement,
   plan: Plan,
   runPlan: (run: QueryRun, plan: RowsPlan) => Promise<R>,
 ): Promise<R> {
-  const { sql } = run.options;
-  const isEligible =
-    sql !== undefined &&
-    sql.length <= MAX_STATEMENT_LENGTH &&
-    run.answers.hasNotes &&
-    READS_SERIES.includes(plan.merge.by);
-  if (!isEligible || !knows(run.cluster, "heldValues")) return runPlan(run, plan);
+  if (run.options.sql === undefined || !run.answers.hasNotes || !knows(run.cluster, "heldValues"))
+    return runPlan(run, plan);
   const isFraction = select.items.some(({ expression }) => callsIn(expression).some(isPercentileOfFraction));
   if (isFraction) run.notes.push("hint: percentile takes a percentage, so the 95th percentile is percentile(x, 95)");
-  const suspects = isFraction ? undefined : suspectsOf(select);
-  if (suspects === undefined) return runPlan(run, plan);
-  if (suspects.hasCounters) run.decreases = new DecreaseObserver();
+  const suspects = isFraction || !READS_SERIES.includes(plan.merge.by) ? undefined : suspectsOf(select);
+  if (suspects?.hasCounters === true) run.decreases = new DecreaseObserver();
   return runPlan(run, plan).then(async (rows) => {
     if (rows.foundNothing === true) return rows;
+    const probes = new Probes(run, runPlan);
+    const hints = await checkStatement({ run, select, probes });
+    for (const hint of hints) run.notes.push(`hint: ${hint}`);
+    if (suspects === undefined || hints.length > 0) {
+      run.decreases?.stop();
+      return rows;
+    }
     const preview = new Preview(rows);
-    const hint = await findHint({ run, select, suspects, plan, preview, probes: new Probes(run, runPlan) });
+    const hint = await findHint({ run, select, suspects, plan, preview, probes });
     if (hint !== undefined) run.notes.push(`hint: ${hint}`);
     return { ...rows, batches: preview.replay() };
   });

@@ -19,6 +19,7 @@ import {
   type ResultSet,
 } from "../api.ts";
 import { MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
+import { Findings } from "../findings.ts";
 import type { DevicesMessage, Fragment, Operation, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
 import type { DecreaseObserver } from "./decreases.ts";
 import { GroupStream } from "./group-stream.ts";
@@ -95,6 +96,7 @@ export class QueryRun {
   readonly pacer: QueryPacer;
   /** Hints for the user, returned with the result. */
   readonly notes: string[] = [];
+  readonly findings: Findings = new Findings();
   /** Set if the statement may get a hint about counters. */
   decreases: DecreaseObserver | undefined;
   readonly #over = new AbortController();
@@ -146,6 +148,7 @@ export class QueryRun {
         numbersSeries,
         countsBlocks,
         hasProperties,
+        reportsFindings: fragment.held !== undefined && knows(this.cluster, "queryFindings"),
       };
       return new GroupReply(group, this, asked);
     });

@@ -1,5 +1,6 @@
 import type { SeriesOrder } from "../api.ts";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
+import type { Findings } from "../findings.ts";
 import type { ResolvedSeries, Source } from "../model.ts";
 
 /** The context of the coordinator's steps. */
@@ -13,6 +14,7 @@ export interface StepContext {
   readonly inOrder: SeriesOrder;
   /** Hints for the user, returned with the result. */
   readonly notes: string[];
+  readonly findings: Findings;
 }
 
 export type StepResources = Pick<StepContext, "budget" | "pacer">;

@@ -3,6 +3,7 @@ import type { BlockCounts, EngineReader, Series } from "@ringtide/engine";
 import { seriesIn } from "@ringtide/sql";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
+import type { Findings } from "../findings.ts";
 import { OWN_SERIES } from "../held-model.ts";
 import type { DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
@@ -19,6 +20,7 @@ export interface ScanContext {
   readonly budget: MemoryBudget;
   readonly signal: AbortSignal;
   readonly pacer: QueryPacer;
+  readonly findings: Findings;
 }
 
 /** The worker threads that aggregate for all fragments on a node. */

@@ -1,9 +1,10 @@
 import { asRingtideError, type Clock, msText, nearestTtlPath, RingtideError, yieldTurn } from "@ringtide/common";
 import type { BlockCounts, EngineReader } from "@ringtide/engine";
 import { type FragmentMemory, MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
+import { Findings } from "../findings.ts";
 import type { Fragment } from "../model.ts";
 import { decodeFragment } from "../wire/fragment.ts";
-import { encodeCounts } from "../wire/message.ts";
+import { encodeCounts, encodeFindings } from "../wire/message.ts";
 import { AliasSchema } from "./alias-schema.ts";
 import { countSeries, listChildren, listDevices, listSeries } from "./browse.ts";
 import { countDeleted } from "./deletions.ts";
@@ -57,9 +58,11 @@ export async function* runFragment(
   const { selections, derived } = memory;
   const taskValues = pool?.testTaskValues ?? TASK_VALUES;
   const threads = pool && { ...pool, taskValues, encoded: fragment, blocks };
-  const context = { fragment: decoded, reader: read, budget, signal, pacer, selections, derived, threads };
+  const findings = new Findings();
+  const context = { fragment: decoded, reader: read, budget, signal, pacer, selections, derived, threads, findings };
   const release = reader.hold();
-  const messages = blocks === undefined ? messagesOf(context) : withCounts(messagesOf(context), blocks);
+  const results = decoded.reportsFindings === true ? withFindings(messagesOf(context), findings) : messagesOf(context);
+  const messages = blocks === undefined ? results : withCounts(results, blocks);
   let isGivenUp = false;
   const giveUp = () => {
     isGivenUp = true;
@@ -127,6 +130,18 @@ async function* withCounts(messages: AsyncGenerator<Uint8Array>, blocks: BlockCo
     yield message;
   }
   yield encodeCounts(blocks);
+}
+
+/** Sends findings before the rows that they concern, because the coordinator may stop after any message. */
+async function* withFindings(messages: AsyncGenerator<Uint8Array>, { all }: Findings): AsyncGenerator<Uint8Array> {
+  let sent = 0;
+  for await (const message of messages) {
+    const unsent = all.slice(sent);
+    sent = all.length;
+    if (unsent.length > 0) yield* encodeFindings(unsent);
+    yield message;
+  }
+  if (all.length > sent) yield* encodeFindings(all.slice(sent));
 }
 
 function messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> {

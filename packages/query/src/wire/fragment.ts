@@ -368,6 +368,8 @@ const IS_RESUMED = 4;
 /** `HeldAggregation` and `onlyLastBefore` follow `Resumed`. They require cluster version 5. */
 const HAS_HELD = 8;
 const LOOKS_BACK = 16;
+/** Requires cluster version 6. */
+const REPORTS_FINDINGS = 32;
 
 /** The flags of `PathTags`. */
 const FILTERS_DEVICES = 1;
@@ -386,6 +388,7 @@ function writeProperties(out: ByteWriter, properties: Properties): void {
     (pathTags === undefined ? 0 : HAS_PATH_TAGS) +
     (resumed === undefined ? 0 : IS_RESUMED) +
     (held === undefined ? 0 : HAS_HELD) +
+    (properties.reportsFindings === true ? REPORTS_FINDINGS : 0) +
     (onlyLastBefore === undefined ? 0 : LOOKS_BACK);
   out.u8((needsPoint === true ? NEEDS_POINT : 0) + added);
   writeList(out, tagKeys ?? [], (key) => out.text(key));
@@ -420,6 +423,7 @@ function readProperties(input: ByteReader): Properties {
     hasProperties: true,
     ...(search && { search }),
     ...((flags & NEEDS_POINT) !== 0 && { needsPoint: true }),
+    ...((flags & REPORTS_FINDINGS) !== 0 && { reportsFindings: true }),
     ...(tagKeys.length > 0 && { tagKeys }),
     ...((flags & HAS_PATH_TAGS) !== 0 && { pathTags: readPathTags(input) }),
     ...((flags & IS_RESUMED) !== 0 && { resumed: readResumed(input) }),

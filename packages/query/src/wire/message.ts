@@ -12,6 +12,7 @@ import {
 } from "@ringtide/tsfile";
 import type { ReadBlocks } from "../api.ts";
 import { batchBytes, seriesTypeFrom } from "../columns.ts";
+import type { Finding } from "../findings.ts";
 import { LastBatch, type SentNames } from "../last-points.ts";
 import type { DevicesMessage, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
 import { readBatch, writeBatch } from "./batch.ts";
@@ -31,6 +32,8 @@ export type Message =
     }
   /** The group's block counts so far. */
   | { readonly kind: "blocks"; readonly blocks: ReadBlocks }
+  /** The findings since the previous such message. */
+  | { readonly kind: "findings"; readonly findings: readonly Finding[] }
   | RowsMessage
   | DevicesMessage
   | SetsMessage;
@@ -42,6 +45,8 @@ const COUNTS = 6;
 const POINTS = 7;
 /** Rows of a large SELECT LAST as `LastByDevice` (cluster version 4). */
 const POINTS_BY_DEVICE = 10;
+/** Sent only if the fragment has `reportsFindings`. */
+const FINDINGS = 11;
 /** The number of series to process before yielding to the event loop. */
 const SERIES_PER_MESSAGE = 1024;
 
@@ -127,6 +132,28 @@ export function encodeCounts({ inRange, decoded, rows, files }: BlockCounts): Ui
   return out.u53(inRange).u53(decoded).u53(rows).u53(files.size).finish();
 }
 
+export function* encodeFindings(findings: readonly Finding[]): Generator<Uint8Array> {
+  for (const part of batchesByPath(findings, SERIES_PER_MESSAGE, ({ device, measurement }) => device + measurement)) {
+    const out = new ByteWriter().u8(MESSAGE_VERSION).u8(FINDINGS);
+    writeList(out, part, ({ kind, device, measurement, time, values }) => {
+      out.text(kind).text(device).text(measurement).i64(time);
+      writeList(out, values, (value) => out.f64(value));
+    });
+    yield out.view();
+  }
+}
+
+function readFindings(input: ByteReader): Message {
+  const findings = readList(input, 24, () => ({
+    kind: input.text(),
+    device: input.text(),
+    measurement: input.text(),
+    time: input.i64(),
+    values: readList(input, 8, () => input.f64()),
+  }));
+  return { kind: "findings", findings };
+}
+
 export function decodeMessage(bytes: Uint8Array): Message {
   const input = new ByteReader(bytes, "query reply");
   const version = input.u8();
@@ -179,6 +206,7 @@ const READERS: Readonly<Record<number, (input: ByteReader) => Message>> = {
     kind: "blocks",
     blocks: { inRange: input.u53(), decoded: input.u53(), rows: input.u53(), files: input.u53() },
   }),
+  [FINDINGS]: readFindings,
   [POINTS]: readPoints,
   [POINTS_BY_DEVICE]: readPointsByDevice,
 };

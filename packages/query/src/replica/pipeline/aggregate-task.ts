@@ -3,6 +3,7 @@
 import { type Clock, type ComputeTask, RingtideError, type SharedFile, type TaskPorts } from "@ringtide/common";
 import { type ScanBatch, type TaskCounts, type TaskData, TaskReader, type TimeRange } from "@ringtide/engine";
 import { MemoryBudget, QueryPacer } from "../../budget.ts";
+import { type Finding, Findings } from "../../findings.ts";
 import type { AggregationState, CellBounds } from "../../operators/aggregation.ts";
 import { decodeFragment } from "../../wire/fragment.ts";
 import { type AggregatedShape, CellBuffer, gridOf } from "./cell-buffer.ts";
@@ -29,6 +30,8 @@ export interface AggregateOutput {
   /** One for each shape. */
   readonly states: readonly AggregationState[];
   readonly counts: TaskCounts | undefined;
+  /** A thread has no paths, so each `device` is a position among the devices of the task. */
+  readonly findings: readonly Finding[];
 }
 
 export const AGGREGATE_TASK: ComputeTask<AggregateInput, AggregateOutput> = {
@@ -47,7 +50,8 @@ export async function aggregateTask(
   const { signal } = new AbortController();
   const pacer = new TaskPacer(clock, signal, input.stop);
   const reader = new TaskReader(input.data, files, pacer, fragment.countsBlocks);
-  const context = { fragment, reader, budget: new MemoryBudget(fragment.maxMemoryBytes), signal, pacer };
+  const findings = new Findings();
+  const context = { fragment, reader, budget: new MemoryBudget(fragment.maxMemoryBytes), signal, pacer, findings };
   const distinct = input.shapes.map((sent): AggregatedShape => {
     const shape = compileShape(context, sent, fragment.predicate);
     const aligned = shape.aligned && { ...shape.aligned, paths: reader.devices };
@@ -75,7 +79,11 @@ export async function aggregateTask(
       texts.reserve(buffer.valueBytes - texts.usedBytes);
       if (pacer.isDue) await pacer.pace();
     }
-  return { states: distinct.map((shape) => buffer.aggregationOf(shape).state()), counts: reader.counts };
+  return {
+    states: distinct.map((shape) => buffer.aggregationOf(shape).state()),
+    counts: reader.counts,
+    findings: findings.all,
+  };
 }
 
 /** Ends the task at its next pause after the caller has set the flag. */

@@ -74,6 +74,7 @@ export async function aggregateOnThreads(
 
 interface RunningTask {
   readonly task: ScanTask;
+  readonly paths: readonly string[];
   readonly shapes: readonly AggregatedShape[];
   readonly bytes: number;
   readonly output: Promise<AggregateOutput>;
@@ -101,10 +102,12 @@ async function runParts(
   const fragment = new Uint8Array(threads.encoded);
   const running: RunningTask[] = [];
   const mergeFirst = async (): Promise<void> => {
-    const { task, shapes, bytes, output } = running[0] as RunningTask;
+    const { task, paths, shapes, bytes, output } = running[0] as RunningTask;
     const result = await output;
     throwIfAborted(signal);
     if (result.counts !== undefined && threads.blocks !== undefined) task.addCounts(result.counts, threads.blocks);
+    for (const finding of result.findings)
+      context.findings.add({ ...finding, device: paths[Number(finding.device)] as string });
     for (const [at, state] of result.states.entries()) {
       buffer.change(shapes[at] as AggregatedShape, (aggregation) => aggregation.merge(state));
       fit();
@@ -140,7 +143,7 @@ async function runParts(
       });
       // A failure is thrown when it is the task's turn.
       output.catch(() => undefined);
-      running.push({ task, shapes, bytes, output });
+      running.push({ task, paths: scan.paths, shapes, bytes, output });
     }
     while (running.length > 0) await mergeFirst();
   } finally {

@@ -1,0 +1,56 @@
+/*
+ * The hints that need no symptom in the first rows, unlike those of `hints.ts`. They follow from the statement and the
+ * schema, or from the points that operators report while the query runs.
+ */
+
+import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
+import { type Finding, MAX_FINDINGS } from "../findings.ts";
+import type { CheckedSelect, FindingSummary } from "./hint-probes.ts";
+import type { QueryRun } from "./reply.ts";
+
+/** Returns the text of a hint. It runs for every SELECT, so it examines the syntax before it makes a request. */
+type StatementCheck = (checked: CheckedSelect) => string | undefined | Promise<string | undefined>;
+
+const STATEMENT_CHECKS: readonly StatementCheck[] = [];
+
+/** Returns the hints for a statement and its subqueries. */
+export async function checkStatement(checked: CheckedSelect): Promise<readonly string[]> {
+  const inner = checked.select.subquery?.select;
+  const hints = inner === undefined ? [] : [...(await checkStatement({ ...checked, select: inner }))];
+  for (const check of STATEMENT_CHECKS) {
+    const result = check(checked);
+    const hint = result instanceof Promise ? await result : result;
+    if (hint !== undefined) hints.push(hint);
+  }
+  return hints;
+}
+
+/** The note for each kind of finding. One that starts with "hint: " goes only to callers that accept hints. */
+const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string | undefined>> = {};
+
+/** Returns the notes about the points that the query has read so far. */
+export function notesOnFindings(run: QueryRun, select: SelectStatement): readonly string[] {
+  if (run.findings.all.length === 0) return [];
+  const { precision, zone, sql } = run.options;
+  const notes: string[] = [];
+  for (const [kind, noteOn] of Object.entries(FINDING_NOTES)) {
+    const findings = run.findings.all.filter((finding) => finding.kind === kind);
+    if (findings.length === 0) continue;
+    const example = findings.reduce(earlierFinding);
+    const count = `${findings.length === MAX_FINDINGS ? "at least " : ""}${findings.length}`;
+    const place = `${seriesOf(example)} at ${formatTimestamp(example.time, precision, zone)}`;
+    const note = noteOn({ run, select, findings, count, example, place });
+    if (note !== undefined && (sql !== undefined || !note.startsWith("hint: "))) notes.push(note);
+  }
+  return notes;
+}
+
+/** The column of a subquery may have no device. */
+function seriesOf({ device, measurement }: Finding): string {
+  return device === "" ? measurement : `${device}.${measurement}`;
+}
+
+function earlierFinding(a: Finding, b: Finding): Finding {
+  if (a.time !== b.time) return a.time < b.time ? a : b;
+  return seriesOf(a) <= seriesOf(b) ? a : b;
+}
