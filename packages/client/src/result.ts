@@ -93,7 +93,7 @@ export class Result implements AsyncIterable<Row> {
   readonly descending: boolean;
   /** The kind of statement: "select", "insert", ... */
   readonly operation: string;
-  readonly notes: readonly string[];
+  readonly #firstNotes: readonly string[];
   #reader: ResultReader;
   readonly #statement: RunningStatement;
   readonly #asked: Asked;
@@ -110,12 +110,17 @@ export class Result implements AsyncIterable<Row> {
     this.hasTime = header.hasTime;
     this.descending = header.descending;
     this.operation = header.operation;
-    this.notes = header.notes;
+    this.#firstNotes = header.notes;
     this.#first = first;
     this.#lastNames = lastNames;
     this.#reader = reader;
     this.#asked = asked;
     this.#statement = statement;
+  }
+
+  /** Notes and hints for the user. Those about the points that a query reads are added at the end of the result. */
+  get notes(): readonly string[] {
+    return [...this.#firstNotes, ...(this.#reader.done?.notes ?? [])];
   }
 
   /** The number of rows written, for statements that write. */
@@ -222,7 +227,10 @@ export class Result implements AsyncIterable<Row> {
   /** As long as the application has seen no row, another node's result can take the place of this one. */
   async #readAll<T>(rowsOf: (batch: ColumnBatch) => readonly T[], maxRows = Number.POSITIVE_INFINITY): Promise<T[]> {
     const read = async (result: Result): Promise<{ rows: T[]; reader: ResultReader }> => {
-      if (result !== this && headerText(result) !== headerText(this))
+      if (
+        result !== this &&
+        headerText(result.columns, result.#firstNotes) !== headerText(this.columns, this.#firstNotes)
+      )
         throw new RingtideError("NET_CLOSED", "the repeated query has other columns or notes");
       const rows: T[] = [];
       let count = 0;
@@ -253,7 +261,7 @@ export class Result implements AsyncIterable<Row> {
 }
 
 /** What the application has already been told about a result. The notes say, for example, that it may be stale. */
-function headerText({ columns, notes }: Result): string {
+function headerText(columns: readonly ResultColumn[], notes: readonly string[]): string {
   // Hints depend on the latest rows and on a time limit, so they may differ between two runs.
   return JSON.stringify([columns, notes.filter((note) => !note.startsWith("hint: "))]);
 }

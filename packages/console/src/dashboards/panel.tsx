@@ -8,7 +8,7 @@ import { ResultPlot } from "../plot/result-plot.tsx";
 import { ticksOf } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
 import { ageText, sentence } from "../ui/format.ts";
-import { Badge, Empty, ErrorNotice, Loading } from "../ui/parts.tsx";
+import { Badge, Empty, ErrorNotice, HintText, isHint, Loading } from "../ui/parts.tsx";
 import { staleText } from "./readings.ts";
 import { usePanelResult } from "./results.ts";
 import { type ContentProps, ResultTable, Values } from "./values.tsx";
@@ -68,7 +68,11 @@ export function PanelView({ panel: saved, range, isWall = false, span, children 
   // Sensors that still report must not hide one that is silent.
   const oldest = state === "" && result?.oldest && staleText(result.nowMs - result.oldest.timeMs, panel);
   const staleNotes = oldest ? [`${oldest} (${result?.oldest?.series})`] : [];
-  const notes = [...staleNotes, ...(result?.notes ?? [])].map(sentence).join(" ");
+  const hints = result?.notes.filter(isHint) ?? [];
+  const notes = [...staleNotes, ...(result?.notes ?? [])]
+    .filter((note) => !isHint(note))
+    .map(sentence)
+    .join(" ");
   return (
     <article class={`panel panel-of-${panel.kind} ${state}`} style={{ "--span": span }} aria-label={panel.title}>
       <header>
@@ -76,6 +80,7 @@ export function PanelView({ panel: saved, range, isWall = false, span, children 
         {result?.hasOwnRange && <Badge tone="neutral">Own time range</Badge>}
         {state === "stale" && <Badge tone="warning">{stale}</Badge>}
         {oldest && <Badge tone="warning">Partly stale</Badge>}
+        {hints.length > 0 && <Badge tone="warning">May mislead</Badge>}
         {state === "outdated" && (
           <Badge tone="bad">{outdatedMs === undefined ? "Failed" : `Not updated for ${ageText(outdatedMs)}`}</Badge>
         )}
@@ -87,6 +92,11 @@ export function PanelView({ panel: saved, range, isWall = false, span, children 
         </p>
       )}
       {content ?? (error === undefined && <Loading />)}
+      {hints.map((hint) => (
+        <p key={hint} class="panel-note" title={hint}>
+          <HintText hint={hint} />
+        </p>
+      ))}
       {notes && (
         <p class="panel-note" title={notes}>
           {notes}

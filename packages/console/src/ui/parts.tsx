@@ -56,13 +56,29 @@ export function ErrorNotice({ error }: { readonly error: CallError }): JSX.Eleme
   );
 }
 
+export function isHint(note: string): boolean {
+  return note.startsWith("hint: ");
+}
+
+/** Sets off the statement that a hint ends with, so that it can be copied without a final period. */
+export function HintText({ hint }: { readonly hint: string }): JSX.Element {
+  const [, reason, statement] = /^(.*?: )((?:SELECT|CREATE) .*)$/is.exec(hint) ?? [];
+  if (reason === undefined) return <>{sentence(hint)}</>;
+  return (
+    <>
+      {reason.replace("hint", "Hint")}
+      <code>{statement}</code>
+    </>
+  );
+}
+
 /** The notes of a result or report: what the node left out or guessed. */
 export function Notes({ notes }: { readonly notes: readonly string[] }): JSX.Element {
   return (
     <>
       {notes.map((note) => (
-        <Notice key={note} tone="info">
-          {sentence(note)}
+        <Notice key={note} tone={isHint(note) ? "warning" : "info"}>
+          {isHint(note) ? <HintText hint={note} /> : sentence(note)}
         </Notice>
       ))}
     </>

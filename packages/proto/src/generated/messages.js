@@ -1401,6 +1401,7 @@ export const ringtide = $root.ringtide = (() => {
         v1.ExecuteDone = (function() {
 
             const ExecuteDone = function (properties) {
+                this.notes = [];
                 if (properties)
                     for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                         if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -1412,6 +1413,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteDone.prototype.served = "";
             ExecuteDone.prototype.redirect = null;
             ExecuteDone.prototype.expired = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            ExecuteDone.prototype.notes = $util.emptyArray;
 
             ExecuteDone.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1430,6 +1432,9 @@ export const ringtide = $root.ringtide = (() => {
                     $root.ringtide.v1.NodeAddress.encode(message.redirect, writer.uint32(34).fork(), _depth + 1).ldelim();
                 if (message.expired != null && $Object.hasOwnProperty.call(message, "expired") && (typeof message.expired === "object" ? message.expired.low || message.expired.high : message.expired !== 0))
                     writer.uint32(40).uint64(message.expired);
+                if (message.notes != null && message.notes.length)
+                    for (let i = 0; i < message.notes.length; ++i)
+                        writer.uint32(50).string(message.notes[i]);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1503,6 +1508,14 @@ export const ringtide = $root.ringtide = (() => {
                                 message.expired = value;
                             else
                                 delete message.expired;
+                            continue;
+                        }
+                    case 6: {
+                            if (wireType !== 2)
+                                break;
+                            if (!(message.notes && message.notes.length))
+                                message.notes = [];
+                            message.notes.push(reader.stringVerify());
                             continue;
                         }
                     }

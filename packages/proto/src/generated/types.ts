@@ -142,6 +142,8 @@ export interface ExecuteDone {
   readonly redirect: NodeAddress | null;
   /** The number of written rows that were already past their TTL. Queries do not return them. */
   readonly expired: number;
+  /** Further notes, about the points that the query has read. */
+  readonly notes: readonly string[];
 }
 export const ExecuteDone: MessageType<ExecuteDone> = messageType("ExecuteDone", ringtide.v1["ExecuteDone"] as never);
 

@@ -55,7 +55,13 @@ export async function* sendRows(
     }
     if (isFirst) onFirst();
     yield encodeMessage(ExecuteResponse, {
-      done: { rows: count, affected: 0, expired: expired?.rows, served: served() },
+      done: {
+        rows: count,
+        affected: 0,
+        expired: expired?.rows,
+        served: served(),
+        notes: [...(rows.finalNotes?.() ?? [])],
+      },
     });
   } finally {
     // The client may disconnect while the header is being sent, before the batches are read, so close them here.

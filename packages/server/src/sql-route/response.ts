@@ -47,13 +47,14 @@ export async function responseOf(result: StatementResult, parts: ResponseParts):
   const { rows } = result;
   const format = formatOf(shapeOf(result), parts.style);
   const notes = () => [...(parts.notesFallback ? fallbackNotes(result) : []), ...format.notes(), ...(rows.notes ?? [])];
-  const pieces = piecesOf(rows.batches, format, notes, new Pacer(parts.clock));
+  const allNotes = () => [...notes(), ...(rows.finalNotes?.() ?? [])];
+  const pieces = piecesOf(rows.batches, format, allNotes, new Pacer(parts.clock));
   const first = await pieces.next();
-  const sent = notes();
+  const sent = first.done === true ? allNotes() : notes();
   const headers = { "content-type": format.contentType, ...notesHeader(sent) };
   if (first.done === true) return { status: 200, headers, body: first.value };
   const body = bodyOf(first.value, pieces, format, parts);
-  const trailers = () => notesHeader(notes().filter((note) => !sent.includes(note)));
+  const trailers = () => notesHeader(allNotes().filter((note) => !sent.includes(note)));
   return { status: 200, headers, body, trailers };
 }
 

@@ -96,7 +96,10 @@ export async function workbookResponse(result: RowsResult, parts: ResponseParts)
     status: 200,
     headers: { "content-type": WORKBOOK_TYPE, ...notesHeader(sent) },
     body: body(),
-    trailers: () => notesHeader([...fallback(), ...sheet.notes].filter((note) => !sent.includes(note))),
+    trailers: () =>
+      notesHeader(
+        [...fallback(), ...sheet.notes, ...(result.rows.finalNotes?.() ?? [])].filter((note) => !sent.includes(note)),
+      ),
   };
 }
 

@@ -37,9 +37,11 @@ export async function openQuery(access: ClusterAccess, sql: string, signal: Abor
         await result.cancel();
         throw new SqlError("40001", "the columns of ringtide('…') changed during the statement: run it again");
       }
-      for (const note of result.notes) notice(note);
+      const { notes } = result;
+      for (const note of notes) notice(note);
       for await (const batch of kept ?? result.batches())
         yield { rows: batch.rows, vectors: scan.columns.map((at) => vectorOf(batch, at)) };
+      for (const note of result.notes.slice(notes.length)) notice(note);
     },
   };
 }

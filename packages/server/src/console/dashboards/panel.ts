@@ -51,7 +51,8 @@ export async function runPanel(request: ConsoleRequest): Promise<PanelResult> {
   const isCurrent = range.to + 1n >= now;
   const select = adapted(statement, kind, ownRange === undefined ? range : undefined, isCurrent);
   const hasLength = range.from <= range.to;
-  const table = await reader.read(select, kind !== "table" && !select.last && hasLength ? range : undefined);
+  const plotted = kind !== "table" && !select.last && hasLength ? range : undefined;
+  const table = await reader.read(select, { plotted, takesHints: true });
 
   const notes = new Set(table.notes);
   const lookUp: LookUp = async (subject, query) => {

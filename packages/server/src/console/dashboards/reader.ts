@@ -19,6 +19,13 @@ const MAX_PLOT_COLUMNS = 24;
 
 export type Table = Pick<PanelResult, "columns" | "rows" | "isReduced" | "isTruncated" | "notes">;
 
+interface ReadOptions {
+  /** A long result with times is downsampled over this range before it is truncated. */
+  readonly plotted?: TimeRange | undefined;
+  /** Only for the panel's own statement, because hints quote its text. */
+  readonly takesHints?: boolean;
+}
+
 export class PanelReader {
   readonly #request: ConsoleRequest;
   readonly #session: Session;
@@ -38,8 +45,7 @@ export class PanelReader {
     this.#pacer = new Pacer(clock);
   }
 
-  /** With `plotted`, a long result with times is downsampled over that range before it is truncated. */
-  async read(statement: Statement, plotted?: TimeRange): Promise<Table> {
+  async read(statement: Statement, { plotted, takesHints = false }: ReadOptions = {}): Promise<Table> {
     const { serving, signal } = this.#request;
     const result = await serving.sessions.perform(this.#session, statement, {
       sql: this.#sql,
@@ -48,6 +54,7 @@ export class PanelReader {
       timeoutMs: this.#leftMs(),
       consistency: this.#consistency,
       mixesDevices: true,
+      takesHints,
       signal,
     });
     assert(result.kind === "rows", "a statement that only reads returns rows");
@@ -90,7 +97,7 @@ export class PanelReader {
       rows,
       isReduced: sampler?.isReduced === true,
       isTruncated: limits.length > 0,
-      notes: [...notes, ...fallbackNotes(result), ...(result.rows.notes ?? [])],
+      notes: [...notes, ...fallbackNotes(result), ...(result.rows.notes ?? []), ...(result.rows.finalNotes?.() ?? [])],
     };
   }
 
