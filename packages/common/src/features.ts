@@ -176,6 +176,8 @@ export const FEATURES = {
   echoedPings: 6,
   /** The record of a backup can replace one that a wrong clock has dated in the future. */
   correctedBackupTimes: 6,
+  /** `coalesce`, `corr`, `moving_average` by duration, OVER and reference series, also in stored statements. */
+  fleetComparisons: 6,
   /** Replicas report the points that a note of the result is about. */
   queryFindings: 6,
 } as const;

@@ -1,6 +1,6 @@
 import { editDistance, TICKS_PER_MS } from "@ringtide/common";
 import type { IToken } from "chevrotain";
-import type { ParseOptions, Place } from "./ast.ts";
+import type { ParseOptions, PathText, Place } from "./ast.ts";
 import { callWith, type Input, inputOf } from "./calls.ts";
 import type { FunctionEntry, ParameterEntry } from "./catalogue/entry.ts";
 import { isSpan } from "./conditions.ts";
@@ -78,6 +78,8 @@ export function functionCallOf(
   if (options.syntax?.hasSubqueries === false && OWN_FUNCTIONS.has(word.image.toLowerCase())) refuseUnknown(word);
   if (name === "time_shift") return timeShiftOf({ inputs, parameters, type }, place, options);
   checkCount(word, entry, inputs.length);
+  const span = name === "moving_average" && parameters.length === 0 && type === undefined ? inputs[1] : undefined;
+  if (span?.kind === "series" && isSpan(span)) return movingAverageOf(inputs[0] as Operand, span.path, place, options);
   const written = new Map<string, string>();
   const positional = entry.positional === undefined ? undefined : inputs[entry.takes.length];
   const argument = positional && positionalOf(name, positional, options);
@@ -125,9 +127,23 @@ function timeShiftOf({ inputs, parameters, type }: Arguments, place: Place, opti
   });
 }
 
+/** `moving_average(x, 1h)`. A duration with days also gets the zone whose clock measures it. */
+function movingAverageOf(input: Operand, span: PathText, place: Place, options: ParseOptions): Operand {
+  const { months, days = 0, ticks } = locate(span.place, () => parseDuration(span.text, options));
+  if (months > 0 || ticks === 0n)
+    refuse(span.place, "the duration of moving_average must have a fixed length above 0, such as 1h or 30d");
+  const parameters = new Map([["duration", String(ticks)]]);
+  if (days > 0) parameters.set("zone", options.zone).set("precision", options.precision);
+  return callWith("moving_average", [argumentOf(input, true, options)], place, {
+    parameters,
+    shownParameters: [span.text],
+  });
+}
+
 /** True if an argument that looks like a number or a date is the name of a series, as in `abs(5)`. */
 function namesSeries(name: FunctionName, input: Operand, at: number): boolean {
   if (name === "max_by" || name === "min_by") return !isTime(input);
+  if (name === "coalesce") return input.kind === "string";
   if (name === "pow" || name === "atan2") return input.kind === "string";
   return at === 0 || isAggregate(name);
 }

@@ -9,9 +9,8 @@ export type NewerPart = readonly [string, Feature];
 
 /** Returns the function, synonym or parameter of a SELECT that needs the highest cluster version. */
 export function newerFunctionOf(select: SelectStatement): NewerPart | undefined {
-  if (select.subquery !== undefined) return ["a subquery", "heldValues"];
-  if (select.newerSyntax !== undefined) return [select.newerSyntax, "heldValues"];
-  let newest: NewerPart | undefined;
+  const syntax = select.subquery === undefined ? select.newerSyntax : "a subquery";
+  let newest: NewerPart | undefined = syntax === undefined ? undefined : [syntax, "heldValues"];
   for (const call of allCallsIn(select)) {
     const part = newerPartOfCall(call);
     if (part !== undefined && (newest === undefined || FEATURES[part[1]] > FEATURES[newest[1]])) newest = part;
@@ -20,13 +19,16 @@ export function newerFunctionOf(select: SelectStatement): NewerPart | undefined 
 }
 
 function allCallsIn(select: SelectStatement): readonly Call[] {
-  const inner = select.alignByTags?.subqueries?.selects ?? [];
+  const inner =
+    select.subquery === undefined ? (select.alignByTags?.subqueries?.selects ?? []) : [select.subquery.select];
   return [...expressionsOf(select).flatMap(callsIn), ...inner.flatMap(allCallsIn)];
 }
 
 function newerPartOfCall({ function: name, typed, parameters }: Call): NewerPart | undefined {
   const entry = entryOf(name);
   const called = calledName(name, typed);
+  if (name === "moving_average" && parameters?.has("duration"))
+    return ["moving_average with a duration", "fleetComparisons"];
   if (called === "first" || called === "last") return [`the function ${called}`, "heldValues"];
   if (entry.since !== undefined || called !== name) return [`the function ${called}`, entry.since ?? "tagSets"];
   for (const key of parameters?.keys() ?? []) {

@@ -21,6 +21,8 @@ const OF_WINDOWS = [
   "sum(difference(v))",
   "moving_average(sum(v), 4)",
   "lag(sum(v), 3)",
+  "moving_average(sum(v), 9s)",
+  "coalesce(difference(sum(v)), 0)",
   "difference(sum(difference(v)))",
 ];
 const OF_ROWS = [
@@ -29,6 +31,7 @@ const OF_ROWS = [
   "difference(difference(v))",
   "difference(moving_average(v, 4))",
   "lag(v, 3)",
+  "moving_average(v, 7s)",
   "change_points(v)",
   "time_difference(change_points(v)) * 1",
   "diff(v, 'ignoreNull'='false')",

@@ -42,7 +42,9 @@ function fitted(expression: BoundExpression): Typed {
 
 function fittedCall(call: Call): Typed {
   if (call.function === "case of") return fittedCall(withConditions(call));
-  const known = call.inputs.map(fitted);
+  const all = call.inputs.map(fitted);
+  // A missing series must not change the type of the other arguments.
+  const known = call.function === "coalesce" && !all.every(isMissing) ? all.filter((input) => !isMissing(input)) : all;
   let refusal: unknown;
   for (const wanted of known.some(isMissing) ? TYPES : TYPES.slice(0, 1)) {
     const inputs = known.map((input, at) => (isMissing(input) ? missingInput(call, at, wanted) : input));
@@ -67,6 +69,7 @@ function fittedCall(call: Call): Typed {
 /** True if missing series make the call null in every row. */
 function hasNoValue(name: FunctionName, inputs: readonly Typed[]): boolean {
   if (name === "case") return inputs.every((input, at) => isMissing(input) || (at % 2 === 0 && at < inputs.length - 1));
+  if (name === "coalesce") return inputs.every(isMissing);
   return !TAKES_NULL.includes(name) && inputs.some(isMissing);
 }
 

@@ -9,6 +9,7 @@ export const TAKES_NULL: readonly FunctionName[] = [
   "is null",
   "case",
   "case of",
+  "coalesce",
   "concat",
   "const",
   "e",

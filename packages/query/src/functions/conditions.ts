@@ -1,5 +1,5 @@
 import { assert } from "@ringtide/common";
-import { type Comparison, FLIPPED } from "@ringtide/sql";
+import { type Comparison, FLIPPED, resultTypeOf } from "@ringtide/sql";
 import {
   type BytesType,
   type Column,
@@ -9,13 +9,15 @@ import {
   hasBytes,
   isBytesType,
   rowsOf,
+  seriesTypeNamed,
   storedType,
+  typeName,
 } from "@ringtide/tsfile";
 import { compareColumns } from "./compare-columns.ts";
 import { compareColumn, typedComparison } from "./comparisons.ts";
 import { hasValue, type Input, inBoth, type Kernel, ofColumns, type Preparation, withoutUnfit } from "./kernel.ts";
 import { listTest } from "./membership.ts";
-import { doublesIn } from "./numbers.ts";
+import { doublesIn, halvesOf } from "./numbers.ts";
 import { textsIn } from "./rows/texts.ts";
 import { TextWriter } from "./text-writer.ts";
 
@@ -153,6 +155,34 @@ export const caseWhen: Preparation = (inputs) => {
   const doubles = positions.filter((at) => isValue(at, inputs.length));
   return { ...ofColumns(positions, chosenNumbers), doubles };
 };
+
+/** Implements coalesce with the kernels of CASE. The condition of each value is that it is present. */
+export const coalesce: Preparation = (inputs) => {
+  const named = inputs.map(({ type, name }) => ({ type: typeName(type), name }));
+  const stored = storedType(seriesTypeNamed(resultTypeOf("coalesce", named)));
+  const choose = isBytesType(stored) ? chosenBytes(stored) : chosenValues(stored);
+  const kernel: Kernel = (columns, batch, allocate) => {
+    const values = new Uint8Array(batch.rows).fill(1);
+    const pairs = columns.flatMap((column): Column[] => [
+      { type: DataType.BOOLEAN, values, present: column.present },
+      stored === DataType.INT64 ? toInt64(column) : column,
+    ]);
+    return choose(pairs, batch, allocate);
+  };
+  const positions = [...inputs.keys()];
+  return { ...ofColumns(positions, kernel), doubles: stored === DataType.DOUBLE ? positions : [] };
+};
+
+function toInt64(column: Column): Column {
+  if (column.type !== DataType.INT32) return column;
+  const values = new BigInt64Array(column.values.length);
+  const halves = halvesOf(values);
+  for (let row = 0; row < values.length; row++) {
+    halves[row * 2] = column.values[row] as number;
+    halves[row * 2 + 1] = (column.values[row] as number) >> 31;
+  }
+  return { type: DataType.INT64, values, present: column.present };
+}
 
 function isValue(at: number, count: number): boolean {
   return at % 2 === 1 || at === count - 1;

@@ -4,6 +4,7 @@ import { inBoth } from "./kernel.ts";
 import { changesOf, differencesOf, doubleChangesOf } from "./neighbours/differences.ts";
 import { indicator } from "./neighbours/indicators.ts";
 import { lag } from "./neighbours/lag.ts";
+import { movingAverageByDuration } from "./neighbours/moving-duration.ts";
 import {
   type Alongside,
   cumulativeSum,
@@ -31,7 +32,8 @@ export const NEIGHBOUR_FUNCTIONS = {
     return parameters.get("ignoreNull")?.toLowerCase() === "false" ? onlyNextTo(differences) : differences;
   },
   change_points: ofValues(changesOf),
-  moving_average: movingAverage,
+  moving_average: (parameters, onBuffered) =>
+    parameters.has("duration") ? movingAverageByDuration(parameters, onBuffered) : movingAverage(parameters),
   cumulative_sum: cumulativeSum,
   lag,
   indicator,

@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import type { AggregateName, ChoiceFunctionName, FunctionName, Literal } from "@ringtide/sql";
-import { and, caseWhen, comparison, isNull, membership, not, or } from "./conditions.ts";
+import { and, caseWhen, coalesce, comparison, isNull, membership, not, or } from "./conditions.ts";
 import type { Preparation } from "./kernel.ts";
 import { cast } from "./rows/casts.ts";
 import { constantOf, e, pi } from "./rows/constants.ts";
@@ -41,6 +41,7 @@ export const ROW_FUNCTIONS = {
   like,
   regexp,
   case: caseWhen,
+  coalesce,
   "+": numbers.plus,
   "-": numbers.minus,
   "*": numbers.times,

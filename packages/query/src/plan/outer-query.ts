@@ -141,7 +141,10 @@ export function rangeOfResult({ source: { range, windows } }: Plan): TimeRange {
 /** Throws if a query needs the times of its input. */
 export function checkWithoutTime(select: SelectStatement): void {
   const calls = callsOf(select).filter((call) => !isGroupKey(call));
-  const call = calls.find(({ function: name }) => NEEDS_TIME.has(name) || entryOf(name).kind === "choice");
+  const call = calls.find(
+    ({ function: name, parameters }) =>
+      NEEDS_TIME.has(name) || parameters?.has("duration") || entryOf(name).kind === "choice",
+  );
   const expressions = [...expressionsOf(select), ...callsOf(select).flatMap(({ inputs }) => inputs)];
   const usesTime =
     expressions.some(({ kind }) => kind === "time") || select.fill.some(({ method }) => method === "linear");

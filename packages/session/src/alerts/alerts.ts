@@ -14,6 +14,7 @@ import { on, type StatementOf } from "../access/needs.ts";
 import { maySee, requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
+import { newerPartOf } from "../queries.ts";
 import type { AlertMessage, Delivery } from "../receivers.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
@@ -58,8 +59,12 @@ export class Alerts {
     const { sql } = request;
     requireLength(sql, "alert");
     await requireFeature(cluster, "alerts", "alerts can be created");
+    const rule = new Rule(statement, sql);
+    // Every node parses the stored text, and any of them may run it.
+    const [what, feature] = newerPartOf(rule.selectAt(0n, rule.columns)) ?? [];
+    if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
     await requireAgreedMs(this.#options);
-    const notes = await checkNewRule(this.#options, this.#parts, new Rule(statement, sql), session, request);
+    const notes = await checkNewRule(this.#options, this.#parts, rule, session, request);
     const warnings = await this.#checkReceiver(session, receiver);
     const order = {
       name,

@@ -1,3 +1,4 @@
+import { type Precision, TICKS_PER_MS } from "@ringtide/common";
 import { later, usesHeldValues } from "@ringtide/query";
 import {
   type Call,
@@ -18,6 +19,8 @@ export interface Dependence {
   readonly select: SelectStatement;
   /** How many earlier values of each column are needed. Only moving_average and lag need more than one. */
   readonly values: number;
+  /** For moving_average with a duration: all values of this many earlier ticks are needed too. */
+  readonly durationTicks?: bigint;
   /** True for `lag` of windows, which also has a value where its input has none. */
   readonly countsRows?: boolean;
   /** Set only for FILL(previous), which needs the value even if the column has none in the run's rows. */
@@ -58,6 +61,7 @@ export function dependencesOf(
         ...(select.groupBy === undefined ? rowSources : []),
       ]),
       values: level.reduce((most, call) => Math.max(most, earlierValuesOf(call)), 1),
+      durationTicks: level.map(durationTicksOf).reduce(later),
       countsRows: select.groupBy !== undefined && level.some((call) => call.function === "lag"),
     }));
   const aggregates = calls.filter((call) => isAggregate(call.function));
@@ -100,6 +104,15 @@ export function selecting(select: SelectStatement, expressions: readonly Express
 
 function earlierValuesOf({ parameters }: Call): number {
   return Number(parameters?.get("rows") ?? Number(parameters?.get("points") ?? 0) - 1);
+}
+
+/** Local days are longer when the clock goes back. */
+const CLOCK_CHANGE_MS = 2n * 3_600_000n;
+
+function durationTicksOf({ parameters }: Call): bigint {
+  const precision = parameters?.get("precision") as Precision | undefined;
+  const margin = precision === undefined ? 0n : CLOCK_CHANGE_MS * TICKS_PER_MS[precision];
+  return BigInt(parameters?.get("duration") ?? 0) + margin;
 }
 
 function looksBack(call: Call): boolean {

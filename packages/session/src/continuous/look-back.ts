@@ -65,7 +65,7 @@ const MAX_QUERIES = 100;
 /** The run reads shortly after the search, when slightly more has expired. */
 export const EXPIRY_MARGIN_MS = 250;
 /** Functions that can return a value where their first series is null. */
-const TAKING_NULL: ReadonlySet<string> = new Set(["case", "concat", "or", "and", "is null"]);
+const TAKING_NULL: ReadonlySet<string> = new Set(["case", "coalesce", "concat", "or", "and", "is null"]);
 
 /**
  * Finds how far before its rows a run must read, for functions such as `difference` and for FILL(previous). It queries
@@ -110,7 +110,9 @@ export class LookBack {
       reach === undefined ? MIN_TIME : start - reach,
     );
     const isWindowed = statement.body.select.groupBy !== undefined;
-    let wanted = start - (isWindowed ? 1n : roughTicks(statement.every, options.precision));
+    const { durationTicks = 0n } = dependence;
+    this.hasGivenUp ||= durationTicks > 0n && limit !== undefined && start - durationTicks < floor;
+    let wanted = start - later(durationTicks, isWindowed ? 1n : roughTicks(statement.every, options.precision));
     for (;;) {
       const from = grid.floor(earlier(later(wanted, floor), start));
       this.earliest = earlier(this.earliest, from);
@@ -140,9 +142,18 @@ export class LookBack {
     }
   }
 
+  /** A moving average that reaches back to expired points is written once, but never recomputed. */
+  #addExpiredMeans(result: Map<string, bigint>, durationTicks: bigint, columns: readonly Seen[]): void {
+    for (const { scope, edge } of columns) {
+      if (edge === undefined) continue;
+      const from = earlier(edge + durationTicks, this.#parts.newFrom);
+      result.set(scope, later(from, result.get(scope) ?? from));
+    }
+  }
+
   /** Reads the columns of a dependence. Their values are correct from `from` on, and needed from `start` on. */
   async #scan(
-    { select, values, fill, countsRows }: Dependence,
+    { select, values, fill, countsRows, durationTicks = 0n }: Dependence,
     beginning: Beginning,
     from: bigint,
     start: bigint,
@@ -157,6 +168,7 @@ export class LookBack {
     const finishCurrent = (): void => {
       const lacking = current?.columns.filter(({ isNeeded, first = start }) => isNeeded && first >= start) ?? [];
       this.#addExpired(result.rightFrom, fill, lacking);
+      if (durationTicks > 0n) this.#addExpiredMeans(result.rightFrom, durationTicks, current?.columns ?? []);
       const findable = lacking.filter(({ isPartial }) => !isPartial).map(({ series }) => series);
       if (findable.length > 0) result.findable.set(current?.device, findable);
     };

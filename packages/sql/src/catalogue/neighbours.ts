@@ -76,7 +76,8 @@ export const NEIGHBOUR_FUNCTIONS = {
     parameters: { points: { kind: "whole number", least: 1, most: 100_000 } },
     positional: "points",
     result: "DOUBLE",
-    about: "mean of the last `points` values; null until there are that many",
+    about:
+      "mean of the last `points` values; null until there are that many. `moving_average(s, 1h)` averages those of the last hour",
     example: "moving_average(s, 4)",
   },
   cumulative_sum: {

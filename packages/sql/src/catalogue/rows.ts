@@ -1,4 +1,5 @@
-import { ANYTHING, DATA_TYPES, NUMBERS } from "../data-types.ts";
+import { RingtideError } from "@ringtide/common";
+import { ANYTHING, DATA_TYPES, NUMBERS, TEXTS, WHOLE_NUMBERS } from "../data-types.ts";
 import type { FunctionEntries, ResultRule } from "./entry.ts";
 import { NUMBER_FUNCTIONS } from "./numbers.ts";
 import { TEXT_FUNCTIONS } from "./texts.ts";
@@ -7,6 +8,19 @@ import { TIME_FUNCTIONS } from "./times.ts";
 const typeParameter: ResultRule = (_, parameters) => {
   const name = parameters.get("type")?.toUpperCase();
   return DATA_TYPES.find((type) => type === name) ?? "TEXT";
+};
+
+/** Unlike CASE, coalesce keeps integers exact. */
+const typeOfCoalesce: ResultRule = (types) => {
+  const [first = "DOUBLE"] = types;
+  if (types.every((type) => type === first)) return first;
+  if (types.every((type) => WHOLE_NUMBERS.types.includes(type))) return "INT64";
+  if (types.every((type) => NUMBERS.types.includes(type))) return "DOUBLE";
+  if (types.every((type) => TEXTS.types.includes(type))) return "TEXT";
+  throw new RingtideError(
+    "SQL_SEMANTIC",
+    `coalesce cannot mix ${[...new Set(types)].join(" and ")}: convert its arguments to one type with cast`,
+  );
 };
 
 /** Arithmetic operators and scalar functions, which need only the values of one row. */
@@ -56,6 +70,16 @@ export const ROW_FUNCTIONS = {
     result: "BOOLEAN",
     about: "whether the value is at least `threshold`",
     example: "on_off(s, 'threshold'='5')",
+  },
+  coalesce: {
+    kind: "row",
+    number: 60,
+    since: "fleetComparisons",
+    takes: [ANYTHING],
+    more: true,
+    result: typeOfCoalesce,
+    about: "first argument that is not null",
+    example: "coalesce(s, 0)",
   },
   ...TEXT_FUNCTIONS,
   ...TIME_FUNCTIONS,

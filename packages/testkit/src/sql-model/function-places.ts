@@ -63,6 +63,7 @@ const CALLS: Partial<Readonly<Record<FunctionName, string>>> = {
   bitwise_and: "bitwise_and(#, @)",
   bitwise_or: "bitwise_or(#, @)",
   bitwise_xor: "bitwise_xor(#, @)",
+  coalesce: "coalesce(#, @)",
   pow: "pow(#, @)",
   atan2: "atan2(1, #)",
   max_by: "max_by(#, l2)",
