@@ -43,3 +43,13 @@ export const OWN_SERIES = "";
 export const LENGTH_ITEM = -2;
 /** The item of the column that is true for the rows with a point, and false for those that only begin an interval. */
 export const POINT_ITEM = -3;
+
+/**
+ * The parameter that the planner adds to `integral` of held values. With `intervals`, a second input has the length of
+ * each row's interval. With `steps`, a value holds until the next row.
+ */
+export const INTEGRAL_RULE = "rule";
+
+export function integratesIntervals(parameters: ReadonlyMap<string, string> | undefined): boolean {
+  return parameters?.get(INTEGRAL_RULE) === "intervals";
+}

@@ -22,7 +22,6 @@ export { findTagSets } from "./coordinator/execute.ts";
 export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts";
 export { findMeasurements, findNamedSeries, type NamedSeries } from "./coordinator/named-series.ts";
 export { closestName, hintOnKeys, NO_SERIES, withShortPaths } from "./coordinator/notes.ts";
-export { withHeldIntervals } from "./expressions/held.ts";
 export { compileRegexp } from "./functions/rows/regexp.ts";
 export { LastBatch } from "./last-points.ts";
 export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";

@@ -2,13 +2,14 @@
 import { TICKS_PER_MS } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import { nameOf } from "./access.ts";
-import type { Call, CreateAlertStatement, Expression, ParseOptions, PathText, Place } from "./ast.ts";
+import type { CreateAlertStatement, Expression, ParseOptions, PathText, Place } from "./ast.ts";
 import { operandOf } from "./calls.ts";
 import { newName, type WrittenSpan } from "./continuous.ts";
 import { callOf, callsIn, seriesIn } from "./expressions.ts";
 import type { Arguments } from "./function-calls.ts";
 import { entryOf, type FunctionName, isAggregate, OF_ROWS } from "./functions.ts";
 import { checkRows } from "./items.ts";
+import { aggregatesLocf } from "./locf-aggregates.ts";
 import { type Operand, pathOf, placeOf } from "./operand.ts";
 import { nodesOfTarget } from "./targets.ts";
 import { quote, refuse } from "./tokens.ts";
@@ -107,12 +108,6 @@ export function silentMeasurement(condition: Expression): string | undefined {
   const isZero = zero?.kind === "constant" && zero.value.kind === "integer" && zero.value.value === 0n;
   const input = isZero && count?.kind === "call" && count.function === "count" ? count.inputs[0] : undefined;
   return input?.kind === "series" ? input.path.text : undefined;
-}
-
-/** True for an aggregate such as `min_value(locf(x))`. In an alert, it includes the value from before the window. */
-export function aggregatesLocf(aggregate: Call): boolean {
-  const held = callsIn(aggregate).filter((call) => call.function === "locf" && call.inputs[0]?.kind === "series");
-  return entryOf(aggregate.function).reads === undefined && held.length === seriesIn(aggregate).length;
 }
 
 /** The aggregates whose result does not depend on how often a held value is repeated. */

@@ -100,6 +100,8 @@ export interface Holding {
   readonly shownParameters?: readonly string[];
   /** Set in the argument of an aggregate over held values, which combines only series of the same device. */
   readonly isPerDevice?: true;
+  /** Set in the argument of an aggregate such as `max(locf(x))`, which also reads the rows that only begin an interval. */
+  readonly isOverTime?: true;
 }
 
 export type Expression =

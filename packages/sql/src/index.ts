@@ -1,4 +1,4 @@
-export { aggregatesLocf, RECEIVER_NAME, silentMeasurement } from "./alerts.ts";
+export { RECEIVER_NAME, silentMeasurement } from "./alerts.ts";
 export * from "./ast.ts";
 export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./back-quotes.ts";
 export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./calendar.ts";
@@ -43,6 +43,7 @@ export { hasEpisodes, hasValueGroups, isGroupKey } from "./group-keys.ts";
 export { type SetInto, setIntoOf } from "./into-sets.ts";
 export { mayNeedConfirmation, warningBefore } from "./large-deletions.ts";
 export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./local-clock.ts";
+export { aggregatesLocf, aggregatesLocfOverTime, readsPoints } from "./locf-aggregates.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
 export { fixTime } from "./moved-time.ts";
 export { oneLine } from "./one-line.ts";

@@ -6,6 +6,7 @@ import { callOf, callsIn, isDevice, isTimeName, seriesIn } from "./expressions.t
 import { entryOf, type FunctionName, isAggregate, isChoice } from "./functions.ts";
 import { groupKey, isGroupKey, type KeyClause } from "./group-keys.ts";
 import { isAggregated } from "./items.ts";
+import { aggregatesLocfOverTime } from "./locf-aggregates.ts";
 import type { Clause, SelectParts } from "./select.ts";
 import { quote, refuse } from "./tokens.ts";
 import { WINDOW_END } from "./window-items.ts";
@@ -154,6 +155,7 @@ function withKeys(parts: SelectParts, name: KeyClause): SelectParts {
     if (expression.kind === "time" && !hasTime)
       refuse(place, `the rows of ${subject} have no time: use min_time(s1), or GROUP BY time(1d) or EPISODE`);
     if (expression.kind !== "call") return expression;
+    if (aggregatesLocfOverTime(expression)) return expression;
     checkFunction(expression.function, subject, episode !== undefined, expression.place ?? place);
     if (isAggregate(expression.function)) return expression;
     return { ...expression, inputs: expression.inputs.map((input) => replace(input, aliases)) };
@@ -293,7 +295,7 @@ function checkFunction(name: FunctionName, subject: string, isEpisode: boolean, 
   if (name === "rate") unsupported("write increase(s1) / duration(s1)");
   if (isEpisode) return;
   // These connect consecutive rows, but the rows of other groups lie between those of a group.
-  if (name === "integral") unsupported("write time_weighted_avg(s1) * duration(s1)");
+  if (name === "integral") unsupported("write integral(locf(s1))");
   if (name === "count_if") unsupported("count the rows of GROUP BY EPISODE in a subquery");
   if (isChoice(name)) unsupported("groups do not follow each other in time, so use only time windows or EPISODE");
 }

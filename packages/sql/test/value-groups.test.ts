@@ -17,7 +17,7 @@ it.each([
   ["__endTime, avg(s)", "GROUP BY a", "needs GROUP BY time() or EPISODE"],
   ["__endTime, avg(s)", "GROUP BY a, time(1h) ORDER BY __endTime", "use time"],
   ["rate(s)", "GROUP BY EPISODE(a)", "increase(s1) / duration(s1)"],
-  ["integral(s)", "GROUP BY a", "time_weighted_avg(s1) * duration(s1)"],
+  ["integral(s)", "GROUP BY a", "integral(locf(s1))"],
   ["difference(avg(s))", "GROUP BY a, time(1h)", "does not support difference"],
   ["avg(s)", "GROUP BY EPISODE(a), time(1d)", "to divide episodes"],
   ["avg(s)", "GROUP BY EPISODE(a), TAGS(k)", "each device has its own episodes"],

@@ -51,6 +51,7 @@ describe("held values in continuous queries", () => {
       ["avg(kwh)", "::(v)", "locf(state) = 's1'", `${windows} FILL(previous) ALIGN BY DEVICE`],
       ["time_weighted_avg(kwh)", "::(v)", "state = 's1'", `${windows} FILL(previous) ALIGN BY DEVICE`],
       ["difference(increase(kwh))", "::(v)", "hour(time) = 1", `${windows} ALIGN BY DEVICE`],
+      ["max(locf(kwh)), first(locf(state)), integral(locf(kwh), 1ms)", "::(m, f, i)", "", `${windows} ALIGN BY DEVICE`],
       ["locf(*)", "::(::)", "", "ALIGN BY DEVICE"],
       ["difference(locf(kwh)), state", "::(v, s)", "", "ALIGN BY DEVICE"],
       ["time_difference(locf(state)), kwh", "::(t, v)", "", "ALIGN BY DEVICE"],

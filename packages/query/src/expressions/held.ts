@@ -42,13 +42,15 @@ export function withHeldSeries(expression: Expression): Expression {
 
 /**
  * Makes an aggregate of `locf` see every interval of the range instead of only its points, and thus the value from
- * before the range. The query must also have an aggregate such as `duration`, or it has no intervals.
+ * before a window. It takes a result of `withHeldSeries`.
  */
-export function withHeldIntervals(aggregate: Call): Expression {
-  return mapSeries(withHeldSeries(aggregate), (path) => ({
-    ...path,
-    holding: { ...LATEST_VALUE, ...path.holding, isPerDevice: true },
-  }));
+export function withHeldIntervals(aggregate: Call, isPerDevice: boolean): Call {
+  const overTime = (path: PathText): PathText => {
+    const { isPerDevice: _, ...holding } = path.holding ?? LATEST_VALUE;
+    return { ...path, holding: { ...holding, isOverTime: true, ...(isPerDevice && { isPerDevice }) } };
+  };
+  const inputs = aggregate.function === "integral" ? aggregate.inputs.map(fromFirstPoint) : aggregate.inputs;
+  return { ...aggregate, inputs: inputs.map((input) => mapSeries(input, overTime)) };
 }
 
 /** The `typed` name of the CASE that `fromFirstPoint` adds. Column names show only its result. */
@@ -73,7 +75,7 @@ function mayReplaceNull(argument: Expression): boolean {
   const hasNoSeries = (input: Expression): boolean => seriesIn(input).every(({ isTag }) => isTag === true);
   return callsIn(argument).some(
     ({ function: name, inputs }) =>
-      ["is null", "case", "case of"].includes(name) || (name === "or" && inputs.some(hasNoSeries)),
+      ["is null", "case", "case of", "coalesce"].includes(name) || (name === "or" && inputs.some(hasNoSeries)),
   );
 }
 
@@ -120,7 +122,7 @@ export function isSingleName({ text, isTag }: PathText): boolean {
 }
 
 /** The calls that may be true although one of their series is missing. */
-const ACCEPTS_NULL = ["or", "not", "is null", "case", "case of"];
+const ACCEPTS_NULL = ["or", "not", "is null", "case", "case of", "coalesce"];
 
 /**
  * True if an aggregate or its argument has a result only for the devices that have its first series. A replica can then

@@ -13,6 +13,7 @@ import {
   type Value,
   valuesIn,
 } from "@ringtide/tsfile";
+import { integratesIntervals } from "../held-model.ts";
 import { type Hold, InputAccumulators, InputRows } from "./accumulator.ts";
 import { Count, EndPoint, Extreme, ExtremePoint, type Sign, Sum, Variance, WeightedSum } from "./array-accumulators.ts";
 import { doublesOf, NumberWriter } from "./numbers.ts";
@@ -21,6 +22,7 @@ import {
   type CellObject,
   DistinctValues,
   FilledRows,
+  IntervalArea,
   ObjectAccumulator,
   RankedValues,
   TrueRuns,
@@ -124,7 +126,11 @@ const AGGREGATES: Readonly<Record<AggregateName, Aggregate>> = {
       new RankedValues(hold, Number(parameters.get("percent")), type === DataType.INT64),
     needsCoordinator: true,
   },
-  integral: { create: ({ parameters }) => new Area(parameters), needsCoordinator: true, spansWindows: true },
+  integral: {
+    create: ({ parameters }) => (integratesIntervals(parameters) ? new IntervalArea(parameters) : new Area(parameters)),
+    needsCoordinator: true,
+    spansWindows: true,
+  },
   count_if: { create: ({ parameters }) => new TrueRuns(parameters), needsCoordinator: true },
   count_time: { create: () => new FilledRows(), needsCoordinator: true },
   max_by: { create: () => new ValueAtExtreme(true), needsCoordinator: true },

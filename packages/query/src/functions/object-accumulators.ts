@@ -11,6 +11,7 @@ import {
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
+import { INTEGRAL_RULE } from "../held-model.ts";
 import type { Accumulator, Hold, InputRows, WindowSpan } from "./accumulator.ts";
 import { comesBefore, type Key, keysOf } from "./order.ts";
 
@@ -250,6 +251,8 @@ interface Point {
 export class Area implements CellObject {
   /** In ticks. */
   readonly #unit: number;
+  /** True if a value holds until the next point, instead of approaching it. */
+  readonly #hasSteps: boolean;
   #sum = 0;
   #last: Point | undefined;
   #window: WindowSpan | undefined;
@@ -261,6 +264,7 @@ export class Area implements CellObject {
 
   constructor(parameters: ReadonlyMap<string, string>) {
     this.#unit = Number(parameters.get("unit"));
+    this.#hasSteps = parameters.get(INTEGRAL_RULE) === "steps";
     assert(this.#unit > 0, "a call of integral has its unit in ticks");
   }
 
@@ -303,7 +307,7 @@ export class Area implements CellObject {
     assert(last !== undefined && this.#window !== undefined, "the previous window is linked and has a point");
     const time = this.#window.last + 1n;
     const ticks = Number(time - last.time);
-    const slope = (next.value - last.value) / Number(next.time - last.time);
+    const slope = this.#hasSteps ? 0 : (next.value - last.value) / Number(next.time - last.time);
     const value = time === next.time ? next.value : slope * ticks + last.value;
     this.#sum += this.#trapezoid(last.value, value, ticks);
     this.#isContinued = true;
@@ -311,7 +315,7 @@ export class Area implements CellObject {
   }
 
   #trapezoid(a: number, b: number, ticks: number): number {
-    return ticks === 0 ? 0 : 0.5 * (a + b) * (Math.abs(ticks) / this.#unit);
+    return ticks === 0 ? 0 : (this.#hasSteps ? a : 0.5 * (a + b)) * (Math.abs(ticks) / this.#unit);
   }
 
   merge(other: Area): void {
@@ -323,6 +327,37 @@ export class Area implements CellObject {
     // As in InfluxDB, a line that ends at the very start of a window gives that window no value.
     const hasArea = this.#last !== undefined && (this.#isContinued || this.#last.time !== this.#window?.first);
     return hasArea ? this.#sum + (this.#ofOthers ?? 0) : this.#ofOthers;
+  }
+}
+
+/** Implements integral of held values. The second input has the length of each row's interval. */
+export class IntervalArea implements CellObject {
+  /** In ticks. */
+  readonly #unit: number;
+  #sum = 0;
+  #hasValue = false;
+
+  constructor(parameters: ReadonlyMap<string, string>) {
+    this.#unit = Number(parameters.get("unit"));
+  }
+
+  add({ column, columns, doubles }: InputRows, from: number, to: number): void {
+    const lengths = columns[1]?.values as Float64Array;
+    for (let row = from; row < to; row++) {
+      const length = lengths[row] as number;
+      if (length === 0 || !isPresent(column, row)) continue;
+      this.#sum += (doubles[row] as number) * length;
+      this.#hasValue = true;
+    }
+  }
+
+  merge(other: IntervalArea): void {
+    this.#sum += other.#sum;
+    this.#hasValue ||= other.#hasValue;
+  }
+
+  value(): Value | undefined {
+    return this.#hasValue ? this.#sum / this.#unit : undefined;
   }
 }
 

@@ -6,7 +6,7 @@ import { splitLastNode } from "../expressions/held.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
 import { needsAllPoints, needsCoordinator, spansWindows } from "../functions/aggregates.ts";
-import { LENGTH_ITEM } from "../held-model.ts";
+import { integratesIntervals, LENGTH_ITEM } from "../held-model.ts";
 import {
   type AggregateColumn,
   type AggregateItem,
@@ -146,7 +146,7 @@ function windowingOf(
   }
   const grid = windowsOrRange(windows, isSparse ? ALL_TIMES : source.range);
   // Time in which nothing holds would otherwise become a group of only nulls.
-  const skipsEmptyRows = places.length > 0 && calls.some(({ name }) => entryOf(name).reads !== undefined);
+  const skipsEmptyRows = places.length > 0 && inputs.some(({ operands }) => operands?.[0]?.item === LENGTH_ITEM);
   if (keys !== undefined)
     return new ValueGroups(accumulators, { inputs, keys: places, maxRuns, grid, descending, budget, skipsEmptyRows });
   const links = windows !== undefined && calls.some(({ name }) => spansWindows(name)) && grid.isAdjacent;
@@ -218,12 +218,12 @@ function argumentsOf(aggregate: AggregateOfComputed, columns: readonly RowColumn
     columns.flatMap((column, at) => (column.item === input ? [{ ...column, at }] : [])),
   );
   const all = lists.flat();
-  if (entryOf(name).reads !== undefined) {
+  if (entryOf(name).reads !== undefined || integratesIntervals(parameters)) {
     const [values = [], lengths = []] = lists;
     return values.map((column) => {
       checkedType(aggregate, [column]);
       const key = [column.key, ...shownParameters].join(", ");
-      return { column: { ...column, key }, inputs: [column, ...lengths].map(({ at }) => at) };
+      return { column: { ...column, key }, inputs: [column, ...lengths].map(({ at }) => at), parameters };
     });
   }
   if (all.length === 0 || !needsCoordinator(name)) return all.map((column) => ({ column, inputs: [column.at] }));

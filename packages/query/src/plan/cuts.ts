@@ -35,6 +35,12 @@ export function isTimeTest(expression: Expression): boolean {
   return expression.kind === "call" && expression.inputs[0]?.kind === "time" && isTest(expression);
 }
 
+/** True if an expression may have another value at every tick, so that it is not constant in any interval. */
+export function changesContinuously(expression: Expression): boolean {
+  if (expression.kind !== "call") return expression.kind === "time";
+  return clockOf(expression) === undefined && !isTimeTest(expression) && expression.inputs.some(changesContinuously);
+}
+
 /** Returns the times at which an expression may change although no series does. */
 function cutsOf(expression: Expression, now: bigint): bigint[] {
   if (expression.kind === "time")

@@ -3,20 +3,24 @@
 import { hasWildcard, knows, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
+  aggregatesLocfOverTime,
   type Call,
   callOf,
   callsIn,
   type Expression,
   expressionsOf,
   hasEpisodes,
+  hasValueGroups,
   isAggregate,
   isChoice,
   isGroupKey,
   mapSeries,
   type PathText,
+  readsPoints,
   type SelectItem,
   type SelectStatement,
   seriesIn,
+  singleTime,
 } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions } from "../api.ts";
@@ -27,16 +31,17 @@ import {
   LATEST_VALUE,
   splitLastNode,
   withAllSeriesHeld,
+  withHeldIntervals,
   withHeldSeries,
 } from "../expressions/held.ts";
 import { withFixedTimes } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
-import { OWN_SERIES, type TimelineRules } from "../held-model.ts";
+import { INTEGRAL_RULE, OWN_SERIES, type TimelineRules } from "../held-model.ts";
 import type { HoldStep, Source, Step } from "../model.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { withCompanions } from "./companions.ts";
-import { isTimeTest, timelineRules } from "./cuts.ts";
+import { changesContinuously, isTimeTest, timelineRules } from "./cuts.ts";
 import { checkRowByRow, withinRange } from "./range.ts";
 import { semantic, timeRangeOf } from "./select.ts";
 
@@ -90,11 +95,17 @@ export class HeldPlanner {
     const keys = calls.filter(isGroupKey);
     const held = aggregates.filter(isHeldAggregate);
     checkAggregates(statement, aggregates);
-    const hasIntervals = hasEpisodes(statement) || (held.length > 0 && statement.groupByRows === undefined);
+    const needsIntervals = hasEpisodes(statement) || (held.length > 0 && statement.groupByRows === undefined);
     if (statement.subquery !== undefined && !hasEpisodes(statement)) checkKeysOfSubquery(keys, aggregates);
-    this.#holdsKeys = hasIntervals || groupsByStoredSeries(statement);
+    this.#holdsKeys = needsIntervals || groupsByStoredSeries(statement);
     const where = conditionOf(statement, aggregates, this.#holdsKeys ? keys : []);
-    const tested = [...held, ...keys, ...(where === undefined ? [] : [where])];
+    const conditions = [
+      ...keys.map((key) => (this.#holdsKeys ? withAllSeriesHeld(key) : key)),
+      ...(where ? [where] : []),
+    ];
+    const overTime = aggregates.filter(canReadIntervals);
+    const hasIntervals = needsIntervals || (overTime.length > 0 && allowsIntervals(statement, aggregates, conditions));
+    const tested = [...held, ...overTime.flatMap(valuesOf), ...conditions];
     this.statement = { ...statement, where: withinRange(undefined, timeRangeOf(statement.where, now)) };
     this.where = where && withFixedTimes(where, now);
     this.isOnReplicas = computesHere !== true && keys.length === 0 && suitsReplicas(statement, aggregates, where);
@@ -107,7 +118,23 @@ export class HeldPlanner {
 
   /** Marks the series that hold in an expression outside WHERE. */
   rewrite(expression: Expression): Expression {
-    return withHeldSeries(this.#holdsKeys ? withHeldKeys(expression) : expression);
+    return this.#withLocfOverTime(withHeldSeries(this.#holdsKeys ? withHeldKeys(expression) : expression));
+  }
+
+  #withLocfOverTime(expression: Expression): Expression {
+    if (expression.kind !== "call") return expression;
+    if (!aggregatesLocfOverTime(expression))
+      return { ...expression, inputs: expression.inputs.map((input) => this.#withLocfOverTime(input)) };
+    const { groupByLevels, groupByRows } = this.statement;
+    const readsIntervals = this.rules.hasIntervals && canReadIntervals(expression);
+    const call = readsIntervals ? withHeldIntervals(expression, groupByLevels !== undefined) : expression;
+    if (call.function !== "integral") return call;
+    // The rows of other groups lie between those of a group, so steps from row to row would span them.
+    if (!readsIntervals && groupByRows === undefined && hasValueGroups(this.statement))
+      throw semantic("integral needs keys and a condition that hold between points: put their series in locf");
+    if (!canReadIntervals(expression)) return call;
+    const parameters = new Map(call.parameters).set(INTEGRAL_RULE, readsIntervals ? "intervals" : "steps");
+    return { ...call, parameters };
   }
 
   /** Adds what the replicas must do. `read` has the items of the source. */
@@ -154,6 +181,38 @@ export function coveredRange({ range, windows }: Pick<Source, "range" | "windows
   return grid.count === 0 ? NO_TIMES : intersectRanges(range, { from: grid.first(0), to: grid.last(grid.count - 1) });
 }
 
+/** The arguments of an aggregate, without the `time` of `max_by(time, x)`. */
+function valuesOf({ function: name, inputs }: Call): readonly Expression[] {
+  return name.endsWith("_by") && inputs[0]?.kind === "time" ? inputs.slice(1) : inputs;
+}
+
+/** True for an aggregate of `locf` over time whose arguments are constant in each interval. */
+function canReadIntervals(call: Call): boolean {
+  if (!aggregatesLocfOverTime(call) || valuesOf(call).some(changesContinuously)) return false;
+  return !callsIn(call).some((inner) => isChoice(inner.function));
+}
+
+/**
+ * False if the statement is about certain rows, as `max(locf(x)) … WHERE event = 'jam'` is, or if the rows that begin
+ * intervals would change one of its other results. `conditions` has the keys and the filter.
+ */
+function allowsIntervals(
+  { groupByRows, where }: SelectStatement,
+  aggregates: readonly Call[],
+  conditions: readonly Expression[],
+): boolean {
+  if (groupByRows !== undefined || singleTime(where) !== undefined) return false;
+  if (conditions.some(readsPoints) || conditions.some(changesContinuously)) return false;
+  return !aggregates
+    .flatMap(callsIn)
+    .some((call) => seesInsertedRows(call) || call.parameters?.get("ignoreNull") === "false");
+}
+
+/** True for a function of consecutive rows whose argument may have a value in the rows that only begin an interval. */
+function seesInsertedRows(call: Call): boolean {
+  return isChoice(call.function) && (call.inputs[0]?.kind !== "series" || hasHeldValues(call));
+}
+
 /** The keys must hold for an aggregate of held values, which would silently move the rows of others to other groups. */
 function checkKeysOfSubquery(keys: readonly Call[], aggregates: readonly Call[]): void {
   const held = aggregates.find(isHeldAggregate);
@@ -170,10 +229,7 @@ function checkAggregates({ groupByRows }: SelectStatement, aggregates: readonly 
     const clause = `GROUP BY ${groupByRows.windows.kind.toUpperCase()}`;
     throw semantic(`${ofTime.function} needs windows of time, but ${clause} groups rows: use GROUP BY EPISODE`);
   }
-  // Such a function would also see the rows that only begin an interval.
-  const ofRows = aggregates
-    .flatMap(callsIn)
-    .find((call) => isChoice(call.function) && (call.inputs[0]?.kind !== "series" || hasHeldValues(call)));
+  const ofRows = aggregates.flatMap(callsIn).find(seesInsertedRows);
   const ofIntervals = isByEpisode ? "GROUP BY EPISODE" : held[0]?.function;
   if (ofIntervals !== undefined && ofRows !== undefined)
     throw semantic(`${ofRows.function} of an expression cannot be combined with ${ofIntervals}: use two queries`);
@@ -212,9 +268,10 @@ function conditionOf(
     const holding = holdings.get(path.text);
     return holding === undefined ? path : { holding, ...path };
   });
+  const integrals = aggregates.filter((call) => call.function === "integral" && canReadIntervals(call));
+  const weighted = held.length + (statement.groupByRows === undefined ? integrals.length : 0);
   // With other aggregates, this would silently change which points they count.
-  if (hasEpisodes(statement) || (held.length > 0 && held.length === aggregates.length))
-    return withAllSeriesHeld(withKeys);
+  if (hasEpisodes(statement) || (weighted > 0 && weighted === aggregates.length)) return withAllSeriesHeld(withKeys);
   const text = ofPoints.find((path) => !holdings.has(path.text))?.text;
   if (held[0] === undefined || text === undefined) return withKeys;
   throw semantic(

@@ -11,7 +11,7 @@ import {
 import { isHeldAggregate } from "../expressions/held.ts";
 import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
 import { needsCoordinator } from "../functions/aggregates.ts";
-import { LENGTH_ITEM } from "../held-model.ts";
+import { integratesIntervals, LENGTH_ITEM } from "../held-model.ts";
 import type { AggregateOfComputed, ComputedItem, ComputeStep, GroupKey } from "../model.ts";
 import type { HeldPlanner } from "./held.ts";
 
@@ -106,8 +106,8 @@ function stagesOf(
   const inputs = new Distinct();
   const aggregates = operands.all.map((operand) => aggregateOf(operand, inputs, calledAs));
   const deciding = decider === undefined ? undefined : inputs.numberOf(decider);
-  // The intervals tell where an episode ends.
-  if (decider !== undefined && isGroupKey(decider)) inputs.numberOf(INTERVAL_LENGTH);
+  // The intervals tell where an episode ends, and tell groups of values that some rows have no point.
+  if (held?.rules.hasIntervals === true && inputs.all.some(isGroupKey)) inputs.numberOf(INTERVAL_LENGTH);
   const series = new Distinct();
   const ofInputs = inputs.all.map((input, at): ComputedItem => {
     if (input === INTERVAL_LENGTH) return { ...hidden(input), operands: [LENGTH_ITEM] };
@@ -116,7 +116,7 @@ function stagesOf(
     return {
       ...computedItem(hidden(input), series, now),
       typeIfMissing: isCondition ? "BOOLEAN" : "DOUBLE",
-      ...(held?.rules.hasIntervals === true && { isOnlyAtPoints: seriesIn(input)[0]?.holding?.isPerDevice !== true }),
+      ...(held?.rules.hasIntervals === true && { isOnlyAtPoints: !readsIntervals(input) }),
     };
   });
   const rows = whereTrue({ kind: "compute", items: ofInputs, needsValue: false }, where, series, now);
@@ -125,6 +125,12 @@ function stagesOf(
     ofRows: { compute: rows, aggregates, decider: deciding, keys: keysAmong(inputs) },
     compute,
   };
+}
+
+/** True for an argument that also has a value in the rows that only begin an interval. */
+function readsIntervals(input: Expression): boolean {
+  const holding = seriesIn(input)[0]?.holding;
+  return input === INTERVAL_START || holding?.isPerDevice === true || holding?.isOverTime === true;
 }
 
 function keysAmong({ all }: Distinct): readonly GroupKey[] | undefined {
@@ -170,6 +176,9 @@ function whereTrue(step: ComputeStep, where: Expression | undefined, operands: D
 /** The second input of the aggregates that weight values by time. No series has this name. */
 const INTERVAL_LENGTH: Expression = { kind: "series", path: { text: "", place: { offset: 0, length: 0 } } };
 
+/** The `time` of `max_by(time, locf(x))`. Its mark keeps it from sharing the column of a `time` that is only at points. */
+const INTERVAL_START = { kind: "time", isOverTime: true } as const;
+
 function aggregateOf(operand: Expression, inputs: Distinct, calledAs: StageOptions["calledAs"]): AggregateOfComputed {
   assert(operand.kind === "call" && isAggregate(operand.function), "series are not mixed with aggregates");
   const { function: name, typed, parameters = new Map() } = operand;
@@ -177,7 +186,10 @@ function aggregateOf(operand: Expression, inputs: Distinct, calledAs: StageOptio
   if (isGroupKey(operand))
     return { name, called: "", role: "key", inputs: [inputs.numberOf(operand)], parameters, text: undefined };
   const [input] = operand.inputs;
-  const all = entryOf(name).reads === "intervals" ? [...operand.inputs, INTERVAL_LENGTH] : operand.inputs;
+  const all = operand.inputs.map(
+    (one): Expression => (one.kind === "time" && readsIntervals(operand) ? INTERVAL_START : one),
+  );
+  if (entryOf(name).reads === "intervals" || integratesIntervals(parameters)) all.push(INTERVAL_LENGTH);
   return {
     name,
     called: calledAs(name, typed),

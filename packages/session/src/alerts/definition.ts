@@ -2,12 +2,12 @@
  * Translates CREATE ALERT into a SELECT, which computes the comparisons and their aggregates. AND, OR and NOT stay
  * outside of it, because they must tell a measurement that a device lacks from one that has no points.
  */
-import { withHeldIntervals } from "@ringtide/query";
 import {
   aggregatesLocf,
   type Call,
   type CreateAlertStatement,
   callOf,
+  callsIn,
   type Expression,
   entryOf,
   isAggregate,
@@ -68,8 +68,8 @@ export class Rule {
     this.countColumns = this.measurements.map((name) =>
       needsCounts && name !== "*" ? this.#addColumn(callOf("count", [seriesNamed(name)])) : undefined,
     );
-    // A query has a row at the start of its range only if it has an aggregate over intervals.
-    const held = this.columns.flatMap(seriesIn).find(({ holding }) => holding !== undefined);
+    // With `duration`, no other aggregate of the rule can restrict those of `locf` to the rows with points.
+    const [held] = this.columns.flatMap(callsIn).filter(aggregatesLocf).flatMap(seriesIn);
     if (held !== undefined) this.#addColumn(callOf("duration", [seriesNamed(held.text)]));
   }
 
@@ -125,8 +125,7 @@ export class Rule {
       : `count(${seriesIn(call)[0]?.text})`;
     let aggregate = this.aggregates.find((known) => known.name === name);
     if (aggregate === undefined) {
-      const expression = aggregatesLocf(call) ? withHeldIntervals(call) : call;
-      aggregate = { name, expression, column: this.#addColumn(expression), isCount: isCount(call) };
+      aggregate = { name, expression: call, column: this.#addColumn(call), isCount: isCount(call) };
       this.aggregates.push(aggregate);
     }
     return aggregate;

@@ -1,5 +1,6 @@
 import type { Precision } from "@ringtide/common";
 import {
+  aggregatesLocf,
   type CreateContinuousQueryStatement,
   type Duration,
   entryOf,
@@ -36,7 +37,7 @@ export function inexactnessOf(
 /** A run cannot wait for the next point, which may come at any time. The error is small, so it gets only a note. */
 export function notesOnIntegral({ items, having }: SelectStatement): readonly string[] {
   const expressions = [...items.map(({ expression }) => expression), ...(having === undefined ? [] : [having])];
-  if (!expressions.flatMap(callsIn).some((call) => call.function === "integral")) return [];
+  if (!expressions.flatMap(callsIn).some((call) => call.function === "integral" && !aggregatesLocf(call))) return [];
   return [
     "integral sees only the points in the range of a run, so it misses the area between the last of them and the next point",
   ];

@@ -63,6 +63,8 @@ export class HeldSeries {
   #findRows(input: Column, { rows, times: { base, offsets }, sources, lengths, runs }: TimelineRows): Uint32Array {
     const { maxAge } = this.#holding;
     const isCounter = this.#holding.kind === "step";
+    // For an aggregate over time, a value has expired at its maximum age, whether or not another series has a point there.
+    const minLength = this.#holding.isOverTime === true ? 1 : 0;
     const { present } = input;
     const now = Number(this.#now - base);
     const none = rowsOf(input);
@@ -83,7 +85,7 @@ export class HeldSeries {
           // Otherwise another series' point at the moment of expiry would decide whether a window has an increase.
           const until = time + (isCounter ? 1 : (lengths[row] as number));
           // An interval ends where its value expires, but that time is rounded if the maximum age exceeds an era.
-          const age = time - since + (until - time) / 2;
+          const age = time - since + Math.max(until - time, minLength) / 2;
           found[row] = age <= maxAge && until <= now ? latest : none;
         }
       }

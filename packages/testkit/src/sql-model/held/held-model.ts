@@ -122,8 +122,18 @@ export class HeldModel {
   }
 
   #plainAggregate(machines: readonly Machine[], item: Item, window: Span): Cell {
+    const isOverTime =
+      item.aggregate === "integral" ||
+      (item.aggregate === "max_value" && item.term.uses.every(({ hasLocf }) => hasLocf));
+    const intervals = isOverTime ? machines.flatMap((machine) => this.#intervals(machine, item, window)) : [];
+    if (item.aggregate === "integral")
+      return intervals.length === 0 ? null : sum(intervals.map(({ value, seconds }) => value * seconds));
+    // Over time, a value has expired at its maximum age. In a row, it is still valid then.
+    const uses = item.term.uses.map((use) => (isOverTime && use.maxAge ? { ...use, maxAge: use.maxAge - 1n } : use));
+    const ofRows = { ...item, term: { ...item.term, uses } };
     const values = machines
-      .flatMap((machine) => this.rowTimes(machine, window).map((time) => this.rowValue(machine, item, time)))
+      .flatMap((machine) => this.rowTimes(machine, window).map((time) => this.rowValue(machine, ofRows, time)))
+      .concat(intervals.map(({ value }) => value))
       .filter((value) => typeof value === "number");
     if (item.aggregate === "count") {
       const isOfSet = this.#query.layout === "tag sets" || this.#query.layout === "one set";

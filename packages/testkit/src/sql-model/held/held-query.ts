@@ -19,7 +19,7 @@ export interface Term {
 }
 
 export const HELD_AGGREGATES = ["time_weighted_avg", "duration", "duration_if", "increase", "rate"] as const;
-export const PLAIN_AGGREGATES = ["count", "avg", "max_value"] as const;
+export const PLAIN_AGGREGATES = ["count", "avg", "max_value", "integral"] as const;
 
 export interface Item {
   readonly sql: string;

@@ -107,7 +107,11 @@ function randomHeldAggregate(dice: Dice, plant: Plant, layout: Layout): Item {
 
 function randomPlainAggregate(rules: TermRules, layout: Layout): Item {
   const aggregate = rules.dice.pick(PLAIN_AGGREGATES);
-  const term = layout === "tag groups" ? series({ ...rules, locfShare: 0 }, "power") : randomNumber(rules);
+  if (layout === "tag groups" && aggregate === "integral") return randomPlainAggregate(rules, layout);
+  const term =
+    layout === "tag groups"
+      ? series({ ...rules, locfShare: 0 }, "power")
+      : randomNumber(aggregate === "integral" ? { ...rules, locfShare: 1 } : rules);
   return { sql: `${aggregate}(${term.sql})`, term, aggregate };
 }
 
@@ -157,7 +161,7 @@ export function randomHeldQuery(dice: Dice, plant: Plant): HeldQuery {
   // With several machines in a row, two series would give a column for each pair of machines.
   const rules: TermRules = { dice, plant, locfShare: 0.5, maxSeries: joinsMachines(layout) ? 1 : 2 };
   const isRaw = ["one device", "time", "device", "tag sets"].includes(layout) && dice.chance(0.3);
-  const plainShare = dice.pick([0, 0, 0.5]);
+  const plainShare = dice.pick([0, 0, 0.5, 0.9]);
   const drawn = Array.from({ length: 1 + dice.below(3) }, (_, at) => {
     if (isRaw) return randomRowItem(at === 0 ? { ...rules, locfShare: 1 } : rules);
     return dice.chance(plainShare) ? randomPlainAggregate(rules, layout) : randomHeldAggregate(dice, plant, layout);
