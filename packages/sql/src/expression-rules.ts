@@ -5,6 +5,7 @@ import { caseOf } from "./cases.ts";
 import { conditionIn, membershipOf, negated, rangeOf, testOf } from "./conditions.ts";
 import { type Arguments, functionAt, functionCallOf, type WrittenParameter } from "./function-calls.ts";
 import { type Operand, operandAt, placeBetween, placeOf } from "./operand.ts";
+import { ONLY_PARTITION_BY, overCallOf } from "./over.ts";
 import { type Judge, LEVELS, Terms } from "./terms.ts";
 import { timeCallOf, timeFunctionAt } from "./time-calls.ts";
 import {
@@ -27,6 +28,7 @@ import {
   SingleValue,
   Star,
   SuffixPath,
+  Word,
 } from "./tokens.ts";
 import { ValueRules } from "./value-rules.ts";
 
@@ -225,12 +227,44 @@ export class ExpressionRules extends ValueRules {
     });
     const close = this.CONSUME(CloseRound);
     this.nesting--;
-    return this.ACTION((): Operand => {
+    const call = this.ACTION((): Operand => {
       const isNow = word.tokenType === K.NOW && /^now$/i.test(word.image) && this.LA(-1) === open;
       if (isNow) return { kind: "time", time: { kind: "now", offset: 0n }, place: placeBetween(word, close) };
       return this.#callOf(called, { inputs, parameters, type }, close);
     });
+    const keys = this.OPTION3({ GATE: () => this.#tellOver(), DEF: () => this.SUBRULE(this.over) });
+    return this.ACTION(() =>
+      keys === undefined ? call : overCallOf(call, keys, placeBetween(word, this.LA(0)), this.options),
+    );
   });
+
+  /** `OVER ([PARTITION BY key, …])` */
+  private readonly over: ParserMethod<[], readonly Operand[]> = this.RULE("over", () => {
+    const keys: Operand[] = [];
+    this.CONSUME(K.OVER);
+    this.enterNesting(this.CONSUME(OpenRound));
+    this.OPTION({
+      GATE: () => /^partition$/i.test(this.LA(1).image),
+      DEF: () => {
+        this.CONSUME(Name);
+        this.CONSUME(K.BY);
+        this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => keys.push(this.SUBRULE(this.expression)) });
+      },
+    });
+    this.ACTION(() => {
+      if (tokenMatcher(this.LA(1), Word)) throw new Fault("SQL_SYNTAX", placeOf(this.LA(1)), ONLY_PARTITION_BY);
+    });
+    this.CONSUME(CloseRound);
+    this.nesting--;
+    return keys;
+  });
+
+  /** Makes `over` a keyword if a parenthesis follows. In an alert, OVER with a duration ends the condition instead. */
+  #tellOver(): boolean {
+    const isOver = this.syntax.hasSubqueries && this.LA(2).tokenType === OpenRound && /^over$/i.test(this.LA(1).image);
+    if (isOver) retype(this.LA(1), K.OVER);
+    return isOver;
+  }
 
   /** `'k'='2'` */
   private readonly parameter: ParserMethod<[], WrittenParameter> = this.RULE("parameter", () => {

@@ -27,6 +27,7 @@ function allCallsIn(select: SelectStatement): readonly Call[] {
 function newerPartOfCall({ function: name, typed, parameters }: Call): NewerPart | undefined {
   const entry = entryOf(name);
   const called = calledName(name, typed);
+  if (name === "over") return ["OVER", "fleetComparisons"];
   if (name === "moving_average" && parameters?.has("duration"))
     return ["moving_average with a duration", "fleetComparisons"];
   if (called === "first" || called === "last") return [`the function ${called}`, "heldValues"];

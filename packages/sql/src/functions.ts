@@ -20,8 +20,8 @@ export type FunctionName = keyof Catalogue;
 type NamesOf<Kind> = { [Name in FunctionName]: Catalogue[Name]["kind"] extends Kind ? Name : never }[FunctionName];
 export type Comparison = NamesOf<"comparison">;
 /** Scalar functions and arithmetic operators. */
-/** Functions that use several points of a series. */
-export type ChoiceFunctionName = NamesOf<"neighbours" | "choice">;
+/** Functions that use several rows. */
+export type ChoiceFunctionName = NamesOf<"neighbours" | "choice" | "over">;
 export type AggregateName = NamesOf<"aggregate">;
 
 export function entryOf(name: FunctionName): FunctionEntry {
@@ -44,7 +44,7 @@ export function isComparison(name: FunctionName): name is Comparison {
 
 export function isChoice(name: FunctionName): name is ChoiceFunctionName {
   const { kind } = CATALOGUE[name];
-  return kind === "neighbours" || kind === "choice";
+  return kind === "neighbours" || kind === "choice" || kind === "over";
 }
 
 export function isAggregate(name: FunctionName): name is AggregateName {

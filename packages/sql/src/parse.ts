@@ -212,7 +212,8 @@ function adviceOnJoin(tokens: readonly IToken[]): string | undefined {
 
 /** `pair` is the last accepted token and the rejected one, in upper case. */
 function adviceOnStandardSql(pair: string): string | undefined {
-  if (pair === ") OVER") return "OVER is not supported: use GROUP BY, lag, moving_average or cumulative_sum";
+  if (pair === ") OVER")
+    return "OVER must directly follow an aggregate, as in sum(s1) OVER (), and is not available to IoTDB clients";
   if (pair === "( SELECT") return "a subquery is allowed only in FROM";
   return /[-+*/%]CASE WHEN$/.test(pair) ? "put spaces around operators" : undefined;
 }

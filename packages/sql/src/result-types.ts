@@ -30,6 +30,8 @@ export function resultTypeIfKnown(
   inputs: readonly TypedInput<TypeName | undefined>[],
   parameters?: ReadonlyMap<string, string>,
 ): TypeName | undefined {
+  const aggregate = name === "over" ? parameters?.get("aggregate") : undefined;
+  if (aggregate !== undefined) return resultTypeIfKnown(aggregate as AggregateName, inputs.slice(0, 1), parameters);
   const entry = entryOf(name);
   const known: TypedInput[] = [];
   for (const [at, { type, name: input, isConstant = false }] of inputs.entries()) {

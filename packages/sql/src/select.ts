@@ -18,6 +18,7 @@ import { isAggregate } from "./functions.ts";
 import { isGroupKey } from "./group-keys.ts";
 import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { isSingleNode } from "./operand.ts";
+import { withOverKeys } from "./over.ts";
 import { checkSetItems, checkSetRows, refuseTags } from "./set-checks.ts";
 import type { Syntax } from "./syntax.ts";
 import { checkTagItems } from "./tag-groups.ts";
@@ -123,7 +124,7 @@ export function buildSelect(written: SelectParts): SelectStatement {
   const disableAlign = clause("disableAlign");
   if (disableAlign !== undefined) checkDisableAlign(parts, disableAlign.place);
   const orderBy = clause("orderBy")?.items;
-  return {
+  return withOverKeys({
     kind: "select",
     last,
     items,
@@ -140,7 +141,7 @@ export function buildSelect(written: SelectParts): SelectStatement {
     descending: !last && orderBy !== undefined && isDescending(orderBy, alignByDevice),
     limit: clause("limit")?.count,
     offset: clause("offset")?.count ?? 0,
-  };
+  });
 }
 
 type ClauseOf = <Kind extends Clause["kind"]>(kind: Kind) => Extract<Clause, { readonly kind: Kind }> | undefined;

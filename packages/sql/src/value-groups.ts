@@ -297,5 +297,6 @@ function checkFunction(name: FunctionName, subject: string, isEpisode: boolean, 
   // These connect consecutive rows, but the rows of other groups lie between those of a group.
   if (name === "integral") unsupported("write integral(locf(s1))");
   if (name === "count_if") unsupported("count the rows of GROUP BY EPISODE in a subquery");
-  if (isChoice(name)) unsupported("groups do not follow each other in time, so use only time windows or EPISODE");
+  if (isChoice(name) && name !== "over")
+    unsupported("groups do not follow each other in time, so use only time windows or EPISODE");
 }

@@ -8,7 +8,9 @@ export interface ChoiceCall {
   readonly function: ChoiceFunctionName;
   readonly parameters: ReadonlyMap<string, string>;
   readonly input: Program;
-  /** The indexes of the columns that the input reads. */
+  /** For OVER, the expressions of PARTITION BY. */
+  readonly keys: readonly Program[];
+  /** The indexes of the columns that the input and the keys read. */
   readonly reads: readonly number[];
   /** The index and type of the call's own column. */
   readonly at: number;
@@ -40,10 +42,10 @@ export function withoutChoices(expression: BoundExpression, firstPlace: number):
         parameters,
       ),
     );
-    const reads = columnsIn(first);
+    const reads = inputs.flatMap(columnsIn);
     const stage = Math.max(0, ...reads.map((place) => (calls[place - firstPlace]?.stage ?? -1) + 1));
     const at = firstPlace + calls.length;
-    calls.push({ function: name, parameters, input, reads, at, type, stage });
+    calls.push({ function: name, parameters, input, keys: inputs.slice(1).map(programOf), reads, at, type, stage });
     return { kind: "column", at, type, name };
   };
   return { rest: takeOut(expression), calls };

@@ -104,6 +104,11 @@ function callName(call: Call, naming: Naming): string {
     case "like":
     case "regexp":
       return `${first} ${name.toUpperCase()} '${parameters.get("pattern") ?? ""}'`;
+    case "over": {
+      const keys = [...(JSON.parse(parameters.get("names") as string) as string[]), ...others];
+      const partition = keys.length === 0 ? "" : `PARTITION BY ${keys.join(", ")}`;
+      return `${typed.toLowerCase()}(${[first, ...(call.shownParameters ?? [])].join(", ")}) OVER (${partition})`;
+    }
     case "case":
       return caseName("CASE", names);
     case "case of":

@@ -40,7 +40,7 @@ export const CHOICE_FUNCTIONS = {
     choosing(numberIn(parameters), outliers(parameters.get("type") ?? "", numberIn(parameters))),
   ),
   m4,
-} satisfies Record<Exclude<ChoiceFunctionName, NeighbourFunctionName>, ChooserMaker>;
+} satisfies Record<Exclude<ChoiceFunctionName, NeighbourFunctionName | "over">, ChooserMaker>;
 
 function numberIn(parameters: Parameters): number {
   return Number(parameters.get("number"));

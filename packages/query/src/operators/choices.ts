@@ -1,4 +1,5 @@
 import { RingtideError } from "@ringtide/common";
+import { entryOf } from "@ringtide/sql";
 import {
   type Column,
   type ColumnBatch,
@@ -35,6 +36,7 @@ import {
   withColumns,
 } from "../partitions.ts";
 import { mergeByTime, rowsPerBatch, type TypedStream } from "./merge.ts";
+import { aggregateOver } from "./over.ts";
 import { Parts } from "./parts.ts";
 
 export interface ChoiceOptions {
@@ -63,7 +65,7 @@ export function addChoices(
   options: ChoiceOptions,
 ): AsyncGenerator<ColumnBatch> {
   const { types, needed, keepsRows, descending, isInterleaved } = options;
-  const ofSeries = calls.find((call) => !(call.function in NEIGHBOUR_FUNCTIONS));
+  const ofSeries = calls.find((call) => call.function in CHOICE_FUNCTIONS);
   if (isInterleaved && ofSeries !== undefined)
     throw new RingtideError("UNSUPPORTED", `ALIGN BY TAGS does not support ${ofSeries.function}: use ALIGN BY DEVICE`);
   const columns = [...types, ...calls.map(({ type }) => type)];
@@ -76,10 +78,10 @@ export function addChoices(
       return (call === undefined || stageOf(call) < stage) && (needed.has(at) || laterReads.has(at));
     });
     const planned = { columns, kept, keepsRows: keepsRows || kept.length > 0, calls: now };
-    result =
-      stage % 2 === 0 && (isInterleaved || !descending)
-        ? addNeighbours(result, planned, options)
-        : mapPartitions(result, (rows) => addStage(rows, planned, options));
+    const kind = STAGE_KINDS[stage % STAGE_KINDS.length];
+    if (kind === "over") result = addOver(result, planned, options);
+    else if (kind === "neighbours" && (isInterleaved || !descending)) result = addNeighbours(result, planned, options);
+    else result = mapPartitions(result, (rows) => addStage(rows, planned, options));
   }
   return result;
 }
@@ -89,9 +91,11 @@ export function programInput(batch: ColumnBatch, { hasTime }: Pick<ComputeStep, 
   return hasTime === false ? { rows: batch.rows, times: undefined, columns: batch.columns } : batch;
 }
 
-/** Inner calls run first. Even stages have the preceding-row functions, and odd stages the whole-series ones. */
+const STAGE_KINDS: readonly string[] = ["neighbours", "choice", "over"];
+
+/** Inner calls run first, and each kind of function has stages of its own. */
 function stageOf({ stage, function: name }: ChoiceCall): number {
-  return stage * 2 + (name in NEIGHBOUR_FUNCTIONS ? 0 : 1);
+  return stage * STAGE_KINDS.length + STAGE_KINDS.indexOf(entryOf(name).kind);
 }
 
 interface Stage {
@@ -101,6 +105,17 @@ interface Stage {
   /** If false, only rows in which a call has a value are returned. */
   readonly keepsRows: boolean;
   readonly calls: readonly ChoiceCall[];
+}
+
+function addOver(
+  batches: AsyncIterable<ColumnBatch>,
+  stage: Stage,
+  options: ChoiceOptions,
+): AsyncGenerator<ColumnBatch> {
+  const places = [...stage.kept, ...stage.calls.map(({ at }) => at)];
+  return mapBatches(aggregateOver(batches, stage, options), (batch) =>
+    withColumns(batch, arranged(stage.columns.length, batch.rows, batch.columns, places)),
+  );
 }
 
 async function* addNeighbours(

@@ -94,7 +94,9 @@ function perSeriesPartOf(select: SelectStatement): string | undefined {
   const aggregates = aggregatesOf(select);
   if (aggregates.some((call) => call.function === "integral")) return "integral";
   const calls = aggregates.length > 0 ? aggregates.flatMap(callsIn) : callsOf(select);
-  const call = calls.find(({ function: name }) => isChoice(name) || entryOf(name).reads !== undefined);
+  const call = calls.find(
+    ({ function: name }) => (isChoice(name) && name !== "over") || entryOf(name).reads !== undefined,
+  );
   if (call !== undefined) return call.function;
   if (usesHeldValues(select)) return "locf";
   return aggregates.length === 0 && select.fill.some(({ method }) => method !== "value") ? "FILL" : undefined;

@@ -28,9 +28,9 @@ export interface FunctionEntry {
   /**
    * `condition`: a keyword operator, such as AND, IN or CASE. `row`: a scalar function, which needs only one row.
    * `neighbours`: also needs preceding rows. `choice`: selects points from the whole series. `held`: `locf`.
-   * `shift`: `time_shift`.
+   * `shift`: `time_shift`. `over`: an aggregate with OVER.
    */
-  readonly kind: "comparison" | "condition" | "row" | "neighbours" | "choice" | "held" | "shift" | "aggregate";
+  readonly kind: "comparison" | "condition" | "row" | "neighbours" | "choice" | "held" | "shift" | "over" | "aggregate";
   /** For an aggregate of held values: whether it reads the intervals in which they hold, or the steps of a counter. */
   readonly reads?: "intervals" | "steps";
   /** Orders the functions of one kind in lists, and identifies them in messages between nodes. Never change it. */

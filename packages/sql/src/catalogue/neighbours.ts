@@ -129,6 +129,8 @@ export const NEIGHBOUR_FUNCTIONS = {
     },
     result: "DOUBLE",
   },
+  /** See `over.ts`. `resultTypeIfKnown` applies the types of its aggregate. */
+  over: { kind: "over", number: 0, since: "fleetComparisons", takes: [ANYTHING], more: true, result: "input" },
   time_shift: {
     kind: "shift",
     number: 0,
