@@ -137,7 +137,7 @@ const HINTS: Readonly<Record<string, readonly string[]>> = {
     `SELECT {time|to_timestamp(time)} AS t, temperature ${A}, root.hall.b WHERE temperature > 95{| ALIGN BY DEVICE}`,
     `SELECT temperature, {timestamp|to_timestamp(timestamp)} ${A}, root.hall.b WHERE temperature > 95{| ALIGN BY DEVICE}`,
     "SELECT time, level FROM root.hall.c, root.hall.d WHERE level > 1{| ALIGN BY DEVICE}",
-    `SELECT temperature ${ALL} WHERE temperature > 95{| ALIGN BY DEVICE}`,
+    ...[50, 95, 100].map((limit) => `SELECT temperature ${ALL} WHERE temperature > ${limit}{| ALIGN BY DEVICE}`),
     `SELECT count(temperature) ${A}, root.hall.b WHERE temperature > 95{ ; -- hot| ALIGN BY DEVICE}`,
     `SELECT avg(power) ${ALL} WHERE locf(state) = 'running'{| ALIGN BY DEVICE}`,
   ],
@@ -159,7 +159,7 @@ describe.each(Object.entries(HINTS))("%s", (reason, statements) => {
 
 it.each([
   [`SELECT non_negative_derivative(kwh, 1s) ${A}`, "use increase(kwh) or rate(kwh)"],
-  [`SELECT last_value(state) ${A} ${LATER} GROUP BY time(100ms) FILL(previous)`, "move the range from WHERE"],
+  [`SELECT first_value(state) ${A} ${LATER} GROUP BY time(100ms) FILL(previous)`, "start the range earlier"],
 ])("gives advice if no function can be substituted: %s", async (sql, advice) => {
   expect((await ask(sql)).notes).toEqual([expect.stringContaining(advice)]);
 });
@@ -171,7 +171,6 @@ it.each([
   `SELECT state, avg(pressure) ${A} ${WINDOWS}, state`,
   `SELECT max(p) FROM (SELECT avg(power) AS p ${ALL} ALIGN BY DEVICE)`,
   `SELECT avg(volts) * avg(amps) ${A}`,
-  `SELECT temperature ${ALL} WHERE temperature > 50`,
   `SELECT temperature ${ALL} WHERE temperature > 100 ALIGN BY DEVICE`,
   `SELECT avg(power) ${ALL} ${WINDOWS} ALIGN BY DEVICE`,
   `SELECT avg(power) ${A} GROUP BY ([0, 900), 3ms)`,
@@ -190,8 +189,8 @@ it.each([
   `SELECT avg(power) ${A} WHERE state = 'fault'`,
   `SELECT avg(power) ${A} WHERE amps > 1000`,
   `SELECT volts * amps ${A} WHERE time > 700`,
-  `SELECT temperature ${ALL} WHERE temperature > 100`,
-  `SELECT temperature ${ALL} WHERE temperature > 50 LIMIT 2 OFFSET 2`,
+  `SELECT temperature ${A} WHERE temperature > 100`,
+  `SELECT temperature ${A} WHERE temperature > 50 LIMIT 2 OFFSET 2`,
   `SELECT avg(interrupted) ${A} ${WINDOWS}`,
   `SELECT power, state ${A} WHERE time >= 0 FILL(previous)`,
   `SELECT duration_if(state = 'fault' AND power > 0) ${ALL} ALIGN BY DEVICE`,

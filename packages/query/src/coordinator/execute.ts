@@ -42,6 +42,7 @@ import { isEmptyRange } from "../ranges.ts";
 import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
 import type { TagSet } from "../set-batch.ts";
 import { operationFor } from "../wire/fragment.ts";
+import { observeRuns } from "./count-if-hint.ts";
 import { explain, WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
 import { fleetInputOf } from "./fleet-aggregates.ts";
@@ -207,7 +208,7 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   emptyWindows: (rows, step, { pacer }) => ({ ...rows, batches: addEmptyWindows(rows.batches, step, pacer) }),
   zeroCounts: (rows, _, run) => zeroCounts(rows, run),
   pick: pickRows,
-  aggregate: aggregateRows,
+  aggregate: (rows, step, run) => aggregateRows(observeRuns(rows, step, run.query), step, run),
   last: lastRows,
   choose: chooseColumns,
   fill: (rows, step, run) => fillResult(rows, step, run, runPlan),

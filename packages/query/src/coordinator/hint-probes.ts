@@ -1,11 +1,23 @@
 /* What hints are built from: the first rows of a result, further queries, and edits of the statement's text. */
-import { abortWith, RingtideError } from "@ringtide/common";
-import { type Expression, isTimeName, oneLine, type Place, parse, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { abortWith, knows, RingtideError } from "@ringtide/common";
+import {
+  type Expression,
+  isTimeName,
+  newerFunctionOf,
+  oneLine,
+  type PathText,
+  type Place,
+  parse,
+  type SelectStatement,
+  type Statement,
+  seriesIn,
+} from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { Finding } from "../findings.ts";
 import type { RowColumn, Rows } from "../model.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
+import { withinRange } from "../plan/range.ts";
 import { readPaths } from "../plan/select.ts";
 import type { RunPlan } from "./fill.ts";
 import { noteMeasurements } from "./notes.ts";
@@ -108,6 +120,27 @@ export class Probes {
     });
   }
 
+  /** Like `suggest`, but also returns undefined if the planner refuses the statement. */
+  async suggestValid(original: SelectStatement, edits: readonly Edit[], clause = ""): Promise<string | undefined> {
+    const suggestion = suggest(this.#run, original, edits, clause);
+    if (suggestion === undefined) return undefined;
+    const { select, text } = suggestion;
+    const { cluster, options, signal } = this.#run;
+    const { progress: _, ...rest } = options;
+    const run = new QueryRun(cluster, { ...rest, signal });
+    try {
+      // With a bounded range, planning does not search for the first point.
+      const where = withinRange(select.where, { from: options.now - 1n, to: options.now });
+      await prepareSelect(run, { ...select, where }, this.#runPlan);
+      return text;
+    } catch (error) {
+      if (error instanceof RingtideError) return undefined;
+      throw error;
+    } finally {
+      await run.close();
+    }
+  }
+
   /** Adds notes about the names that no device of FROM has. Returns true if there are any. */
   noteUnknown(from: readonly string[], names: readonly string[]): Promise<boolean> {
     return this.#attempt(async (run) => {
@@ -169,11 +202,29 @@ export function sampleOf(scope: Scope, expressions: readonly Expression[], where
   };
 }
 
-/** Replaces the text at `place` with a call of `name` on the text at `argument`. */
-export interface Edit {
-  readonly place: Place;
-  readonly name: string;
-  readonly argument: Place;
+/** Replaces the text at `place`, with `text` or with a call of `name` on the text at `argument`. */
+export type Edit =
+  | { readonly place: Place; readonly text: string }
+  | { readonly place: Place; readonly name: string; readonly argument: Place };
+
+export function withLocf({ place }: PathText): Edit {
+  return { place, name: "locf", argument: place };
+}
+
+export function textAt({ options: { sql = "" } }: QueryRun, place: Place): string {
+  return sliceOf(sql, place);
+}
+
+function sliceOf(sql: string, { offset, length }: Place): string {
+  return sql.slice(offset, offset + length);
+}
+
+export function measurementsIn(expression: Expression | undefined): readonly PathText[] {
+  return seriesIn(expression).filter(({ isTag }) => isTag !== true);
+}
+
+export function namesOf(paths: readonly PathText[]): readonly string[] {
+  return [...new Set(paths.map(({ text }) => text))];
 }
 
 export interface Suggestion {
@@ -183,7 +234,7 @@ export interface Suggestion {
 
 /** Edits the user's text, and appends `clause`. Returns undefined if nothing changes, or the outcome is invalid. */
 export function suggest(
-  { options: { sql = "", precision, zone }, notes }: QueryRun,
+  { options: { sql = "", precision, zone }, notes, cluster }: QueryRun,
   original: SelectStatement,
   edits: readonly Edit[],
   clause = "",
@@ -191,8 +242,13 @@ export function suggest(
   if (sql.length > MAX_STATEMENT_LENGTH || (edits.length === 0 && clause === "")) return undefined;
   try {
     const text = `${oneLine(applyEdits(sql, edits)).replace(/ ?;$/, "")} ${clause}`.trim();
-    const parsed = parse(text, { precision, zone });
-    if (parsed.kind !== "select") return undefined;
+    const statement = parse(text, { precision, zone });
+    const parsed = selectIn(statement, original);
+    if (parsed === undefined) return undefined;
+    // The clause would apply to the outer query, or would need other targets in INTO.
+    if (clause !== "" && (statement.kind !== "select" || parsed.subquery !== undefined)) return undefined;
+    const [, feature] = newerFunctionOf(parsed) ?? [];
+    if (feature !== undefined && !knows(cluster, feature)) return undefined;
     // The original may be a second attempt, in which the `time` of `SELECT time, x` is no longer a series.
     const items = parsed.items.flatMap((item) =>
       isTimeName(item.expression)
@@ -222,13 +278,23 @@ export function suggest(
   }
 }
 
+/** Returns the query that a statement runs. `original` supplies the parts that a stored statement leaves open. */
+function selectIn(statement: Statement, original: SelectStatement): SelectStatement | undefined {
+  if (statement.kind === "selectInto") return statement.select;
+  if (statement.kind === "createContinuousQuery") return { ...statement.body.select, groupBy: original.groupBy };
+  if (statement.kind !== "createAlert") return statement.kind === "select" ? statement : undefined;
+  return { ...original, items: [{ expression: statement.when, alias: undefined }] };
+}
+
 function applyEdits(sql: string, edits: readonly Edit[]): string {
   let edited = "";
   let end = 0;
-  for (const { place, name, argument } of edits.toSorted((a, b) => a.place.offset - b.place.offset)) {
+  for (const edit of edits.toSorted((a, b) => a.place.offset - b.place.offset)) {
+    const { place } = edit;
     // Aliases and BETWEEN put the same text into the tree twice.
     if (place.offset < end) continue;
-    edited += `${sql.slice(end, place.offset)}${name}(${sql.slice(argument.offset, argument.offset + argument.length)})`;
+    edited += sql.slice(end, place.offset);
+    edited += "text" in edit ? edit.text : `${edit.name}(${sliceOf(sql, edit.argument)})`;
     end = place.offset + place.length;
   }
   return edited + sql.slice(end);

@@ -3,7 +3,7 @@
  * have a known form, and its first rows a symptom. Only then do further queries check the cause.
  */
 
-import { hasWildcard, knows, ticksOf } from "@ringtide/common";
+import { knows, ticksOf } from "@ringtide/common";
 import {
   type Call,
   callOf,
@@ -11,8 +11,10 @@ import {
   type Expression,
   expressionsOf,
   isAggregate,
+  isChoice,
   isGroupKey,
   isTimeName,
+  mapSeries,
   PATH_TAG,
   type PathText,
   type SelectStatement,
@@ -29,7 +31,7 @@ import {
   typeName,
   valueAt,
 } from "@ringtide/tsfile";
-import { isHeldAggregate, splitLastNode, withHeldSeries } from "../expressions/held.ts";
+import { isHeldAggregate, LATEST_VALUE, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { joinsRows, operandsIn } from "../expressions/operands.ts";
 import { type Plan, type RowColumn, type Rows, type RowsPlan, WHOLE } from "../model.ts";
 import { partitioned, startOf } from "../partitions.ts";
@@ -38,7 +40,9 @@ import { withinRange } from "../plan/range.ts";
 import { sourceOfColumn } from "../series.ts";
 import { valuesOfSet } from "../set-batch.ts";
 import { counterCallsIn, DecreaseObserver } from "./decreases.ts";
-import { type Edit, Preview, Probes, type Scope, type Suggestion, sampleOf, suggest } from "./hint-probes.ts";
+import { clausePerDevice, hintOnJointDevices, mayMatchSeveralDevices } from "./device-hints.ts";
+import { type Edit, measurementsIn, namesOf, Preview, Probes, type Scope, sampleOf, withLocf } from "./hint-probes.ts";
+import { adviceOnOperands, combinationsIn } from "./operand-advice.ts";
 import type { QueryRun } from "./reply.ts";
 import { checkStatement } from "./warnings.ts";
 
@@ -59,7 +63,8 @@ interface Suspects {
   readonly filters: readonly PathText[];
   /** The series that an item combines row by row. */
   readonly operands: readonly PathText[];
-  readonly filtersAllDevices: boolean;
+  /** A function of consecutive rows in a tag set, which may have several devices. */
+  readonly mixing: Call | undefined;
   readonly hasCounters: boolean;
   readonly means: readonly Call[];
   readonly fillsPrevious: boolean;
@@ -74,6 +79,8 @@ interface Inspection {
   readonly plan: Plan;
   readonly preview: Preview;
   readonly probes: Probes;
+  /** The hint for a condition or an expression that spans devices. */
+  readonly joint: string | undefined;
 }
 
 /** Runs a plan, and adds the hints of `warnings.ts` to the notes, or else at most one about the first rows. */
@@ -85,21 +92,23 @@ export function runWithHints<R extends Rows>(
 ): Promise<R> {
   if (run.options.sql === undefined || !run.answers.hasNotes || !knows(run.cluster, "heldValues"))
     return runPlan(run, plan);
-  const isFraction = select.items.some(({ expression }) => callsIn(expression).some(isPercentileOfFraction));
-  if (isFraction) run.notes.push("hint: percentile takes a percentage, so the 95th percentile is percentile(x, 95)");
-  const suspects = isFraction || !READS_SERIES.includes(plan.merge.by) ? undefined : suspectsOf(select);
+  const fraction = expressionsOf(select).flatMap(callsIn).find(isPercentileOfFraction);
+  if (fraction !== undefined) run.notes.push(`hint: ${hintOnFraction(fraction)}`);
+  const suspects = fraction === undefined && READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
   if (suspects?.hasCounters === true) run.decreases = new DecreaseObserver();
   return runPlan(run, plan).then(async (rows) => {
-    if (rows.foundNothing === true) return rows;
+    if (rows.foundNothing === true && run.options.isStored !== true) return rows;
     const probes = new Probes(run, runPlan);
     const hints = await checkStatement({ run, select, probes });
     for (const hint of hints) run.notes.push(`hint: ${hint}`);
-    if (suspects === undefined || hints.length > 0) {
+    const joint = await hintOnJointDevices({ run, select, probes });
+    if (suspects === undefined || hints.length > 0 || rows.foundNothing === true) {
+      if (joint !== undefined) run.notes.push(`hint: ${joint}`);
       run.decreases?.stop();
       return rows;
     }
     const preview = new Preview(rows);
-    const hint = await findHint({ run, select, suspects, plan, preview, probes });
+    const hint = await findHint({ run, select, suspects, plan, preview, probes, joint });
     if (hint !== undefined) run.notes.push(`hint: ${hint}`);
     return { ...rows, batches: preview.replay() };
   });
@@ -108,7 +117,7 @@ export function runWithHints<R extends Rows>(
 const NO_SUSPECTS: Suspects = {
   filters: [],
   operands: [],
-  filtersAllDevices: false,
+  mixing: undefined,
   hasCounters: false,
   means: [],
   fillsPrevious: false,
@@ -116,13 +125,13 @@ const NO_SUSPECTS: Suspects = {
 };
 
 function suspectsOf(select: SelectStatement): Suspects | undefined {
-  const { from, fill, groupBy, groupByClock } = select;
+  const { fill, groupBy, groupByClock } = select;
   const items = valueItemsOf(select);
   const tested = measurementsIn(select.where);
   const hasWindows = (groupBy ?? groupByClock) !== undefined;
-  const operands = items.flatMap(combinedSeries);
-  const filtersAllDevices =
-    tested.length > 0 && !filtersDevices(select) && (from.length > 1 || hasWildcard(from[0]?.text ?? ""));
+  const operands = items.flatMap(combinationsIn).flatMap(measurementsIn);
+  const mayMix = select.alignByTags !== undefined && mayMatchSeveralDevices(select);
+  const mixing = mayMix ? items.flatMap(callsIn).find(readsConsecutivePoints) : undefined;
   const filters = measurementsIn(select.where && withHeldSeries(select.where)).filter(
     ({ text, holding }) => holding === undefined && text !== measurementsIn(items[0])[0]?.text,
   );
@@ -130,32 +139,32 @@ function suspectsOf(select: SelectStatement): Suspects | undefined {
     // With such an aggregate, the series of WHERE hold without `locf`.
     const holdsAll = items.flatMap(callsIn).some(isHeldAggregate);
     const heldNames = [...tested, ...operands];
-    return heldNames.length === 0
+    return heldNames.length === 0 && mixing === undefined
       ? undefined
-      : { ...NO_SUSPECTS, filters: holdsAll ? [] : filters, filtersAllDevices, heldNames };
+      : { ...NO_SUSPECTS, filters: holdsAll ? [] : filters, mixing, heldNames };
   }
   const hasCounters = items.some((item) => counterCallsIn(item).length > 0);
   // With a filter, an empty window does not show that points are missing.
   const means = hasWindows && tested.length === 0 ? expressionsOf(select).flatMap(callsIn).filter(isMean) : [];
   const fillsPrevious = tested.length === 0 && fill.some(({ method }) => method === "previous");
-  if (filters.length + operands.length + means.length === 0 && !filtersAllDevices && !hasCounters && !fillsPrevious)
+  if (filters.length + operands.length + means.length === 0 && mixing === undefined && !hasCounters && !fillsPrevious)
     return undefined;
-  return { filters, operands, filtersAllDevices, hasCounters, means, fillsPrevious, heldNames: [] };
+  return { filters, operands, mixing, hasCounters, means, fillsPrevious, heldNames: [] };
 }
 
 function valueItemsOf({ items }: SelectStatement): readonly Expression[] {
   return items.map(({ expression }) => expression).filter((item) => !isTimeName(item) && !isGroupKey(item));
 }
 
-function measurementsIn(expression: Expression | undefined): readonly PathText[] {
-  return seriesIn(expression).filter(({ isTag }) => isTag !== true);
-}
-
-function combinedSeries(item: Expression): readonly PathText[] {
-  const aggregates = callsIn(item).filter((call) => isAggregate(call.function));
-  return (aggregates.length > 0 ? aggregates : [item])
-    .map(measurementsIn)
-    .flatMap((paths) => (paths.some(({ text }) => text !== paths[0]?.text) ? paths : []));
+/** Held values are computed for each device, and a function of aggregates sees one row for each window. */
+function readsConsecutivePoints(call: Call): boolean {
+  if (call.function === "integral") return !callsIn(call).some((inner) => inner.function === "locf");
+  if (call.function === "count_if") return true;
+  return (
+    isChoice(call.function) &&
+    String(call.function) !== "over" &&
+    !callsIn(call).some((inner) => isAggregate(inner.function))
+  );
 }
 
 /** Other databases write 0.95 for the 95th percentile. */
@@ -164,16 +173,21 @@ function isPercentileOfFraction({ function: name, parameters }: Call): boolean {
   return percent >= 0.5 && percent < 1;
 }
 
+function hintOnFraction({ parameters }: Call): string {
+  const percent = rounded(100 * Number(parameters?.get("percent")));
+  return `percentile takes a percentage, so for ${percent}% use percentile(x, ${percent})`;
+}
+
 function isMean(call: Call): boolean {
   return call.function === "avg" && call.inputs[0]?.kind === "series";
 }
 
 async function findHint(inspection: Inspection): Promise<string | undefined> {
-  const { run, suspects, preview } = inspection;
-  const { filters, operands, heldNames, filtersAllDevices, hasCounters } = suspects;
+  const { run, suspects, preview, joint } = inspection;
+  const { filters, operands, heldNames, hasCounters } = suspects;
   // A filter empties all items, but an expression only its own.
   const needsAllEmpty = operands.length + heldNames.length === 0;
-  const mayBeEmpty = !needsAllEmpty || filters.length > 0 || filtersAllDevices;
+  const mayBeEmpty = !needsAllEmpty || filters.length > 0;
   const empty = new Set(mayBeEmpty ? preview.columns.filter(isValueColumn).map(({ item }) => item) : []);
   await preview.read((batch) => {
     // Reading the columns of raw rows would decode blocks that can reach the client as they are.
@@ -183,9 +197,10 @@ async function findHint(inspection: Inspection): Promise<string | undefined> {
     return hasCounters || empty.size > 0;
   });
   run.decreases?.stop();
-  if (preview.failure !== undefined) return undefined;
+  if (preview.failure !== undefined) return joint;
   let hint = empty.size > 0 ? await hintOnEmptyItems(inspection, empty) : undefined;
-  if (hasCounters) hint ??= (await hintOnMixedCounters(inspection)) ?? hintOnReset(inspection);
+  hint ??= joint ?? (await hintOnMixedDevices(inspection));
+  if (hasCounters) hint ??= await hintOnReset(inspection);
   if (suspects.fillsPrevious) hint ??= await hintOnFill(inspection);
   if (suspects.means.length > 0) hint ??= await hintOnMean(inspection);
   return hint;
@@ -214,46 +229,71 @@ function itemsWithValues(
   return found;
 }
 
-/** Suggests ALIGN BY DEVICE, `locf` or both, if the statement then has the values that it lacks now. */
+/** Gives advice if the statement would have the values that it lacks now, were its series to hold. */
 async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<number>): Promise<string | undefined> {
-  const { run, select, suspects, preview, probes } = inspection;
-  const { filters, operands, filtersAllDevices, heldNames } = suspects;
+  const { run, select, suspects, probes, joint } = inspection;
+  const { filters, operands, heldNames } = suspects;
   // ALIGN BY DEVICE reports only the selected names that no device has. With ALL AS, missing series are expected.
   const checksFilters = select.alignByDevice && inspection.plan.source.pathTags?.rowMarker === undefined;
   const unreported = checksFilters ? [...heldNames, ...filters] : heldNames;
   const unsure = run.notes.length > 0 ? [] : namesOf(unreported).filter((name) => !name.startsWith("root."));
   if (unsure.length > 0 && (await probes.noteUnknown(namesOf(select.from), unsure))) return undefined;
-  if (select.offset > 0) return undefined;
-  const hasValues = (suggestion: Suggestion): Promise<boolean> =>
-    probes.some(suggestion.select, (batch, columns) => itemsWithValues(inspection, empty, batch, columns).size > 0);
-  const clause = filtersAllDevices ? "ALIGN BY DEVICE" : "";
-  const aligned = preview.isComplete ? suggest(run, select, [], clause) : undefined;
-  if (aligned !== undefined && (await hasValues(aligned)))
-    return `WHERE must be true for all devices at the same time. To test each device separately, write: ${aligned.text}`;
-  const held = suggest(run, select, [...filters, ...operands].map(withLocf), clause);
-  if (held === undefined) return undefined;
-  // The suggestion may read the whole range, so a sample first rules out series that are written together.
+  const clause = joint === undefined ? "" : clausePerDevice(run, select);
+  if (select.offset > 0 || clause === undefined || filters.length + operands.length === 0) return undefined;
+  const perDevice = select.groupByLevels === undefined ? { alignByDevice: true } : { alignByTags: { keys: [] } };
+  const aligned = clause === "" ? select : { ...select, ...perDevice };
+  const hasValuesIfHeld = (paths: readonly PathText[]): Promise<boolean> =>
+    probes.some(
+      withHeld(aligned, paths),
+      (batch, columns) => itemsWithValues(inspection, empty, batch, columns).size > 0,
+    );
+  if (clause !== "" && (await hasValuesIfHeld([]))) return undefined;
+  // A probe may read the whole range, so a sample first rules out series that are written together.
   const names = namesOf([
     ...(operands.length > 0 ? operands : valueItemsOf(select).flatMap(measurementsIn)),
     ...filters,
   ]);
   const sample = sampleOf(
-    { ...select, alignByDevice: filtersDevices(held.select) },
+    { ...select, alignByDevice: filtersDevices(aligned) },
     names.map(seriesNamed),
     timeConditionOf(inspection),
   );
   const hasNulls = await probes.some(sample, ({ rows, columns }) =>
     columns.some((column) => presentRows(column, 0, rows).length < rows),
   );
-  if (!hasNulls || !(await hasValues(held))) return undefined;
-  return `${names.join(" and ")} have points at different times. To use the latest value at each time, write: ${held.text}`;
+  if (!hasNulls) return undefined;
+  const alsoJoint = clause === "" ? "" : `, and without ${clause} the statement combines all devices`;
+  const reason = `${names.join(" and ")} have points at different times${alsoJoint}`;
+  const edits = filters.map(withLocf);
+  // Operands that share their times must not hold, or they would count again at each point of the filter.
+  if (filters.length > 0 && (await hasValuesIfHeld(filters))) {
+    const text = await probes.suggestValid(select, edits, clause);
+    return `${reason}. To test the latest value at each time, ${text === undefined ? "use locf in WHERE" : `write: ${text}`}`;
+  }
+  if (operands.length === 0 || !(await hasValuesIfHeld([...filters, ...operands]))) return undefined;
+  return `${reason}. ${await adviceOnOperands(inspection, edits, clause)}`;
 }
 
-async function hintOnMixedCounters(inspection: Inspection): Promise<string | undefined> {
-  const { run, select, probes } = inspection;
-  const call = run.decreases?.changes.find((one) => one.decreases > 0 && one.call.inputs[0]?.kind === "series")?.call;
+/** Changes the tree instead of the text, which lacks the time range of a dashboard, an alert or a continuous query. */
+function withHeld(select: SelectStatement, paths: readonly PathText[]): SelectStatement {
+  const offsets = new Set(paths.map(({ place }) => place.offset));
+  const hold = (expression: Expression): Expression =>
+    mapSeries(expression, (path) => (offsets.has(path.place.offset) ? { ...path, holding: LATEST_VALUE } : path));
+  const { items, where, having } = select;
+  return {
+    ...select,
+    items: items.map((item) => ({ ...item, expression: hold(item.expression) })),
+    where: where && hold(where),
+    ...(having && { having: hold(having) }),
+  };
+}
+
+async function hintOnMixedDevices(inspection: Inspection): Promise<string | undefined> {
+  const { select, probes } = inspection;
+  const call = inspection.suspects.mixing;
   if (call === undefined || select.alignByTags === undefined) return undefined;
-  const counts = sampleOf(select, [callOf("count", call.inputs)], timeConditionOf(inspection));
+  const items = namesOf(measurementsIn(call)).map((name) => callOf("count", [seriesNamed(name)]));
+  const counts = sampleOf(select, items, timeConditionOf(inspection));
   const alignByTags = { keys: [...select.alignByTags.keys, PATH_TAG] };
   let previous: string | undefined;
   const sharesSet = (partition: string): boolean => {
@@ -264,40 +304,51 @@ async function hintOnMixedCounters(inspection: Inspection): Promise<string | und
   };
   if (!(await probes.some({ ...counts, alignByTags }, ({ partitions }) => partitions.some(sharesSet))))
     return undefined;
-  return `${call.function} subtracts points of different devices that share a tag set. ${adviceOnCounter(inspection, call)}`;
+  if (counterCallsIn(call)[0] !== call)
+    return `${call.function} reads the devices of a tag set as one series. To compute it for each device, use ALIGN BY DEVICE, and combine the results in an outer query`;
+  return `${call.function} subtracts points of different devices that share a tag set. ${await adviceOnCounter(inspection, call)}`;
 }
 
-function hintOnReset(inspection: Inspection): string | undefined {
+async function hintOnReset(inspection: Inspection): Promise<string | undefined> {
   for (const { call, column, increases, decreases, resets, firstReset } of inspection.run.decreases?.changes ?? []) {
     // A signal that falls gradually, or as often as it rises, is no counter.
     if (firstReset === undefined || decreases > resets || increases <= resets + 1) continue;
     if (call.parameters?.get("ignoreDecreases") !== undefined) continue;
     const { partition, from, to } = firstReset;
     const series = `${inspection.select.alignByDevice ? `${partition}.` : ""}${sourceOfColumn(column)}`;
-    return `${series} falls from ${rounded(from)} to ${rounded(to)}, which ${call.function} counts as growth. ${adviceOnCounter(inspection, call)}`;
+    return `${series} falls from ${rounded(from)} to ${rounded(to)}, which ${call.function} counts as growth. ${await adviceOnCounter(inspection, call)}`;
   }
   return undefined;
 }
 
-function adviceOnCounter({ run, select }: Inspection, suspect: Call): string {
-  const edits = expressionsOf(select)
-    .flatMap(callsIn)
-    .flatMap((call) => {
-      const [inner] = call.inputs;
-      if (inner?.kind !== "call" || inner.inputs[0]?.kind !== "series") return [];
-      const isTotal = call.function === "sum" && inner.function === "non_negative_difference";
-      const isPerWindow =
-        call.function === "non_negative_difference" && ["last_value", "max_value"].includes(inner.function);
-      return isTotal || isPerWindow ? replaced(call, "increase") : [];
-    });
-  const text = suggest(run, select, edits)?.text;
-  if (text !== undefined) return `For the growth of a counter, write: ${text}`;
+/** `increase` takes every decrease for a reset, so one wrong reading of a meter would add its whole total. */
+async function adviceOnCounter({ run, select, probes }: Inspection, suspect: Call): Promise<string> {
   const name = seriesIn(suspect)[0]?.text;
-  return `For the growth of a counter, use increase(${name}) or rate(${name}) with GROUP BY time()`;
+  const calls = expressionsOf(select)
+    .flatMap(callsIn)
+    .filter((call) => isGrowth(call) && seriesIn(call)[0]?.text === name);
+  const adviceWith = async (aggregate: string, words: string): Promise<string> => {
+    const text = await probes.suggestValid(
+      select,
+      calls.flatMap((call) => replaced(call, aggregate)),
+    );
+    return text === undefined ? `use ${words} with GROUP BY time()` : `write: ${text}`;
+  };
+  const functions = `increase(${name}) or rate(${name})`;
+  const software = "For a counter that falls only when it restarts from 0";
+  if (!knows(run.cluster, "queryFindings")) return `${software}, ${await adviceWith("increase", functions)}`;
+  return `${software}, use ${functions}. For a meter, ${await adviceWith("consumption", `consumption(${name})`)}`;
+}
+
+/** True for the usual ways to compute a counter's growth from its differences. */
+function isGrowth({ function: name, inputs: [inner] }: Call): boolean {
+  if (inner?.kind !== "call" || inner.inputs[0]?.kind !== "series") return false;
+  if (name === "sum") return inner.function === "non_negative_difference";
+  return name === "non_negative_difference" && ["last_value", "max_value"].includes(inner.function);
 }
 
 async function hintOnFill(inspection: Inspection): Promise<string | undefined> {
-  const { run, select, suspects, plan, probes } = inspection;
+  const { select, plan, preview, probes } = inspection;
   const { from } = plan.source.range;
   if (
     from === MIN_TIME ||
@@ -318,18 +369,29 @@ async function hintOnFill(inspection: Inspection): Promise<string | undefined> {
       withinRange(undefined, { from: from - 1n, to: from - 1n }),
     );
     if (!(await probes.some(earlier, ({ rows }) => rows > 0))) continue;
-    const operands = valueItemsOf(select).flatMap(operandsIn);
-    const edits = operands.every(({ kind }) => kind === "series")
-      ? operands.flatMap(measurementsIn).map(withLocf)
-      : suspects.means.flatMap((call) => replaced(call, "time_weighted_avg"));
-    const text = edits.length < operands.length ? undefined : suggest(run, select, edits)?.text;
-    const otherwise =
-      select.alignByTags === undefined
-        ? "move the range from WHERE to GROUP BY ([start, end), interval)"
-        : `use time_weighted_avg(${name})`;
-    return `${name} has a value before the time range, which FILL does not read. To start with it, ${text === undefined ? otherwise : `write: ${text}`}`;
+    // `locf` would override the rule of a column that is filled in another way.
+    const advice = preview.columns.filter(isValueColumn).every(isFilled) ? await adviceOnFill(inspection) : undefined;
+    return `${name} has a value before the time range, which FILL does not read. ${advice ?? "To include it, start the range earlier"}`;
   }
   return undefined;
+}
+
+async function adviceOnFill({ select, suspects, probes }: Inspection): Promise<string | undefined> {
+  const items = valueItemsOf(select);
+  if (items.flatMap(operandsIn).every((operand) => operand.kind === "call" && isMean(operand))) {
+    const text = await probes.suggestValid(
+      select,
+      suspects.means.flatMap((call) => replaced(call, "time_weighted_avg")),
+    );
+    return text && `If a value holds until the next one, write: ${text}`;
+  }
+  // FILL repeats the result of an expression, which differs from computing it from held values.
+  const isLatest = (item: Expression): boolean =>
+    item.kind === "series" ||
+    (item.kind === "call" && item.function === "last_value" && item.inputs[0]?.kind === "series");
+  if (!items.every(isLatest)) return undefined;
+  const text = await probes.suggestValid(select, items.flatMap(measurementsIn).map(withLocf));
+  return text && `To start with it, write: ${text}`;
 }
 
 async function hintOnMean(inspection: Inspection): Promise<string | undefined> {
@@ -344,8 +406,7 @@ async function hintOnMean(inspection: Inspection): Promise<string | undefined> {
     const calls = suspects.means.filter((call) =>
       [name, "*"].includes(splitLastNode(seriesIn(call)[0]?.text ?? "").name),
     );
-    const suggestion = suggest(
-      run,
+    const suggestion = await probes.suggestValid(
       select,
       calls.flatMap((call) => replaced(call, "time_weighted_avg")),
     );
@@ -362,7 +423,7 @@ async function hintOnMean(inspection: Inspection): Promise<string | undefined> {
       return batch.partitions.at(-1) !== device;
     });
     if (needsWeights(times, values))
-      return `${device}.${name} has points at irregular times, and avg gives each the same weight. If a value holds until the next one, write: ${suggestion.text}`;
+      return `${device}.${name} has points at irregular times, and avg gives each the same weight. If a value holds until the next one, write: ${suggestion}`;
   }
   return undefined;
 }
@@ -457,18 +518,10 @@ function presentRows(column: Column, from: number, to: number): readonly number[
   return rows;
 }
 
-function withLocf({ place }: PathText): Edit {
-  return { place, name: "locf", argument: place };
-}
-
 /** Replaces a call with another function of its series. */
 function replaced(call: Call, name: string): readonly Edit[] {
   const [series] = seriesIn(call);
   return call.place === undefined || series === undefined ? [] : [{ place: call.place, name, argument: series.place }];
-}
-
-function namesOf(paths: readonly PathText[]): readonly string[] {
-  return [...new Set(paths.map(({ text }) => text))];
 }
 
 function pathOf(text: string): PathText {

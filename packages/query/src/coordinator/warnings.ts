@@ -5,13 +5,14 @@
 
 import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
+import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
 import type { CheckedSelect, FindingSummary } from "./hint-probes.ts";
 import type { QueryRun } from "./reply.ts";
 
 /** Returns the text of a hint. It runs for every SELECT, so it examines the syntax before it makes a request. */
 type StatementCheck = (checked: CheckedSelect) => string | undefined | Promise<string | undefined>;
 
-const STATEMENT_CHECKS: readonly StatementCheck[] = [];
+const STATEMENT_CHECKS: readonly StatementCheck[] = [checkStoredCountIf];
 
 /** Returns the hints for a statement and its subqueries. */
 export async function checkStatement(checked: CheckedSelect): Promise<readonly string[]> {
@@ -26,7 +27,9 @@ export async function checkStatement(checked: CheckedSelect): Promise<readonly s
 }
 
 /** The note for each kind of finding. One that starts with "hint: " goes only to callers that accept hints. */
-const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string | undefined>> = {};
+const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string | undefined>> = {
+  [LONG_RUN]: (summary) => `hint: ${hintOnRuns(summary)}`,
+};
 
 /** Returns the notes about the points that the query has read so far. */
 export function notesOnFindings(run: QueryRun, select: SelectStatement): readonly string[] {

@@ -1,0 +1,76 @@
+/* Hints for statements that combine several devices where the user probably means each one by itself. */
+
+import { hasWildcard, knows, PathPattern, splitPath } from "@ringtide/common";
+import { type Call, callsIn, expressionsOf, isAggregate, type PathText, type SelectStatement } from "@ringtide/sql";
+import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
+import { filtersDevices } from "../plan/held.ts";
+import { patternsOfPath } from "../plan/select.ts";
+import { type CheckedSelect, measurementsIn, namesOf } from "./hint-probes.ts";
+import type { QueryRun } from "./reply.ts";
+
+/** Bounds the work for a generated statement, whose patterns are each compared with each series. */
+const MAX_NAMES = 8;
+const MAX_WILDCARD_PATTERNS = 64;
+
+export function mayMatchSeveralDevices({ from }: SelectStatement): boolean {
+  return from.length > 1 || hasWildcard(from[0]?.text ?? "");
+}
+
+/** The clause that makes a statement evaluate each device by itself, if the cluster supports one. */
+export function clausePerDevice({ cluster }: QueryRun, { groupByLevels }: SelectStatement): string | undefined {
+  if (groupByLevels === undefined) return "ALIGN BY DEVICE";
+  return knows(cluster, "queryFindings") ? "ALIGN BY TAGS()" : undefined;
+}
+
+/** Needs no request, because the replicas of such a query have listed its series. */
+export async function hintOnJointDevices(checked: CheckedSelect): Promise<string | undefined> {
+  const { run, select } = checked;
+  if (select.subquery !== undefined) return await hintOnJointDevices({ ...checked, select: select.subquery.select });
+  if (filtersDevices(select)) return undefined;
+  const hasLevels = select.groupByLevels !== undefined;
+  // With levels, HAVING tests the aggregates of the levels, not those of the devices.
+  const conditions = { WHERE: select.where, HAVING: hasLevels ? undefined : select.having };
+  for (const [clause, condition] of Object.entries(conditions))
+    if (await spansDevices(run, select, measurementsIn(condition)))
+      return `${clause} must be true for all devices at the same time. To test each device separately, ${await adviceOn(checked)}`;
+  const pairing = hasLevels ? expressionsOf(select).flatMap(callsIn).find(pairsSeries) : undefined;
+  if (pairing === undefined || !(await spansDevices(run, select, measurementsIn(pairing)))) return undefined;
+  return `${pairing.function} also pairs the series of different devices. To pair only those of the same device, ${await adviceOn(checked)}`;
+}
+
+function pairsSeries(call: Call): boolean {
+  return isAggregate(call.function) && !isHeldAggregate(call) && namesOf(measurementsIn(call)).length > 1;
+}
+
+/** True if one of the paths stands for series of several devices. */
+async function spansDevices(run: QueryRun, select: SelectStatement, paths: readonly PathText[]): Promise<boolean> {
+  const names = namesOf(paths).filter(
+    (name) => hasWildcard(name) || (mayMatchSeveralDevices(select) && !name.startsWith("root.")),
+  );
+  for (const name of names.slice(0, MAX_NAMES)) {
+    const patterns = new Set(patternsOfPath(name, select, run.options));
+    const open = patterns.values().filter(hasWildcard).take(MAX_WILDCARD_PATTERNS);
+    const wildcards = Array.from(open, (text) => new PathPattern(text));
+    // A continuous query may be created before its second device.
+    if (run.options.isStored === true && wildcards.length > 0) return true;
+    let first: string | undefined;
+    for (const { device, path } of run.listedSeries()) {
+      if (run.pacer.isDue) await run.pacer.pace();
+      const nodes = splitPath(path);
+      if (!patterns.has(path) && !wildcards.some((pattern) => pattern.matches(nodes))) continue;
+      first ??= device;
+      if (device !== first) return true;
+    }
+  }
+  return false;
+}
+
+async function adviceOn({ run, select, probes }: CheckedSelect): Promise<string> {
+  const clause = clausePerDevice(run, select);
+  if (clause === undefined) return "replace GROUP BY LEVEL with ALIGN BY DEVICE, or with ALIGN BY TAGS() for one total";
+  const paths = expressionsOf(select).flatMap(measurementsIn);
+  if (paths.some(({ text }) => splitLastNode(text).parent !== ""))
+    return `put the devices in FROM, name only measurements, and add ${clause}`;
+  const text = await probes.suggestValid(select, [], clause);
+  return text === undefined ? `use ${clause}` : `write: ${text}`;
+}

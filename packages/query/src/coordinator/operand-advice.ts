@@ -1,0 +1,74 @@
+/*
+ * The advice for an expression whose series have points at different times. It depends on the aggregate: a held value
+ * appears in several rows, which a maximum tolerates, but a sum or a mean does not.
+ */
+
+import { type Call, callsIn, type Expression, expressionsOf, isAggregate, type SelectStatement } from "@ringtide/sql";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { joinsRows } from "../expressions/operands.ts";
+import { timeRangeOf } from "../plan/select.ts";
+import { type CheckedSelect, type Edit, measurementsIn, namesOf, textAt, withLocf } from "./hint-probes.ts";
+
+/** The aggregates whose result does not change if a row is repeated at a later time. */
+const TOLERATES_REPEATS = ["min_value", "max_value", "extreme", "first_value", "last_value", "max_by", "min_by"];
+
+const IF_HELD = "If each value holds until the next one, and is not an amount per interval";
+
+/** Returns the aggregates of an item that combine several series row by row, or the item if it does so without one. */
+export function combinationsIn(item: Expression): readonly Expression[] {
+  const aggregates = callsIn(item).filter((call) => isAggregate(call.function));
+  return (aggregates.length > 0 ? aggregates : [item]).filter((part) => namesOf(measurementsIn(part)).length > 1);
+}
+
+/** `edits` and `clause` are what the statement's condition needs. */
+export async function adviceOnOperands(
+  { run, select, probes }: CheckedSelect,
+  edits: readonly Edit[],
+  clause: string,
+): Promise<string> {
+  const parts = combinationsOf(select);
+  const paths = parts.flatMap(measurementsIn);
+  const suggest = (own: readonly Edit[]): Promise<string | undefined> =>
+    probes.suggestValid(select, [...edits, ...own], clause);
+  if (parts.every((part) => aggregateOf(part) === "sum" && isAdditive(part))) {
+    const text = await suggest(paths.map(({ place }) => ({ place, text: `coalesce(${textAt(run, place)}, 0)` })));
+    return text === undefined ? "Sum each series separately" : `To count a missing point as 0, write: ${text}`;
+  }
+  const aggregates = parts.map(aggregateOf);
+  if (aggregates.includes("integral"))
+    return `${IF_HELD}, put locf around each series of integral, and give a time range`;
+  // Without a range, the last values would be weighted with all the time until now.
+  const { from, to } = timeRangeOf(select.where, run.options.now);
+  if (aggregates.includes("avg") && from === MIN_TIME && to === MAX_TIME && select.groupBy === undefined)
+    return `${IF_HELD}, use time_weighted_avg with a time range instead of avg`;
+  const held = parts.map((part): readonly Edit[] | undefined => {
+    if (joinsRows(part)) return undefined;
+    const name = aggregateOf(part);
+    if (name === undefined || TOLERATES_REPEATS.includes(name)) return measurementsIn(part).map(withLocf);
+    const { place, typed } = part as Call;
+    return name === "avg" && place
+      ? [{ place: { ...place, length: typed.length }, text: "time_weighted_avg" }]
+      : undefined;
+  });
+  const text = held.every((one) => one !== undefined) ? await suggest(held.flat()) : undefined;
+  if (text !== undefined) return `${IF_HELD}, write: ${text}`;
+  return "Put locf around a series whose value holds until the next one, but not around the one whose points should count, as in sum(amount * locf(price))";
+}
+
+function combinationsOf(select: SelectStatement): readonly Expression[] {
+  return expressionsOf({ ...select, where: undefined }).flatMap(combinationsIn);
+}
+
+function aggregateOf(part: Expression): string | undefined {
+  return part.kind === "call" && isAggregate(part.function) ? part.function : undefined;
+}
+
+/** True if the series are only added, subtracted and scaled. A constant term would count once in every row. */
+function isAdditive(expression: Expression): boolean {
+  if (expression.kind !== "call") return expression.kind === "series";
+  const { function: name, inputs } = expression;
+  if (name === "sum" || name === "+" || name === "-") return inputs.every(isAdditive);
+  const [left, right] = inputs as [Expression, Expression];
+  if (name === "*" && left.kind === "constant") return isAdditive(right);
+  return (name === "*" || name === "/") && right.kind === "constant" && isAdditive(left);
+}
