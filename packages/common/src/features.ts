@@ -180,6 +180,8 @@ export const FEATURES = {
   fleetComparisons: 6,
   /** Replicas report the points that a note of the result is about. */
   queryFindings: 6,
+  /** `nullif`, the MQTT setting `availability`, and alerts on further aggregates of `locf`, such as `integral`. */
+  heldGaps: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -15,6 +15,7 @@ const SETTINGS_HELP = `Settings follow as separate words. Write a nested key wit
   value=KEY        the key with the value, or with an object of values
   skip=KEY,KEY     keys that are not stored
   numbers          store numbers in quotes as numbers
+  availability     also store NAME_available, which is false for null or unavailable
   overwrite        a value replaces an earlier one with the same time
   format=FORMAT    json, line, pairs, csv, senml, value or text
   columns=KEY,KEY  the keys for the columns of csv

@@ -9,7 +9,7 @@ import { callOf, callsIn, seriesIn } from "./expressions.ts";
 import type { Arguments } from "./function-calls.ts";
 import { entryOf, type FunctionName, isAggregate, OF_ROWS } from "./functions.ts";
 import { checkRows } from "./items.ts";
-import { aggregatesLocf } from "./locf-aggregates.ts";
+import { aggregatesLocf, aggregatesLocfOverTime } from "./locf-aggregates.ts";
 import { type Operand, pathOf, placeOf } from "./operand.ts";
 import { nodesOfTarget } from "./targets.ts";
 import { quote, refuse } from "./tokens.ts";
@@ -110,8 +110,20 @@ export function silentMeasurement(condition: Expression): string | undefined {
   return input?.kind === "series" ? input.path.text : undefined;
 }
 
-/** The aggregates whose result does not depend on how often a held value is repeated. */
-const TAKES_LOCF: readonly FunctionName[] = ["min_value", "max_value", "first_value", "last_value", "spread"];
+/** Before the feature `heldGaps`, a node parses only these aggregates of `locf` in an alert. */
+const FIRST_LOCF_AGGREGATES: readonly FunctionName[] = [
+  "min_value",
+  "max_value",
+  "first_value",
+  "last_value",
+  "spread",
+];
+
+/** Returns an aggregate of `locf` that needs the feature `heldGaps` in an alert. */
+export function newerLocfAggregateOf({ when, until }: CreateAlertStatement): FunctionName | undefined {
+  const calls = [when, until ?? when].flatMap(callsIn).filter(aggregatesLocf);
+  return calls.find((call) => !FIRST_LOCF_AGGREGATES.includes(call.function))?.function;
+}
 
 export function checkedCondition(condition: Expression, place: Place): Expression {
   if (condition.kind === "call" && ["and", "or", "not"].includes(condition.function))
@@ -157,9 +169,9 @@ function checkOperands(expression: Expression, whole: Place): void {
     (call) => call.function === "time_shift" || entryOf(call.function).kind === "choice",
   );
   if (unsupported !== undefined) refuse(place, `an alert cannot use ${unsupported.function}`);
-  if (aggregatesLocf(expression) && !TAKES_LOCF.includes(name))
+  if (aggregatesLocf(expression) && !aggregatesLocfOverTime(expression))
     refuse(
       place,
-      `${name} ignores how long a value holds: use time_weighted_avg, duration_if, ${TAKES_LOCF.join(", ")}`,
+      `${name} ignores how long a value holds: use time_weighted_avg, duration_if, integral, min_value, max_value or last_value`,
     );
 }

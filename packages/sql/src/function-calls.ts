@@ -101,6 +101,12 @@ export function functionCallOf(
   else if (written.has("keep")) written.set("keep", keepOfText(written.get("keep") ?? "", place));
   const computed = (kept ?? positional) === undefined ? inputs : inputs.slice(0, 1);
   const all = computed.map((input, at) => argumentOf(input, namesSeries(name, input, at), options));
+  const marker = name === "nullif" ? all[1]?.expression : undefined;
+  if (marker !== undefined && (marker.kind !== "constant" || marker.value.kind === "null"))
+    refuse(
+      place,
+      "the second argument of nullif must be a constant, as in nullif(s, -9999): to compare series, use CASE",
+    );
   const shown = Array.from(written, ([key, value]) => (key === argument?.key ? argument.text : `"${key}"="${value}"`));
   // Empty windows count, so that the seventh daily window before a Monday is always a Monday.
   if (name === "lag" && !written.has("ignoreNull") && all.some(isAggregated)) written.set("ignoreNull", "false");

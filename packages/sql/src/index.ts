@@ -1,4 +1,4 @@
-export { RECEIVER_NAME, silentMeasurement } from "./alerts.ts";
+export { newerLocfAggregateOf, RECEIVER_NAME, silentMeasurement } from "./alerts.ts";
 export * from "./ast.ts";
 export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./back-quotes.ts";
 export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./calendar.ts";

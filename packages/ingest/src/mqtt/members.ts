@@ -2,7 +2,7 @@ import { bytesText, MAX_PATH_LENGTH, pathTooLongError, plainNode, RingtideError 
 import { Layouts, type Reading } from "./gathering.ts";
 import { countValues } from "./json.ts";
 import { MAX_NAMES } from "./message.ts";
-import { guessedValue, isScalar, type Scalar } from "./values.ts";
+import { guessedValue, isScalar, type Scalar, UNAVAILABLE } from "./values.ts";
 
 /** Longer arrays have a limit of their own, so that a waveform cannot get the rest of its message rejected. */
 const SHORT_ARRAY = 16;
@@ -10,6 +10,8 @@ const MAX_DEPTH = 8;
 /** Shorter paths are bounded by the number of keys. */
 const SHORT_PATH = 1024;
 const MAX_PATH_BYTES = 16 * 1024 * 1024;
+/** With the setting `availability`, a BOOLEAN series of this name says whether each message had a reading. */
+const AVAILABLE_SUFFIX = "_available";
 
 /** Converts the members of JSON objects and arrays to rows. */
 export class Members {
@@ -18,6 +20,7 @@ export class Members {
   /** The scalars of an object or array are one row, and each nested one is a device below it. */
   add(device: string, members: object, time: number | bigint, reading: Reading, depth = 0): void {
     const { into } = reading;
+    const { storesAvailability } = reading.state.rule;
     countPath(device, reading);
     const keys = Object.keys(members);
     if (!reading.isInLongArray) countNames(reading, keys.length);
@@ -29,6 +32,16 @@ export class Members {
     for (let i = 0; i < keys.length; i++) {
       const key = keys[i] as string;
       const value = all[i];
+      if (storesAvailability && value !== undefined && (value === null || typeof value !== "object")) {
+        const isAvailable = isScalar(value) && !(typeof value === "string" && UNAVAILABLE.test(value));
+        const flag = key + AVAILABLE_SUFFIX;
+        // A sender's own flag has precedence.
+        if (!key.endsWith(AVAILABLE_SUFFIX) && !Object.hasOwn(members, flag)) {
+          names.push(flag);
+          values.push(isAvailable);
+          if (!isAvailable) continue;
+        }
+      }
       if (isScalar(value)) {
         names.push(key);
         values.push(value);
@@ -41,7 +54,7 @@ export class Members {
 
   addValue(device: string, name: string, value: unknown, time: number | bigint, reading: Reading): void {
     countPath(device, reading);
-    if (isScalar(value)) this.#addRow(device, [name], [value], time, reading);
+    if (isScalar(value) && !reading.state.rule.storesAvailability) this.#addRow(device, [name], [value], time, reading);
     else this.add(device, { [name]: value }, time, reading);
   }
 

@@ -16,7 +16,7 @@ import { parseCsvLine, parsePairs } from "./text-formats.ts";
 import { PayloadTimes } from "./times.ts";
 import { TopicValues } from "./topic-values.ts";
 import { Topics } from "./topics.ts";
-import { isObject, NO_VALUE, valueOfText } from "./values.ts";
+import { isObject, NO_VALUE, UNAVAILABLE, valueOfText } from "./values.ts";
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 const LENIENT_UTF8 = new TextDecoder();
@@ -140,8 +140,13 @@ export class Payloads {
         this.#values.readValue(text, reading);
         break;
       case "value":
-        if (NO_VALUE.test(text)) into.adjusted("valueSkipped", 1, `topic ${topic}: the payload is '${text}'`);
-        else this.#values.readValue(text, reading);
+        if (!NO_VALUE.test(text)) this.#values.readValue(text, reading);
+        // An empty payload only clears a retained message.
+        else if (state.rule.storesAvailability && text !== "") this.#values.readValue(null, reading);
+        else {
+          const settings = UNAVAILABLE.test(text) ? ["availability"] : undefined;
+          into.adjusted("valueSkipped", 1, `topic ${topic}: the payload is '${text}'`, settings);
+        }
     }
   }
 

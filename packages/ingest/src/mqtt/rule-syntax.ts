@@ -25,6 +25,7 @@ const EXAMPLES: ReadonlyMap<string, string> = new Map(
     "skip=rssi,debug",
     "numbers",
     "overwrite",
+    "availability",
     "format=json",
     "columns=time,temperature,humidity",
     "ignore",
@@ -35,8 +36,8 @@ const EXAMPLES: ReadonlyMap<string, string> = new Map(
 const ALLOWED: Readonly<Partial<Record<Format, readonly string[]>>> = {
   line: ["format", "unit", "overwrite"],
   senml: ["format", "skip", "overwrite"],
-  value: ["format"],
-  text: ["format"],
+  value: ["format", "availability"],
+  text: ["format", "availability"],
 };
 
 export interface Rule extends MqttRule {
@@ -53,6 +54,7 @@ export interface Rule extends MqttRule {
   readonly skipped: readonly string[];
   readonly readsNumbers: boolean;
   readonly overwrites: boolean;
+  readonly storesAvailability: boolean;
 }
 
 export function nameOfSetting(word: string): string {
@@ -80,6 +82,7 @@ export function parseRule({ topics, settings }: MqttRule): Rule {
     skipped: list("skip"),
     readsNumbers: values.has("numbers"),
     overwrites: values.has("overwrite"),
+    storesAvailability: values.has("availability"),
   };
 }
 

@@ -15,6 +15,8 @@ export function isObject(value: unknown): value is JsonObject {
 
 /** What firmware sends for a sensor without a reading. Stored as text, it would fix the type of a new series. */
 export const NO_VALUE = /^(?:|null|none|[+-]?(?:nan|inf|infinity)|unknown|unavailable)$/i;
+/** The states that Home Assistant reports for an entity without a reading. */
+export const UNAVAILABLE = /^(?:unavailable|unknown)$/i;
 /** In quotes, words such as `none` and `unknown` are usually states, so fewer texts mean that there is no reading. */
 const NO_QUOTED_VALUE = /^\s*$|^[+-]?(?:nan|NaN|NAN|inf|Infinity)$/;
 

@@ -21,6 +21,32 @@ it("a rule applies to an open connection on another node, until it is replaced o
   expect(plant.byTopic.get("live/m")).toEqual({ skippedByRule: 1 });
 });
 
+it("availability records the gaps of numbers, booleans and texts, without changing their series", async () => {
+  expect(await plant.preview("ha/w", "unavailable")).toMatchObject({ suggestedRule: { settings: ["availability"] } });
+  await plant.addRule("ha/# availability");
+  for (const [name, value] of Object.entries({ w: "5", open: "true", mode: "heat" }))
+    for (const payload of ["unavailable", value, "", '"unknown"', "nan"])
+      expect(await plant.send(`ha/${name}`, payload)).toBeUndefined();
+  await plant.send("ha", { own: 1, own_available: false });
+  const flags = [false, true, false, false];
+  expect(await plant.values("ha")).toEqual({
+    w: [5],
+    w_available: flags,
+    open: [true],
+    open_available: flags,
+    mode: ["heat"],
+    mode_available: flags,
+    own: [1],
+    own_available: [false],
+  });
+  for (const [second, w] of [10, "unavailable", null, 20].entries())
+    await plant.send("ha/plug", { time: T + 1000 * second, w });
+  await plant.node.sql(
+    `SELECT integral(locf(w)) INTO root.mqtt.energy(ws) FROM root.mqtt.ha.plug WHERE locf(w_available) AND time < ${T + 4000}`,
+  );
+  expect(await plant.values("energy")).toEqual({ ws: [30] });
+});
+
 it("the most specific rule applies", async () => {
   const winners = {
     "p/a/b": "p/a/b",
@@ -84,7 +110,7 @@ describe("the manual's rules", () => {
       .split(/^#+ /m)
       .find((section) => section.startsWith(`${device}\n`)) ?? "";
 
-  it.each(["Tasmota", "Zigbee2MQTT", "Shelly", "ESPHome", "The Things Stack", "Kepware", "Telegraf"])(
+  it.each(["Tasmota", "Zigbee2MQTT", "Home Assistant", "Shelly", "ESPHome", "The Things Stack", "Kepware", "Telegraf"])(
     "for %s store what it says",
     async (device) => {
       const section = sectionOf(device);

@@ -13,6 +13,7 @@ import {
   storedType,
   typeName,
 } from "@ringtide/tsfile";
+import { withNulls } from "../columns.ts";
 import { compareColumns } from "./compare-columns.ts";
 import { compareColumn, typedComparison } from "./comparisons.ts";
 import { hasValue, type Input, inBoth, type Kernel, ofColumns, type Preparation, withoutUnfit } from "./kernel.ts";
@@ -171,6 +172,22 @@ export const coalesce: Preparation = (inputs) => {
   };
   const positions = [...inputs.keys()];
   return { ...ofColumns(positions, kernel), doubles: stored === DataType.DOUBLE ? positions : [] };
+};
+
+/** Implements nullif. Unlike in a comparison, NaN equals NaN, because sensors send it instead of a reading. */
+export const nullIf: Preparation = ([input, marker]) => {
+  assert(input !== undefined && marker?.constant !== undefined, "nullif has a value and a constant");
+  const removesNaN = marker.constant.kind === "decimal" && Number.isNaN(marker.constant.value);
+  const test = removesNaN ? undefined : typedComparison(input.name, input.type, "!=", marker.constant);
+  return ofColumns([0], ([column]) => {
+    assert(column !== undefined, "the input column exists");
+    const isKept = new Uint8Array(rowsOf(column)).fill(1);
+    if (test !== undefined) compareColumn(column, isKept.length, test, isKept);
+    else if (column.type === DataType.DOUBLE || column.type === DataType.FLOAT)
+      for (let row = 0; row < isKept.length; row++) if (Number.isNaN(column.values[row])) isKept[row] = 0;
+    // The buffer of a DOUBLE input may be reused after this step.
+    return withNulls(column.type === DataType.DOUBLE ? { ...column, values: column.values.slice() } : column, isKept);
+  });
 };
 
 function toInt64(column: Column): Column {

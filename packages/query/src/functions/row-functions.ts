@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import type { AggregateName, ChoiceFunctionName, FunctionName, Literal } from "@ringtide/sql";
-import { and, caseWhen, coalesce, comparison, isNull, membership, not, or } from "./conditions.ts";
+import { and, caseWhen, coalesce, comparison, isNull, membership, not, nullIf, or } from "./conditions.ts";
 import type { Preparation } from "./kernel.ts";
 import { cast } from "./rows/casts.ts";
 import { constantOf, e, pi } from "./rows/constants.ts";
@@ -42,6 +42,7 @@ export const ROW_FUNCTIONS = {
   regexp,
   case: caseWhen,
   coalesce,
+  nullif: nullIf,
   "+": numbers.plus,
   "-": numbers.minus,
   "*": numbers.times,

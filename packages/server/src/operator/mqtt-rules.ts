@@ -16,6 +16,8 @@ export async function setMqttRule(cluster: RunningCluster, fields: Fields): Prom
   const after = checkedRule({ topics: textOf(fields, "topics"), settings: settingsOf(fields) });
   await cluster.coordinator.catchUpMetaForWrite();
   await requireFeature(cluster, "mqttRules", "MQTT rules can be added");
+  if (after.settings.includes("availability"))
+    await requireFeature(cluster, "heldGaps", "the setting availability can be used");
   const before = cluster.metaState.mqttRules.find(({ topics }) => topics === after.topics);
   const { index } = await cluster.coordinator.writeMeta(undefined, { kind: "setMqttRule", ...after });
   await knownEverywhere(cluster, index, "the rule is stored");

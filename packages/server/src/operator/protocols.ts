@@ -97,7 +97,8 @@ function adjustmentAdvice(reason: string, precision: Facts["precision"]): string
     retainedSkipped:
       "A bridge sends all retained messages again when it connects. Those without a timestamp are old values, and are not stored. No action is needed.",
     systemTopicSkipped: "Topics that begin with $ carry a broker's own state, and are not stored. No action is needed.",
-    valueSkipped: "A value that no series can hold was left out, and the rest of its message was written.",
+    valueSkipped:
+      "A value that no series can hold was left out, and the rest of its message was written. For locf and durations, the previous value still holds. An MQTT rule with availability records such gaps.",
     valueConverted: "A value was converted to the type of its series. If the example is right, no action is needed.",
     numberAsText:
       "Text cannot be plotted or averaged. If these are readings and the series got its type from a first value such as n/a, drop it with DELETE TIMESERIES, which deletes its points. If they are text, say so with a rule with format=text.",

@@ -8,7 +8,7 @@ import {
 } from "@ringtide/cluster";
 import { asRingtideError, listed, msOfTicks, Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { formatTimestamp } from "@ringtide/sql";
+import { formatTimestamp, newerLocfAggregateOf } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import { on, type StatementOf } from "../access/needs.ts";
 import { maySee, requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
@@ -63,6 +63,8 @@ export class Alerts {
     // Every node parses the stored text, and any of them may run it.
     const [what, feature] = newerPartOf(rule.selectAt(0n, rule.columns)) ?? [];
     if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
+    const ofLocf = newerLocfAggregateOf(statement);
+    if (ofLocf !== undefined) await requireFeature(cluster, "heldGaps", `an alert can use ${ofLocf} of locf`);
     await requireAgreedMs(this.#options);
     const notes = await checkNewRule(this.#options, this.#parts, rule, session, request);
     const warnings = await this.#checkReceiver(session, receiver);

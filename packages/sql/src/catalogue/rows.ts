@@ -81,6 +81,16 @@ export const ROW_FUNCTIONS = {
     about: "first argument that is not null",
     example: "coalesce(s, 0)",
   },
+  nullif: {
+    kind: "row",
+    number: 61,
+    since: "heldGaps",
+    takes: [ANYTHING, ANYTHING],
+    compares: true,
+    result: "input",
+    about: "null where the value equals the constant, which may be NaN",
+    example: "nullif(s, 0)",
+  },
   ...TEXT_FUNCTIONS,
   ...TIME_FUNCTIONS,
 } as const satisfies FunctionEntries;

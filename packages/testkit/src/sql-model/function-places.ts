@@ -64,6 +64,7 @@ const CALLS: Partial<Readonly<Record<FunctionName, string>>> = {
   bitwise_or: "bitwise_or(#, @)",
   bitwise_xor: "bitwise_xor(#, @)",
   coalesce: "coalesce(#, @)",
+  nullif: "nullif(#, $)",
   pow: "pow(#, @)",
   atan2: "atan2(1, #)",
   max_by: "max_by(#, l2)",
