@@ -68,7 +68,7 @@ function randomSeries(random: SeededRandom, type: SeriesTypeName, values: readon
 }
 
 function callFor(name: AggregateName, type: SeriesTypeName): AggregateCall {
-  const inputs = name.endsWith("_by") ? [0, 0] : [0];
+  const inputs = name.endsWith("_by") || name === "corr" ? [0, 0] : [0];
   return { name, inputs, parameters: PARAMETERS, type: SeriesType[aggregateResultType(name, type)] };
 }
 

@@ -13,7 +13,7 @@ import {
   type SeriesType,
   type TimeVector,
 } from "@ringtide/tsfile";
-import { halvesOf, roundedAt } from "./numbers.ts";
+import { doublesOf, halvesOf, roundedAt } from "./numbers.ts";
 
 /** Charges memory to the query, or releases it if `bytes` is negative. It throws if the query exceeds its limit. */
 export type Hold = (bytes: number, advice?: string) => void;
@@ -71,6 +71,7 @@ export class InputRows {
   readonly times: TimeVector;
   readonly runs: Runs;
   #doubles: Float64Array | undefined;
+  #secondDoubles: Float64Array | undefined;
 
   constructor(columns: readonly Column[], times: TimeVector, runs: Runs) {
     this.columns = columns;
@@ -86,6 +87,13 @@ export class InputRows {
   get doubles(): Float64Array {
     this.#doubles ??= doublesOfRuns(this.column, this.runs);
     return this.#doubles;
+  }
+
+  /** The values of the second column, converted once for all runs. */
+  get secondDoubles(): Float64Array {
+    const column = this.columns[1] as Column;
+    this.#secondDoubles ??= hasBytes(column) ? new Float64Array(0) : doublesOf(column);
+    return this.#secondDoubles;
   }
 }
 

@@ -16,6 +16,7 @@ import {
 import { integratesIntervals } from "../held-model.ts";
 import { type Hold, InputAccumulators, InputRows } from "./accumulator.ts";
 import { Count, EndPoint, Extreme, ExtremePoint, type Sign, Sum, Variance, WeightedSum } from "./array-accumulators.ts";
+import { Correlation } from "./correlation.ts";
 import { doublesOf, NumberWriter } from "./numbers.ts";
 import {
   Area,
@@ -133,6 +134,7 @@ const AGGREGATES: Readonly<Record<AggregateName, Aggregate>> = {
   },
   count_if: { create: ({ parameters }) => new TrueRuns(parameters), needsCoordinator: true },
   count_time: { create: () => new FilledRows(), needsCoordinator: true },
+  corr: { create: () => new Correlation(), needsCoordinator: true },
   max_by: { create: () => new ValueAtExtreme(true), needsCoordinator: true },
   min_by: { create: () => new ValueAtExtreme(false), needsCoordinator: true },
 };
@@ -170,7 +172,7 @@ export function needsAllPoints(name: AggregateName): boolean {
 
 /** True if the result may depend on the order in which the rows arrive. */
 export function needsOrderedRows(name: AggregateName): boolean {
-  return needsAllPoints(name) && !["median", "percentile", "count_distinct"].includes(name);
+  return needsAllPoints(name) && !["median", "percentile", "count_distinct", "corr"].includes(name);
 }
 
 /** Returns the partial aggregates that replicas send for a level or a tag set. */

@@ -29,6 +29,7 @@ import type { WindowSpec } from "../window-spec.ts";
 import { aggregateColumns, aggregateTypeOf, columnKey, levelKey, seriesKey } from "./aggregate-columns.ts";
 import { type Combination, inOrderOfPrefixes } from "./compute.ts";
 import type { StepContext } from "./context.ts";
+import type { ReadColumn } from "./held/combinations.ts";
 import { mergeAggregates, nameAtLevel } from "./level.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { DataDrivenWindows, placeOfDecider } from "./row-windows.ts";
@@ -227,8 +228,8 @@ function argumentsOf(aggregate: AggregateOfComputed, columns: readonly RowColumn
     });
   }
   if (all.length === 0 || !needsCoordinator(name)) return all.map((column) => ({ column, inputs: [column.at] }));
-  const combinations: Iterable<Combination> =
-    name === "count_time" ? [{ operands: all, prefix: 0 }] : inOrderOfPrefixes(lists);
+  const combine = aggregate.isPerDevice === true ? combinationsWithinDevices : inOrderOfPrefixes;
+  const combinations: Iterable<Combination> = name === "count_time" ? [{ operands: all, prefix: 0 }] : combine(lists);
   return Array.from(combinations, ({ operands: read, prefix }): Argument => {
     if (text === undefined) checkedType(aggregate, read);
     const key = text ?? [...read.map((column) => column.key), ...shownParameters].join(", ");
@@ -237,6 +238,24 @@ function argumentsOf(aggregate: AggregateOfComputed, columns: readonly RowColumn
     const column = { name: key, key, aggregate: undefined, item: WHOLE, type, operands, prefix };
     return { column, inputs: read.map(({ at }) => at), parameters };
   });
+}
+
+/** Pairs the columns that are computed from one and the same device, so that a level pools only such pairs. */
+function* combinationsWithinDevices([
+  firsts = [],
+  seconds = [],
+]: readonly (readonly ReadColumn[])[]): Generator<Combination> {
+  const deviceOf = ({ operands = [] }: ReadColumn): string | undefined => {
+    const [device, other] = new Set(
+      operands.map(({ key }) => (key.startsWith("root.") ? splitLastNode(key).parent : "")),
+    );
+    return other === undefined ? device : undefined;
+  };
+  const partners = Map.groupBy(seconds, deviceOf);
+  partners.delete(undefined);
+  for (const first of firsts)
+    for (const second of partners.get(deviceOf(first)) ?? [])
+      yield { operands: [first, second], prefix: first.prefix ?? 0 };
 }
 
 /** Returns the result type. Throws SQL_SEMANTIC if the aggregate does not support the types of the columns. */

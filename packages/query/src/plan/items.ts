@@ -8,7 +8,7 @@ import {
   type SelectItem,
   seriesIn,
 } from "@ringtide/sql";
-import { isHeldAggregate } from "../expressions/held.ts";
+import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
 import { needsCoordinator } from "../functions/aggregates.ts";
 import { integratesIntervals, LENGTH_ITEM } from "../held-model.ts";
@@ -195,10 +195,18 @@ function aggregateOf(operand: Expression, inputs: Distinct, calledAs: StageOptio
     called: calledAs(name, typed),
     role: typed === "__endTime" ? "end" : undefined,
     inputs: all.map((one) => inputs.numberOf(one)),
+    isPerDevice: name === "corr" && namesOneDevice(operand.inputs),
     parameters,
     shownParameters: operand.shownParameters,
     text: name === "count_time" && input?.kind === "series" ? input.path.text : undefined,
   };
+}
+
+/** True if each argument has series, and all their paths differ only in the measurement. */
+function namesOneDevice(inputs: readonly Expression[]): boolean {
+  const paths = inputs.map((input) => seriesIn(input).filter(({ isTag }) => isTag !== true));
+  const devices = new Set(paths.flat().map(({ text }) => splitLastNode(text).parent));
+  return devices.size === 1 && paths.every(({ length }) => length > 0);
 }
 
 function unnamed({ all }: Distinct): readonly SelectItem[] {

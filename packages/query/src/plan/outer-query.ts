@@ -53,6 +53,7 @@ const UNORDERED: ReadonlySet<FunctionName> = new Set([
   "spread",
   "median",
   "percentile",
+  "corr",
   "stddev",
   "stddev_pop",
   "stddev_samp",

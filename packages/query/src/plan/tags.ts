@@ -6,7 +6,7 @@ import { limited } from "./clauses.ts";
 import { semantic } from "./select.ts";
 
 /** The aggregates of conditions or of several columns. */
-const UNGROUPED: readonly FunctionName[] = ["count_if", "count_time", "max_by", "min_by"];
+const UNGROUPED: readonly FunctionName[] = ["count_if", "count_time", "max_by", "min_by", "corr"];
 
 /**
  * Plans GROUP BY TAGS as a GROUP BY LEVEL (made by `planOf`) in which replicas name series by their tag values. A final

@@ -234,4 +234,13 @@ export const AGGREGATE_FUNCTIONS = {
     about: "time of the earliest point with the maximum value",
     example: "time_of_max(s)",
   },
+  corr: {
+    kind: "aggregate",
+    number: 34,
+    since: "fleetComparisons",
+    takes: [NUMBERS, NUMBERS],
+    result: "DOUBLE",
+    about: "Pearson correlation of the rows with both values; null unless both vary",
+    example: "corr(s, time)",
+  },
 } as const satisfies FunctionEntries;
