@@ -20,7 +20,8 @@ const TITLES = {
   mixed: "mixed cluster, current node",
   current: "current cluster",
 };
-const CLAUSES = /^EXPLAIN|^SHOW|SELECT LAST|ALIGN BY \w+|LEVEL|(?<=GROUP BY |\), )TAGS|FILL|HAVING/g;
+const CLAUSES =
+  /^EXPLAIN|^SHOW|SELECT LAST|ALIGN BY \w+|LEVEL|(?<=GROUP BY |\), )TAGS|FILL|HAVING|FROM \(SELECT|EPISODE|locf|increase|time_weighted_avg|duration_if|time_shift/g;
 
 class Report {
   readonly #counts = new Map<string, number>();
@@ -113,9 +114,9 @@ async function compareAll(clusters: Clusters, data: DataSet, seed: number, repor
 const LIMIT_MS = process.env["QUERIES"] === undefined ? undefined : 0;
 
 it(
-  "random queries have the results of version 24583581, in a mixed cluster and in a current one",
+  "random queries have the results of version f7d665ff, in a mixed cluster and in a current one",
   async () => {
-    const clusters = await Clusters.start("24583581");
+    const clusters = await Clusters.start("f7d665ff");
     const report = new Report();
     let sharedDataSets = 0;
     for (const seed of seeds(SEED_COUNT)) {

@@ -6,7 +6,7 @@ import { expectedRows, firstDifference, type HeldRow } from "@ringtide/testkit/s
 import { type Plant, randomPlant, SPRING } from "@ringtide/testkit/sql-model/held/random-plant";
 import { heldSql, mayBeRefused, randomHeldQuery } from "@ringtide/testkit/sql-model/held/random-queries";
 import { amount, HANG_LIMIT_MS, SEED } from "@ringtide/testkit/testing";
-import { columnAt, timeAt, typeName, valueAt } from "@ringtide/tsfile";
+import { columnAt, timeAt, valueAt } from "@ringtide/tsfile";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { connectPinned } from "../../robustness/support/pinned-session.ts";
 import {
@@ -18,6 +18,7 @@ import {
   startTestCluster,
 } from "../../support/cluster.ts";
 import { groupOfDevice } from "../../support/long-results.ts";
+import { writePlant } from "../../support/write-plant.ts";
 
 const METER = "root.long.meter";
 /** The result must exceed the buffers between the replica and the client, so that the replica is still sending it. */
@@ -33,25 +34,6 @@ beforeAll(async () => {
   await ledAtHome(rpcAddresses(cluster));
 });
 afterAll(() => endTestCluster(cluster));
-
-async function writePlant(session: Session, plant: Plant): Promise<void> {
-  for (const { device, measurement, type } of plant.series)
-    await session.execute(`CREATE TIMESERIES ${device}.${measurement} ${typeName(type)}`);
-  for (const event of plant.history) {
-    if (!("series" in event)) {
-      await session.execute("FLUSH");
-      continue;
-    }
-    const { device, measurement, points } = event.series;
-    const rows = points.map(
-      ({ time, value }) => `(${time}, ${typeof value === "string" ? `'${value}'` : String(value)})`,
-    );
-    if (event.kind === "delete")
-      await session.execute(`DELETE FROM ${device}.${measurement} WHERE time >= ${event.from} AND time <= ${event.to}`);
-    else if (rows.length > 0)
-      await session.execute(`INSERT INTO ${device}(time, ${measurement}) VALUES ${rows.join()}`);
-  }
-}
 
 async function expectModelRows(session: Session, dice: Dice, plant: Plant): Promise<void> {
   for (let left = amount(30, 500); left > 0; ) {

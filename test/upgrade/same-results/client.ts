@@ -15,8 +15,6 @@ export interface Query {
   readonly text: string;
   /** The URL parameters of an InfluxQL request. */
   readonly parameters?: Readonly<Record<string, string>>;
-  /** Whether the data has times on both sides of 0, or of another multiple of 2^52. */
-  readonly spansEras?: boolean;
   /** The same query for the model, which can tell whether its result depends on rounding. */
   readonly model?: Asked | undefined;
 }
@@ -86,13 +84,13 @@ async function runSql(session: Session, sql: string): Promise<Outcome> {
   try {
     const result = await session.execute(sql);
     const { columns, hasTime, descending, operation } = result;
-    // The release has no hints.
-    const notes = result.notes.filter((note) => !note.startsWith("hint: "));
     const isFloat = columns.map(({ type }) => type === "DOUBLE" || type === "FLOAT");
     const rows = (await result.toArray()).map(({ time, values }) => [
       String(time ?? ""),
       ...values.map((value, at) => (value === null ? null : isFloat[at] ? Number(value) : String(value))),
     ]);
+    // Hints depend on a time limit, and change between releases.
+    const notes = result.notes.filter((note) => !note.startsWith("hint: "));
     const properties = JSON.stringify({ hasTime, descending, operation });
     return { columns: columns.map(({ name, type }) => `${name} ${type}`), properties, notes, rows };
   } catch (error) {

@@ -76,7 +76,7 @@ export class Clusters implements Writer {
       startCluster(programs, "released", "today"),
       startCluster(programs, "today", "today"),
     ]);
-    await Promise.all([untilVersion(released, 4), untilVersion(mixed, 4), untilVersion(current, 5)]);
+    await Promise.all([untilVersion(released, 5), untilVersion(mixed, 5), untilVersion(current, 6)]);
     return new Clusters(released, mixed, current);
   }
 

@@ -21,7 +21,7 @@ interface Comparison {
 const SUM_ERROR = 1e-12;
 /** About that sum for a long series of fractions, whose values may cancel each other. */
 const ABSOLUTE_SUM = 1000;
-const SUMS = /\b(?:sum|avg|mean|integral|stddev\w*|var\w*)\s*\(/i;
+const SUMS = /\b(?:sum|avg|mean|time_weighted_avg|rate|integral|stddev\w*|var\w*)\s*\(/i;
 
 const show = (value: unknown): string => inspect(value, { breakLength: Number.POSITIVE_INFINITY }).slice(0, 400);
 
@@ -58,8 +58,6 @@ function blocksOf({ rows }: Outcome): { readonly read: number; readonly skipped:
   const scan = rows.find(([, step]) => step === "scan");
   return { read: Number(scan?.[4] ?? 0), skipped: Number(scan?.[5] ?? 0) };
 }
-
-const allBlocks = (outcome: Outcome): number => blocksOf(outcome).read + blocksOf(outcome).skipped;
 
 export function firstDifference(query: Query, expected: Outcome, actual: Outcome): Difference | undefined {
   if (expected.error?.code !== actual.error?.code) return contrast("error", expected.error, actual.error);
@@ -103,80 +101,30 @@ function differsOnlyInPresent({ query, expected, actual }: Comparison): boolean 
   return firstDifference(query, withoutPresent(expected), withoutPresent(actual)) === undefined;
 }
 
-const NUMBER = "(?:INT32|INT64|FLOAT|DOUBLE)";
-const MIXED_NUMBERS = new RegExp(
-  `would mix ${NUMBER} and ${NUMBER} series|^ALIGN BY DEVICE: .* is ${NUMBER}, but .* is ${NUMBER}$`,
-);
+const OVER_TIME = /\b(?:max_value|integral)\(+locf\(/;
 
-const isTypeError = ({ error }: Outcome): boolean => ["SQL_SEMANTIC", "TYPE_MISMATCH"].includes(error?.code ?? "");
-
-/** Without points, a count is 0. The first cell of a row is its time. */
-function hasEmptyColumn({ columns, rows }: Outcome): boolean {
-  return columns.some((_, at) => rows.every((row) => row[at + 1] === null || String(row[at + 1]) === "0"));
+/** The other columns of such a query must be equal. The first cell of a row is its time. */
+function differsOnlyInLocfOverTime({ query, expected, actual, coordinator }: Comparison): boolean {
+  if (coordinator === "released" || !OVER_TIME.test(query.text)) return false;
+  // A tag set whose points all precede the range now has rows.
+  const setOf = (row: readonly Cell[]): Cell | undefined => (query.text.endsWith("TAGS()") ? "" : row[1]);
+  const sets = query.text.includes("ALIGN BY TAGS") ? new Set(expected.rows.map(setOf)) : undefined;
+  const withoutCorrected = (outcome: Outcome): Outcome => ({
+    ...outcome,
+    rows: outcome.rows
+      .filter((row) => sets?.has(setOf(row)) ?? true)
+      .map((row) => row.filter((_, at) => !OVER_TIME.test(outcome.columns[at - 1] ?? ""))),
+  });
+  return firstDifference(query, withoutCorrected(expected), withoutCorrected(actual)) === undefined;
 }
 
-/** The permitted differences. The first eight are changes that CHANGELOG.md lists. */
+/** The permitted differences. The first two are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
-  "InfluxQL has sample and bit operators": ({ coordinator, expected, actual }) =>
-    coordinator !== "released" &&
-    /sample\(\) is not supported|the bit operator/.test(expected.error?.message ?? "") &&
-    actual.error?.message.includes("INTERNAL") !== true,
-  "InfluxQL's SHOW applies conditions on time": ({ coordinator, query, expected, actual }) =>
-    coordinator === "current" &&
-    query.dialect === "influxql" &&
-    /^SHOW .*\btime\b/s.test(query.text) &&
-    actual.error === undefined &&
-    actual.rows.length <= expected.rows.length,
-  // Only `serial` is above 2^53. Integers also have no negative zero.
-  "InfluxQL adds and subtracts integers exactly": ({ coordinator, query, difference, expected, actual }) =>
-    coordinator !== "released" &&
-    query.dialect === "influxql" &&
-    difference.part === "rows" &&
-    / [-+%] |-["\w(]/.test(query.text.slice(0, query.text.lastIndexOf(" FROM "))) &&
-    (query.text.includes("serial") || String(expected.rows) === String(actual.rows)),
-  "GROUP BY TAGS accepts expressions of aggregates": ({ coordinator, expected, actual }) =>
-    coordinator !== "released" &&
-    expected.error?.message.includes("GROUP BY TAGS takes aggregates of series, not expressions") === true &&
-    actual.error?.code !== "INTERNAL",
-  "series of unsuitable types are skipped": ({ coordinator, expected, actual }) =>
-    coordinator === "current" && isTypeError(expected) && actual.notes.some((note) => note.startsWith("skipped ")),
-  "a result with an empty column notes the unknown names of its condition": ({
-    coordinator,
-    query,
-    expected,
-    actual,
-  }) =>
-    coordinator !== "released" &&
-    / WHERE .*ALIGN BY DEVICE/s.test(query.text) &&
-    hasEmptyColumn(actual) &&
-    actual.notes.every((note) => note.startsWith("no series match ")) &&
-    firstDifference(query, expected, { ...actual, notes: [] }) === undefined,
-  "numbers of different types share a column": ({ coordinator, expected, actual }) =>
-    MIXED_NUMBERS.test(expected.error?.message ?? "") && actual.error === undefined && coordinator !== "released",
-  "LAST with a condition searches all series of a device, to read one state": ({
-    query,
-    difference,
-    expected,
-    actual,
-  }) =>
-    difference.part === "blocks" &&
-    /SELECT LAST .* WHERE .*time/.test(query.text) &&
-    blocksOf(actual).read > blocksOf(expected).read,
+  "the release refuses the statement": ({ coordinator, expected, actual }) =>
+    coordinator !== "released" && expected.error !== undefined && actual.error === undefined,
+  "extremes and integrals of locf cover the whole window": differsOnlyInLocfOverTime,
   "the block counts are of different files": ({ difference, hasEqualFiles }) =>
     difference.part === "blocks" && !hasEqualFiles,
-  "the release reads a device with several eras twice": ({ query, difference, expected, actual }) =>
-    difference.part === "blocks" &&
-    query.spansEras === true &&
-    query.text.includes("ALIGN BY DEVICE") &&
-    blocksOf(actual).read < blocksOf(expected).read &&
-    blocksOf(expected).read <= 2 * blocksOf(actual).read,
-  // A scan of one device skips a pack member that lacks the filter's series. A scan of many decodes the whole pack.
-  "another access method skips other blocks of the same total": ({ query, difference, expected, actual }) =>
-    difference.part === "blocks" && /WHERE .*ALIGN BY/.test(query.text) && allBlocks(actual) === allBlocks(expected),
-  "fewer blocks of the same total are decoded": ({ difference, expected, actual }) =>
-    difference.part === "blocks" &&
-    blocksOf(actual).read < blocksOf(expected).read &&
-    allBlocks(actual) === allBlocks(expected),
   "the last window ends at the present": differsOnlyInPresent,
   "the rounding of a sum decides the result": dependsOnRounding,
 };

@@ -1,5 +1,6 @@
 import type { Dice } from "@ringtide/testkit/sql-model/dice";
 import { randomFleetFixed, randomFleetQuestion } from "@ringtide/testkit/sql-model/fleet-questions";
+import { randomPlant, TIME_SCALES } from "@ringtide/testkit/sql-model/held/random-plant";
 import { randomQuestion } from "@ringtide/testkit/sql-model/random-answers";
 import { randomFleet } from "@ringtide/testkit/sql-model/random-fleets";
 import { randomLast } from "@ringtide/testkit/sql-model/random-last";
@@ -14,12 +15,13 @@ import { randomSetQuestion } from "@ringtide/testkit/sql-model/sets/random-sets"
 import { randomTagList, withTagCondition } from "@ringtide/testkit/sql-model/tag-questions";
 import { wildSelect } from "@ringtide/testkit/sql-model/wild-selects";
 import { writeFleet, writePiece, writeSeries } from "@ringtide/testkit/sql-model/write-series";
-import { eraOf } from "@ringtide/tsfile";
 import { HOURS, MINUTE_MS, sampleData } from "../../compat/influxql/data.ts";
 import { randomStatements } from "../../compat/influxql/generate.ts";
 import { DATABASE } from "../../compat/influxql/servers.ts";
+import { writePlant } from "../../support/write-plant.ts";
 import { IOTDB_DIALECTS, type Query } from "./client.ts";
 import type { Clusters } from "./clusters.ts";
+import { randomPlantQuery } from "./plant-queries.ts";
 
 export interface DataSet {
   readonly zone: string;
@@ -32,6 +34,7 @@ export const DATA_SETS: readonly ((dice: Dice, clusters: Clusters) => Promise<Da
   fleet,
   tagSets,
   lineProtocol,
+  machines,
 ];
 
 /** From 512 rows on, a device gets its own block instead of joining a pack. */
@@ -68,6 +71,17 @@ async function tagSets(dice: Dice, clusters: Clusters): Promise<DataSet> {
   return await sqlDataSet(dice, clusters, data, () =>
     dice.chance(0.06) ? ofMixedTypes(dice) : randomSetQuestion(dice, data, WITHOUT_NOW).question,
   );
+}
+
+async function machines(dice: Dice, clusters: Clusters): Promise<DataSet> {
+  const scale = dice.pick(TIME_SCALES.filter(({ precision }) => precision === "ms"));
+  const plant = randomPlant(dice, scale, BigInt(Date.now()));
+  await writePlant(clusters, plant);
+  const nextQuery = (): Query => ({
+    dialect: dice.chance(0.9) ? "ringtide" : dice.pick(IOTDB_DIALECTS),
+    text: randomPlantQuery(dice, plant),
+  });
+  return { zone: plant.zone, nextQuery };
 }
 
 async function lineProtocol(dice: Dice, clusters: Clusters): Promise<DataSet> {
@@ -107,7 +121,6 @@ async function sqlDataSet(
   // Long results over many series take most of the time.
   const hasBlocks = dice.chance(written.series.length > 200 ? 0.25 : 0.7);
   const data = hasBlocks ? await appendBlocks(dice, clusters, written, start) : written;
-  const spansEras = new Set(data.series.flatMap(({ points }) => points.map(({ time }) => eraOf(time)))).size > 1;
   const withLongWindows = (question: Question): Question => {
     const { grouping } = question;
     if (grouping === undefined || dice.chance(0.8)) return question;
@@ -124,7 +137,6 @@ async function sqlDataSet(
     return {
       dialect: dice.chance(0.55) ? "ringtide" : dice.pick(IOTDB_DIALECTS),
       text: explain + sql,
-      spansEras,
       model: typeof question === "string" ? undefined : { question, data },
     };
   };

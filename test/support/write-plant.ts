@@ -1,0 +1,22 @@
+import type { Session } from "@ringtide/client";
+import type { Plant } from "@ringtide/testkit/sql-model/held/random-plant";
+import { typeName } from "@ringtide/tsfile";
+
+export async function writePlant(session: Pick<Session, "execute">, plant: Plant): Promise<void> {
+  for (const { device, measurement, type } of plant.series)
+    await session.execute(`CREATE TIMESERIES ${device}.${measurement} ${typeName(type)}`);
+  for (const event of plant.history) {
+    if (!("series" in event)) {
+      await session.execute("FLUSH");
+      continue;
+    }
+    const { device, measurement, points } = event.series;
+    const rows = points.map(
+      ({ time, value }) => `(${time}, ${typeof value === "string" ? `'${value}'` : String(value)})`,
+    );
+    if (event.kind === "delete")
+      await session.execute(`DELETE FROM ${device}.${measurement} WHERE time >= ${event.from} AND time <= ${event.to}`);
+    else if (rows.length > 0)
+      await session.execute(`INSERT INTO ${device}(time, ${measurement}) VALUES ${rows.join()}`);
+  }
+}
