@@ -120,6 +120,19 @@ export class Probes {
     });
   }
 
+  /** Passes each batch of the result to `visit`. Returns false if the query did not finish. */
+  forEach(
+    select: SelectStatement,
+    visit: (batch: PartitionedBatch, columns: readonly RowColumn[]) => void,
+  ): Promise<boolean> {
+    return this.#attempt(async (run) => {
+      const { plan } = await prepareSelect(run, select, this.#runPlan);
+      const { columns, batches } = await this.#runPlan(run, plan);
+      for await (const batch of batches) visit(partitioned(batch), columns);
+      return true;
+    });
+  }
+
   /** Like `suggest`, but also returns undefined if the planner refuses the statement. */
   async suggestValid(original: SelectStatement, edits: readonly Edit[], clause = ""): Promise<string | undefined> {
     const suggestion = suggest(this.#run, original, edits, clause);
@@ -184,7 +197,11 @@ export class Probes {
 export type Scope = Pick<SelectStatement, "from" | "tagCondition" | "alignByDevice">;
 
 /** Builds a query for the first rows of some expressions. */
-export function sampleOf(scope: Scope, expressions: readonly Expression[], where: Expression): SelectStatement {
+export function sampleOf(
+  scope: Scope,
+  expressions: readonly Expression[],
+  where: Expression | undefined,
+): SelectStatement {
   return {
     kind: "select",
     last: false,

@@ -5,13 +5,14 @@ import {
   callsIn,
   type Expression,
   expressionsOf,
+  formatTimestamp,
   isAggregate,
   type SelectItem,
   type SelectStatement,
   selectedSeries,
   seriesIn,
 } from "@ringtide/sql";
-import { MIN_TIME, valueAt } from "@ringtide/tsfile";
+import { MAX_TIME, MIN_TIME, valueAt } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
 import { needsCoordinator } from "../functions/aggregates.ts";
 import type { Plan, ResolvedSeries, Rows } from "../model.ts";
@@ -19,7 +20,7 @@ import { checkColumnOffset } from "../operators/columns.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { partitioned } from "../partitions.ts";
-import { clockRange, clockWindows, minTimeItems } from "../plan/clock.ts";
+import { clockRange, clockWindows, isTooManyWindows, minTimeItems } from "../plan/clock.ts";
 import { usesHeldValues } from "../plan/held.ts";
 import { checkLagOfSets, checkWithoutTime, rangeOfResult, subqueryFor, subqueryPlan } from "../plan/outer-query.ts";
 import { planOf } from "../plan/plan.ts";
@@ -42,7 +43,36 @@ interface PreparedSelect {
   readonly plan: Plan;
 }
 
+/** Begins the note for windows that do not continue until now. */
+export const WINDOWS_END_EARLY = "the windows end at the last point";
+
+/** GROUP BY time() without an upper bound ends now. If that takes too many windows, it ends with the data instead. */
 export async function prepareSelect(run: QueryRun, asked: SelectStatement, runPlan: RunPlan): Promise<PreparedSelect> {
+  try {
+    return await prepareAsWritten(run, asked, runPlan);
+  } catch (error) {
+    const { now, precision, zone } = run.options;
+    // InfluxQL states the range of its windows, and a caller without notes would not learn of the change.
+    const mayEndEarly =
+      asked.groupByClock !== undefined && asked.alignByTags?.windowRange === undefined && run.answers.hasNotes;
+    if (!mayEndEarly || !isTooManyWindows(error) || timeRangeOf(asked.where, now).to !== MAX_TIME) throw error;
+    const items = expressionsOf(asked)
+      .flatMap(seriesIn)
+      .filter(({ isTag }) => isTag !== true)
+      .map((path) => ({ expression: callOf("max_time", [{ kind: "series", path }]), alias: undefined }));
+    const where = withinRange(undefined, clockRange(timeRangeOf(asked.where, now), now));
+    const times = await queryTimes(run, { ...firstTimesOf(asked), items, where }, runPlan);
+    if (isEmptyRange(times)) throw error;
+    const bounded = { ...asked, where: withinRange(asked.where, { from: MIN_TIME, to: times.to }) };
+    const prepared = await prepareAsWritten(run, bounded, runPlan);
+    run.notes.push(
+      `${WINDOWS_END_EARLY}, ${formatTimestamp(times.to, precision, zone)}, because there are too many until now: for another end, add time < … to WHERE`,
+    );
+    return prepared;
+  }
+}
+
+async function prepareAsWritten(run: QueryRun, asked: SelectStatement, runPlan: RunPlan): Promise<PreparedSelect> {
   if (needsSplit(asked)) {
     const split = new SplitQuery(asked, run.options);
     const inputs: PreparedSelect[] = [];

@@ -6,13 +6,19 @@
 import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
 import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
+import { hintOnEndedHistory, hintOnLocfOfRows, hintOnSubqueryColumns } from "./held-hints.ts";
 import type { CheckedSelect, FindingSummary } from "./hint-probes.ts";
 import type { QueryRun } from "./reply.ts";
 
 /** Returns the text of a hint. It runs for every SELECT, so it examines the syntax before it makes a request. */
 type StatementCheck = (checked: CheckedSelect) => string | undefined | Promise<string | undefined>;
 
-const STATEMENT_CHECKS: readonly StatementCheck[] = [checkStoredCountIf];
+const STATEMENT_CHECKS: readonly StatementCheck[] = [
+  hintOnLocfOfRows,
+  hintOnEndedHistory,
+  hintOnSubqueryColumns,
+  checkStoredCountIf,
+];
 
 /** Returns the hints for a statement and its subqueries. */
 export async function checkStatement(checked: CheckedSelect): Promise<readonly string[]> {

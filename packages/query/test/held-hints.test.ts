@@ -1,0 +1,114 @@
+import { DataType } from "@ringtide/tsfile";
+import { expect, it } from "vitest";
+import type { NaiveSeries } from "./support/naive-reader.ts";
+import { TestCluster } from "./support/test-cluster.ts";
+
+/** Years before the test cluster's current time, which is 1000. */
+const OLD = Date.UTC(1962, 0, 1);
+
+function series(path: string, start: number, points: Readonly<Record<number, number | string>>): NaiveSeries {
+  const [device = "", measurement = ""] = path.split(".");
+  return {
+    device: `root.p.${device}`,
+    measurement,
+    type: measurement === "state" ? DataType.TEXT : DataType.DOUBLE,
+    points: Object.entries(points).map(([time, value]) => ({ time: BigInt(start + Number(time)), value })),
+  };
+}
+
+const PLANT = [
+  series("old.kw", OLD, { 0: 5, 1000: 0, 3000: 7, 4000: 7 }),
+  series("off.kw", OLD, { 0: 5, 1000: 0 }),
+  series("live.kw", 0, { 100: 10, 200: 20, 600: 2, 700: 4 }),
+  series("live.amps", 0, { 100: 1, 200: 2, 600: 3, 700: 4 }),
+  series("live.state", 0, { 0: "run", 500: "stop" }),
+  series("live.level", 0, { 0: 10, 900: 20 }),
+];
+
+async function ask(sql: string): Promise<{ note: string; advice: string; values: readonly unknown[] }> {
+  const cluster = TestCluster.naive(PLANT, ["root.p"]);
+  cluster.givesHints = true;
+  const { rows, result } = await cluster.rows(sql);
+  const note = (result.notes ?? []).join("\n");
+  return { note, advice: note.slice(note.lastIndexOf(": ") + 2), values: rows.flatMap(({ values }) => values) };
+}
+
+it.each([
+  ["duration_if(kw > 0) FROM root.p.old", "", [2]],
+  ["integral(locf(kw)) FROM root.p.o*", "GROUP BY LEVEL = 1", [17]],
+  ["time_weighted_avg(kw) FROM (SELECT kw FROM root.p.old)", "", [3]],
+  ["max(kw) FROM root.p.old", "GROUP BY EPISODE(kw > 0)", [5, 7]],
+  ["sum(kw) FROM root.p.old", "GROUP BY time(1y)", [19]],
+])("SELECT %s %s advises a range that ends with old data", async (select, clause, truth) => {
+  const { note, advice } = await ask(`SELECT ${select} ${clause}`);
+  expect(note).toMatch(/^hint: .*until now.*time <= 1962-01-01T00:00:04/);
+  const values = truth.map((value) => expect.closeTo(value, 1));
+  expect(await ask(`SELECT ${select} WHERE ${advice} ${clause}`)).toMatchObject({ note: "", values });
+});
+
+it("a stopped device among live ones needs a maximum age", async () => {
+  const select = (argument: string): string => `SELECT duration_if(${argument} > 0) FROM root.p.* GROUP BY LEVEL = 1`;
+  expect((await ask(select("kw"))).note).toMatch(/root.p.old is at 1962.*maximum age/);
+  expect(await ask(select("locf(kw, 1s)"))).toMatchObject({ note: "", values: [4.9] });
+});
+
+it.each([
+  "root.p.old GROUP BY time(2s)",
+  "root.p.old WHERE time >= 1962-01-01 GROUP BY time(2s), LEVEL = 1",
+  "root.p.old GROUP BY time(2s) ALIGN BY TAGS()",
+  "(SELECT kw FROM root.p.old) GROUP BY time(2s)",
+])("too many windows until now end at the last point: %s", async (rest) => {
+  const { note, values } = await ask(`SELECT sum(kw) FROM ${rest}`);
+  expect(values).toEqual([5, 7, 7]);
+  expect(note).toMatch(/^the windows end at the last point, 1962-01-01T00:00:04.*$/);
+});
+
+it("too many windows still fail if the statement has an end, or the data spans them", async () => {
+  for (const rest of ["root.p.old WHERE time < 0", "root.p.*"])
+    await expect(ask(`SELECT sum(kw) FROM ${rest} GROUP BY time(2s)`)).rejects.toHaveProperty(
+      "code",
+      "QUERY_TOO_LARGE",
+    );
+});
+
+it.each([
+  ["avg(locf(level)) FROM root.p.live", [15], [11]],
+  ["avg((locf(level)) * 1), count(kw) FROM root.p.live", [70 / 6, 4n], [11, 4n]],
+  ["max(locf(level)) FROM root.p.live WHERE state = 'stop'", [10], [20]],
+])("SELECT %s keeps its result over rows, and advises one over time", async (select, ofRows, overTime) => {
+  const { values, advice } = await ask(`SELECT ${select}`);
+  expect(values).toEqual(ofRows);
+  expect(advice).toMatch(/^SELECT/);
+  expect(await ask(advice)).toMatchObject({ note: "", values: overTime });
+});
+
+it.each([
+  ["WHERE state = 'run'", [15]],
+  ["GROUP BY state", ["run", 15, "stop", 3]],
+])("a subquery's state does not hold in %s", async (clause, values) => {
+  const select = (state: string): string =>
+    `SELECT avg(kw) FROM (SELECT ${state}, kw FROM root.p.live WHERE time > 50) ${clause}`;
+  const { note, advice } = await ask(select("state"));
+  expect(note).toContain("do not hold");
+  expect(await ask(select(advice))).toMatchObject({ note: "", values });
+});
+
+it("a subquery's range hides the value from before it", async () => {
+  const select = "SELECT duration_if(state = 'run') FROM (SELECT state FROM root.p.live";
+  const { note, advice, values } = await ask(`${select} WHERE time >= 100)`);
+  expect([note, values]).toEqual([expect.stringContaining("hides the point before"), [0]]);
+  expect(await ask(`${select}) WHERE ${advice}`)).toMatchObject({ note: "", values: [0.4] });
+});
+
+it.each([
+  "duration_if(kw > 0) FROM root.p.off",
+  "duration(kw, 1h), max(locf(kw)) FROM root.p.old",
+  "duration(kw) FROM root.p.live",
+  "avg(locf(level) * kw) FROM root.p.live",
+  "avg(locf(level)) FROM root.p.live WHERE kw > 0",
+  "integral(locf(kw)) FROM root.p.live WHERE state = 'run'",
+  "avg(kw) FROM (SELECT kw, amps FROM root.p.live) WHERE amps > 1",
+  "duration(state) FROM (SELECT state FROM root.p.live WHERE time >= 500)",
+])("SELECT %s gets no hint", async (select) => {
+  expect((await ask(`SELECT ${select}`)).note).toBe("");
+});
