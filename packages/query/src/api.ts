@@ -98,8 +98,8 @@ export interface QueryOptions {
   readonly computesHere?: boolean;
   /** With ALIGN BY TAGS, a FLOAT or DOUBLE series of one of these measurements fails the query with TYPE_CHANGED. */
   readonly integerSources?: readonly string[] | undefined;
-  /** Set when a query runs again because its columns exceeded the memory. See `coordinator/fleet-aggregates.ts`. */
-  readonly streamsFleet?: boolean;
+  /** Replaces the number of columns above which a query streams, so that tests cover both forms. See `plan/streaming.ts`. */
+  readonly maxFleetColumns?: number | undefined;
   /** Paths without wildcards that select all series below them. See `selectsBelow`. */
   readonly parentPaths?: ReadonlySet<string>;
 }

@@ -243,7 +243,13 @@ export interface RowsPlan {
 }
 
 /** `time` yields one row per timestamp, `path` one row per series, and `device` a partition for each device. */
-export type Merge = { readonly by: "time" | "path" | "device" } | SetsMerge | SubqueriesMerge | ResultsMerge;
+export type Merge = { readonly by: "time" | "path" } | DevicesMerge | SetsMerge | SubqueriesMerge | ResultsMerge;
+
+interface DevicesMerge {
+  readonly by: "device";
+  /** Set if the devices are streamed even for a caller that asks for their list. */
+  readonly alwaysStreams?: true;
+}
 
 /** Yields a partition for each tag set. */
 export interface SetsMerge {

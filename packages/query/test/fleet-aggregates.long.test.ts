@@ -47,7 +47,9 @@ beforeAll(async () => {
 afterAll(() => engines.close());
 
 async function resultOf(sql: string, maxMemoryBytes: number, dialect?: DialectName): Promise<unknown> {
-  const cluster = clusterOf(engines, { maxMemoryBytes });
+  // The results with ample memory are the reference, so they must come from the columns.
+  const maxFleetColumns = maxMemoryBytes === 64 << 20 ? Number.POSITIVE_INFINITY : undefined;
+  const cluster = clusterOf(engines, { maxMemoryBytes, maxFleetColumns });
   const result = await cluster.query(sql, undefined, "UTC", dialect);
   const rows = await collect(result);
   expect(cluster.memory.usedBytes).toBe(0);
@@ -110,6 +112,18 @@ it.each([
   [`SELECT integral(f0) ${FROM} GROUP BY LEVEL = 1`, "QUERY_TOO_LARGE"],
 ])("%s fails with %s", async (sql, code) => {
   await expect(resultOf(sql, LITTLE_BYTES)).rejects.toMatchObject({ code });
+});
+
+it.each([
+  [BY_HOST, true],
+  [`SELECT avg(f0 * 2), avg(f0 * 3) ${FROM} GROUP BY LEVEL = 3`, true],
+  [`SELECT avg(f0) ${FROM} GROUP BY TAGS(dc)`, false],
+  [`SELECT avg(f0) ${FROM} GROUP BY TAGS(host, rack)`, false],
+  [`SELECT avg(f0) ${FROM} GROUP BY ([0, 5000), 1ms), TAGS(host)`, false],
+  ["SELECT avg(f0 * 2) FROM root.g.cpu.dc:1.* GROUP BY LEVEL = 3", false],
+])("with ample memory, %s streams: %s", async (sql, streams) => {
+  const { rows } = await clusterOf(engines).rows(`EXPLAIN ${sql}`);
+  expect(rows.every(({ values }) => values[0] !== "merge by time")).toBe(streams);
 });
 
 const IN_PASSES = `SELECT count(a), sum(f0) ${FROM} GROUP BY ([0, 64), 2ms), TAGS(host)`;

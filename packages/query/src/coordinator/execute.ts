@@ -38,6 +38,7 @@ import { addWindowEnds } from "../operators/window-ends.ts";
 import { mapBatches, partitioned } from "../partitions.ts";
 import { coveredRange } from "../plan/held.ts";
 import { allSets } from "../plan/sets.ts";
+import { streamingOf } from "../plan/streaming.ts";
 import { isEmptyRange } from "../ranges.ts";
 import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
 import type { TagSet } from "../set-batch.ts";
@@ -45,7 +46,7 @@ import { operationFor } from "../wire/fragment.ts";
 import { observeRuns } from "./count-if-hint.ts";
 import { explain, WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
-import { fleetInputOf } from "./fleet-aggregates.ts";
+import { streamFleet } from "./fleet-aggregates.ts";
 import { runWithHints } from "./hints.ts";
 import { foundBy, mergeDevices, mergeRuns } from "./merge-devices.ts";
 import { LastMerge } from "./merge-last.ts";
@@ -244,16 +245,18 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
   const { budget, pacer, notes, findings } = query;
   // Planning a long statement is slow, and so is encoding its fragments, so yield in between.
   if (pacer.isDue) await pacer.pace();
-  const fleet = query.options.streamsFleet === true ? fleetInputOf(plan, query.cluster) : undefined;
-  const steps = fleet === undefined ? plan.steps : plan.steps.slice(plan.steps.indexOf(fleet.lastStep) + 1);
+  const streaming = streamingOf(plan, query.cluster);
+  const streamed = streaming && (await streamFleet(query, plan, streaming, (inner) => runPlan(query, inner, watched)));
+  const lastStreamed = streamed && streaming?.lastStep;
+  const steps = lastStreamed === undefined ? plan.steps : plan.steps.slice(plan.steps.indexOf(lastStreamed) + 1);
   const { found, ...merged } = await (merge.by === "subquery"
     ? runSubqueries(query, plan, merge, watched)
     : merge.by === "results"
       ? runInputs(query, merge, watched)
-      : (fleet?.read(query, (inner) => runPlan(query, inner, watched)) ?? readGroups(query, plan)));
+      : (streamed ?? readGroups(query, plan)));
   const inOrder: StepContext["inOrder"] = source.answers.order ?? ((series) => series);
   const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes, findings };
-  let rows: Rows = watched?.watch(merged, fleet?.lastStep ?? merge) ?? merged;
+  let rows: Rows = watched?.watch(merged, lastStreamed ?? merge) ?? merged;
   let aligned: Rows["aligned"] = [];
   for (const step of steps) {
     if (rows.foundNothing === true && step.kind !== "notes") continue;
@@ -295,7 +298,7 @@ async function runSubqueries(
 function streamsDevices({ cluster, options }: QueryRun, { source, merge, replicaSteps }: RowsPlan): boolean {
   const isPossible =
     merge.by === "device" && !source.ordersByFrom && replicaSteps.every(({ kind }) => kind !== "fillAt");
-  return isPossible && options.listsDevices !== true && knows(cluster, "streamedDevices");
+  return isPossible && (merge.alwaysStreams ?? options.listsDevices !== true) && knows(cluster, "streamedDevices");
 }
 
 function fragmentFor(

@@ -1,15 +1,12 @@
 import { asRingtideError, hasCode, MAX_PATH_LENGTH, PathPattern } from "@ringtide/common";
-import type { ExplainStatement, SelectStatement } from "@ringtide/sql";
+import type { SelectStatement } from "@ringtide/sql";
 import { isTimeName } from "@ringtide/sql";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement } from "../api.ts";
-import { planOf } from "../plan/plan.ts";
 import { readPaths } from "../plan/select.ts";
-import { needsSplit } from "../plan/split-query.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { isExact } from "../series.ts";
 import { withoutBuiltInItems } from "./built-in-columns.ts";
 import { executeQuery } from "./execute.ts";
-import { fleetInputOf } from "./fleet-aggregates.ts";
 import { withMixedTypes } from "./mixed-types.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
@@ -46,7 +43,7 @@ function executeStatement(
 ): Promise<QueryResult> {
   if (statement.kind === "explain")
     return withMixedTypes(statement.select, cluster, options, (select) =>
-      withFleetInput({ ...statement, select }, cluster, options),
+      executeQuery({ ...statement, select }, cluster, options),
     );
   if (statement.kind !== "select") return executeQuery(statement, cluster, options);
   return withMixedTypes(statement, cluster, options, (select) => executeSelect(select, cluster, options));
@@ -60,7 +57,7 @@ function executeSelect(statement: SelectStatement, cluster: QueryCluster, option
 
 /** Replicas reject `min_value` and `max_value` of TEXT and BOOLEAN, so the coordinator computes them from rows. */
 function withAnyType(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
-  const result = withFleetInput(statement, cluster, options);
+  const result = executeQuery(statement, cluster, options);
   if (options.answers?.ranksAnyType !== true) return result;
   return result.catch((error: unknown) => {
     const ranks = statement.items.some(
@@ -71,41 +68,8 @@ function withAnyType(statement: SelectStatement, cluster: QueryCluster, options:
   });
 }
 
-/** Reruns GROUP BY LEVEL or TAGS if its columns exceed the memory. */
-function withFleetInput(
-  statement: SelectStatement | ExplainStatement,
-  cluster: QueryCluster,
-  options: QueryOptions,
-): Promise<QueryResult> {
-  const select = innermostOf(statement.kind === "explain" ? statement.select : statement);
-  const first = executeQuery(statement, cluster, options);
-  if (select.groupByLevels === undefined && select.groupByTags === undefined) return first;
-  const canRerun = (): boolean =>
-    needsSplit(select) || fleetInputOf(planOf(select, cluster, options), cluster) !== undefined;
-  return first
-    .then((result) => ((result.received?.().series ?? 0) > FEW_SERIES && canRerun() ? withFirstBatch(result) : result))
-    .catch((error: unknown) => {
-      if (!hasCode(error, "QUERY_TOO_LARGE") || !canRerun()) throw error;
-      return executeQuery(statement, cluster, { ...options, streamsFleet: true, listsDevices: false });
-    });
-}
-
 function innermostOf(select: SelectStatement): SelectStatement {
   return select.subquery === undefined ? select : innermostOf(select.subquery.select);
-}
-
-/** A query with up to this many series does not run out of memory because of their number. */
-const FEW_SERIES = 32;
-
-/** Reads ahead, because columns that just fit leave no memory for their rows, and a returned result cannot be rerun. */
-async function withFirstBatch(result: QueryResult): Promise<QueryResult> {
-  const batches = result.batches[Symbol.asyncIterator]();
-  const unread = [await batches.next()];
-  const iterator: typeof batches = {
-    next: async () => unread.pop() ?? (await batches.next()),
-    return: async () => (await batches.return?.()) ?? { done: true, value: undefined },
-  };
-  return { ...result, batches: { [Symbol.asyncIterator]: () => iterator } };
 }
 
 /** Reruns the query if a path that matches no series has series below it. */

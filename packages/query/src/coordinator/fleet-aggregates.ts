@@ -1,4 +1,4 @@
-import { hasWildcard, knows, RingtideError } from "@ringtide/common";
+import { hasCode, hasWildcard, RingtideError } from "@ringtide/common";
 import type { SelectItem } from "@ringtide/sql";
 import {
   type Column,
@@ -16,13 +16,11 @@ import {
   typeName,
   valueAt,
 } from "@ringtide/tsfile";
-import type { QueryCluster, TagValues } from "../api.ts";
+import type { TagValues } from "../api.ts";
 import { batchBytes, rowsToRepeat, textColumn } from "../columns.ts";
 import { nameOfItem } from "../expressions/name.ts";
-import { propagatesNull } from "../expressions/nulls.ts";
-import { looksAround } from "../expressions/operands.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
-import { needsCoordinator, partsOf } from "../functions/aggregates.ts";
+import { partsOf } from "../functions/aggregates.ts";
 import {
   type AggregateLevelsStep,
   type ComputeStep,
@@ -35,7 +33,6 @@ import {
   type RowsPlan,
   type SetsOperation,
   type Source,
-  type Step,
   WHOLE,
 } from "../model.ts";
 import { aggregateLevels, asSeries, type Output } from "../operators/aggregate.ts";
@@ -50,6 +47,7 @@ import { runsOf } from "../operators/time-windows.ts";
 import { type WindowGrid, windowsOrRange } from "../operators/window-grid.ts";
 import { partitioned, startOf } from "../partitions.ts";
 import { aggregateItems, findAgain } from "../plan/select.ts";
+import { maxColumnsOf, type Streaming } from "../plan/streaming.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { COLUMN_BYTES, checkFound, findSeries, type MatchedSeries, skipKey } from "../series.ts";
 import { type TagSet, valuesOfSet } from "../set-batch.ts";
@@ -58,11 +56,7 @@ import { readSets } from "./merge-sets.ts";
 import { noteGroupedKeys, noteSelected } from "./notes.ts";
 import { plainFragment, type QueryRun } from "./reply.ts";
 
-/*
- * GROUP BY TAGS has a column for each tag group, and an aggregate of an expression by level has one for each series.
- * These columns do not fit in memory for a large fleet. Such a query is run again with the inputs in this file, which
- * read tag sets or devices as partitions instead. They support fewer statements, so they are not the first choice.
- */
+/* Runs GROUP BY TAGS, and aggregates of expressions by level, without a column per host. See `plan/streaming.ts`. */
 
 interface FoundRows extends Rows {
   readonly found: MatchedSeries;
@@ -70,28 +64,57 @@ interface FoundRows extends Rows {
 
 type RunPlan = (plan: RowsPlan) => Promise<Rows>;
 
-/** Replaces the merge of a plan, and its steps up to and including `lastStep`. */
-interface FleetInput {
-  readonly lastStep: Step;
-  read(query: QueryRun, runPlan: RunPlan): Promise<FoundRows>;
+/** Returns undefined if the plan should use its columns. That is decided from the schema, before any point is read. */
+export async function streamFleet(
+  query: QueryRun,
+  plan: RowsPlan,
+  streaming: Streaming,
+  runPlan: RunPlan,
+): Promise<FoundRows | undefined> {
+  if (streaming.of === "tag sets") {
+    const streams = await query.followUp((run) => hasManyGroups(run, plan, streaming));
+    return streams ? await readTagGroups(query, plan, streaming.lastStep) : undefined;
+  }
+  const streams = await query.followUp((run) => hasManySeries(run, plan, streaming));
+  return streams ? await readLevels(query, plan, streaming.compute, streaming.lastStep, runPlan) : undefined;
 }
 
-/** Returns undefined if the plan's result depends on having all its columns at once. */
-export function fleetInputOf(plan: RowsPlan, cluster: QueryCluster): FleetInput | undefined {
-  const { source, steps } = plan;
-  if (source.compared.length > 0 || source.keepsMissing === true) return undefined;
-  const [first, second] = steps.filter(({ kind }) => kind !== "notes" && kind !== "columns" && kind !== "seconds");
-  if (first?.kind === "level" && second?.kind === "tags" && knows(cluster, "skippedSeries"))
-    return { lastStep: second, read: (query) => readTagGroups(query, plan, second) };
-  if (first?.kind !== "compute" || second?.kind !== "aggregate" || !("levels" in second)) return undefined;
-  // Several operands combine the series of different devices, and a function of nulls sees the times of other devices.
-  const isPerSeries = first.items.every(
-    ({ operands, expression }) => operands.length === 1 && propagatesNull(expression) && !looksAround(expression),
-  );
-  const mixesSeries = second.items.every(({ name }) => name === "percentile" || !needsCoordinator(name));
-  if (!isPerSeries || !mixesSeries || source.tagKeys !== undefined || !knows(cluster, "streamedDevices"))
+async function hasManySeries(
+  run: QueryRun,
+  plan: RowsPlan,
+  streaming: Extract<Streaming, { of: "devices" }>,
+): Promise<boolean> {
+  const { patterns, pathTags, groups, items } = findAgain(plan.source, run.cluster);
+  const fragment = {
+    ...plainFragment(run, { patterns, range: NO_TIMES }, { kind: "raw", filter: "here", offset: 0, limit: 0 }),
+    byDevice: true,
+    streamsDevices: true,
+    pathTags,
+  };
+  const replies = await run.openSelect(new Map(groups.map((group) => [group, fragment])));
+  const samples = replies.flatMap(({ series }) => series);
+  const columnsPerSeries = streaming.compute.items.length - items.length + 1;
+  return run.received.series * columnsPerSeries > maxColumnsOf(plan, streaming, samples, run.options);
+}
+
+async function hasManyGroups(run: QueryRun, plan: RowsPlan, streaming: Streaming): Promise<boolean> {
+  const sets = await openSets(run, plan, ONLY_SETS).catch((error: unknown) => {
+    // Tag sets need memory for each device, whereas the columns of a few groups do not.
+    if (!hasCode(error, "QUERY_TOO_LARGE")) throw error;
     return undefined;
-  return { lastStep: second, read: (query, runPlan) => readLevels(query, plan, first, second, runPlan) };
+  });
+  if (sets === undefined) return false;
+  const samples = sets.found.flat();
+  const measurements = new Set(samples.map(({ measurement }) => measurement)).size;
+  const maxColumns = maxColumnsOf(plan, streaming, samples, run.options);
+  // Each data group sends its own columns for a tag group.
+  const columnsPerGroup = Math.max(measurements, plan.source.items.length) * plan.source.groups.length;
+  let groups = 0;
+  for await (const batch of sets.batches) {
+    groups += partitioned(batch).partitions.length;
+    if (groups * columnsPerGroup > maxColumns) return true;
+  }
+  return false;
 }
 
 /** Divides the windows into chunks in the order of the result. The labels of a chunk are in one era. */
@@ -126,7 +149,7 @@ async function readLevels(
   const devices = await runPlan({
     ...plan,
     source: { ...source, byDevice: true, answers: { ...source.answers, mixesTypes: true } },
-    merge: { by: "device" },
+    merge: { by: "device", alwaysStreams: true },
     steps: [{ kind: "measurements", items: [], listsSeries: true, ordersByFrom: false }, compute],
   });
   const levels = new LevelAggregation(query, windowsOrRange(source.windows, source.range), step, devices.columns);
@@ -279,7 +302,7 @@ const PASS_ADVICE = "use ALIGN BY TAGS, or select fewer measurements";
 const ONLY_SETS: Partial<SetsOperation> = { items: [], keepsEmptySets: true, mostRows: 0 };
 
 /** Lists the tag groups and derives the columns. The aggregates are read when the rows are. */
-async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): Promise<FoundRows> {
+async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): Promise<FoundRows | undefined> {
   const { source } = plan;
   const { found, batches } = await openSets(query, plan, ONLY_SETS);
   checkFound(source, found);
@@ -300,16 +323,22 @@ async function readTagGroups(query: QueryRun, plan: RowsPlan, step: TagsStep): P
       });
     }
   const groups: TagGroup[] = [];
+  let reservedBytes = 0;
   for await (const batch of batches)
     for (const set of partitioned(batch).partitions) {
       if (set === groups.at(-1)?.set) continue;
-      query.budget.reserve(GROUP_BYTES + 2 * set.length, "use ALIGN BY TAGS, or select fewer devices");
+      const bytes = GROUP_BYTES + 2 * set.length;
+      reservedBytes += bytes;
+      query.budget.reserve(bytes, "use ALIGN BY TAGS, or select fewer devices");
       groups.push({ set, values: valuesOfSet(set).map((value) => (value === "" ? null : value)) });
     }
   const [series] = found.flat();
   if (series === undefined) return { ...noRows(), found };
   for (const [at, key] of step.keys.entries())
-    if (groups.some(({ values }) => values[at] === null)) await refuseEmptyValue(query, source, key);
+    if (groups.some(({ values }) => values[at] === null) && (await hasEmptyValue(query, source, key))) {
+      query.budget.release(reservedBytes);
+      return undefined;
+    }
   const examples = step.keys.map((_, at) => groups.find(({ values }) => values[at] !== null)?.values[at]);
   await noteGroupedKeys(query, source, [[{ ...series, tags: JSON.stringify(examples) }]]);
   const passes = new TagPasses(query, plan, found, inTagOrder(groups, source.answers), columns.aggregates);
@@ -376,15 +405,11 @@ async function openSets(query: QueryRun, plan: RowsPlan, read: Partial<SetsOpera
 }
 
 /** A tag set does not distinguish an empty value from a missing tag, but GROUP BY TAGS does. */
-async function refuseEmptyValue(query: QueryRun, source: Source, key: string): Promise<void> {
+async function hasEmptyValue(query: QueryRun, source: Source, key: string): Promise<boolean> {
   const fragment = { ...plainFragment(query, source, { kind: "listTags", key, limit: 1 }), pathTags: source.pathTags };
   for (const reply of query.openAll(source.groups, fragment))
-    for await (const { columns } of reply.batches())
-      if (valueAt(columns[0] as Column, 0) === "")
-        throw new RingtideError(
-          "QUERY_TOO_LARGE",
-          `GROUP BY TAGS cannot return this many groups if the tag ${key} has an empty value: use ALIGN BY TAGS, or add the condition TAGS(${key}) != ''`,
-        );
+    for await (const { columns } of reply.batches()) if (valueAt(columns[0] as Column, 0) === "") return true;
+  return false;
 }
 
 /** The aggregates of all groups in some windows. */

@@ -43,7 +43,7 @@ export const VARIANTS = [
   "failing",
   "failing in small batches",
 ] as const;
-/** Only levels and GROUP BY TAGS can be streamed, as they are when their columns exceed the memory. */
+/** Only levels and GROUP BY TAGS can be streamed, as they are for a large fleet. */
 export type Variant = (typeof VARIANTS)[number] | "streamed";
 
 /** Little memory also makes the messages small, so that a replica fails within a partition. */
@@ -71,7 +71,7 @@ export async function queryPlant(
   cluster: TestCluster,
   { now, precision, zone }: Pick<Plant, "now" | "precision" | "zone">,
   sql: string,
-  streamsFleet = false,
+  isStreamed = false,
 ): Promise<ResultRow[]> {
   const result = await executeQuery(parse(sql, { precision, zone }) as QueryStatement, cluster, {
     now,
@@ -81,7 +81,7 @@ export async function queryPlant(
     deadline: new Deadline(cluster.clock, 1000),
     signal: new AbortController().signal,
     computesHere: cluster.computesHere,
-    streamsFleet,
+    maxFleetColumns: isStreamed ? 0 : undefined,
   });
   return await collect(result);
 }

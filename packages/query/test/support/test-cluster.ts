@@ -72,6 +72,7 @@ export class TestCluster implements QueryCluster {
   clusterVersion = 5;
   /** Replicas only send rows. */
   computesHere = false;
+  maxFleetColumns: number | undefined;
   expiredNow: readonly Expired[] = [];
   clock: Clock = countingClock();
   readonly memory = new FragmentMemory(64 << 20);
@@ -162,6 +163,7 @@ export class TestCluster implements QueryCluster {
       takesPoints: this.takesPoints,
       mixesDevices: this.mixesDevices,
       computesHere: this.computesHere,
+      maxFleetColumns: this.maxFleetColumns,
     });
   }
 

@@ -1,0 +1,64 @@
+/*
+ * GROUP BY TAGS has a column for each tag group, and an aggregate of an expression by level has one for each series.
+ * Many of these statements can stream tag sets or devices instead. That is much faster for a large fleet, and slower for
+ * a few series with many points or windows.
+ */
+
+import { knows } from "@ringtide/common";
+import type { QueryCluster, QueryOptions } from "../api.ts";
+import { propagatesNull } from "../expressions/nulls.ts";
+import { looksAround } from "../expressions/operands.ts";
+import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
+import type { AggregateLevelsStep, ComputeStep, ResolvedSeries, RowsPlan } from "../model.ts";
+import type { TagsStep } from "../operators/tag-rows.ts";
+import { windowsOrRange } from "../operators/window-grid.ts";
+import { COLUMN_BYTES } from "../series.ts";
+
+/** Replaces the merge of a plan, and its steps up to and including `lastStep`. */
+export type Streaming =
+  | { readonly of: "tag sets"; readonly lastStep: TagsStep }
+  | { readonly of: "devices"; readonly compute: ComputeStep; readonly lastStep: AggregateLevelsStep };
+
+/** Up to this many columns cost no more than the additional requests of streaming. */
+const FEW_COLUMNS = 256;
+/** Streaming buffers the windows of all groups. With more than these, that costs more than the columns do. */
+const FEW_WINDOWS = 64;
+/** A column is charged when it is read and when it is computed, and its rows need memory too. */
+const BYTES_PER_COLUMN = 3 * COLUMN_BYTES;
+
+/** Returns undefined if the plan's result depends on having all its columns at once. */
+export function streamingOf({ source, steps }: RowsPlan, cluster: QueryCluster): Streaming | undefined {
+  if (source.compared.length > 0 || source.keepsMissing === true) return undefined;
+  const [first, second] = steps.filter(({ kind }) => kind !== "notes" && kind !== "columns" && kind !== "seconds");
+  if (first?.kind === "level" && second?.kind === "tags" && knows(cluster, "skippedSeries"))
+    return { of: "tag sets", lastStep: second };
+  if (first?.kind !== "compute" || second?.kind !== "aggregate" || !("levels" in second)) return undefined;
+  // Several operands combine the series of different devices, and a function of nulls sees the times of other devices.
+  const isPerSeries = first.items.every(
+    ({ operands, expression }) => operands.length === 1 && propagatesNull(expression) && !looksAround(expression),
+  );
+  const mixesSeries = second.items.every(({ name }) => name === "percentile" || !needsCoordinator(name));
+  if (!isPerSeries || !mixesSeries || source.tagKeys !== undefined || !knows(cluster, "streamedDevices"))
+    return undefined;
+  return { of: "devices", compute: first, lastStep: second };
+}
+
+/** Returns the number of columns above which a plan streams. `samples` has a series of each measurement and type. */
+export function maxColumnsOf(
+  { source }: RowsPlan,
+  { lastStep }: Streaming,
+  samples: readonly ResolvedSeries[],
+  { maxFleetColumns, maxMemoryBytes, listsDevices }: QueryOptions,
+): number {
+  const fitting = maxMemoryBytes / BYTES_PER_COLUMN;
+  const windows = windowsOrRange(source.windows, source.range).count;
+  const buffersPoints = lastStep.kind === "aggregate" && lastStep.items.some(({ name }) => needsAllPoints(name));
+  // Streaming converts the series of a measurement to a common type before it computes, and does not list them all.
+  const prefersColumns = windows > (buffersPoints ? 1 : FEW_WINDOWS) || hasMixedTypes(samples) || listsDevices === true;
+  return maxFleetColumns ?? (prefersColumns ? fitting : Math.min(fitting, FEW_COLUMNS));
+}
+
+function hasMixedTypes(series: readonly ResolvedSeries[]): boolean {
+  const types = new Map(series.map(({ measurement, type }) => [measurement, type]));
+  return series.some(({ measurement, type }) => types.get(measurement) !== type);
+}
