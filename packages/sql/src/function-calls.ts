@@ -148,7 +148,7 @@ function movingAverageOf(input: Operand, span: PathText, place: Place, options: 
 
 /** True if an argument that looks like a number or a date is the name of a series, as in `abs(5)`. */
 function namesSeries(name: FunctionName, input: Operand, at: number): boolean {
-  if (name === "max_by" || name === "min_by") return !isTime(input);
+  if (name === "max_by" || name === "min_by" || name === "corr") return !isTime(input);
   if (name === "coalesce") return input.kind === "string";
   if (name === "pow" || name === "atan2") return input.kind === "string";
   return at === 0 || isAggregate(name);

@@ -65,6 +65,7 @@ const CALLS: Partial<Readonly<Record<FunctionName, string>>> = {
   bitwise_xor: "bitwise_xor(#, @)",
   coalesce: "coalesce(#, @)",
   nullif: "nullif(#, $)",
+  corr: "corr(#, @)",
   pow: "pow(#, @)",
   atan2: "atan2(1, #)",
   max_by: "max_by(#, l2)",
