@@ -295,6 +295,32 @@ describe.skipIf(!hasChromium)("dashboards", () => {
     await panel(page, "Databases").getByRole("cell", { name: "root.hall" }).waitFor();
   });
 
+  it("show the hint for a misleading statement, with the statement to use instead", async () => {
+    const sql = "SELECT temperature FROM root.hall.* WHERE temperature > 160";
+    await create("hints", [
+      { title: "Hot", kind: "plot", sql, staleAfterMs },
+      {
+        title: "Hot readings",
+        kind: "value",
+        sql: "SELECT count_if(temperature > 0) FROM root.hall.oven1",
+        staleAfterMs,
+      },
+      OVEN,
+    ]);
+    const page = await open("hints");
+    await panel(page, "Hot").getByText(`${sql} ALIGN BY DEVICE`, { exact: true }).waitFor();
+    await panel(page, "Hot readings").getByText("counts consecutive true rows as one").waitFor();
+    await inspect(page, "hints");
+    expect(await page.getByText("May mislead").count()).toBe(2);
+    await page.getByText("Wall mode").click();
+    await page.locator(".wall").getByText("May mislead").nth(1).waitFor();
+    await inspect(page, "hints-wall");
+    await page.goto(consoleUrl(cluster));
+    await goTo(page, "SQL");
+    await run(page, sql);
+    await page.getByText(`${sql} ALIGN BY DEVICE`, { exact: true }).waitFor();
+  });
+
   it("mark aggregates of which only one has a silent sensor", async () => {
     const sql = "SELECT last_value(oven1.temperature), last_value(tank.fill_level) FROM root.hall";
     await create("partly", [{ ...TANK, sql }]);
