@@ -182,6 +182,8 @@ export const FEATURES = {
   queryFindings: 6,
   /** `nullif`, the MQTT setting `availability`, and alerts on further aggregates of `locf`, such as `integral`. */
   heldGaps: 6,
+  /** Continuous queries with GROUP BY TAGS, value groups, sorted tag sets or a subquery. */
+  keyedTargets: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

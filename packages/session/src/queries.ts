@@ -225,6 +225,8 @@ export interface WorkingQuery extends Pick<BegunQuery, "open" | "options"> {
   readonly check: () => void;
   /** Runs another read within the query's deadline. It sees all series, regardless of the user's privileges. */
   readonly askLeaders: <T>(ask: (cluster: QueryCluster) => Promise<T>) => Promise<T>;
+  /** Like `askLeaders`, but it sees only the series that the user may read. */
+  readonly askVisible: WorkingQuery["askLeaders"];
 }
 
 /** Names the part of a statement that replicas of earlier releases do not support, if there is one, and its feature. */
@@ -316,7 +318,14 @@ export class Queries {
         turns.check();
       };
       try {
-        return await act({ open, options, check, askLeaders: (ask) => this.#options.cluster.data.read(how, ask) });
+        const { data } = this.#options.cluster;
+        return await act({
+          open,
+          options,
+          check,
+          askLeaders: (ask) => data.read(how, ask),
+          askVisible: (ask) => data.read({ ...how, visible: asked.watch.view }, ask),
+        });
       } catch (error) {
         turns.finish(error);
         throw error;

@@ -125,7 +125,6 @@ describe("SELECT INTO with ALIGN BY TAGS", () => {
     ["avg(idle) INTO root.x.cpu.host:all(idle)", "ALIGN BY TAGS(host)", "adds a tag with that key"],
     ["avg(idle) INTO root.x.cpu(a, b)", "ALIGN BY TAGS(host)", "names 2 measurements for 1 columns"],
     ["avg(idle), sum(idle) INTO root.x.cpu(::)", "ALIGN BY TAGS(host)", "names root.x.cpu.host:*.idle twice"],
-    ["avg(idle) INTO root.x.cpu(idle)", "GROUP BY TAGS(host)", "ALIGN BY TAGS(host)"],
   ])("refuses SELECT %s … %s", async (start, end, text) => {
     await expect(at.sql(`SELECT ${start} FROM root.raw.cpu.** ${end}`)).rejects.toThrow(text);
   });

@@ -34,7 +34,8 @@ export class ContinuousRules extends AccessRules {
     return this.ACTION(() => {
       const written = { name, resample: resample ?? {}, discards: policy?.tokenType === K.DISCARD, body };
       const tokens = this.input.slice(this.input.indexOf(begin) + 1);
-      const build = local === undefined ? buildContinuousQuery : buildLocalTimeQuery;
+      const { subquery } = body.kind === "select" ? body : body.select;
+      const build = (local ?? subquery) === undefined ? buildContinuousQuery : buildLocalTimeQuery;
       return build({ ...written, tokens, place: placeOf(begin) }, this.options);
     });
   });

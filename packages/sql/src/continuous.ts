@@ -5,6 +5,7 @@ import type {
   CreateContinuousQueryStatement,
   Duration,
   Expression,
+  GroupByClock,
   GroupByTime,
   ParseOptions,
   Place,
@@ -12,6 +13,7 @@ import type {
   SelectStatement,
   TimeExpression,
 } from "./ast.ts";
+import { hasTimeShift, levelsOf } from "./into-sets.ts";
 import { placeOf } from "./operand.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
 import { nodesOfTarget } from "./targets.ts";
@@ -53,7 +55,8 @@ export const RANGE_OF_RUN: Pick<GroupByTime, "start" | "end" | "bounds"> = {
 
 const MAX_NAME_LENGTH = 128;
 const LEAST_EVERY_MS = 1000n;
-const MONTH_MS = 30n * 86_400_000n;
+const DAY_MS = 86_400_000n;
+const MONTH_MS = 30n * DAY_MS;
 const NONE: Duration = { months: 0, ticks: 0n };
 /** A Monday, January 1, so that hours, days, weeks and months counted from it align with the calendar. */
 const OWN_BOUNDARY = "2018-01-01";
@@ -68,16 +71,19 @@ export function buildContinuousQuery(written: WrittenQuery, options: ParseOption
   const { resample, discards, body, place } = written;
   const { schedules } = options.syntax ?? OWN_SYNTAX;
   const select = body.kind === "select" ? body : body.select;
-  const spans = spansOf(written, select.groupBy?.interval, options);
+  const levels = levelsOf(select);
+  const spans = spansOf(written, resultWindowsOf(select)?.interval, options);
   if (body.kind === "select") refuse(place, "a continuous query needs INTO", { rule: "continuousWithoutInto" });
-  if (select.groupBy !== undefined && select.groupBy.start !== RANGE_OF_RUN.start)
+  if (levels.some(({ groupBy }) => groupBy !== undefined && groupBy.start !== RANGE_OF_RUN.start))
     refuse(place, "GROUP BY cannot have a range in a continuous query, since each run sets one: use GROUP BY (1h)", {
       rule: "continuousGroupByRange",
     });
-  if (hasTime(select.where))
+  if (levels.some(({ where }) => hasTime(where)))
     refuse(place, "WHERE cannot filter by time in a continuous query: use RANGE to set what each run reads", {
       rule: "continuousTimeFilter",
     });
+  if (levels.some(hasTimeShift))
+    refuse(place, "a continuous query cannot have time_shift: use lag, or shift the stored values when reading");
   const isEarlier = schedules === "earlier" && resample.range === undefined;
   if (isEarlier && body.into.form === "series") checkEarlier(select, place);
   const origin = schedules === "own" ? parseTimestamp(OWN_BOUNDARY, options) : 0n;
@@ -93,14 +99,47 @@ export function buildContinuousQuery(written: WrittenQuery, options: ParseOption
   };
 }
 
-/** Builds a query WITH LOCAL TIME, whose body was parsed like a SELECT outside continuous queries. */
+/** Returns the windows that the rows of a continuous query stand for, which may be those of a subquery. */
+export function resultWindowsOf(select: SelectStatement): GroupByTime | undefined {
+  return levelsOf(select).find(({ groupBy }) => groupBy !== undefined)?.groupBy;
+}
+
+/** Builds a query WITH LOCAL TIME or with a subquery, whose body was parsed like a SELECT outside continuous queries. */
 export function buildLocalTimeQuery(written: WrittenQuery, options: ParseOptions): CreateContinuousQueryStatement {
   const { body, place } = written;
-  const { groupByClock: clock, ...rest } = body.kind === "select" ? body : body.select;
-  if (clock === undefined) refuse(place, "WITH LOCAL TIME needs windows such as GROUP BY time(8h, 6h)");
-  const select = { ...rest, groupBy: { ...RANGE_OF_RUN, interval: clock.interval, step: clock.interval } };
+  const parsed = body.kind === "select" ? body : body.select;
+  const [clock, ...inner] = levelsOf(parsed).flatMap(({ groupByClock }) => groupByClock ?? []);
+  if (clock === undefined && parsed.subquery === undefined)
+    refuse(place, "WITH LOCAL TIME needs windows such as GROUP BY time(8h, 6h)");
+  if (clock !== undefined && !inner.every((one) => consistsOf(clock, one, options.precision)))
+    refuse(
+      place,
+      "each window of a continuous query must consist of whole windows of its subquery: use a multiple of their interval and the same offset",
+    );
+  const select = withRangeOfRun(parsed);
   const query = { ...written, body: body.kind === "select" ? select : { ...body, select } };
-  return { ...buildContinuousQuery(query, options), clock, earlierText: undefined };
+  return { ...buildContinuousQuery(query, options), ...(clock && { clock }), earlierText: undefined };
+}
+
+/** Describes the windows of each level in `groupBy`, as in other continuous queries. Each run removes it again. */
+function withRangeOfRun(select: SelectStatement): SelectStatement {
+  const { groupByClock: clock, subquery } = select;
+  return {
+    ...select,
+    ...(clock && { groupBy: { ...RANGE_OF_RUN, interval: clock.interval, step: clock.interval } }),
+    ...(subquery && { subquery: { select: withRangeOfRun(subquery.select) } }),
+  };
+}
+
+/** True if every boundary of the outer windows is also one of the inner windows. */
+function consistsOf(outer: GroupByClock, inner: GroupByClock, precision: Precision): boolean {
+  const { months, ticks } = inner.interval;
+  if (months === 0) {
+    const step = outer.interval.months === 0 ? outer.interval.ticks : DAY_MS * TICKS_PER_MS[precision];
+    return step % ticks === 0n && (outer.offset - inner.offset) % ticks === 0n;
+  }
+  if (outer.interval.months === 0 || outer.offset !== inner.offset) return false;
+  return outer.interval.months % months === 0 && ((outer.offsetMonths ?? 0) - (inner.offsetMonths ?? 0)) % months === 0;
 }
 
 function spansOf(

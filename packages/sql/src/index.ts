@@ -3,7 +3,7 @@ export * from "./ast.ts";
 export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./back-quotes.ts";
 export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./calendar.ts";
 export { complete, findStatements, splitStatements } from "./complete.ts";
-export { roughTicks } from "./continuous.ts";
+export { resultWindowsOf, roughTicks } from "./continuous.ts";
 export { DATA_TYPES, type TypeName } from "./data-types.ts";
 export { isKnownSetting } from "./definitions.ts";
 export { notesOnTagNodes, tagConditionOf } from "./deletions.ts";
@@ -40,7 +40,17 @@ export {
 } from "./functions.ts";
 export { type NewerPart, newerFunctionOf } from "./functions-newer.ts";
 export { hasEpisodes, hasValueGroups, isGroupKey } from "./group-keys.ts";
-export { type SetInto, setIntoOf } from "./into-sets.ts";
+export {
+  hasKeyedTargets,
+  hasPlainSets,
+  keyItemsOf,
+  levelsOf,
+  rowKeysOf,
+  rowLagsOf,
+  type SetInto,
+  setIntoOf,
+  withoutLastTags,
+} from "./into-sets.ts";
 export { mayNeedConfirmation, warningBefore } from "./large-deletions.ts";
 export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./local-clock.ts";
 export { aggregatesLocf, aggregatesLocfOverTime, readsPoints } from "./locf-aggregates.ts";

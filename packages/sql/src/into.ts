@@ -1,8 +1,7 @@
 import { PathPattern, type QueryRule, splitPath } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { Into, IntoDevice, Place, SelectIntoStatement, SelectStatement } from "./ast.ts";
-import { hasValueGroups } from "./group-keys.ts";
-import { SET_FORM, setsToWrite } from "./into-sets.ts";
+import { hasKeyedTargets, keyItemsOf, rowLagsOf, SET_FORM, setsToWrite } from "./into-sets.ts";
 import { isAggregated } from "./items.ts";
 import { placeOf } from "./operand.ts";
 import type { Syntax } from "./syntax.ts";
@@ -27,16 +26,14 @@ const AGGREGATES = "aggregates without windows";
 /** Builds a SELECT INTO statement. Throws for errors that do not depend on which series exist. */
 export function buildSelectInto(select: SelectStatement, written: WrittenInto, syntax: Syntax): SelectIntoStatement {
   const { place, targets } = written;
-  if (hasValueGroups(select))
-    refuse(
-      place,
-      "INTO needs one row per time, but GROUP BY a value and DISTINCT return one per value: store a column per value with duration_if or CASE, or use GROUP BY EPISODE",
-    );
+  if (select.subquery === undefined && rowLagsOf(select).some((expression) => !isAggregated({ expression })))
+    refuse(place, "with INTO, lag of a series counts its points: remove 'ignoreNull'");
+  const isKeyed = hasKeyedTargets(select) && !refusesTagGroups(select, syntax);
   const hasLists = targets[0]?.measurements.length !== 0;
   const other = targets.find(({ measurements }) => measurements.length > 0 !== hasLists);
   if (other !== undefined)
     throw new Fault("SQL_SYNTAX", placeOf(other.path), "INTO takes series, or devices with (measurements), not both");
-  if (select.alignByTags !== undefined && !hasLists) refuse(place, SET_FORM);
+  if (isKeyed && !hasLists) refuse(place, SET_FORM);
   const into = hasLists ? intoDevices(select, written, syntax) : intoSeries(select, written, syntax);
   const clause = refusedClause(select, into, syntax);
   if (clause !== undefined) {
@@ -44,19 +41,24 @@ export function buildSelectInto(select: SelectStatement, written: WrittenInto, s
       clause === AGGREGATES ? { rule: "intoWithAggregates" } : { rule: "intoWithClause", clause };
     refuse(place, `this form of INTO cannot be combined with ${clause}${adviceFor(select, clause)}`, broken);
   }
-  return { kind: "selectInto", select: select.alignByTags ? setsToWrite(select, into, place) : select, into };
+  return { kind: "selectInto", select: isKeyed ? setsToWrite(select, into, place) : select, into };
 }
 
 /** Adds WITH TAGS to a statement. Each target must be a copy of one stored series. */
 export function copyingTags(statement: SelectIntoStatement, place: Place): SelectIntoStatement {
   const { select } = statement;
   const isCopy = select.items.every(({ expression }) => expression.kind === "series");
-  if (!isCopy || select.alignByTags !== undefined)
+  if (!isCopy || hasKeyedTargets(select))
     refuse(
       place,
-      "WITH TAGS requires a copy of plain series, without expressions or ALIGN BY TAGS: tag other targets with ALTER DEVICE",
+      "WITH TAGS requires a copy of plain series, without expressions, a subquery or ALIGN BY TAGS: tag other targets with ALTER DEVICE",
     );
   return { ...statement, copiesTags: true };
+}
+
+/** IoTDB rejects INTO with GROUP BY TAGS. */
+function refusesTagGroups({ groupByTags }: SelectStatement, { limitsInto }: Syntax): boolean {
+  return limitsInto && groupByTags !== undefined;
 }
 
 function adviceFor({ groupByTags }: SelectStatement, clause: string): string {
@@ -66,15 +68,15 @@ function adviceFor({ groupByTags }: SelectStatement, clause: string): string {
 }
 
 /** Returns the clause that this form of INTO does not allow. Do not reword the keywords: they go into `details`. */
-function refusedClause(select: SelectStatement, { form }: Into, { limitsInto }: Syntax): string | undefined {
+function refusedClause(select: SelectStatement, { form }: Into, syntax: Syntax): string | undefined {
   if (select.last) return "LAST";
-  if (select.groupByTags !== undefined) return "GROUP BY TAGS";
+  if (refusesTagGroups(select, syntax)) return "GROUP BY TAGS";
   if (select.disableAlign === true) return "DISABLE ALIGN";
   if (select.columnLimit !== undefined) return "SLIMIT";
   if ((select.columnOffset ?? 0) > 0) return "SOFFSET";
   if (form === "devices") return undefined;
   if (select.alignByDevice) return "ALIGN BY DEVICE";
-  if (!limitsInto) return undefined;
+  if (!syntax.limitsInto) return undefined;
   if (select.groupBy === undefined && select.items.some(isAggregated)) return AGGREGATES;
   return select.descending ? "ORDER BY TIME DESC" : undefined;
 }
@@ -112,7 +114,8 @@ function intoDevices(select: SelectStatement, { place, targets }: WrittenInto, {
   const withPlaceholders = devices.filter(({ measurements }) => measurements.some(hasPlaceholder));
   const inMeasurements = withPlaceholders.length > 0;
   const { alignByDevice, items } = select;
-  const ofTime = timeItemIn(items);
+  const keys = keyItemsOf(select);
+  const ofTime = timeItemIn(items.filter((item) => !keys.includes(item)));
   if (ofTime !== undefined && (inMeasurements || (inDevices && !alignByDevice && select.alignByTags === undefined)))
     refuse(
       place,

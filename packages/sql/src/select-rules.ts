@@ -6,7 +6,7 @@ import { checkNamedPaths } from "./named-paths.ts";
 import { placeBetween, placeOf, unquote } from "./operand.ts";
 import { ResultRules } from "./result-rules.ts";
 import { buildSelect, type Clause } from "./select.ts";
-import { checkOuterQuery, checkStorable, withColumnNames } from "./subqueries.ts";
+import { checkOuterQuery, withColumnNames } from "./subqueries.ts";
 import { splitByTags } from "./tag-conditions.ts";
 import {
   CloseRound,
@@ -92,7 +92,6 @@ export class SelectRules extends ResultRules {
         subquery === undefined ? written : { ...withColumnNames(written, subquery.name), subquery: subquery.select };
       const rows = checkNamedPaths(buildSelect(syntax.groupsByValues ? withGroupKeys(parts) : parts));
       if (subquery !== undefined) checkOuterQuery(rows, subquery.place);
-      if (into !== undefined) checkStorable(rows, into.place);
       if (rows.rowMarker !== undefined && (into !== undefined || this.#subqueryDepth > 0))
         refuse(placeOf(this.LA(0)), "ALL AS cannot be used with INTO or in a subquery");
       const select = tagCondition === undefined ? rows : { ...rows, tagCondition };
@@ -105,8 +104,8 @@ export class SelectRules extends ResultRules {
     this.ACTION(() => {
       if (!this.syntax.hasSubqueries)
         throw new Fault("SQL_SYNTAX", placeOf(open), "expected a path from root but found '('", ["a path from root"]);
-      if (this.isContinuous)
-        refuse(placeOf(open), "a continuous query cannot have a subquery: create one continuous query for each step");
+      // The windows of all levels must fit together, so a continuous query with a subquery has those of a plain SELECT.
+      this.isContinuous = false;
       if (++this.#subqueryDepth > MAX_SUBQUERY_DEPTH)
         refuse(placeOf(open), `subqueries are nested deeper than ${MAX_SUBQUERY_DEPTH} levels`);
     });

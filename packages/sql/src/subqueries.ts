@@ -1,7 +1,6 @@
 import type { Place, SelectStatement } from "./ast.ts";
-import { callsIn, expressionsOf, mapExpressions, mapSeries } from "./expressions.ts";
+import { mapExpressions, mapSeries } from "./expressions.ts";
 import { isAggregate } from "./functions.ts";
-import { isAggregated } from "./items.ts";
 import { refuse } from "./tokens.ts";
 
 /* The rules for statements that read the results of other queries. */
@@ -23,25 +22,6 @@ export function checkOuterQuery(select: SelectStatement, place: Place): void {
     refuse(place, "the columns of a subquery have no levels: move GROUP BY LEVEL into the subquery");
   if (select.alignByTags !== undefined && (select.columnLimit ?? select.columnOffset) !== undefined)
     refuse(place, "SLIMIT and SOFFSET cannot choose the tag sets of a subquery: move them into the subquery");
-}
-
-/** Rejects the queries whose result SELECT INTO and continuous queries cannot store. */
-export function checkStorable(select: SelectStatement, place: Place): void {
-  if (select.subquery !== undefined)
-    refuse(place, "INTO cannot be combined with a subquery: store the subquery's result first, and query those series");
-  const calls = expressionsOf(select).flatMap(callsIn);
-  if (calls.some((call) => call.function === "time_shift"))
-    refuse(place, "INTO cannot be combined with time_shift: store the unshifted values, and shift them when reading");
-  const rowLags = calls.filter(
-    (call) => call.function === "lag" && call.parameters?.get("ignoreNull")?.toLowerCase() === "false",
-  );
-  if (rowLags.some((expression) => !isAggregated({ expression })))
-    refuse(place, "with INTO, lag of a series counts its points: remove 'ignoreNull'");
-  if (select.alignByTags === undefined) return;
-  if (select.orderBy?.some(({ expression }) => expression.kind !== "time"))
-    refuse(place, "INTO with ALIGN BY TAGS takes only ORDER BY TIME: use HAVING to choose the rows");
-  if (rowLags.length > 0)
-    refuse(place, "INTO with ALIGN BY TAGS omits empty windows, which lag must count: apply lag to the stored series");
 }
 
 /** True if GROUP BY TAGS needs no outer query, because it only selects aggregates, in the order of time. */

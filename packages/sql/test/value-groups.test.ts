@@ -21,7 +21,7 @@ it.each([
   ["difference(avg(s))", "GROUP BY a, time(1h)", "does not support difference"],
   ["avg(s)", "GROUP BY EPISODE(a), time(1d)", "to divide episodes"],
   ["avg(s)", "GROUP BY EPISODE(a), TAGS(k)", "each device has its own episodes"],
-  ["avg(s) INTO root.b.d(a, s)", "GROUP BY a", "INTO needs one row per time"],
+  ["avg(s) INTO root.b.d(s)", "GROUP BY a + 1", "a computed key needs a name"],
   ["DISTINCT avg(s)", "", "cannot be combined with aggregates"],
   ["device AS d, avg(s)", "GROUP BY device", "cannot be renamed"],
 ])("refuses SELECT %s … %s", (items, clauses, advice) => {

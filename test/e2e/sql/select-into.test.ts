@@ -107,7 +107,7 @@ describe("SELECT INTO", () => {
     ["i INTO root.no.*(i) FROM root.a.d1", "is not a valid path"],
     ["i, t INTO root.no.d(i), root.no.d.t FROM root.a.d1", "not both"],
     ["LAST i INTO root.no.d(i) FROM root.a.d1", "cannot be combined with LAST"],
-    ["count(i) INTO root.no.d(i) FROM root.a.* GROUP BY TAGS(k)", "cannot be combined with GROUP BY TAGS"],
+    ["count(i) INTO root.no.::(i) FROM root.a.* GROUP BY TAGS(k)", "A tag set has no path"],
     ["i INTO root.no.d(i) FROM root.a.d1 SLIMIT 1", "cannot be combined with SLIMIT"],
   ])("refuses before it writes anything: SELECT %s", async (rest, words) => {
     expect(await lines(`SELECT ${rest}`)).toContain(words);

@@ -1,6 +1,6 @@
 import { hasCode, knows } from "@ringtide/common";
 import { callsIn, type SelectStatement, seriesIn } from "@ringtide/sql";
-import { typeName } from "@ringtide/tsfile";
+import { type SeriesType, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
 import { QueryPacer } from "../budget.ts";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
@@ -18,6 +18,7 @@ import {
 } from "../plan/type-choice.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { isExact, skipKey } from "../series.ts";
+import { findMeasurements } from "./named-series.ts";
 import { NO_SERIES, withShortPaths } from "./notes.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
@@ -175,6 +176,33 @@ async function countPaths(
     counted.push({ ...use, keys, unsuitable: new Set(unsuitable) });
   }
   return counted;
+}
+
+interface SeriesCount {
+  /** Undefined before cluster version 5. */
+  readonly count: number | undefined;
+  /** The types that each measurement has. */
+  readonly types: ReadonlyMap<string, ReadonlySet<SeriesType>>;
+}
+
+/** Counts the series that a SELECT reads. The responses do not grow with a fleet. Needs `streamedDevices`. */
+export async function countSeries(
+  select: SelectStatement,
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<SeriesCount> {
+  const patterns = [...new Set(pathUsesOf(select).flatMap(({ text }) => patternsOfPath(text, select, options)))];
+  if (!knows(cluster, "skippedSeries")) {
+    const found = await findMeasurements(patterns, cluster, options);
+    const types = new Map(Array.from(found, ([name, series]) => [name, new Set(series.map(seriesTypeOf))]));
+    return { count: undefined, types };
+  }
+  const found = await seriesByPattern(patterns, select, new QueryRun(cluster, options));
+  const series = [...new Set(Array.from(found.values()).flat())];
+  const types = new Map<string, Set<SeriesType>>();
+  for (const { measurement, type } of series)
+    types.set(measurement, (types.get(measurement) ?? new Set<SeriesType>()).add(type));
+  return { count: countOf(series), types };
 }
 
 async function seriesByPattern(

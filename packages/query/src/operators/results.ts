@@ -1,4 +1,4 @@
-import { nameOfNode, RingtideError } from "@ringtide/common";
+import { nameOfNode, plainNode, RingtideError } from "@ringtide/common";
 import { isAggregate, PATH_TAG } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, DataType, ERA_SPAN, eraOf, valueAt } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
@@ -12,7 +12,7 @@ import {
   slicePartitions,
   withColumns,
 } from "../partitions.ts";
-import { computationIn } from "../series.ts";
+import { computationIn, sourceOfColumn } from "../series.ts";
 import { tagSetOf } from "../set-batch.ts";
 import type { TimeShift } from "../time-shift.ts";
 import { checkAlias, noRows } from "./columns.ts";
@@ -38,7 +38,7 @@ export function isSameName(a: string, b: string): boolean {
 }
 
 /** A column of an inner result, with the position of its values. */
-interface InnerColumn extends Pick<RowColumn, "name" | "type" | "isMissing" | "prefix"> {
+interface InnerColumn extends Pick<RowColumn, "name" | "type" | "isMissing" | "prefix" | "source"> {
   readonly origin: "column" | "key" | "row";
   readonly at: number;
   readonly isKey?: boolean;
@@ -60,9 +60,11 @@ export function readResults(results: readonly Rows[], merge: ResultsMerge, run: 
   }
   const innerKeys = plan.partitionKey === "device" ? ["Device"] : (plan.partitionKey ?? []);
   const tags = statement.groupByTags ?? [];
+  const aliases = new Set(statement.items.map(({ alias }) => alias));
   const values = rows.columns.map(
     (column, at): InnerColumn => ({
       ...column,
+      source: (aliases.has(column.name) ? undefined : sourceOfColumn(column)) ?? plainNode(column.name),
       origin: "column",
       at,
       isKey: column.isPartitionKey ?? tags.includes(column.name),
@@ -91,9 +93,9 @@ export function readResults(results: readonly Rows[], merge: ResultsMerge, run: 
     const found = columnsOf(text);
     checkAlias(alias, found.length);
     return found.map((column): RowColumn => {
-      const { name, type, isMissing = false, prefix = 0 } = column;
+      const { name, type, isMissing = false, prefix = 0, source = plainNode(name) } = column;
       read.push(column);
-      return { name: alias ?? name, key: name, type, item, prefix, isMissing, aggregate: undefined };
+      return { name: alias ?? name, key: name, source, type, item, prefix, isMissing, aggregate: undefined };
     });
   });
   const { lastTime } = merge;

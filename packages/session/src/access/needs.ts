@@ -9,6 +9,8 @@ import {
 import { readPaths } from "@ringtide/query";
 import {
   fixedTargets,
+  hasKeyedTargets,
+  hasPlaceholder,
   type PathText,
   type SelectIntoStatement,
   type SelectStatement,
@@ -70,11 +72,13 @@ const reads = (statement: SelectStatement) =>
     new PathPattern(path).isExact ? on("READ_TIMESERIES", [path]) : lists([path]),
   );
 
-const copies = ({ select, into }: SelectIntoStatement) => [
-  ...reads(select),
-  // The data decides the targets of tag sets, so the user must be allowed to write any of them.
-  ...on("INSERT_TIMESERIES", select.alignByTags ? [setIntoOf({ select, into }).parent.join(".")] : fixedTargets(into)),
-];
+function copies({ select, into, asLines }: SelectIntoStatement): readonly Need[] {
+  if (!hasKeyedTargets(select)) return [...reads(select), ...on("INSERT_TIMESERIES", fixedTargets(into))];
+  // The data decides the tags of the targets, so the user must be allowed to write any of them.
+  const { parent } = setIntoOf({ select, into });
+  const isFixed = asLines !== undefined || !parent.some(hasPlaceholder);
+  return [...reads(select), ...on("INSERT_TIMESERIES", isFixed ? [parent.join(".")] : [])];
+}
 
 /** A deletion by tag also needs DELETE_TIMESERIES, on the part that the user may read; see `tags/tag-deletions.ts`. */
 function deletes({ paths, tagCondition }: StatementOf<"deleteData" | "deleteTimeseries">): readonly Need[] {

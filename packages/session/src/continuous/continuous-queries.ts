@@ -17,7 +17,7 @@ import {
   saltOf,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { fixedTargets, type ParsedStatement } from "@ringtide/sql";
+import { fixedTargets, hasKeyedTargets, hasPlainSets, levelsOf, type ParsedStatement } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { lists, on } from "../access/needs.ts";
 import { namedTwice } from "../into/targets.ts";
@@ -28,7 +28,7 @@ import type { Session } from "../session.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import { Chains } from "./chains.ts";
 import { type Definition, Definitions } from "./definition.ts";
-import { FEEDS_ITSELF, notesOnIntegral } from "./inexactness.ts";
+import { FEEDS_ITSELF, notesOnIntegral, notesOnValueGroups } from "./inexactness.ts";
 import { type QueryParts, QueryRuns } from "./query-runs.ts";
 import type { RunParts } from "./run.ts";
 import type { Runner } from "./runner.ts";
@@ -89,6 +89,8 @@ export class ContinuousQueries {
     // Every node parses the stored text, and any of them may run it.
     const [what, feature] = newerPartOf(statement.body.select) ?? [];
     if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
+    if (hasKeyedTargets(statement.body.select) && !hasPlainSets(statement.body.select))
+      await requireFeature(cluster, "keyedTargets", "continuous queries can store such groups and subqueries");
     if (this.#parts.definitions.needsLocalTime(order, dialect))
       await requireFeature(cluster, "localTime", "continuous queries can use local time and INTERVAL");
     const paths = () => [...definition.reads, ...definition.writes].map((nodes) => nodes.join("."));
@@ -112,7 +114,8 @@ export class ContinuousQueries {
       ...(inexactness === undefined ? [] : [`warning: continuous query ${name} ${inexactness}`]),
       ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
       ...notesOnWindows(statement, { sql, zone, precision: this.#options.precision, nowMs }),
-      ...notesOnIntegral(statement.body.select),
+      ...new Set(levelsOf(statement.body.select).flatMap(notesOnIntegral)),
+      ...notesOnValueGroups(statement, this.#options.precision),
       ...chainNotes,
       ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster),
     ];

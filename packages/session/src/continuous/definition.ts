@@ -1,7 +1,7 @@
 import type { ContinuousOrder } from "@ringtide/cluster";
 import { asRingtideError, assert, RingtideError, splitPath } from "@ringtide/common";
 import type { Duration } from "@ringtide/sql";
-import { type CreateContinuousQueryStatement, type ParseOptions, parse } from "@ringtide/sql";
+import { type CreateContinuousQueryStatement, type ParseOptions, parse, resultWindowsOf } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 import { DIALECTS } from "../dialects/index.ts";
 import type { Pattern } from "../into/paths.ts";
@@ -114,7 +114,7 @@ export class Definitions {
       schedule,
       ...pathsOf(statement.body, dialect),
       timing: statement,
-      groupBy: statement.body.select.groupBy,
+      groupBy: resultWindowsOf(statement.body.select),
       grid: rowGridOf(statement, schedule, options),
       dependences: dependencesOf(statement, dialect),
       inexactness: inexactnessOf(statement, schedule, options.precision),

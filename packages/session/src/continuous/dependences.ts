@@ -7,7 +7,11 @@ import {
   type Expression,
   entryOf,
   expressionsOf,
+  hasValueGroups,
   isAggregate,
+  isPlainTagQuery,
+  levelsOf,
+  rowKeysOf,
   type SelectStatement,
   seriesIn,
 } from "@ringtide/sql";
@@ -40,15 +44,21 @@ export function dependencesOf(
   { body, clock }: CreateContinuousQueryStatement,
   dialect: Dialect,
 ): readonly Dependence[] {
-  const query = body.select;
+  if (hasNoTime(body.select)) return [];
+  const mayFillFromOutside = clock === undefined && dialect.answers.fillsFromOutside === "always";
+  return levelsOf(body.select).flatMap((query) => dependencesOfLevel(query, mayFillFromOutside));
+}
+
+function dependencesOfLevel(query: SelectStatement, mayFillFromOutside: boolean): readonly Dependence[] {
   const { having, withoutNull: _, orderBy: __, ...rest } = query;
   const items = query.items.map(({ expression }) => expression);
   const calls = [...items, ...(having === undefined ? [] : [having])].flatMap(callsIn);
   const isWhole = calls.some((call) => entryOf(call.function).kind === "choice") || query.groupByRows !== undefined;
-  if (isWhole || hasNoTime(query) || query.limit !== undefined || query.offset > 0) return [];
+  if (isWhole || query.limit !== undefined || query.offset > 0) return [];
   const plain = { ...rest, fill: [], descending: false };
-  const judged = { ...plain, ...(having !== undefined && { having }) };
-  const ofRows = { ...plain, groupBy: undefined, groupByLevels: undefined };
+  const ofRows = withoutGroups(plain);
+  const ofResult = query.groupBy === undefined ? ofRows : plain;
+  const judged = { ...ofResult, ...(having !== undefined && { having }) };
   // locf has a value in the rows of all series of the query, so a search for the previous row must read them too.
   const rowSeries = calls.some((call) => call.function === "locf") ? expressionsOf(judged).flatMap(seriesIn) : [];
   const rowSources = rowSeries
@@ -62,35 +72,67 @@ export function dependencesOf(
       ]),
       values: level.reduce((most, call) => Math.max(most, earlierValuesOf(call)), 1),
       durationTicks: level.map(durationTicksOf).reduce(later),
-      countsRows: select.groupBy !== undefined && level.some((call) => call.function === "lag"),
+      countsRows: (select.groupBy ?? select.subquery) !== undefined && level.some((call) => call.function === "lag"),
     }));
   const aggregates = calls.filter((call) => isAggregate(call.function));
   const conditions = having === undefined ? [] : [having];
   // A HAVING that refers to earlier rows filters last. Any other HAVING filters before the items are computed.
   const judgesLast = conditions.flatMap(callsIn).some(looksBack);
+  const ofWindows = judgesLast ? levels(plain, [...items, ...conditions]) : levels(judged, items);
   const neighbours = [
-    ...(judgesLast ? levels(plain, [...items, ...conditions]) : levels(judged, items)),
+    ...(hasValueGroups(query) ? [] : ofWindows),
     ...levels(
       ofRows,
       aggregates.flatMap(({ inputs }) => inputs),
     ),
+    ...heldColumnsOf(query, ofRows),
   ];
   const reaches = query.fill.filter(({ method }) => method === "previous").map(({ before }) => before?.ticks);
-  if (reaches.length === 0) return neighbours;
+  if (reaches.length === 0 || hasValueGroups(query)) return neighbours;
   const reach = reaches.every((one) => one !== undefined) ? reaches.reduce(later) : undefined;
   const looksOutside =
     query.groupBy !== undefined &&
-    clock === undefined &&
+    mayFillFromOutside &&
     !usesHeldValues(query) &&
-    dialect.answers.fillsFromOutside === "always";
+    (query.groupByTags === undefined || isPlainTagQuery(query));
   const fill = { reach, isBuiltIn: looksOutside && neighbours.length === 0 };
   return [{ select: selecting(judged, items), values: 1, fill }, ...neighbours];
 }
 
+/** Returns the query of the rows before their aggregation, in the partitions that functions such as `difference` see. */
+function withoutGroups(query: SelectStatement): SelectStatement {
+  const { groupByTags, alignByTags, ...rest } = query;
+  const rows = { ...rest, groupBy: undefined, groupByLevels: undefined };
+  const inner = query.subquery?.select;
+  if (inner !== undefined) {
+    const keys = [...new Set([...rowKeysOf({ ...inner, items: [] }), ...rowKeysOf({ ...query, items: [] })])];
+    return { ...rows, alignByDevice: false, alignByTags: { keys } };
+  }
+  return groupByTags === undefined
+    ? { ...rows, ...(alignByTags && { alignByTags }) }
+    : { ...rows, alignByDevice: true };
+}
+
+/** A query finds the last point of a stored series by itself, but it sees only the rows that its subquery returns. */
+function heldColumnsOf(query: SelectStatement, ofRows: SelectStatement): readonly Dependence[] {
+  if (query.subquery === undefined || !usesHeldValues(query)) return [];
+  const { orderBy: _, ...unordered } = query;
+  const paths = new Map(
+    expressionsOf(unordered)
+      .flatMap(seriesIn)
+      .map((path) => [path.text, path]),
+  );
+  const columns = Array.from(paths.values(), (path): Expression => ({ kind: "series", path }));
+  return [{ select: selecting({ ...ofRows, where: undefined }, columns), values: 1, countsRows: true }];
+}
+
 /** True for aggregates without windows, whose single row has timestamp 0. */
-export function hasNoTime({ items, groupBy, groupByRows }: SelectStatement): boolean {
-  const isAggregated = items.some(({ expression }) => callsIn(expression).some((call) => isAggregate(call.function)));
-  return isAggregated && groupBy === undefined && groupByRows === undefined;
+export function hasNoTime(select: SelectStatement): boolean {
+  return levelsOf(select).some((query) => isAggregating(query) && (query.groupBy ?? query.groupByRows) === undefined);
+}
+
+export function isAggregating({ items }: SelectStatement): boolean {
+  return items.some(({ expression }) => callsIn(expression).some((call) => isAggregate(call.function)));
 }
 
 /** Returns all calls in an expression, outermost first. */
@@ -115,7 +157,7 @@ function durationTicksOf({ parameters }: Call): bigint {
   return BigInt(parameters?.get("duration") ?? 0) + margin;
 }
 
-function looksBack(call: Call): boolean {
+export function looksBack(call: Call): boolean {
   return entryOf(call.function).kind === "neighbours";
 }
 

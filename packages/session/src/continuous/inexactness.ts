@@ -1,13 +1,20 @@
 import type { Precision } from "@ringtide/common";
+import { usesHeldValues } from "@ringtide/query";
 import {
   aggregatesLocf,
   type CreateContinuousQueryStatement,
   type Duration,
   entryOf,
+  expressionsOf,
+  hasValueGroups,
+  levelsOf,
+  resultWindowsOf,
   roughTicks,
+  rowKeysOf,
+  rowLagsOf,
   type SelectStatement,
 } from "@ringtide/sql";
-import { callsIn, hasNoTime } from "./dependences.ts";
+import { callsIn, hasNoTime, isAggregating, looksBack } from "./dependences.ts";
 import type { Schedule } from "./schedule.ts";
 
 /* Each text here completes a sentence that starts with "continuous query NAME". */
@@ -25,13 +32,16 @@ export function inexactnessOf(
 ): string | undefined {
   const { select } = statement.body;
   const ticks = (span: Duration) => roughTicks(span, precision);
-  const { groupBy } = select;
+  const groupBy = resultWindowsOf(select);
   // Windows with gaps between them need only the start of each period.
   const hasAllWindows =
     groupBy !== undefined &&
     ticks(groupBy.step) === ticks(statement.every) &&
     ticks(groupBy.interval) <= ticks(statement.startBefore) - ticks(statement.endBefore);
-  return inexactSelect(select) ?? (leavesGaps && !hasAllWindows ? LEAVES_GAPS : undefined);
+  const [reason] = levelsOf(select).flatMap(
+    (query) => inexactSelect(query) ?? inexactGroups(query) ?? inexactOuterQuery(query) ?? [],
+  );
+  return reason ?? (leavesGaps && !hasAllWindows ? LEAVES_GAPS : undefined);
 }
 
 /** A run cannot wait for the next point, which may come at any time. The error is small, so it gets only a note. */
@@ -41,6 +51,45 @@ export function notesOnIntegral({ items, having }: SelectStatement): readonly st
   return [
     "integral sees only the points in the range of a run, so it misses the area between the last of them and the next point",
   ];
+}
+
+/** A run overwrites points, but cannot delete those of a group that late rows have emptied. */
+export function notesOnValueGroups(
+  { body, every, startBefore, endBefore }: CreateContinuousQueryStatement,
+  precision: Precision,
+): readonly string[] {
+  const ticks = (span: Duration) => roughTicks(span, precision);
+  if (!levelsOf(body.select).some(hasValueGroups) || ticks(startBefore) - ticks(endBefore) <= ticks(every)) return [];
+  return [
+    "if a late key moves all rows of a group to another one, the emptied group keeps its earlier result, so they count twice: to wait for late rows instead of recomputing, use a RANGE as long as EVERY, such as RANGE 2h, 1h",
+  ];
+}
+
+/** A run does not know the groups that have no rows in its range. */
+function inexactGroups(select: SelectStatement): string | undefined {
+  const comparesWindows = expressionsOf(select)
+    .flatMap(callsIn)
+    .some((call) => looksBack(call) && callsIn(call).some((inner) => entryOf(inner.function).kind === "aggregate"));
+  if (hasValueGroups(select) && (select.fill.length > 0 || comparesWindows))
+    return "fills or compares the windows of value groups, but a run sees only the groups that occur in its range: do that when reading";
+  if (select.groupBy === undefined || (select.fill.length === 0 && rowLagsOf(select).length === 0)) return undefined;
+  if (select.alignByTags === undefined && (select.subquery === undefined || rowKeysOf(select).length === 0))
+    return undefined;
+  return "has FILL or lag, but a run sees only the devices and tag sets that have rows in its range: apply it when reading";
+}
+
+function inexactOuterQuery(select: SelectStatement): string | undefined {
+  const inner = select.subquery?.select;
+  if (inner === undefined) return undefined;
+  const calls = expressionsOf(select).flatMap(callsIn);
+  const held = calls.filter(({ function: name }) => name === "locf" || entryOf(name).reads !== undefined);
+  if (held.some(({ function: name }) => name !== "increase" && name !== "rate"))
+    return "holds the values of a subquery, but a run sees only the devices and rows of its range: move that function into the subquery";
+  const hidesSeries =
+    !isAggregating(inner) && (inner.alignByTags ?? inner.subquery) !== undefined && !inner.alignByDevice;
+  if (hidesSeries && (usesHeldValues(select) || calls.some(looksBack) || select.fill.length > 0))
+    return "needs the earlier rows of each device, but its subquery mixes the devices: add ALIGN BY DEVICE to the subquery";
+  return undefined;
 }
 
 function inexactSelect(select: SelectStatement): string | undefined {

@@ -1,10 +1,18 @@
-import { hasCode, Pacer } from "@ringtide/common";
-import { earlier, later, type QueryResult, type ResultSources, type SourcedColumn } from "@ringtide/query";
-import { callOf, roughTicks, type SelectStatement, seriesIn } from "@ringtide/sql";
-import { type ColumnBatch, columnAt, isPresent, MIN_TIME, sliceBatch, timeAt, valueAt } from "@ringtide/tsfile";
-import { deviceRuns, rowsWithin } from "../into/blocks.ts";
-import { runsByDevice } from "../into/fleet-query.ts";
-import { rowsBySet } from "../into/set-blocks.ts";
+import { knows, Pacer } from "@ringtide/common";
+import { earlier, later, type ResultSources, type SourcedColumn } from "@ringtide/query";
+import {
+  callOf,
+  levelsOf,
+  resultWindowsOf,
+  roughTicks,
+  rowKeysOf,
+  type SelectStatement,
+  seriesIn,
+} from "@ringtide/sql";
+import { type ColumnBatch, columnAt, isPresent, MIN_TIME, timeAt, valueAt } from "@ringtide/tsfile";
+import { rowsWithin } from "../into/blocks.ts";
+import { isFleet, runsByDevice } from "../into/fleet-query.ts";
+import { partitionOptions, partitionsOf, rowsOfPartition } from "../into/partitions.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
 import type { SqlDefinition } from "./definition.ts";
@@ -80,13 +88,12 @@ export class LookBack {
   readonly #parts: LookBackParts;
   readonly #expiry: SourceExpiry;
   #queries = 0;
-  /** Also becomes true when the series turn out to be too many to align them by time. */
-  #isByDevice: boolean;
+  /** True if the series are too many to align them by time. The first query decides it. */
+  #isFleet: boolean | undefined;
 
   constructor(parts: LookBackParts) {
     this.#parts = parts;
     this.#expiry = new SourceExpiry(parts.definition, parts.options);
-    this.#isByDevice = parts.definition.statement.body.select.alignByDevice;
     this.earliest = parts.rows.start;
   }
 
@@ -109,7 +116,7 @@ export class LookBack {
       limit === undefined ? MIN_TIME : rows.start - limit,
       reach === undefined ? MIN_TIME : start - reach,
     );
-    const isWindowed = statement.body.select.groupBy !== undefined;
+    const isWindowed = resultWindowsOf(statement.body.select) !== undefined;
     const { durationTicks = 0n } = dependence;
     this.hasGivenUp ||= durationTicks > 0n && limit !== undefined && start - durationTicks < floor;
     let wanted = start - later(durationTicks, isWindowed ? 1n : roughTicks(statement.every, options.precision));
@@ -159,28 +166,30 @@ export class LookBack {
     start: bigint,
   ): Promise<Lacking> {
     const { definition, rows } = this.#parts;
-    const isWindowed = select.groupBy !== undefined;
+    const isWindowed = resultWindowsOf(select) !== undefined;
     // Windows that start after the run's rows are incomplete, and are ignored.
     const end = isWindowed ? rows.end : rows.readEnd;
     const result: Lacking = { findable: new Map(), rightFrom: new Map(beginning.rightFrom) };
-    // The rows of a device or tag set are adjacent, so only the current one needs an entry for each column.
-    let current: { readonly device: string | undefined; readonly columns: readonly Seen[] } | undefined;
-    const finishCurrent = (): void => {
-      const lacking = current?.columns.filter(({ isNeeded, first = start }) => isNeeded && first >= start) ?? [];
-      this.#addExpired(result.rightFrom, fill, lacking);
-      if (durationTicks > 0n) this.#addExpiredMeans(result.rightFrom, durationTicks, current?.columns ?? []);
-      const findable = lacking.filter(({ isPartial }) => !isPartial).map(({ series }) => series);
-      if (findable.length > 0) result.findable.set(current?.device, findable);
+    const open = new Map<string | undefined, readonly Seen[]>();
+    const finishOpen = (): void => {
+      for (const [device, columns] of open) {
+        const lacking = columns.filter(({ isNeeded, first = start }) => isNeeded && first >= start);
+        this.#addExpired(result.rightFrom, fill, lacking);
+        if (durationTicks > 0n) this.#addExpiredMeans(result.rightFrom, durationTicks, columns);
+        const findable = lacking.filter(({ isPartial }) => !isPartial).map(({ series }) => series);
+        if (findable.length > 0) result.findable.set(device, findable);
+      }
+      open.clear();
     };
     const query = definition.grid.selectOver(select, { start: beginning.from, end: rows.readEnd }, true);
     await this.#read(query, (batch, device, sources) => {
-      if (current === undefined || current.device !== device) {
-        finishCurrent();
-        current = { device, columns: sources.columns.map((column) => this.#unseen(device, column, sources)) };
-      }
+      // Except with GROUP BY TAGS, the rows of a partition are adjacent, so only the current one needs entries.
+      if (!open.has(device) && select.groupByTags === undefined) finishOpen();
+      const columns = open.get(device) ?? sources.columns.map((column) => this.#unseen(device, column, sources));
+      open.set(device, columns);
       const needing = rowsWithin(batch, { start, end });
       const parts = new Map<string, readonly [ColumnBatch, ColumnBatch]>();
-      for (const [place, column] of current.columns.entries()) {
+      for (const [place, column] of columns.entries()) {
         const { scope, edge = from } = column;
         const right = later(later(from, edge), beginning.rightFrom.get(scope) ?? from);
         const [whole, partial] = parts.get(scope) ?? [
@@ -194,7 +203,7 @@ export class LookBack {
           fill === undefined && countsRows !== true ? firstValueTime(needing, place) !== undefined : needing.rows > 0;
       }
     });
-    finishCurrent();
+    finishOpen();
     return result;
   }
 
@@ -214,32 +223,33 @@ export class LookBack {
 
   /** Returns how far back to read to include each column's last point before `time`. Uses only statistics. */
   async #lastTimeBefore(
-    select: SelectStatement,
+    outer: SelectStatement,
     findable: Lacking["findable"],
     time: bigint,
   ): Promise<bigint | undefined> {
+    const select = levelsOf(outer).at(-1) as SelectStatement;
     const expressions = select.items.map(({ expression }) => expression);
     const measured = expressions.flatMap(seriesIn).filter(({ isTag }) => isTag !== true);
     const distinct = new Map(measured.map((path) => [path.text, path]));
-    const { having: _, ...rest } = select;
+    const { having, groupByClock, groupByRows, orderBy, withoutNull, ...rest } = select;
     const lastTimes = selecting(
-      { ...rest, where: timeIs("<", time), groupBy: undefined, groupByLevels: undefined },
+      { ...rest, where: timeIs("<", time), groupBy: undefined, groupByLevels: undefined, fill: [] },
       Array.from(distinct.values(), (path) => callOf("max_time", [{ kind: "series", path }])),
     );
     const needsFirstSeries =
+      select === outer &&
       select.groupByLevels === undefined &&
       !expressions.flatMap(callsIn).some((call) => TAKING_NULL.has(call.function));
-    // The scan may have been aligned by time although this query is too large for that.
-    const paths = new Set(findable.get(undefined));
+    const sharesKeys = select !== outer && rowKeysOf(select).join() === rowKeysOf(outer).join();
     let found: bigint | undefined;
     await this.#read(lastTimes, (batch, device, sources) => {
+      if (sharesKeys && device !== undefined && !findable.has(device)) return;
       const names = new Set(findable.get(device));
       for (const [at, { series }] of sources.columns.entries()) {
         const last = valueAt(columnAt(batch, at), 0);
         if (typeof last !== "bigint") continue;
         if (!needsFirstSeries) found = later(found ?? last, last);
-        else if (names.has(series) || (paths.size > 0 && paths.has(`${device}.${series}`)))
-          found = earlier(found ?? last, last);
+        else if (names.has(series)) found = earlier(found ?? last, last);
       }
     });
     return found;
@@ -251,37 +261,25 @@ export class LookBack {
     see: (batch: ColumnBatch, device: string | undefined, sources: ResultSources) => void,
   ): Promise<void> {
     this.#queries++;
-    await this.#parts.ask(given, async (query, select) => {
-      const result = await this.#open(query, select);
+    await this.#parts.ask(given, async (query, asked) => {
+      this.#isFleet ??= await this.#findsFleet(query, asked);
+      const select = this.#isFleet ? { ...asked, alignByDevice: true } : asked;
+      const result = await query.open(select, partitionOptions(select));
       const sources = result.sources?.();
       const pacer = new Pacer(this.#parts.options.clock);
-      for await (const batch of result.batches) {
-        if (batch.rows === 0 || sources === undefined) continue;
-        const parts = select.alignByTags === undefined ? rowsByDevice(batch, this.#isByDevice) : rowsBySet(batch);
-        for (const [device, rows] of parts) {
-          see(rows, device, sources);
+      for await (const partitions of partitionsOf(result, select))
+        for (const partition of partitions) {
+          if (sources !== undefined) see(rowsOfPartition(partition), partition.key, sources);
           if (pacer.isDue) await pacer.pace();
         }
-      }
     });
   }
 
-  async #open(query: WorkingQuery, select: SelectStatement): Promise<QueryResult> {
-    const { statement, dialect } = this.#parts.definition;
-    try {
-      if (!this.#isByDevice) return await query.open(select, { takesSets: true });
-    } catch (error) {
-      if (!hasCode(error, "QUERY_TOO_LARGE") || !runsByDevice(statement.body.select, dialect.answers)) throw error;
-      this.#isByDevice = true;
-    }
-    return await query.open({ ...select, alignByDevice: true }, { mixesDevices: true });
+  async #findsFleet(query: WorkingQuery, select: SelectStatement): Promise<boolean> {
+    const { definition, options } = this.#parts;
+    if (select.alignByDevice || !knows(options.cluster.metaState, "streamedDevices")) return false;
+    return runsByDevice(definition.statement.body.select, definition.dialect.answers) && (await isFleet(query, select));
   }
-}
-
-function rowsByDevice(batch: ColumnBatch, isByDevice: boolean): Iterable<readonly [string | undefined, ColumnBatch]> {
-  if (!isByDevice) return [[undefined, batch]];
-  const values = { rows: batch.rows, times: batch.times, columns: batch.columns.slice(1) };
-  return deviceRuns(batch).map(([device, from, to]) => [device, sliceBatch(values, from, to)]);
 }
 
 function countValues(seen: Seen, batch: ColumnBatch, place: number, needed: number): void {

@@ -10,6 +10,7 @@ import {
   roughTicks,
   type SelectStatement,
 } from "@ringtide/sql";
+import { hasNoTime } from "./dependences.ts";
 import type { RunRange, Schedule } from "./schedule.ts";
 
 /** The time range of the rows that a run writes. It is empty unless `start` is before `end`. */
@@ -72,8 +73,14 @@ export class ClockGrid implements RowGrid {
   }
 
   selectOver(select: SelectStatement, range: RunRange): SelectStatement {
-    const restricted = { ...select, groupBy: undefined, where: whereWithin(select, range) };
-    return select.groupBy === undefined ? restricted : { ...restricted, groupByClock: this.#clock };
+    const { groupByClock = this.#clock, subquery, ...rest } = select;
+    return {
+      ...rest,
+      groupBy: undefined,
+      where: whereWithin(select, range),
+      ...(select.groupBy && { groupByClock }),
+      ...(subquery && { subquery: { select: this.selectOver(subquery.select, range) } }),
+    };
   }
 }
 
@@ -117,7 +124,8 @@ class StepGrid implements RowGrid {
     const [start, end] = [ticks(range.start), ticks(range.end)];
     const groupBy = select.groupBy && { ...select.groupBy, start, end, origin: this.#origin };
     if (groupBy !== undefined && !isCutOff) return { ...select, groupBy };
-    return { ...select, groupBy, where: whereWithin(select, range) };
+    const subquery = select.subquery && { select: this.selectOver(select.subquery.select, range, true) };
+    return { ...select, groupBy, where: whereWithin(select, range), ...(subquery && { subquery }) };
   }
 
   /** Returns the number of the first window that contains `time` or later ticks. */
@@ -132,7 +140,8 @@ class StepGrid implements RowGrid {
   }
 }
 
-function whereWithin({ where }: SelectStatement, { start, end }: RunRange): Expression {
+function whereWithin({ where, subquery }: SelectStatement, { start, end }: RunRange): Expression | undefined {
+  if (subquery !== undefined && hasNoTime(subquery.select)) return where;
   return callOf("and", [timeIs(">=", start), timeIs("<", end), ...(where ? [where] : [])]);
 }
 

@@ -1,6 +1,12 @@
 import { hasCode, knows, listed, TICKS_PER_MS } from "@ringtide/common";
 import { earlier, later, usesHeldValues } from "@ringtide/query";
-import { formatTimestamp, type SelectIntoStatement } from "@ringtide/sql";
+import {
+  formatTimestamp,
+  hasKeyedTargets,
+  levelsOf,
+  type SelectIntoStatement,
+  type SelectStatement,
+} from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { expiredNote } from "../expired-rows.ts";
 import type { IntoOutcome, OnTargets, SelectInto } from "../into/select-into.ts";
@@ -51,7 +57,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers, options.cluster.metaState).statement
     .select;
   const ask: Ask = (given, read) => {
-    const select = { ...given, keepsMissing: true as const, ...(wildcardTypes && { wildcardTypes }) };
+    const select = { ...keepingMissing(given), ...(wildcardTypes && { wildcardTypes }) };
     const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };
     return queries.use(asked, (query) => read(query, select));
   };
@@ -131,8 +137,13 @@ export async function despiteMissingSources(
     return { ...(await run(body)), emptyColumns: [] };
   } catch (error) {
     if (!hasCode(error, "PATH_NOT_FOUND", "SQL_SEMANTIC", "TYPE_MISMATCH")) throw error;
-    return await run({ ...body, select: { ...body.select, keepsMissing: true } });
+    return await run({ ...body, select: keepingMissing(body.select) });
   }
+}
+
+function keepingMissing(select: SelectStatement): SelectStatement {
+  const subquery = select.subquery && { select: keepingMissing(select.subquery.select) };
+  return { ...select, keepsMissing: true, ...(subquery && { subquery }) };
 }
 
 export function notesOnSeries({ skippedSources, skippedTargets, emptyColumns }: IntoOutcome): readonly string[] {
@@ -177,7 +188,7 @@ function limitTargets(options: SessionServiceOptions, definition: SqlDefinition,
   const { select } = definition.statement.body;
   if (hasNoTime(select)) return undefined;
   const { assignment, rows, newFrom, beginning, beganMs, onSkip } = plan;
-  const holdsValues = usesHeldValues(select);
+  const holdsValues = levelsOf(select).some(usesHeldValues);
   return ({ sources }) => {
     // The read has already started, so it sees everything that has not expired by now.
     const expiry = new SourceExpiry(definition, options);
@@ -198,11 +209,11 @@ function limitTargets(options: SessionServiceOptions, definition: SqlDefinition,
       if (start > newFrom) onSkip();
       return { start, end: rows.end };
     };
-    if (select.alignByTags !== undefined) {
+    if (hasKeyedTargets(select)) {
       const edge = expiry.edgeOf("", sources);
       // If all rows of the run have expired, there is no tag set to report it.
       if (edge !== undefined && edge > newFrom) onSkip();
-      return ({ sourceDevice: set = "" }) => rangeOf(set, edge);
+      return ({ sourceDevice, column }) => rangeOf(expiry.scopeOf(sourceDevice, column), edge);
     }
     const ranges = new Map<string, RunRange>();
     return ({ sourceDevice, column }) => {

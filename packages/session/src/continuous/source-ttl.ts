@@ -10,7 +10,7 @@ import {
   ttlTopOf,
 } from "@ringtide/common";
 import { earlier, type ResultSources, type SourcedColumn } from "@ringtide/query";
-import { type Call, nodesOfTarget, seriesIn } from "@ringtide/sql";
+import { type Call, hasKeyedTargets, hasPlainSets, nodesOfTarget, seriesIn } from "@ringtide/sql";
 import type { Pattern } from "../into/paths.ts";
 import { mayMatch } from "../into/pattern-index.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -112,12 +112,15 @@ export class SourceExpiry {
   readonly #isPerDevice: boolean;
   /** A result does not list the devices of its tag sets, so all sets have the shortest TTL that FROM may match. */
   readonly #ofSets: { readonly ttlMs: number | undefined } | undefined;
+  /** With other keyed targets, the look-back has other partitions than the result, so all share one scope. */
+  readonly #hasPlainSets: boolean;
   readonly #ttlMsOf: (device: string) => number | undefined;
   readonly #options: SessionServiceOptions;
   readonly #shortestMs = new WeakMap<ResultSources, number | undefined>();
 
   constructor({ statement, reads }: SqlDefinition, options: SessionServiceOptions) {
-    const { alignByDevice, alignByTags, groupByLevels, where, having, items } = statement.body.select;
+    const { select } = statement.body;
+    const { alignByDevice, groupByLevels, where, having, items } = select;
     // These two functions depend on the rows of all columns.
     const seesOtherRows = ({ function: name, parameters }: Call) =>
       name === "count_time" || (name === "diff" && parameters?.has("ignoreNull") === true);
@@ -127,14 +130,15 @@ export class SourceExpiry {
     );
     const joinsNone = groupByLevels === undefined && where === undefined && having === undefined;
     this.#isPerDevice = alignByDevice || (isOfOneSeries && joinsNone);
-    this.#ofSets = alignByTags && { ttlMs: shortestTtl(reads, options.cluster)?.ttlMs };
+    this.#ofSets = hasKeyedTargets(select) ? { ttlMs: shortestTtl(reads, options.cluster)?.ttlMs } : undefined;
+    this.#hasPlainSets = hasPlainSets(select);
     this.#ttlMsOf = ttlFinder(options.cluster.metaState.ttls);
     this.#options = options;
   }
 
   /** Columns with the same scope expire together. `device` is the rows' device or tag set, with ALIGN BY. */
   scopeOf(device: string | undefined, { series }: SourcedColumn): string {
-    if (this.#ofSets !== undefined) return device ?? "";
+    if (this.#ofSets !== undefined) return this.#hasPlainSets ? (device ?? "") : "";
     // A column such as `hour(time)` has no series, and depends on the rows of all others.
     if (device === undefined && series === "root") return "";
     return this.#isPerDevice ? (device ?? splitSeries(series).device) : "";

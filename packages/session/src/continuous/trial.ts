@@ -1,5 +1,11 @@
 import { asRingtideError, hasWildcard } from "@ringtide/common";
-import { formatTimestamp, hasPlaceholder, type SelectIntoStatement } from "@ringtide/sql";
+import {
+  formatTimestamp,
+  hasKeyedTargets,
+  hasPlaceholder,
+  hasPlainSets,
+  type SelectIntoStatement,
+} from "@ringtide/sql";
 import type { OnTargets } from "../into/select-into.ts";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -37,10 +43,10 @@ export async function tryQuery(
   const asked = { ...request, numbering: undefined, timeoutMs: TIMEOUT_MS };
   const onTargets: OnTargets = ({ targets: { count, firstPaths }, sourceCount, notesOfQuery, notesOfStatement }) => {
     const paths = firstPaths.join(", ") + (count > firstPaths.length ? ` and ${count - firstPaths.length} more` : "");
-    const matched =
-      statement.select.alignByTags === undefined
-        ? `the query now reads ${sourceCount} series and writes ${count}: ${paths}`
-        : `the query writes these series for each tag set: ${paths}`;
+    const unit = hasPlainSets(statement.select) ? "tag set" : "group of rows";
+    const matched = hasKeyedTargets(statement.select)
+      ? `the query writes these series for each ${unit}: ${paths}`
+      : `the query now reads ${sourceCount} series and writes ${count}: ${paths}`;
     notes.push(count > 0 ? matched : "the query matches no series now, and writes nothing until it does");
     notes.push(...notesOfStatement, ...notesOfQuery);
     return () => ({ start, end: start });
@@ -60,7 +66,7 @@ export async function tryQuery(
 
 /** True if FROM can match a new device, for which INTO has no target. */
 function dependsOnDeviceCount({ select, into }: SelectIntoStatement): boolean {
-  if (into.form !== "devices" || (select.alignByTags ?? select.groupByLevels) !== undefined) return false;
+  if (into.form !== "devices" || hasKeyedTargets(select) || select.groupByLevels !== undefined) return false;
   if (!select.from.some(({ text }) => hasWildcard(text))) return false;
   const followsDevice = into.devices.some(({ device }) => device.some(hasPlaceholder));
   if (select.alignByDevice) return !followsDevice;

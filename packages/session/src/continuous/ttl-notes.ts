@@ -1,7 +1,7 @@
 import type { ClusterFront } from "@ringtide/cluster";
 import { FOREVER_MS, isPrefixPath, TICKS_PER_MS, type Ttl, ticksOf, ttlText, ttlTopOf } from "@ringtide/common";
 import { usesHeldValues } from "@ringtide/query";
-import { type Duration, roughTicks } from "@ringtide/sql";
+import { type Duration, levelsOf, roughTicks } from "@ringtide/sql";
 import type { Chains } from "./chains.ts";
 import type { Definition } from "./definition.ts";
 import { shortestTtl, ttlsOf } from "./source-ttl.ts";
@@ -52,7 +52,7 @@ export function lossByTtl(definition: Definition, chains: Chains, cluster: Clust
   const ticks = (span: Duration | undefined) => (span === undefined ? 0n : roughTicks(span, precision));
   const overlap = ticks(startBefore) - ticks(endBefore) - ticks(every);
   const neededTtl = 2n * (age + overlap);
-  if (overlap > 0n && neededTtl >= ticksOf(ttl.ttlMs, precision) && usesHeldValues(body.select))
+  if (overlap > 0n && neededTtl >= ticksOf(ttl.ttlMs, precision) && levelsOf(body.select).some(usesHeldValues))
     return `misses late points in its older windows: the rows ${expiry}, and held values and counters are recomputed for only half that time. Set a TTL of more than ${text(neededTtl)}, or a shorter FOR`;
   const wait = chains.longestWaitOf(definition);
   if (wait < usablePart(left, precision)) return undefined;

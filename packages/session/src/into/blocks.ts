@@ -1,6 +1,6 @@
-import { equalBytes, RingtideError } from "@ringtide/common";
+import { type Pacer, RingtideError } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
-import type { ResultSet } from "@ringtide/query";
+import { batchBytes, type ResultSet } from "@ringtide/query";
 import {
   anyLayoutOf,
   blockBatch,
@@ -28,14 +28,15 @@ import {
   sliceBatch,
   sortBatchByTime,
   type TextVector,
-  takeRows,
   timeAt,
   typeName,
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
 import { exactNumbers } from "./exact-numbers.ts";
+import { type Partition, rowsOfPartition } from "./partitions.ts";
 import type { SkippedTargets } from "./skipped-targets.ts";
+import { CHECKED_TARGETS } from "./target-checks.ts";
 import type { Target } from "./targets.ts";
 
 const BLOCK_ROWS = 8192;
@@ -46,6 +47,9 @@ const BLOCK_BYTES = 1024 * 1024;
 /** Up to this many rows of a device are sent in a row batch. Replicas would decode so small a block into rows anyway. */
 const MAX_PLAIN_ROWS = 16;
 const MAX_PLAIN_BYTES = 16 * 1024;
+
+/** Rows wait until they have CHECKED_TARGETS targets, or this size, so that many partitions share one series lookup. */
+const BUFFERED_BYTES = 1024 * 1024;
 
 /** Rows of one target device, and how many points they have for each of its targets. */
 export type TargetBlock = EncodedBlock | PlainBlock;
@@ -73,65 +77,57 @@ interface PlainValues {
   readonly values: readonly (Value | null)[];
 }
 
-export interface BlockStyle extends Pick<ResultSet, "timesOrdered" | "descending"> {
+interface BlockStyle extends Pick<ResultSet, "descending"> {
   readonly skipped: SkippedTargets;
   readonly encoderVersion: EncoderVersion;
   readonly usesRowBatches: boolean;
 }
 
-/** Converts result batches to blocks for their targets. A target without values appears in no block. */
-export class TargetBlocks {
-  /** For each source device, the sets of targets that share a block. */
-  readonly #together = new Map<string | undefined, readonly (readonly Target[])[]>();
-  readonly #style: BlockStyle;
+/** Rows, and the targets that they can have in one block. */
+export type Piece = readonly [partition: Partition, targets: readonly Target[]];
 
-  constructor(targets: readonly Target[], style: BlockStyle) {
-    this.#style = style;
-    for (const [source, ofSource] of Map.groupBy(targets, ({ sourceDevice }) => sourceDevice))
-      this.#together.set(source, [...Map.groupBy(ofSource, blockKeyOf).values()].flatMap(inBlockWidths));
-  }
-
-  *of(batch: ColumnBatch): Generator<TargetBlock> {
-    if (batch.rows === 0) return;
-    for (const [source, rows] of this.#bySource(batch))
-      for (const targets of this.#together.get(source) ?? []) yield* blocksOfDevice(rows, targets, this.#style);
-  }
-
-  #bySource(batch: ColumnBatch): Iterable<readonly [string | undefined, ColumnBatch]> {
-    if (this.#together.has(undefined)) return [[undefined, batch]];
-    const devices = columnAt(batch, 0);
-    if (this.#style.timesOrdered) return [[String(valueAt(devices, 0)), batch]];
-    // ORDER BY has interleaved the devices.
-    const rows = Map.groupBy(new Uint32Array(batch.rows).keys(), (row) => String(valueAt(devices, row)));
-    return Array.from(rows, ([device, some]) => [device, takeRows(batch, Uint32Array.from(some))]);
-  }
+/** Assigns the partitions of a result to their targets. */
+export interface Routing {
+  /** Returns groups of targets that can share a block. */
+  readonly targetsOf: (partition: Partition) => readonly (readonly Target[])[];
+  /** Set if the targets were not checked in advance. It is called before the pieces are converted. */
+  readonly check?: (pieces: readonly Piece[]) => Promise<void>;
 }
 
-/** Yields the consecutive rows of each device in a batch of ALIGN BY DEVICE. */
-export function* deviceRuns(batch: ColumnBatch): Generator<readonly [device: string, from: number, to: number]> {
-  for (let from = 0, to = 0; from < batch.rows; from = to) {
-    const column = columnAt(batch, 0);
-    const names = column.values as TextVector;
-    const name = bytesAt(names, from);
-    // The rows of a device are adjacent, so few names need to be compared.
-    to = from + 1;
-    for (let step = 1; step > 0; ) {
-      const isSame = to + step <= batch.rows && equalBytes(bytesAt(names, to + step - 1), name);
-      if (isSame) to += step;
-      step = isSame ? 2 * step : step >> 1;
-    }
-    yield [String(valueAt(column, from)), from, to];
-  }
-}
-
-/** Returns the blocks with the rows [from, to) for targets of one device and one range. */
-export function blocksOfDevice(
-  batch: ColumnBatch,
-  all: readonly Target[],
+/** Converts the partitions of a result to blocks. A target without values appears in no block. */
+export async function* blocksOf(
+  batches: AsyncIterable<Iterable<Partition>>,
+  { targetsOf, check }: Routing,
   style: BlockStyle,
-  from = 0,
-  to = batch.rows,
-): Iterable<TargetBlock> {
+  pacer: Pacer,
+): AsyncGenerator<Iterable<TargetBlock>> {
+  const buffered: Piece[] = [];
+  let targetCount = 0;
+  let sizeBytes = 0;
+  const flush = async (): Promise<Iterable<TargetBlock>> => {
+    const pieces = buffered.splice(0);
+    targetCount = 0;
+    sizeBytes = 0;
+    await check?.(pieces);
+    return pieces.values().flatMap((piece) => blocksOfPiece(piece, style));
+  };
+  for await (const partitions of batches) {
+    for (const partition of partitions) {
+      if (partition.batch !== buffered.at(-1)?.[0].batch) sizeBytes += batchBytes(partition.batch);
+      for (const targets of targetsOf(partition)) {
+        buffered.push([partition, targets]);
+        targetCount += targets.length;
+      }
+      if (targetCount >= CHECKED_TARGETS) yield await flush();
+      if (pacer.isDue) await pacer.pace();
+    }
+    if (check === undefined || sizeBytes >= BUFFERED_BYTES) yield await flush();
+  }
+  yield await flush();
+}
+
+function blocksOfPiece([partition, all]: Piece, style: BlockStyle): Iterable<TargetBlock> {
+  const { batch, from, to } = partition;
   const targets = all.filter((target) => !style.skipped.has(target));
   if (targets.length === 0) return [];
   const isSmall = style.usesRowBatches && to - from <= MAX_PLAIN_ROWS;
@@ -139,7 +135,7 @@ export function blocksOfDevice(
   if (rows?.length === 0) return [];
   const plain = rows && plainBlock(style.descending ? rows.toReversed() : rows, targets);
   if (plain !== undefined && plain.sizeBytes <= MAX_PLAIN_BYTES) return [plain];
-  return encodedBlocks(to - from === batch.rows ? batch : sliceBatch(batch, from, to), targets, style);
+  return encodedBlocks(rowsOfPartition(partition), targets, style);
 }
 
 /** Returns the rows that have values and are in range, or undefined if a value needs a conversion or a block. */
@@ -303,7 +299,15 @@ export function rowsWithin(batch: ColumnBatch, range: Target["range"]): ColumnBa
   return sliceBatch(batch, from, Math.max(from, rowAt(range.end)));
 }
 
-export function inBlockWidths(targets: readonly Target[]): (readonly Target[])[] {
+/** Divides targets into groups that can share a block, which has one device and one range. */
+export function inBlockGroups(targets: readonly Target[]): readonly (readonly Target[])[] {
+  const [first] = targets;
+  if (targets.every(({ device, range }) => device === first?.device && range === first.range))
+    return inBlockWidths(targets);
+  return Array.from(Map.groupBy(targets, blockKeyOf).values()).flatMap(inBlockWidths);
+}
+
+function inBlockWidths(targets: readonly Target[]): (readonly Target[])[] {
   return Array.from({ length: Math.ceil(targets.length / BLOCK_COLUMNS) }, (_, at) =>
     targets.slice(at * BLOCK_COLUMNS, (at + 1) * BLOCK_COLUMNS),
   );

@@ -1,11 +1,12 @@
 /* Statements with too many series to list are read device by device. This file decides which can be, and rewrites them. */
 
 import { hasCode, hasWildcard, RingtideError } from "@ringtide/common";
-import type { AnswerStyle, QueryResult } from "@ringtide/query";
+import { type AnswerStyle, countSeries, type QueryResult, readPaths } from "@ringtide/query";
 import {
   callOf,
   type Expression,
   entryOf,
+  hasKeyedTargets,
   hasPlaceholder,
   type IntoDevice,
   isAggregate,
@@ -17,6 +18,30 @@ import {
 } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { WorkingQuery } from "../queries.ts";
+import { partitionOptions } from "./partitions.ts";
+import { TARGET_BYTES } from "./targets.ts";
+
+/** The query memory that a listed series takes with its target, if it has few points and if it has large blocks. */
+const MIN_LISTED_BYTES = 3 * 1024;
+const MAX_LISTED_BYTES = 256 * 1024;
+/** Reading by device gives every device a column for each measurement, so it suits devices that share theirs. */
+const MAX_SHARED_MEASUREMENTS = 1000;
+
+/** Decides from the schema whether a query for which `runsByDevice` is true is read that way. Needs `streamedDevices`. */
+export async function isFleet(query: WorkingQuery, select: SelectStatement): Promise<boolean> {
+  const { maxMemoryBytes } = query.options;
+  const paths = readPaths(select);
+  if (!paths.some(hasWildcard) && paths.length * MAX_LISTED_BYTES <= maxMemoryBytes) return false;
+  const { count, types } = await query.askVisible((cluster) => countSeries(select, cluster, query.options));
+  if (types.size === 0) return false;
+  const keepsTypes =
+    select.items.every(({ expression }) => hasFixedType(expression)) || types.values().every(({ size }) => size === 1);
+  const isSuitable = select.alignByDevice || (keepsTypes && types.size <= MAX_SHARED_MEASUREMENTS);
+  if (count === undefined) return isSuitable;
+  // With ALIGN BY DEVICE, each device also has targets for the measurements that it lacks.
+  const sparseBytes = select.alignByDevice ? types.size * TARGET_BYTES : 0;
+  return count * (isSuitable ? MAX_LISTED_BYTES + sparseBytes : MIN_LISTED_BYTES) > maxMemoryBytes;
+}
 
 /** Returns the one INTO item that serves all source devices, or undefined if the statement needs a list of its series. */
 export function fleetItemOf({ select, into }: SelectIntoStatement, answers: AnswerStyle): IntoDevice | undefined {
@@ -38,7 +63,7 @@ export function fleetItemOf({ select, into }: SelectIntoStatement, answers: Answ
 
 /** True if the query has ALIGN BY DEVICE, or gives each series the same values with it. */
 export function runsByDevice(select: SelectStatement, answers: AnswerStyle): boolean {
-  if ((select.orderBy ?? select.alignByTags) !== undefined) return false;
+  if (select.orderBy !== undefined || hasKeyedTargets(select)) return false;
   if (select.alignByDevice) return true;
   if (answers.selectsBelow || answers.findsDeepDevices) return false;
   // These clauses make the rows of one series depend on other series.
@@ -79,9 +104,9 @@ export async function openByDevice(
 ): Promise<QueryResult> {
   const byDevice = { ...select, alignByDevice: true };
   if (!keepsTypes || select.items.every(({ expression }) => hasFixedType(expression)))
-    return await query.open(byDevice, { mixesDevices: true });
+    return await query.open(byDevice, partitionOptions(byDevice));
   try {
-    return await query.open(byDevice, { mixesDevices: true, answers: { ...answers, mixesTypes: false } });
+    return await query.open(byDevice, { ...partitionOptions(byDevice), answers: { ...answers, mixesTypes: false } });
   } catch (error) {
     if (!hasCode(error, "SQL_SEMANTIC")) throw error;
     throw new RingtideError(

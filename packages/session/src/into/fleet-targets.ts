@@ -9,8 +9,8 @@ import {
   SAME,
   type SelectStatement,
 } from "@ringtide/sql";
-import { type ColumnBatch, columnAt, type DataType, isPresent, valueAt } from "@ringtide/tsfile";
-import { type BlockStyle, blocksOfDevice, deviceRuns, inBlockWidths, type TargetBlock } from "./blocks.ts";
+import { columnAt, type DataType, isPresent, valueAt } from "@ringtide/tsfile";
+import { inBlockGroups } from "./blocks.ts";
 import { isErrorOfTarget, type SkippedTargets } from "./skipped-targets.ts";
 import { CHECKED_TARGETS } from "./target-checks.ts";
 import { namedTwice, type RangeOf, requireCount, TARGET_BYTES, type Target } from "./targets.ts";
@@ -72,6 +72,8 @@ export class FleetTargets {
   #types = new Uint8Array(0);
   #written = new Uint32Array(0);
   #sizeBytes = 0;
+  /** The device whose rows are being written. */
+  #current: { readonly device: string; readonly groups: readonly (readonly Target[])[] } | undefined;
 
   constructor(parts: FleetParts) {
     const { item, select, columns } = parts;
@@ -83,8 +85,7 @@ export class FleetTargets {
       if (column.isMissing && select.keepsMissing === true) return [];
       const given = measurements[at % measurements.length] as string;
       const name = given === SAME ? column.series : given;
-      // The first column of the batches is the device.
-      return { column, place: at + 1, name, hasLevels: given !== SAME && hasPlaceholder(given), isValid: false };
+      return { column, place: at, name, hasLevels: given !== SAME && hasPlaceholder(given), isValid: false };
     });
   }
 
@@ -209,33 +210,29 @@ export class FleetTargets {
     }
   }
 
-  /** Converts the rows of the query. A device that is not listed was created or deleted while the statement ran. */
-  async *blocksOf({ batches }: QueryResult, style: BlockStyle): AsyncGenerator<Iterable<TargetBlock>> {
-    let current: string | undefined;
-    let together: readonly (readonly Target[])[] = [];
-    const blocksOfRun = (batch: ColumnBatch, device: string, from: number, to: number) => {
-      if (device !== current) {
-        const source = this.#devices.get(device);
-        together = source === undefined ? [] : inBlockWidths(this.#checkedTargetsOf(source));
-        current = device;
-      }
-      return together.values().flatMap((targets) => blocksOfDevice(batch, targets, style, from, to));
-    };
-    for await (const batch of batches) yield deviceRuns(batch).flatMap((run) => blocksOfRun(batch, ...run));
+  /** A device that is not listed was created or deleted while the statement ran, and has no targets. */
+  of(device: string): readonly (readonly Target[])[] {
+    if (this.#current?.device !== device) {
+      const source = this.#devices.get(device);
+      this.#current = { device, groups: source === undefined ? [] : inBlockGroups(this.#checkedTargetsOf(source)) };
+    }
+    return this.#current.groups;
   }
 
-  /** Yields the targets that passed their checks, in order of source device and column. */
+  /** Yields the targets that passed their checks. Without ALIGN BY DEVICE, those of one select item are adjacent. */
   *[Symbol.iterator](): Generator<Target> {
-    for (const source of this.#devices.values()) yield* this.#checkedTargetsOf(source);
+    const { alignByDevice, items } = this.#parts.select;
+    for (const only of alignByDevice || items.length === 1 ? [undefined] : this.#columns)
+      for (const source of this.#devices.values()) yield* this.#checkedTargetsOf(source, only);
   }
 
-  #checkedTargetsOf(source: SourceDevice): readonly Target[] {
+  #checkedTargetsOf(source: SourceDevice, only?: FleetColumn): readonly Target[] {
     const nodes = nodesOfTarget(source.path);
     const targets: Target[] = [];
     let device: string | undefined;
     for (let at = 0; at < source.columns.length; at++) {
       const type = this.#types[source.firstSlot + at];
-      if (type === SKIPPED) continue;
+      if (type === SKIPPED || (only !== undefined && only !== source.columns[at])) continue;
       device ??= this.#targetDeviceOf(nodes);
       const target = this.#targetOf(source, at, nodes, device);
       target.type = type as DataType;

@@ -14,8 +14,9 @@ import {
   valuesIn,
 } from "@ringtide/tsfile";
 import { rowsWithValues } from "./blocks.ts";
+import { type Partition, rowsOfPartition } from "./partitions.ts";
 
-export type SetRows = readonly [TagSet, ColumnBatch];
+type SetRows = readonly [TagSet, ColumnBatch];
 
 /** Prepares the rows of a statement with `asLines`. Each batch that it yields has ascending and distinct times. */
 export class LineRows {
@@ -36,9 +37,15 @@ export class LineRows {
     this.#mayRound = mayRound;
   }
 
-  *add(sets: Iterable<SetRows>): Generator<SetRows> {
-    for (const one of sets)
-      for (const [set, { rows, times, columns }] of this.#byTagColumns(one)) {
+  async *of(batches: AsyncIterable<Iterable<Partition>>): AsyncGenerator<Iterable<Partition>> {
+    const partitionOf = ([key, batch]: SetRows): Partition => ({ key, batch, from: 0, to: batch.rows });
+    for await (const partitions of batches) yield this.#add(partitions).map(partitionOf);
+    yield this.#finish().map(partitionOf);
+  }
+
+  *#add(partitions: Iterable<Partition>): Generator<SetRows> {
+    for (const one of partitions)
+      for (const [set, { rows, times, columns }] of this.#byTagColumns(one.key ?? "", rowsOfPartition(one))) {
         const fields = rowsWithValues({ rows, times, columns: columns.slice(0, this.#fieldCount).map(finiteValues) });
         this.count += fields.rows;
         for (const [at, column] of fields.columns.entries())
@@ -47,14 +54,14 @@ export class LineRows {
       }
   }
 
-  *finish(): Generator<SetRows> {
+  *#finish(): Generator<SetRows> {
     if (this.#held !== undefined) yield [this.#held[0], this.#merged(this.#held[1])];
     this.#held = undefined;
   }
 
   *#hold(set: TagSet, rows: ColumnBatch): Generator<SetRows> {
     if (this.#held?.[0] !== set) {
-      yield* this.finish();
+      yield* this.#finish();
       this.#held = [set, rows];
       return;
     }
@@ -75,7 +82,7 @@ export class LineRows {
     return merged;
   }
 
-  #byTagColumns([set, batch]: SetRows): readonly SetRows[] {
+  #byTagColumns(set: TagSet, batch: ColumnBatch): readonly SetRows[] {
     const tags = batch.columns.slice(this.#fieldCount);
     if (tags.length === 0) return [[set, batch]];
     const values = this.#keyCount === 0 ? [] : valuesOfSet(set);

@@ -1,7 +1,8 @@
-import { isWildcard } from "@ringtide/common";
+import { isWildcard, tagOfNode } from "@ringtide/common";
 import { readPaths } from "@ringtide/query";
 import {
   filledNode,
+  hasKeyedTargets,
   hasPlaceholder,
   nodesOfTarget,
   SAME,
@@ -35,13 +36,9 @@ export function pathsOf(whole: SelectIntoStatement, { answers }: Dialect): Query
       const hasDeepTail = nodes.at(-1) === "**" || (nodes.at(-1) === "*" && !answers.fixesDepth);
       return hasDeepTail ? [nodes.with(-1, "*"), [...nodes.slice(0, -1), "**", "*"]] : [nodes];
     });
-  if (select.alignByTags !== undefined) {
-    const { parent, tags, measurements } = setIntoOf(whole);
-    const names = measurements[0] === SAME ? patternsOf(select).map((nodes) => nodes.at(-1) ?? "*") : measurements;
-    // Any of the tags may be missing.
-    const devices = tags.length === 0 ? [parent] : [parent, [...parent, "**"]];
-    const writes = [...new Set(names)].flatMap((name) => devices.map((device) => [...device, name]));
-    return { reads: patternsOf(select), writes };
+  if (hasKeyedTargets(select)) {
+    const reads = patternsOf(select);
+    return { reads, writes: keyedWritesOf(whole, reads) };
   }
   // Placeholders take their names from the first series of a column.
   const { having: _, groupByRows: __, withoutNull: ___, orderBy: ____, ...bare } = select;
@@ -63,7 +60,31 @@ export function pathsOf(whole: SelectIntoStatement, { answers }: Dialect): Query
     if (!target.some(hasPlaceholder)) return [target];
     return ((isPaired ? sources[at] : undefined) ?? anyOf).flatMap((source) => filled(target, source));
   });
-  return { reads: patternsOf(select), writes: [...new Map(writes.map((nodes) => [nodes.join("."), nodes])).values()] };
+  return { reads: patternsOf(select), writes: distinct(writes) };
+}
+
+function keyedWritesOf(statement: SelectIntoStatement, reads: readonly Pattern[]): readonly Pattern[] {
+  const { device, keys, pathKey, measurements } = setIntoOf(statement);
+  // A subquery may rename its columns.
+  const all = statement.select.subquery === undefined ? reads : reads.map((nodes) => nodes.with(-1, "*"));
+  const sources = all.length * measurements.length > MAX_COMBINATIONS ? [ANY_SERIES] : all;
+  const untagged = measurements.flatMap((name) => {
+    const target = [...device, name];
+    const isLiteral = statement.asLines !== undefined || !target.some(hasPlaceholder);
+    return isLiteral ? [target] : sources.flatMap((source) => filled(target, source));
+  });
+  if (keys.every((_, at) => at === pathKey)) return distinct(untagged);
+  const tagged = untagged.flatMap((nodes) => {
+    // The keys are sorted in among the last tags of the device, and any of them may be missing.
+    const isFixed = (node: string, at: number): boolean => at < 2 || !(isWildcard(node) || tagOfNode(node));
+    const parent = nodes.slice(0, nodes.slice(0, -1).findLastIndex(isFixed) + 1);
+    return [parent, [...parent, "**"]].map((above) => [...above, ...nodes.slice(-1)]);
+  });
+  return distinct(tagged);
+}
+
+function distinct(patterns: readonly Pattern[]): readonly Pattern[] {
+  return Array.from(new Map(patterns.map((nodes) => [nodes.join("."), nodes])).values());
 }
 
 /** Returns the patterns that a target expands to for the series of a source pattern. */

@@ -1,5 +1,5 @@
 import type { ResultSet } from "@ringtide/query";
-import type { SelectStatement } from "@ringtide/sql";
+import { hasKeyedTargets, type SelectStatement } from "@ringtide/sql";
 import { type ColumnBatch, DataType } from "@ringtide/tsfile";
 import type { ListStyle } from "../dialects/dialect.ts";
 import { showRows } from "../show-rows.ts";
@@ -12,7 +12,7 @@ const LATER_NAMES = ["SourceDevice", "SourceColumn", "TargetTimeseries", "Writte
 const BATCH_CHARACTERS = 256 * 1024;
 
 /**
- * Builds the result of SELECT INTO: the points written to each target or, with ALIGN BY TAGS, from each column. Its rows
+ * Builds the result of SELECT INTO: the points written to each target or, if rows name them, from each column. Its rows
  * are made as the client reads them.
  */
 export function showWritten(
@@ -45,7 +45,7 @@ function showSome(targets: readonly Target[], select: SelectStatement, isLater: 
     [target, DataType.TEXT, targets.map(({ path }) => path)],
     isNarrow ? ([count, DataType.INT32, counts] as const) : ([count, DataType.INT64, counts.map(BigInt)] as const),
   ] as const;
-  if (select.alignByTags !== undefined)
+  if (hasKeyedTargets(select))
     return showRows(...columns, [
       isLater ? "Series" : "series",
       DataType.INT64,

@@ -1,7 +1,6 @@
 import { type ExpiredRows, requireWritable } from "@ringtide/cluster";
 import {
   assert,
-  hasCode,
   isWildcard,
   knows,
   Pacer,
@@ -15,26 +14,31 @@ import {
 import { findMeasurements, type QueryResult, type ResultSources, readPaths } from "@ringtide/query";
 import {
   formatTimestamp,
+  hasKeyedTargets,
   hasPlaceholder,
+  hasPlainSets,
   type IntoDevice,
+  keyItemsOf,
   type SelectIntoStatement,
   seriesIn,
   setIntoOf,
 } from "@ringtide/sql";
+import { columnAt, DataType } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import { expiredNote } from "../expired-rows.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Queries, WorkingQuery } from "../queries.ts";
 import type { StatementRequest, StatementResult } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { type BlockStyle, contentOf, type TargetBlock, TargetBlocks } from "./blocks.ts";
-import { deviceListQuery, fleetItemOf, openByDevice } from "./fleet-query.ts";
+import { blocksOf, contentOf, inBlockGroups, type Piece, type Routing, type TargetBlock } from "./blocks.ts";
+import { exactNumbers } from "./exact-numbers.ts";
+import { deviceListQuery, fleetItemOf, isFleet, openByDevice } from "./fleet-query.ts";
 import { FleetTargets } from "./fleet-targets.ts";
 import { LineRows } from "./line-rows.ts";
+import { type Partition, partitionOptions, partitionsOf, rowsOfPartition } from "./partitions.ts";
 import { pathsOf } from "./paths.ts";
 import { PatternIndex } from "./pattern-index.ts";
 import { showWritten } from "./report.ts";
-import { SetBlocks } from "./set-blocks.ts";
 import { SetTargets } from "./set-targets.ts";
 import { SkippedTargets } from "./skipped-targets.ts";
 import { namesOf, TargetChecks } from "./target-checks.ts";
@@ -46,15 +50,15 @@ import {
   TARGET_BYTES,
   type Target,
   TargetSummary,
+  TOO_MANY_TARGETS,
   targetsOf,
 } from "./targets.ts";
 import { skippingOtherTypes } from "./wildcard-types.ts";
 import { WriteNumbers } from "./write-numbers.ts";
 
-const TOO_MANY_TARGETS = "INTO has too many targets";
 const MUST_BUFFER = "INTO writes to series that it reads, so it must buffer its whole result";
 
-/** What a statement has matched. With ALIGN BY TAGS, each column counts as one target. */
+/** What a statement has matched. If the rows name the targets, each column counts as one target. */
 interface Matched {
   readonly targets: TargetSummary;
   /** If the query is read device by device, only the columns are complete. */
@@ -64,14 +68,14 @@ interface Matched {
   readonly notesOfStatement: readonly string[];
 }
 
-/** Called when the targets are known, before the first write. It is called again if the statement starts over. */
+/** Called when the targets are known, before the first write. */
 export type OnTargets = (matched: Matched) => RangeOf;
 
 /** What a statement is about to write. */
-interface Output {
+interface Output extends Routing {
   readonly targets: Iterable<Target>;
   readonly summary: TargetSummary;
-  readonly blocks: AsyncIterable<Iterable<TargetBlock>>;
+  readonly partitions: AsyncIterable<Iterable<Partition>>;
   /** True if the query may read what it writes. */
   readonly isRead: boolean;
   readonly lines?: LineRows | undefined;
@@ -145,7 +149,7 @@ export class SelectInto {
       const onTargets: OnTargets = ({ notesOfQuery, notesOfStatement }) => {
         notes = [...notesOfStatement];
         // A misspelled key would otherwise merge all sets unnoticed, because the result does not list them.
-        if (statement.select.alignByTags !== undefined) notes.push(...notesOfQuery);
+        if (hasKeyedTargets(statement.select)) notes.push(...notesOfQuery);
         return () => undefined;
       };
       const how = { numbers, onTargets, isContinuous: false };
@@ -165,7 +169,7 @@ export class SelectInto {
           expired,
           notes: skippedSources.concat(roundingNote ?? []),
         };
-      if (statement.select.alignByTags === undefined) notes.push(...skippedSources);
+      if (!hasKeyedTargets(statement.select)) notes.push(...skippedSources);
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
       if (afterWrite !== undefined) notes.push(...(await afterWrite(targets)));
       const { writes, lists } = session.dialect;
@@ -201,8 +205,8 @@ export class SelectInto {
     const runOf = (query: WorkingQuery, rows: QueryResult): Run => {
       const sources = rows.sources?.();
       assert(sources !== undefined, "a SELECT knows its sources");
-      // Tag sets have no check before the first write, so the other sets are completed before an error is reported.
-      const skipped = new SkippedTargets(how.isContinuous || select.alignByTags !== undefined);
+      // Keyed targets have no check before the first write, so the others are completed before an error is reported.
+      const skipped = new SkippedTargets(how.isContinuous || hasKeyedTargets(select));
       writer = this.#writerFor(session, statement, request, how.numbers, skipped);
       return {
         ...how,
@@ -220,16 +224,20 @@ export class SelectInto {
     };
     const execute = async (query: WorkingQuery): Promise<IntoOutcome> => {
       const item = knows(cluster.metaState, "streamedDevices") ? fleetItemOf(statement, answers) : undefined;
-      const options = { listsDevices: true, takesSets: true, integerSources: statement.asLines?.integerSources };
-      try {
-        return await this.#writeListed(runOf(query, await query.open(select, options)));
-      } catch (error) {
-        if (item === undefined || !hasCode(error, "QUERY_TOO_LARGE") || writer?.hasBegun === true) throw error;
+      if (item !== undefined && (await isFleet(query, select))) {
+        // One device with another type must not stop a continuous query, which converts numbers to their targets' types.
+        const keepsTypes = !select.alignByDevice && !how.isContinuous;
+        const run = runOf(query, await openByDevice(query, select, answers, keepsTypes));
+        return await this.#write(run, await this.#outputOfFleet(run, item));
       }
-      // One device with another type must not stop a continuous query, which converts numbers to their targets' types.
-      const keepsTypes = !select.alignByDevice && !how.isContinuous;
-      const run = runOf(query, await openByDevice(query, select, answers, keepsTypes));
-      return await this.#write(run, await this.#outputOfFleet(run, item));
+      const isKeyed = hasKeyedTargets(select);
+      const options = {
+        ...partitionOptions(select),
+        listsDevices: !isKeyed || hasPlainSets(select),
+        integerSources: statement.asLines?.integerSources,
+      };
+      const run = runOf(query, await query.open(select, options));
+      return await this.#write(run, isKeyed ? this.#outputOfSets(run) : await this.#outputOfList(run));
     };
     const watch = this.#guard.watch(session.principal, select);
     try {
@@ -268,20 +276,12 @@ export class SelectInto {
     await data.createStorageGroupFor(device, true);
   }
 
-  async #writeListed(run: Run): Promise<IntoOutcome> {
-    try {
-      requireMemory(run, bytesOfTargets(run.sources), TOO_MANY_TARGETS);
-      const hasSets = run.statement.select.alignByTags !== undefined;
-      return await this.#write(run, hasSets ? this.#outputOfSets(run) : await this.#outputOf(run));
-    } finally {
-      await run.rows.batches[Symbol.asyncIterator]().return?.();
-    }
-  }
-
-  async #write(run: Run, { targets, summary, blocks, isRead, lines }: Output): Promise<IntoOutcome> {
+  async #write(run: Run, output: Output): Promise<IntoOutcome> {
+    const { targets, summary, isRead, lines } = output;
     const { statement, request, writer, query, rows, sources, skipped, pacer, isContinuous } = run;
     const droppedByChecks = skipped.droppedCount;
     if (isRead) requireFirstAttempt(request);
+    const blocks = this.#blocksOf(run, output);
     const ready = isRead ? [await complete(blocks, run)] : blocks;
     if (!isContinuous) skipped.throwIfAny();
     for await (const some of ready)
@@ -293,8 +293,8 @@ export class SelectInto {
       }
     query.check();
     await writer.finish();
-    // The summary of tag sets counts columns, which are never dropped.
-    const droppedByWrites = statement.select.alignByTags === undefined ? skipped.droppedCount - droppedByChecks : 0;
+    // The summary of keyed targets counts columns, which are never dropped.
+    const droppedByWrites = hasKeyedTargets(statement.select) ? 0 : skipped.droppedCount - droppedByChecks;
     // If no target can be written, waiting costs the others nothing, and a corrected query catches up.
     if (!isContinuous || summary.writable <= droppedByWrites) skipped.throwIfAny();
     const rounded = lines?.roundedField === undefined ? undefined : Array.from(targets)[lines.roundedField];
@@ -312,8 +312,9 @@ export class SelectInto {
     };
   }
 
-  async #outputOf(run: Run): Promise<Output> {
+  async #outputOfList(run: Run): Promise<Output> {
     const { statement, rows, sources, pacer, skipped } = run;
+    requireMemory(run, bytesOfTargets(sources), TOO_MANY_TARGETS);
     const targets = await targetsOf(statement, sources, pacer, skipped);
     const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
     await checks.checkPrivileges(targets);
@@ -322,11 +323,10 @@ export class SelectInto {
     const rangeOf = announce(run, summary, new Set(sources.series).size);
     for (const target of targets) target.range = rangeOf?.(target);
     const isRead = await readsAny(paths, sources, run);
-    const converter = new TargetBlocks(targets, this.#styleOf(run, isRead));
-    async function* blocks(): AsyncGenerator<Iterable<TargetBlock>> {
-      if (targets.length > 0) for await (const batch of rows.batches) yield converter.of(batch);
-    }
-    return { targets, summary, blocks: blocks(), isRead };
+    const bySource = Map.groupBy(targets, ({ sourceDevice }) => sourceDevice);
+    const groups = new Map(Array.from(bySource, ([source, some]) => [source, inBlockGroups(some)]));
+    const partitions = partitionsOf(rows, statement.select);
+    return { targets, summary, isRead, partitions, targetsOf: ({ key }) => groups.get(key) ?? [] };
   }
 
   /** The devices are listed after the query has started, so the list has all that existed at its start. */
@@ -347,49 +347,79 @@ export class SelectInto {
     const isPositional = !select.alignByDevice && into.form === "devices" && !item.measurements.some(hasPlaceholder);
     if (isPositional && !isContinuous) requireCount(1, targets.sourceCount);
     const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
-    const isRead = await readTestOf(run);
+    const mayRead = await readTestOf(run);
+    let isRead = false;
     const summary = new TargetSummary();
     await targets.check(async (some) => {
       query.check();
       await checks.checkPrivileges(some);
       await checks.fit(some);
-      if (some.some((target) => !skipped.has(target) && isRead(target))) throw tooLarge(run, MUST_BUFFER);
+      isRead ||= some.some((target) => !skipped.has(target) && mayRead(target));
       summary.add(some, skipped);
     });
     const rangeOf = announce(run, summary, targets.sourceCount);
     if (rangeOf !== undefined) await targets.limit(rangeOf);
-    return { targets, summary, blocks: targets.blocksOf(rows, this.#styleOf(run, false)), isRead: false };
+    const partitions = partitionsOf(rows, { ...select, alignByDevice: true });
+    return { targets, summary, isRead, partitions, targetsOf: ({ key = "" }) => targets.of(key) };
   }
 
-  /** The statement has required the privilege on the parent of all targets, so their names need no check here. */
   #outputOfSets(run: Run): Output {
-    const { session, statement, rows, sources, pacer, skipped } = run;
+    const { session, statement, rows, sources, skipped } = run;
     const { select, asLines } = statement;
-    const columns = sources.columns.slice(0, sources.columns.length - (asLines?.tagColumns.length ?? 0));
+    const end = sources.columns.length - (asLines?.tagColumns.length ?? 0);
+    const columns = sources.columns.slice(keyItemsOf(select).length, end);
     const lines = asLines && new LineRows(select.alignByTags?.keys.length ?? 0, columns.length, asLines.mayRound);
-    const targets = new SetTargets(setIntoOf(statement), columns, skipped);
-    const summary = new TargetSummary().add(targets.totals, skipped);
-    const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
-    const isRead = mayReadTargetDevices(run);
-    const blocks = new SetBlocks({
-      targets,
-      pacer,
-      lines,
-      style: { ...this.#styleOf(run, isRead), ...(lines && { descending: false }) },
-      rangeOf: announce(run, summary, 0),
-      fit: (some) => checks.fit(some),
-      widen: lines && ((some) => checks.widen(some)),
+    const targets = new SetTargets({
+      statement,
+      columns,
+      skipped,
+      requireMemory: (bytes, why) => requireMemory(run, bytes, why),
       timeText: (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone),
     });
-    return { targets: targets.totals, summary, blocks: blocks.of(rows), isRead, lines };
+    const summary = new TargetSummary().add(targets.totals, skipped);
+    const checks = new TargetChecks(run, this.#options.cluster, this.#guard);
+    // Without placeholders, the statement has required the privilege on the parent of all targets.
+    const needsPrivileges = setIntoOf(statement).parent.some(hasPlaceholder);
+    const check = async (pieces: readonly Piece[]): Promise<void> => {
+      const added = targets.unchecked.splice(0);
+      if (needsPrivileges) await checks.checkPrivileges(added);
+      if (added.length > 0) await checks.fit(added);
+      if (lines !== undefined)
+        await checks.widen([...new Set(pieces.flatMap(targetsToWiden))].filter((target) => !skipped.has(target)));
+    };
+    const rangeOf = announce(run, summary, 0);
+    const partitions = partitionsOf(rows, select);
+    return {
+      targets: targets.totals,
+      summary,
+      isRead: mayReadTargetDevices(run),
+      lines,
+      partitions: lines?.of(partitions) ?? partitions,
+      targetsOf: (partition) => targets.of(partition, rangeOf),
+      check,
+    };
   }
 
-  #styleOf({ rows: { timesOrdered, descending }, skipped }: Run, isBuffered: boolean): BlockStyle {
+  #blocksOf({ rows, skipped, pacer }: Run, output: Output): AsyncIterable<Iterable<TargetBlock>> {
     const { metaState } = this.#options.cluster;
-    // A buffered result takes less memory as encoded blocks.
-    const usesRowBatches = !isBuffered && knows(metaState, "rowBatches");
-    return { timesOrdered, descending, skipped, encoderVersion: metaState.encoderVersion, usesRowBatches };
+    const style = {
+      descending: rows.descending && output.lines === undefined,
+      skipped,
+      encoderVersion: metaState.encoderVersion,
+      // A buffered result takes less memory as encoded blocks.
+      usesRowBatches: !output.isRead && knows(metaState, "rowBatches"),
+    };
+    return blocksOf(output.partitions, output, style, pacer);
   }
+}
+
+/** Returns the INT64 targets that are about to get a fraction. */
+function targetsToWiden([partition, targets]: Piece): readonly Target[] {
+  return targets.filter(({ type, column, place }) => {
+    const isFloat = column.type === DataType.DOUBLE || column.type === DataType.FLOAT;
+    if (type !== DataType.INT64 || !isFloat) return false;
+    return exactNumbers(columnAt(rowsOfPartition(partition), place), type).unfit !== undefined;
+  });
 }
 
 function announce(run: Run, targets: TargetSummary, sourceCount: number): RangeOf | undefined {
@@ -463,26 +493,24 @@ function requireFirstAttempt({ numbering }: StatementRequest): void {
 }
 
 /** Buffers all blocks, within the query's memory limit. */
-async function complete(blocks: Output["blocks"], run: Run): Promise<readonly TargetBlock[]> {
+async function complete(blocks: AsyncIterable<Iterable<TargetBlock>>, run: Run): Promise<readonly TargetBlock[]> {
   const all: TargetBlock[] = [];
-  let bytes = bytesOfTargets(run.sources);
+  const targets = new Set<Target>();
+  let bytes = 0;
   for await (const some of blocks)
     for (const block of some) {
       all.push(block);
-      // Targets of tag sets were not counted in advance.
-      bytes += block.sizeBytes + (block.targets[0]?.total === undefined ? 0 : block.targets.length * TARGET_BYTES);
-      requireMemory(run, bytes, MUST_BUFFER);
+      for (const target of block.targets) targets.add(target);
+      bytes += block.sizeBytes;
+      requireMemory(run, bytes + targets.size * TARGET_BYTES, MUST_BUFFER);
       if (run.pacer.isDue) await run.pacer.pace();
     }
   return all;
 }
 
-function requireMemory(run: Run, bytes: number, why: string): void {
-  if (run.rows.heldBytes() + bytes > run.query.options.maxMemoryBytes) throw tooLarge(run, why);
-}
-
-function tooLarge({ query }: Run, why: string): RingtideError {
-  return new RingtideError(
+function requireMemory({ rows, query }: Run, bytes: number, why: string): void {
+  if (rows.heldBytes() + bytes <= query.options.maxMemoryBytes) return;
+  throw new RingtideError(
     "QUERY_TOO_LARGE",
     `the query needs more than ${query.options.maxMemoryBytes} bytes of memory: ${why}. Narrow its paths or time range`,
   );

@@ -107,9 +107,8 @@ export class TargetChecks {
     target.type = series.type;
     if (takes(series, column, session.dialect.writes.castsNumbers)) return;
     // The type of a column that devices share depends on which of them exist, so it may change between two runs.
-    const { alignByTags, groupByLevels } = statement.select;
-    const isShared = target.sourceDevice !== undefined || groupByLevels !== undefined;
-    const convertsNumbers = alignByTags !== undefined || (isContinuous && isShared);
+    const isShared = target.sourceDevice !== undefined || statement.select.groupByLevels !== undefined;
+    const convertsNumbers = target.total !== undefined || (isContinuous && isShared);
     if (convertsNumbers && isNumeric(series) && isNumeric(column)) return;
     if (series.type === DataType.DOUBLE && isIntegerType(seriesTypeOf(column)) && this.#mayBeWidened(target)) {
       // The leader accepts the integers only if the series was widened.

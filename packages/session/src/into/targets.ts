@@ -14,10 +14,10 @@ import { isErrorOfTarget, type SkippedTargets } from "./skipped-targets.ts";
 
 /** A series that receives the values of one column (of one device or tag set, with ALIGN BY). */
 export interface Target {
-  /** The device or the tag set. */
+  /** The key of its partition, such as the device or the tag set. */
   readonly sourceDevice: string | undefined;
   readonly column: SourcedColumn;
-  /** The index of the column in the batches. */
+  /** The index of the column in a partition. */
   readonly place: number;
   /** The path as named by INTO. */
   readonly path: string;
@@ -31,7 +31,7 @@ export interface Target {
   written: number;
   /** Restricts the target to the rows in [start, end). Default: all rows. */
   range?: { readonly start: bigint; readonly end: bigint } | undefined;
-  /** With ALIGN BY TAGS, the entry that sums up all targets of the column. */
+  /** If the rows name the targets, the entry that sums up all targets of the column. */
   readonly total?: Target;
   /** In such an entry, the number of series that were written. */
   series?: number;
@@ -63,6 +63,7 @@ export type RangeOf = (target: Pick<Target, "sourceDevice" | "column">) => Targe
 
 /** The memory charged per target, for its names and its row in the result. */
 export const TARGET_BYTES = 512;
+export const TOO_MANY_TARGETS = "INTO has too many targets";
 
 type Source = Pick<Target, "sourceDevice" | "column" | "place">;
 
@@ -192,15 +193,16 @@ function* byDevice(
     const device = nodesOfTarget(sourceDevice);
     for (const [at, column] of columns.entries()) {
       const name = measurements[at % measurements.length] as string;
-      // The first column of the batches is the device.
-      yield () => targetOf({ sourceDevice, column, place: at + 1 }, item, name, [...device, column.series]);
+      yield () => targetOf({ sourceDevice, column, place: at }, item, name, [...device, column.series]);
     }
   }
 }
 
-export function requireCount(named: number, columns: number): void {
+export function requireCount(named: number, columns: number, advice = ""): void {
   if (named !== columns)
-    throw semantic(`INTO names ${named} measurements for ${columns} columns`, { rule: "intoMeasurementCount" });
+    throw semantic(`INTO names ${named} measurements for ${columns} columns${advice}`, {
+      rule: "intoMeasurementCount",
+    });
 }
 
 function seriesOf({ series }: SourcedColumn): readonly string[] {

@@ -16,7 +16,7 @@ export function skippingOtherTypes(
   const unchanged = { statement, notes: [] };
   const copiesNames = into.form === "devices" && into.devices.every(({ measurements }) => measurements[0] === SAME);
   const [item, second] = select.items;
-  if (!copiesNames || second !== undefined || select.having !== undefined) return unchanged;
+  if (!copiesNames || second !== undefined || (select.having ?? select.subquery) !== undefined) return unchanged;
   if (item?.expression.kind !== "call" || ranksAnyType || !knows(cluster, "wildcardTypes")) return unchanged;
   const { function: name, typed, inputs } = item.expression;
   const [input, other] = inputs;
