@@ -357,6 +357,8 @@ export interface HoldStep {
   /** By item. An item without one keeps its points. */
   readonly holdings: readonly (Holding | undefined)[];
   readonly timeline: TimelineSpec;
+  /** The reference series, which are first joined to each device. With `isSampled`, they matter only in its own rows. */
+  readonly references?: { readonly paths: readonly string[]; readonly isSampled: boolean };
 }
 
 /** Converts durations to seconds, and divides each rate by the part of its window that is within `range`. */
@@ -443,6 +445,8 @@ export interface AggregateOfComputed {
   readonly called: string;
   /** Set if the call stands for a group key, or for `__endTime`. */
   readonly role?: "key" | "end" | undefined;
+  /** If true, only inputs of the same device are combined. */
+  readonly isPerDevice?: boolean;
   /** Items of the preceding compute step. */
   readonly inputs: readonly number[];
   readonly parameters: ReadonlyMap<string, string>;

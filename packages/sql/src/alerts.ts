@@ -1,4 +1,5 @@
 /* Validates CREATE ALERT, and builds its syntax tree. */
+
 import { TICKS_PER_MS } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import { nameOf } from "./access.ts";
@@ -11,6 +12,8 @@ import { entryOf, type FunctionName, isAggregate, OF_ROWS } from "./functions.ts
 import { checkRows } from "./items.ts";
 import { aggregatesLocf, aggregatesLocfOverTime } from "./locf-aggregates.ts";
 import { type Operand, pathOf, placeOf } from "./operand.ts";
+import { resolveOverKeys } from "./over.ts";
+import { isFullPath, withReferences } from "./references.ts";
 import { nodesOfTarget } from "./targets.ts";
 import { quote, refuse } from "./tokens.ts";
 
@@ -38,7 +41,12 @@ const SILENT_USAGE = "SILENT takes one measurement or *, and OVER sets the time:
 export const RECEIVER_NAME: RegExp = /^[\p{L}\p{M}\p{N}_. -]{1,64}$/u;
 
 export function buildAlert(written: WrittenAlert, { precision }: ParseOptions): CreateAlertStatement {
-  const { paths, tagKeys, when, until, over, every } = written;
+  const { paths, tagKeys, over, every } = written;
+  const when = resolveCondition(written.when, tagKeys);
+  const until = written.until && resolveCondition(written.until, tagKeys);
+  const series = seriesIn(when);
+  if (series[0] !== undefined && series.every(isFullPath))
+    refuse(series[0].place, `WHEN needs a measurement name besides ${quote(series[0].text)}: put the devices after ON`);
   const second = 1000n * TICKS_PER_MS[precision];
   const overTicks = fixedTicks(over);
   if (overTicks < 2n * second || overTicks > MAX_OVER_DAYS * 86_400n * second)
@@ -61,6 +69,11 @@ export function buildAlert(written: WrittenAlert, { precision }: ParseOptions): 
     labels: checkedLabels(written),
     receiver: receiverName(written.receiver),
   };
+}
+
+function resolveCondition(condition: Expression, tagKeys: readonly string[] | undefined): Expression {
+  const rows = { alignment: tagKeys ?? "device", within: "nothing" } as const;
+  return resolveOverKeys(withReferences(condition, tagKeys !== undefined), rows);
 }
 
 /** The URL of a webhook is often a secret, and the text of a rule goes into the audit log and backups. */
@@ -130,7 +143,7 @@ export function checkedCondition(condition: Expression, place: Place): Expressio
     for (const input of condition.inputs) checkedCondition(input, place);
   else if (silentMeasurement(condition) !== "*") {
     const series = seriesIn(condition);
-    for (const path of series) checkMeasurement(path);
+    for (const path of series) if (!isFullPath(path)) checkMeasurement(path);
     checkOperands(condition, place);
     if (series.length === 0) refuse(place, "each comparison needs an aggregate, as in max_value(temperature) > 90");
     checkRows([{ expression: condition }]);
@@ -160,7 +173,7 @@ function checkOperands(expression: Expression, whole: Place): void {
   const { function: name, inputs, place = whole } = expression;
   if (name === "locf") refuse(place, "locf needs an aggregate over the window, as in last_value(locf(state))");
   if (!isAggregate(name)) {
-    if (!OF_ROWS.includes(name))
+    if (!OF_ROWS.includes(name) && name !== "over")
       refuse(place, `${name} needs several rows, but an alert computes one row for each device or tag set`);
     for (const input of inputs) checkOperands(input, whole);
     return;

@@ -83,6 +83,8 @@ export interface PathText {
   readonly place: Place;
   /** Set for `TAGS(key)`, whose `text` is the key. Outside a `tagCondition`, it needs ALIGN BY TAGS. */
   readonly isTag?: true;
+  /** Set for a full path that all devices of ALIGN BY DEVICE or TAGS share. See `references.ts`. */
+  readonly isReference?: true;
   /** Set by a front end that knows that the series differ in type. Series of other types than these are skipped. */
   readonly types?: readonly TypeName[];
   /** Set by the planner for a series that is read as held values, instead of points. */

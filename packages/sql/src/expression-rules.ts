@@ -6,6 +6,7 @@ import { conditionIn, membershipOf, negated, rangeOf, testOf } from "./condition
 import { type Arguments, functionAt, functionCallOf, type WrittenParameter } from "./function-calls.ts";
 import { type Operand, operandAt, placeBetween, placeOf } from "./operand.ts";
 import { ONLY_PARTITION_BY, overCallOf } from "./over.ts";
+import { isFullPath, NEEDS_RELATIVE_PATH } from "./references.ts";
 import { type Judge, LEVELS, Terms } from "./terms.ts";
 import { timeCallOf, timeFunctionAt } from "./time-calls.ts";
 import {
@@ -363,9 +364,12 @@ export class ExpressionRules extends ValueRules {
   }
 
   #valueAt(token: IToken): Operand {
-    if (token.tokenType !== RootPath || this.takesFullPaths) return operandAt(token);
-    const message = "series in SELECT must be relative to the paths in FROM, not start with root";
-    throw new Fault("SQL_SEMANTIC", placeOf(token), message);
+    const operand = operandAt(token);
+    if (token.tokenType !== RootPath || this.takesFullPaths) return operand;
+    // `buildSelect` rejects it unless ALIGN BY follows.
+    if (this.syntax.hasSubqueries && operand.kind === "series" && isFullPath(operand.path))
+      return { ...operand, path: { ...operand.path, isReference: true } };
+    return refuse(placeOf(token), NEEDS_RELATIVE_PATH);
   }
 
   /** Decides whether `case` or `tags` is the keyword or a series name. */

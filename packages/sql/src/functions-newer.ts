@@ -24,7 +24,10 @@ function allCallsIn(select: SelectStatement): readonly Call[] {
   return [...expressionsOf(select).flatMap(callsIn), ...inner.flatMap(allCallsIn)];
 }
 
-function newerPartOfCall({ function: name, typed, parameters }: Call): NewerPart | undefined {
+function newerPartOfCall({ function: name, typed, parameters, inputs }: Call): NewerPart | undefined {
+  // A reference series is always in a call, if only in locf.
+  if (inputs.some((input) => input.kind === "series" && input.path.isReference))
+    return ["a reference series", "fleetComparisons"];
   const entry = entryOf(name);
   const called = calledName(name, typed);
   if (name === "over") return ["OVER", "fleetComparisons"];

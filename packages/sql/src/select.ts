@@ -13,12 +13,13 @@ import type {
   SelectStatement,
   WithoutNull,
 } from "./ast.ts";
-import { callsIn, isDevice, selectedSeries, seriesIn, withMeasurements } from "./expressions.ts";
+import { callsIn, isDevice, mapExpressions, selectedSeries, seriesIn, withMeasurements } from "./expressions.ts";
 import { isAggregate } from "./functions.ts";
 import { isGroupKey } from "./group-keys.ts";
 import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { isSingleNode } from "./operand.ts";
 import { withOverKeys } from "./over.ts";
+import { isFullPath, NEEDS_RELATIVE_PATH, withReferences } from "./references.ts";
 import { checkSetItems, checkSetRows, refuseTags } from "./set-checks.ts";
 import type { Syntax } from "./syntax.ts";
 import { checkTagItems } from "./tag-groups.ts";
@@ -97,8 +98,9 @@ export interface SelectParts {
 }
 
 /** Builds a SELECT statement. Throws if its clauses are incompatible. */
-export function buildSelect(written: SelectParts): SelectStatement {
-  const { last, from } = written;
+export function buildSelect(parsed: SelectParts): SelectStatement {
+  const written = resolveFullPaths(parsed);
+  const { last, from, where } = written;
   const { clauses, newerSyntax } = written;
   const clause = <Kind extends Clause["kind"]>(kind: Kind) =>
     clauses.find((each): each is Extract<Clause, { readonly kind: Kind }> => each.kind === kind);
@@ -106,9 +108,8 @@ export function buildSelect(written: SelectParts): SelectStatement {
   const hasWindows = clause("groupByRows") !== undefined || clause("groupByTime") !== undefined;
   const alignByDevice = clause("alignByDevice") !== undefined;
   const sets = clause("alignByTags");
-  const where = alignByDevice || sets !== undefined ? whereOfDevices(written) : written.where;
   const items = hasWindows ? withWindowEnds(written.items) : written.items;
-  const parts = { ...written, where, items, clauses };
+  const parts = { ...written, items };
   if (sets === undefined) refuseTags(items);
   else if (!last) checkAlignByTags(parts, sets, clause);
   checkItems(items);
@@ -172,6 +173,26 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
     ...(columnLimit !== undefined && { columnLimit }),
     ...(columnOffset !== undefined && { columnOffset }),
     ...(clause("disableAlign") !== undefined && { disableAlign: true as const }),
+  };
+}
+
+/** With ALIGN BY DEVICE or TAGS, turns full paths into measurements or reference series. */
+function resolveFullPaths(written: SelectParts): SelectParts {
+  const { items, clauses, syntax, subquery } = written;
+  const alignment = clauses.find(({ kind }) => kind === "alignByDevice" || kind === "alignByTags");
+  if (alignment === undefined) {
+    const path = items.flatMap(({ expression }) => seriesIn(expression)).find(({ isReference }) => isReference);
+    return path === undefined
+      ? written
+      : refuse(path.place, `${NEEDS_RELATIVE_PATH}; for a reference series, add ALIGN BY DEVICE`);
+  }
+  const where = whereOfDevices(written);
+  const parts = { ...written, where };
+  if (!syntax.hasSubqueries || subquery !== undefined || !pathsOfDevices(parts).some(isFullPath)) return parts;
+  const isByTags = alignment.kind === "alignByTags";
+  return {
+    ...parts,
+    ...mapExpressions({ items, where, clauses }, (expression) => withReferences(expression, isByTags)),
   };
 }
 
@@ -384,12 +405,17 @@ function checkAlignByTags(parts: SelectParts, sets: Extract<Clause, { kind: "ali
   checkMeasurements({ ...parts, items: [...items, ...sortKeys] }, CLAUSE_NAMES.alignByTags);
 }
 
-/** Throws unless all series are named by their measurements. */
-function checkMeasurements({ items, where, clauses }: SelectParts, alignment: string): void {
+/** Returns the series of the clauses that are evaluated for each device. */
+function pathsOfDevices({ items, where, clauses }: SelectParts): readonly PathText[] {
   const conditions = clauses.map((clause) =>
     clause.kind === "having" ? clause.condition : clause.kind === "groupByRows" ? clause.groupBy.decider : undefined,
   );
-  const paths = [...items.map(({ expression }) => expression), where, ...conditions].flatMap(seriesIn);
+  return [...items.map(({ expression }) => expression), where, ...conditions].flatMap(seriesIn);
+}
+
+/** Throws unless all series are measurements or reference series. */
+function checkMeasurements(parts: SelectParts, alignment: string): void {
+  const paths = pathsOfDevices(parts).filter(({ isReference }) => isReference !== true);
   const deep = paths.find(({ text, isTag }) => !isTag && (text.startsWith("root.") || !isSingleNode(text)));
   if (deep !== undefined) {
     refuse(deep.place, `${alignment} takes measurement names or *, not ${quote(deep.text)}: put devices in FROM`);

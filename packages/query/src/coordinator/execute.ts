@@ -55,6 +55,7 @@ import { readSets } from "./merge-sets.ts";
 import { mergeTimes } from "./merge-times.ts";
 import { notedBatches, noteGroupedKeys, noteHeldColumns, noteSelected } from "./notes.ts";
 import { prepareSelect } from "./prepare.ts";
+import { addReferences } from "./references.ts";
 import { closingBatches, type FragmentRequest, plainFragment, QueryRun } from "./reply.ts";
 import { show } from "./show.ts";
 import { sourcesOf } from "./sources.ts";
@@ -200,7 +201,7 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   measurements: (rows, step, run) => alignMeasurements(rows, step, run, run.query.options.mixesDevices === true),
   hold: async (rows, step, run) => {
     await noteHeldColumns(run.query, run.source, rows);
-    return holdValues(rows, step, run);
+    return holdValues(await addReferences(rows, step, run.query, readGroups), step, run);
   },
   seconds: convertToSeconds,
   compute: (rows, step, run) => computeColumns(run.query.decreases?.observe(rows, step) ?? rows, step, run),

@@ -269,7 +269,9 @@ export async function notedBatches(
   const set = first.done === true ? undefined : partitioned(first.value).partitions[0];
   const paths = from.map(({ text }) => text);
   const named = [...items.map(({ expression }) => expression), where, tagCondition].flatMap(seriesIn);
-  const textsOf = (some: readonly PathText[]) => [...new Set(some.map(({ text }) => text))];
+  const textsOf = (some: readonly PathText[]) => [
+    ...new Set(some.flatMap(({ text, isReference }) => (isReference ? [] : text))),
+  ];
   const hasAllSeries = run.received.series > 0 && columns.every(({ isMissing }) => isMissing !== true);
   const measurements = items.flatMap(({ expression }) => seriesIn(expression)).filter(({ isTag }) => isTag !== true);
   // If the selected series exist, only a condition on other names can be why there are no rows.

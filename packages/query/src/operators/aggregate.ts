@@ -171,6 +171,8 @@ function isDataDriven(windows: WindowSpec | RowWindows | undefined): windows is 
  * and `*` does not match aliases.
  */
 function isAmong({ item, key }: OperandColumn, series: ReadonlyMap<string, PartSeries>, { items }: Source): boolean {
+  // Only a reference series is named by its path, and every device has it.
+  if (key.startsWith("root.")) return true;
   return items[item]?.patterns.some((pattern) => series.get(key)?.patterns.includes(pattern)) === true;
 }
 

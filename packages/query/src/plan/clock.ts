@@ -40,7 +40,7 @@ export function clockRange(range: TimeRange, now: bigint): TimeRange {
 
 /** Selects `min_time` of each distinct path, to find where a range without a lower bound starts. */
 export function minTimeItems(paths: readonly PathText[]): SelectItem[] {
-  const distinct = new Map(paths.map((path) => [path.text, path]));
+  const distinct = new Map(paths.filter(({ isReference }) => isReference !== true).map((path) => [path.text, path]));
   return Array.from(distinct.values(), (path) => ({
     expression: callOf("min_time", [{ kind: "series", path }]),
     alias: undefined,

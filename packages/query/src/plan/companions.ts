@@ -32,5 +32,7 @@ function subjectsOf(expression: Expression): readonly string[] {
 }
 
 function measurementsIn(expression: Expression): readonly string[] {
-  return seriesIn(expression).flatMap(({ text, isTag }) => (isTag === true ? [] : [splitLastNode(text).name]));
+  return seriesIn(expression).flatMap(({ text, isTag, isReference }) =>
+    isTag || isReference ? [] : [splitLastNode(text).name],
+  );
 }

@@ -63,7 +63,8 @@ function withHeldKeys(expression: Expression): Expression {
 }
 
 function hasHeldValues(expression: Expression): boolean {
-  if (expression.kind !== "call") return expression.kind === "series" && expression.path.holding !== undefined;
+  if (expression.kind !== "call")
+    return expression.kind === "series" && (expression.path.holding ?? expression.path.isReference) !== undefined;
   return expression.function === "locf" || isHeldAggregate(expression) || expression.inputs.some(hasHeldValues);
 }
 
@@ -75,6 +76,9 @@ export class HeldPlanner {
   readonly where: Expression | undefined;
   readonly isOnReplicas: boolean;
   readonly rules: TimelineRules;
+  /** True if reference series only filter the points of the devices, so that their own rows do not matter. */
+  readonly samplesReferences: boolean;
+  readonly #references: readonly string[];
   readonly #aggregates: readonly Call[];
   readonly #ticksPerSecond: number;
   readonly #holdsKeys: boolean;
@@ -108,7 +112,16 @@ export class HeldPlanner {
     const tested = [...held, ...overTime.flatMap(valuesOf), ...conditions];
     this.statement = { ...statement, where: withinRange(undefined, timeRangeOf(statement.where, now)) };
     this.where = where && withFixedTimes(where, now);
-    this.isOnReplicas = computesHere !== true && keys.length === 0 && suitsReplicas(statement, aggregates, where);
+    this.#references = referencesOf(statement);
+    this.samplesReferences =
+      this.#references.length > 0 &&
+      !usesHeldValues(this.statement) &&
+      seriesIn(where).every(({ holding, isReference }) => holding === undefined || isReference);
+    this.isOnReplicas =
+      computesHere !== true &&
+      this.#references.length === 0 &&
+      keys.length === 0 &&
+      suitsReplicas(statement, aggregates, where);
     this.rules = timelineRules(tested, hasIntervals, now);
     this.#aggregates = aggregates;
     this.#ticksPerSecond = 1000 * Number(TICKS_PER_MS[precision]);
@@ -163,7 +176,14 @@ export class HeldPlanner {
       return isTag === true ? LATEST_VALUE : holding;
     });
     return [
-      { kind: "hold", holdings, timeline: { ...this.rules, range: coveredRange(source), windows: source.windows } },
+      {
+        kind: "hold",
+        holdings,
+        ...(this.#references.length > 0 && {
+          references: { paths: this.#references, isSampled: this.samplesReferences },
+        }),
+        timeline: { ...this.rules, range: coveredRange(source), windows: source.windows },
+      },
     ];
   }
 
@@ -173,6 +193,22 @@ export class HeldPlanner {
     const past = this.statement.rateRange ?? intersectRanges(range, { from: MIN_TIME, to: this.rules.now - 1n });
     return [{ kind: "seconds", ticksPerSecond: this.#ticksPerSecond, range: past, windows }];
   }
+}
+
+/** Each is read by a request of its own, and copies the rows once more. */
+const MAX_REFERENCES = 16;
+
+function referencesOf(statement: SelectStatement): readonly string[] {
+  const all = expressionsOf(statement).flatMap(seriesIn);
+  const paths = [...new Set(all.filter(({ isReference }) => isReference).map(({ text }) => text))];
+  if (paths.length > MAX_REFERENCES)
+    throw semantic(`a query can have at most ${MAX_REFERENCES} reference series: use several queries`);
+  const selected = statement.items.flatMap(({ expression }) => seriesIn(expression));
+  if (paths.length > 0 && selected.every(({ isReference, isTag }) => isReference ?? isTag))
+    throw semantic(
+      `the reference series ${paths[0]} must be read together with a measurement of the devices: select one, or put its own device in FROM`,
+    );
+  return paths;
 }
 
 export function coveredRange({ range, windows }: Pick<Source, "range" | "windows">): TimeRange {

@@ -103,7 +103,9 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
   const patternsOf = (path: string) => seriesPatterns(path, statement, options);
   const patterns = new PatternList();
   const items = statement.items.map((item) => {
-    const { text } = selectedSeries(item);
+    const { text, isReference } = selectedSeries(item);
+    // Without patterns, the item gets a column of nulls, which `addReferences` replaces.
+    if (isReference) return { ...functionOf(item, answers), text, alias: item.alias, patterns: [] };
     // ALL AS takes only measurements, and one may be named `root`.
     const isFromRoot = isFull(text) && statement.rowMarker === undefined;
     return {

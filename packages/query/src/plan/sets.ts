@@ -235,7 +235,7 @@ class SetPlanner {
     this.#steps.push({
       ...step,
       needsValue: step.needsValue && this.#byTags.keepsNullRows !== true,
-      needsSelectedValue: false,
+      needsSelectedValue: step.needsSelectedValue === true && this.#held?.samplesReferences === true,
       tagItems: this.#stages.read.flatMap(({ expression }, item) => (isTag(expression) ? [item] : [])),
       allowsNoColumns: true,
       descending: this.#descending,

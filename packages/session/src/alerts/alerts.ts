@@ -193,7 +193,7 @@ export class Alerts {
   /** Instances reveal devices and their values, which MONITOR alone does not allow. */
   #mayRead({ principal }: Session, { order }: StoredRule): boolean {
     const { rule } = this.#parts.rules.of(order);
-    const paths = rule instanceof RingtideError ? ["root"] : rule.statement.paths.map(({ text }) => text);
+    const paths = rule instanceof RingtideError ? ["root"] : rule.readPaths;
     return this.#parts.guard.rights.missing(principal.name, on("READ_TIMESERIES", paths)) === undefined;
   }
 

@@ -39,6 +39,8 @@ export type Condition = Comparison | { readonly kind: "and" | "or"; readonly ope
 
 export class Rule {
   readonly statement: CreateAlertStatement;
+  /** The paths of ON, and the reference series. */
+  readonly readPaths: readonly string[];
   /** Includes `*` if the rule has SILENT(*). */
   readonly measurements: readonly string[];
   /** A device or tag set is an instance if it has one of these measurements. */
@@ -59,7 +61,9 @@ export class Rule {
     const { when, until, tagKeys } = statement;
     this.statement = statement;
     this.#sql = sql;
-    this.measurements = [...new Set([when, until].flatMap(seriesIn).map(({ text }) => text))];
+    const series = [when, until].flatMap(seriesIn);
+    this.readPaths = [...statement.paths, ...series.filter(({ isReference }) => isReference)].map(({ text }) => text);
+    this.measurements = [...new Set(series.filter(({ isReference }) => !isReference).map(({ text }) => text))];
     this.whenMask = this.#maskOf(when);
     this.when = this.#addCondition(when, false);
     this.until = until && this.#addCondition(until, false);
@@ -136,7 +140,9 @@ export class Rule {
   }
 
   #maskOf(expression: Expression): number {
-    return seriesIn(expression).reduce((mask, { text }) => mask | (1 << this.measurements.indexOf(text)), 0);
+    return seriesIn(expression)
+      .filter(({ isReference }) => !isReference)
+      .reduce((mask, { text }) => mask | (1 << this.measurements.indexOf(text)), 0);
   }
 }
 
@@ -164,10 +170,10 @@ function mapAggregates(expression: Expression, map: (aggregate: Call) => Express
   return { ...expression, inputs: expression.inputs.map((input) => mapAggregates(input, map)) };
 }
 
-/** Replaces each aggregate with its value for an empty window. */
+/** Replaces each aggregate with its value for an empty window. Without a row, OVER has no value. */
 export function withoutPoints(expression: Expression): Expression {
-  return mapAggregates(expression, (call) => ({
-    kind: "constant",
-    value: isCount(call) ? { kind: "integer", value: 0n } : { kind: "null" },
-  }));
+  if (expression.kind !== "call") return expression;
+  if (isAggregate(expression.function) || expression.function === "over")
+    return { kind: "constant", value: isCount(expression) ? { kind: "integer", value: 0n } : { kind: "null" } };
+  return { ...expression, inputs: expression.inputs.map(withoutPoints) };
 }

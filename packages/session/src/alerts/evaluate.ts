@@ -49,15 +49,14 @@ export function evaluate(parts: EvaluationParts, rule: Rule, run: RuleRun & Verd
   return withRuleQuery(parts, rule, run, (query) => new Evaluator(rule, run, query).run());
 }
 
-/** Calls `read` within the limits of a query. Throws NO_PERMISSION unless the user may read everything in ON. */
+/** Calls `read` within the limits of a query. Throws NO_PERMISSION unless the user may read all paths of the rule. */
 export async function withRuleQuery<T>(
   { guard, queries }: EvaluationParts,
   rule: Rule,
   { session, request, at }: RuleRun,
   read: (query: WorkingQuery) => Promise<T>,
 ): Promise<T> {
-  const paths = rule.statement.paths.map(({ text }) => text);
-  await guard.require(session.principal, on("READ_TIMESERIES", paths), request.sql);
+  await guard.require(session.principal, on("READ_TIMESERIES", rule.readPaths), request.sql);
   const statement = rule.selectAt(at, [...rule.columns, COUNT_ALL]);
   // Nothing holds from now() on, so without this tick a duration could never equal OVER.
   const now = at + 1n;

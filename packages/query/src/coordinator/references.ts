@@ -1,0 +1,68 @@
+/* Reads the reference series of a query, which may be in other groups than its devices. */
+
+import { RingtideError, splitSeries } from "@ringtide/common";
+import { columnAt, concatBatches, type SeriesType } from "@ringtide/tsfile";
+import { batchBytes } from "../columns.ts";
+import type { HoldStep, Rows, RowsPlan } from "../model.ts";
+import { joinReference, type ReferencePoints } from "../operators/held/reference-join.ts";
+import { type PartitionedBatch, partitioned } from "../partitions.ts";
+import { sourceOfDevices } from "../plan/select.ts";
+import type { QueryRun } from "./reply.ts";
+
+/** Sends the fragments of a plan and merges the responses, without running its steps. */
+type ReadGroups = (run: QueryRun, plan: RowsPlan) => Promise<Rows>;
+
+/** Fills the columns of the reference series, which the devices lack. Throws PATH_NOT_FOUND if one does not exist. */
+export async function addReferences(input: Rows, step: HoldStep, run: QueryRun, readGroups: ReadGroups): Promise<Rows> {
+  if (step.references === undefined) return input;
+  const { paths, isSampled } = step.references;
+  let rows = input;
+  for (const path of paths) {
+    const { type, eras } = await readReference(path, step, run, readGroups);
+    const places = rows.columns.flatMap(({ key }, at) => (key === path ? [at] : []));
+    const columns = rows.columns.map((column) =>
+      column.key === path ? { ...column, type, isMissing: false } : column,
+    );
+    const types = columns.map((column) => column.type);
+    rows = { ...rows, columns, batches: joinReference(rows.batches, { eras, types, places, isSampled }, run.pacer) };
+  }
+  return rows;
+}
+
+async function readReference(
+  path: string,
+  step: HoldStep,
+  run: QueryRun,
+  readGroups: ReadGroups,
+): Promise<{ readonly type: SeriesType; readonly eras: readonly ReferencePoints[] }> {
+  const { device, measurement } = splitSeries(path);
+  const place = { offset: 0, length: 0 };
+  const item = { expression: { kind: "series", path: { text: measurement, place } }, alias: undefined } as const;
+  const source = sourceOfDevices({ from: [{ text: device, place }], items: [item] }, run.cluster, run.options);
+  // The step makes the fragment read the same range as those of the devices, with the points before it.
+  const { columns, batches } = await readGroups(run, {
+    source: { ...source, byDevice: false, keepsMissing: true },
+    replicaSteps: [],
+    merge: { by: "time" },
+    descending: false,
+    steps: [step],
+  });
+  const type = columns[0]?.type;
+  if (type === undefined)
+    throw new RingtideError("PATH_NOT_FOUND", `the reference series ${path} does not exist`, {
+      details: { paths: [path] },
+    });
+  const buffered: PartitionedBatch[] = [];
+  for await (const batch of batches) {
+    run.budget.reserve(
+      batchBytes(batch),
+      `the points of the reference series ${path} are buffered: narrow the time range`,
+    );
+    if (batch.rows > 0) buffered.push(partitioned(batch));
+  }
+  const eras = Array.from(Map.groupBy(buffered, ({ times }) => times.base).values(), (parts) => {
+    const all = partitioned(concatBatches(parts));
+    return { times: all.times, values: columnAt(all, 0) };
+  });
+  return { type, eras };
+}
