@@ -1,5 +1,6 @@
 import type { UpgradeCase } from "../rolling/upgrade-case.ts";
 import { archives } from "./archives.ts";
+import { heldGaps } from "./held-gaps.ts";
 import { intoWildcards } from "./into-wildcards.ts";
 import { leaderSites } from "./leader-sites.ts";
 import { lines } from "./lines.ts";
@@ -9,6 +10,7 @@ import { mqttRules } from "./mqtt-rules.ts";
 
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
   archives,
+  heldGaps,
   intoWildcards,
   leaderSites,
   lines,

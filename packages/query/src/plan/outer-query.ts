@@ -19,6 +19,7 @@ import {
 import { MIN_TIME } from "@ringtide/tsfile";
 import { OWN_ANSWERS } from "../api.ts";
 import { needsOrderedRows } from "../functions/aggregates.ts";
+import { integratesIntervals } from "../held-model.ts";
 import type { AggregateStep, Plan, ResultInput, ResultsMerge, Step } from "../model.ts";
 import { ALL_COLUMNS, EVERY_ROW, isSameName } from "../operators/results.ts";
 import { windowGrid } from "../operators/window-grid.ts";
@@ -178,7 +179,7 @@ export function subqueryPlan(select: SelectStatement, input: ResultInput, contex
       `${perSeriesPart} needs the rows of each device by themselves, but the subquery mixes them: add ALIGN BY DEVICE to the subquery`,
     );
   const otherKeys = missingKeys(seriesKeys, keys);
-  if ((select.groupByRows !== undefined || perSeriesPart === "integral") && otherKeys.length > 0)
+  if (select.groupByRows !== undefined && otherKeys.length > 0)
     throw semantic(`${perSeriesPart} needs the rows of each device by themselves: use ALIGN BY DEVICE in both queries`);
   const joinsSeries = missingKeys(seriesKeysOf(input.statement) ?? [], keys).length > 0;
   const ordersAggregates =
@@ -288,7 +289,11 @@ function aggregateSteps(
 ): readonly Step[] {
   const { items, windows } = step;
   const regroups = read.keys.length > keys;
-  const sorts = items.some(({ name }) =>
+  // The areas of held values can be added in any order, whereas a line through the points would connect the devices.
+  const others = items.filter(({ parameters }) => !integratesIntervals(parameters));
+  if (regroups && others.some(({ name }) => name === "integral"))
+    throw semantic("integral needs the rows of each device by themselves: use ALIGN BY DEVICE in both queries");
+  const sorts = others.some(({ name }) =>
     step.keys === undefined ? !UNORDERED.has(name) && entryOf(name).reads === undefined : needsOrderedRows(name),
   );
   const regroup: Step[] = regroups ? [{ kind: "regroup", keys, sorts }] : [];
