@@ -100,6 +100,8 @@ export function singleTime(condition: Expression | undefined): TimeExpression | 
 export function mapExpressions<Tree>(tree: Tree, map: (expression: Expression) => Expression): Tree {
   if (Array.isArray(tree)) return tree.map((part: unknown) => mapExpressions(part, map)) as Tree;
   if (typeof tree !== "object" || tree === null || tree instanceof Set) return tree;
+  // A continuous query recognizes RANGE_OF_RUN by its identity.
+  if ("kind" in tree && tree.kind === "now") return tree;
   if ("kind" in tree && (tree.kind === "series" || tree.kind === "call")) return map(tree as Expression) as Tree;
   return Object.fromEntries(Object.entries(tree).map(([key, part]) => [key, mapExpressions(part, map)])) as Tree;
 }

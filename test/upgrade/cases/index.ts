@@ -1,5 +1,6 @@
 import type { UpgradeCase } from "../rolling/upgrade-case.ts";
 import { archives } from "./archives.ts";
+import { fleetComparisons } from "./fleet-comparisons.ts";
 import { heldGaps } from "./held-gaps.ts";
 import { intoWildcards } from "./into-wildcards.ts";
 import { leaderSites } from "./leader-sites.ts";
@@ -10,6 +11,7 @@ import { mqttRules } from "./mqtt-rules.ts";
 
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
   archives,
+  fleetComparisons,
   heldGaps,
   intoWildcards,
   leaderSites,

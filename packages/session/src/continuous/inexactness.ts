@@ -106,6 +106,12 @@ function inexactSelect(select: SelectStatement): string | undefined {
     .find((call) => entryOf(call.function).kind === "choice" || call.function === "cumulative_sum");
   if (whole !== undefined)
     return `has ${whole.function}, which needs the whole series, but each run sees only its range: aggregate by windows, or apply it when reading`;
+  if (
+    expressionsOf(select)
+      .flatMap(callsIn)
+      .some((call) => call.function === "over" && !call.parameters?.has("byTime"))
+  )
+    return "has an OVER that combines all times, but each run sees only its range: write OVER (PARTITION BY time)";
   if (select.alignByTags !== undefined && fill.length > 0)
     return "has FILL with ALIGN BY TAGS, but a run sees only the tag sets that have points in its range: fill when reading";
   const method = fill.find((item) => item.method === "linear" || item.method === "untilLast")?.method;

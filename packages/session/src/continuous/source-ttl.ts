@@ -10,7 +10,7 @@ import {
   ttlTopOf,
 } from "@ringtide/common";
 import { earlier, type ResultSources, type SourcedColumn } from "@ringtide/query";
-import { type Call, hasKeyedTargets, hasPlainSets, nodesOfTarget, seriesIn } from "@ringtide/sql";
+import { type Call, expressionsOf, hasKeyedTargets, hasPlainSets, nodesOfTarget, seriesIn } from "@ringtide/sql";
 import type { Pattern } from "../into/paths.ts";
 import { mayMatch } from "../into/pattern-index.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -110,7 +110,10 @@ export function trackSourceTtl(
 export class SourceExpiry {
   /** True if each column depends on only one device. Otherwise the shortest TTL of all sources applies to all. */
   readonly #isPerDevice: boolean;
-  /** A result does not list the devices of its tag sets, so all sets have the shortest TTL that FROM may match. */
+  /**
+   * A result does not list the devices behind a tag set, an OVER or a reference series, so all its rows have the shortest
+   * TTL that the query may read.
+   */
   readonly #ofSets: { readonly ttlMs: number | undefined } | undefined;
   /** With other keyed targets, the look-back has other partitions than the result, so all share one scope. */
   readonly #hasPlainSets: boolean;
@@ -130,7 +133,12 @@ export class SourceExpiry {
     );
     const joinsNone = groupByLevels === undefined && where === undefined && having === undefined;
     this.#isPerDevice = alignByDevice || (isOfOneSeries && joinsNone);
-    this.#ofSets = hasKeyedTargets(select) ? { ttlMs: shortestTtl(reads, options.cluster)?.ttlMs } : undefined;
+    const expressions = expressionsOf(select);
+    const readsOtherDevices =
+      expressions.flatMap(seriesIn).some(({ isReference }) => isReference) ||
+      expressions.flatMap(callsIn).some((call) => call.function === "over");
+    this.#ofSets =
+      hasKeyedTargets(select) || readsOtherDevices ? { ttlMs: shortestTtl(reads, options.cluster)?.ttlMs } : undefined;
     this.#hasPlainSets = hasPlainSets(select);
     this.#ttlMsOf = ttlFinder(options.cluster.metaState.ttls);
     this.#options = options;
