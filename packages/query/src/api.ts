@@ -75,7 +75,7 @@ export interface QueryOptions {
   readonly zone: string;
   /** The text that the statement was parsed from. If set, the result may have a hint that suggests another statement. */
   readonly sql?: string | undefined;
-  /** Whether `sql` creates an alert or a continuous query. Its hints also consider future devices and points. */
+  /** Set for an alert or a continuous query. Its hints also consider future devices and points. */
   readonly isStored?: boolean;
   /** Defaults to `OWN_ANSWERS`. */
   readonly answers?: AnswerStyle;

@@ -208,7 +208,15 @@ interface AskedQuery {
 /** The forms of a result that the caller needs or accepts. */
 type ResultForms = Pick<
   QueryOptions,
-  "takesPoints" | "listsDevices" | "mixesDevices" | "takesSets" | "takesDevices" | "answers" | "sql" | "integerSources"
+  | "takesPoints"
+  | "listsDevices"
+  | "mixesDevices"
+  | "takesSets"
+  | "takesDevices"
+  | "answers"
+  | "sql"
+  | "isStored"
+  | "integerSources"
 >;
 
 interface BegunQuery {

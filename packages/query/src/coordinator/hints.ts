@@ -161,9 +161,7 @@ function readsConsecutivePoints(call: Call): boolean {
   if (call.function === "integral") return !callsIn(call).some((inner) => inner.function === "locf");
   if (call.function === "count_if") return true;
   return (
-    isChoice(call.function) &&
-    String(call.function) !== "over" &&
-    !callsIn(call).some((inner) => isAggregate(inner.function))
+    isChoice(call.function) && call.function !== "over" && !callsIn(call).some((inner) => isAggregate(inner.function))
   );
 }
 

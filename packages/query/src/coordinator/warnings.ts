@@ -40,7 +40,7 @@ const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string
 /** Returns the notes about the points that the query has read so far. */
 export function notesOnFindings(run: QueryRun, select: SelectStatement): readonly string[] {
   if (run.findings.all.length === 0) return [];
-  const { precision, zone, sql } = run.options;
+  const { precision, zone, sql, isStored = false } = run.options;
   const notes: string[] = [];
   for (const [kind, noteOn] of Object.entries(FINDING_NOTES)) {
     const findings = run.findings.all.filter((finding) => finding.kind === kind);
@@ -49,7 +49,7 @@ export function notesOnFindings(run: QueryRun, select: SelectStatement): readonl
     const count = `${findings.length === MAX_FINDINGS ? "at least " : ""}${findings.length}`;
     const place = `${seriesOf(example)} at ${formatTimestamp(example.time, precision, zone)}`;
     const note = noteOn({ run, select, findings, count, example, place });
-    if (note !== undefined && (sql !== undefined || !note.startsWith("hint: "))) notes.push(note);
+    if (note !== undefined && (sql !== undefined || isStored || !note.startsWith("hint: "))) notes.push(note);
   }
   return notes;
 }

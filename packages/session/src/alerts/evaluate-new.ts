@@ -1,6 +1,6 @@
 /* Checks a rule against the schema and the data before CREATE ALERT stores it. */
 import { asRingtideError, hasCode, RingtideError, ticksOf, ttlText, ttlTopOf } from "@ringtide/common";
-import { closestName, findMeasurements, hintOnKeys, type NamedSeries } from "@ringtide/query";
+import { closestName, findMeasurements, hintOnKeys, type NamedSeries, OWN_ANSWERS } from "@ringtide/query";
 import { nodesOfTarget } from "@ringtide/sql";
 import { type Column, valueAt } from "@ringtide/tsfile";
 import { shortestTtl } from "../continuous/source-ttl.ts";
@@ -8,6 +8,7 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
+import { hintsOnStoredQuery } from "../stored-hints.ts";
 import type { Rule } from "./definition.ts";
 import { type Evaluation, type EvaluationParts, evaluate, NO_INSTANCES, withRuleQuery } from "./evaluate.ts";
 
@@ -46,6 +47,12 @@ export async function checkNewRule(
       ...(trial.matched > 0 ? await checkTagKeys(rule, query) : []),
     ]);
     notes.push(...warnings.map((warning) => `warning: ${warning}`));
+    if (rule.columns.length > 0)
+      await withRuleQuery(parts, rule, run, async (query) => {
+        const select = rule.selectAt(at, rule.columns);
+        const answers = { ...OWN_ANSWERS, fixesDepth: true };
+        for await (const hint of hintsOnStoredQuery(query, select, request.sql, answers)) notes.push(hint);
+      });
   } catch (error) {
     if (hasCode(error, "SQL_SEMANTIC", "TYPE_MISMATCH", "PATH_INVALID", "NO_PERMISSION", "QUERY_CANCELLED"))
       throw error;

@@ -15,6 +15,7 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { Queries } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
 import { Session } from "../session.ts";
+import { isHint } from "../stored-hints.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import type { Assignment, RunOutcome } from "./assignment.ts";
 import type { Definition, SqlDefinition } from "./definition.ts";
@@ -83,6 +84,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     const omission = omissionOf(outcome, border, options, wildcardTypes !== undefined);
     const warnings = [
       ...notesOnSeries(outcome),
+      ...outcome.finalNotes.filter(isHint),
       isEarly && earlyRunNote(since),
       expired !== undefined && expiredNote(expired, options.precision, zone),
       lookBack.hasGivenUp &&

@@ -7,10 +7,12 @@ import {
   type SelectIntoStatement,
 } from "@ringtide/sql";
 import type { OnTargets } from "../into/select-into.ts";
+import { skippingOtherTypes } from "../into/wildcard-types.ts";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
+import { hintsOnStoredQuery } from "../stored-hints.ts";
 import { isLasting } from "./assignment.ts";
 import type { SqlDefinition } from "./definition.ts";
 import { despiteMissingSources, notesOnSeries, type RunParts, statementOver } from "./run.ts";
@@ -31,16 +33,16 @@ const POSITIONAL =
  * privileges can be fixed later, and the query then resumes automatically.
  */
 export async function tryQuery(
-  { precision }: SessionServiceOptions,
-  { into }: RunParts,
+  options: SessionServiceOptions,
+  parts: RunParts,
   { session, request, definition }: Trial,
 ): Promise<readonly string[]> {
   const { schedule, grid } = definition;
-  const time = (ticks: bigint) => formatTimestamp(ticks, precision, session.zone);
+  const time = (ticks: bigint) => formatTimestamp(ticks, options.precision, session.zone);
   const notes: string[] = [];
   const { start } = grid.rowsOf(schedule.rangeOf(schedule.first));
   const statement = statementOver(definition, { start, end: start + 1n });
-  const asked = { ...request, numbering: undefined, timeoutMs: TIMEOUT_MS };
+  const asked = { ...request, numbering: undefined, timeoutMs: TIMEOUT_MS, takesHints: false };
   const onTargets: OnTargets = ({ targets: { count, firstPaths }, sourceCount, notesOfQuery, notesOfStatement }) => {
     const paths = firstPaths.join(", ") + (count > firstPaths.length ? ` and ${count - firstPaths.length} more` : "");
     const unit = hasPlainSets(statement.select) ? "tag set" : "group of rows";
@@ -53,15 +55,45 @@ export async function tryQuery(
   };
   const how = { numbers: new WriteNumbers(0), onTargets, isContinuous: true };
   try {
-    const outcome = await despiteMissingSources(statement, (one) => into.run(session, one, asked, schedule.first, how));
+    const outcome = await despiteMissingSources(statement, (one) =>
+      parts.into.run(session, one, asked, schedule.first, how),
+    );
     notes.push(...notesOnSeries(outcome));
     if (dependsOnDeviceCount(statement)) notes.push(POSITIONAL);
+    notes.push(...(await hintsOf(options, parts, { session, request: asked, definition })));
   } catch (cause) {
     const error = asRingtideError(cause);
     const effect = isLasting(error) ? "its runs fail until this is corrected" : "its dry run failed";
     notes.push(`the query was created, but ${effect}: ${error.message}`);
   }
   return [...new Set(notes), `its first run is at ${time(schedule.first)}, and its results begin at ${time(start)}`];
+}
+
+/** Reads the ranges of the first run and of the one before it, because the first may have no points yet. */
+async function hintsOf(
+  { cluster }: SessionServiceOptions,
+  { queries, guard }: RunParts,
+  { session, request, definition }: Trial,
+): Promise<readonly string[]> {
+  const { answers } = session.dialect;
+  if (!answers.hasNotes) return [];
+  const { schedule, grid } = definition;
+  const start = grid.floor(schedule.rangeOf(schedule.upTo(schedule.first - 1n)).start);
+  const body = statementOver(definition, { start, end: schedule.rangeOf(schedule.first).end });
+  const select = {
+    ...skippingOtherTypes(body, answers, cluster.metaState).statement.select,
+    keepsMissing: true as const,
+  };
+  const watch = guard.watch(session.principal, select);
+  const hints: string[] = [];
+  try {
+    await queries.use({ session, statement: select, request, now: cluster.time.nowTicks(), watch }, async (query) => {
+      for await (const hint of hintsOnStoredQuery(query, select, request.sql, answers)) hints.push(hint);
+    });
+  } catch (error) {
+    hints.push(`the query could not be checked against recent points: ${asRingtideError(error).message}`);
+  }
+  return hints;
 }
 
 /** True if FROM can match a new device, for which INTO has no target. */

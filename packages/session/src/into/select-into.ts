@@ -30,6 +30,7 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { Queries, WorkingQuery } from "../queries.ts";
 import type { StatementRequest, StatementResult } from "../requests.ts";
 import type { Session } from "../session.ts";
+import { isHint } from "../stored-hints.ts";
 import { blocksOf, contentOf, inBlockGroups, type Piece, type Routing, type TargetBlock } from "./blocks.ts";
 import { exactNumbers } from "./exact-numbers.ts";
 import { deviceListQuery, fleetItemOf, isFleet, openByDevice } from "./fleet-query.ts";
@@ -102,6 +103,8 @@ export interface IntoOutcome {
   readonly skippedSources: readonly string[];
   readonly skippedTargets: readonly string[];
   readonly roundingNote: string | undefined;
+  /** Notes on the points that were read. */
+  readonly finalNotes: readonly string[];
   /** The names of the columns whose series do not exist. */
   readonly emptyColumns: readonly string[];
 }
@@ -149,11 +152,11 @@ export class SelectInto {
       const onTargets: OnTargets = ({ notesOfQuery, notesOfStatement }) => {
         notes = [...notesOfStatement];
         // A misspelled key would otherwise merge all sets unnoticed, because the result does not list them.
-        if (hasKeyedTargets(statement.select)) notes.push(...notesOfQuery);
+        notes.push(...(hasKeyedTargets(statement.select) ? notesOfQuery : notesOfQuery.filter(isHint)));
         return () => undefined;
       };
       const how = { numbers, onTargets, isContinuous: false };
-      const { targets, points, lines, maxWritten, expired, skippedSources, roundingNote } = await this.run(
+      const { targets, points, lines, maxWritten, expired, skippedSources, roundingNote, finalNotes } = await this.run(
         session,
         statement,
         request,
@@ -171,6 +174,7 @@ export class SelectInto {
         };
       if (!hasKeyedTargets(statement.select)) notes.push(...skippedSources);
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
+      notes.push(...finalNotes);
       if (afterWrite !== undefined) notes.push(...(await afterWrite(targets)));
       const { writes, lists } = session.dialect;
       if (writes.separatesQueries)
@@ -223,11 +227,13 @@ export class SelectInto {
       };
     };
     const execute = async (query: WorkingQuery): Promise<IntoOutcome> => {
+      const hints = { sql: request.takesHints === true ? request.sql : undefined, isStored: how.isContinuous };
+      const open: WorkingQuery["open"] = (read, forms) => query.open(read, { ...forms, ...hints });
       const item = knows(cluster.metaState, "streamedDevices") ? fleetItemOf(statement, answers) : undefined;
       if (item !== undefined && (await isFleet(query, select))) {
         // One device with another type must not stop a continuous query, which converts numbers to their targets' types.
         const keepsTypes = !select.alignByDevice && !how.isContinuous;
-        const run = runOf(query, await openByDevice(query, select, answers, keepsTypes));
+        const run = runOf(query, await openByDevice({ ...query, open }, select, answers, keepsTypes));
         return await this.#write(run, await this.#outputOfFleet(run, item));
       }
       const isKeyed = hasKeyedTargets(select);
@@ -236,7 +242,7 @@ export class SelectInto {
         listsDevices: !isKeyed || hasPlainSets(select),
         integerSources: statement.asLines?.integerSources,
       };
-      const run = runOf(query, await query.open(select, options));
+      const run = runOf(query, await open(select, options));
       return await this.#write(run, isKeyed ? this.#outputOfSets(run) : await this.#outputOfList(run));
     };
     const watch = this.#guard.watch(session.principal, select);
@@ -307,6 +313,7 @@ export class SelectInto {
       expired: writer.expired,
       skippedSources: rows.skipNotes ?? [],
       skippedTargets: skipped.notes,
+      finalNotes: rows.finalNotes?.() ?? [],
       roundingNote: rounded && `${rounded.path} got values beyond ±2^53, whose last digits may have been rounded`,
       emptyColumns: sources.columns.flatMap(({ name, isMissing }) => (isMissing ? name : [])),
     };
