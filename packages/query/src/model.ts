@@ -243,7 +243,7 @@ export interface RowsPlan {
 }
 
 /** `time` yields one row per timestamp, `path` one row per series, and `device` a partition for each device. */
-export type Merge = { readonly by: "time" | "path" } | DevicesMerge | SetsMerge | SubqueriesMerge | ResultsMerge;
+export type Merge = { readonly by: "time" | "path" } | DevicesMerge | SetsMerge | ResultsMerge;
 
 interface DevicesMerge {
   readonly by: "device";
@@ -259,19 +259,6 @@ export interface SetsMerge {
   readonly operation: SetsOperation;
 }
 
-/** Reads the rows of other plans instead of those of replicas. See `Subqueries` for the options. */
-export interface SubqueriesMerge {
-  readonly by: "subquery";
-  readonly plans: readonly Plan[];
-  /** Columns of the subqueries, and tags. */
-  readonly items: readonly SelectItem[];
-  /** The tag keys of the merged partitions. Those of each subquery begin with them. */
-  readonly keys: readonly string[];
-  readonly joins: boolean;
-  readonly keepsOrder: boolean;
-  readonly reversesSets: boolean;
-}
-
 /** An inner query whose result an outer one reads. */
 export interface ResultInput {
   readonly statement: SelectStatement;
@@ -279,13 +266,33 @@ export interface ResultInput {
   readonly shift?: TimeShift | undefined;
 }
 
-/** Reads the result of a subquery of SQL, or joins those of a split query by partition and time. */
+/** An item of one input of a split query. A key of value groups is in all inputs. */
+export interface OperandPlace {
+  readonly input: number | undefined;
+  readonly item: number;
+}
+
+/** What the names in an outer query refer to. */
+export type ResultNames =
+  /** The columns of a SQL subquery. With `levels`, the key `Level` is derived from its devices. */
+  | { readonly of: "columns"; readonly levels: readonly number[] | undefined }
+  /** The items of the queries into which a statement was split. */
+  | { readonly of: "operands"; readonly operands: ReadonlyMap<string, OperandPlace> }
+  /** The fields and tags of InfluxQL's subqueries, each of which may lack them. */
+  | { readonly of: "fields" };
+
+/** Reads the rows of other plans instead of those of replicas. */
 export interface ResultsMerge {
   readonly by: "results";
   readonly inputs: readonly ResultInput[];
-  /** Each `text` is the name of a column, or a key of `operands`. */
-  readonly items: readonly PlannedItem[];
-  readonly operands?: ReadonlyMap<string, { readonly input: number; readonly item: number }>;
+  readonly names: ResultNames;
+  readonly items: readonly { readonly text: string; readonly alias: string | undefined; readonly isTag?: boolean }[];
+  /** If true, rows with the same partition and time become one. Otherwise the inputs are interleaved. */
+  readonly joins: boolean;
+  /** If true, partitions that become one follow each other, instead of being sorted by time. */
+  readonly keepsOrder?: boolean;
+  readonly descending?: boolean;
+  readonly reversesSets?: boolean;
   /** The columns that form the partitions. The first `resultKeys` of them also partition the outer query's result. */
   readonly keys: readonly string[];
   readonly resultKeys: number;

@@ -22,6 +22,11 @@ export function valuesOfSet(set: TagSet): string[] {
   return set.includes(ESCAPE) ? values.map(unescaped) : values;
 }
 
+/** Returns the set that has only the first `count` keys. */
+export function firstKeysOf(set: TagSet, count: number): TagSet {
+  return set.split(SEPARATOR, count).join(SEPARATOR);
+}
+
 function escaped(value: string): string {
   if (!value.includes(SEPARATOR) && !value.includes(ESCAPE)) return value;
   return value.replaceAll(ESCAPE, `${ESCAPE}2`).replaceAll(SEPARATOR, `${ESCAPE}1`);

@@ -53,3 +53,7 @@ export const DEVICE_TAG = "\0device";
 
 /** A key whose value is always the path of the device. Requires the feature `heldValues`. */
 export const PATH_TAG = "\0path";
+
+/** The names of the key columns that come from a device's path. */
+export const DEVICE_KEY = "Device";
+export const LEVEL_KEY = "Level";

@@ -1,11 +1,11 @@
-import { asRingtideError, assert, type GroupNumber, knows } from "@ringtide/common";
+import { asRingtideError, type GroupNumber, knows } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import type { ExplainStatement, SelectStatement } from "@ringtide/sql";
 import { type ColumnBatch, MIN_TIME, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet } from "../api.ts";
 import { throwIfAborted } from "../budget.ts";
 import { joinsRows } from "../expressions/operands.ts";
-import type { Plan, ResultsMerge, Rows, RowsPlan, Source, Step, SubqueriesMerge } from "../model.ts";
+import type { Plan, ResultsMerge, Rows, RowsPlan, Source, Step } from "../model.ts";
 import { aggregateRows, windowsOfRows } from "../operators/aggregate.ts";
 import {
   arrangeColumns,
@@ -32,7 +32,7 @@ import { pickRows } from "../operators/picks.ts";
 import { readResults } from "../operators/results.ts";
 import { reverseRows } from "../operators/reverse.ts";
 import { sortRows } from "../operators/sort.ts";
-import { readSubqueries, regroupRows, type SubqueryRows } from "../operators/subqueries.ts";
+import { regroupRows } from "../operators/subqueries.ts";
 import { rowsOfTags } from "../operators/tag-rows.ts";
 import { addWindowEnds } from "../operators/window-ends.ts";
 import { mapBatches, partitioned } from "../partitions.ts";
@@ -156,9 +156,11 @@ async function runSelect(
   };
 }
 
-/** True if the plan yields the tag sets that it reads, neither sorted nor through an outer query. */
+/** True if the plan yields the tag sets that it reads, neither sorted nor through an outer query of SQL. */
 function hasTagSets({ alignByTags }: SelectStatement, { merge, partitionKey }: Plan): boolean {
-  return alignByTags !== undefined && merge.by !== "results" && partitionKey !== undefined;
+  return (
+    alignByTags !== undefined && (merge.by !== "results" || merge.names.of === "fields") && partitionKey !== undefined
+  );
 }
 
 function withoutTimes({ rows, columns }: ColumnBatch): ColumnBatch {
@@ -250,11 +252,9 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
   const streamed = streaming && (await streamFleet(query, plan, streaming, (inner) => runPlan(query, inner, watched)));
   const lastStreamed = streamed && streaming?.lastStep;
   const steps = lastStreamed === undefined ? plan.steps : plan.steps.slice(plan.steps.indexOf(lastStreamed) + 1);
-  const { found, ...merged } = await (merge.by === "subquery"
-    ? runSubqueries(query, plan, merge, watched)
-    : merge.by === "results"
-      ? runInputs(query, merge, watched)
-      : (streamed ?? readGroups(query, plan)));
+  const { found, ...merged } = await (merge.by === "results"
+    ? runInputs(query, merge, watched)
+    : (streamed ?? readGroups(query, plan)));
   const inOrder: StepContext["inOrder"] = source.answers.order ?? ((series) => series);
   const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes, findings };
   let rows: Rows = watched?.watch(merged, lastStreamed ?? merge) ?? merged;
@@ -273,26 +273,13 @@ async function runInputs(query: QueryRun, merge: ResultsMerge, watched: WatchedS
   const results: Rows[] = [];
   for (const { statement, plan } of merge.inputs) {
     const rows = addWindowEnds(await runPlan(query, plan, watched), statement, plan.source);
-    results.push(hasTagSets(statement, plan) ? { ...rows, batches: await notedBatches(query, statement, rows) } : rows);
+    // InfluxQL has resolved the names itself.
+    const hasNotes = merge.names.of !== "fields" && hasTagSets(statement, plan);
+    results.push(hasNotes ? { ...rows, batches: await notedBatches(query, statement, rows) } : rows);
   }
   // The inputs read the same paths, and so repeat each other's notes.
   query.notes.push(...new Set(query.notes.splice(0)));
   return { found: [], ...readResults(results, merge, query) };
-}
-
-async function runSubqueries(
-  query: QueryRun,
-  { descending }: RowsPlan,
-  merge: SubqueriesMerge,
-  watched: WatchedSteps | undefined,
-): Promise<PlanRows> {
-  const inputs: SubqueryRows[] = [];
-  for (const plan of merge.plans) {
-    const { partitionKey: keys = [], answer } = plan;
-    assert(keys !== "device", "the partitions of a subquery are tag sets");
-    inputs.push({ ...(await runPlan(query, plan, watched)), keys, descending: answer.descending });
-  }
-  return { found: [], ...readSubqueries(inputs, { ...merge, descending }, query) };
 }
 
 /** Replicas stream their devices in path order, so a query that needs another order, or the list of devices, cannot. */

@@ -196,10 +196,10 @@ function describeStep(step: Step | ReplicaStep): string | undefined {
 }
 
 /** Devices are merged by the step `measurements`, which has the name. */
-function describeMerge({ by }: Merge): string | undefined {
-  if (by === "device") return undefined;
-  if (by === "results") return "read the rows of the inner queries";
-  return by === "subquery" ? "merge subqueries" : `merge by ${by}`;
+function describeMerge(merge: Merge): string | undefined {
+  if (merge.by === "device") return undefined;
+  if (merge.by !== "results") return `merge by ${merge.by}`;
+  return merge.names.of === "fields" ? "merge subqueries" : "read the rows of the inner queries";
 }
 
 function rowsText(count: number): string {

@@ -96,9 +96,9 @@ async function prepareAsWritten(run: QueryRun, asked: SelectStatement, runPlan: 
   }
   const planned = withoutWindowEnds(select);
   const windows = await windowsOfSets(run, planned, runPlan);
-  const subqueries: Plan[] = [];
+  const subqueries: PreparedSelect[] = [];
   for (const subquery of alignByTags.subqueries?.selects ?? [])
-    subqueries.push((await prepareSelect(run, subquery, runPlan)).plan);
+    subqueries.push(await prepareSelect(run, subquery, runPlan));
   // Planning a wide statement takes long, and it may have many subqueries.
   if (run.pacer.isDue) await run.pacer.pace();
   return { statement: select, plan: setsPlan(planned, windows, subqueries, run) };

@@ -1,97 +1,25 @@
-import { assert, RingtideError } from "@ringtide/common";
-import type { PathText } from "@ringtide/sql";
+/* Regroups, merges and joins the rows of inner queries. */
+
 import {
   type Column,
   type ColumnBatch,
   columnAt,
   concatBatches,
-  DataType,
   emptyColumn,
+  isPresent,
   type SeriesType,
   sliceBatch,
+  takeColumn,
   takeRows,
-  typeName,
 } from "@ringtide/tsfile";
 import { spreadColumn } from "../columns.ts";
-import type { RowColumn, Rows, RowsPlan, Step, SubqueriesMerge } from "../model.ts";
+import type { Rows, Step } from "../model.ts";
 import { mapBatches, mapPartitions, type PartitionedBatch, PartitionList, partitioned } from "../partitions.ts";
-import { type TagSet, tagSetOf, valuesOfSet } from "../set-batch.ts";
+import { firstKeysOf, type TagSet } from "../set-batch.ts";
 import type { StepResources } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
-import { withKeyColumns } from "./partition-columns.ts";
 import { sortRows } from "./sort.ts";
-
-/** The rows of a subquery, the tag keys of its partitions, and its direction. */
-export interface SubqueryRows extends Rows {
-  readonly keys: readonly string[];
-  readonly descending: boolean;
-}
-
-type SubqueryRead = SubqueriesMerge & Pick<RowsPlan, "descending">;
-
-/** Merges the rows of subqueries. A name that none of them has gets a column with `isMissing`. */
-export function readSubqueries(subqueries: readonly SubqueryRows[], read: SubqueryRead, run: StepResources): Rows {
-  const paths = read.items.map(({ expression }) => {
-    assert(expression.kind === "series", "only columns and tags are read from subqueries");
-    return expression.path;
-  });
-  const byName = Map.groupBy(
-    subqueries.flatMap(({ columns }) => columns),
-    ({ name }) => name,
-  );
-  const columns = paths.map((path, item) => columnOf(path, item, read.items[item]?.alias, byName.get(path.text) ?? []));
-  const sources = subqueries.map((rows) => sourceOf(rows, paths, columns, read, run));
-  const [only] = sources;
-  if (only !== undefined && sources.length === 1 && only.places.every((place, at) => place === at))
-    return { columns, batches: only.batches };
-  return { columns, batches: mergeSubqueries(sources, { ...read, types: columns.map(({ type }) => type) }, run) };
-}
-
-/** `all` are the columns of the subqueries that have this name. */
-function columnOf(
-  { text, isTag }: PathText,
-  item: number,
-  alias: string | undefined,
-  all: readonly RowColumn[],
-): RowColumn {
-  const column = { name: alias ?? text, key: text, item, aggregate: undefined };
-  if (isTag === true) return { ...column, type: DataType.TEXT };
-  const found = all.filter(({ isMissing }) => isMissing !== true);
-  const { type = DataType.TEXT } = found[0] ?? all[0] ?? {};
-  const other = found.find((one) => one.type !== type);
-  if (other === undefined) return { ...column, type, isMissing: found.length === 0 };
-  throw new RingtideError("SQL_SEMANTIC", `the subqueries mix ${typeName(type)} and ${typeName(other.type)} values`);
-}
-
-/** Reduces a subquery's rows to the columns that are read, in the sets and the order of the outer query. */
-function sourceOf(
-  rows: SubqueryRows,
-  paths: readonly PathText[],
-  columns: readonly RowColumn[],
-  { keys, descending, keepsOrder }: SubqueryRead,
-  run: StepResources,
-): MergedSource {
-  const tagKeys: number[] = [];
-  /** Positions among the subquery's columns, which are followed by those of `tagKeys`. */
-  const taken: number[] = [];
-  const byName = Map.groupBy(rows.columns.keys(), (at) => rows.columns[at]?.name);
-  const places = paths.map(({ text, isTag }, item) => {
-    const at = isTag
-      ? rows.keys.indexOf(text)
-      : (byName.get(text)?.find((place) => rows.columns[place]?.type === columns[item]?.type) ?? -1);
-    return at < 0 ? undefined : taken.push(isTag ? rows.columns.length + tagKeys.push(at) - 1 : at) - 1;
-  });
-  const regroups = rows.keys.length > keys.length;
-  async function* projected(): AsyncGenerator<PartitionedBatch> {
-    for await (const batch of rows.batches)
-      for (const [part, tags] of withKeyColumns(partitioned(batch), tagKeys)) {
-        const own = { ...part, columns: taken.map((at) => tags[at - rows.columns.length] ?? columnAt(part, at)) };
-        yield regroups ? withFewerKeys(own, keys.length) : own;
-      }
-  }
-  const sorts = (regroups && !keepsOrder) || rows.descending !== descending;
-  return { places, batches: sorts ? sortedByTime(projected(), descending, run) : projected() };
-}
+import { KeyReader } from "./value-groups.ts";
 
 /** Implements the step `regroup`. */
 export function regroupRows(rows: Rows, { keys, sorts }: Extract<Step, { kind: "regroup" }>, run: StepResources): Rows {
@@ -110,9 +38,46 @@ export function sortedByTime(
 
 export function withFewerKeys(batch: PartitionedBatch, keys: number): PartitionedBatch {
   const list = new PartitionList();
-  for (const [at, set] of batch.partitions.entries())
-    list.add(keys === 0 ? "" : tagSetOf(valuesOfSet(set).slice(0, keys)), batch.ends[at] as number);
+  for (const [at, set] of batch.partitions.entries()) list.add(firstKeysOf(set, keys), batch.ends[at] as number);
   return list.of(batch);
+}
+
+/** Joins the consecutive rows that agree in their time and in the columns from `firstKey` on. */
+export async function* joinAdjacentRows(
+  batches: AsyncIterable<ColumnBatch>,
+  firstKey: number,
+): AsyncGenerator<ColumnBatch> {
+  // The last row of a batch waits, because the next batch may continue it.
+  let last: ColumnBatch | undefined;
+  for await (const batch of batches) {
+    if (last !== undefined && last.times?.base !== batch.times?.base) {
+      yield last;
+      last = undefined;
+    }
+    const rows = joinWithinBatch(partitioned(last === undefined ? batch : concatBatches([last, batch])), firstKey);
+    if (rows.rows > 1) yield sliceBatch(rows, 0, rows.rows - 1);
+    last = sliceBatch(rows, rows.rows - 1, rows.rows);
+  }
+  if (last !== undefined) yield last;
+}
+
+function joinWithinBatch(batch: PartitionedBatch, firstKey: number): ColumnBatch {
+  const { rows, times } = batch;
+  const keys = new KeyReader([...batch.columns.keys()].slice(firstKey));
+  keys.begin(batch);
+  const starts: number[] = [];
+  for (let row = 0; row < rows; row++)
+    if (keys.read(row) || times.offsets[row] !== times.offsets[row - 1]) starts.push(row);
+  const firstRows = Uint32Array.from(starts);
+  const columns = batch.columns.map((column) => {
+    const rowsWithValue = firstRows.map((first, at) => {
+      let row = (starts[at + 1] ?? rows) - 1;
+      while (row > first && !isPresent(column, row)) row--;
+      return row;
+    });
+    return takeColumn(column, rowsWithValue);
+  });
+  return { ...takeRows({ rows, times, columns: [] }, firstRows), columns };
 }
 
 interface MergedSource {

@@ -37,7 +37,7 @@ function isLength({ operands }: RowColumn): boolean {
 }
 
 /** Reads the keys of consecutive rows, which are mostly the same. */
-class KeyReader {
+export class KeyReader {
   /** The keys of the last row that was read. */
   readonly values: (Key | null)[] = [];
   readonly #places: readonly number[];

@@ -21,7 +21,7 @@ import { OWN_ANSWERS } from "../api.ts";
 import { needsOrderedRows } from "../functions/aggregates.ts";
 import { integratesIntervals } from "../held-model.ts";
 import type { AggregateStep, Plan, ResultInput, ResultsMerge, Step } from "../model.ts";
-import { ALL_COLUMNS, EVERY_ROW, isSameName } from "../operators/results.ts";
+import { ALL_COLUMNS, EVERY_ROW, isSameName } from "../operators/result-columns.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { usesHeldValues } from "./held.ts";
@@ -191,6 +191,7 @@ export function subqueryPlan(select: SelectStatement, input: ResultInput, contex
   const { subquery: _, ...outer } = select;
   const read = {
     inputs: [input],
+    names: { of: "columns", levels: undefined } as const,
     keys: [...keys, ...otherKeys],
     needsTimeOrder: hasTime && (perSeriesPart !== undefined || ordersAggregates),
     perSeriesPart,
@@ -216,7 +217,7 @@ function withRowSemantics(expression: Expression): Expression {
 /** Plans the clauses of a statement over the rows that `read` describes. */
 export function outerPlan(
   select: SelectStatement,
-  read: Omit<ResultsMerge, "by" | "items" | "resultKeys">,
+  read: Omit<ResultsMerge, "by" | "items" | "joins" | "resultKeys">,
   { cluster, options }: PlanContext,
 ): Plan {
   const { alignByTags, groupByTags: _, tagCondition: __, offset, limit, ...rest } = select;
@@ -259,6 +260,7 @@ export function outerPlan(
     merge: {
       ...read,
       by: "results",
+      joins: true,
       items: plan.source.items,
       resultKeys: keys.length,
       lastTime: steps.find((step) => step.kind === "hold")?.timeline.range.to,

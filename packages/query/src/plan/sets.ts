@@ -8,12 +8,23 @@ import {
   PATH_TAG,
   type SelectItem,
   type SelectStatement,
+  selectedSeries,
   seriesIn,
 } from "@ringtide/sql";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
 import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints, needsOrderedRows } from "../functions/aggregates.ts";
-import type { ComputeStep, Plan, PlannedKey, ReplicaStep, RowsPlan, SetsOperation, Source, Step } from "../model.ts";
+import type {
+  ComputeStep,
+  Plan,
+  PlannedKey,
+  ReplicaStep,
+  ResultInput,
+  RowsPlan,
+  SetsOperation,
+  Source,
+  Step,
+} from "../model.ts";
 import { intersectRanges } from "../ranges.ts";
 import { tagOperand } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
@@ -39,7 +50,7 @@ export interface PlanContext {
 export function setsPlan(
   statement: SelectStatement,
   windows: SetWindows,
-  subqueries: readonly Plan[],
+  subqueries: readonly ResultInput[],
   context: PlanContext,
 ): Plan {
   return new SetPlanner(statement, windows, context).plan(subqueries);
@@ -97,7 +108,7 @@ class SetPlanner {
     });
   }
 
-  plan(subqueries: readonly Plan[]): Plan {
+  plan(subqueries: readonly ResultInput[]): Plan {
     const { descending, offset, limit, fill } = this.#statement;
     const { keys, pick, countsEmptySets, rowTime } = this.#byTags;
     const { ofRows, compute } = this.#stages;
@@ -195,13 +206,13 @@ class SetPlanner {
     if (this.#held === undefined) return;
     const { length } = this.#byTags.keys;
     this.#steps.push(...this.#held.holdSteps(this.#stages.read, this.#times));
-    if (this.#holdsHere && (merge.by !== "subquery" || merge.keys.length > length))
+    if (this.#holdsHere && (merge.by !== "results" || merge.keys.length > length))
       this.#steps.push({ kind: "regroup", keys: length, sorts: this.#needsOrderedRows });
   }
 
-  #read(plans: readonly Plan[]): RowsPlan {
+  #read(inputs: readonly ResultInput[]): RowsPlan {
     const { subqueries, pick, reversesSets = false } = this.#byTags;
-    const finest = plans[0]?.partitionKey ?? [...this.#byTags.keys, PATH_TAG];
+    const finest = inputs[0]?.plan.partitionKey ?? [...this.#byTags.keys, PATH_TAG];
     const keys = this.#holdsHere && finest !== "device" ? finest : this.#byTags.keys;
     const { read: items, ofRows } = this.#stages;
     const reduces = ofRows !== undefined || pick !== undefined || this.#holdsHere;
@@ -216,7 +227,20 @@ class SetPlanner {
     return {
       source: sourceOfDevices({ from: [], items: [] }, this.#context.cluster, this.#context.options),
       replicaSteps: [],
-      merge: { by: "subquery", plans, items, keys, joins, keepsOrder, reversesSets },
+      merge: {
+        by: "results",
+        inputs,
+        names: { of: "fields" },
+        items: items.map((item) => ({ ...selectedSeries(item), alias: item.alias })),
+        keys,
+        resultKeys: keys.length,
+        needsTimeOrder: true,
+        perSeriesPart: undefined,
+        joins,
+        keepsOrder,
+        descending,
+        reversesSets,
+      },
       descending,
       steps: [],
     };

@@ -16,7 +16,7 @@ import {
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { QueryOptions } from "../api.ts";
 import { withHeldSeries } from "../expressions/held.ts";
-import type { Plan, ResultInput } from "../model.ts";
+import type { Plan, ResultInput, Step } from "../model.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { firstWhere, windowGrid } from "../operators/window-grid.ts";
 import { later } from "../ranges.ts";
@@ -118,18 +118,20 @@ export class SplitQuery {
     const read = {
       inputs,
       keys: keyNamesOf(this.#select),
-      operands: this.#operands,
+      names: { of: "operands", operands: this.#operands } as const,
       needsTimeOrder: false,
       perSeriesPart: undefined,
     };
     const plan = outerPlan(this.#outer, read, context);
     const { windows } = first.plan.source;
     const unfilled = this.#select.items.flatMap(({ expression }, item) => (isCount(expression) ? [item] : []));
+    // A tag set that has only shifted points is missing from the unshifted result.
+    const zeros: Step[] = inputs.length > 1 && this.#select.alignByTags !== undefined ? [{ kind: "zeroCounts" }] : [];
     const needsValue = aggregatesOf(this.#select).length === 0;
     return {
       ...plan,
       source: { ...plan.source, windows, range: timeRangeOf(this.#select.where, this.#options.now) },
-      steps: plan.steps.map((step) => {
+      steps: [...zeros, ...plan.steps].map((step) => {
         if (step.kind === "compute" || step.kind === "choose") return { ...step, needsValue };
         return step.kind === "fill" ? { ...step, unfilled } : step;
       }),
