@@ -23,7 +23,7 @@ import {
 import { columnAt, isPresent, MAX_TIME, MIN_TIME, rowNumbers, valueAt } from "@ringtide/tsfile";
 import { isHeldAggregate, isSingleName, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { usesGaps } from "../expressions/operands.ts";
-import { HeldPlanner, usesHeldValues } from "../plan/held.ts";
+import { coveredRange, HeldPlanner, usesHeldValues } from "../plan/held.ts";
 import { aggregatesOf, columnNamed } from "../plan/outer-query.ts";
 import { withinRange } from "../plan/range.ts";
 import { timeRangeOf } from "../plan/select.ts";
@@ -131,8 +131,9 @@ export function hintOnEndedHistory(checked: CheckedSelect): Promise<string | und
     (select.limit === undefined || select.descending) &&
     select.subquery?.select.groupByClock === undefined;
   if (calls.length === 0 && !hasOpenWindows) return undefined;
-  if (now - range.from <= ticksOf(calls.length > 0 ? MIN_SILENCE_MS : MIN_WINDOWED_RANGE_MS, precision))
-    return undefined;
+  // Windows without a lower bound start at the first point, which the plan already knows.
+  const from = later(range.from, coveredRange(checked.plan.source).from);
+  if (now - from <= ticksOf(calls.length > 0 ? MIN_SILENCE_MS : MIN_WINDOWED_RANGE_MS, precision)) return undefined;
   return probeEndedHistory(checked, range, calls, hasOpenWindows);
 }
 

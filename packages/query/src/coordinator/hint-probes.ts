@@ -15,7 +15,7 @@ import {
 import type { ColumnBatch } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { Finding } from "../findings.ts";
-import type { RowColumn, Rows } from "../model.ts";
+import type { Plan, RowColumn, Rows } from "../model.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
 import { withinRange } from "../plan/range.ts";
 import { readPaths } from "../plan/select.ts";
@@ -39,6 +39,8 @@ export interface CheckedSelect {
   /** The statement, or one of its subqueries. */
   readonly select: SelectStatement;
   readonly probes: Probes;
+  /** The plan of the whole statement. */
+  readonly plan: Plan;
 }
 
 /** The findings of one kind. */

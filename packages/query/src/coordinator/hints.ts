@@ -99,9 +99,10 @@ export function runWithHints<R extends Rows>(
   return runPlan(run, plan).then(async (rows) => {
     if (rows.foundNothing === true && run.options.isStored !== true) return rows;
     const probes = new Probes(run, runPlan);
-    const hints = await checkStatement({ run, select, probes });
+    const checked = { run, select, probes, plan };
+    const hints = await checkStatement(checked);
     for (const hint of hints) run.notes.push(`hint: ${hint}`);
-    const joint = await hintOnJointDevices({ run, select, probes });
+    const joint = await hintOnJointDevices(checked);
     if (suspects === undefined || hints.length > 0 || rows.foundNothing === true) {
       if (joint !== undefined) run.notes.push(`hint: ${joint}`);
       run.decreases?.stop();
