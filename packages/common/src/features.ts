@@ -172,6 +172,8 @@ export const FEATURES = {
   swappedAddresses: 6,
   /** The progress of a continuous query says which runs must be repeated, and which windows must not be. */
   continuousHistory: 6,
+  /** `consumption` and `meter_defect`. Replicas read the readings on both sides of a range. */
+  meters: 6,
   /** A node echoes the padding of a ping. Its peers check this in its heartbeats, without waiting for the cluster. */
   echoedPings: 6,
   /** The record of a backup can replace one that a wrong clock has dated in the future. */

@@ -1,7 +1,7 @@
 /* The parts of a plan that concern held values. The README explains how they are computed. */
 
 import type { TimeRange } from "@ringtide/engine";
-import type { Expression } from "@ringtide/sql";
+import type { Expression, Holding } from "@ringtide/sql";
 import type { WindowSpec } from "./window-spec.ts";
 
 /** What the timeline of a query depends on, besides its range and windows. */
@@ -34,6 +34,19 @@ export interface HeldAggregation extends TimelineRules {
   readonly where: Expression | undefined;
   /** The argument of each item that aggregates held values. Its series are measurements, or OWN_SERIES. */
   readonly inputs: ReadonlyMap<number, Expression>;
+}
+
+/** Asks a replica for the raw rows around a range that its meters depend on. Requires the feature `meters`. */
+export interface RawMeters {
+  readonly range: TimeRange;
+  readonly now: bigint;
+  /** The positions of the patterns that match meters. */
+  readonly patterns: readonly number[];
+}
+
+/** True if a series also depends on readings after the range. */
+export function isMeter(holding: Holding | undefined): boolean {
+  return holding?.kind === "meter" || holding?.kind === "defect";
 }
 
 /** In an argument, stands for each series that the item's pattern matches. */

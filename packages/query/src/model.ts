@@ -17,7 +17,7 @@ import type { ColumnBatch, EncoderVersion, LastNames, SeriesType, SeriesTypeName
 import type { AnswerStyle, ResultSet } from "./api.ts";
 import type { AskedProperties } from "./asked-properties.ts";
 import type { FillRule } from "./fill-rule.ts";
-import type { HeldAggregation, TimelineSpec } from "./held-model.ts";
+import type { HeldAggregation, RawMeters, TimelineSpec } from "./held-model.ts";
 import type { TakesPoints } from "./last-points.ts";
 import type { DeviceSeries, MergedRun, ResolvedSeries, RowsMessage, SetsOperation } from "./messages.ts";
 import type { Resumed } from "./resumed.ts";
@@ -180,6 +180,8 @@ export interface Fragment extends AskedProperties {
    * sent. Requires `hasProperties` and the feature `heldValues`.
    */
   readonly onlyLastBefore?: bigint | undefined;
+  /** Replaces `onlyLastBefore`. */
+  readonly meters?: RawMeters | undefined;
   readonly operation: Operation;
 }
 

@@ -92,8 +92,13 @@ export interface PathText {
 }
 
 export interface Holding {
-  /** `step` is the increase of a counter since its previous point. */
-  readonly kind: "value" | "step";
+  /**
+   * `step` is the increase of a counter since its previous point. `meter` is the consumption in a row's interval, and
+   * `defect` is the reason why that ignores a reading.
+   */
+  readonly kind: "value" | "step" | "meter" | "defect";
+  /** The most that a meter can count per tick. */
+  readonly maxRate?: number;
   /** In ticks. It may be infinite. */
   readonly maxAge: number;
   /** The value at which a counter wraps around to 0, or 0 if it does not. */

@@ -7,6 +7,7 @@ import { isSpan } from "./conditions.ts";
 import { DATA_TYPES } from "./data-types.ts";
 import { CALLED, entryOf, type FunctionName, functionCalled, isAggregate } from "./functions.ts";
 import { isAggregated } from "./items.ts";
+import { amountPerTick } from "./max-rate.ts";
 import { type Operand, pathOf, placeBetween, placeOf, unquote } from "./operand.ts";
 import { keepIn } from "./row-windows.ts";
 import { parseDuration, parseInt64 } from "./times.ts";
@@ -108,6 +109,8 @@ export function functionCallOf(
       "the second argument of nullif must be a constant, as in nullif(s, -9999): to compare series, use CASE",
     );
   const shown = Array.from(written, ([key, value]) => (key === argument?.key ? argument.text : `"${key}"="${value}"`));
+  const maxRate = written.get("maxRate");
+  if (maxRate !== undefined) written.set("maxRate", String(amountPerTick(maxRate, place, options)));
   // Empty windows count, so that the seventh daily window before a Monday is always a Monday.
   if (name === "lag" && !written.has("ignoreNull") && all.some(isAggregated)) written.set("ignoreNull", "false");
   // The default depends on the precision, which the functions do not know.

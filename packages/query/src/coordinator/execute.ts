@@ -5,6 +5,7 @@ import { type ColumnBatch, MIN_TIME, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet } from "../api.ts";
 import { throwIfAborted } from "../budget.ts";
 import { joinsRows } from "../expressions/operands.ts";
+import { isMeter } from "../held-model.ts";
 import type { Plan, ResultsMerge, Rows, RowsPlan, Source, Step } from "../model.ts";
 import { aggregateRows, windowsOfRows } from "../operators/aggregate.ts";
 import {
@@ -27,6 +28,7 @@ import { lastRows } from "../operators/last-rows.ts";
 import { mergeLevels } from "../operators/level.ts";
 import { limitCountedPartitions, limitEachPartition, limitPartitions, limitRows } from "../operators/limit.ts";
 import { alignMeasurements } from "../operators/measurements.ts";
+import { METER_REVISION } from "../operators/meters/reports.ts";
 import { addKeyColumns, withRowTimes } from "../operators/partition-columns.ts";
 import { pickRows } from "../operators/picks.ts";
 import { readResults } from "../operators/results.ts";
@@ -39,7 +41,7 @@ import { mapBatches, partitioned } from "../partitions.ts";
 import { coveredRange } from "../plan/held.ts";
 import { allSets } from "../plan/sets.ts";
 import { streamingOf } from "../plan/streaming.ts";
-import { isEmptyRange } from "../ranges.ts";
+import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
 import type { TagSet } from "../set-batch.ts";
 import { operationFor } from "../wire/fragment.ts";
@@ -83,6 +85,7 @@ export async function executeQuery(
     return {
       ...(await (selects ? runSelect(run, statement, steps) : show(run, statement))),
       notes: run.notes,
+      revisedFrom: () => run.findings.all.flatMap(({ kind, time }) => (kind === METER_REVISION ? time : [])),
       heldBytes: () => run.budget.usedBytes,
       received: () => run.received,
       steps: () => steps.figures,
@@ -316,10 +319,14 @@ function fragmentFor(
   };
 }
 
-function heldPartOf({ source: { held }, steps }: RowsPlan): Partial<FragmentRequest> | undefined {
-  const range = steps.find((step) => step.kind === "hold")?.timeline.range;
-  if (range === undefined) return held && { held };
-  return isEmptyRange(range) ? { range } : { range: { from: MIN_TIME, to: range.to }, onlyLastBefore: range.from };
+function heldPartOf({ source: { held, items }, steps }: RowsPlan): Partial<FragmentRequest> | undefined {
+  const hold = steps.find((step) => step.kind === "hold");
+  if (hold === undefined) return held && { held };
+  const { range, now } = hold.timeline;
+  if (isEmptyRange(range)) return { range };
+  const patterns = items.flatMap((item, at) => (isMeter(hold.holdings[at]) ? item.patterns : []));
+  if (patterns.length > 0) return { range: ALL_TIMES, meters: { range, now, patterns } };
+  return { range: { from: MIN_TIME, to: range.to }, onlyLastBefore: range.from };
 }
 
 /** Narrows the range to the GROUP BY windows, unless a function depends on preceding or following rows. */

@@ -5,9 +5,11 @@
 
 import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
+import { DOUBTFUL_RESET, METER_DEFECT } from "../operators/meters/reports.ts";
 import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
 import { hintOnEndedHistory, hintOnLocfOfRows, hintOnSubqueryColumns } from "./held-hints.ts";
 import type { CheckedSelect, FindingSummary } from "./hint-probes.ts";
+import { hintOnResets, noteOnDefects } from "./meter-notes.ts";
 import type { QueryRun } from "./reply.ts";
 
 /** Returns the text of a hint. It runs for every SELECT, so it examines the syntax before it makes a request. */
@@ -34,6 +36,8 @@ export async function checkStatement(checked: CheckedSelect): Promise<readonly s
 
 /** The note for each kind of finding. One that starts with "hint: " goes only to callers that accept hints. */
 const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string | undefined>> = {
+  [METER_DEFECT]: noteOnDefects,
+  [DOUBTFUL_RESET]: hintOnResets,
   [LONG_RUN]: (summary) => `hint: ${hintOnRuns(summary)}`,
 };
 

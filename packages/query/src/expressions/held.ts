@@ -25,7 +25,7 @@ export function isHeldAggregate(expression: Expression): boolean {
 /** Replaces `locf`, and the series in the arguments of aggregates over held values. Throws SQL_SEMANTIC for misuse. */
 export function withHeldSeries(expression: Expression): Expression {
   if (expression.kind !== "call") return expression;
-  if (expression.function === "locf") {
+  if (entryOf(expression.function).kind === "held") {
     const holding = { ...holdingOf(expression), shownParameters: expression.shownParameters ?? [] };
     return { kind: "series", path: { ...onlySeriesOf(expression), holding } };
   }
@@ -84,9 +84,18 @@ export function withAllSeriesHeld(expression: Expression): Expression {
   return mapSeries(withHeldSeries(expression), (path) => ({ holding: LATEST_VALUE, ...path }));
 }
 
+const HOLDING_KINDS: Partial<Record<Call["function"], Holding["kind"]>> = {
+  increase: "step",
+  rate: "step",
+  consumption: "meter",
+  meter_defect: "defect",
+};
+
 function holdingOf({ function: name, parameters }: Call): Holding {
+  const maxRate = parameters?.get("maxRate");
   return {
-    kind: entryOf(name).reads === "steps" ? "step" : "value",
+    kind: HOLDING_KINDS[name] ?? "value",
+    ...(maxRate !== undefined && { maxRate: Number(maxRate) }),
     maxAge: Math.floor(Number(parameters?.get("maxAge") ?? LATEST_VALUE.maxAge)),
     rollover: Number(parameters?.get("rollover") ?? 0),
   };
@@ -106,7 +115,7 @@ function checkArgument(call: Call): void {
   if (entryOf(name).reads === "steps") onlySeriesOf(call);
   if (seriesIn(call).every(({ isTag }) => isTag === true))
     throw new RingtideError("SQL_SEMANTIC", `${name} needs a series: ${entryOf(name).example}`);
-  const other = callsIn(call).find((inner) => isChoice(inner.function));
+  const other = callsIn(call).find((inner) => isChoice(inner.function) || inner.function === "meter_defect");
   if (other !== undefined)
     throw new RingtideError("SQL_SEMANTIC", `${name} cannot contain ${other.function}: compute that in a subquery`);
 }

@@ -38,8 +38,11 @@ export function nameOfItem({ aggregate, called, heldCall, text }: PlannedItem, k
 }
 
 function written(expression: Expression, naming: Naming): string {
-  const ofLocf = expression.kind === "series" ? expression.path.holding?.shownParameters : undefined;
-  if (ofLocf !== undefined) return `locf(${[naming.left.next().value, ...ofLocf].join(", ")})`;
+  const holding = expression.kind === "series" ? expression.path.holding : undefined;
+  if (holding?.shownParameters !== undefined) {
+    const name = holding.kind === "defect" ? "meter_defect" : "locf";
+    return `${name}(${[naming.left.next().value, ...holding.shownParameters].join(", ")})`;
+  }
   if (isOperand(expression)) return naming.left.next().value ?? "";
   if (expression.kind === "time") return "Time";
   if (expression.kind === "call" && expression.typed === FROM_FIRST_POINT)

@@ -113,11 +113,12 @@ const AGGREGATES: Readonly<Record<AggregateName, Aggregate>> = {
   stddev_pop: variance("population", Math.sqrt),
   stddev_samp: variance("sample", Math.sqrt),
   stddev: variance("sample", Math.sqrt),
-  // The inputs of these five come from `operators/held`, which also converts their results to seconds.
+  // The inputs of these six come from `operators/held`, which also converts their results to seconds.
   time_weighted_avg: { accumulate: weighted("mean"), merge: mergeWeightedMeans, using: ["duration"] },
   duration: { accumulate: weighted("length"), merge: aggregatePartials(sum("sum")) },
   duration_if: { accumulate: weighted("sum"), merge: aggregatePartials(sum("sum")) },
   increase: selfMerging(sum("sum")),
+  consumption: selfMerging(sum("sum")),
   rate: selfMerging(sum("sum")),
   mode: { create: ({ type, hold }) => new ValueCounts(type, hold) },
   median: { create: ({ hold }) => new RankedValues(hold, "median") },

@@ -102,7 +102,10 @@ export const ROW_FUNCTIONS = {
   date_trunc: times.dateTrunc,
   to_timestamp: (inputs) => cast(inputs, new Map([["type", "TIMESTAMP"]])),
 } satisfies Record<
-  Exclude<FunctionName, AggregateName | ChoiceFunctionName | "locf" | "time_shift" | keyof typeof EXPANSIONS>,
+  Exclude<
+    FunctionName,
+    AggregateName | ChoiceFunctionName | "locf" | "meter_defect" | "time_shift" | keyof typeof EXPANSIONS
+  >,
   Preparation
 >;
 

@@ -8,6 +8,7 @@ import {
   callOf,
   callsIn,
   type Expression,
+  entryOf,
   expressionsOf,
   hasEpisodes,
   hasValueGroups,
@@ -65,7 +66,9 @@ function withHeldKeys(expression: Expression): Expression {
 function hasHeldValues(expression: Expression): boolean {
   if (expression.kind !== "call")
     return expression.kind === "series" && (expression.path.holding ?? expression.path.isReference) !== undefined;
-  return expression.function === "locf" || isHeldAggregate(expression) || expression.inputs.some(hasHeldValues);
+  return (
+    entryOf(expression.function).kind === "held" || isHeldAggregate(expression) || expression.inputs.some(hasHeldValues)
+  );
 }
 
 /** What both planners add for held values. The constructor throws SQL_SEMANTIC or UNSUPPORTED. */
@@ -286,7 +289,9 @@ function conditionOf(
   const ofPoints = seriesIn(condition).filter(({ holding, isTag }) => holding === undefined && isTag !== true);
   if (ofPoints.length === 0) return condition;
   const counters = new Set(
-    held.flatMap(seriesIn).flatMap(({ text, holding }) => (holding?.kind === "step" ? text : [])),
+    held
+      .flatMap(seriesIn)
+      .flatMap(({ text, holding }) => (holding?.kind === "step" || holding?.kind === "meter" ? text : [])),
   );
   const counter = ofPoints.find(({ text }) => counters.has(text))?.text;
   if (counter !== undefined)
@@ -333,6 +338,7 @@ function suitsReplicas(
   const { groupByRows, groupByLevels, alignByTags, items } = statement;
   if (aggregates.length === 0 || groupByRows !== undefined || alignByTags?.subqueries !== undefined) return false;
   const filtered = seriesIn(where);
+  if (filtered.some(({ holding }) => holding?.kind === "defect")) return false;
   if (filtered.length > 0) {
     const selected = items.flatMap(({ expression }) => seriesIn(expression));
     if (

@@ -19,7 +19,7 @@ import {
 import { MIN_TIME } from "@ringtide/tsfile";
 import { OWN_ANSWERS } from "../api.ts";
 import { needsOrderedRows } from "../functions/aggregates.ts";
-import { integratesIntervals } from "../held-model.ts";
+import { integratesIntervals, isMeter } from "../held-model.ts";
 import type { AggregateStep, Plan, ResultInput, ResultsMerge, Step } from "../model.ts";
 import { ALL_COLUMNS, EVERY_ROW, isSameName } from "../operators/result-columns.ts";
 import { windowGrid } from "../operators/window-grid.ts";
@@ -263,7 +263,8 @@ export function outerPlan(
       joins: true,
       items: plan.source.items,
       resultKeys: keys.length,
-      lastTime: steps.find((step) => step.kind === "hold")?.timeline.range.to,
+      lastTime: steps.filter((step) => step.kind === "hold").find(({ holdings }) => !holdings.some(isMeter))?.timeline
+        .range.to,
       needsTimeOrder: read.needsTimeOrder || sortsEach,
     },
     descending: false,

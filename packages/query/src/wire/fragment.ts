@@ -7,7 +7,7 @@ import type { FillRule } from "../fill-rule.ts";
 import type { Fragment, Operation, PathTags, ReplicaStep, RowsPlan, SetsOperation } from "../model.ts";
 import type { Resumed } from "../resumed.ts";
 import type { WindowSpec } from "../window-spec.ts";
-import { readHeld, writeHeld } from "./held.ts";
+import { readHeld, readMeters, writeHeld, writeMeters } from "./held.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 import { decodeMessage, encodeSeries } from "./message.ts";
 import { readPredicate, writePredicate } from "./predicate.ts";
@@ -370,6 +370,8 @@ const HAS_HELD = 8;
 const LOOKS_BACK = 16;
 /** Requires cluster version 6. */
 const REPORTS_FINDINGS = 32;
+/** `RawMeters` comes last. Requires cluster version 6. */
+const HAS_METERS = 64;
 
 /** The flags of `PathTags`. */
 const FILTERS_DEVICES = 1;
@@ -379,7 +381,7 @@ const HAS_SKIPPED = 4;
 const HAS_COMPANIONS = 8;
 const HAS_ROW_MARKER = 16;
 
-type Properties = AskedProperties & Pick<Fragment, "pathTags" | "resumed" | "held" | "onlyLastBefore">;
+type Properties = AskedProperties & Pick<Fragment, "pathTags" | "resumed" | "held" | "onlyLastBefore" | "meters">;
 
 function writeProperties(out: ByteWriter, properties: Properties): void {
   const { search, needsPoint, tagKeys, pathTags, resumed, held, onlyLastBefore } = properties;
@@ -389,6 +391,7 @@ function writeProperties(out: ByteWriter, properties: Properties): void {
     (resumed === undefined ? 0 : IS_RESUMED) +
     (held === undefined ? 0 : HAS_HELD) +
     (properties.reportsFindings === true ? REPORTS_FINDINGS : 0) +
+    (properties.meters === undefined ? 0 : HAS_METERS) +
     (onlyLastBefore === undefined ? 0 : LOOKS_BACK);
   out.u8((needsPoint === true ? NEEDS_POINT : 0) + added);
   writeList(out, tagKeys ?? [], (key) => out.text(key));
@@ -396,6 +399,7 @@ function writeProperties(out: ByteWriter, properties: Properties): void {
   if (resumed !== undefined) writeResumed(out, resumed);
   if (held !== undefined) writeHeld(out, held);
   if (onlyLastBefore !== undefined) out.i64(onlyLastBefore);
+  if (properties.meters !== undefined) writeMeters(out, properties.meters);
 }
 
 function writePathTags(out: ByteWriter, pathTags: PathTags): void {
@@ -429,6 +433,7 @@ function readProperties(input: ByteReader): Properties {
     ...((flags & IS_RESUMED) !== 0 && { resumed: readResumed(input) }),
     ...((flags & HAS_HELD) !== 0 && { held: readHeld(input) }),
     ...((flags & LOOKS_BACK) !== 0 && { onlyLastBefore: input.i64() }),
+    ...((flags & HAS_METERS) !== 0 && { meters: readMeters(input) }),
   };
 }
 

@@ -1,10 +1,11 @@
 import type { ByteReader, ByteWriter } from "@ringtide/common";
 import { type Expression, mapSeries, seriesIn } from "@ringtide/sql";
-import type { ClockSpec, HeldAggregation } from "../held-model.ts";
+import type { ClockSpec, HeldAggregation, RawMeters } from "../held-model.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 import { readExpression, writeExpression } from "./predicate.ts";
 
-const HOLDINGS = ["value", "step"] as const;
+/** The last two require cluster version 6. */
+const HOLDINGS = ["value", "step", "meter", "defect"] as const;
 
 export function writeHeld(out: ByteWriter, { now, hasIntervals, cuts, clocks, where, inputs }: HeldAggregation): void {
   out.i64(now).u8(hasIntervals ? 1 : 0);
@@ -25,6 +26,18 @@ export function readHeld(input: ByteReader): HeldAggregation {
   };
 }
 
+export function writeMeters(out: ByteWriter, { range, now, patterns }: RawMeters): void {
+  writeList(out.i64(range.from).i64(range.to).i64(now), patterns, (pattern) => out.u32(pattern));
+}
+
+export function readMeters(input: ByteReader): RawMeters {
+  return {
+    range: { from: input.i64(), to: input.i64() },
+    now: input.i64(),
+    patterns: readList(input, 4, () => input.u32()),
+  };
+}
+
 function readClock(input: ByteReader): ClockSpec {
   const clock = { zone: input.text(), resolutionMs: input.u32(), ticksPerMs: input.u32() };
   if (clock.resolutionMs === 0 || clock.ticksPerMs === 0) input.fail("a clock has the resolution 0");
@@ -36,9 +49,10 @@ function writeHeldExpression(out: ByteWriter, expression: Expression): void {
   writeList(out, series, ({ text }) => out.text(text));
   writeExpression(out, expression);
   for (const { holding } of series)
-    writeOptional(out, holding, ({ kind, maxAge, rollover }) => {
+    writeOptional(out, holding, ({ kind, maxAge, rollover, maxRate }) => {
       writeChoice(out, HOLDINGS, kind);
       out.f64(maxAge).f64(rollover);
+      if (kind === "meter") writeOptional(out, maxRate, (rate) => out.f64(rate));
     });
 }
 
@@ -50,6 +64,7 @@ function readHeldExpression(input: ByteReader): Expression {
       maxAge: input.f64(),
       rollover: input.f64(),
     }));
-    return holding === undefined ? path : { ...path, holding };
+    const limit = holding?.kind === "meter" ? readOptional(input, () => ({ maxRate: input.f64() })) : undefined;
+    return holding === undefined ? path : { ...path, holding: { ...holding, ...limit } };
   });
 }

@@ -4,6 +4,12 @@ import type { FunctionEntries } from "./entry.ts";
 const maxAge = { kind: "number", isDuration: true, least: 1, default: "none" } as const;
 const rollover = { kind: "number", least: 1, default: "none" } as const;
 const HOLDS = { since: "heldValues", parameters: { maxAge }, positional: "maxAge" } as const;
+const METER = {
+  ...HOLDS,
+  since: "meters",
+  takes: [NUMBERS],
+  parameters: { maxAge, rollover, maxRate: { kind: "text", default: "none" } },
+} as const;
 
 /** Functions for which a value holds until the next one. They also read the last point before the time range. */
 export const HELD_FUNCTIONS = {
@@ -67,5 +73,22 @@ export const HELD_FUNCTIONS = {
     result: "DOUBLE",
     about: "`increase` per second of the window",
     example: "rate(s)",
+  },
+  consumption: {
+    ...METER,
+    kind: "aggregate",
+    number: 35,
+    reads: "steps",
+    result: "DOUBLE",
+    about: "what a meter has counted, without its wrong readings",
+    example: "consumption(s)",
+  },
+  meter_defect: {
+    ...METER,
+    kind: "held",
+    number: 1,
+    result: "TEXT",
+    about: "why `consumption` ignores a reading, or null",
+    example: "meter_defect(s)",
   },
 } as const satisfies FunctionEntries;

@@ -22,6 +22,7 @@ import type { Hold } from "../../functions/accumulator.ts";
 import type { TimelineSpec } from "../../held-model.ts";
 import { commonType } from "../common-type.ts";
 import { rowsPerBatch } from "../merge.ts";
+import type { ReportedSeries } from "../meters/reports.ts";
 import { HeldSeries } from "./held-series.ts";
 import { INSERTED, type InputRows, Timeline, type TimelineRows } from "./timeline.ts";
 
@@ -39,9 +40,11 @@ export interface HeldBatch extends ColumnBatch, Pick<TimelineRows, "sources"> {
 
 /** Returns the type of a series' output column. Throws SQL_SEMANTIC for a counter that is not a number. */
 export function heldType(name: string, type: SeriesType, holding: Holding | undefined): SeriesType {
-  if (holding?.kind !== "step") return type;
-  if (commonType(type, DataType.DOUBLE) !== undefined) return DataType.DOUBLE;
-  throw new RingtideError("SQL_SEMANTIC", `increase and rate need numbers, but ${name} is ${typeName(type)}`);
+  if (holding === undefined || holding.kind === "value") return type;
+  if (commonType(type, DataType.DOUBLE) !== undefined)
+    return holding.kind === "defect" ? DataType.TEXT : DataType.DOUBLE;
+  const functions = holding.kind === "step" ? "increase and rate" : "consumption and meter_defect";
+  throw new RingtideError("SQL_SEMANTIC", `${functions} need numbers, but ${name} is ${typeName(type)}`);
 }
 
 /**
@@ -59,7 +62,13 @@ export class HeldRows {
   #input: InputRows;
   #fromOffset = 0;
 
-  constructor(spec: TimelineSpec, types: readonly SeriesType[], columns: readonly HeldColumn[], charge: Hold) {
+  constructor(
+    spec: TimelineSpec,
+    types: readonly SeriesType[],
+    columns: readonly HeldColumn[],
+    charge: Hold,
+    seriesOf: (input: number) => ReportedSeries,
+  ) {
     const expiring = columns.flatMap(({ input, holding }) =>
       holding !== undefined && Number.isFinite(holding.maxAge) ? [{ input, maxAge: holding.maxAge }] : [],
     );
@@ -68,7 +77,11 @@ export class HeldRows {
     this.#from = spec.range.from;
     this.#outputs = columns.map(({ input, holding }) => ({
       input,
-      held: holding && new HeldSeries(holding, spec.now, charge),
+      // `MeterColumns` derives defects from the points.
+      held:
+        holding === undefined || holding.kind === "defect"
+          ? undefined
+          : new HeldSeries(holding, spec.now, charge, seriesOf(input)),
     }));
     this.#noRows = {
       times: { base: 0n, offsets: new Float64Array(0) },

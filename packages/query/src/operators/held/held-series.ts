@@ -17,6 +17,7 @@ import {
 } from "@ringtide/tsfile";
 import type { Hold } from "../../functions/accumulator.ts";
 import { doublesOf, halvesOf, remainderAt } from "../../functions/numbers.ts";
+import { type ReportedSeries, ResetCheck } from "../meters/reports.ts";
 import { INSERTED, type TimelineRows } from "./timeline.ts";
 
 /** Carries the last point of each slot from one batch to the next. */
@@ -24,18 +25,21 @@ export class HeldSeries {
   readonly #holding: Holding;
   readonly #now: bigint;
   readonly #charge: Hold;
+  readonly #resets: ResetCheck;
   readonly #values: (Value | undefined)[] = [];
   readonly #bases: bigint[] = [];
   readonly #offsets: number[] = [];
 
   /** `charge` is told the memory of the texts that are carried. */
-  constructor(holding: Holding, now: bigint, charge: Hold) {
+  constructor(holding: Holding, now: bigint, charge: Hold, series: ReportedSeries) {
+    this.#resets = new ResetCheck(series);
     this.#holding = holding;
     this.#now = now;
     this.#charge = charge;
   }
 
   reset(slot: number): void {
+    this.#resets.reset(slot);
     this.#carry(slot, undefined, 0n, Number.NEGATIVE_INFINITY);
   }
 
@@ -53,7 +57,13 @@ export class HeldSeries {
     const values = concatColumns([input, columnFromValues(input.type, carried)]);
     const found = this.#findRows(input, timeline);
     if (this.#holding.kind === "value") return takeColumn(values, found);
-    return stepsOf(values, found, timeline, this.#holding.rollover);
+    if (this.#holding.kind === "step") return stepsOf(values, found, timeline, this.#holding.rollover, this.#resets);
+    // A meter has 0 while a reading holds. Its amounts are added once later readings have confirmed them.
+    return {
+      type: DataType.DOUBLE,
+      values: new Float64Array(timeline.rows),
+      present: takeColumn(values, found).present,
+    };
   }
 
   /**
@@ -64,7 +74,7 @@ export class HeldSeries {
     const { maxAge } = this.#holding;
     const isCounter = this.#holding.kind === "step";
     // For an aggregate over time, a value has expired at its maximum age, whether or not another series has a point there.
-    const minLength = this.#holding.isOverTime === true ? 1 : 0;
+    const minLength = this.#holding.isOverTime === true || this.#holding.kind === "meter" ? 1 : 0;
     const { present } = input;
     const now = Number(this.#now - base);
     const none = rowsOf(input);
@@ -108,24 +118,35 @@ function textBytesOf(value: Value | undefined): number {
 }
 
 /** The step is 0 at a first point, and while a value holds. `rollover` is 0 for a counter that does not wrap around. */
-function stepsOf(column: Column, earlier: Uint32Array, { rows, sources }: TimelineRows, rollover: number): Column {
+function stepsOf(
+  column: Column,
+  earlier: Uint32Array,
+  { rows, sources, runs, times }: TimelineRows,
+  rollover: number,
+  resets: ResetCheck,
+): Column {
   const values = doublesOf(column);
   const halves = column.type === DataType.INT64 ? halvesOf(column.values) : undefined;
   const steps = new Float64Array(rows);
   const present = new Uint8Array(presenceBytes(rows));
-  for (let row = 0; row < rows; row++) {
-    const source = sources[row] as number;
-    const before = earlier[row] as number;
-    const isPoint = source !== INSERTED && hasBit(column.present, source);
-    const hasPrevious = hasBit(column.present, before);
-    if (isPoint || hasPrevious) setBit(present, row);
-    if (!isPoint || !hasPrevious) continue;
-    const value = values[source] as number;
-    // A double cannot hold a large INT64 counter, but it can hold its steps.
-    const previous = values[before] as number;
-    const remainder = halves === undefined ? 0 : remainderAt(halves, before);
-    const step = value - previous + (halves === undefined ? 0 : remainderAt(halves, source) - remainder);
-    steps[row] = step < 0 ? stepAfterDecrease(previous, remainder, value, rollover) : step;
+  for (let run = 0; run < runs.count; run++) {
+    const slot = runs.ids[run] as number;
+    let isOpen = resets.isOpen(slot);
+    for (let row = runs.from[run] as number, end = runs.to[run] as number; row < end; row++) {
+      const source = sources[row] as number;
+      const before = earlier[row] as number;
+      const isPoint = source !== INSERTED && hasBit(column.present, source);
+      const hasPrevious = hasBit(column.present, before);
+      if (isPoint || hasPrevious) setBit(present, row);
+      if (!isPoint || !hasPrevious) continue;
+      const value = values[source] as number;
+      // A double cannot hold a large INT64 counter, but it can hold its steps.
+      const previous = values[before] as number;
+      const remainder = halves === undefined ? 0 : remainderAt(halves, before);
+      const step = value - previous + (halves === undefined ? 0 : remainderAt(halves, source) - remainder);
+      steps[row] = step < 0 ? stepAfterDecrease(previous, remainder, value, rollover) : step;
+      if (isOpen || !(step >= 0)) isOpen = resets.add(slot, times.base, times.offsets[row] as number, previous, value);
+    }
   }
   return { type: DataType.DOUBLE, values: steps, present };
 }

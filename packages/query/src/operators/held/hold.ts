@@ -1,17 +1,25 @@
 /* The coordinator's step that replaces points with held values, in each partition. */
 
-import { type Column, type ColumnBatch, DataType, type SeriesType } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, columnAt, DataType, type SeriesType } from "@ringtide/tsfile";
 import type { QueryPacer } from "../../budget.ts";
-import { LENGTH_ITEM, POINT_ITEM } from "../../held-model.ts";
+import { splitLastNode } from "../../expressions/held.ts";
+import { isMeter, LENGTH_ITEM, POINT_ITEM } from "../../held-model.ts";
 import type { HoldStep, RowColumn, Rows } from "../../model.ts";
-import { type PartitionedBatch, PartitionList, partitioned, startOf } from "../../partitions.ts";
-import type { StepResources } from "../context.ts";
+import { mapBatches, type PartitionedBatch, PartitionList, partitioned, startOf } from "../../partitions.ts";
+import { valuesOfSet } from "../../set-batch.ts";
+import type { StepContext } from "../context.ts";
+import { MeterColumns } from "../meters/meter-columns.ts";
+import type { ReportedSeries } from "../meters/reports.ts";
 import type { Partition } from "../time-windows.ts";
 import { type HeldBatch, HeldRows, heldType } from "./held-rows.ts";
 import { INSERTED } from "./timeline.ts";
 
 /** Keeps the positions of the columns, and appends those of LENGTH_ITEM and POINT_ITEM. */
-export function holdValues(rows: Rows, { holdings, timeline }: HoldStep, { budget, pacer }: StepResources): Rows {
+export function holdValues(
+  rows: Rows,
+  { holdings, timeline }: HoldStep,
+  { budget, pacer, findings }: StepContext,
+): Rows {
   const outputs = rows.columns.map(({ item, isMissing }, input) => ({
     input,
     holding: isMissing === true ? undefined : holdings[item],
@@ -21,12 +29,45 @@ export function holdValues(rows: Rows, { holdings, timeline }: HoldStep, { budge
     ...column,
     type: heldType(column.key, column.type, outputs[at]?.holding),
   }));
-  const held = new HeldRows(timeline, types, outputs, (bytes) => budget.reserve(bytes));
+  const seriesOf = (input: number, partitionOf: (slot: number) => string): ReportedSeries => ({
+    findings,
+    nameOf: (slot) => {
+      const { parent, name } = splitLastNode(rows.columns[input]?.key ?? "");
+      return { device: parent === "" ? deviceOf(partitionOf(slot)) : parent.slice(0, -1), measurement: name };
+    },
+  });
+  const partitions: HeldPartitions = new HeldPartitions(
+    new HeldRows(
+      timeline,
+      types,
+      outputs,
+      (bytes) => budget.reserve(bytes),
+      (input) => seriesOf(input, (slot) => partitions.keyOf(slot)),
+    ),
+  );
+  const meterColumns = outputs.flatMap(({ input, holding }) =>
+    holding !== undefined && isMeter(holding)
+      ? { input, holding, seriesOf: (key: string) => seriesOf(input, () => key) }
+      : [],
+  );
+  const meters = holdings.some(isMeter) ? new MeterColumns(meterColumns, timeline, budget) : undefined;
+  const batches = heldBatches(meters?.readAhead(rows.batches) ?? rows.batches, partitions, pacer);
   return {
     ...rows,
     columns: [...columns, addedColumn(LENGTH_ITEM, DataType.DOUBLE), addedColumn(POINT_ITEM, DataType.BOOLEAN)],
-    batches: heldBatches(rows.batches, new HeldPartitions(held), pacer),
+    batches:
+      meters === undefined
+        ? batches
+        : mapBatches(batches, (batch) =>
+            batch.rows === 0 ? batch : meters.fill(partitioned(batch), columnAt(batch, columns.length)),
+          ),
   };
+}
+
+/** A partition is a device, or a tag set whose last value is the device. Those of a subquery may have none. */
+function deviceOf(partition: string): string {
+  const values = valuesOfSet(partition);
+  return values.findLast((value) => value.startsWith("root.")) ?? values.join(".");
 }
 
 function addedColumn(item: number, type: SeriesType): RowColumn {
@@ -63,6 +104,10 @@ class HeldPartitions {
 
   constructor(held: HeldRows) {
     this.#held = held;
+  }
+
+  keyOf(slot: number): string {
+    return this.#partitions.find((partition) => partition.slot === slot)?.key ?? "";
   }
 
   *add(batch: PartitionedBatch): Generator<PartitionedBatch> {

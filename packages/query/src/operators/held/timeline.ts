@@ -62,7 +62,7 @@ class ClockCuts {
 }
 
 /** The boundaries that all devices share, as offsets in one era. */
-class EraCuts {
+export class EraCuts {
   readonly base: bigint;
   /** Intervals cover [start, end). */
   readonly start: number;

@@ -1,13 +1,14 @@
 /* The function that a worker thread runs: the pipeline from the scan to the cells, for a part of a pass. */
 
 import { type Clock, type ComputeTask, RingtideError, type SharedFile, type TaskPorts } from "@ringtide/common";
-import { type ScanBatch, type TaskCounts, type TaskData, TaskReader, type TimeRange } from "@ringtide/engine";
+import { type TaskCounts, type TaskData, TaskReader, type TimeRange } from "@ringtide/engine";
 import { MemoryBudget, QueryPacer } from "../../budget.ts";
 import { type Finding, Findings } from "../../findings.ts";
 import type { AggregationState, CellBounds } from "../../operators/aggregation.ts";
 import { decodeFragment } from "../../wire/fragment.ts";
 import { type AggregatedShape, CellBuffer, gridOf } from "./cell-buffer.ts";
 import { heldInputsOf } from "./held-inputs.ts";
+import type { Surroundings } from "./held-scan.ts";
 import { scanDevices } from "./scan.ts";
 import { compileShape } from "./shapes.ts";
 
@@ -20,8 +21,8 @@ export interface AggregateInput {
   /** For each device, the position of its shape, and its partition. */
   readonly shapeOf: Uint32Array;
   readonly partitionOf: Uint32Array;
-  /** For held values, the last rows before the range. */
-  readonly earlier: readonly ScanBatch[] | undefined;
+  /** Set for held values. */
+  readonly surroundings: Surroundings | undefined;
   /** A flag shared with the caller. Setting it to 1 ends the task early. */
   readonly stop: Int32Array<SharedArrayBuffer>;
 }
@@ -45,7 +46,7 @@ export async function aggregateTask(
   { clock }: TaskPorts,
   files: readonly SharedFile[],
 ): Promise<AggregateOutput> {
-  const { range, partitionOf, earlier } = input;
+  const { range, partitionOf, surroundings } = input;
   const fragment = decodeFragment(input.fragment);
   const { signal } = new AbortController();
   const pacer = new TaskPacer(clock, signal, input.stop);
@@ -69,7 +70,7 @@ export async function aggregateTask(
     shapes,
     partitionOf,
     range,
-    earlier,
+    surroundings,
     ...buffer.hintsFor({ shapes, partitionOf }),
   };
   // The caller has charged the cells. Their texts may exceed one pass, but not the query's memory for each device.

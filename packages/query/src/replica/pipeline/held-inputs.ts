@@ -18,6 +18,11 @@ export interface PlainInput {
   readonly holding: Holding;
 }
 
+/** The argument of `consumption`, and its position among the inputs of the aggregates. */
+export interface MeterInput extends PlainInput {
+  readonly column: number;
+}
+
 const OWN_POINTS: Expression = { kind: "series", path: { text: OWN_SERIES, place: { offset: 0, length: 0 } } };
 
 export function heldInputsOf(
@@ -34,6 +39,9 @@ export class HeldInputs {
   readonly columns: HeldColumn[] = [];
   readonly filter: Program | undefined;
   readonly programs: Program[] = [];
+  readonly meters: MeterInput[] = [];
+  /** The positions of the series that `meters` read. */
+  readonly meterSeries: readonly number[];
   readonly calls: readonly AggregateCall[];
   readonly #fragment: Fragment;
   readonly #series: readonly ResolvedSeries[];
@@ -57,6 +65,7 @@ export class HeldInputs {
       const input = 2 * this.#inputOf(aggregate, inputs.get(item));
       return { name, type, inputs: entryOf(name).reads === "intervals" ? [input, input + 1] : [input] };
     });
+    this.meterSeries = [...new Set(this.meters.map(({ input }) => input))];
   }
 
   /** The types of the inputs of `calls`. Each argument is followed by the lengths of its intervals. */
@@ -81,6 +90,8 @@ export class HeldInputs {
     const holding = expression.kind === "series" ? expression.path.holding : undefined;
     if (holding !== undefined && commonType(program.type, DataType.DOUBLE) !== undefined)
       this.#plain.push({ input: series, holding });
+    if (holding?.kind === "meter" && operands[0] !== undefined)
+      this.meters.push({ input: series, holding, column: 2 * this.programs.length });
     this.#inputPlaces.set(key, this.programs.length);
     return this.programs.push(program) - 1;
   }

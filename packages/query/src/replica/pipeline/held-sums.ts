@@ -12,6 +12,7 @@ import type { TimelineSpec } from "../../held-model.ts";
 import { lowerBoundNear } from "../../operators/aggregation.ts";
 import { stepAfterDecrease } from "../../operators/held/held-series.ts";
 import { rowsPerBatch } from "../../operators/merge.ts";
+import { type ReportedSeries, ResetCheck } from "../../operators/meters/reports.ts";
 import { type WindowGrid, windowsOrRange } from "../../operators/window-grid.ts";
 import type { PlainInput } from "./held-inputs.ts";
 
@@ -49,10 +50,17 @@ export class HeldSums {
   readonly #covered: Float64Array;
 
   /** The slot of a device is its position in `devices`. */
-  constructor(inputs: readonly PlainInput[], devices: readonly number[], { range, windows, now }: TimelineSpec) {
+  constructor(
+    inputs: readonly PlainInput[],
+    devices: readonly number[],
+    { range, windows, now }: TimelineSpec,
+    seriesOf: (input: number) => ReportedSeries,
+  ) {
     const base = eraOf(range.from);
     this.#devices = devices;
-    this.#series = inputs.map((input) => new SeriesSums(input, devices.length, Number(now - base)));
+    this.#series = inputs.map(
+      (input) => new SeriesSums(input, devices.length, Number(now - base), seriesOf(input.input)),
+    );
     this.#base = base;
     this.#start = Number(range.from - base);
     this.#end = Math.min(Number(range.to + 1n - base), Number(now - base));
@@ -158,12 +166,14 @@ class SeriesSums {
   readonly #input: number;
   readonly #holding: Holding;
   readonly #now: number;
+  readonly #resets: ResetCheck;
   /** NaN before the first point, so that every comparison of its age is false. */
   readonly #times: Float64Array;
   readonly #values: Float64Array;
   readonly #remainders: Float64Array;
 
-  constructor({ input, holding }: PlainInput, slots: number, now: number) {
+  constructor({ input, holding }: PlainInput, slots: number, now: number, series: ReportedSeries) {
+    this.#resets = new ResetCheck(series);
     this.#input = input;
     this.#holding = holding;
     this.#now = now;
@@ -190,7 +200,8 @@ class SeriesSums {
     const points = batch === undefined ? NO_POINTS : this.#pointsOf(batch);
     const out = new NumberWriter(DataType.DOUBLE, count);
     const lengths = new Float64Array(count);
-    if (this.#holding.kind === "step") this.#addSteps(points, count, out);
+    if (this.#holding.kind === "step") this.#addSteps(points, batch?.times.base ?? 0n, count, out);
+    else if (this.#holding.kind === "meter") this.#addZeros(points, count, out);
     else this.#addMeans(points, out, lengths);
     return [out.column(), { type: DataType.DOUBLE, values: lengths, present: undefined }];
   }
@@ -236,7 +247,21 @@ class SeriesSums {
     }
   }
 
-  #addSteps({ offsets, values, present, halves }: Points, count: number, out: NumberWriter): void {
+  /** A meter has 0 while a reading holds. `MeterSums` adds its amounts. */
+  #addZeros({ offsets, present }: Points, count: number, out: NumberWriter): void {
+    for (let at = 0; at < count; at++) {
+      const slot = SEGMENTS.slots[at] as number;
+      const start = SEGMENTS.starts[at] as number;
+      const from = SEGMENTS.from[at] as number;
+      let row = (SEGMENTS.to[at] as number) - 1;
+      while (row >= from && !hasBit(present, row)) row--;
+      if (row >= from) this.#times[slot] = offsets[row] as number;
+      if (row >= from || (start - (this.#times[slot] as number) < this.#holding.maxAge && start < this.#now))
+        out.set(at, 0);
+    }
+  }
+
+  #addSteps({ offsets, values, present, halves }: Points, base: bigint, count: number, out: NumberWriter): void {
     const { maxAge, rollover } = this.#holding;
     for (let at = 0; at < count; at++) {
       const slot = SEGMENTS.slots[at] as number;
@@ -244,6 +269,7 @@ class SeriesSums {
       let since = this.#times[slot] as number;
       let previous = this.#values[slot] as number;
       let previousRemainder = this.#remainders[slot] as number;
+      let isOpen = this.#resets.isOpen(slot);
       let hasValue = start - since < maxAge && start < this.#now;
       let sum = 0;
       for (let row = SEGMENTS.from[at] as number, to = SEGMENTS.to[at] as number; row < to; row++) {
@@ -252,8 +278,10 @@ class SeriesSums {
         const value = values[row] as number;
         const remainder = halves === undefined || Math.abs(value) < 2 ** 53 ? 0 : remainderAt(halves, row);
         const step = value - previous + (remainder - previousRemainder);
-        if (time - since <= maxAge)
+        if (time - since <= maxAge) {
           sum += step < 0 ? stepAfterDecrease(previous, previousRemainder, value, rollover) : step;
+          if (isOpen || !(step >= 0)) isOpen = this.#resets.add(slot, base, time, previous, value);
+        }
         since = time;
         previous = value;
         previousRemainder = remainder;

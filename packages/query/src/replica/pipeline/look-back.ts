@@ -1,8 +1,10 @@
-/* Reads the last point of each series before a time, however long ago it was written. */
+/* Reads the last point of each series before a time, however long ago it was written, and the margins of meters. */
 
 import type { ScanBatch, ScannedSeries, ScanRequest, TimeRange } from "@ringtide/engine";
 import { columnAt, columnFromValues, type Value, valueAt } from "@ringtide/tsfile";
 import { rowsPerBatch } from "../../operators/merge.ts";
+import { type Readings, readingsOf } from "../../operators/meters/levels.ts";
+import { type Margin, STEADY_READINGS } from "../../operators/meters/margin.ts";
 import { intersectRanges, isEmptyRange } from "../../ranges.ts";
 import type { ScanContext } from "../resolve.ts";
 
@@ -12,14 +14,20 @@ const FILE_GROWTH = 4;
 const POINT_BYTES = 128;
 const MEMORY_PARTS = 8;
 
-/** A series of one device, and its latest point so far. */
+/** A series of one device, and its nearest point so far. */
 interface Search {
   readonly device: number;
   readonly series: number;
   base: bigint;
   offset: number;
   value: Value | undefined;
+  readonly margin: Margin | undefined;
+  /** The rows that the current scan has returned. */
+  rows: number;
 }
+
+/** Returns the margin to fill, if a series is a meter. */
+export type MarginOf = (device: number, series: number) => Margin | undefined;
 
 /** Like an ascending scan of rows, but of the points before `start`, it returns only the last one of each series. */
 export async function* scanWithLookBack(
@@ -34,21 +42,50 @@ export async function* scanWithLookBack(
 }
 
 /** Yields the last point of each series in the range, as ascending rows. The batches stay valid. */
-export async function* scanLastRows(context: ScanContext, request: ScanRequest): AsyncGenerator<ScanBatch> {
+export async function* scanLastRows(
+  context: ScanContext,
+  request: ScanRequest,
+  marginOf?: MarginOf,
+): AsyncGenerator<ScanBatch> {
   const { devices, seriesOf, range } = request;
   const maxSearches = context.budget.maxBytes / MEMORY_PARTS / POINT_BYTES;
   for (let device = 0; device < devices.length && !isEmptyRange(range); ) {
     const searches: Search[] = [];
     for (; device < devices.length && searches.length < maxSearches; device++)
       for (let series = 0; series < seriesOf(device).length; series++)
-        searches.push({ device, series, base: 0n, offset: 0, value: undefined });
-    await findLastPoints(context, request, searches);
+        searches.push({
+          device,
+          series,
+          base: 0n,
+          offset: 0,
+          value: undefined,
+          margin: marginOf?.(device, series),
+          rows: 0,
+        });
+    await findNearestPoints(context, { ...request, descending: true }, searches);
     for (const batch of batchesOf(searches, seriesOf)) yield batch;
   }
 }
 
+/** Fills the margins from the start of the range, or from its end if the request is descending. */
+export async function fillMargins(context: ScanContext, request: ScanRequest, marginOf: MarginOf): Promise<void> {
+  if (isEmptyRange(request.range)) return;
+  const searches: Search[] = [];
+  for (let device = 0; device < request.devices.length; device++)
+    for (let series = 0; series < request.seriesOf(device).length; series++) {
+      const margin = marginOf(device, series);
+      if (margin !== undefined)
+        searches.push({ device, series, base: 0n, offset: 0, value: undefined, margin, rows: 0 });
+    }
+  await findNearestPoints(context, request, searches);
+}
+
+function isOpen({ value, margin }: Search): boolean {
+  return margin === undefined ? value === undefined : !margin.isComplete;
+}
+
 /** Each series is scanned by itself, so that a rare one does not cost all later points of a frequent one. */
-async function findLastPoints(
+async function findNearestPoints(
   { reader, signal }: ScanContext,
   request: ScanRequest,
   all: readonly Search[],
@@ -67,31 +104,65 @@ async function findLastPoints(
   // The engine looks up a list of devices only once.
   const isSameList = all.length === request.devices.length && all.every(({ device }, at) => device === at);
   const devices = isSameList ? request.devices : all.map(({ device }) => request.devices[device] as string);
-  for (const range of roundsOf(request.range, reader.fileStarts?.(request.range) ?? [])) {
-    if (all.every(({ value }) => value !== undefined)) return;
+  const { descending } = request;
+  const scan = async (range: TimeRange, maxRows: number | undefined, minRows: number): Promise<void> => {
+    const isNeeded = (search: Search): boolean => search.rows >= minRows && isOpen(search);
+    if (!all.some(isNeeded)) return;
     const batches = reader.scan({
       devices,
       seriesOf: (at) => singles[at] as readonly ScannedSeries[],
-      needsDevice: (at) => all[at]?.value === undefined,
+      needsDevice: (at) => isNeeded(all[at] as Search),
       range,
-      descending: true,
-      maxRows: 1,
+      descending,
+      maxRows,
       signal,
     }) as AsyncGenerator<ScanBatch>;
-    for await (const batch of batches)
-      for (let run = 0; run < batch.runs.count; run++) {
-        const search = all[batch.runs.ids[run] as number] as Search;
-        if (search.value !== undefined) continue;
-        const row = batch.runs.from[run] as number;
-        search.base = batch.times.base;
-        search.offset = batch.times.offsets[row] as number;
-        search.value = valueAt(columnAt(batch, 0), row) as Value;
-      }
+    for await (const batch of batches) addPoints(batch, all);
+  };
+  const hasMargins = all.some(({ margin }) => margin !== undefined);
+  const fileStarts = reader.fileStarts?.(request.range) ?? [];
+  for (const range of (descending === true ? roundsBackward : roundsForward)(request.range, fileStarts)) {
+    for (const search of all) search.rows = 0;
+    await scan(range, hasMargins ? STEADY_READINGS : 1, 0);
+    // A meter that is idle or has defects needs more readings.
+    if (hasMargins) await scan(range, undefined, STEADY_READINGS);
+    if (!all.some(isOpen)) return;
   }
 }
 
+function addPoints(batch: ScanBatch, searches: readonly Search[]): void {
+  const { runs, times } = batch;
+  let readings: Readings | undefined;
+  for (let run = 0; run < runs.count; run++) {
+    const search = searches[runs.ids[run] as number] as Search;
+    const row = runs.from[run] as number;
+    const end = runs.to[run] as number;
+    search.rows += end - row;
+    if (search.margin?.isComplete === false) {
+      readings ??= readingsOf(columnAt(batch, 0), times, search.margin.base, runs);
+      search.margin.add(readings, row, end);
+    }
+    if (search.value !== undefined) continue;
+    search.base = times.base;
+    search.offset = times.offsets[row] as number;
+    search.value = valueAt(columnAt(batch, 0), row) as Value;
+  }
+}
+
+/** Divides the range from its start, so that newer files are opened only if a series needs them. */
+function* roundsForward({ from, to }: TimeRange, fileStarts: readonly bigint[]): Generator<TimeRange> {
+  const starts = Array.from(new Set(fileStarts.filter((start) => start > from))).sort((a, b) => Number(a - b));
+  let start = from;
+  for (let files = 1; files <= starts.length; files *= FILE_GROWTH) {
+    const next = starts[files - 1] as bigint;
+    yield { from: start, to: next - 1n };
+    start = next;
+  }
+  yield { from: start, to };
+}
+
 /** Divides the range from its end backward, so that older files are opened only if a series needs them. */
-function* roundsOf({ from, to }: TimeRange, fileStarts: readonly bigint[]): Generator<TimeRange> {
+function* roundsBackward({ from, to }: TimeRange, fileStarts: readonly bigint[]): Generator<TimeRange> {
   const starts = Array.from(new Set(fileStarts)).sort((a, b) => Number(b - a));
   let end = to;
   for (let files = 1; files < starts.length && (starts[files - 1] as bigint) > from; files *= FILE_GROWTH) {

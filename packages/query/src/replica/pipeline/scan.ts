@@ -14,8 +14,9 @@ import {
 import { projectColumns } from "../../columns.ts";
 import { mergeByTime } from "../../operators/merge.ts";
 import type { ReplicaContext, ScanContext } from "../resolve.ts";
-import { scanHeld } from "./held-scan.ts";
+import { type Surroundings, scanHeld } from "./held-scan.ts";
 import { scanWithLookBack } from "./look-back.ts";
+import { scanWithMargins } from "./meter-margins.ts";
 import { addRowMarker, forRowMarker } from "./row-marker.ts";
 import type { AlignedDevices, FilteredBatch, Shape, TagLookup } from "./shapes.ts";
 
@@ -27,15 +28,16 @@ export interface DeviceScan
   readonly shapes: readonly Shape[];
   readonly tagOf?: TagLookup | undefined;
   /** See `HeldScan`. */
-  readonly earlier?: readonly ScanBatch[] | undefined;
+  readonly surroundings?: Surroundings | undefined;
 }
 
 /** Yields the rows that pass the filter, with a column for each selected series. See `EngineReader.scan`. */
 export function scanDevices(context: ScanContext, scan: DeviceScan): AsyncGenerator<FilteredBatch | StatisticsBatch> {
-  const { held, onlyLastBefore, pathTags } = context.fragment;
+  const { held, onlyLastBefore, meters, pathTags } = context.fragment;
   if (held !== undefined) return scanHeld(context, scan, held);
   const { aligned, filter } = scan.shapes[0] ?? {};
   const request = requestOf(context, scan);
+  if (meters !== undefined && aligned === undefined) return scanWithMargins(context, request, scan.shapes, meters);
   if (onlyLastBefore !== undefined && aligned === undefined) return scanWithLookBack(context, request, onlyLastBefore);
   const stored = aligned === undefined ? context.reader.scan(request) : alignByTime(context, aligned, request);
   const batches = pathTags?.rowMarker === undefined ? stored : addRowMarker(stored, scan.shapes, request.statistics);

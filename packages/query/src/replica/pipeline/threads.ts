@@ -3,11 +3,10 @@
 import { RingtideError } from "@ringtide/common";
 import type { ScanPart, ScanTask } from "@ringtide/engine";
 import { throwIfAborted } from "../../budget.ts";
-import { batchBytes } from "../../columns.ts";
 import type { FragmentThreads, ReplicaContext } from "../resolve.ts";
 import { AGGREGATE_TASK, type AggregateInput, type AggregateOutput } from "./aggregate-task.ts";
 import type { AggregatedShape, CellBuffer, CellOwners } from "./cell-buffer.ts";
-import { rowsBefore } from "./held-scan.ts";
+import { readSurroundings } from "./held-scan.ts";
 import { type DeviceScan, requestOf } from "./scan.ts";
 
 /** The cost of returning one window of one series from a thread, in decoded values. */
@@ -128,10 +127,10 @@ async function runParts(
       }
       const { input, shapes, resultBytes } = describeTask(scan, buffer);
       if (resultBytes === 0) continue;
-      const earlier = context.fragment.held && (await Array.fromAsync(rowsBefore(context, requestOf(context, scan))));
-      const earlierBytes = earlier?.reduce((sum, batch) => sum + batchBytes(batch), 0) ?? 0;
+      const surroundings =
+        context.fragment.held && (await readSurroundings(context, requestOf(context, scan), scan.shapes));
       // The size is an estimate. Fractions would leave a rounding error in the memory that all queries share.
-      const bytes = READ_BYTES + Math.ceil(task.sizeBytes) + earlierBytes + resultBytes;
+      const bytes = READ_BYTES + Math.ceil(task.sizeBytes) + (surroundings?.sizeBytes ?? 0) + resultBytes;
       const mayStart = (): boolean => running.length < TASKS_PER_THREAD * threads.count && budget.hasRoomForTask(bytes);
       while (running.length > 0 && !mayStart()) await mergeFirst();
       throwIfAborted(signal);
@@ -139,7 +138,7 @@ async function runParts(
       const output = task.run((data, files) => {
         // A signal of its own for each task: Node.js warns about more than ten listeners on one.
         const options = { transfer: [data.bytes.buffer], files, signal: AbortSignal.any([queued.signal]) };
-        return threads.compute.run(AGGREGATE_TASK, { ...input, fragment, data, earlier, stop }, options);
+        return threads.compute.run(AGGREGATE_TASK, { ...input, fragment, data, surroundings, stop }, options);
       });
       // A failure is thrown when it is the task's turn.
       output.catch(() => undefined);
@@ -166,7 +165,7 @@ function scanOfPart(all: AggregatedScan, { devices, range }: ScanPart): Aggregat
 }
 
 interface TaskDescription {
-  readonly input: Omit<AggregateInput, "fragment" | "data" | "earlier" | "stop">;
+  readonly input: Omit<AggregateInput, "fragment" | "data" | "surroundings" | "stop">;
   readonly shapes: readonly AggregatedShape[];
   /** An upper bound. It is 0 if the pass needs none of the task's cells. */
   readonly resultBytes: number;

@@ -1,0 +1,221 @@
+/*
+ * Computes the columns of `consumption` and `meter_defect` in the coordinator's step `hold`. The result for a row depends
+ * on later readings, so input batches wait until their meters have decided.
+ */
+
+import type { TimeRange } from "@ringtide/engine";
+import type { Holding } from "@ringtide/sql";
+import { type Column, type ColumnBatch, columnAt, columnFromValues, DataType, hasBit } from "@ringtide/tsfile";
+import type { MemoryBudget } from "../../budget.ts";
+import { batchBytes } from "../../columns.ts";
+import { doublesOf } from "../../functions/numbers.ts";
+import type { TimelineSpec } from "../../held-model.ts";
+import { filterPartitions, type PartitionedBatch, partitioned, startOf } from "../../partitions.ts";
+import { meterBase, readingsOf } from "./levels.ts";
+import { Meter, type MeterSink } from "./meter.ts";
+import { MeterReports, type ReportedSeries } from "./reports.ts";
+import { DEFECTS, INVALID } from "./rules.ts";
+
+export interface MeterColumn {
+  readonly input: number;
+  readonly holding: Holding;
+  seriesOf(partition: string): ReportedSeries;
+}
+
+/** The numbers in a span: its start, its end, and an amount or a defect. */
+const SPAN = 3;
+
+/** Keeps the steps or the defects of one meter until rows ask for them, which they must do in time order. */
+class MeterSpans implements MeterSink {
+  readonly meter: Meter;
+  readonly #reports: MeterReports;
+  readonly #listsDefects: boolean;
+  readonly #spans: number[] = [];
+  #next = 0;
+
+  constructor(holding: Holding, reports: MeterReports) {
+    this.meter = new Meter(holding, this, reports.start, reports.end);
+    this.#reports = reports;
+    this.#listsDefects = holding.kind === "defect";
+  }
+
+  boundaryAfter(time: number): number {
+    return time;
+  }
+
+  step(start: number, end: number, amount: number): void {
+    if (!this.#listsDefects) this.#add(start, end, amount);
+  }
+
+  defect(defect: number, first: number, last: number, count: number): void {
+    if (this.#listsDefects) this.#add(first, last, defect);
+    else this.#reports.addDefect(0, defect, first, last, count);
+  }
+
+  amountIn(from: number, to: number): number {
+    const spans = this.#spans;
+    let sum = 0;
+    for (let at = this.#seek(from); at < spans.length && (spans[at] as number) < to; at += SPAN) {
+      const start = spans[at] as number;
+      const end = spans[at + 1] as number;
+      const overlap = Math.min(end, to) - Math.max(start, from);
+      if (overlap > 0) sum += (spans[at + 2] as number) * (overlap / (end - start));
+    }
+    return sum;
+  }
+
+  defectAt(time: number): string | undefined {
+    const spans = this.#spans;
+    const at = this.#seek(time);
+    return at < spans.length && (spans[at] as number) <= time ? DEFECTS[spans[at + 2] as number] : undefined;
+  }
+
+  #add(start: number, end: number, value: number): void {
+    if (end >= this.#reports.start && start < this.#reports.end) this.#spans.push(start, end, value);
+  }
+
+  /** Returns the position of the first span that ends at or after a time. */
+  #seek(time: number): number {
+    const spans = this.#spans;
+    while (this.#next < spans.length && (spans[this.#next + 1] as number) < time) this.#next += SPAN;
+    if (2 * this.#next > spans.length) {
+      spans.splice(0, this.#next);
+      this.#next = 0;
+    }
+    return this.#next;
+  }
+}
+
+interface PartitionMeters {
+  readonly key: string;
+  /** By column. */
+  readonly spans: readonly MeterSpans[];
+}
+
+interface WaitingBatch {
+  readonly batch: PartitionedBatch;
+  readonly partitions: readonly PartitionMeters[];
+  readonly bytes: number;
+}
+
+export class MeterColumns {
+  readonly #columns: readonly MeterColumn[];
+  readonly #range: TimeRange;
+  readonly #base: bigint;
+  readonly #budget: MemoryBudget;
+  readonly #waiting: WaitingBatch[] = [];
+  /** The partition whose readings are arriving. */
+  #current: PartitionMeters | undefined;
+  /** The partitions that `fill` may see: those of the last released batch, and the one before them. */
+  #released = new Map<string, PartitionMeters>();
+
+  constructor(columns: readonly MeterColumn[], { range, now }: TimelineSpec, budget: MemoryBudget) {
+    this.#columns = columns;
+    this.#range = range;
+    this.#base = meterBase(range, now);
+    this.#budget = budget;
+  }
+
+  /** Yields the same batches without the rows after the range, each once `fill` can compute its rows. */
+  async *readAhead(batches: AsyncIterable<ColumnBatch>): AsyncGenerator<PartitionedBatch> {
+    for await (const batch of batches) {
+      this.#add(partitioned(batch));
+      yield* this.#release();
+    }
+    this.#finishPartition();
+    yield* this.#release();
+  }
+
+  /** Replaces the placeholders in rows of held values. */
+  fill(batch: PartitionedBatch, lengths: Column): PartitionedBatch {
+    const columns = [...batch.columns];
+    for (const [at, { input, holding }] of this.#columns.entries()) {
+      const spans = batch.partitions.map((key) => this.#released.get(key)?.spans[at] as MeterSpans);
+      const column = columnAt(batch, input);
+      columns[input] =
+        holding.kind === "defect"
+          ? this.#defects(batch, spans, column)
+          : { type: DataType.DOUBLE, values: this.#amounts(batch, spans, doublesOf(lengths)), present: column.present };
+    }
+    return { ...batch, columns };
+  }
+
+  #amounts(batch: PartitionedBatch, ofPartitions: readonly MeterSpans[], lengths: Float64Array): Float64Array {
+    const shift = Number(batch.times.base - this.#base);
+    const amounts = new Float64Array(batch.rows);
+    for (const [at, spans] of ofPartitions.entries())
+      for (let row = startOf(batch, at); row < (batch.ends[at] as number); row++) {
+        const offset = batch.times.offsets[row] as number;
+        amounts[row] = spans.amountIn(offset + shift, offset + (lengths[row] as number) + shift);
+      }
+    return amounts;
+  }
+
+  #defects(batch: PartitionedBatch, ofPartitions: readonly MeterSpans[], points: Column): Column {
+    const { offsets, shift, values, present } = readingsOf(points, batch.times, this.#base);
+    const defects = new Array<string | undefined>(batch.rows).fill(undefined);
+    for (const [at, spans] of ofPartitions.entries())
+      for (let row = startOf(batch, at); row < (batch.ends[at] as number); row++) {
+        if (!hasBit(present, row)) continue;
+        defects[row] = Number.isFinite(values[row])
+          ? spans.defectAt((offsets[row] as number) + shift)
+          : DEFECTS[INVALID];
+      }
+    return columnFromValues(DataType.TEXT, defects);
+  }
+
+  #add(all: PartitionedBatch): void {
+    const columns = all.rows === 0 ? [] : this.#columns;
+    const readings = columns.map(({ input }) => readingsOf(columnAt(all, input), all.times, this.#base));
+    const previous = this.#current;
+    const partitions = all.partitions.map((key, at) => {
+      const partition = this.#current?.key === key ? this.#current : this.#beginPartition(key);
+      for (const [column, own] of readings.entries())
+        partition.spans[column]?.meter.add(own, startOf(all, at), all.ends[at] as number);
+      return partition;
+    });
+    const batch = this.#withinRange(all);
+    if (batch.rows === 0 && this.#current === previous) return;
+    const bytes = batchBytes(batch) + 8 * SPAN * batch.rows * columns.length;
+    this.#budget.reserve(bytes);
+    this.#waiting.push({ batch, bytes, partitions: previous === undefined ? partitions : [previous, ...partitions] });
+  }
+
+  #withinRange(batch: PartitionedBatch): PartitionedBatch {
+    if (batch.rows === 0) return batch;
+    const { base, offsets } = batch.times;
+    const last = Number(this.#range.to - base);
+    if (batch.ends.every((end) => end === 0 || (offsets[end - 1] as number) <= last)) return batch;
+    const mask = new Uint8Array(batch.rows).map((_, row) => Number((offsets[row] as number) <= last));
+    return filterPartitions(batch, mask);
+  }
+
+  #beginPartition(key: string): PartitionMeters {
+    this.#finishPartition();
+    const spans = this.#columns.map(
+      (column) => new MeterSpans(column.holding, new MeterReports(column.seriesOf(key), this.#range, this.#base)),
+    );
+    this.#current = { key, spans };
+    return this.#current;
+  }
+
+  #finishPartition(): void {
+    for (const { meter } of this.#current?.spans ?? []) meter.finish();
+  }
+
+  *#release(): Generator<PartitionedBatch> {
+    for (let next = this.#waiting[0]; next !== undefined && this.#isDecided(next); next = this.#waiting[0]) {
+      this.#waiting.shift();
+      this.#budget.release(next.bytes);
+      this.#released = new Map(next.partitions.map((partition) => [partition.key, partition]));
+      yield next.batch;
+    }
+  }
+
+  /** Only the last partition of a batch can still get readings. */
+  #isDecided({ batch, partitions }: WaitingBatch): boolean {
+    if (startOf(batch, batch.partitions.length - 1) === batch.rows) return true;
+    const time = (batch.times.offsets[batch.rows - 1] as number) + Number(batch.times.base - this.#base);
+    return (partitions.at(-1) as PartitionMeters).spans.every(({ meter }) => meter.decidedUntil >= time);
+  }
+}

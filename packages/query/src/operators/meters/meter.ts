@@ -1,0 +1,200 @@
+/*
+ * Turns the readings of one meter into steps. Ordinary steps count as they are. The rules run only on a section: unusual
+ * steps with their neighbors, up to where the meter is steady again. Undecided levels wait for the next readings.
+ */
+
+import type { Holding } from "@ringtide/sql";
+import { isOrdinaryStep, Levels, NEIGHBORS, type PackedLevels, REACH, type Readings, STEADY_STEPS } from "./levels.ts";
+import { ACCEPTED, DROP, GAP, INVALID, JUMP, MeterRules } from "./rules.ts";
+
+/** Receives a meter's results in time order. */
+export interface MeterSink {
+  /** The steps between `time` and the returned time may be passed as one. */
+  boundaryAfter(time: number): number;
+  /** The meter has counted a positive amount in [start, end). */
+  step(start: number, end: number, amount: number): void;
+  /** `count` readings in [first, last] have a defect, which is a position in DEFECTS. */
+  defect(defect: number, first: number, last: number, count: number): void;
+}
+
+const CHUNK_ROWS = 1024;
+/** Of a longer section, the part that later levels cannot affect is decided without waiting for its end. */
+const MAX_WAITING_LEVELS = 3 * REACH;
+/** A meter packs its levels before any pause, so all queries of a thread share these arrays. */
+const LEVELS = new Levels(MAX_WAITING_LEVELS + CHUNK_ROWS);
+const RULES = new MeterRules(LEVELS);
+
+export class Meter {
+  /** All steps and defects up to this time have been passed on. */
+  decidedUntil: number = Number.POSITIVE_INFINITY;
+  /** The earliest time whose consumption may depend on the readings in [start, end). */
+  revisedFrom: number = Number.POSITIVE_INFINITY;
+  readonly #holding: Holding;
+  readonly #sink: MeterSink;
+  readonly #start: number;
+  readonly #end: number;
+  #waiting: PackedLevels;
+  /** The last level whose step has been passed on. */
+  #done = 0;
+
+  /** `before` has the levels that precede the first readings. */
+  constructor(holding: Holding, sink: MeterSink, start: number, end: number, before: PackedLevels = []) {
+    this.#holding = holding;
+    this.#sink = sink;
+    this.#start = start;
+    this.#end = end;
+    this.#waiting = before;
+  }
+
+  add(readings: Readings, from: number, to: number): void {
+    for (let row = from; row < to; row += CHUNK_ROWS) {
+      this.#load();
+      LEVELS.addReadings(readings, row, Math.min(to, row + CHUNK_ROWS));
+      if (LEVELS.length === 0) continue;
+      const kept = this.#decide(false);
+      this.#waiting = LEVELS.pack(kept, LEVELS.length);
+      this.#done -= kept;
+    }
+  }
+
+  /** `after` has the levels that follow the last readings. */
+  finish(after: PackedLevels = []): void {
+    this.#load();
+    LEVELS.addPacked(after);
+    if (LEVELS.length > 0) this.#decide(true);
+    this.#waiting = [];
+    this.decidedUntil = Number.POSITIVE_INFINITY;
+  }
+
+  #load(): void {
+    LEVELS.length = 0;
+    LEVELS.addPacked(this.#waiting);
+  }
+
+  /** Passes on the steps that later readings cannot change, and returns the first level that is still needed. */
+  #decide(isFinal: boolean): number {
+    const last = LEVELS.length - 1;
+    if (this.#done === 0) this.decidedUntil = LEVELS.lasts[0] as number;
+    if (this.#done === 0 && (last > 0 || isFinal) && Number.isNaN(LEVELS.values[0])) this.#ignore(0, INVALID);
+    for (let first = 0; ; ) {
+      const unusual = nextUnusualStep(first);
+      if (unusual > last && isFinal) first = last;
+      else first = sectionStart(first, unusual);
+      this.#passOrdinary(first);
+      if (unusual > last) return first;
+      const end = sectionEnd(unusual) ?? (isFinal ? last : undefined);
+      if (end === undefined) {
+        if (last - first < MAX_WAITING_LEVELS) return first;
+        this.#passSection(first, last, last - REACH);
+        return last - 2 * REACH;
+      }
+      this.#passSection(first, end, end);
+      first = end;
+    }
+  }
+
+  #passOrdinary(until: number): void {
+    const { firsts, lasts, values } = LEVELS;
+    const { maxAge, maxRate } = this.#holding;
+    const hasLimits = maxRate !== undefined || Number.isFinite(maxAge);
+    if (until <= this.#done) return;
+    for (let from = this.#done, to = from + 1; to <= until; from = to++) {
+      const amount = (values[to] as number) - (values[from] as number);
+      this.#noteRevision(from, to, to);
+      if (hasLimits && this.#rejects(from, to, amount)) continue;
+      const boundary = this.#sink.boundaryAfter(lasts[from] as number);
+      while (to < until && (firsts[to + 1] as number) < boundary) {
+        if (hasLimits && this.#defectOf(to, to + 1, (values[to + 1] as number) - (values[to] as number)) !== ACCEPTED)
+          break;
+        to++;
+      }
+      this.#sink.step(lasts[from] as number, firsts[to] as number, (values[to] as number) - (values[from] as number));
+    }
+    this.#done = until;
+    this.decidedUntil = lasts[until] as number;
+  }
+
+  /** Applies the rules to the levels [first, last], and passes on the results up to the level `until`. */
+  #passSection(first: number, last: number, until: number): void {
+    const { values, lasts } = LEVELS;
+    RULES.mark(first, last);
+    for (let to = this.#done + 1; to <= until; to++) {
+      const from = RULES.acceptedBefore(to);
+      if (RULES.marks[to] !== ACCEPTED) this.#ignore(to, RULES.marks[to] as number);
+      else if (from >= 0) {
+        // Ordinary steps count too: they may have been taken for a spike before the neighbors were known.
+        this.#noteRevision(from, to, Math.min(last, to + NEIGHBORS));
+        this.#passStep(from, to, (values[to] as number) - (values[from] as number));
+      } else if (to > first + 1 || LEVELS.isLong(first)) this.#reject(to, GAP);
+    }
+    this.#done = until;
+    const accepted = RULES.acceptedBefore(until + 1);
+    this.decidedUntil = lasts[accepted < 0 || until === last ? until : accepted] as number;
+  }
+
+  #passStep(from: number, to: number, difference: number): void {
+    const amount = difference < 0 ? RULES.amountOfDecrease(from, to, this.#holding) : difference;
+    if (Number.isNaN(amount)) this.#reject(to, DROP);
+    else if (difference > 0 && this.#holding.maxRate === undefined && RULES.isJump(from, to)) this.#reject(to, JUMP);
+    else if (amount > 0 && !this.#rejects(from, to, amount))
+      this.#sink.step(LEVELS.lasts[from] as number, LEVELS.firsts[to] as number, amount);
+  }
+
+  /** Checks a step against the options. */
+  #defectOf(from: number, to: number, amount: number): number {
+    const { maxAge, maxRate } = this.#holding;
+    if (LEVELS.gap(from, to) > maxAge) return GAP;
+    return maxRate !== undefined && amount > maxRate * LEVELS.elapsed(from, to) ? JUMP : ACCEPTED;
+  }
+
+  #rejects(from: number, to: number, amount: number): boolean {
+    const defect = this.#defectOf(from, to, amount);
+    if (defect !== ACCEPTED) this.#reject(to, defect);
+    return defect !== ACCEPTED;
+  }
+
+  /** Reports that the step to a level does not count. */
+  #reject(level: number, defect: number): void {
+    const time = LEVELS.firsts[level] as number;
+    this.#sink.defect(defect, time, time, 1);
+  }
+
+  #ignore(level: number, defect: number): void {
+    const { firsts, lasts, counts } = LEVELS;
+    this.#sink.defect(defect, firsts[level] as number, lasts[level] as number, counts[level] as number);
+  }
+
+  /** The step that begins at `from` depends on the levels [to, last]. */
+  #noteRevision(from: number, to: number, last: number): void {
+    const { firsts, lasts } = LEVELS;
+    if ((lasts[from] as number) >= this.revisedFrom) return;
+    for (let level = to; level <= last; level++)
+      if ((firsts[level] as number) >= this.#start && (firsts[level] as number) < this.#end)
+        this.revisedFrom = lasts[from] as number;
+  }
+}
+
+/** Returns the first level after `from` that no ordinary step leads to, or the number of levels. */
+function nextUnusualStep(from: number): number {
+  const { values, length } = LEVELS;
+  let level = from + 1;
+  while (level < length && isOrdinaryStep(values[level - 1] as number, values[level] as number)) level++;
+  return level;
+}
+
+function sectionStart(earliest: number, unusual: number): number {
+  let level = unusual - 1;
+  while (level > Math.max(earliest, unusual - 1 - NEIGHBORS) && !LEVELS.isLong(level)) level--;
+  return level;
+}
+
+/** Returns undefined if the section may continue after the last level. */
+function sectionEnd(unusual: number): number | undefined {
+  const { values, length } = LEVELS;
+  for (let level = unusual, steady = 0; level < length; level++) {
+    steady = isOrdinaryStep(values[level - 1] as number, values[level] as number) ? steady + 1 : 0;
+    if (steady === STEADY_STEPS) return level - NEIGHBORS;
+    if (LEVELS.isLong(level)) return level;
+  }
+  return undefined;
+}

@@ -1,0 +1,98 @@
+/* What counters and meters report for the notes of a result. */
+
+import type { TimeRange } from "@ringtide/engine";
+import type { Finding, Findings } from "../../findings.ts";
+
+/** Its values are a position in DEFECTS, and the number of readings. */
+export const METER_DEFECT = "meter defect";
+/** Its time is the earliest one whose consumption depends on readings within the query's range. It has no note. */
+export const METER_REVISION = "meter revision";
+/** Its values are the reading before a decrease, and the next one. */
+export const DOUBTFUL_RESET = "doubtful reset";
+
+/** One column of several devices, each of which has a slot. */
+export interface ReportedSeries {
+  readonly findings: Findings;
+  nameOf(slot: number): Pick<Finding, "device" | "measurement">;
+}
+
+export class MeterReports {
+  /** The query's range is [start, end) in the time of meters. */
+  readonly start: number;
+  readonly end: number;
+  readonly #series: ReportedSeries;
+  readonly #base: bigint;
+
+  constructor(series: ReportedSeries, { from, to }: TimeRange, base: bigint) {
+    this.start = Number(from - base);
+    this.end = Number(to + 1n - base);
+    this.#series = series;
+    this.#base = base;
+  }
+
+  addDefect(slot: number, defect: number, first: number, last: number, count: number): void {
+    if (last >= this.start && first < this.end && this.#series.findings.hasRoomFor(METER_DEFECT))
+      this.#add(METER_DEFECT, slot, first, [defect, count]);
+  }
+
+  addRevision(slot: number, time: number): void {
+    if (time < this.start) this.#add(METER_REVISION, slot, time, []);
+  }
+
+  #add(kind: string, slot: number, time: number, values: readonly number[]): void {
+    this.#series.findings.add({ kind, ...this.#series.nameOf(slot), time: this.#base + BigInt(time), values });
+  }
+}
+
+/** A counter that has really been reset is below this fraction of its earlier value, also after its next step. */
+const NEARLY = 0.9;
+/** It is also within this many steps of 0. */
+const MAX_STEPS_SINCE_RESET = 30;
+/** A smaller count may be reached again in one step. */
+const MIN_COUNT = 10;
+
+/** Finds the decreases that `increase` takes for resets, although they look like the defects of a meter. */
+export class ResetCheck {
+  readonly #series: ReportedSeries;
+  /** For each slot whose last change was a decrease, the value before it. Otherwise NaN. */
+  readonly #before: number[] = [];
+  readonly #bases: bigint[] = [];
+  readonly #offsets: number[] = [];
+
+  constructor(series: ReportedSeries) {
+    this.#series = series;
+  }
+
+  reset(slot: number): void {
+    this.#before[slot] = Number.NaN;
+  }
+
+  /** True if the next increase must be passed to `add` too. */
+  isOpen(slot: number): boolean {
+    return !Number.isNaN(this.#before[slot] ?? Number.NaN);
+  }
+
+  /** Takes each step that is negative or NaN. Returns `isOpen`. */
+  add(slot: number, base: bigint, offset: number, previous: number, value: number): boolean {
+    const before = this.#before[slot] ?? Number.NaN;
+    if (value === previous || Number.isNaN(previous)) return this.isOpen(slot);
+    this.reset(slot);
+    if (value > previous) {
+      const hasReturned = before >= MIN_COUNT && value >= NEARLY * before && NEARLY * value <= before;
+      if (hasReturned || previous > MAX_STEPS_SINCE_RESET * (value - previous)) this.#report(slot, before, previous);
+      return false;
+    }
+    this.#bases[slot] = base;
+    this.#offsets[slot] = offset;
+    if (value >= 0 && value < NEARLY * previous) this.#before[slot] = previous;
+    else this.#report(slot, previous, value);
+    return this.isOpen(slot);
+  }
+
+  #report(slot: number, before: number, after: number): void {
+    const { findings } = this.#series;
+    if (!findings.hasRoomFor(DOUBTFUL_RESET)) return;
+    const time = (this.#bases[slot] as bigint) + BigInt(this.#offsets[slot] as number);
+    findings.add({ kind: DOUBTFUL_RESET, ...this.#series.nameOf(slot), time, values: [before, after] });
+  }
+}
