@@ -46,6 +46,7 @@ export class MeterReports {
 
 /** A counter that has really been reset is below this fraction of its earlier value, also after its next step. */
 const NEARLY = 0.9;
+const VERY_NEARLY = 0.999;
 /** It is also within this many steps of 0. */
 const MAX_STEPS_SINCE_RESET = 30;
 /** A smaller count may be reached again in one step. */
@@ -54,8 +55,9 @@ const MIN_COUNT = 10;
 /** Finds the decreases that `increase` takes for resets, although they look like the defects of a meter. */
 export class ResetCheck {
   readonly #series: ReportedSeries;
-  /** For each slot whose last change was a decrease, the value before it. Otherwise NaN. */
+  /** For each slot with a recent decrease, the value before it. Otherwise NaN. */
   readonly #before: number[] = [];
+  readonly #after: number[] = [];
   readonly #bases: bigint[] = [];
   readonly #offsets: number[] = [];
 
@@ -78,21 +80,31 @@ export class ResetCheck {
     if (value === previous || Number.isNaN(previous)) return this.isOpen(slot);
     this.reset(slot);
     if (value > previous) {
-      const hasReturned = before >= MIN_COUNT && value >= NEARLY * before && NEARLY * value <= before;
-      if (hasReturned || previous > MAX_STEPS_SINCE_RESET * (value - previous)) this.#report(slot, before, previous);
-      return false;
+      // A logger that averages its samples records a value on the way back, which must then end very close.
+      const isFirst = previous === this.#after[slot];
+      const nearly = isFirst ? NEARLY : VERY_NEARLY;
+      const hasReturned = before >= MIN_COUNT && value >= nearly * before && nearly * value <= before;
+      if (hasReturned || (isFirst && previous > MAX_STEPS_SINCE_RESET * (value - previous))) this.#report(slot, before);
+      else if (isFirst) this.#before[slot] = before;
+      return this.isOpen(slot);
     }
+    this.#after[slot] = value;
     this.#bases[slot] = base;
     this.#offsets[slot] = offset;
     if (value >= 0 && value < NEARLY * previous) this.#before[slot] = previous;
-    else this.#report(slot, previous, value);
+    else this.#report(slot, previous);
     return this.isOpen(slot);
   }
 
-  #report(slot: number, before: number, after: number): void {
+  #report(slot: number, before: number): void {
     const { findings } = this.#series;
     if (!findings.hasRoomFor(DOUBTFUL_RESET)) return;
     const time = (this.#bases[slot] as bigint) + BigInt(this.#offsets[slot] as number);
-    findings.add({ kind: DOUBTFUL_RESET, ...this.#series.nameOf(slot), time, values: [before, after] });
+    findings.add({
+      kind: DOUBTFUL_RESET,
+      ...this.#series.nameOf(slot),
+      time,
+      values: [before, this.#after[slot] as number],
+    });
   }
 }

@@ -1,0 +1,208 @@
+/* Compares `consumption` with the known truth of faulty meters, and with itself however a query is divided. */
+import { asRingtideError } from "@ringtide/common";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { faultyMeter, MAX_METER_STEP } from "@ringtide/testkit/sql-model/held/faulty-meter";
+import {
+  PLANT,
+  type Plant,
+  type PlantEvent,
+  type PlantSeries,
+  TIME_SCALES,
+  type TimeScale,
+} from "@ringtide/testkit/sql-model/held/random-plant";
+import { amount, SEED, seeds } from "@ringtide/testkit/testing";
+import { DataType } from "@ringtide/tsfile";
+import { expect, it, onTestFinished } from "vitest";
+import { Engines } from "./support/engines.ts";
+import { hasLittleMemory, plantCluster, queryPlant, storePlant, VARIANTS } from "./support/stored-plant.ts";
+import { collect, eagerThreads, TestCluster } from "./support/test-cluster.ts";
+
+type Readings = readonly { readonly time: number; readonly value: number }[];
+
+const READINGS = 1000;
+
+function seriesOf(number: number, readings: Readings, origin = 0n, unit = 1n): PlantSeries {
+  const points = readings.map(({ time, value }) => ({ time: origin + BigInt(time) * unit, value }));
+  return {
+    device: `${PLANT}.a.m${String(number).padStart(4, "0")}`,
+    measurement: "kwh",
+    type: DataType.DOUBLE,
+    points,
+  };
+}
+
+/** The readings end before now. */
+function clusterOf(values: readonly number[], batchRows = 2): TestCluster {
+  const readings = values.map((value, time) => ({ time, value }));
+  const cluster = TestCluster.naive([seriesOf(0, readings, BigInt(-values.length))], [PLANT], batchRows);
+  cluster.clusterVersion = 6;
+  cluster.givesHints = true;
+  return cluster;
+}
+
+async function ask(cluster: TestCluster, sql: string) {
+  const result = await cluster.query(sql);
+  const values = (await collect(result)).map((row) => row.values.at(-1));
+  return { values, notes: (result.finalNotes?.() ?? []).join() };
+}
+
+// Some defects are ambiguous, such as a spike that is as high as yesterday's total, so the bounds are on quantiles.
+it.each([
+  { kind: "lifetime", options: "", p90: 0.01, max: Number.POSITIVE_INFINITY },
+  { kind: "lifetime", options: `, 'maxRate'='${1.5 * MAX_METER_STEP}/ms'`, p90: 0.01, max: 0.1 },
+  { kind: "daily", options: "", p90: 0.04, max: 0.5 },
+])("consumption(kwh$options) of $kind counters with defects is near the truth", async ({ kind, options, p90, max }) => {
+  const dice = new Dice(SEED);
+  const shape = { start: 0, interval: 1, readings: READINGS, resetEvery: kind === "daily" ? 96 : undefined };
+  const meters = Array.from({ length: amount(100, 1000) }, () => faultyMeter(dice, shape));
+  const cluster = TestCluster.naive(
+    meters.map((readings, at) => seriesOf(at, readings)),
+    [PLANT],
+    300,
+  );
+  const { values } = await ask(cluster, `SELECT consumption(kwh${options}) FROM ${PLANT}.a.* ALIGN BY DEVICE`);
+  const errors = Float64Array.from(meters, (readings, at) =>
+    Math.abs(Number(values[at]) / Number(readings.at(-1)?.truth) - 1),
+  ).sort();
+  expect(errors[0.5 * errors.length], `SEED=${SEED}`).toBeLessThan(0.003);
+  expect(errors[0.9 * errors.length], `SEED=${SEED}`).toBeLessThan(p90);
+  expect(errors.at(-1), `SEED=${SEED}`).toBeLessThan(max);
+});
+
+/** Two faulty meters, and signals that are never steady, so that decisions depend on distant readings. */
+function meterPlant(dice: Dice, scale: TimeScale): Plant {
+  const shape = { start: 0, interval: 1, readings: READINGS };
+  const signal = (valueAt: (time: number) => number): Readings =>
+    Array.from({ length: READINGS }, (_, time) => ({ time, value: valueAt(time) }));
+  const meters = [
+    faultyMeter(dice, shape),
+    faultyMeter(dice, { ...shape, resetEvery: 40 }),
+    signal(() => dice.below(50)),
+    signal((time) => (1e5 + time) * (time % 170 < 100 ? dice.below(15) / 15 : 1)),
+    signal((time) => (dice.chance(0.1) ? 0 : 500 + time)).filter(() => dice.chance(0.02)),
+  ].map((readings, at) => seriesOf(at, readings, scale.origin, scale.unit));
+  const states = signal((time) => Math.floor(time / 7) % 2).filter(({ time }) => time % 7 === 0);
+  const switches = meters.map((_, at) => ({ ...seriesOf(at, states, scale.origin, scale.unit), measurement: "mode" }));
+  const series = [...meters, ...switches];
+  const history = [0, 1, 2, 3].flatMap((part): PlantEvent[] => [
+    { kind: "flush" },
+    ...series.map((one): PlantEvent => {
+      const points = one.points.filter(
+        ({ time }) => (time - scale.origin) / scale.unit / BigInt(READINGS / 4) === BigInt(part),
+      );
+      return { kind: "write", series: { ...one, points } };
+    }),
+  ]);
+  const machines = Array.from(
+    Map.groupBy(series, ({ device }) => device),
+    ([device, own]) => ({
+      device,
+      line: "a",
+      points: new Map(own.map(({ measurement, points }) => [measurement, points])),
+    }),
+  );
+  return {
+    ...scale,
+    now: scale.origin + BigInt(READINGS) * scale.unit,
+    expiredBefore: undefined,
+    machines,
+    series,
+    history,
+  };
+}
+
+it.each(seeds(amount(5, 100)))("any range, window and filter gets its part of the whole, SEED=%i", async (seed) => {
+  const dice = new Dice(seed);
+  const plant = meterPlant(dice, TIME_SCALES[seed % 5] as TimeScale);
+  const engines = await Engines.open();
+  onTestFinished(() => engines.close());
+  await storePlant(engines, plant);
+  const length = (units: number): string => `${BigInt(units) * plant.unit}${plant.precision}`;
+  const options = dice.pick(["", "", `, ${length(20)}`, ", 'rollover'='50'"]);
+  const sqlOf = (from: number, to: number, width: number, where = ""): string => {
+    const range = [from, to].map((units) => plant.origin + BigInt(units) * plant.unit).join(", ");
+    return `SELECT consumption(kwh${options}) FROM ${PLANT}.a.* ${where} GROUP BY ([${range}), ${length(width)}) ALIGN BY DEVICE`;
+  };
+  const whole = await queryPlant(plantCluster(dice, engines, plant, "as planned"), plant, sqlOf(0, READINGS, 1));
+  for (const [variant, computesHere] of VARIANTS.flatMap((one) => [false, true].map((here) => [one, here] as const))) {
+    const width = 1 + dice.below(20);
+    const windows = 1 + dice.below(15);
+    const from = dice.below(READINGS - width * windows);
+    const isFiltered = dice.chance(0.5);
+    const sql = sqlOf(from, from + width * windows, width, isFiltered ? "WHERE mode = 1" : "");
+    const cluster = plantCluster(dice, engines, plant, variant);
+    cluster.computesHere = computesHere;
+    cluster.threads = variant === "on threads" ? eagerThreads(100) : undefined;
+    const rows = await queryPlant(cluster, plant, sql).catch(asRingtideError);
+    if (!Array.isArray(rows)) {
+      if (rows.code === "QUERY_TOO_LARGE" && hasLittleMemory(variant)) continue;
+      throw rows;
+    }
+    const expected = Array.from({ length: plant.machines.length * windows }, (_, row) => {
+      const start = from + (row % windows) * width;
+      let sum = 0;
+      for (let time = start; time < start + width; time++)
+        if (!isFiltered || Math.floor(time / 7) % 2 === 1)
+          sum += Number(whole[Math.floor(row / windows) * READINGS + time]?.values[1]);
+      return expect.closeTo(sum, 4);
+    });
+    expect(
+      rows.map(({ values }) => Number(values[1])),
+      `${variant}, ${computesHere}: ${sql}`,
+    ).toEqual(expected);
+    expect([cluster.openStreams, cluster.memory.usedBytes]).toEqual([0, 0]);
+  }
+});
+
+it.each([
+  { value: 0, count: 16_383, total: 104 },
+  { value: 0, count: 16_384, total: 4 },
+  { value: Number.NaN, count: 16_383, total: 104 },
+  { value: Number.NaN, count: 17_000, total: 4 },
+  { value: 8122, count: 3000, total: 104 },
+  { value: 2 ** 32, count: 3000, total: 4 },
+])("$count readings of $value give $total, also in separate queries", async ({ value, count, total }) => {
+  const cluster = clusterOf([8120, 8121, 8122, ...new Array<number>(count).fill(value), 8222, 8223, 8224], 700);
+  const select = `SELECT consumption(kwh) FROM ${PLANT}.a.* WHERE time`;
+  for (const time of [0, -3, -1500, -count]) {
+    const earlier = await ask(cluster, `${select} < ${time}`);
+    const later = await ask(cluster, `${select} >= ${time}`);
+    expect(Number(earlier.values[0]) + Number(later.values[0])).toBeCloseTo(total, 6);
+    expect(earlier.notes + later.notes === "").toBe(value === 8122);
+  }
+});
+
+it.each([false, true])(
+  "a note counts the ignored readings, and lists them (on the coordinator: %s)",
+  async (isHere) => {
+    const cluster = clusterOf([8120, 0, 0, 8121, Number.NaN, 8122, 150, 151]);
+    cluster.computesHere = isHere;
+    const { notes } = await ask(
+      cluster,
+      `SELECT consumption(kwh, 1h, 'maxRate'='2/ms') FROM ${PLANT}.a.* ALIGN BY TAGS()`,
+    );
+    const [text, listing = ""] = notes.split(", write: ");
+    expect(text).toContain(`ignored 4 readings (invalid: 1, dip: 2, drop: 1), such as ${PLANT}.a.m0000.kwh at `);
+    expect(await ask(cluster, listing)).toEqual({ values: ["dip", "dip", "invalid", "drop"], notes: "" });
+  },
+);
+
+it.each([
+  { values: [90412.31, 90412.3, 90412.5], truth: 0.19 },
+  { values: [8120.5, 0, 0, 8121], truth: 0.5 },
+  { values: [8120.5, 0, 4000, 8121], truth: 0.5 },
+  { values: [8120.5, Number.NaN, 8121], truth: 0.5 },
+  { values: [8120, 99999, 8121, 8122], truth: 2 },
+  { values: [9000, 9002, 150, 153, 155], truth: 7 },
+  { values: [700, 702, 0, 3, 5] },
+  { values: [0, 400, 700, 0, 380, 720] },
+  { values: [0, 1, 0, 1] },
+])("increase of $values advises consumption only if a reset is doubtful", async ({ values, truth }) => {
+  const cluster = clusterOf(values);
+  for (const where of ["", "WHERE time >= -100 AND time < 0"]) {
+    const { notes } = await ask(cluster, `SELECT increase(kwh) FROM ${PLANT}.a.* ${where}`);
+    expect(notes).toMatch(truth === undefined ? /^$/ : /^hint: .*m0000.kwh at .* goes from/);
+    if (truth !== undefined)
+      expect((await ask(cluster, notes.split(", write: ")[1] ?? "")).values[0]).toBeCloseTo(truth);
+  }
+});
