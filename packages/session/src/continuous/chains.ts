@@ -102,6 +102,14 @@ export class Chains {
     return slowest;
   }
 
+  /** Returns the queries whose results reach a query, directly or through others, the nearest first. */
+  allUpstreamOf(definition: Definition): readonly (readonly [Definition, ContinuousQuery])[] {
+    return Array.from(this.#ancestorsOf(definition)).flatMap((writer) => {
+      const query = this.#queries.get(writer);
+      return query === undefined ? [] : [[writer, query] as const];
+    });
+  }
+
   /** The longest wait of a run, in ticks, while all queries are on time. Aligned windows make it shorter. */
   longestWaitOf(definition: Definition): bigint {
     if (definition.translated !== undefined) return 0n;

@@ -4,6 +4,7 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { Assignment } from "./assignment.ts";
 import type { Chains } from "./chains.ts";
 import { type Definition, type Definitions, neededBefore } from "./definition.ts";
+import { reviseEarlierWindows } from "./revisions.ts";
 import { computeRun, type RunParts } from "./run.ts";
 import { type Job, type JobKind, LOOK_EVERY_MS, type Runner } from "./runner.ts";
 import { expiredBefore, longestTtlMs } from "./source-ttl.ts";
@@ -63,8 +64,11 @@ export class QueryRuns implements JobKind {
       return assignment.done(border, schedule, await computeTranslatedRun(this.#options, this.#parts, run));
     }
     const range = this.#parts.chains.rangeOf(definition, border);
-    const outcome = await computeRun(this.#options, this.#parts, { assignment, definition, border, range, isEarly });
-    assignment.done(border, schedule, outcome);
+    const run = { assignment, definition, border, range, isEarly };
+    const unrevised = await reviseEarlierWindows(this.#options, this.#parts, run);
+    const outcome = await computeRun(this.#options, this.#parts, run);
+    const warning = [unrevised, outcome.warning].filter((text) => text !== undefined).join("; ");
+    assignment.done(border, schedule, warning === "" ? outcome : { ...outcome, warning });
   }
 
   /** Returns the next run if it is due, and its input is either written upstream or about to expire. */

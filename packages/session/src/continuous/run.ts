@@ -31,7 +31,7 @@ export interface RunParts {
   readonly into: SelectInto;
 }
 
-interface Run {
+export interface Run {
   readonly assignment: Assignment;
   readonly definition: SqlDefinition;
   readonly border: bigint;
@@ -48,20 +48,12 @@ const REPORTED_MS = 5n * 60_000n;
 /** Computes and writes the rows of one run, as the creator of the query. */
 export async function computeRun(options: SessionServiceOptions, parts: RunParts, run: Run): Promise<RunOutcome> {
   const { assignment, definition, border, range, isEarly } = run;
-  const { statement, grid, schedule, dialect } = definition;
-  const { guard, queries, into } = parts;
+  const { grid, schedule } = definition;
+  const { into } = parts;
   const rows = grid.rowsOf(range);
   if (rows.start >= rows.end) return {};
-  const { session, request } = creatorOf(options, assignment, definition);
-  const { principal, zone } = session;
-  await guard.requireFor(session, statement.body, request.sql);
-  const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers, options.cluster.metaState).statement
-    .select;
-  const ask: Ask = (given, read) => {
-    const select = { ...keepingMissing(given), ...(wildcardTypes && { wildcardTypes }) };
-    const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };
-    return queries.use(asked, (query) => read(query, select));
-  };
+  const { session, request, ask, wildcardTypes } = await actAsCreator(options, parts, assignment, definition, border);
+  const { zone } = session;
   const { last, lookBackLimit: limit } = assignment;
   const newFrom = last === undefined ? rows.start : later(rows.start, grid.rowsOf(schedule.rangeOf(last)).end);
   const lookBack = new LookBack({ options, definition, ask, rows, newFrom, limit });
@@ -84,7 +76,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     const omission = omissionOf(outcome, border, options, wildcardTypes !== undefined);
     const warnings = [
       ...notesOnSeries(outcome),
-      ...outcome.finalNotes.filter(isHint),
+      ...outcome.finalNotes,
       isEarly && earlyRunNote(since),
       expired !== undefined && expiredNote(expired, options.precision, zone),
       lookBack.hasGivenUp &&
@@ -105,10 +97,39 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   }
 }
 
+type Attempt = Pick<Assignment, "query" | "session" | "over" | "kind">;
+
+interface Creator extends ReturnType<typeof creatorOf> {
+  readonly ask: Ask;
+  readonly wildcardTypes: SelectIntoStatement["select"]["wildcardTypes"];
+}
+
+/** Checks the privileges of a query's creator, and prepares the reads of a run. */
+export async function actAsCreator(
+  options: SessionServiceOptions,
+  { guard, queries }: RunParts,
+  attempt: Attempt,
+  definition: SqlDefinition,
+  border: bigint,
+): Promise<Creator> {
+  const { statement, dialect } = definition;
+  const { session, request } = creatorOf(options, attempt, definition);
+  const { principal } = session;
+  await guard.requireFor(session, statement.body, request.sql);
+  const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers, options.cluster.metaState).statement
+    .select;
+  const ask: Ask = (given, read) => {
+    const select = { ...keepingMissing(given), ...(wildcardTypes && { wildcardTypes }) };
+    const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };
+    return queries.use(asked, (query) => read(query, select));
+  };
+  return { session, request, ask, wildcardTypes };
+}
+
 /** Returns the session and the request with which a run acts as the creator of its query. */
 export function creatorOf(
   options: SessionServiceOptions,
-  assignment: Assignment,
+  assignment: Attempt,
   { dialect }: Pick<Definition, "dialect">,
 ): { readonly session: Session; readonly request: StatementRequest } {
   const { user: name, zone, sql } = assignment.query.order;
