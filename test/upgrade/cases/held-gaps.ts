@@ -7,7 +7,7 @@ import type { UpgradeCase } from "../rolling/upgrade-case.ts";
 const DEVICES = 12;
 const FROM = "FROM root.gaps.* WHERE time >= 1000 AND time < 3000 GROUP BY LEVEL = 1";
 const WITH_NULLIF = `SELECT duration(nullif(x, 20)) ${FROM}`;
-const ALERT = "CREATE ALERT gaps ON root.gaps.* WHEN integral(locf(x)) < 0 OVER 1m";
+const ALERT = "CREATE ALERT gaps ON root.gaps.* WHEN integral(locf(x)) < 0 OVER 1m NOTIFY nobody";
 const TOPICS = "gaps/#";
 
 async function valuesOf(session: Session, sql: string): Promise<readonly unknown[]> {
