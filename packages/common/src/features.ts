@@ -186,6 +186,8 @@ export const FEATURES = {
   heldGaps: 6,
   /** Continuous queries with GROUP BY TAGS, value groups, sorted tag sets or a subquery. */
   keyedTargets: 6,
+  /** `d*` matches `"d 1"` in deletions and exports. Stored queries can compare backquoted series, and quote aliases. */
+  quotedNames: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -209,6 +209,15 @@ export function nameOfNode(node: string): string {
   return node.slice(1, -1).replaceAll(/""|\\[\\n]/g, (pair) => (pair === "\\n" ? "\n" : pair.charAt(0)));
 }
 
+/** Removes the quotes around those names of a path or pattern that are valid without them. */
+export function withoutNeedlessQuotes(path: string): string {
+  if (!path.includes('"')) return path;
+  return path.replaceAll(PATTERN_NODES, (node) => {
+    const name = nameOfNode(node);
+    return isNode(name) && !name.startsWith('"') && name !== "root" ? name : node;
+  });
+}
+
 /** Rejects names that some members of a cluster at this version cannot parse. */
 export function requireKnownNames(clusterVersion: number, paths: () => readonly string[]): void {
   if (knows({ clusterVersion }, "longPaths")) return;
@@ -246,10 +255,14 @@ export function findPrefix(path: string, test: (prefix: string) => boolean): str
   return test(path) ? path : undefined;
 }
 
+/** Precedes a logged pattern whose partial wildcards ignore quotes. It is stored, so it must never change. */
+const IGNORES_QUOTES = "~";
+
 /**
  * A path with wildcards. `*` matches exactly one node, but at the end of the pattern one or more (as in IoTDB 0.12).
- * `**` matches one or more nodes anywhere. `d*` matches one node that begins with d. A `!` at the end fixes the depth, as
- * in IoTDB 0.13: a `*` at the end matches one node only, and nothing below a match counts as matching.
+ * `**` matches one or more nodes anywhere. `d*` matches one name that begins with d, with or without quotes. A `!` at the
+ * end fixes the depth, as in IoTDB 0.13: a `*` at the end matches one node only, and nothing below a match counts as
+ * matching.
  */
 export class PathPattern {
   readonly text: string;
@@ -257,13 +270,19 @@ export class PathPattern {
   readonly hasFixedDepth: boolean;
   /** True when the pattern has no wildcards. */
   readonly isExact: boolean;
+  /**
+   * If false, quotes count as characters of a name, so `d*` does not match `"d 1"`. Patterns that were stored before
+   * cluster version 6 keep that rule: a replayed deletion must remove exactly what it removed on the other replicas.
+   */
+  readonly ignoresQuotes: boolean;
   /** The pieces around the `*` of nodes such as `d*`. */
   readonly #pieces: readonly (readonly string[] | undefined)[] = [];
 
-  constructor(text: string) {
+  constructor(text: string, ignoresQuotes = true) {
     if (text.length > MAX_PATH_LENGTH + PATTERN_ROOM) throw pathTooLongError(text);
     if (!PATTERN.test(text)) throw invalid(text);
     this.text = text;
+    this.ignoresQuotes = ignoresQuotes;
     this.hasFixedDepth = text.endsWith("!");
     // Only in quotes can dots and exclamation marks be a part of a name.
     if (text.includes('"')) this.nodes = text.match(PATTERN_NODES) ?? [];
@@ -275,6 +294,21 @@ export class PathPattern {
     if (this.isExact) return;
     if (this.nodes.some((node) => isPartial(node) && node.includes("**"))) throw invalid(text);
     this.#pieces = this.nodes.map((node) => (isPartial(node) ? node.split("*") : undefined));
+  }
+
+  /** The reverse of `loggedText`. */
+  static fromLog(text: string): PathPattern {
+    return text.startsWith(IGNORES_QUOTES) ? new PathPattern(text.slice(1)) : new PathPattern(text, false);
+  }
+
+  /** The form in which deletions are logged, listed and previewed. Call `forCluster` first. */
+  get loggedText(): string {
+    return this.ignoresQuotes && this.hasPartialNames ? IGNORES_QUOTES + this.text : this.text;
+  }
+
+  /** Returns the pattern with a rule for quotes that all members of the cluster can apply. */
+  forCluster(cluster: { readonly clusterVersion?: number }): PathPattern {
+    return knows(cluster, "quotedNames") ? this : new PathPattern(this.text, false);
   }
 
   /** The pattern without the `!` suffix, for messages. */
@@ -311,7 +345,9 @@ export class PathPattern {
     const wanted = this.nodes[depth];
     if (wanted === node || wanted === "*") return node !== undefined;
     const pieces = this.#pieces[depth];
-    return node !== undefined && pieces !== undefined && hasPieces(node, pieces);
+    return (
+      node !== undefined && pieces !== undefined && hasPieces(this.ignoresQuotes ? nameOfNode(node) : node, pieces)
+    );
   }
 
   /** True when the whole path matches. */

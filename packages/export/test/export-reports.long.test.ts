@@ -107,3 +107,11 @@ it("has FAILED while the credentials for its destination are expired, and resume
   expect(await table("root.a")).toHaveLength(2);
   expect(await tasks()).toMatchObject([{ state: "RUNNING" }]);
 });
+
+it("exports the quoted names that a wildcard matches", async () => {
+  const { sql, create, tasks, until, table } = await exporting();
+  await sql(insert("root.a.Fan1", 1, 1), insert('root.a."Fan 2"', 1, 1), insert('root.a."Pump 2"', 1, 1));
+  await create({ path: "root.a.Fan*", mode: "FULL" });
+  await until("it ends", async () => (await tasks()).length === 0);
+  expect(await table("root.a")).toEqual([expect.stringContaining("Fan 2"), expect.stringContaining("Fan1")]);
+});

@@ -51,6 +51,8 @@ export interface ExportOrder {
   readonly destination: string;
   /** Expiry waits for the task, and a deletion removes from its tables only the rows that were visible. */
   readonly isArchive?: true;
+  /** See `PathPattern.ignoresQuotes`. A running task must not gain series, because its tables would lack their history. */
+  readonly ignoresQuotes?: true;
   /** The task runs with this user's privileges. */
   readonly user: string;
   readonly createdMs: number;

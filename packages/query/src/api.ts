@@ -248,6 +248,8 @@ export interface AnswerStyle {
   readonly requiresSeries: boolean;
   /** Results carry hints for the user (`ResultSet.notes`). */
   readonly hasNotes: boolean;
+  /** `"flow"` finds the series `flow`, unless one was stored with the quotes. */
+  readonly ignoresNeedlessQuotes: boolean;
   /** Series of unsuitable types are skipped with a note, and numbers of all types share a column of ALIGN BY DEVICE. */
   readonly mixesTypes: boolean;
   /** A result keeps its columns even if no series matched them. */
@@ -312,6 +314,7 @@ export const OWN_ANSWERS: AnswerStyle = {
   ranksAnyType: false,
   requiresSeries: true,
   hasNotes: true,
+  ignoresNeedlessQuotes: true,
   mixesTypes: true,
   keepsColumns: false,
   namesAsTyped: false,

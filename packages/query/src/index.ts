@@ -23,6 +23,7 @@ export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts
 export { countSeries } from "./coordinator/mixed-types.ts";
 export { findMeasurements, findNamedSeries, type NamedSeries } from "./coordinator/named-series.ts";
 export { closestName, hintOnKeys, NO_SERIES, withShortPaths } from "./coordinator/notes.ts";
+export { resolveSelectQuotes } from "./coordinator/quoted-names.ts";
 export { compileRegexp } from "./functions/rows/regexp.ts";
 export { LastBatch } from "./last-points.ts";
 export { columnOfConstant, valuesOfListed } from "./operators/listed-rows.ts";

@@ -1,7 +1,7 @@
 import type { Call, Expression, ParseOptions, Place } from "./ast.ts";
 import type { TypeName } from "./data-types.ts";
 import { entryOf, type FunctionName } from "./functions.ts";
-import { type Operand, seriesOf, timeAt, typedLiteralOf } from "./operand.ts";
+import { isBackquoted, type Operand, seriesOf, timeAt, typedLiteralOf } from "./operand.ts";
 import { resultTypeIfKnown } from "./result-types.ts";
 import { DoubleQuoted, Fault, locate, shorten } from "./tokens.ts";
 
@@ -41,7 +41,7 @@ export function inputOf(operand: Operand, options: ParseOptions, isNumber = fals
     if (operand.isTime) return { ...leaf, expression: { kind: "time" }, type: "INT64" };
     return { ...leaf, expression: { kind: "series", path: operand.path }, type: operand.path.isTag && "TEXT" };
   }
-  if (isNumber && operand.kind === "string" && operand.token.tokenType === DoubleQuoted)
+  if (isBackquoted(operand) || (isNumber && operand.kind === "string" && operand.token.tokenType === DoubleQuoted))
     return { ...leaf, expression: { kind: "series", path: seriesOf(operand) }, type: undefined };
   const value = constantOf(operand, options);
   if (value.kind !== "null")

@@ -6,7 +6,17 @@ import { sortOf } from "./data-types.ts";
 import { callOf } from "./expressions.ts";
 import { type Comparison, FLIPPED, type FunctionName } from "./functions.ts";
 import { movedTime } from "./moved-time.ts";
-import { fitnessAsSeries, literalOf, type Operand, placeOver, seriesOf, timeAt, timeOf, unquote } from "./operand.ts";
+import {
+  fitnessAsSeries,
+  isBackquoted,
+  literalOf,
+  type Operand,
+  placeOver,
+  seriesOf,
+  timeAt,
+  timeOf,
+  unquote,
+} from "./operand.ts";
 import { tagValueOf } from "./tag-conditions.ts";
 import { ticksOf } from "./times.ts";
 import { Fault, lengthOf, Plus, Prefix } from "./tokens.ts";
@@ -31,6 +41,8 @@ const INT64_MIN = -(2 ** 63);
 export function comparisonOf(left: Operand, sign: IToken, right: Operand, options: ParseOptions): Operand {
   const comparison = SIGNS[sign.image] ?? "=";
   const place = placeOver(left, right);
+  if (meetsName(left, right) || (right.kind === "series" && !isSpan(right) && meetsName(right, left)))
+    return callWith(comparison, [inputOf(left, options, true), inputOf(right, options, true)], place);
   const areSeries = left.kind === "series" && right.kind === "series" && !isSpan(right);
   if (isComputed(left) || isComputed(right) || areSeries || meetsNow(left, right) || meetsNow(right, left)) {
     const isNumber = isKnownNumber(left) || isKnownNumber(right);
@@ -49,9 +61,23 @@ function isComputed(operand: Operand): boolean {
   return operand.kind === "call";
 }
 
+/** True if a series is compared with a name in backquotes. Beside the time or a tag, such a name stays a constant. */
+function meetsName(subject: Operand, other: Operand): boolean {
+  if (subject.kind === "series" && (subject.isTime || subject.path.isTag)) return false;
+  return (
+    isBackquoted(other) && (subject.kind === "series" || (subject.kind === "string" && fitnessAsSeries(subject) > 0))
+  );
+}
+
+/** IN takes only constants, so a name in backquotes is a text there. */
+function asConstant(member: Operand): Operand {
+  return member.kind === "string" ? { ...member, token: { ...member.token, payload: undefined } } : member;
+}
+
 /** True for `due > now() - 1d`, whose constant is known only at execution time. */
 function meetsNow(subject: Operand, other: Operand): boolean {
-  return subject.kind === "series" && !subject.isTime && other.kind === "time" && other.time.kind === "now";
+  const isSeries = subject.kind === "series" ? !subject.isTime : isBackquoted(subject);
+  return isSeries && other.kind === "time" && other.time.kind === "now";
 }
 
 function isKnownNumber(operand: Operand): boolean {
@@ -126,7 +152,7 @@ export function membershipOf(
   const name = isNegated ? "not in" : "in";
   const last = members.at(-1) ?? subject;
   if (!isComputed(subject)) return conditionOf(simpleTest(name, subject, members, options), placeOver(subject, last));
-  const constants = members.map((member) => inputOf(member, options));
+  const constants = members.map((member) => inputOf(asConstant(member), options));
   return callWith(name, [inputOf(subject, options), ...constants], placeOver(subject, last));
 }
 
@@ -143,9 +169,13 @@ export function rangeOf(
   if (
     !isFilter ||
     isComputed(subject) ||
-    [low, high].some((end) => isComputed(end) || meetsNow(subject, end) || (end.kind === "series" && !isSpan(end)))
+    [low, high].some(
+      (end) =>
+        isComputed(end) || meetsNow(subject, end) || meetsName(subject, end) || (end.kind === "series" && !isSpan(end)),
+    )
   ) {
-    const inputs = [subject, low, high].map((operand) => inputOf(operand, options));
+    const hasName = isBackquoted(low) || isBackquoted(high);
+    const inputs = [inputOf(subject, options, hasName), inputOf(low, options), inputOf(high, options)];
     return callWith("between", inputs, place);
   }
   const ends = [simpleTest(">=", subject, [low], options), simpleTest("<=", subject, [high], options)];

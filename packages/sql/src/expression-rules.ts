@@ -11,6 +11,7 @@ import { type Judge, LEVELS, Terms } from "./terms.ts";
 import { timeCallOf, timeFunctionAt } from "./time-calls.ts";
 import {
   Arithmetic,
+  BACKQUOTED,
   CloseRound,
   Comma,
   DoubleQuoted,
@@ -413,7 +414,8 @@ export class ExpressionRules extends ValueRules {
   #tellParameter(): void {
     if (this.LA(2).tokenType !== Equal) return;
     const key = this.LA(1);
-    const isBeforeText = TEXTS.has(this.LA(3).tokenType);
+    const value = this.LA(3);
+    const isBeforeText = TEXTS.has(value.tokenType) && key.payload !== BACKQUOTED && value.payload !== BACKQUOTED;
     if (key.tokenType === SingleQuoted || (key.tokenType === DoubleQuoted && isBeforeText)) retype(key, ParameterKey);
   }
 

@@ -5,6 +5,7 @@ import type { TypeName } from "./data-types.ts";
 import { INTERVAL } from "./time-tokens.ts";
 import { parseInt64, parseTimestamp, ticksOf } from "./times.ts";
 import {
+  BACKQUOTED,
   Bytes,
   DateTime,
   Decimal,
@@ -250,6 +251,10 @@ export function fitnessAsSeries(operand: Operand): number {
   if (operand.kind === "series") return 3;
   if (operand.kind === "string") return operand.token.tokenType === DoubleQuoted ? 2 : 0;
   return operand.kind === "decimal" && /^\d+e\d+$/i.test(operand.text) ? 1 : 0;
+}
+
+export function isBackquoted(operand: Operand): boolean {
+  return operand.kind === "string" && operand.token.payload === BACKQUOTED;
 }
 
 /** Reads an operand where only a series is allowed: `SELECT 5`, `count(2020-01-01)`. Undefined if it is not a name. */

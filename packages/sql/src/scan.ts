@@ -7,6 +7,7 @@ import { endOfText, ownText, type TextSyntax } from "./texts.ts";
 import { markTimes } from "./time-tokens.ts";
 import {
   ALERT_KEYWORDS,
+  BACKQUOTED,
   Bytes,
   CloseRound,
   Comma,
@@ -67,6 +68,7 @@ class Scanner {
   readonly #quotesKeywords: boolean | undefined;
   readonly #namesKeepQuotes: boolean;
   readonly #hasAlerts: boolean;
+  readonly #resolvesQuotedNames: boolean;
   readonly #paths: Patterns;
   readonly #expressions: Patterns;
   readonly #reading: NameReading;
@@ -95,6 +97,7 @@ class Scanner {
     this.#quotesKeywords = quotesKeywords;
     this.#namesKeepQuotes = syntax.namesKeepQuotes;
     this.#hasAlerts = syntax.hasAlerts;
+    this.#resolvesQuotedNames = syntax.resolvesQuotedNames;
     this.#paths = paths;
     this.#expressions = expressions;
   }
@@ -216,6 +219,7 @@ class Scanner {
     // Quotes inside backquotes are not part of a series name, but they are part of a user or role name.
     if (this.#namesKeepQuotes && QUOTES_IN_BACK_QUOTES.test(written))
       token.payload = written.slice(1, -1).replaceAll("``", "`");
+    if (type === DoubleQuoted && this.#isComputed && this.#resolvesQuotedNames) token.payload = BACKQUOTED;
     return token;
   }
 

@@ -4,6 +4,7 @@ import { buildSelectInto, type WrittenInto, type WrittenTarget } from "./into.ts
 import { selectedOf } from "./items.ts";
 import { checkNamedPaths } from "./named-paths.ts";
 import { placeBetween, placeOf, unquote } from "./operand.ts";
+import { withoutQuotedAliases } from "./quoted-aliases.ts";
 import { ResultRules } from "./result-rules.ts";
 import { buildSelect, type Clause } from "./select.ts";
 import { checkOuterQuery, withColumnNames } from "./subqueries.ts";
@@ -87,7 +88,19 @@ export class SelectRules extends ResultRules {
           ? { where: condition, tagCondition: undefined }
           : splitByTags(condition, isByTags ? undefined : MIXED);
       const { syntax } = this;
-      const written = { last: last !== undefined, distinct, newerSyntax, items, from, where, clauses, syntax };
+      const hasAliases =
+        syntax.resolvesQuotedNames && last === undefined && items.some(({ alias }) => alias !== undefined);
+      const resolved = hasAliases ? clauses.map((clause) => withoutQuotedAliases(clause, items)) : clauses;
+      const written = {
+        last: last !== undefined,
+        distinct,
+        newerSyntax,
+        items,
+        from,
+        where,
+        clauses: resolved,
+        syntax,
+      };
       const parts =
         subquery === undefined ? written : { ...withColumnNames(written, subquery.name), subquery: subquery.select };
       const rows = checkNamedPaths(buildSelect(syntax.groupsByValues ? withGroupKeys(parts) : parts));

@@ -36,6 +36,8 @@ export interface Syntax {
   readonly takesAnySetting: boolean;
   readonly hasDisableAlign: boolean;
   readonly hasAlerts: boolean;
+  /** A name in backquotes is a series in any expression, and a quoted name finds an alias. See `needsQuotedNames`. */
+  readonly resolvesQuotedNames: boolean;
   /** Subqueries, `first`, `last`, `lag`, `time_shift`, and sorting or filtering the rows of tag groups are accepted. */
   readonly hasSubqueries: boolean;
   /** GROUP BY takes values and episodes, and SELECT takes DISTINCT, and `time` and `device` beside aggregates. */
@@ -65,6 +67,7 @@ export const OWN_SYNTAX: Syntax = {
   takesAnySetting: false,
   hasDisableAlign: false,
   hasAlerts: true,
+  resolvesQuotedNames: true,
   hasSubqueries: true,
   groupsByValues: true,
   tracesRows: false,

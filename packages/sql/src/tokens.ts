@@ -377,6 +377,8 @@ export const RootPath = single("RootPath");
 export const SuffixPath = single("SuffixPath");
 export const SingleQuoted = single("SingleQuoted");
 export const DoubleQuoted = single("DoubleQuoted");
+/** The payload of a DoubleQuoted token that was written in backquotes, and so is a name wherever one is allowed. */
+export const BACKQUOTED: unique symbol = Symbol("backquoted");
 /** `'k'` in `top_k(s, 'k'='2')`. The grammar, not the scanner, distinguishes it from other strings. */
 export const ParameterKey = createToken({ name: "ParameterKey" });
 /** `X'CAFE'`. */

@@ -8,6 +8,7 @@ import { lines } from "./lines.ts";
 import { mixedTypes } from "./mixed-types.ts";
 import { mqttDelivery } from "./mqtt-delivery.ts";
 import { mqttRules } from "./mqtt-rules.ts";
+import { quotedNames } from "./quoted-names.ts";
 
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
   archives,
@@ -19,4 +20,5 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   mixedTypes,
   mqttDelivery,
   mqttRules,
+  quotedNames,
 ];

@@ -298,7 +298,7 @@ export class DataRouter {
     const { metaState, coordinator } = this.#parts;
     if (!knows(metaState, "partialWildcards") && what.patterns.some(({ isNewer }) => isNewer))
       throw new RingtideError("UNSUPPORTED", "such a path cannot be deleted before all nodes have this version");
-    const patterns = what.patterns.map(({ text }) => text);
+    const patterns = what.patterns.map((pattern) => pattern.forCluster(metaState).loggedText);
     requireKnownNames(metaState.clusterVersion, () => patterns);
     if (what.kind === "template") await this.#requireProperties();
     const encode = commandEncoder(deletionCommand(what, patterns));

@@ -42,7 +42,15 @@ function coversOf(record: DeletionRecord): readonly Cover[] {
   const texts = target.kind === "database" ? [target.path] : target.patterns;
   const filter = target.kind === "database" ? undefined : target.filter;
   const isInScope = scopeTestOf(filter);
-  covers = texts.map((text) => ({ record, pattern: new PathPattern(text), dropsSeries, from, to, filter, isInScope }));
+  covers = texts.map((text) => ({
+    record,
+    pattern: PathPattern.fromLog(text),
+    dropsSeries,
+    from,
+    to,
+    filter,
+    isInScope,
+  }));
   COVERS.set(record, covers);
   return covers;
 }

@@ -38,5 +38,5 @@ export function prefixesOf(command: Command): readonly string[] {
 export function patternsOf(command: Command): readonly PathPattern[] {
   const texts =
     command.kind === "dropStorageGroup" ? [command.storageGroup] : "patterns" in command ? command.patterns : [];
-  return texts.map((text) => new PathPattern(text));
+  return texts.map((text) => PathPattern.fromLog(text));
 }

@@ -94,7 +94,7 @@ function readTarget({
   to,
 }: CommandFields): PatternTarget | undefined {
   if (!Array.isArray(patterns) || !patterns.every((text) => typeof text === "string")) return undefined;
-  for (const text of patterns) new PathPattern(text);
+  for (const text of patterns) PathPattern.fromLog(text);
   if (filter !== undefined && !isFilter(filter)) return undefined;
   const common = { patterns, aliasesCount: aliasesCount === true, ...(filter && { filter }) };
   if (kind === "series") return { kind, ...common };

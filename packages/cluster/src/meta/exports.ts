@@ -69,6 +69,7 @@ function readOrder({ path, from, destination, user, createdMs, ...others }: Comm
     user,
     createdMs,
     ...(isArchive && { isArchive }),
+    ...(others["ignoresQuotes"] === true && { ignoresQuotes: true }),
   };
 }
 
@@ -149,7 +150,10 @@ export class Exports implements MetaPart<ExportCommand, StoredExports> {
     const { tasks, deleted, history } = this.#lists;
     const hasTables = history.some((ended) => ended.outcome !== "REFUSED" && isSame(ended));
     const start = goesOn ? "exact" : hasTables ? "compared" : "new";
-    const task = { ...order, id, feed: goesOn ? before.feed : id, start, retries: 0 } as const;
+    // A resumed task exports only changes, so it must match the same series as before.
+    const { ignoresQuotes: _, ...earlier } = order;
+    const kept = goesOn && before.ignoresQuotes !== true ? earlier : order;
+    const task = { ...kept, id, feed: goesOn ? before.feed : id, start, retries: 0 } as const;
     return this.#change({ tasks: [...tasks, task], deleted: deleted.filter((one) => one !== before) });
   }
 

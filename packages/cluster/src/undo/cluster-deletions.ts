@@ -63,8 +63,10 @@ export class ClusterDeletions {
   }
 
   /** Lists a deletion, and then applies it. It is applied even if the meta group cannot list it. */
-  async delete(what: PatternDeletion, origin: DeletionOrigin): Promise<Deleted> {
-    const { coordinator, data, options } = this.#parts;
+  async delete(asked: PatternDeletion, origin: DeletionOrigin): Promise<Deleted> {
+    const { coordinator, data, options, metaState } = this.#parts;
+    // The list and the groups must get the same patterns, even if the cluster version rises in between.
+    const what = { ...asked, patterns: asked.patterns.map((pattern) => pattern.forCluster(metaState)) };
     const stamp = await this.#stampOf(origin);
     let obstacle = this.#obstacle;
     let mark: DeletionMark | undefined;
@@ -222,7 +224,7 @@ function nameOf({ session, sequence }: RequestId): number {
 
 /** Patterns beyond `maxBytes` are listed as their common prefix, so that undoing earlier deletions errs on the safe side. */
 function targetOf(what: PatternDeletion, maxBytes: number): PatternTarget {
-  const texts = what.patterns.map(({ text }) => text);
+  const texts = what.patterns.map(({ loggedText }) => loggedText);
   const patterns = utf8Bytes(JSON.stringify(texts)).length > maxBytes ? [commonPrefix(what)] : texts;
   const common = { patterns, aliasesCount: what.aliasesCount === true, ...(what.filter && { filter: what.filter }) };
   if (what.kind === "points") return { kind: "points", ...common, from: String(what.from), to: String(what.to) };

@@ -39,6 +39,15 @@ it.each([
   expect(feeds.list.map(({ id }) => id)).toEqual([feed]);
 });
 
+it("keeps the rule for quoted names when a task resumes, because its tables lack the history of other series", () => {
+  const { exports } = deletedTask();
+  for (const [at, destination] of [order.destination, "s3://new"].entries()) {
+    const fields = { kind: "createExport", id: 2 + at, order: { ...order, destination, ignoresQuotes: true } };
+    exports.execute(readExportCommand(fields) as ExportCommand);
+  }
+  expect(exports.lists.tasks.map(({ ignoresQuotes }) => ignoresQuotes)).toEqual([undefined, true]);
+});
+
 it("applies each command once, keeps the last 1,000 tasks, and survives a checkpoint", () => {
   const { feeds, exports } = deletedTask();
   for (let id = 2; id < 1100; id++)

@@ -40,7 +40,7 @@ export function withoutAliases(payload: Uint8Array, schema: Aliases): Uint8Array
     return rows === undefined ? payload : encodeWrittenRows(request, rows, epoch, numbers, write.isAligned);
   }
   if (write.kind === "deleteSeries" || write.kind === "deleteData") {
-    const aliased = write.patterns.flatMap((text) => [...matchAliases(schema, new PathPattern(text))]);
+    const aliased = write.patterns.flatMap((text) => [...matchAliases(schema, PathPattern.fromLog(text))]);
     // An alias matches only its own series, not the series below it.
     const patterns = [...write.patterns, ...aliased.map(({ device, measurement }) => `${device}.${measurement}!`)];
     return aliased.length === 0 ? payload : encodeCommand(request, { ...write, patterns }, epoch);

@@ -184,7 +184,7 @@ function matchItem(schema: Schema, { device: path, measurements }: ImportItem): 
 }
 
 function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplateCommand): Matched {
-  const paths = new Set(patterns.flatMap((text) => Array.from(schema.matchDevices(new PathPattern(text)))));
+  const paths = new Set(patterns.flatMap((text) => Array.from(schema.matchDevices(PathPattern.fromLog(text)))));
   return Array.from(paths).flatMap((path): Matched => {
     const device = schema.device(path);
     if (device?.template === undefined || (template !== undefined && device.template !== template)) return [];
@@ -273,6 +273,6 @@ function matchChosen(schema: Schema, command: Extract<Command, { kind: "deleteSe
 function matchAll(schema: Schema, patterns: readonly string[]): Matched {
   return matchByDevice(
     schema,
-    patterns.map((text) => new PathPattern(text)),
+    patterns.map((text) => PathPattern.fromLog(text)),
   );
 }

@@ -239,13 +239,16 @@ function* checkWrite(
     }
     case "deactivateTemplate":
       // The series are below the matched devices, even if the pattern has a fixed depth.
-      for (const pattern of command.patterns) found.deletes.push(new PathPattern(new PathPattern(pattern).path));
+      for (const text of command.patterns) {
+        const { path, ignoresQuotes } = PathPattern.fromLog(text);
+        found.deletes.push(new PathPattern(path, ignoresQuotes));
+      }
       break;
     case "deleteSeries":
-      for (const pattern of command.patterns) found.deletes.push(new PathPattern(pattern));
+      for (const pattern of command.patterns) found.deletes.push(PathPattern.fromLog(pattern));
       break;
     case "deleteData":
-      for (const pattern of command.patterns) new PathPattern(pattern);
+      for (const pattern of command.patterns) PathPattern.fromLog(pattern);
       if (command.from > command.to)
         throw new RingtideError("TIME_OUT_OF_RANGE", `the time range from ${command.from} to ${command.to} is empty`);
       break;

@@ -20,7 +20,7 @@ export async function* slotBatchOf(
   const { slotStrategy } = source;
   const readable = commonEncoderVersion(call.encoderVersion ?? 2);
   const encoderVersion = Math.min(source.encoderVersion, readable);
-  const pattern = new PathPattern(task.path);
+  const pattern = new PathPattern(task.path, task.ignoresQuotes === true);
   const times = { from: task.from === undefined ? MIN_TIME : BigInt(task.from), to: MAX_TIME };
   const selection = selectionOf(pattern, times, encoderVersion);
   const [has, storageGroups] = [new Map(call.has), new Set(source.storageGroups)];

@@ -89,7 +89,8 @@ export class Deletions {
       known.push(deletion);
       return;
     }
-    const pattern = new PathPattern(`${own}!`);
+    // An import must delete the same points in every release.
+    const pattern = new PathPattern(`${own}!`, false);
     this.#ofMany.push({ ...deletion, test: (_device, _name, nodes) => nodes.length > 0 && pattern.matches(nodes) });
   }
 

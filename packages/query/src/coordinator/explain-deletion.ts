@@ -86,7 +86,8 @@ async function countsOf(run: QueryRun, deletion: DeletionStatement): Promise<Val
     if (deletion.to !== undefined) range.to = fixTime(deletion.to, options.now);
   }
   const patterns = patternsOf(run, deletion);
-  const groups = isEmptyRange(range) ? [] : Array.from(new Set(cluster.groupsOf(patterns.flatMap(devicesBelow))));
+  const devices = patterns.flatMap((text) => devicesBelow(PathPattern.fromLog(text).text));
+  const groups = isEmptyRange(range) ? [] : Array.from(new Set(cluster.groupsOf(devices)));
   const operation = { kind: "countDeleted", maxDevices: Math.ceil(MAX_DEVICES / groups.length) } as const;
   const pathTags = choiceByTags(tagConditionOf(deletion), cluster);
   let sums = [0n, 0n, 0n, 0n];
@@ -105,7 +106,7 @@ function patternsOf({ cluster, answers }: QueryRun, { kind, paths }: DeletionSta
     const pattern = new PathPattern(answers.fixesDepth ? `${text}!` : text);
     if (answers.partialNamesInSelectOnly && pattern.hasPartialNames)
       throw new RingtideError("PATH_NOT_FOUND", `${text} does not exist`, { details: { path: text } });
-    if (kind !== "deleteStorageGroup") return pattern.text;
+    if (kind !== "deleteStorageGroup") return pattern.forCluster(cluster).loggedText;
     const databases = cluster.storageGroups().filter((name) => pattern.matches(splitPath(name)));
     if (databases.length === 0) throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${text} is not a storage group`);
     return databases;

@@ -8,6 +8,7 @@ import { isExact } from "../series.ts";
 import { withoutBuiltInItems } from "./built-in-columns.ts";
 import { executeQuery } from "./execute.ts";
 import { withMixedTypes } from "./mixed-types.ts";
+import { explainingQuotedTexts, hasNeedlessQuotes, resolveQuotes } from "./quoted-names.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
 /*
@@ -21,6 +22,13 @@ export function executeWithFallbacks(
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<QueryResult> {
+  const result = hasNeedlessQuotes(statement, cluster, options)
+    ? resolveQuotes(statement, cluster, options).then((resolved) => withTimeItems(resolved, cluster, options))
+    : withTimeItems(statement, cluster, options);
+  return statement.kind === "select" ? explainingQuotedTexts(result, statement, options) : result;
+}
+
+function withTimeItems(statement: QueryStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
   const result = executeStatement(statement, cluster, options);
   const select = statement.kind === "explain" ? statement.select : statement;
   if (select.kind !== "select" || !select.items.some(({ expression }) => isTimeName(expression))) return result;

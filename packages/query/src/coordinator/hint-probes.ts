@@ -20,7 +20,7 @@ import { type PartitionedBatch, partitioned } from "../partitions.ts";
 import { withinRange } from "../plan/range.ts";
 import { readPaths } from "../plan/select.ts";
 import type { RunPlan } from "./fill.ts";
-import { noteMeasurements } from "./notes.ts";
+import { noteMeasurements, someSeries } from "./notes.ts";
 import { prepareSelect } from "./prepare.ts";
 import { QueryRun } from "./reply.ts";
 
@@ -154,6 +154,11 @@ export class Probes {
     } finally {
       await run.close();
     }
+  }
+
+  /** True if there is a series at or below one of the patterns. */
+  hasSeries(patterns: readonly string[]): Promise<boolean> {
+    return this.#attempt(async (run) => (await someSeries(run, patterns, 1)).length > 0);
   }
 
   /** Adds notes about the names that no device of FROM has. Returns true if there are any. */

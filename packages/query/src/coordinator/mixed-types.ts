@@ -205,7 +205,8 @@ export async function countSeries(
   return { count: countOf(series), types };
 }
 
-async function seriesByPattern(
+/** Returns, for each pattern, one series for each measurement, type and group. Closes the run. */
+export async function seriesByPattern(
   patterns: readonly string[],
   select: SelectStatement,
   run: QueryRun,

@@ -10,12 +10,14 @@ import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
 import { hintOnEndedHistory, hintOnLocfOfRows, hintOnSubqueryColumns } from "./held-hints.ts";
 import type { CheckedSelect, FindingSummary } from "./hint-probes.ts";
 import { hintOnResets, noteOnDefects } from "./meter-notes.ts";
+import { hintOnQuotedText } from "./quoted-names.ts";
 import type { QueryRun } from "./reply.ts";
 
 /** Returns the text of a hint. It runs for every SELECT, so it examines the syntax before it makes a request. */
 type StatementCheck = (checked: CheckedSelect) => string | undefined | Promise<string | undefined>;
 
 const STATEMENT_CHECKS: readonly StatementCheck[] = [
+  hintOnQuotedText,
   hintOnLocfOfRows,
   hintOnEndedHistory,
   hintOnSubqueryColumns,

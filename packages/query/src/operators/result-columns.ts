@@ -1,6 +1,6 @@
 /* Resolves the names in an outer query to the columns of its inner queries. */
 
-import { nameOfNode, plainNode, RingtideError } from "@ringtide/common";
+import { nameOfNode, plainNode, RingtideError, withoutNeedlessQuotes } from "@ringtide/common";
 import { DEVICE_KEY, isAggregate, LEVEL_KEY, PATH_TAG } from "@ringtide/sql";
 import { DataType, typeName } from "@ringtide/tsfile";
 import type { ResultInput, ResultNames, ResultsMerge, RowColumn, Rows } from "../model.ts";
@@ -175,6 +175,8 @@ function findColumn(columns: readonly InnerColumn[], text: string): InnerColumn 
     exact.length > 0
       ? exact
       : columns.filter(({ name }) => isSameName(name, wanted) || (name.endsWith(`.${text}`) && isPath(name)));
+  if (found.length === 0 && withoutNeedlessQuotes(text) !== text)
+    return findColumn(columns, withoutNeedlessQuotes(text));
   if (found.length === 1) return found[0] as InnerColumn;
   const names = (found.length === 0 ? columns : found).map(({ name }) => name).filter((name) => name !== PATH_TAG);
   const list = names.slice(0, MAX_LISTED_COLUMNS).join(", ") + (names.length > MAX_LISTED_COLUMNS ? ", …" : "");

@@ -66,7 +66,7 @@ export async function* countDeleted(context: ReplicaContext, maxDevices: number)
 function* matchedSeries({ fragment, reader: { schema }, budget }: ReplicaContext): Generator<readonly Series[]> {
   const seen = fragment.patterns.length > 1 || schema.hasAliases ? new Set<number>() : undefined;
   const batch: Series[] = [];
-  for (const pattern of fragment.patterns.map((text) => new PathPattern(text))) {
+  for (const pattern of fragment.patterns.map((text) => PathPattern.fromLog(text))) {
     const aliased = schema.hasAliases ? matchAliases(schema, pattern) : [];
     for (const matches of [schema.match(pattern, { prefix: true }), aliased])
       for (const series of matches) {

@@ -1,5 +1,5 @@
 import { type RunningCluster, requireFeature } from "@ringtide/cluster";
-import { RingtideError, randomId } from "@ringtide/common";
+import { knows, PathPattern, RingtideError, randomId } from "@ringtide/common";
 import {
   type CreatedExport,
   destinationUrl,
@@ -21,6 +21,8 @@ import { copyReport, forgetLosses } from "./sync.ts";
 /* Creates, deletes and retries export tasks. The caller has checked the privileges on the path. */
 
 const MAX_REASON_LENGTH = 1000;
+const QUOTES_NOTE =
+  'this export began before the upgrade was complete, so a wildcard such as Fan* misses names in quotes such as "Fan 2": after the upgrade, export to a new destination';
 const CONVERSION_NOTE = "the export is now an archive. Rows that were deleted since it last ran may stay in the tables";
 
 export async function createExport(serving: Serving, fields: Fields, principal: Principal): Promise<CreatedExport> {
@@ -35,15 +37,23 @@ export async function createExport(serving: Serving, fields: Fields, principal: 
   const { deleted } = metaState.exports;
   const [tool] = runningTools(statuses);
   if (tool !== undefined) requireAllowedDestination(destination, tool.destinations);
+  const { hasPartialNames } = new PathPattern(order.path);
+  const ignoresQuotes = hasPartialNames && knows(metaState, "quotedNames");
   const id = randomId(random);
   await coordinator.writeMeta(undefined, {
     ...{ kind: "createExport", id },
-    order: { ...order, createdMs: Math.floor(time.nowMs), ...(isArchive && { isArchive }) },
+    order: {
+      ...order,
+      createdMs: Math.floor(time.nowMs),
+      ...(isArchive && { isArchive }),
+      ...(ignoresQuotes && { ignoresQuotes }),
+    },
   });
   const task = metaState.exports.tasks.find((one) => one.id === id);
   if (task === undefined)
     throw new RingtideError("OUTCOME_UNKNOWN", "the task was created, but this node does not show it yet: see status");
-  const note = await noteOnPath(serving, principal, task.path);
+  const missesQuoted = hasPartialNames && task.ignoresQuotes !== true;
+  const note = (await noteOnPath(serving, principal, task.path)) ?? (missesQuoted ? QUOTES_NOTE : undefined);
   const isConverted = isArchive && deleted.some((before) => before.feed === task.feed && !before.isArchive);
   return { task, ...(note !== undefined && { note }), ...(isConverted && { archiveNote: CONVERSION_NOTE }) };
 }

@@ -13,6 +13,7 @@ import { DataType } from "@ringtide/tsfile";
 import { on, type StatementOf } from "../access/needs.ts";
 import { maySee, requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
+import { needsQuotedNames } from "../name-readings.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { newerPartOf } from "../queries.ts";
 import type { AlertMessage, Delivery } from "../receivers.ts";
@@ -65,6 +66,8 @@ export class Alerts {
     if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
     const ofLocf = newerLocfAggregateOf(statement);
     if (ofLocf !== undefined) await requireFeature(cluster, "heldGaps", `an alert can use ${ofLocf} of locf`);
+    if (needsQuotedNames(sql, { precision, zone }))
+      await requireFeature(cluster, "quotedNames", "alerts can use quoted names in this way");
     await requireAgreedMs(this.#options);
     const notes = await checkNewRule(this.#options, this.#parts, rule, session, request);
     const warnings = await this.#checkReceiver(session, receiver);

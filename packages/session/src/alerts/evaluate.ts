@@ -1,5 +1,5 @@
 /* Runs the queries of an alert rule for one window. */
-import { Pacer, RingtideError } from "@ringtide/common";
+import { Pacer, RingtideError, withoutNeedlessQuotes } from "@ringtide/common";
 import {
   type AnswerStyle,
   columnOfConstant,
@@ -7,8 +7,9 @@ import {
   OWN_ANSWERS,
   type PartitionedBatch,
   type QueryResult,
+  resolveSelectQuotes,
 } from "@ringtide/query";
-import type { Expression } from "@ringtide/sql";
+import { type Expression, expressionsOf, seriesIn } from "@ringtide/sql";
 import { type Column, hasBit, valueAt } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import { on } from "../access/needs.ts";
@@ -125,9 +126,17 @@ class Evaluator {
 
   /** ALIGN BY TAGS omits the sets without points. A skipped series has no rows either, but is not silent. */
   async #listTagSets(skipped: QueryResult["skipped"]): Promise<void> {
-    const { measurements } = this.#rule;
-    const select = { ...this.#rule.selectAt(this.#at, []), ...(skipped && { skipped }) };
-    const { options, askLeaders } = this.#query;
+    const { options, askLeaders, askVisible } = this.#query;
+    const { columns } = this.#rule;
+    const written = this.#rule.selectAt(this.#at, columns.length === 0 ? [COUNT_ALL] : columns);
+    const resolved = await askVisible((cluster) => resolveSelectQuotes(written, cluster, options));
+    const names = new Set(
+      expressionsOf(resolved)
+        .flatMap(seriesIn)
+        .map(({ text }) => text),
+    );
+    const measurements = this.#rule.measurements.map((name) => (names.has(name) ? name : withoutNeedlessQuotes(name)));
+    const select = { ...resolved, items: [], ...(skipped && { skipped }) };
     this.#pending = await askLeaders((cluster) => findTagSets(select, measurements, cluster, options));
   }
 

@@ -21,6 +21,7 @@ import { fixedTargets, hasKeyedTargets, hasPlainSets, levelsOf, type ParsedState
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { lists, on } from "../access/needs.ts";
 import { namedTwice } from "../into/targets.ts";
+import { needsQuotedNames } from "../name-readings.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { newerPartOf } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
@@ -93,6 +94,8 @@ export class ContinuousQueries {
       await requireFeature(cluster, "keyedTargets", "continuous queries can store such groups and subqueries");
     if (this.#parts.definitions.needsLocalTime(order, dialect))
       await requireFeature(cluster, "localTime", "continuous queries can use local time and INTERVAL");
+    if (needsQuotedNames(sql, { precision: this.#options.precision, zone, syntax: dialect.syntax }))
+      await requireFeature(cluster, "quotedNames", "continuous queries can use quoted names in this way");
     const paths = () => [...definition.reads, ...definition.writes].map((nodes) => nodes.join("."));
     requireKnownNames(cluster.metaState.clusterVersion, paths);
     const twice = fixedTargets(statement.body.into).find((path, at, all) => all.indexOf(path) < at);

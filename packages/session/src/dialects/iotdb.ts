@@ -32,6 +32,7 @@ export const IOTDB_ANSWERS: AnswerStyle = {
   ...OWN_ANSWERS,
   requiresSeries: false,
   hasNotes: false,
+  ignoresNeedlessQuotes: false,
   mixesTypes: false,
   keepsColumns: true,
   namesAsTyped: true,

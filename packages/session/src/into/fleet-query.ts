@@ -1,7 +1,7 @@
 /* Statements with too many series to list are read device by device. This file decides which can be, and rewrites them. */
 
 import { hasCode, hasWildcard, RingtideError } from "@ringtide/common";
-import { type AnswerStyle, countSeries, type QueryResult, readPaths } from "@ringtide/query";
+import { type AnswerStyle, countSeries, type QueryResult, readPaths, resolveSelectQuotes } from "@ringtide/query";
 import {
   callOf,
   type Expression,
@@ -32,7 +32,9 @@ export async function isFleet(query: WorkingQuery, select: SelectStatement): Pro
   const { maxMemoryBytes } = query.options;
   const paths = readPaths(select);
   if (!paths.some(hasWildcard) && paths.length * MAX_LISTED_BYTES <= maxMemoryBytes) return false;
-  const { count, types } = await query.askVisible((cluster) => countSeries(select, cluster, query.options));
+  const { count, types } = await query.askVisible(async (cluster) =>
+    countSeries(await resolveSelectQuotes(select, cluster, query.options), cluster, query.options),
+  );
   if (types.size === 0) return false;
   const keepsTypes =
     select.items.every(({ expression }) => hasFixedType(expression)) || types.values().every(({ size }) => size === 1);

@@ -1,4 +1,4 @@
-import { isWildcard, tagOfNode } from "@ringtide/common";
+import { isWildcard, tagOfNode, withoutNeedlessQuotes } from "@ringtide/common";
 import { readPaths } from "@ringtide/query";
 import {
   filledNode,
@@ -31,11 +31,13 @@ export function pathsOf(whole: SelectIntoStatement, { answers }: Dialect): Query
   const isDeep = select.alignByDevice && answers.findsDeepDevices;
   const from = select.from.map((path) => (isDeep ? { ...path, text: path.text.replace(/\.\*$/, ".**") } : path));
   const patternsOf = (statement: SelectStatement) =>
-    readPaths({ ...statement, from }).flatMap((path) => {
-      const nodes = nodesOfTarget(path);
-      const hasDeepTail = nodes.at(-1) === "**" || (nodes.at(-1) === "*" && !answers.fixesDepth);
-      return hasDeepTail ? [nodes.with(-1, "*"), [...nodes.slice(0, -1), "**", "*"]] : [nodes];
-    });
+    readPaths({ ...statement, from })
+      .flatMap(spellingsOf)
+      .flatMap((path) => {
+        const nodes = nodesOfTarget(path);
+        const hasDeepTail = nodes.at(-1) === "**" || (nodes.at(-1) === "*" && !answers.fixesDepth);
+        return hasDeepTail ? [nodes.with(-1, "*"), [...nodes.slice(0, -1), "**", "*"]] : [nodes];
+      });
   if (hasKeyedTargets(select)) {
     const reads = patternsOf(select);
     return { reads, writes: keyedWritesOf(whole, reads) };
@@ -61,6 +63,16 @@ export function pathsOf(whole: SelectIntoStatement, { answers }: Dialect): Query
     return ((isPaired ? sources[at] : undefined) ?? anyOf).flatMap((source) => filled(target, source));
   });
   return { reads: patternsOf(select), writes: distinct(writes) };
+}
+
+/** The schema decides whether needless quotes count, separately for the device and the measurement. */
+function spellingsOf(path: string): readonly string[] {
+  if (withoutNeedlessQuotes(path) === path) return [path];
+  const nodes = nodesOfTarget(path);
+  const both = (text: string): readonly string[] => [...new Set([text, withoutNeedlessQuotes(text)])];
+  return both(nodes.slice(0, -1).join(".")).flatMap((device) =>
+    both(nodes.at(-1) ?? "").map((name) => `${device}.${name}`),
+  );
 }
 
 function keyedWritesOf(statement: SelectIntoStatement, reads: readonly Pattern[]): readonly Pattern[] {

@@ -1,5 +1,5 @@
 import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
-import { asRingtideError, hasCode, isPrefixPath, PathPattern, RingtideError, splitPath } from "@ringtide/common";
+import { asRingtideError, hasCode, isPrefixPath, knows, PathPattern, RingtideError, splitPath } from "@ringtide/common";
 import type { SeriesFilter } from "@ringtide/engine";
 import { encodeTagCondition, requiredTagKeys } from "@ringtide/query";
 import { type Expression, notesOnTagNodes } from "@ringtide/sql";
@@ -27,6 +27,9 @@ const KEY_CHECK_MS = 3000;
 /** The list of deletions stores the encoded condition, and has room for 4 MiB. */
 const MAX_CONDITION_LENGTH = 1024 * 1024;
 
+const MISSES_QUOTED =
+  'until the upgrade is complete, a deletion with a wildcard such as Fan* misses names in quotes such as "Fan 2": delete those by name';
+
 /** Works out which series a deletion may reach, runs it, and adds the notes about tags. */
 export async function withReach(
   statement: Deletion,
@@ -38,13 +41,16 @@ export async function withReach(
   const patterns = statement.paths.map(({ text }) => new PathPattern(text));
   const devices = patterns.flatMap(({ nodes }) => (nodes.length > 2 ? { device: nodes.slice(0, -1).join(".") } : []));
   const mayDeleteDevices = guard.rights.aliasesCount(name, "DELETE_TIMESERIES", devices);
+  const missesQuoted =
+    !knows(cluster.metaState, "quotedNames") && patterns.some(({ hasPartialNames }) => hasPartialNames);
+  const notes = missesQuoted ? [MISSES_QUOTED] : [];
   if (statement.tagCondition === undefined)
-    return { ...(await run({ aliasesCount: mayDeleteDevices })), notes: notesOnTagNodes(statement) };
+    return { ...(await run({ aliasesCount: mayDeleteDevices })), notes: [...notesOnTagNodes(statement), ...notes] };
 
   await requireFeature(cluster, "deletions", "DELETE can have conditions on tags");
   const view = guard.viewOf(session.principal, statement);
   const filter = await filterOf(statement.tagCondition, patterns, view, context);
-  const notes = Array.from(await checkKeys(statement, view, context));
+  notes.push(...(await checkKeys(statement, view, context)));
   const isPart = filter.scope !== undefined;
   // An alias cannot lead out of a scope, which applies to the real paths.
   const aliasesCount = isPart || (mayDeleteDevices && guard.rights.aliasesCount(name, "READ_TIMESERIES", devices));

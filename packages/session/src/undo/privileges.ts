@@ -6,7 +6,9 @@ import { type Need, on } from "../access/needs.ts";
 export function needsToUndo(target: DeletionTarget, into: string | undefined): readonly Need[] {
   if (target.kind === "ttl") return on("SET_STORAGE_GROUP", [target.path]);
   const isDatabase = target.kind === "database";
-  const paths = isDatabase ? [target.path] : (target.filter?.scope ?? target.patterns);
+  const paths = isDatabase
+    ? [target.path]
+    : (target.filter?.scope ?? target.patterns.map((text) => PathPattern.fromLog(text).text));
   const deletes = on(isDatabase ? "DELETE_STORAGE_GROUP" : "DELETE_TIMESERIES", paths);
   if (into === undefined)
     return [...deletes, ...on("INSERT_TIMESERIES", paths), ...(isDatabase ? on("SET_STORAGE_GROUP", paths) : [])];

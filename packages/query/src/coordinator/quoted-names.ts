@@ -1,0 +1,153 @@
+/*
+ * Double quotes are part of a stored name, so `"flow"` and `flow` can be different series, and only the schema tells which
+ * one a statement means. The lookups see only the series that the user may read.
+ */
+
+import { knows, quotedNode, RingtideError, withoutNeedlessQuotes } from "@ringtide/common";
+import {
+  callsIn,
+  expressionsOf,
+  levelsOf,
+  mapExpressions,
+  mapSeries,
+  type PathText,
+  type SelectStatement,
+  seriesIn,
+} from "@ringtide/sql";
+import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult, type QueryStatement } from "../api.ts";
+import { patternsOfPath } from "../plan/select.ts";
+import { isTypeError } from "../plan/type-choice.ts";
+import { type CheckedSelect, measurementsIn, namesOf } from "./hint-probes.ts";
+import { seriesByPattern } from "./mixed-types.ts";
+import { someSeries } from "./notes.ts";
+import { QueryRun } from "./reply.ts";
+
+/** Each text costs a request. */
+const MAX_CHECKED_TEXTS = 3;
+const MAX_NAME_LENGTH = 256;
+
+/** Front ends take their paths from the schema, and give them no place in a text. */
+function isNeedlesslyQuoted({ text, place, isTag }: PathText): boolean {
+  return place.length > 0 && isTag !== true && withoutNeedlessQuotes(text) !== text;
+}
+
+/** True if `resolveQuotes` may change the statement. */
+export function hasNeedlessQuotes(statement: QueryStatement, cluster: QueryCluster, options: QueryOptions): boolean {
+  if (!(options.answers ?? OWN_ANSWERS).ignoresNeedlessQuotes || !knows(cluster, "skippedSeries")) return false;
+  if (statement.kind === "explain") return hasNeedlessQuotes(statement.select, cluster, options);
+  if (statement.kind !== "select")
+    return "path" in statement && statement.path !== undefined && isNeedlesslyQuoted(statement.path);
+  if (statement.subquery !== undefined) return hasNeedlessQuotes(statement.subquery.select, cluster, options);
+  if (statement.rowMarker !== undefined) return false;
+  return (
+    statement.from.some(isNeedlesslyQuoted) ||
+    expressionsOf(statement).some((one) => seriesIn(one).some(isNeedlesslyQuoted))
+  );
+}
+
+/** Removes the needless quotes of each path that matches series only without them. */
+export async function resolveQuotes(
+  statement: QueryStatement,
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<QueryStatement> {
+  if (statement.kind === "select") return await resolveSelectQuotes(statement, cluster, options);
+  if (statement.kind === "explain")
+    return { ...statement, select: await resolveSelectQuotes(statement.select, cluster, options) };
+  if (!("path" in statement) || statement.path === undefined) return statement;
+  const run = new QueryRun(cluster, options);
+  try {
+    const exists = async ({ text }: PathText): Promise<boolean> => (await someSeries(run, [text], 1)).length > 0;
+    const path = unquoted(statement.path);
+    return !(await exists(statement.path)) && (await exists(path)) ? { ...statement, path } : statement;
+  } finally {
+    await run.close();
+  }
+}
+
+export async function resolveSelectQuotes(
+  select: SelectStatement,
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<SelectStatement> {
+  if (!hasNeedlessQuotes(select, cluster, options)) return select;
+  if (select.subquery !== undefined)
+    return { ...select, subquery: { select: await resolveSelectQuotes(select.subquery.select, cluster, options) } };
+  const spellingsOf = (path: PathText): readonly PathText[] => [path, unquoted(path)];
+  const patternsOf = (from: readonly PathText[], names: readonly PathText[]): readonly string[] =>
+    namesOf(names).flatMap((name) => patternsOfPath(name, { ...select, from }, options));
+  const names = expressionsOf(select).flatMap(measurementsIn).flatMap(spellingsOf);
+  const patterns = [...new Set(patternsOf(select.from.flatMap(spellingsOf), names))];
+  const found = await seriesByPattern(patterns, select, new QueryRun(cluster, options));
+  const choose = (path: PathText, patternsWith: (spelling: PathText) => readonly string[]): PathText => {
+    const exists = (spelling: PathText) => patternsWith(spelling).some((one) => (found.get(one) ?? []).length > 0);
+    return path.isTag !== true && path.text.includes('"') ? (spellingsOf(path).find(exists) ?? path) : path;
+  };
+  const relative = names.filter(({ text }) => !text.startsWith("root."));
+  const from = select.from.map((path) => choose(path, (spelling) => patternsOf([spelling], relative)));
+  return mapExpressions({ ...select, from }, (expression) =>
+    mapSeries(expression, (path) => choose(path, (spelling) => patternsOf(from, [spelling]))),
+  );
+}
+
+function unquoted(path: PathText): PathText {
+  return { ...path, text: withoutNeedlessQuotes(path.text) };
+}
+
+/** Returns the text constants of a query that the user wrote in double quotes. */
+function doubleQuotedTexts(select: SelectStatement, { sql = "" }: QueryOptions): readonly string[] {
+  if (!sql.includes('"')) return [];
+  const texts = expressionsOf(select)
+    .flatMap(callsIn)
+    .filter(({ function: name }) => name !== "in" && name !== "not in")
+    .flatMap(({ inputs }) => inputs)
+    .flatMap((input) => (input.kind === "constant" && input.value.kind === "text" ? input.value.value : []));
+  return [...new Set(texts)]
+    .filter((text) => text !== "" && text.length <= MAX_NAME_LENGTH)
+    .slice(0, MAX_CHECKED_TEXTS)
+    .filter((text) => sql.includes(quotedNode(text)) && !sql.includes(`'${text}'`));
+}
+
+function adviceOn(text: string): string {
+  return `${quotedNode(text)} was read as a text: for the series of that name, write \`${text.replaceAll("`", "``")}\``;
+}
+
+export function hintOnQuotedText({ run, select, probes }: CheckedSelect): Promise<string | undefined> | undefined {
+  const texts = doubleQuotedTexts(select, run.options);
+  if (texts.length === 0) return undefined;
+  const levels = levelsOf(select);
+  const { from } = levels.at(-1) as SelectStatement;
+  const find = async (): Promise<string | undefined> => {
+    for (const text of texts) {
+      const paths = from.map((path) => `${path.text}.${quotedNode(text)}`);
+      const isAlias = levels[1]?.items.some(({ alias }) => alias === text) === true;
+      if (isAlias || (await probes.hasSeries([...new Set([...paths, ...paths.map(withoutNeedlessQuotes)])])))
+        return `${adviceOn(text)}. For the text, use single quotes`;
+    }
+    return undefined;
+  };
+  return find();
+}
+
+/** Adds advice to an error about types that a double-quoted text may have caused. Replicas may raise it with the rows. */
+export function explainingQuotedTexts(
+  result: Promise<QueryResult>,
+  select: SelectStatement,
+  options: QueryOptions,
+): Promise<QueryResult> {
+  const texts = levelsOf(select).flatMap((level) => doubleQuotedTexts(level, options));
+  if (texts.length === 0 || !(options.answers ?? OWN_ANSWERS).hasNotes) return result;
+  const explain = (error: unknown): never => {
+    if (!(error instanceof RingtideError) || !isTypeError(error)) throw error;
+    const { code, message, details } = error;
+    throw new RingtideError(code, [message, ...texts.map(adviceOn)].join(". "), { details, cause: error });
+  };
+  return result.then((rows) => {
+    const batches = rows.batches[Symbol.asyncIterator]();
+    const iterator: typeof batches = {
+      next: () => batches.next().catch(explain),
+      return: async () => (await batches.return?.()) ?? { done: true, value: undefined },
+    };
+    return { ...rows, batches: { [Symbol.asyncIterator]: () => iterator } };
+  }, explain);
+}

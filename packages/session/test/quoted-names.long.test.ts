@@ -1,0 +1,152 @@
+import { EPOCH_MS } from "@ringtide/testkit";
+import { beforeAll, describe, expect, it } from "vitest";
+import { backingUp, refusal } from "../../../test/support/backing-up.ts";
+
+/* Quotes do not change which names a wildcard matches, nor whether a name is a series. */
+
+let at: Awaited<ReturnType<typeof backingUp>>;
+let session: Awaited<ReturnType<typeof at.cluster.connect>>["session"];
+
+const execute = (sql: string) => at.during(session.execute(sql));
+const valuesOf = async (sql: string) =>
+  (await at.during((await execute(sql)).toArray())).map(({ values }) => values.map(String).join(" "));
+
+const loadFans = (database: string) =>
+  at.sql(
+    `INSERT INTO ${database}.Fan1(time, rpm) VALUES (1, 1)`,
+    `INSERT INTO ${database}."Fan 2"(time, rpm, "rpm max") VALUES (1, 2, 20)`,
+    `INSERT INTO ${database}."Pump 2"(time, rpm) VALUES (1, 4)`,
+  );
+
+beforeAll(async () => {
+  at = await backingUp({ nodes: 1 });
+  await at.cluster.run(2000);
+  ({ session } = await at.during(at.cluster.connect({ zone: "UTC" })));
+  await loadFans("root.hall");
+  await at.sql(
+    `INSERT INTO root.plant.d(time, n, "t in", "t out", "is mode", "set mode") VALUES (1, 1, 5, 3, 'a b', 'a b'), (2, 4, 2, 3, 'a b', 'c')`,
+    `INSERT INTO root.both."d"(time, "n", n, m) VALUES (1, 1, 2, 3)`,
+    `INSERT INTO root.tagged."host:10.0.0.7"(time, n) VALUES (1, 7)`,
+  );
+});
+
+describe("a wildcard within a name", () => {
+  it.each([
+    ["SELECT rpm FROM root.hall.Fan*", ["2 1"]],
+    ["SELECT rpm FROM root.hall.*2", ["2 4"]],
+    ["SELECT rpm* FROM root.hall.F*2 ALIGN BY DEVICE", ['root.hall."Fan 2" 20 2']],
+    ["SELECT sum(rpm) FROM root.hall.Fan* ALIGN BY TAGS()", ["3"]],
+    ["SELECT n FROM root.tagged.host:*", ["7"]],
+    ["COUNT TIMESERIES root.hall.Fan*", ["3"]],
+    ["COUNT DEVICES root.hall.Fan*", ["2"]],
+  ])("matches quoted names: %s", async (sql, expected) => {
+    expect(await valuesOf(sql)).toEqual(expected);
+  });
+
+  it("deletes what its preview counts, and an undo respects a later deletion", async () => {
+    await loadFans("root.gone");
+    const left = () => valuesOf("SELECT sum(rpm) FROM root.gone.* ALIGN BY TAGS()");
+    expect(await valuesOf("EXPLAIN DELETE FROM root.gone.Fan*.rpm")).toEqual(["2 2 2 true"]);
+    await at.sql("DELETE FROM root.gone.Fan*.rpm");
+    expect(await left()).toEqual(["4"]);
+    await at.sql("DELETE FROM root.gone.F*2.rpm", "UNDO DELETION 1");
+    expect(await left()).toEqual(["5"]);
+    await at.sql(`ALTER TIMESERIES root.gone."Pump 2".rpm UPSERT ALIAS=speed`, "DELETE TIMESERIES root.gone.P*.speed");
+    expect(await left()).toEqual(["1"]);
+  });
+
+  it.each(["GRANT USER root PRIVILEGES READ_TIMESERIES ON root.hall.Fan*", "SET TTL TO root.hall.Fan* 1d"])(
+    "cannot be stored in a grant or a TTL: %s",
+    async (sql) => expect(await refusal(at.sql(sql))).toMatch(/^PATH_INVALID/),
+  );
+});
+
+describe("a name in backquotes", () => {
+  it.each([
+    ["SELECT n FROM root.plant.d WHERE `t in` > `t out`", ["1"]],
+    ["SELECT n FROM root.plant.d WHERE `is mode` != `set mode`", ["4"]],
+    ['SELECT n FROM root.plant.d WHERE "t in" > `t out`', ["1"]],
+    ["SELECT n FROM root.plant.d WHERE n > `t out`", ["4"]],
+    ["SELECT n FROM root.plant.d WHERE `t out` > n", ["1"]],
+    ["SELECT n FROM root.plant.d WHERE locf(`t in`) > `t out`", ["1"]],
+    ["SELECT n FROM root.plant.d WHERE n BETWEEN 0 AND `t in`", ["1"]],
+    ["SELECT `t in` BETWEEN 4 AND 6 FROM root.plant.d", ["true", "false"]],
+    ["SELECT CASE `set mode` WHEN `is mode` THEN `t in` ELSE `t out` END FROM root.plant.d", ["5", "3"]],
+    ["SELECT count(`is mode` = `set mode`), count(`is mode` = 'c') FROM root.plant.d", ["2 2"]],
+    ["SELECT concat(`is mode`, `set mode`) FROM root.plant.d", ["a ba b", "a bc"]],
+  ])("is a series: %s", async (sql, expected) => {
+    expect(await valuesOf(sql)).toEqual(expected);
+  });
+
+  it.each([
+    ["SELECT n FROM root.plant.d WHERE `set mode` IN (`a b`)", ["1"]],
+    ["SELECT n FROM root.plant.d WHERE lower(`set mode`) IN (`a b`)", ["1"]],
+    ["SELECT n FROM root.tagged.* WHERE TAGS(host) = `10.0.0.7`", ["7"]],
+    ["SELECT n FROM root.plant.d WHERE time > `1970-01-01 00:00:00.001`", ["4"]],
+  ])("stays a text where only a constant makes sense: %s", async (sql, expected) => {
+    expect(await valuesOf(sql)).toEqual(expected);
+  });
+
+  it.each([
+    ["SELECT n AS `my n` FROM root.plant.d ORDER BY `my n` DESC", ["4", "1"]],
+    [
+      'SELECT max(n) AS "top" FROM root.plant.d GROUP BY ([1, 3), 1ms) HAVING "top" > 0 ORDER BY "top" DESC',
+      ["4", "1"],
+    ],
+    ["SELECT n > 2 AS `is high`, count(n) FROM root.plant.d GROUP BY `is high`", ["false 1", "true 1"]],
+  ])("finds an alias: %s", async (sql, expected) => {
+    expect(await valuesOf(sql)).toEqual(expected);
+  });
+});
+
+describe("needless double quotes", () => {
+  it.each([
+    ['SELECT "n" FROM root."plant"."d" WHERE "n" > 1', ["4"]],
+    ['SELECT sum("rpm") FROM root."hall"."Fan 2"', ["2"]],
+    ['SELECT sum("rpm") FROM root.hall.* ALIGN BY TAGS()', ["7"]],
+    ['SELECT max("n") FROM (SELECT "n" FROM root.plant.* ALIGN BY DEVICE)', ["4"]],
+    ['SELECT max("n") FROM (SELECT "n" FROM root.plant.d)', ["4"]],
+    ['COUNT TIMESERIES root.hall."Fan1"', ["1"]],
+    ['SELECT "n", n, "m" FROM root.both."d"', ["1 2 3"]],
+  ])("find a name, unless one was stored with them: %s", async (sql, expected) => {
+    expect(await valuesOf(sql)).toEqual(expected);
+  });
+
+  it("give access to no other series, and delete none", async () => {
+    await at.sql("CREATE USER ann 'secret'", 'GRANT USER ann PRIVILEGES READ_TIMESERIES ON root.plant.d."n"');
+    const ann = await at.connect(at.cluster, { user: "ann", password: "secret" });
+    expect(await refusal(ann.rows('SELECT "n" FROM root.plant.d'))).toMatch(/^PATH_NOT_FOUND/);
+    await at.sql("GRANT USER ann PRIVILEGES READ_TIMESERIES ON root.plant");
+    expect(await refusal(at.sql('DELETE TIMESERIES root.plant.d."n"'))).toMatch(/^PATH_NOT_FOUND/);
+    expect(await ann.rows('SELECT "n" FROM root.plant.d')).toHaveLength(2);
+  });
+
+  it("work in chains of continuous queries, and in alerts", async () => {
+    await at.sql("CREATE CQ a BEGIN SELECT max(n) INTO root.first.d(n) FROM root.live.* GROUP BY time(2s) END");
+    const { notes } = await execute(
+      'CREATE CQ b BEGIN SELECT max("n") INTO root.second.d(::) FROM root."first".d GROUP BY time(2s) END',
+    );
+    expect(notes.join()).toContain("wait until continuous query a");
+    await at.sql(
+      `INSERT INTO root.live.hall:a(time, n) VALUES (${Math.floor(EPOCH_MS + at.cluster.world.nowMs)}, 9)`,
+      'CREATE ALERT high ON root."live".* BY TAGS(hall) WHEN max("n") > 5 OVER 1m EVERY 2s NOTIFY ops',
+    );
+    await at.cluster.run(15_000);
+    expect(await valuesOf("SELECT n FROM root.second.d")).toEqual(["9"]);
+    expect(await valuesOf("SHOW FIRING ALERTS")).toHaveLength(1);
+  });
+});
+
+describe("double quotes that were read as a text", () => {
+  it("get a hint if a series has that name", async () => {
+    const { notes } = await execute('SELECT n FROM root.plant.d WHERE "is mode" = "set mode"');
+    expect(notes).toEqual([expect.stringMatching(/^hint: "set mode" was read as a text.*`set mode`/)]);
+    for (const condition of ['"is mode" = "a b"', `"set mode" != 'set mode'`])
+      expect((await execute(`SELECT n FROM root.plant.d WHERE ${condition}`)).notes).toEqual([]);
+  });
+
+  it("are explained in an error about types", async () => {
+    const error = await refusal(valuesOf('SELECT n FROM root.plant.d WHERE "t in" > "t out"'));
+    expect(error).toMatch(/"t out" was read as a text.*`t out`/);
+  });
+});
