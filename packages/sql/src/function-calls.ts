@@ -180,6 +180,11 @@ function positionalOf(
   if (isNumber) return { key, place, value: operand.text, text: operand.text };
   const isDuration = parameters?.[key]?.isDuration === true;
   if (!isDuration || operand.kind !== "series" || !isSpan(operand)) {
+    if (name === "moving_average")
+      refuse(
+        place,
+        "the second argument of moving_average must be a number or a duration: moving_average(s, 4), moving_average(s, 1h)",
+      );
     const wanted = isDuration ? "a duration" : "a number";
     throw new Fault("SQL_SEMANTIC", place, `the second argument of ${name} must be ${wanted}: ${exampleOf(name)}`);
   }

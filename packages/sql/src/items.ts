@@ -1,7 +1,7 @@
 import { quotedNode } from "@ringtide/common";
 import type { Call, Expression, ParseOptions, PathText, Place, SelectItem } from "./ast.ts";
 import { inputOf } from "./calls.ts";
-import { seriesIn } from "./expressions.ts";
+import { callsIn, seriesIn } from "./expressions.ts";
 import { isAggregate } from "./functions.ts";
 import { isGroupKey } from "./group-keys.ts";
 import { type Operand, pathOf, suffixAt, unquote } from "./operand.ts";
@@ -71,6 +71,8 @@ export function checkRows(
     let advice = nameOf(series).toLowerCase() === "time" ? "; remove it, since windows have a Time column" : "";
     if (items.some((item) => item.alias === nameOf(series) && isAggregated(item)))
       advice = "; to compute with the alias, repeat its expression or define it in a subquery";
+    if (items.flatMap(({ expression }) => callsIn(expression)).some((call) => call.function === "over"))
+      advice = "; OVER combines the rows of the result, so give it an aggregate, as in sum(sum(x)) OVER ()";
     refuse(
       placeOf(source),
       `series and aggregates cannot be selected together: ${nameOf(series)} returns a row per point, but ${nameOf(aggregate)} combines many rows${advice}`,

@@ -64,7 +64,7 @@ export function overCallOf(operand: Operand, keys: readonly Operand[], place: Pl
   });
 }
 
-export function hasOver(expression: Expression | undefined): boolean {
+function hasOver(expression: Expression | undefined): boolean {
   return expression?.kind === "call" && (expression.function === "over" || expression.inputs.some(hasOver));
 }
 

@@ -418,6 +418,10 @@ function checkMeasurements(parts: SelectParts, alignment: string): void {
   const paths = pathsOfDevices(parts).filter(({ isReference }) => isReference !== true);
   const deep = paths.find(({ text, isTag }) => !isTag && (text.startsWith("root.") || !isSingleNode(text)));
   if (deep !== undefined) {
-    refuse(deep.place, `${alignment} takes measurement names or *, not ${quote(deep.text)}: put devices in FROM`);
+    const advice =
+      parts.subquery !== undefined && isFullPath(deep)
+        ? "read a reference series in the subquery"
+        : "put devices in FROM";
+    refuse(deep.place, `${alignment} takes measurement names or *, not ${quote(deep.text)}: ${advice}`);
   }
 }

@@ -20,9 +20,9 @@ export async function addReferences(input: Rows, step: HoldStep, run: QueryRun, 
   for (const path of paths) {
     const { type, eras } = await readReference(path, step, run, readGroups);
     const places = rows.columns.flatMap(({ key }, at) => (key === path ? [at] : []));
-    // Without operands, the column is not the source after which INTO names a target.
+    const source = splitSeries(path).measurement;
     const columns = rows.columns.map((column) =>
-      column.key === path ? { ...column, type, isMissing: false, operands: [] } : column,
+      column.key === path ? { ...column, type, isMissing: false, source } : column,
     );
     const types = columns.map((column) => column.type);
     rows = { ...rows, columns, batches: joinReference(rows.batches, { eras, types, places, isSampled }, run.pacer) };

@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import { seriesIn } from "@ringtide/sql";
+import { callsIn, type Expression, seriesIn } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, emptyColumn, SeriesType } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import { withNulls } from "../columns.ts";
@@ -7,7 +7,7 @@ import { compiledFor } from "../expressions/bind.ts";
 import type { Program } from "../expressions/bound.ts";
 import { type ChoiceCall, columnsIn, withoutChoices } from "../expressions/choice-calls.ts";
 import { combinationsOf, countCombinations } from "../expressions/combinations.ts";
-import { followsFirstSeries } from "../expressions/held.ts";
+import { followsFirstSeries, isSingleName } from "../expressions/held.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { joinsRows, operandsIn, usesGaps } from "../expressions/operands.ts";
 import { programOf } from "../expressions/program.ts";
@@ -203,14 +203,24 @@ export function* inOrderOfPrefixes(lists: readonly (readonly ReadColumn[])[]): G
   }
 }
 
-/** Returns undefined unless the item is the argument of an aggregate over held values, and has several operands. */
+/** True for coalesce of series that are aligned by time. A device must not fill its gaps from all other matches of FROM. */
+function coalescesSeries(expression: Expression, lists: readonly (readonly ReadColumn[])[]): boolean {
+  return (
+    callsIn(expression).some((call) => call.function === "coalesce") &&
+    operandsIn(expression).every((operand) => operand.kind === "series" && isSingleName(operand.path)) &&
+    lists.every((columns) => columns.every(({ key }) => key.startsWith("root.")))
+  );
+}
+
+/** Returns undefined unless the item has several operands, and has coalesce or is the argument of a held aggregate. */
 function deviceCombinations(
   { expression }: ComputedItem,
   lists: readonly (readonly ReadColumn[])[],
   budget: MemoryBudget,
 ): readonly Combination[] | undefined {
   const first = lists.length > 1 ? operandsIn(expression)[0] : undefined;
-  if (first?.kind !== "series" || first.path.holding?.isPerDevice !== true) return undefined;
+  if (first?.kind !== "series") return undefined;
+  if (first.path.holding?.isPerDevice !== true && !coalescesSeries(expression, lists)) return undefined;
   const needsFirstOperand = followsFirstSeries(expression);
   const all = combinationsByDevice(seriesIn(expression), lists);
   // One more than fit, so that the caller refuses them.

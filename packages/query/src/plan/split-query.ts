@@ -163,6 +163,7 @@ export class SplitQuery {
 function describe(expression: Expression): string {
   const text = (one: Expression): string => {
     if (one.kind !== "call") return one.kind === "series" ? one.path.text : keyOf(one);
+    if (one.function === "over") return keyOf(one);
     return `${one.typed}(${[...one.inputs.map(text), ...(one.shownParameters ?? one.parameters ?? [])].join(", ")})`;
   };
   return `${text(expression)} `;
