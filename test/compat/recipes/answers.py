@@ -95,6 +95,18 @@ def running_power():
     return [[PRESS.power[held(PRESS.state, PRESS.power) == "running"].mean()]]
 
 
+@answers("Which machines draw most power while an oven is hot?")
+def power_while_hot():
+    temperature = PLANT["oven2"].temperature
+    return pd.Series({m.path: m.power[held(temperature, m.power) > 95].mean() for m in MACHINES}).nlargest(2).items()
+
+
+@answers("How does the largest load compare with the fleet?")
+def largest_load():
+    means = pd.Series({m.path: m.power.mean() for m in MACHINES})
+    return [[means.idxmax(), means.max() / means.sum(), means.max() - means.mean()]]
+
+
 @answers("What is the product of two sensors?")
 def product():
     kva = held(PRESS.volts, PRESS.amps, "10min") * PRESS.amps / 1000
