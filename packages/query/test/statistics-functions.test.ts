@@ -86,7 +86,7 @@ describe("statistics, rates and running sums", () => {
     ["percentile(s) FROM root.a.d1", "percentile needs the parameter 'percent': percentile(s, 95)"],
     ["percentile(s, 101) FROM root.a.d1", "must be a number from 0 to 100"],
     ["percentile(s, 5, 'percent'='5') FROM root.a.d1", "given twice"],
-    ["moving_average(s, 1h) FROM root.a.d1", "the second argument of moving_average must be a number"],
+    ["moving_average(s, '1h') FROM root.a.d1", "the second argument of moving_average must be a number or a duration"],
     ["moving_average(s, 2.5) FROM root.a.d1", "must be a whole number from 1 to 100000"],
     ["derivative(s, s) FROM root.a.d1", "the second argument of derivative must be a duration"],
     ["derivative(s, -1) FROM root.a.d1", "must be a positive number"],

@@ -158,8 +158,11 @@ it("accepts full paths in the WHERE of one device", () => {
   const where = (condition: string, device = "root.sg.d1") =>
     tree(`SELECT s1 FROM ${device} WHERE ${condition} ALIGN BY DEVICE`)["where"];
   expect(where("root.sg.d1.s2 > 5 AND s1 < 2")).toEqual(where("s2 > 5 AND s1 < 2"));
-  expect(() => where("root.sg.d2.s2 > 5")).toThrow(/not 'root\.sg\.d2\.s2'/);
-  expect(() => where("root.sg.d1.s2 > 5", "root.sg.d1, root.sg.d2")).toThrow(/not 'root\.sg\.d1\.s2'/);
+  // Any other full path is a reference series, which holds.
+  expect(where("root.sg.d2.s2 > 5")).toEqual(where("locf(root.sg.d2.s2) > 5"));
+  const both = "root.sg.d1, root.sg.d2";
+  expect(where("root.sg.d1.s2 > 5", both)).toEqual(where("locf(root.sg.d1.s2) > 5", both));
+  expect(() => where("root.sg.*.s2 > 5")).toThrow(/is not one series/);
 });
 
 it("accepts the clauses after WHERE in any order", () => {

@@ -32,7 +32,7 @@ export const NEIGHBOUR_FUNCTIONS = {
     return parameters.get("ignoreNull")?.toLowerCase() === "false" ? onlyNextTo(differences) : differences;
   },
   change_points: ofValues(changesOf),
-  moving_average: (parameters, onBuffered) =>
+  moving_average: (parameters, onBuffered?) =>
     parameters.has("duration") ? movingAverageByDuration(parameters, onBuffered) : movingAverage(parameters),
   cumulative_sum: cumulativeSum,
   lag,

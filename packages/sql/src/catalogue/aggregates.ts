@@ -241,6 +241,6 @@ export const AGGREGATE_FUNCTIONS = {
     takes: [NUMBERS, NUMBERS],
     result: "DOUBLE",
     about: "Pearson correlation of the rows with both values; null unless both vary",
-    example: "corr(s, time)",
+    example: "corr(time, s)",
   },
 } as const satisfies FunctionEntries;

@@ -28,12 +28,28 @@ export function aggregated(call: Call, rows: readonly AggregatedRow[], nearly: N
   const { function: name, parameters = new Map<string, string>() } = call;
   const ofRows = OF_ROWS[name];
   if (ofRows !== undefined) return ofRows(rows, parameters);
+  if (name === "corr") return correlationOf(rows, nearly);
   const points = pointsIn(rows);
   if (name === "count") return BigInt(points.length);
   if (name === "count_distinct") return BigInt(new Set(points.map(({ value }) => value)).size);
   const rule = RULES[name];
   if (rule === undefined) throw new Error(`the model does not know ${name}`);
   return points.length === 0 ? null : rule(points, nearly, parameters);
+}
+
+function correlationOf(rows: readonly AggregatedRow[], nearly: Nearly): number | null {
+  const pairs = rows.filter(({ inputs }) => inputs.every(({ value }) => value !== null));
+  const deviationsOf = (input: number): readonly number[] => {
+    const values = pairs.map(({ inputs }) => Number(inputs[input]?.value) - Number(pairs[0]?.inputs[input]?.value));
+    const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
+    return values.map((value) => value - mean);
+  };
+  const dot = (a: readonly number[], b: readonly number[]): number =>
+    a.reduce((sum, value, at) => sum + value * (b[at] as number), 0);
+  const x = deviationsOf(0);
+  const y = deviationsOf(1);
+  if (dot(x, x) === 0 || dot(y, y) === 0) return null;
+  return nearly(dot(x, y) / Math.sqrt(dot(x, x) * dot(y, y)), 1);
 }
 
 function pointsIn(rows: readonly AggregatedRow[]): readonly Point[] {
