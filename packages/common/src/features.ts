@@ -188,6 +188,8 @@ export const FEATURES = {
   keyedTargets: 6,
   /** `d*` matches `"d 1"` in deletions and exports. Stored queries can compare backquoted series, and quote aliases. */
   quotedNames: 6,
+  /** Replicas group devices by level as they do by tag, and nodes accept the combinations of `newerCombinationOf`. */
+  composedClauses: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -266,6 +266,8 @@ export interface ResultInput {
   readonly statement: SelectStatement;
   readonly plan: Plan;
   readonly shift?: TimeShift | undefined;
+  /** True if the input has a row for each device of a group, and the join adds up their values. */
+  readonly addsDevices?: boolean;
 }
 
 /** An item of one input of a split query. A key of value groups is in all inputs. */
@@ -419,6 +421,8 @@ export interface EmptyWindowsStep {
   readonly from: bigint;
   /** If true, neither do those before the first point of a partition. */
   readonly startsAtFirstPoint: boolean;
+  /** The items that have one value in each partition, which the added rows repeat. */
+  readonly keyItems?: readonly number[];
   readonly descending: boolean;
   /** If set, only this many first rows of each partition are needed. */
   readonly maxRows: number | undefined;
@@ -482,6 +486,8 @@ export interface AggregateStep {
   readonly decider: number | undefined;
   /** If set, each combination of their values has its own rows. Except for episodes, the input may be in any order. */
   readonly keys?: readonly GroupKey[] | undefined;
+  /** With `keys`: the input has a partition per device, and those that agree in this many first keys share groups. */
+  readonly partitionKeys?: number | undefined;
   /** If set, only windows with rows get a row, in ascending order. */
   readonly isSparse?: boolean;
   readonly descending: boolean;
@@ -559,6 +565,8 @@ export type Step =
       readonly needsValue: boolean;
       /** The items in ORDER BY. Their columns are kept as hidden columns if SLIMIT excludes them. */
       readonly sortedBy: readonly number[];
+      /** The keys of GROUP BY, which stay and are not counted. */
+      readonly keyItems?: readonly number[];
     }
   | FillStep
   | EmptyWindowsStep
@@ -582,6 +590,8 @@ export type Step =
       readonly kind: "withoutNull";
       readonly quantifier: "any" | "all";
       readonly items: readonly PlannedColumn[] | undefined;
+      /** The keys of GROUP BY, which are checked only if `items` names them. */
+      readonly keyItems?: readonly number[];
     }
   | { readonly kind: "sort"; readonly keys: readonly PlannedKey[]; readonly maxRows: number | undefined }
   /** Removes the hidden columns. */

@@ -265,6 +265,8 @@ export interface SelectStatement {
   /** `ALIGN BY DEVICE ALL AS name`: a virtual BOOLEAN series with a point wherever any series of its device has one. */
   readonly rowMarker?: string;
   readonly alignByTags?: AlignByTags<SelectStatement, Expression>;
+  /** Set if `alignByTags` has the key `Level` or `Device`, whose values come from the paths of the devices. */
+  readonly pathKeys?: { readonly levels: readonly number[] | undefined; readonly hasDevice: boolean };
   readonly withoutNull?: WithoutNull;
   readonly orderBy?: readonly OrderItem[];
   /** SLIMIT and SOFFSET, which limit the columns of the result. */

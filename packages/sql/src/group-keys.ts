@@ -9,6 +9,9 @@ import { callOf } from "./expressions.ts";
 /** The clause that a key belongs to. No function can be typed like this. */
 export type KeyClause = "GROUP BY" | "SELECT DISTINCT";
 
+/** The spelling of the division that replaces `rate` in a value group or episode. */
+export const GROUP_RATE = "rate of a group";
+
 export function groupKey(expression: Expression, clause: KeyClause): Call {
   return callOf("first_value", [expression], clause);
 }

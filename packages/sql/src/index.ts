@@ -39,7 +39,7 @@ export {
   OF_ROWS,
 } from "./functions.ts";
 export { type NewerPart, newerFunctionOf } from "./functions-newer.ts";
-export { hasEpisodes, hasValueGroups, isGroupKey } from "./group-keys.ts";
+export { GROUP_RATE, hasEpisodes, hasValueGroups, isGroupKey } from "./group-keys.ts";
 export {
   hasKeyedTargets,
   hasPlainSets,
@@ -68,7 +68,7 @@ export {
   resultTypeOf,
   type TypedInput,
 } from "./result-types.ts";
-export { isPlainTagQuery } from "./subqueries.ts";
+export { hasLagOfPoints, isPlainTagQuery } from "./subqueries.ts";
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 export * from "./tag-sets.ts";
 export { filledNode, filledNodes, fixedTargets, hasPlaceholder, nodesOfTarget, SAME } from "./targets.ts";

@@ -6,7 +6,7 @@
 import { assert, hasWildcard, nameOfPlainNode, tagOfNode } from "@ringtide/common";
 import type { Expression, Into, IntoDevice, Place, SelectIntoStatement, SelectItem, SelectStatement } from "./ast.ts";
 import { callsIn, expressionsOf, seriesIn } from "./expressions.ts";
-import { hasValueGroups, isGroupKey } from "./group-keys.ts";
+import { hasEpisodes, hasValueGroups, isGroupKey } from "./group-keys.ts";
 import { DEVICE_TAG } from "./tag-sets.ts";
 import { hasPlaceholder, nodesOfTarget, SAME } from "./targets.ts";
 import { quote, refuse } from "./tokens.ts";
@@ -45,13 +45,16 @@ export function rowLagsOf(select: SelectStatement): readonly Expression[] {
 /** True if the rows name the targets, because the schema does not determine them. */
 export function hasKeyedTargets(select: SelectStatement): boolean {
   const { alignByTags, groupByTags, subquery } = select;
+  // An outer query applies this clause, and does not list the devices.
+  if (hasEpisodes(select) && select.withoutNull !== undefined) return true;
   return (alignByTags ?? groupByTags ?? subquery) !== undefined || hasValueGroups(select) || hasTimeShift(select);
 }
 
 /** True if the result has one tag set after the other, each in time order, and INTO may omit its empty windows. */
 export function hasPlainSets(select: SelectStatement): boolean {
   const { alignByTags, subquery, groupByRows, orderBy = [] } = select;
-  if (alignByTags === undefined || (subquery ?? groupByRows) !== undefined || hasValueGroups(select)) return false;
+  if (alignByTags === undefined || (subquery ?? groupByRows ?? select.pathKeys) !== undefined || hasValueGroups(select))
+    return false;
   if (hasTimeShift(select) || rowLagsOf(select).length > 0) return false;
   return orderBy.every(({ expression }) => expression.kind === "time");
 }

@@ -13,8 +13,7 @@ import type {
   SelectStatement,
   WithoutNull,
 } from "./ast.ts";
-import { callsIn, isDevice, mapExpressions, selectedSeries, seriesIn, withMeasurements } from "./expressions.ts";
-import { isAggregate } from "./functions.ts";
+import { isDevice, mapExpressions, selectedSeries, seriesIn, withMeasurements } from "./expressions.ts";
 import { isGroupKey } from "./group-keys.ts";
 import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { isSingleNode } from "./operand.ts";
@@ -92,6 +91,7 @@ export interface SelectParts {
   readonly items: readonly SelectItem[];
   readonly from: readonly PathText[];
   readonly subquery?: SelectStatement;
+  readonly pathKeys?: SelectStatement["pathKeys"];
   readonly syntax: Syntax;
   readonly where: Expression | undefined;
   readonly clauses: readonly Clause[];
@@ -164,6 +164,7 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
     ...(groupByClock !== undefined && { groupByClock }),
     ...(groupByTags !== undefined && { groupByTags }),
     ...(keys !== undefined && { alignByTags: { keys } }),
+    ...(parts.pathKeys !== undefined && { pathKeys: parts.pathKeys }),
     ...(devices?.rowMarker !== undefined && { rowMarker: checkedRowMarker(parts, devices.rowMarker, devices.place) }),
     ...(having !== undefined && { having: checkedHaving(parts, having) }),
     ...(withoutNull !== undefined && {
@@ -241,7 +242,7 @@ function checkGrouping({ items, clauses }: SelectParts): void {
     if (decider !== undefined && !isGroupKey(decider) && isAggregated({ expression: decider }))
       refuse(place, "the expression that determines where windows end cannot contain an aggregate");
     const other =
-      kind === "groupByRows"
+      clause.kind === "groupByRows" && clause.groupBy.windows.kind !== "episode"
         ? clauses.find((each) => each.kind.startsWith("groupBy") && each.kind !== kind)
         : undefined;
     if (other !== undefined)
@@ -259,13 +260,16 @@ function checkGrouping({ items, clauses }: SelectParts): void {
   }
 }
 
+/** The clauses that GROUP BY TAGS takes because an outer query applies them. */
+const OF_OUTER_QUERY: readonly Clause["kind"][] = ["having", "withoutNull", "orderBy", "columnLimit", "columnOffset"];
+
 function checkTags(
   { items, clauses, syntax, subquery }: SelectParts,
   { keys, place }: Extract<Clause, { kind: "groupByTags" }>,
 ): void {
   const fits = (clause: Clause) => {
     if (clause.kind === "groupByTime") return clause.levels === undefined;
-    if (syntax.hasSubqueries && (clause.kind === "orderBy" || clause.kind === "having")) return true;
+    if (syntax.hasSubqueries && OF_OUTER_QUERY.includes(clause.kind)) return true;
     if (clause.kind === "orderBy") return clause.items.every(({ expression }) => expression.kind === "time");
     return ["groupByTags", "fill", "limit", "offset", "alignByTime"].includes(clause.kind);
   };
@@ -275,21 +279,12 @@ function checkTags(
     const message = `GROUP BY TAGS cannot be combined with ${name}${other.kind === "orderBy" ? " other than TIME" : ""}`;
     refuse(other.place, message, { rule: "tagsWithClause", clause: name });
   }
-  if (subquery !== undefined) return;
-  const tested = clauses.flatMap((clause) => {
-    if (clause.kind === "having") return [clause.condition];
-    return clause.kind === "orderBy" ? clause.items.map(({ expression }) => expression) : [];
-  });
-  const aggregates = [...items, ...tested.map((expression) => ({ expression, alias: undefined }))].flatMap(
-    ({ expression, alias }) =>
-      callsIn(expression).flatMap((call) => (isAggregate(call.function) ? [{ expression: call, alias }] : [])),
-  );
-  checkTagItems(syntax.hasSubqueries ? aggregates : items, keys, place);
+  if (subquery === undefined) checkTagItems(items, keys, place, syntax.hasSubqueries);
 }
 
 /** ORDER BY and WITHOUT NULL apply to result rows, so even their unselected columns must match the select list. */
-function checkColumns({ items, clauses }: SelectParts): void {
-  const isByDevice = clauses.some(({ kind }) => kind === "alignByDevice");
+function checkColumns({ items, clauses, pathKeys }: SelectParts): void {
+  const isByDevice = pathKeys?.hasDevice === true || clauses.some(({ kind }) => kind === "alignByDevice");
   const columns = clauses.flatMap((clause): WithoutNull["columns"] => {
     if (clause.kind === "orderBy") return clause.items.filter(({ expression }) => !isByDevice || !isDevice(expression));
     return clause.kind === "withoutNull" ? clause.columns : [];
@@ -393,7 +388,8 @@ function checkAlignByTags(parts: SelectParts, sets: Extract<Clause, { kind: "ali
   for (const each of clauses) {
     const kind = each.kind === "groupByTime" && each.levels !== undefined ? "groupByLevel" : each.kind;
     const advice = NOT_WITH_SETS[kind];
-    if (advice !== undefined)
+    const isSupported = parts.syntax.groupsByValues && (kind === "groupByRows" || kind === "withoutNull");
+    if (advice !== undefined && !isSupported)
       refuse(each.place, `ALIGN BY TAGS cannot be combined with ${CLAUSE_NAMES[kind]}: ${advice}`);
   }
   const order = clause("orderBy")?.items.find(({ expression }) => expression.kind !== "time");

@@ -17,7 +17,12 @@ export function checkTagKeys(clause: string, keys: readonly string[], place: Pla
 }
 
 /** Checks the select items of GROUP BY TAGS, whose result has one column per key and one per aggregate. */
-export function checkTagItems(items: readonly SelectItem[], keys: readonly string[], place: Place): void {
+export function checkTagItems(
+  items: readonly SelectItem[],
+  keys: readonly string[],
+  place: Place,
+  takesExpressions: boolean,
+): void {
   for (const { expression, alias } of items) {
     const isPlain =
       expression.kind === "call" &&
@@ -25,7 +30,7 @@ export function checkTagItems(items: readonly SelectItem[], keys: readonly strin
       (expression.typed === "__endTime" ||
         entryOf(expression.function).reads !== undefined ||
         expression.inputs.every(({ kind }) => kind === "series"));
-    if (!isPlain)
+    if (!isPlain && !takesExpressions)
       refuse(place, "GROUP BY TAGS takes aggregates of series, not expressions", { rule: "tagsWithExpression" });
     if (alias !== undefined && keys.includes(alias))
       refuse(place, `GROUP BY TAGS already has a column for the key ${quote(alias)}`, {

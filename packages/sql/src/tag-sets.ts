@@ -18,6 +18,8 @@ export interface AlignByTags<Select, Expression> {
   /** With descending rows, FILL and functions of preceding rows use the row before in the result, not in time. */
   readonly followsRowOrder?: true;
   readonly reversesSets?: true;
+  /** Within aggregates, functions of consecutive rows see each device by itself. `pathKeys` implies this. */
+  readonly separatesDevices?: true;
   /** SLIMIT and SOFFSET count the sets of all devices in ascending order, whatever their series and points. */
   readonly countsEmptySets?: true;
 }
@@ -57,3 +59,6 @@ export const PATH_TAG = "\0path";
 /** The names of the key columns that come from a device's path. */
 export const DEVICE_KEY = "Device";
 export const LEVEL_KEY = "Level";
+
+/** Followed by levels, as in `1,3`: a key whose value is the device's name at these levels. Requires `composedClauses`. */
+export const LEVEL_TAG = "\0level ";

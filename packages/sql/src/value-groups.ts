@@ -1,12 +1,13 @@
 /* Rewrites GROUP BY with values or episodes, DISTINCT, and the items `time` and `device`, into the other clauses. */
 
-import { quotedNode } from "@ringtide/common";
-import type { Expression, OrderItem, Place, SelectItem, SelectStatement } from "./ast.ts";
+import { hasWildcard } from "@ringtide/common";
+import type { Call, Expression, OrderItem, Place, SelectItem, SelectStatement } from "./ast.ts";
 import { callOf, callsIn, isDevice, isTimeName, seriesIn } from "./expressions.ts";
 import { entryOf, type FunctionName, isAggregate, isChoice } from "./functions.ts";
-import { groupKey, isGroupKey, type KeyClause } from "./group-keys.ts";
+import { GROUP_RATE, groupKey, isGroupKey, type KeyClause } from "./group-keys.ts";
 import { isAggregated } from "./items.ts";
 import { aggregatesLocfOverTime } from "./locf-aggregates.ts";
+import { hasDeviceKey, hasSetKey, withPartitionKeys } from "./partition-keys.ts";
 import type { Clause, SelectParts } from "./select.ts";
 import { quote, refuse } from "./tokens.ts";
 import { WINDOW_END } from "./window-items.ts";
@@ -28,7 +29,7 @@ export function withGroupKeys(written: SelectParts): SelectParts {
   const isSame = clauses.every((clause, at) => clause === written.clauses[at]);
   const resolved = isSame ? written : { ...written, clauses, newerSyntax: "column positions" };
   const hasTime = isPlain && subquery !== undefined ? hasTimeColumn(subquery) : hasWindows(clauses);
-  return withKeys(withoutBuiltInColumns(resolved, hasTime), "GROUP BY");
+  return withPartitionKeys(withKeys(withoutBuiltInColumns(resolved, hasTime), "GROUP BY"));
 }
 
 /** True if the rows of a subquery have a time, and no alias takes its name. */
@@ -109,10 +110,10 @@ function withoutBuiltInColumns(parts: SelectParts, hasTime: boolean): SelectPart
   const isBuiltIn = (expression: Expression): boolean => {
     if (expression.kind !== "series") return false;
     if (isTimeName(expression)) return hasTime;
-    return clauses.some((clause) =>
-      clause.kind === "groupByTags" || clause.kind === "alignByTags"
-        ? clause.keys.includes(expression.path.text)
-        : clause.kind === "alignByDevice" && isDevice(expression),
+    if (isDevice(expression) && hasDeviceKey(parts)) return true;
+    return clauses.some(
+      (clause) =>
+        (clause.kind === "groupByTags" || clause.kind === "alignByTags") && clause.keys.includes(expression.path.text),
     );
   };
   if (!parts.items.some(({ expression }) => isBuiltIn(expression))) return parts;
@@ -141,7 +142,7 @@ function withKeys(parts: SelectParts, name: KeyClause): SelectParts {
   if (second !== undefined) refuse(second.place, "EPISODE is given twice: write GROUP BY EPISODE(a), b");
   const subject = episode === undefined ? SUBJECTS[name] : "GROUP BY EPISODE";
   for (const key of keys) checkKey(key, name);
-  for (const clause of parts.clauses) checkClause(clause, subject, episode !== undefined);
+  for (const clause of parts.clauses) checkClause(clause, subject, name);
 
   const hasTime = hasWindows(parts.clauses);
   const replace = (expression: Expression, aliases: readonly SelectItem[]): Expression => {
@@ -156,7 +157,8 @@ function withKeys(parts: SelectParts, name: KeyClause): SelectParts {
       refuse(place, `the rows of ${subject} have no time: use min_time(s1), or GROUP BY time(1d) or EPISODE`);
     if (expression.kind !== "call") return expression;
     if (aggregatesLocfOverTime(expression)) return expression;
-    checkFunction(expression.function, subject, episode !== undefined, expression.place ?? place);
+    if (expression.function === "rate") return rateOfGroup(expression, parts, subject, place);
+    if (episode === undefined) checkFunction(expression.function, subject, hasTime, expression.place ?? place);
     if (isAggregate(expression.function)) return expression;
     return { ...expression, inputs: expression.inputs.map((input) => replace(input, aliases)) };
   };
@@ -176,6 +178,10 @@ function withKeys(parts: SelectParts, name: KeyClause): SelectParts {
   const clauses = parts.clauses.flatMap((clause): Clause[] => {
     if (clause.kind === "groupByValue") return [];
     if (clause.kind === "having") return [{ ...clause, condition: replace(clause.condition, items) }];
+    if (clause.kind === "withoutNull")
+      return [
+        { ...clause, columns: clause.columns.map((one) => ({ ...one, expression: replace(one.expression, items) })) },
+      ];
     if (clause.kind !== "orderBy") return [clause];
     return [{ ...clause, items: clause.items.map((key) => ({ ...key, expression: replace(key.expression, items) })) }];
   });
@@ -183,27 +189,7 @@ function withKeys(parts: SelectParts, name: KeyClause): SelectParts {
     const groupBy = { windows: { kind: "episode", isCondition }, decider: groupKey(episode.expression, name) } as const;
     clauses.push({ kind: "groupByRows", groupBy, place: episode.place });
   }
-  return { ...parts, items, clauses: withTagSets(clauses), newerSyntax: subject };
-}
-
-/** Turns GROUP BY TAGS into ALIGN BY TAGS. Sorting by the tags makes LIMIT count all rows, and not those of each set. */
-function withTagSets(clauses: readonly Clause[]): readonly Clause[] {
-  const tags = clauses.filter((clause) => clause.kind === "groupByTags");
-  if (tags[0] === undefined) return clauses;
-  const { place } = tags[0];
-  if (clauses.some(({ kind }) => kind === "alignByDevice" || kind === "alignByTags"))
-    refuse(place, "GROUP BY TAGS cannot be combined with device or ALIGN BY: choose one of them");
-  const keys = [...new Set(tags.flatMap((clause) => clause.keys))];
-  const ties = keys.map((key): OrderItem => {
-    const path = { text: /^\w+$/.test(key) ? key : quotedNode(key), place };
-    return { expression: { kind: "series", path }, descending: false, nullsFirst: false, place };
-  });
-  const order = clauses.find((clause) => clause.kind === "orderBy");
-  return [
-    ...clauses.filter((clause) => clause.kind !== "groupByTags" && clause !== order),
-    { kind: "alignByTags", keys, place },
-    { kind: "orderBy", items: [...(order?.items ?? []), ...ties], place },
-  ];
+  return { ...parts, items, clauses, newerSyntax: subject };
 }
 
 const SUBJECTS: Readonly<Record<KeyClause, string>> = {
@@ -264,39 +250,41 @@ function checkGrouped(expression: Expression, hasTime: boolean): void {
 /** A clause that is refused, and what to write instead. */
 type Refusals = Readonly<Partial<Record<Clause["kind"], string>>>;
 
-const NOT_WITH_KEYS: Refusals = {
-  groupByLevel: "LEVEL: group by device or TAGS(key)",
-  groupByRows: "VARIATION, CONDITION, SESSION or COUNT: use one of them in a subquery",
-  withoutNull: "WITHOUT NULL: use HAVING with IS NOT NULL",
-  columnLimit: "SLIMIT: use LIMIT, or select fewer series",
-  columnOffset: "SOFFSET: use OFFSET, or select fewer series",
+const REFUSALS: Readonly<Record<KeyClause, Refusals>> = {
+  "GROUP BY": { groupByRows: "VARIATION, CONDITION, SESSION or COUNT: use one of them in a subquery" },
+  // These would make different rows equal.
+  "SELECT DISTINCT": {
+    fill: "FILL: use coalesce to replace nulls",
+    columnLimit: "SLIMIT: use LIMIT, or select fewer series",
+    columnOffset: "SOFFSET: use OFFSET, or select fewer series",
+  },
 };
 
-const NOT_WITH_VALUES: Refusals = {
-  ...NOT_WITH_KEYS,
-  fill: "FILL, because only the groups that occur have a row: use CASE to replace nulls",
-};
-
-const NOT_WITH_EPISODES: Refusals = {
-  ...NOT_WITH_KEYS,
-  groupByTime: "time windows: to divide episodes at midnight, write GROUP BY EPISODE(s1), day(time)",
-  groupByTags: "TAGS, because each device has its own episodes: group by device",
-  alignByTags: "ALIGN BY TAGS, because each device has its own episodes: use ALIGN BY DEVICE",
-};
-
-function checkClause(clause: Clause, subject: string, isEpisode: boolean): void {
-  const kind = clause.kind === "groupByTime" && clause.levels !== undefined ? "groupByLevel" : clause.kind;
-  const refusal = (isEpisode ? NOT_WITH_EPISODES : NOT_WITH_VALUES)[kind];
-  if (refusal !== undefined) refuse(clause.place, `${subject} cannot be combined with ${refusal}`);
+function checkClause({ kind, place }: Clause, subject: string, name: KeyClause): void {
+  const refusal = REFUSALS[name][kind];
+  if (refusal !== undefined) refuse(place, `${subject} cannot be combined with ${refusal}`);
 }
 
-function checkFunction(name: FunctionName, subject: string, isEpisode: boolean, place: Place): void {
+function checkFunction(name: FunctionName, subject: string, hasTime: boolean, place: Place): void {
   const unsupported = (advice: string): never => refuse(place, `${subject} does not support ${name}: ${advice}`);
-  if (name === "rate") unsupported("write increase(s1) / duration(s1)");
-  if (isEpisode) return;
-  // These connect consecutive rows, but the rows of other groups lie between those of a group.
+  // The line between two points may cross several groups.
   if (name === "integral") unsupported("write integral(locf(s1))");
-  if (name === "count_if") unsupported("count the rows of GROUP BY EPISODE in a subquery");
-  if (isChoice(name) && name !== "over")
-    unsupported("groups do not follow each other in time, so use only time windows or EPISODE");
+  if (isChoice(name) && name !== "over" && !hasTime)
+    unsupported("groups do not follow each other in time, so add time windows or use EPISODE");
+}
+
+/** The length of a group is the time for which its keys hold. Each device has its own, so the planner adds up their rates. */
+function rateOfGroup(rate: Call, parts: SelectParts, subject: string, place: Place): Expression {
+  const { from, subquery } = parts;
+  const hasOneSource = subquery === undefined && from.length === 1 && !hasWildcard(from[0]?.text ?? "");
+  if (
+    !(hasOneSource || hasDeviceKey(parts) || hasSetKey(parts.clauses)) ||
+    seriesIn(rate).some(({ text }) => hasWildcard(text))
+  )
+    refuse(
+      rate.place ?? place,
+      `with ${subject}, rate takes one measurement: name it, and add ALIGN BY DEVICE to separate the devices or ALIGN BY TAGS() to combine them`,
+    );
+  const increase: Call = { ...rate, function: "increase", typed: "increase" };
+  return callOf("/", [increase, callOf("duration", rate.inputs)], GROUP_RATE);
 }

@@ -1,5 +1,6 @@
 import type { UpgradeCase } from "../rolling/upgrade-case.ts";
 import { archives } from "./archives.ts";
+import { composedClauses } from "./composed-clauses.ts";
 import { fleetComparisons } from "./fleet-comparisons.ts";
 import { heldGaps } from "./held-gaps.ts";
 import { intoWildcards } from "./into-wildcards.ts";
@@ -12,6 +13,7 @@ import { quotedNames } from "./quoted-names.ts";
 
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
   archives,
+  composedClauses,
   fleetComparisons,
   heldGaps,
   intoWildcards,

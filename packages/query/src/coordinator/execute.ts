@@ -19,7 +19,7 @@ import {
 } from "../operators/columns.ts";
 import { computeColumns } from "../operators/compute.ts";
 import type { StepContext } from "../operators/context.ts";
-import { addEmptyWindows } from "../operators/empty-windows.ts";
+import { withEmptyWindows } from "../operators/empty-windows.ts";
 import { zeroCounts } from "../operators/fill.ts";
 import { filterRows } from "../operators/filter.ts";
 import { holdValues } from "../operators/held/hold.ts";
@@ -212,16 +212,16 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   compute: (rows, step, run) => computeColumns(run.query.decreases?.observe(rows, step) ?? rows, step, run),
   regroup: regroupRows,
   reverse: (rows, step, run) => ({ ...rows, batches: reverseRows(rows.batches, step, run) }),
-  emptyWindows: (rows, step, { pacer }) => ({ ...rows, batches: addEmptyWindows(rows.batches, step, pacer) }),
+  emptyWindows: (rows, step, { pacer }) => withEmptyWindows(rows, step, pacer),
   zeroCounts: (rows, _, run) => zeroCounts(rows, run),
   pick: pickRows,
   aggregate: (rows, step, run) => aggregateRows(observeRuns(rows, step, run.query), step, run),
   last: lastRows,
   choose: chooseColumns,
   fill: (rows, step, run) => fillResult(rows, step, run, runPlan),
-  withoutNull: (rows, { quantifier, items }) => ({
+  withoutNull: (rows, step) => ({
     ...rows,
-    batches: rowsWithoutNull(rows.batches, nullablePlaces(rows.columns, items), quantifier),
+    batches: rowsWithoutNull(rows.batches, nullablePlaces(rows.columns, step), step.quantifier),
   }),
   sort: (rows, { keys, maxRows }, { budget, pacer }) => ({
     ...rows,

@@ -4,6 +4,7 @@ import { type ColumnBatch, valuesIn } from "@ringtide/tsfile";
 import type { TagValues } from "../api.ts";
 import type { Predicate, Rows, Source } from "../model.ts";
 import { partitioned } from "../partitions.ts";
+import { replicaKeyOf } from "../plan/keys.ts";
 import { leafSeries } from "../plan/range.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { computationIn, type MatchedSeries, missingNames } from "../series.ts";
@@ -262,9 +263,10 @@ export function closestName(written: string | undefined, names: ReadonlySet<stri
  */
 export async function notedBatches(
   run: QueryRun,
-  { from, items, where, tagCondition, alignByTags }: SelectStatement,
+  select: SelectStatement,
   { columns, batches }: Rows,
 ): Promise<AsyncGenerator<ColumnBatch>> {
+  const { from, items, where, tagCondition, alignByTags } = select;
   const first = await batches.next();
   const set = first.done === true ? undefined : partitioned(first.value).partitions[0];
   const paths = from.map(({ text }) => text);
@@ -281,7 +283,9 @@ export async function notedBatches(
   // A missing tag sorts first, so the first set lacks every key that no device has.
   const values = set === undefined ? undefined : valuesOfSet(set);
   const foundNothing = set === undefined && !hasAllSeries;
-  const keys = alignByTags?.keys.filter((_, at) => foundNothing || values?.[at] === "") ?? [];
+  const keys =
+    alignByTags?.keys.filter((key, at) => replicaKeyOf(key, select) === key && (foundNothing || values?.[at] === "")) ??
+    [];
   if (foundNothing) keys.push(...textsOf(named.filter(({ isTag }) => isTag === true)));
   if (keys.length > 0 && (set !== undefined || run.notes.length === 0)) await noteUnknownKeys(run, paths, keys);
   if (tagCondition === undefined && run.notes.length === 0)

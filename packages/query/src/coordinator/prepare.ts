@@ -73,8 +73,8 @@ export async function prepareSelect(run: QueryRun, asked: SelectStatement, runPl
 }
 
 async function prepareAsWritten(run: QueryRun, asked: SelectStatement, runPlan: RunPlan): Promise<PreparedSelect> {
-  if (needsSplit(asked)) {
-    const split = new SplitQuery(asked, run.options);
+  if (needsSplit(asked, run)) {
+    const split = new SplitQuery(asked, run);
     const inputs: PreparedSelect[] = [];
     for (const query of split.queries) inputs.push(await prepareSelect(run, query, runPlan));
     return { statement: asked, plan: split.plan(inputs, run) };
@@ -206,7 +206,7 @@ async function withFirstPoint(run: QueryRun, statement: SelectStatement, runPlan
 
 /** Selects `min_time` of the same series. The grouping stays, because it decides which series WHERE compares. */
 function firstTimesOf(statement: SelectStatement): SelectStatement {
-  const { groupByClock, having, withoutNull, orderBy, columnLimit, columnOffset, ...rest } = statement;
+  const { groupByClock, groupByRows, having, withoutNull, orderBy, columnLimit, columnOffset, ...rest } = statement;
   const items = minTimeItems(rest.items.flatMap(({ expression }) => seriesIn(expression)));
   return { ...rest, items, fill: [], descending: false, offset: 0, limit: undefined };
 }
@@ -315,7 +315,7 @@ function countersOfRates(select: SelectStatement): readonly Expression[] {
 
 /** Without a lower bound, a rate refers to the time from the first point of all its counters to the last. */
 async function withRateRange(run: QueryRun, select: SelectStatement, runPlan: RunPlan): Promise<SelectStatement> {
-  const { groupByRows, ...plain } = firstTimesOf(withoutHeldFilter(select, run.options.now));
+  const plain = firstTimesOf(withoutHeldFilter(select, run.options.now));
   const items = countersOfRates(select)
     .flatMap((counter) => [callOf("min_time", [counter]), callOf("max_time", [counter])])
     .map((expression) => ({ expression, alias: undefined }));

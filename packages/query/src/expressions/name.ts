@@ -3,6 +3,7 @@ import {
   type Expression,
   entryOf,
   type FunctionName,
+  GROUP_RATE,
   isComparison,
   type Literal,
   seriesIn,
@@ -87,6 +88,7 @@ function callName(call: Call, naming: Naming): string {
   const { function: name, typed, inputs, parameters = new Map<string, string>() } = call;
   const { namesAsTyped, namesInShort } = naming.style;
   const names = inputs.map((input) => written(input, naming));
+  if (typed === GROUP_RATE) return names[0]?.replace(/^increase/, "rate") ?? "";
   const sign = SIGNS[name];
   if (sign !== undefined) return operatorName(call, names, sign, namesInShort);
   const short = namesInShort ? SHORT[name]?.(names, parameters) : undefined;

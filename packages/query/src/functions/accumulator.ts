@@ -42,6 +42,8 @@ export interface Accumulator {
    * overlaps, and only if a function has `spansWindows`. Results are then final only at the end of the partition.
    */
   link?(cell: number, window: WindowSpan, previous: number | undefined): void;
+  /** Says that the next rows of a cell do not directly follow its previous ones. */
+  interrupt?(cell: number): void;
   update(rows: InputRows): void;
   /** The statistics describe at least one point. */
   updateFromStatistics?(cell: number, base: bigint, statistics: ColumnStatistics): void;

@@ -78,6 +78,10 @@ export class Accumulators {
     for (const accumulator of this.#all) accumulator.link?.(cell, window, previous);
   }
 
+  interrupt(cell: number): void {
+    for (const accumulator of this.#all) accumulator.interrupt?.(cell);
+  }
+
   /** Adds runs of rows to the cells that their ids name. With `input`, `columns` has only the column of that input. */
   update(columns: readonly Column[], times: TimeVector, runs: Runs, input?: number): void {
     if (runs.count === 0) return;

@@ -23,6 +23,8 @@ export interface CellObject {
   merge(other: this): void;
   /** See `Accumulator.link`. */
   link?(window: WindowSpan, previous: this | undefined): void;
+  /** See `Accumulator.interrupt`. */
+  interrupt?(): void;
   value(): Value | undefined;
 }
 
@@ -73,6 +75,10 @@ export class ObjectAccumulator implements Accumulator {
 
   link(cell: number, window: WindowSpan, previous: number | undefined): void {
     this.#objectOf(cell).link?.(window, previous === undefined ? undefined : this.#objects[previous]);
+  }
+
+  interrupt(cell: number): void {
+    this.#objects[cell]?.interrupt?.();
   }
 
   release(cells: Uint32Array): void {
@@ -147,9 +153,13 @@ export class TrueRuns implements CellObject {
         this.#length++;
         continue;
       }
-      this.#runs += this.#open;
-      this.#length = 0;
+      this.interrupt();
     }
+  }
+
+  interrupt(): void {
+    this.#runs += this.#open;
+    this.#length = 0;
   }
 
   merge(other: TrueRuns): void {

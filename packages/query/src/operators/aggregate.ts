@@ -35,7 +35,7 @@ import { rowsPerBatch } from "./merge.ts";
 import { DataDrivenWindows, placeOfDecider } from "./row-windows.ts";
 import { type CompleteCells, TimeWindows, type Windowing, windowedBatches } from "./time-windows.ts";
 import { Episodes, keyPlaces, ValueGroups } from "./value-groups.ts";
-import { windowsOrRange } from "./window-grid.ts";
+import { windowGrid, windowsOrRange } from "./window-grid.ts";
 
 /* The coordinator's aggregate operator, for whatever the replicas cannot aggregate. */
 
@@ -53,7 +53,7 @@ interface Argument extends Pick<AggregateCall, "inputs" | "parameters"> {
   readonly column: RowColumn;
 }
 
-type Windows = Pick<AggregateStep, "windows" | "descending" | "isSparse" | "keys"> &
+type Windows = Pick<AggregateStep, "windows" | "descending" | "isSparse" | "keys" | "partitionKeys"> &
   Partial<Pick<AggregateStep, "decider">>;
 
 /** The maximum values (rows × columns) of a result batch, which take a few milliseconds to compute. */
@@ -132,7 +132,7 @@ function windowingOf(
   accumulators: Accumulators,
   calls: readonly AggregateCall[],
   inputs: readonly RowColumn[],
-  { windows, decider, keys, descending, isSparse = false }: Windows,
+  { windows, decider, keys, partitionKeys, descending, isSparse = false }: Windows,
   { budget, source }: StepContext,
 ): Windowing {
   const maxRows = rowsPerBatch(calls.length, MAX_BATCH_VALUES);
@@ -140,7 +140,15 @@ function windowingOf(
   const places = keys === undefined ? [] : keyPlaces(inputs, keys, source.keepsMissing === true);
   if (windows?.kind === "episode") {
     const subject = places.findIndex((at) => inputs[at]?.item === decider);
-    return new Episodes(accumulators, { inputs, keys: places, maxRuns, subject, isCondition: windows.isCondition });
+    const grid = source.windows && windowGrid(source.windows);
+    return new Episodes(accumulators, {
+      grid,
+      inputs,
+      keys: places,
+      maxRuns,
+      subject,
+      isCondition: windows.isCondition,
+    });
   }
   if (isDataDriven(windows)) {
     return new DataDrivenWindows(accumulators, windows, placeOfDecider(inputs, windows, decider), maxRuns);
@@ -148,8 +156,19 @@ function windowingOf(
   const grid = windowsOrRange(windows, isSparse ? ALL_TIMES : source.range);
   // Time in which nothing holds would otherwise become a group of only nulls.
   const skipsEmptyRows = places.length > 0 && inputs.some(({ operands }) => operands?.[0]?.item === LENGTH_ITEM);
+  const countsRuns = calls.some(({ name }) => name === "count_if");
   if (keys !== undefined)
-    return new ValueGroups(accumulators, { inputs, keys: places, maxRuns, grid, descending, budget, skipsEmptyRows });
+    return new ValueGroups(accumulators, {
+      inputs,
+      keys: places,
+      maxRuns,
+      grid,
+      descending,
+      budget,
+      skipsEmptyRows,
+      partitionKeys,
+      interrupt: countsRuns ? accumulators.interrupt.bind(accumulators) : undefined,
+    });
   const links = windows !== undefined && calls.some(({ name }) => spansWindows(name)) && grid.isAdjacent;
   const order = descending ? "descending" : "ascending";
   return new TimeWindows(accumulators, {

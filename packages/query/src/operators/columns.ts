@@ -155,9 +155,9 @@ function projectBatches(
 /** Applies SLIMIT and SOFFSET to the result columns. */
 export function chooseColumns(
   { columns, batches, ...rows }: Rows,
-  { offset, limit, needsValue, sortedBy }: Extract<Step, { kind: "choose" }>,
+  { offset, limit, needsValue, sortedBy, keyItems = [] }: Extract<Step, { kind: "choose" }>,
 ): Rows {
-  const isValue = ({ item, isHidden }: RowColumn) => item !== WHOLE && isHidden !== true;
+  const isValue = ({ item, isHidden }: RowColumn) => item !== WHOLE && isHidden !== true && !keyItems.includes(item);
   const values = columns.flatMap((column, at) => (isValue(column) ? [at] : []));
   checkColumnOffset(offset, values.length);
   const chosen = new Set(values.slice(offset, limit === undefined ? undefined : offset + limit));
@@ -192,10 +192,12 @@ function placesOf(columns: readonly RowColumn[], { item, text }: PlannedColumn):
 /** Returns the columns that WITHOUT NULL checks. Throws SQL_SEMANTIC for one that is not in the result. */
 export function nullablePlaces(
   columns: readonly RowColumn[],
-  named: readonly PlannedColumn[] | undefined,
+  { items: named, keyItems = [] }: Extract<Step, { kind: "withoutNull" }>,
 ): readonly number[] {
   if (named === undefined)
-    return columns.flatMap(({ item, isHidden }, at) => (item === WHOLE || isHidden === true ? [] : [at]));
+    return columns.flatMap(({ item, isHidden }, at) =>
+      item === WHOLE || isHidden === true || keyItems.includes(item) ? [] : [at],
+    );
   const shown = new Set(columns.flatMap(({ key, isHidden }) => (isHidden === true ? [] : [key])));
   return named.flatMap((column) => {
     const places = placesOf(columns, column);
@@ -216,7 +218,7 @@ export function sortKeys(columns: readonly RowColumn[], keys: readonly PlannedKe
     if (!("name" in by) && places.length > 1) {
       throw new RingtideError(
         "SQL_SEMANTIC",
-        `ORDER BY needs one column per key, but ${text} matches ${places.length}: use ALIGN BY DEVICE, or name one series`,
+        `ORDER BY needs one column per key, but ${text} matches ${places.length}: use ALIGN BY DEVICE, or name one series. With GROUP BY LEVEL, add ALIGN BY TAGS() for a row per level`,
       );
     }
     return places.map((column) => ({ ...order, column }));

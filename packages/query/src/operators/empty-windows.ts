@@ -1,10 +1,51 @@
-import { type ColumnBatch, sliceBatch, timeAt } from "@ringtide/tsfile";
+import { type ColumnBatch, columnAt, sliceBatch, takeColumn, takeRows, timeAt } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
-import { spreadColumn } from "../columns.ts";
-import type { EmptyWindowsStep } from "../model.ts";
-import { type PartitionedBatch, PartitionList, partitioned, startOf } from "../partitions.ts";
+import { batchBytes, rowsToRepeat, spreadColumn } from "../columns.ts";
+import type { EmptyWindowsStep, Rows } from "../model.ts";
+import {
+  mapPartitions,
+  type PartitionedBatch,
+  PartitionList,
+  partitioned,
+  splitBatch,
+  startOf,
+} from "../partitions.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { firstWhere, type WindowGrid, windowGrid } from "./window-grid.ts";
+
+/** Implements the step `emptyWindows`. */
+export function withEmptyWindows(rows: Rows, step: EmptyWindowsStep, pacer: QueryPacer): Rows {
+  const isKey = rows.columns.map(({ item }) => step.keyItems?.includes(item) === true);
+  const batches = isKey.includes(true)
+    ? mapPartitions(rows.batches, (own) => windowsOfGroup(own, isKey, step, pacer))
+    : addEmptyWindows(rows.batches, step, pacer);
+  return { ...rows, batches };
+}
+
+/** Adds the empty windows of one value group, and copies its keys into them. */
+async function* windowsOfGroup(
+  batches: AsyncGenerator<ColumnBatch>,
+  isKey: readonly boolean[],
+  step: EmptyWindowsStep,
+  pacer: QueryPacer,
+): AsyncGenerator<ColumnBatch> {
+  const first = await batches.next();
+  if (first.done === true) return;
+  const maxRows = rowsToRepeat(batchBytes(takeRows(first.value, Uint32Array.of(0))));
+  for await (const windows of addEmptyWindows(prepended(first.value, batches), step, pacer))
+    for (const batch of splitBatch(windows, maxRows)) {
+      const firstRow = new Uint32Array(batch.rows);
+      const columns = batch.columns.map((column, at) =>
+        isKey[at] ? takeColumn(columnAt(first.value, at), firstRow) : column,
+      );
+      yield { ...batch, columns };
+    }
+}
+
+async function* prepended(first: ColumnBatch, rest: AsyncIterable<ColumnBatch>): AsyncGenerator<ColumnBatch> {
+  yield first;
+  yield* rest;
+}
 
 /** Adds a row of nulls for each window in which a partition has no row. The input has at most one row for each. */
 export async function* addEmptyWindows(

@@ -33,6 +33,8 @@ export interface InnerColumn
 
 /** A column that the outer query reads. */
 export interface OuterColumn extends Omit<InnerColumn, "origin" | "at"> {
+  /** See `ResultInput`. */
+  readonly addsDevices?: boolean;
   /** Where each input has it. */
   readonly inner: readonly (InnerColumn | undefined)[];
 }
@@ -121,7 +123,7 @@ function operandResolver(
   const find = (text: string): readonly OuterColumn[] => {
     const { input, item } = operands.get(text) ?? { input: 0, item: 0 };
     const ofInputs = inputs.map((all, at) => (at === (input ?? at) ? all.filter((one) => one.item === item) : []));
-    const { statement, shift } = merge.inputs[input ?? 0] as ResultInput;
+    const { statement, shift, addsDevices } = merge.inputs[input ?? 0] as ResultInput;
     const call = statement.items[item]?.expression;
     // The step `zeroCounts` must not invent counts for a shifted period, which may lack some windows.
     const aggregate =
@@ -130,6 +132,7 @@ function operandResolver(
       ...column,
       name: shift === undefined ? column.name : `time_shift(${column.name}, ${shift.text})`,
       aggregate,
+      addsDevices: addsDevices === true && input !== undefined,
       inner: ofInputs.map((own) => own[at]),
     }));
   };

@@ -57,8 +57,15 @@ export function readResults(results: readonly Rows[], merge: ResultsMerge, run: 
       (key) => key === undefined || (key.origin === "key" && key.at === position && key.levels === undefined),
     ),
   );
-  const batches = (arePartitioned ? mergeInputs : sortInputs)({ merge, inputs, read, keys }, run);
+  const batches = (arePartitioned && !addsDevices(merge) ? mergeInputs : sortInputs)(
+    { merge, inputs, read, keys },
+    run,
+  );
   return { columns, batches: perSeriesPart === undefined ? batches : withUniqueTimes(batches, perSeriesPart) };
+}
+
+function addsDevices({ inputs }: ResultsMerge): boolean {
+  return inputs.some((input) => input.addsDevices === true);
 }
 
 function rowsUntil(batch: PartitionedBatch, time: bigint): PartitionedBatch {
@@ -105,7 +112,8 @@ function sortInputs(
 ): AsyncGenerator<ColumnBatch> {
   // The keys of value groups follow the device or tags. Unlike a missing tag, their null comes last.
   const tags = merge.names.of === "operands" ? merge.resultKeys : keys.length;
-  const joins = merge.joins && inputs.length > 1;
+  const joins = (merge.joins && inputs.length > 1) || addsDevices(merge);
+  const isAdded = read.map((column) => column.addsDevices === true);
   const byKeys = keys.map((_, at) => ({ column: read.length + at, descending: false, nullsFirst: at < tags }));
   const byTime = merge.needsTimeOrder || joins ? [{ column: undefined, descending: false, nullsFirst: true }] : [];
   const sorted = sortRows(concatInputs(inputs, [...read, ...keys]), {
@@ -114,7 +122,7 @@ function sortInputs(
     budget,
     pacer,
   });
-  return mapBatches(joins ? joinAdjacentRows(sorted, read.length) : sorted, (batch) =>
+  return mapBatches(joins ? joinAdjacentRows(sorted, isAdded) : sorted, (batch) =>
     partitionByColumns(batch, read.length, tags),
   );
 }

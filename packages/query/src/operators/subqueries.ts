@@ -4,6 +4,7 @@ import {
   type Column,
   type ColumnBatch,
   columnAt,
+  columnFromValues,
   concatBatches,
   emptyColumn,
   isPresent,
@@ -11,6 +12,7 @@ import {
   sliceBatch,
   takeColumn,
   takeRows,
+  valueAt,
 } from "@ringtide/tsfile";
 import { spreadColumn } from "../columns.ts";
 import type { Rows, Step } from "../model.ts";
@@ -42,10 +44,13 @@ export function withFewerKeys(batch: PartitionedBatch, keys: number): Partitione
   return list.of(batch);
 }
 
-/** Joins the consecutive rows that agree in their time and in the columns from `firstKey` on. */
+/**
+ * Joins the consecutive rows that agree in their time and keys. `isAdded` has an entry for each column before the keys, and
+ * says whether its values are added up. In the others, the rows have at most one distinct value.
+ */
 export async function* joinAdjacentRows(
   batches: AsyncIterable<ColumnBatch>,
-  firstKey: number,
+  isAdded: readonly boolean[],
 ): AsyncGenerator<ColumnBatch> {
   // The last row of a batch waits, because the next batch may continue it.
   let last: ColumnBatch | undefined;
@@ -54,22 +59,23 @@ export async function* joinAdjacentRows(
       yield last;
       last = undefined;
     }
-    const rows = joinWithinBatch(partitioned(last === undefined ? batch : concatBatches([last, batch])), firstKey);
+    const rows = joinWithinBatch(partitioned(last === undefined ? batch : concatBatches([last, batch])), isAdded);
     if (rows.rows > 1) yield sliceBatch(rows, 0, rows.rows - 1);
     last = sliceBatch(rows, rows.rows - 1, rows.rows);
   }
   if (last !== undefined) yield last;
 }
 
-function joinWithinBatch(batch: PartitionedBatch, firstKey: number): ColumnBatch {
+function joinWithinBatch(batch: PartitionedBatch, isAdded: readonly boolean[]): ColumnBatch {
   const { rows, times } = batch;
-  const keys = new KeyReader([...batch.columns.keys()].slice(firstKey));
+  const keys = new KeyReader([...batch.columns.keys()].slice(isAdded.length));
   keys.begin(batch);
   const starts: number[] = [];
   for (let row = 0; row < rows; row++)
     if (keys.read(row) || times.offsets[row] !== times.offsets[row - 1]) starts.push(row);
   const firstRows = Uint32Array.from(starts);
-  const columns = batch.columns.map((column) => {
+  const columns = batch.columns.map((column, place) => {
+    if (isAdded[place]) return sumsOf(column, starts, rows);
     const rowsWithValue = firstRows.map((first, at) => {
       let row = (starts[at + 1] ?? rows) - 1;
       while (row > first && !isPresent(column, row)) row--;
@@ -78,6 +84,16 @@ function joinWithinBatch(batch: PartitionedBatch, firstKey: number): ColumnBatch
     return takeColumn(column, rowsWithValue);
   });
   return { ...takeRows({ rows, times, columns: [] }, firstRows), columns };
+}
+
+function sumsOf(column: Column, starts: readonly number[], rows: number): Column {
+  const sums = starts.map((first, at) => {
+    let sum: number | undefined;
+    for (let row = first; row < (starts[at + 1] ?? rows); row++)
+      if (isPresent(column, row)) sum = (sum ?? 0) + Number(valueAt(column, row));
+    return sum;
+  });
+  return columnFromValues(column.type, sums);
 }
 
 interface MergedSource {

@@ -8,6 +8,7 @@ import { comesBefore, type Key, keysOf } from "../functions/order.ts";
 import { LENGTH_ITEM } from "../held-model.ts";
 import type { GroupKey, RowColumn } from "../model.ts";
 import { type PartitionedBatch, startOf } from "../partitions.ts";
+import { firstKeysOf } from "../set-batch.ts";
 import type { CellStore } from "./aggregation.ts";
 import { rowsWithValues } from "./filter.ts";
 import { CellList, type CellSteps, type Partition, type Windowing } from "./time-windows.ts";
@@ -120,11 +121,17 @@ interface ValueGroupOptions extends GroupOptions {
   readonly descending: boolean;
   readonly budget: MemoryBudget;
   readonly skipsEmptyRows: boolean;
+  /** See `AggregateStep`. */
+  readonly partitionKeys: number | undefined;
+  /** Set if an aggregate must know where the rows of another group or device lie between those of a cell. */
+  readonly interrupt: ((cell: number) => void) | undefined;
 }
 
 interface Group {
   readonly values: readonly (Key | null)[];
   readonly cell: number;
+  /** The period in which its last row was. */
+  period: number;
 }
 
 /** The memory of a window's map, of a group with its entry there, and of each key besides its characters. */
@@ -150,6 +157,9 @@ export class ValueGroups implements Windowing {
   #capacity = 0;
   #partition: Partition = { key: "", series: undefined };
   #groupBytes = 0;
+  #inputPartition = "";
+  /** Counts the changes of the keys and of the input partition. */
+  #period = 0;
 
   constructor(store: CellStore, options: ValueGroupOptions) {
     this.#store = store;
@@ -166,7 +176,11 @@ export class ValueGroups implements Windowing {
     const windows = this.#options.grid.inEra(base);
     const hasValue = this.#options.skipsEmptyRows ? rowsWithValues(batch, this.#valuePlaces) : undefined;
     this.#keys.begin(batch);
-    for (const [at, key] of batch.partitions.entries()) {
+    const { partitionKeys } = this.#options;
+    for (const [at, input] of batch.partitions.entries()) {
+      if (input !== this.#inputPartition) this.#period++;
+      this.#inputPartition = input;
+      const key = partitionKeys === undefined ? input : firstKeysOf(input, partitionKeys);
       if (key !== this.#partition.key) {
         yield* this.#completePartition();
         this.#partition = { key, series: undefined };
@@ -175,10 +189,13 @@ export class ValueGroups implements Windowing {
       let windowOfCell = -1;
       for (let row = startOf(batch, at); row < (batch.ends[at] as number); row++) {
         if (hasValue?.[row] === 0) continue;
-        if (this.#keys.read(row)) windowOfCell = -1;
+        if (this.#keys.read(row)) {
+          windowOfCell = -1;
+          this.#period++;
+        }
         const end = windows.firstStartingAfter(offsets[row] as number);
         for (let window = windows.firstEndingFrom(offsets[row] as number); window < end; window++) {
-          if (window !== windowOfCell) cell = this.#cellOf(window);
+          if (window !== windowOfCell) cell = this.#cellOf(window, batch);
           windowOfCell = window;
           this.#runs.add(cell, row, offsets);
           if (!this.#runs.isFull) continue;
@@ -196,10 +213,16 @@ export class ValueGroups implements Windowing {
     yield* this.#takeComplete();
   }
 
-  #cellOf(window: number): number {
+  #cellOf(window: number, batch: PartitionedBatch): number {
     const { id, values } = this.#keys;
     const groups = this.#windows.get(window) ?? new Map<Key | null, Group>();
     const known = groups.get(id);
+    const { interrupt } = this.#options;
+    if (known !== undefined && interrupt !== undefined && known.period !== this.#period) {
+      this.#runs.flush(this.#store, batch);
+      interrupt(known.cell);
+      known.period = this.#period;
+    }
     if (known !== undefined) return known.cell;
     let bytes = GROUP_BYTES + (groups.size === 0 ? WINDOW_BYTES : 0);
     // A text is in the values and in the id, with up to two bytes per character.
@@ -208,7 +231,7 @@ export class ValueGroups implements Windowing {
     this.#options.budget.reserve(bytes, TOO_MANY_GROUPS);
     if (this.#freeCells.length === 0) this.#grow();
     const cell = this.#freeCells.pop() as number;
-    groups.set(id, { values: values.slice(), cell });
+    groups.set(id, { values: values.slice(), cell, period: this.#period });
     this.#windows.set(window, groups);
     return cell;
   }
@@ -282,6 +305,8 @@ interface EpisodeOptions extends GroupOptions {
   readonly subject: number;
   /** If true, there is none while it is false either. */
   readonly isCondition: boolean;
+  /** If set, an episode ends wherever a window begins or ends, and there is none between windows. */
+  readonly grid: WindowGrid | undefined;
 }
 
 interface Episode {
@@ -305,6 +330,8 @@ export class Episodes implements Windowing {
   /** The end of the open episode so far, as an offset from `#base`. */
   #end = 0;
   #base = 0n;
+  /** The number of window starts and ends up to the previous row. */
+  #boundaries = 0;
 
   constructor(store: CellStore, options: EpisodeOptions) {
     this.#store = store;
@@ -318,8 +345,9 @@ export class Episodes implements Windowing {
 
   *add(batch: PartitionedBatch): CellSteps {
     if (batch.rows === 0) return;
-    const { inputs, subject, isCondition } = this.#options;
+    const { inputs, subject, isCondition, grid } = this.#options;
     const { base, offsets } = batch.times;
+    const windows = grid?.inEra(base);
     const lengths = doublesOf(columnAt(batch, inputs.findIndex(isLength)));
     const end = this.#base + BigInt(this.#end);
     if (eraOf(end) !== base) this.#close();
@@ -333,6 +361,13 @@ export class Episodes implements Windowing {
         const offset = offsets[row] as number;
         // If the previous interval ends before this row, WHERE has removed the time between them.
         if (this.#keys.read(row) || offset !== this.#end) this.#close();
+        if (windows !== undefined) {
+          const started = windows.firstStartingAfter(offset);
+          const ended = windows.firstEndingFrom(offset);
+          if (started + ended !== this.#boundaries) this.#close();
+          this.#boundaries = started + ended;
+          if (started <= ended) continue;
+        }
         const value = this.#keys.values[subject] ?? null;
         if (value === null || (isCondition && value === 0)) continue;
         this.#open ??= { partition, cell: this.#count++ % this.#ends.length, base, offset };

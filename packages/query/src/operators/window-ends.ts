@@ -11,14 +11,19 @@ function isWindowEnd({ expression }: SelectItem): boolean {
 
 /** Removes `__endTime` before planning, because the end of a time window is known without reading rows. */
 export function withoutWindowEnds(statement: SelectStatement): SelectStatement {
-  const { groupBy, groupByClock, items } = statement;
-  if (groupBy === undefined && groupByClock === undefined) return statement;
+  const { groupBy, groupByClock, groupByRows, items } = statement;
+  if ((groupBy ?? groupByClock) === undefined || groupByRows !== undefined) return statement;
   return { ...statement, items: items.filter((item) => !isWindowEnd(item)) };
 }
 
 /** Adds the last timestamp of each time window wherever SELECT has `__endTime`. */
-export function addWindowEnds(rows: Rows, { items }: SelectStatement, { windows }: Pick<Source, "windows">): Rows {
-  if (windows === undefined || rows.foundNothing === true || !items.some(isWindowEnd)) return rows;
+export function addWindowEnds(
+  rows: Rows,
+  { items, groupByRows }: SelectStatement,
+  { windows }: Pick<Source, "windows">,
+): Rows {
+  if (windows === undefined || groupByRows !== undefined || rows.foundNothing === true || !items.some(isWindowEnd))
+    return rows;
   const places = [...rows.columns.keys()];
   const placesOf = (item: number) => places.filter((at) => rows.columns[at]?.item === item);
   // The plan's item numbers skip the `__endTime` items.

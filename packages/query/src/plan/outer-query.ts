@@ -7,6 +7,7 @@ import {
   entryOf,
   expressionsOf,
   type FunctionName,
+  hasLagOfPoints,
   hasValueGroups,
   isAggregate,
   isChoice,
@@ -25,7 +26,7 @@ import { ALL_COLUMNS, EVERY_ROW, isSameName } from "../operators/result-columns.
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { usesHeldValues } from "./held.ts";
-import { keyNamesOf } from "./keys.ts";
+import { keyNamesOf, withDeviceKey } from "./keys.ts";
 import { planOf } from "./plan.ts";
 import { semantic } from "./select.ts";
 import type { PlanContext } from "./sets.ts";
@@ -95,6 +96,7 @@ function perSeriesPartOf(select: SelectStatement): string | undefined {
   if (select.groupByRows !== undefined) return `GROUP BY ${select.groupByRows.windows.kind.toUpperCase()}`;
   const aggregates = aggregatesOf(select);
   if (aggregates.some((call) => call.function === "integral")) return "integral";
+  if (countsRunsPerSeries(select)) return "count_if";
   const calls = aggregates.length > 0 ? aggregates.flatMap(callsIn) : callsOf(select);
   const call = calls.find(
     ({ function: name }) => (isChoice(name) && name !== "over") || entryOf(name).reads !== undefined,
@@ -104,13 +106,24 @@ function perSeriesPartOf(select: SelectStatement): string | undefined {
   return aggregates.length === 0 && select.fill.some(({ method }) => method !== "value") ? "FILL" : undefined;
 }
 
+/** Without value groups or levels, `count_if` follows the rows of a subquery in time order, whatever their devices. */
+function countsRunsPerSeries(select: SelectStatement): boolean {
+  return (
+    (hasValueGroups(select) || select.pathKeys !== undefined) &&
+    aggregatesOf(select).some((call) => call.function === "count_if")
+  );
+}
+
 /** Returns the columns that tell the series of a result apart, or undefined if it interleaves series without them. */
-function seriesKeysOf(select: SelectStatement): readonly string[] | undefined {
+export function seriesKeysOf(select: SelectStatement): readonly string[] | undefined {
   const { subquery, alignByTags, items } = select;
   const keys = keyNamesOf(select);
   if (select.last) return ["timeseries"];
   if (aggregatesOf(select).length > 0) return keys;
-  if (subquery === undefined) return alignByTags === undefined || keys.includes(PATH_TAG) ? keys : undefined;
+  if (subquery === undefined)
+    return alignByTags === undefined || keys.includes(PATH_TAG) || select.pathKeys?.hasDevice === true
+      ? keys
+      : undefined;
   const names = items.flatMap(
     ({ expression, alias }) => alias ?? (expression.kind === "series" ? nameOfNode(expression.path.text) : []),
   );
@@ -127,10 +140,16 @@ function missingKeys(keys: readonly string[], names: readonly string[]): readonl
 /** Keeps the devices of a subquery's tag sets apart if the outer query needs that, and if the rows remain the same. */
 export function subqueryFor(outer: SelectStatement, inner: SelectStatement): SelectStatement {
   const { alignByTags, limit, offset, columnLimit, columnOffset, orderBy } = inner;
-  if (alignByTags === undefined || inner.subquery !== undefined || perSeriesPartOf(outer) === undefined) return inner;
+  if (
+    alignByTags === undefined ||
+    inner.subquery !== undefined ||
+    (outer.pathKeys ?? perSeriesPartOf(outer)) === undefined
+  )
+    return inner;
   const isLimited = (limit ?? columnLimit ?? columnOffset ?? orderBy) !== undefined || offset > 0;
   const combinesRows = callsOf(inner).some(({ function: name }) => isAggregate(name) || isChoice(name));
   if (isLimited || combinesRows || inner.fill.length > 0) return inner;
+  if (outer.pathKeys !== undefined) return withDeviceKey(inner);
   return { ...inner, alignByTags: { keys: [...alignByTags.keys, PATH_TAG] } };
 }
 
@@ -160,9 +179,8 @@ export function checkWithoutTime(select: SelectStatement): void {
 
 /** Throws for `lag` of the points of tag sets, whose devices only an outer query keeps apart. */
 export function checkLagOfSets(select: SelectStatement): void {
-  if (select.alignByTags === undefined) return;
-  const lags = callsOf(select).filter((call) => call.function === "lag");
-  if (lags.some((lag) => !callsIn(lag).some((call) => isAggregate(call.function))))
+  if (select.alignByTags === undefined || aggregatesOf(select).length > 0) return;
+  if (hasLagOfPoints(select))
     throw semantic(
       "lag of a series would mix the devices of a tag set: use ALIGN BY DEVICE, or SELECT lag(x) FROM (SELECT x FROM … ALIGN BY TAGS(…))",
     );
@@ -191,7 +209,7 @@ export function subqueryPlan(select: SelectStatement, input: ResultInput, contex
   const { subquery: _, ...outer } = select;
   const read = {
     inputs: [input],
-    names: { of: "columns", levels: undefined } as const,
+    names: { of: "columns", levels: select.pathKeys?.levels } as const,
     keys: [...keys, ...otherKeys],
     needsTimeOrder: hasTime && (perSeriesPart !== undefined || ordersAggregates),
     perSeriesPart,
@@ -220,7 +238,8 @@ export function outerPlan(
   read: Omit<ResultsMerge, "by" | "items" | "joins" | "resultKeys">,
   { cluster, options }: PlanContext,
 ): Plan {
-  const { alignByTags, groupByTags: _, tagCondition: __, offset, limit, ...rest } = select;
+  const { alignByTags, groupByTags, tagCondition: _, offset, limit, columnLimit, columnOffset, ...rest } = select;
+  const choosesSets = (alignByTags ?? groupByTags) !== undefined;
   const input = read.inputs[0] as ResultInput;
   const keys = keyNamesOf(select);
   const isAggregated = aggregatesOf(select).length > 0;
@@ -231,6 +250,8 @@ export function outerPlan(
   const limitsEach = staysPartitioned && alignByTags !== undefined && limit !== 0;
   const statement: SelectStatement = {
     ...rest,
+    ...(!choosesSets && columnLimit !== undefined && { columnLimit }),
+    ...(!choosesSets && columnOffset !== undefined && { columnOffset }),
     from: [],
     subquery: { select: input.statement, keys },
     alignByDevice: true,
@@ -243,11 +264,15 @@ export function outerPlan(
   const plan = planOf(statement, cluster, { ...options, answers, computesHere: true });
   const maxRows = limit === undefined ? undefined : offset + limit;
   const steps = plan.steps.flatMap((step) =>
-    step.kind === "aggregate" ? aggregateSteps(step, keys.length, read) : adaptStep(step, keys, maxRows),
+    step.kind === "aggregate" ? aggregateSteps(step, select, read) : adaptStep(step, keys, maxRows),
   );
   const sortsEach = staysPartitioned && hasTime && select.orderBy !== undefined;
-  if (!isAggregated && read.keys.length > keys.length && (sortsEach || limitsEach))
-    steps.push({ kind: "regroup", keys: keys.length, sorts: true });
+  const ofSets = choosesSets ? limitedSets(select) : [];
+  const needsWholeSets = sortsEach || limitsEach || ofSets.length > 0 || read.names.of === "operands";
+  if (!isAggregated && read.keys.length > keys.length && needsWholeSets)
+    ofSets.unshift({ kind: "regroup", keys: keys.length, sorts: true });
+  const endOfPartitions = steps.findIndex(({ kind }) => kind === "keyColumns");
+  steps.splice(endOfPartitions < 0 ? steps.length : endOfPartitions, 0, ...ofSets);
   if (sortsEach && select.descending) steps.push({ kind: "reverse", maxRows });
   if (offset > 0 || limit !== undefined)
     steps.push(
@@ -274,6 +299,11 @@ export function outerPlan(
   };
 }
 
+function limitedSets({ columnLimit: limit, columnOffset: offset = 0 }: SelectStatement): Step[] {
+  if (offset === 0 && limit === undefined) return [];
+  return [{ kind: "limitPartitions", offset, limit, counted: undefined, descending: false }];
+}
+
 /** The rows of GROUP BY TAGS are ordered by time and tags, where ORDER BY does not decide. */
 function orderOf({ orderBy = [], groupByTags }: SelectStatement, hasTime: boolean): readonly OrderItem[] {
   if (groupByTags === undefined) return orderBy;
@@ -287,15 +317,17 @@ function orderOf({ orderBy = [], groupByTags }: SelectStatement, hasTime: boolea
 /** Aggregates the series of a partition one after the other if possible, which needs no memory for their rows. */
 function aggregateSteps(
   step: AggregateStep,
-  keys: number,
+  select: SelectStatement,
   read: Pick<ResultsMerge, "keys" | "needsTimeOrder">,
 ): readonly Step[] {
   const { items, windows } = step;
+  const keys = keyNamesOf(select).length;
   const regroups = read.keys.length > keys;
   // The areas of held values can be added in any order, whereas a line through the points would connect the devices.
   const others = items.filter(({ parameters }) => !integratesIntervals(parameters));
   if (regroups && others.some(({ name }) => name === "integral"))
     throw semantic("integral needs the rows of each device by themselves: use ALIGN BY DEVICE in both queries");
+  if (regroups && countsRunsPerSeries(select)) return unorderedSteps({ ...step, partitionKeys: keys });
   const sorts = others.some(({ name }) =>
     step.keys === undefined ? !UNORDERED.has(name) && entryOf(name).reads === undefined : needsOrderedRows(name),
   );
@@ -303,9 +335,15 @@ function aggregateSteps(
   const isOrdered = regroups ? sorts : read.needsTimeOrder;
   if (isOrdered || step.keys !== undefined || (windows?.kind !== "regular" && windows?.kind !== "listed"))
     return [...regroup, step];
-  // Groups of values accept rows in any order, but omit empty windows.
+  return [...regroup, ...unorderedSteps(step)];
+}
+
+/** Groups of values accept rows in any order, but omit empty windows. */
+function unorderedSteps(step: AggregateStep): readonly Step[] {
+  const { keys, windows } = step;
+  if (keys !== undefined || (windows?.kind !== "regular" && windows?.kind !== "listed"))
+    return [{ ...step, keys: keys ?? [] }];
   return [
-    ...regroup,
     { ...step, keys: [] },
     { kind: "emptyWindows", windows, from: MIN_TIME, startsAtFirstPoint: false, descending: false, maxRows: undefined },
     { kind: "zeroCounts" },

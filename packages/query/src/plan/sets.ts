@@ -1,9 +1,10 @@
-import { assert, hasWildcard } from "@ringtide/common";
+import { assert, hasWildcard, knows, RingtideError } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   calledName,
   type Expression,
   fixTime,
+  hasLagOfPoints,
   isAggregate,
   PATH_TAG,
   type SelectItem,
@@ -17,6 +18,7 @@ import { needsAllPoints, needsOrderedRows } from "../functions/aggregates.ts";
 import type {
   ComputeStep,
   Plan,
+  PlannedColumn,
   PlannedKey,
   ReplicaStep,
   ResultInput,
@@ -29,8 +31,10 @@ import { intersectRanges } from "../ranges.ts";
 import { tagOperand } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { isCount, limited, rowClauses } from "./clauses.ts";
+import { withCompanions } from "./companions.ts";
 import { coveredRange, HeldPlanner } from "./held.ts";
 import { PlannedItems, type Stages } from "./items.ts";
+import { replicaKeyOf } from "./keys.ts";
 import { predicateOf, splitByTime, withinRange } from "./range.ts";
 import { aggregateItems, choiceByTags, semantic, sourceOfDevices, timeRangeOf } from "./select.ts";
 
@@ -69,12 +73,13 @@ class SetPlanner {
   readonly #rowTime: bigint | { readonly item: number } | undefined;
   /** Empty unless ORDER BY has a key other than time, and so sorts the rows of all sets together. */
   readonly #sortKeys: readonly PlannedKey[];
+  readonly #nullColumns: readonly PlannedColumn[] | undefined;
   readonly #steps: Step[] = [];
   /** The direction of the rows after the steps so far. */
   #descending = false;
 
   constructor(statement: SelectStatement, windows: SetWindows, context: PlanContext) {
-    const { alignByTags, having } = statement;
+    const { alignByTags, having, groupByRows } = statement;
     assert(alignByTags !== undefined, "the statement has ALIGN BY TAGS");
     this.#context = context;
     this.#held = HeldPlanner.of(statement, context.cluster, context.options);
@@ -88,14 +93,16 @@ class SetPlanner {
       rowTime?.kind === "constant" && isTime(rowTime.value)
         ? fixTime(rowTime.value, now)
         : rowTime && { item: items.numberOf(rowTime) };
-    const { keys } = rowClauses(statement, items);
+    const { keys, nullColumns } = rowClauses(statement, items);
+    this.#nullColumns = nullColumns;
     this.#sortKeys = keys.every(({ by }) => by === "time") ? [] : keys;
     const sorted = statement.orderBy?.filter(({ expression }) => expression.kind === "call") ?? [];
     const operands = [
       ...[...statement.items, ...sorted].map(({ expression }) => expression),
       ...(having ? [having] : []),
     ].flatMap(operandsIn);
-    const isPushedDown = subqueries === undefined && computesHere !== true && operands.every(canBePushedDown);
+    const isPushedDown =
+      (subqueries ?? groupByRows) === undefined && computesHere !== true && operands.every(canBePushedDown);
     this.#isAggregated = operands.some(({ kind }) => kind === "call");
     this.#stages = items.stages({
       now,
@@ -104,12 +111,12 @@ class SetPlanner {
       held: this.#held,
       where: subqueries && statement.where,
       having,
-      decider: undefined,
+      decider: groupByRows?.decider,
     });
   }
 
   plan(subqueries: readonly ResultInput[]): Plan {
-    const { descending, offset, limit, fill } = this.#statement;
+    const { descending, offset, limit, fill, withoutNull } = this.#statement;
     const { keys, pick, countsEmptySets, rowTime } = this.#byTags;
     const { ofRows, compute } = this.#stages;
     const { windows } = this.#windows;
@@ -118,18 +125,7 @@ class SetPlanner {
     this.#descending = input.descending;
     this.#hold(input);
     if (countsEmptySets === true) this.#limitSets();
-    if (ofRows !== undefined) {
-      this.#compute(ofRows.compute);
-      steps.push({
-        kind: "aggregate",
-        items: ofRows.aggregates,
-        windows,
-        decider: undefined,
-        descending: false,
-        isSparse: true,
-        keys: ofRows.keys ?? (this.#holdsHere && !this.#needsOrderedRows ? [] : undefined),
-      });
-    }
+    if (ofRows !== undefined) this.#aggregate(ofRows);
     if (this.#held !== undefined) steps.push(...this.#held.secondsSteps(this.#times));
     if (this.#isAggregated) this.#completeWindows();
     if (compute !== undefined) this.#compute(compute);
@@ -139,6 +135,8 @@ class SetPlanner {
     }
     if (countsEmptySets !== true) this.#limitSets();
     if (fill.length > 0) this.#fill();
+    if (withoutNull !== undefined)
+      steps.push({ kind: "withoutNull", quantifier: withoutNull.quantifier, items: this.#nullColumns });
     if (descending !== this.#descending) steps.push({ kind: "reverse", maxRows: this.#maxRows });
     const sorts = this.#sortKeys.length > 0;
     if (sorts) this.#sort();
@@ -150,15 +148,51 @@ class SetPlanner {
     const operation = resultOperation(this.#isAggregated, this.#hasWindows, fill.length > 0);
     return {
       ...input,
-      source: { ...(this.#held?.completeSource(input.source, this.#stages.read) ?? input.source), windows },
+      source: { ...this.#completeSource(input.source), windows },
       steps,
       partitionKey: sorts ? undefined : keys,
       answer: { hasTime, descending, timesOrdered: false, operation },
     };
   }
 
+  #completeSource(source: Source): Source {
+    const { read } = this.#stages;
+    const { groupByRows, ...rest } = this.#statement;
+    if (this.#held !== undefined) return this.#held.completeSource(source, read);
+    return groupByRows === undefined ? source : withCompanions(source, { ...rest, where: undefined }, read);
+  }
+
+  #aggregate({ compute, aggregates, decider, keys }: NonNullable<Stages["ofRows"]>): void {
+    const { groupByRows } = this.#statement;
+    const separates = this.#separatesDevices;
+    const isUnordered = separates || (this.#holdsHere && !this.#needsOrderedRows && groupByRows === undefined);
+    this.#compute(compute);
+    this.#steps.push({
+      kind: "aggregate",
+      items: aggregates,
+      windows: groupByRows?.windows ?? this.#windows.windows,
+      decider,
+      descending: false,
+      isSparse: true,
+      keys: keys ?? (isUnordered ? [] : undefined),
+      partitionKeys: separates ? this.#byTags.keys.length : undefined,
+    });
+  }
+
+  /** True if each device stays a partition up to the aggregate, because a function relates its consecutive rows. */
+  get #separatesDevices(): boolean {
+    const { ofRows } = this.#stages;
+    const { pathKeys } = this.#statement;
+    if (ofRows === undefined || pathKeys?.hasDevice === true) return false;
+    const countsRuns = ofRows.aggregates.some(({ name }) => name === "count_if");
+    // Plain ALIGN BY TAGS interleaves the devices of a set, as InfluxDB does.
+    if ((pathKeys ?? this.#byTags.separatesDevices) === undefined)
+      return (countsRuns && ofRows.keys !== undefined) || hasLagOfPoints(this.#statement);
+    return countsRuns || ofRows.compute.items.some(({ expression }) => joinsRows(expression));
+  }
+
   get #hasWindows(): boolean {
-    return this.#windows.windows !== undefined;
+    return (this.#windows.windows ?? this.#statement.groupByRows) !== undefined;
   }
 
   /** True if a value of the result depends on other rows of it. */
@@ -182,7 +216,7 @@ class SetPlanner {
   get #maxInputRows(): number | undefined {
     const { compute } = this.#stages;
     const dropsRows = compute?.condition !== undefined || (compute?.needsValue === true && !this.#byTags.keepsNullRows);
-    return dropsRows || this.#joinsRows ? undefined : this.#maxRows;
+    return dropsRows || this.#statement.withoutNull !== undefined || this.#joinsRows ? undefined : this.#maxRows;
   }
 
   get #times(): Pick<Source, "range" | "windows"> {
@@ -206,6 +240,7 @@ class SetPlanner {
     if (this.#held === undefined) return;
     const { length } = this.#byTags.keys;
     this.#steps.push(...this.#held.holdSteps(this.#stages.read, this.#times));
+    if (this.#separatesDevices || this.#statement.pathKeys?.hasDevice === true) return;
     if (this.#holdsHere && (merge.by !== "results" || merge.keys.length > length))
       this.#steps.push({ kind: "regroup", keys: length, sorts: this.#needsOrderedRows });
   }
@@ -213,7 +248,8 @@ class SetPlanner {
   #read(inputs: readonly ResultInput[]): RowsPlan {
     const { subqueries, pick, reversesSets = false } = this.#byTags;
     const finest = inputs[0]?.plan.partitionKey ?? [...this.#byTags.keys, PATH_TAG];
-    const keys = this.#holdsHere && finest !== "device" ? finest : this.#byTags.keys;
+    const readsDevices = (this.#holdsHere || this.#separatesDevices) && this.#statement.pathKeys?.hasDevice !== true;
+    const keys = readsDevices && finest !== "device" ? finest : this.#byTags.keys;
     const { read: items, ofRows } = this.#stages;
     const reduces = ofRows !== undefined || pick !== undefined || this.#holdsHere;
     const descending = !reduces && this.#worksDescending;
@@ -273,7 +309,7 @@ class SetPlanner {
     const { windows, range } = this.#windows;
     const descending = this.#worksDescending;
     const maxRows = this.#maxInputRows;
-    const hasOneRow = windows === undefined && pick === undefined;
+    const hasOneRow = !this.#hasWindows && pick === undefined;
     if (descending !== this.#descending && !hasOneRow) this.#steps.push({ kind: "reverse", maxRows });
     this.#descending = hasOneRow ? this.#statement.descending : descending;
     if (windows !== undefined && emptyWindows !== "none" && this.#stages.ofRows?.keys === undefined) {
@@ -335,7 +371,7 @@ function resultOperation(isAggregated: boolean, hasWindows: boolean, isFilled: b
 export interface SetRead
   extends Pick<
     SelectStatement,
-    "from" | "items" | "where" | "tagCondition" | "wildcardTypes" | "skipped" | "descending"
+    "from" | "items" | "where" | "tagCondition" | "wildcardTypes" | "skipped" | "descending" | "pathKeys"
   > {
   readonly keys: readonly string[];
   /** The windows of the aggregates. They may reach beyond the range of `where`, which limits the points. */
@@ -362,6 +398,11 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
   const filtered = seriesIn(where);
   const path = filtered.find(({ text, isTag }) => isTag !== true && (hasWildcard(text) || text === "root"));
   if (path !== undefined) throw semantic(`ALIGN BY TAGS filters on measurements, not on the path '${path.text}'`);
+  if (read.pathKeys?.levels !== undefined && !knows(cluster, "composedClauses"))
+    throw new RingtideError(
+      "UNSUPPORTED",
+      "LEVEL with other groups is not supported until all nodes have this version",
+    );
   const numbers = read.items.flatMap(({ expression }, item) => (isTag(expression) ? [] : [item]));
   const source = sourceOfDevices(
     { from, items: numbers.map((item) => read.items[item] as SelectItem) },
@@ -386,7 +427,16 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
     merge: {
       by: "tag set",
       items: read.items,
-      operation: { kind: "sets", keys, items, tags, windows, mostRows, reversesSets, keepsEmptySets: false },
+      operation: {
+        kind: "sets",
+        keys: keys.map((key) => replicaKeyOf(key, read)),
+        items,
+        tags,
+        windows,
+        mostRows,
+        reversesSets,
+        keepsEmptySets: false,
+      },
     },
     descending,
     steps: [],

@@ -1,9 +1,16 @@
 import {
+  aggregatesLocfOverTime,
   type Call,
+  callOf,
+  DEVICE_KEY,
   type Expression,
   expressionsOf,
   fixTime,
+  GROUP_RATE,
+  hasEpisodes,
+  hasValueGroups,
   isAggregate,
+  isChoice,
   isGroupKey,
   isPlainTagQuery,
   type SelectItem,
@@ -15,24 +22,30 @@ import {
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { QueryOptions } from "../api.ts";
-import { withHeldSeries } from "../expressions/held.ts";
-import type { Plan, ResultInput, Step } from "../model.ts";
+import { splitLastNode, withHeldSeries } from "../expressions/held.ts";
+import { operandsIn } from "../expressions/operands.ts";
+import type { OperandPlace, Plan, ResultInput, Step } from "../model.ts";
+import { isSameName } from "../operators/result-columns.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { firstWhere, windowGrid } from "../operators/window-grid.ts";
 import { later } from "../ranges.ts";
 import { TimeShift } from "../time-shift.ts";
 import { isCount } from "./clauses.ts";
-import { usesHeldValues } from "./held.ts";
+import { HeldPlanner, usesHeldValues } from "./held.ts";
 import { keyOf } from "./items.ts";
-import { keyNamedBy, keyNamesOf } from "./keys.ts";
-import { aggregatesOf, callsOf, columnNamed, outerPlan } from "./outer-query.ts";
+import { keyNamedBy, keyNamesOf, withDeviceKey } from "./keys.ts";
+import { aggregatesOf, callsOf, columnNamed, outerPlan, seriesKeysOf } from "./outer-query.ts";
 import { isTest, withinRange } from "./range.ts";
 import { semantic, timeRangeOf } from "./select.ts";
 import type { PlanContext } from "./sets.ts";
+import { needsTagSets } from "./tags.ts";
 
 /*
  * Splits a statement into queries that read its operands, and an outer query that computes the result from them.
- * `time_shift` needs a query for each distance. GROUP BY TAGS needs one, because it forms its rows in its last step.
+ * - `time_shift` needs a query for each distance.
+ * - GROUP BY TAGS forms its rows in its last step, and needs a second query for the aggregates that read tag sets.
+ * - `integral`, and `rate` in value groups, need a query by device, whose results are added up.
+ * - Value groups become partitions of the outer query, so that FILL and `difference` follow each group through time.
  */
 
 const MAX_SHIFTS = 16;
@@ -43,15 +56,58 @@ function hasShift(expression: Expression | undefined): boolean {
   return expression?.kind === "call" && (expression.function === "time_shift" || expression.inputs.some(hasShift));
 }
 
-export function needsSplit(select: SelectStatement): boolean {
+export function needsSplit(select: SelectStatement, context: PlanContext): boolean {
+  const { groupByTags, subquery, withoutNull, columnLimit, columnOffset } = select;
+  if (expressionsOf(select).some(hasShift) || callsOf(select).some((call) => addsDevices(call, select))) return true;
+  if (hasValueGroups(select) || hasEpisodes(select))
+    return (withoutNull ?? columnLimit ?? columnOffset) !== undefined || followsGroups(select);
+  if (groupByTags === undefined || subquery !== undefined) return false;
   return (
-    expressionsOf(select).some(hasShift) ||
-    (select.groupByTags !== undefined && select.subquery === undefined && !isPlainTagQuery(select))
+    !isPlainTagQuery(select) ||
+    (context.options.answers?.restrictsTags !== true &&
+      (aggregatesOf(select).some(needsTagSets) || filtersHeldRowsHere(select, context)))
   );
 }
 
+/** True if the coordinator filters the held values of GROUP BY TAGS, for which it needs the rows of each device. */
+function filtersHeldRowsHere(
+  { groupByTags: keys = [], ...select }: SelectStatement,
+  { cluster, options }: PlanContext,
+): boolean {
+  const held = HeldPlanner.of(withoutWindowEnds({ ...select, alignByTags: { keys } }), cluster, options);
+  return held?.isOnReplicas === false && seriesIn(held.where).length > 0;
+}
+
+/** True if a row of a value group depends on the group's other windows. The group then has a row in every window. */
+function followsGroups(select: SelectStatement): boolean {
+  const joinsWindows = (call: Call): boolean =>
+    isChoice(call.function) && call.function !== "over" && operandsIn(call).every(({ kind }) => kind === "call");
+  return hasValueGroups(select) && (select.fill.length > 0 || callsOf(select).some(joinsWindows));
+}
+
+/** True if a call must be computed for each device of a tag group or level, and the results added up. */
+function addsDevices(call: Call, select: SelectStatement): boolean {
+  const { groupByTags, alignByTags, groupByRows, pathKeys, subquery } = select;
+  if (call.function !== "integral" && !isGroupRate(call)) return false;
+  if ((groupByTags ?? alignByTags) === undefined || groupByRows !== undefined) return false;
+  if (keyNamesOf(select).some((key) => isSameName(key, DEVICE_KEY))) return false;
+  if (subquery !== undefined && aggregatesLocfOverTime(call)) return false;
+  if (subquery !== undefined)
+    return seriesKeysOf(subquery.select)?.some((key) => !keyNamesOf(select).includes(key)) ?? true;
+  // Plain ALIGN BY TAGS draws one line through its devices, and the columns of GROUP BY TAGS are added up anyway.
+  return isGroupRate(call) || pathKeys !== undefined || (groupByTags !== undefined && needsTagSets(call));
+}
+
+function isGroupRate(call: Call): boolean {
+  return call.typed === GROUP_RATE;
+}
+
+/** How a part groups the devices, if not as the statement does. */
+type Grouping = "tag sets" | "devices" | undefined;
+
 interface Part {
   readonly shift: TimeShift | undefined;
+  readonly grouping: Grouping;
   readonly items: SelectItem[];
 }
 
@@ -61,20 +117,30 @@ export class SplitQuery {
   readonly #outer: SelectStatement;
   readonly #parts: Part[] = [];
   /** The operand that each name in the outer query stands for. */
-  readonly #operands = new Map<string, { readonly input: number; readonly item: number }>();
+  readonly #operands = new Map<string, OperandPlace>();
+  /** The keys of value groups by their names. They are the first items of every part. */
+  readonly #keys: ReadonlyMap<string, Expression>;
+  readonly #filtersHeldRows: boolean;
 
-  constructor(written: SelectStatement, options: QueryOptions) {
+  constructor(written: SelectStatement, context: PlanContext) {
+    const { options } = context;
     if (expressionsOf(written).some(hasShift)) checkShifts(written);
     // Rejects locf of an aggregate, which as an operand would be split again without end.
     for (const expression of expressionsOf(written)) withHeldSeries(expression);
     const select = withoutWindowEnds(written);
-    const { groupByClock: _, items, having, orderBy, withoutNull, ...rest } = select;
+    const { groupByClock: _, groupByRows: __, items, having, orderBy, withoutNull, ...rest } = select;
     this.#select = select;
     this.#options = options;
+    const keys = hasValueGroups(select) ? aggregatesOf(select).filter(isGroupKey) : [];
+    this.#keys = new Map(keys.map((key) => [describe(key), key]));
+    for (const [item, name] of [...this.#keys.keys()].entries()) this.#operands.set(name, { input: undefined, item });
+    this.#filtersHeldRows = this.#isByTags && filtersHeldRowsHere(select, context);
+    const aggregates = aggregatesOf(select).filter((call) => !isGroupKey(call));
     // The unshifted query determines the windows, even if none of its values is selected.
     // Without a lower bound, they begin at the first point of any of the series.
     const isOpen = select.groupByClock !== undefined && timeRangeOf(select.where, options.now).from === MIN_TIME;
-    for (const aggregate of aggregatesOf(select).slice(0, isOpen ? undefined : 1)) this.#replaceOperands(aggregate);
+    for (const aggregate of aggregates.slice(0, isOpen ? undefined : 1)) this.#replaceOperands(aggregate);
+    if (keys.length > 0) this.#partFor(undefined, undefined);
     const replace = <Column extends Pick<SelectItem, "expression">>(column: Column): Column => ({
       ...column,
       expression: this.#replaceOperands(column.expression),
@@ -96,14 +162,26 @@ export class SplitQuery {
     };
   }
 
+  get #isByTags(): boolean {
+    return this.#select.groupByTags !== undefined && this.#select.subquery === undefined;
+  }
+
+  get #readsTagSets(): boolean {
+    return this.#isByTags && this.#parts.some(({ grouping }) => grouping !== undefined);
+  }
+
   get queries(): readonly SelectStatement[] {
     const { having, orderBy, withoutNull, columnLimit, columnOffset, ...rest } = this.#select;
     // With ALIGN BY DEVICE, one query may have only the measurements that the devices lack.
     const missing = rest.alignByDevice && this.#parts.length > 1 ? ({ keepsMissing: true } as const) : undefined;
-    return this.#parts.map(({ items, shift }) => {
-      const select = { ...rest, ...missing, items, fill: [], descending: false, offset: 0, limit: undefined };
-      return shift === undefined ? select : shiftedBack(select, shift, this.#options.now);
+    const { now } = this.#options;
+    const plain = { ...rest, ...missing, fill: [], descending: false, offset: 0, limit: undefined };
+    const queries = this.#parts.map(({ items, shift, grouping }) => {
+      const grouped = this.#isByTags && grouping !== undefined ? asTagSets({ ...plain, items }) : { ...plain, items };
+      const select = grouping === "devices" ? withDeviceKey(grouped) : grouped;
+      return shift === undefined ? select : shiftedBack(select, shift, now);
     });
+    return this.#readsTagSets ? [...queries, allTagGroups(plain, now)] : queries;
   }
 
   /** `prepared` has the plans of `queries`. */
@@ -112,51 +190,129 @@ export class SplitQuery {
       ...input,
       plan: withMissingColumns(input.plan),
       shift: this.#parts[at]?.shift,
+      addsDevices: this.#parts[at]?.grouping === "devices",
     }));
     const first = inputs[0] as ResultInput;
     for (const input of inputs) checkWindows(first, input);
     const read = {
       inputs,
-      keys: keyNamesOf(this.#select),
+      keys: [...keyNamesOf(this.#select), ...this.#keys.keys()],
       names: { of: "operands", operands: this.#operands } as const,
-      needsTimeOrder: false,
+      needsTimeOrder: this.#keys.size > 0,
       perSeriesPart: undefined,
     };
     const plan = outerPlan(this.#outer, read, context);
     const { windows } = first.plan.source;
-    const unfilled = this.#select.items.flatMap(({ expression }, item) => (isCount(expression) ? [item] : []));
-    // A tag set that has only shifted points is missing from the unshifted result.
-    const zeros: Step[] = inputs.length > 1 && this.#select.alignByTags !== undefined ? [{ kind: "zeroCounts" }] : [];
-    const needsValue = aggregatesOf(this.#select).length === 0;
     return {
       ...plan,
       source: { ...plan.source, windows, range: timeRangeOf(this.#select.where, this.#options.now) },
-      steps: [...zeros, ...plan.steps].map((step) => {
-        if (step.kind === "compute" || step.kind === "choose") return { ...step, needsValue };
-        return step.kind === "fill" ? { ...step, unfilled } : step;
-      }),
+      steps: [...this.#completingSteps(plan, windows), ...plan.steps.map((step) => this.#adapt(step))],
       answer: { ...plan.answer, operation: first.plan.answer.operation },
     };
+  }
+
+  /** Tag sets and value groups have no rows where they have no points, but their counts are 0 there. */
+  #completingSteps({ source }: Plan, windows: Plan["source"]["windows"]): readonly Step[] {
+    const steps: Step[] = [];
+    if (windows !== undefined && followsGroups(this.#select)) {
+      const keyItems = source.items.flatMap(({ text }, item) => (this.#keys.has(text) ? [item] : []));
+      steps.push({
+        kind: "emptyWindows",
+        windows,
+        keyItems,
+        from: MIN_TIME,
+        startsAtFirstPoint: false,
+        descending: false,
+        maxRows: undefined,
+      });
+    }
+    const isSparse = this.#select.alignByTags !== undefined || this.#keys.size > 0 || this.#readsTagSets;
+    return isSparse ? [...steps, { kind: "zeroCounts" }] : steps;
+  }
+
+  /** The outer query sees only columns, so it does not know which of them are aggregates, counts or keys. */
+  #adapt(step: Step): Step {
+    const itemsWhere = (test: (expression: Expression) => boolean): readonly number[] =>
+      this.#select.items.flatMap(({ expression }, item) => (test(expression) ? [item] : []));
+    const needsValue = aggregatesOf(this.#select).length === 0;
+    switch (step.kind) {
+      case "compute":
+        return { ...step, needsValue };
+      case "choose":
+        return { ...step, needsValue, keyItems: itemsWhere(isGroupKey) };
+      case "fill":
+        return { ...step, unfilled: itemsWhere((expression) => isCount(expression) || isGroupKey(expression)) };
+      case "withoutNull": {
+        const values = itemsWhere((expression) => !isGroupKey(expression));
+        const hasKeys = values.length > 0 && values.length < this.#select.items.length;
+        return hasKeys && step.quantifier === "all" ? { ...step, keyItems: itemsWhere(isGroupKey) } : step;
+      }
+      default:
+        return step;
+    }
   }
 
   #replaceOperands(expression: Expression): Expression {
     if (expression.kind === "series") return this.#read(expression, undefined);
     if (expression.kind !== "call") return expression;
     if (expression.function === "time_shift") return this.#read(expression.inputs[0] as Expression, expression);
-    if (isAggregate(expression.function) || expression.function === "locf") return this.#read(expression, undefined);
+    if (isAggregate(expression.function) || expression.function === "locf" || isGroupRate(expression))
+      return this.#read(expression, undefined);
     return { ...expression, inputs: expression.inputs.map((input) => this.#replaceOperands(input)) };
   }
 
   #read(expression: Expression, call: Call | undefined): Expression {
-    const distance = call?.shownParameters?.[0];
     const name = describe(call ?? expression);
     if (this.#operands.has(name)) return columnNamed(name);
-    let input = this.#parts.findIndex(({ shift }) => shift?.text === distance);
-    if (input < 0) input = this.#parts.push({ shift: call && new TimeShift(call, this.#options), items: [] }) - 1;
+    const input = this.#partFor(call, this.#groupingOf(expression));
     const item = (this.#parts[input] as Part).items.push({ expression, alias: undefined }) - 1;
     this.#operands.set(name, { input, item });
     return columnNamed(name);
   }
+
+  #groupingOf(operand: Expression): Grouping {
+    if (operand.kind !== "call") return undefined;
+    if (addsDevices(operand, this.#select)) return "devices";
+    if (this.#filtersHeldRows) return operand.function === "integral" ? "devices" : "tag sets";
+    return this.#isByTags && isAggregate(operand.function) && needsTagSets(operand) ? "tag sets" : undefined;
+  }
+
+  /** Returns the position of the part for a call of `time_shift`, or for unshifted operands. */
+  #partFor(call: Call | undefined, grouping: Grouping): number {
+    const distance = call?.shownParameters?.[0];
+    const known = this.#parts.findIndex((part) => part.shift?.text === distance && part.grouping === grouping);
+    if (known >= 0) return known;
+    const items = Array.from(this.#keys.values(), (expression) => ({ expression, alias: undefined }));
+    return this.#parts.push({ shift: call && new TimeShift(call, this.#options), grouping, items }) - 1;
+  }
+}
+
+function asTagSets({ groupByTags: keys = [], ...select }: SelectStatement): SelectStatement {
+  const path = expressionsOf(select)
+    .flatMap(seriesIn)
+    .find(({ text }) => splitLastNode(text).parent !== "");
+  if (path !== undefined)
+    throw semantic(
+      `GROUP BY TAGS computes these aggregates for each device, so it takes measurement names, not '${path.text}': put the devices in FROM`,
+    );
+  return { ...select, alignByTags: { keys, separatesDevices: true } };
+}
+
+/** Returns a query with a row for each tag group and window, because tag sets without points have none. */
+function allTagGroups(select: SelectStatement, now: bigint): SelectStatement {
+  const paths = new Map(
+    aggregatesOf(select)
+      .flatMap((call) => seriesIn(call).slice(0, 1))
+      .map((path) => [path.text, path]),
+  );
+  const items = Array.from(paths.values(), (path) => ({
+    expression: callOf("count", [{ kind: "series", path }]),
+    alias: undefined,
+  }));
+  const range = timeRangeOf(select.where, now);
+  // Without a lower bound, the windows begin at the first point that passes the filter.
+  const needsFilter = select.groupByClock !== undefined && range.from === MIN_TIME && !usesHeldValues(select);
+  return { ...select, items, where: needsFilter ? select.where : withinRange(undefined, range) };
 }
 
 /** Returns a name that identifies an operand, and that error messages can show. The space keeps it apart from aliases. */
@@ -182,18 +338,17 @@ function checkShifts(select: SelectStatement): void {
   const refuse = (part: string, advice: string): never => {
     throw semantic(`time_shift cannot be used ${part}: ${advice}`);
   };
-  if (select.subquery !== undefined) refuse("on a subquery", "move it into the subquery");
+  if (select.subquery !== undefined && aggregatesOf(select).length === 0)
+    refuse("on the rows of a subquery", "move it into the subquery, or shift an aggregate");
+  for (let inner = select.subquery?.select; inner !== undefined; inner = inner.subquery?.select)
+    if (expressionsOf(inner).some(hasShift)) refuse("both in a subquery and outside it", "move it into the subquery");
   if (select.last) refuse("with SELECT LAST", "select time_shift(last(x), 1d) instead");
   if (select.fill.length > 0 && singleTime(select.where) !== undefined)
     refuse("with FILL at a single timestamp", "write time_shift(locf(x), 1w)");
   if (hasShift(select.where)) refuse("in WHERE", "select it in a subquery, and filter outside");
-  if (select.groupByTags !== undefined) refuse("with GROUP BY TAGS", "use ALIGN BY TAGS");
-  if (select.groupByRows !== undefined || calls.some(isGroupKey))
-    refuse("with groups that depend on values", "use GROUP BY time(), or lag");
+  if (select.groupByRows !== undefined) refuse("with windows that depend on values", "use GROUP BY time(), or lag");
   if (select.alignByTags !== undefined && aggregatesOf(select).length === 0)
     refuse("on the points of a tag set", "shift an aggregate, or use ALIGN BY DEVICE");
-  if (select.alignByTags !== undefined && (select.columnLimit ?? select.columnOffset) !== undefined)
-    refuse("with SLIMIT or SOFFSET of tag sets", "choose the sets with a condition on tags");
   if (shifts.some(({ inputs }) => inputs.some(hasShift))) refuse("inside time_shift", "add up the durations");
   if (shifts.some((call) => seriesIn(call).length === 0)) refuse("without a series", "write time_shift(x, 1w)");
   const outer = calls.find((call) => (isAggregate(call.function) || call.function === "locf") && hasShift(call));
@@ -208,7 +363,10 @@ function checkShifts(select: SelectStatement): void {
 }
 
 /** Returns the query for the points that a shift moves into the range. A range without an end reaches up to now. */
-function shiftedBack(select: SelectStatement, shift: TimeShift, now: bigint): SelectStatement {
+function shiftedBack(written: SelectStatement, shift: TimeShift, now: bigint): SelectStatement {
+  const { subquery } = written;
+  const select =
+    subquery === undefined ? written : { ...written, subquery: { select: shiftedBack(subquery.select, shift, now) } };
   const { where, groupBy } = select;
   const back = (time: TimeExpression, isEnd: boolean): TimeExpression => {
     const ticks = fixTime(time, now);
@@ -229,7 +387,10 @@ function shiftedBack(select: SelectStatement, shift: TimeShift, now: bigint): Se
   const { from, to } = timeRangeOf(where, now);
   // Values hold until just before now, and the shifted period must have the same length.
   const end = usesHeldValues(select) ? now - 1n : now;
-  const shifted = moved(withinRange(where, { from, to: to === MAX_TIME && groupBy === undefined ? end : to }));
+  const range = { from, to: to === MAX_TIME && groupBy === undefined ? end : to };
+  // A subquery limits the range itself, and its rows may have no time.
+  const bounded = subquery === undefined ? withinRange(where, range) : where;
+  const shifted = bounded && moved(bounded);
   if (groupBy === undefined) return { ...select, where: shifted };
   if (groupBy.bounds === "(]" && shift.months > 0)
     throw semantic("time_shift by months needs windows that include their start: use GROUP BY ([start, end), …)");

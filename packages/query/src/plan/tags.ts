@@ -1,5 +1,5 @@
 import { knows, RingtideError } from "@ringtide/common";
-import { type FunctionName, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { type Call, entryOf, type FunctionName, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import type { Plan } from "../model.ts";
 import { limited } from "./clauses.ts";
@@ -7,6 +7,12 @@ import { semantic } from "./select.ts";
 
 /** The aggregates of conditions or of several columns. */
 const UNGROUPED: readonly FunctionName[] = ["count_if", "count_time", "max_by", "min_by", "corr"];
+
+/** True if an aggregate of GROUP BY TAGS must be read by tag set, because it needs the rows of each device. */
+export function needsTagSets({ function: name, typed, inputs }: Call): boolean {
+  if (typed === "__endTime" || entryOf(name).reads !== undefined) return false;
+  return UNGROUPED.includes(name) || inputs.some(({ kind }) => kind !== "series");
+}
 
 /**
  * Plans GROUP BY TAGS as a GROUP BY LEVEL (made by `planOf`) in which replicas name series by their tag values. A final

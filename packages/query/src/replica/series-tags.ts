@@ -1,8 +1,9 @@
 import { nameOfNode, tagOfNode } from "@ringtide/common";
 import type { SchemaView, Series } from "@ringtide/engine";
-import { DEVICE_TAG, PATH_TAG } from "@ringtide/sql";
+import { DEVICE_TAG, LEVEL_TAG, PATH_TAG } from "@ringtide/sql";
 import { type Column, DataType, presenceBytes, setBit } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
+import { levelOfDevice } from "../operators/aggregate-columns.ts";
 import { DOT, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
 
 /*
@@ -21,6 +22,7 @@ const COLON = 58;
 export function tagOf(tagged: Tagged, key: string): string | undefined {
   const { device, tags } = tagged;
   if (key === PATH_TAG) return device;
+  if (key.startsWith(LEVEL_TAG)) return levelOfDevice(device, key.slice(LEVEL_TAG.length).split(",").map(Number));
   if (key === DEVICE_TAG) return tagOf(tagged, "device") ?? (isInTree(device) ? device : undefined);
   const stored = tags?.get(key);
   if (stored !== undefined || !device.includes(":")) return stored;
