@@ -56,6 +56,32 @@ it("continuous queries and SELECT INTO store what one SELECT returns", async () 
   }
 });
 
+it("a run does not recompute rows from points of other devices or earlier times that have expired", async () => {
+  await site.sql(
+    "CREATE DATABASE root.brief WITH TTL=12000",
+    ...["brief", "kept"].map((name) => `INSERT INTO root.${name}.d(time, kw) VALUES ${pointsEvery(500)}`),
+  );
+  const queries = [
+    ["moving_average(sum(kw), 7s)", "root.brief.d"],
+    ["sum(sum(kw)) OVER (PARTITION BY time)", "root.brief.d, root.pv.m.name:d300"],
+    ["count(kw * root.brief.d.kw)", "root.pv.m.name:d300"],
+  ];
+  for (const [at, [item, paths]] of queries.entries())
+    await site.sql(
+      `CREATE CQ ttl${at} RESAMPLE FOR 16s BEGIN SELECT ${item} INTO root.ttl${at}.\${2}(x) FROM ${paths} GROUP BY time(2s) ALIGN BY DEVICE END`,
+    );
+  const from = Math.ceil(EPOCH_MS + site.cluster.world.nowMs);
+  await site.cluster.run(22_000);
+  const within = `WHERE time >= ${from} AND time < ${from + 16_000}`;
+  for (const [at, [item, paths]] of queries.entries()) {
+    await site.sql(`DROP CQ ttl${at}`);
+    const whole = `SELECT ${item} AS x FROM ${paths} GROUP BY ([${EPOCH_MS}, ${EPOCH_MS + 60_000}), 2s) ALIGN BY DEVICE`;
+    const expected = await site.rows(`SELECT x FROM (${whole.replace("brief", "kept")}) ${within}`);
+    expect(expected.length).toBeGreaterThanOrEqual(8);
+    expect.soft(await site.rows(`SELECT x FROM root.ttl${at}.* ${within} ALIGN BY TAGS()`), item).toEqual(expected);
+  }
+});
+
 it("CREATE warns that each run has its own OVER, unless it is partitioned by time", async () => {
   const { session } = await site.during(site.cluster.connect());
   const notesOf = async (keys: string): Promise<string> => {
