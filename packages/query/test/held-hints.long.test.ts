@@ -11,6 +11,7 @@ function series(path: string, start: number, points: Readonly<Record<number, num
   return {
     device: `root.p.${device}`,
     measurement,
+    tags: new Map([["line", "a"]]),
     type: measurement === "state" ? DataType.TEXT : DataType.DOUBLE,
     points: Object.entries(points).map(([time, value]) => ({ time: BigInt(start + Number(time)), value })),
   };
@@ -27,6 +28,7 @@ const PLANT = [
 
 async function ask(sql: string): Promise<{ note: string; advice: string; values: readonly unknown[] }> {
   const cluster = TestCluster.naive(PLANT, ["root.p"]);
+  cluster.clusterVersion = 6;
   cluster.givesHints = true;
   const { rows, result } = await cluster.rows(sql);
   const note = (result.notes ?? []).join("\n");
@@ -104,6 +106,9 @@ it.each([
   "duration_if(kw > 0) FROM root.p.off",
   "duration(kw, 1h), max(locf(kw)) FROM root.p.old",
   "duration(kw) FROM root.p.live",
+  "max(locf(kw)) FROM root.p.* WHERE locf(state) = 'run' GROUP BY TAGS(line)",
+  "max(locf(kw)) FROM (SELECT kw, state FROM root.p.* ALIGN BY TAGS(line)) WHERE locf(state) = 'run' GROUP BY TAGS(line)",
+  "state, max(locf(kw)) FROM root.p.* GROUP BY state, LEVEL = 1",
   "avg(locf(level) * kw) FROM root.p.live",
   "avg(locf(level)) FROM root.p.live WHERE kw > 0",
   "integral(locf(kw)) FROM root.p.live WHERE state = 'run'",

@@ -24,10 +24,9 @@ import { columnAt, isPresent, MAX_TIME, MIN_TIME, rowNumbers, valueAt } from "@r
 import { isHeldAggregate, isSingleName, splitLastNode, withHeldSeries } from "../expressions/held.ts";
 import { usesGaps } from "../expressions/operands.ts";
 import { coveredRange, HeldPlanner, usesHeldValues } from "../plan/held.ts";
-import { aggregatesOf, columnNamed } from "../plan/outer-query.ts";
+import { aggregatesOf, callsOf, columnNamed } from "../plan/outer-query.ts";
 import { withinRange } from "../plan/range.ts";
 import { timeRangeOf } from "../plan/select.ts";
-import { needsSplit } from "../plan/split-query.ts";
 import { ALL_TIMES, earlier, hullOf, intersectRanges, later, NO_TIMES } from "../ranges.ts";
 import { type CheckedSelect, type Edit, measurementsIn, namesOf, sampleOf, withLocf } from "./hint-probes.ts";
 import { WINDOWS_END_EARLY } from "./prepare.ts";
@@ -70,8 +69,11 @@ async function adviceOnLocf(
     return `${cause}. For the mean over time, ${text === undefined ? "use time_weighted_avg" : `write: ${text}`}`;
   }
   const overTime = calls.find(aggregatesLocfOverTime);
-  if (overTime === undefined || select.groupByRows !== undefined || needsSplit(select)) return undefined;
-  if (HeldPlanner.of(select, run.cluster, run.options)?.rules.hasIntervals === true) return undefined;
+  // The planner of held values gets neither of these clauses as they are written, and might refuse them.
+  const { groupByTags: _, ...ungrouped } = select;
+  const hasShift = callsOf(select).some((call) => call.function === "time_shift");
+  if (overTime === undefined || select.groupByRows !== undefined || hasShift) return undefined;
+  if (HeldPlanner.of(ungrouped, run.cluster, run.options)?.rules.hasIntervals === true) return undefined;
   if (tested === undefined)
     return `${overTime.typed} of locf misses the value from before a window, because another part of the statement needs rows with points: compute it in a query of its own`;
   const text = await probes.suggestValid(select, pointSeriesIn(select.where).map(withLocf));

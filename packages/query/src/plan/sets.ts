@@ -15,6 +15,7 @@ import {
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
 import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
 import { needsAllPoints, needsOrderedRows } from "../functions/aggregates.ts";
+import { integratesIntervals } from "../held-model.ts";
 import type {
   ComputeStep,
   Plan,
@@ -232,7 +233,11 @@ class SetPlanner {
   /** False if the devices of a set can be aggregated one after the other, which needs no memory for their rows. */
   get #needsOrderedRows(): boolean {
     const { ofRows } = this.#stages;
-    if (ofRows === undefined || ofRows.aggregates.some(({ name }) => needsOrderedRows(name))) return true;
+    if (
+      ofRows === undefined ||
+      ofRows.aggregates.some(({ name, parameters }) => needsOrderedRows(name) && !integratesIntervals(parameters))
+    )
+      return true;
     return ofRows.compute.items.some(({ expression }) => joinsRows(expression));
   }
 
