@@ -15,7 +15,6 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { Queries } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
 import { Session } from "../session.ts";
-import { isHint } from "../stored-hints.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import type { Assignment, RunOutcome } from "./assignment.ts";
 import type { Definition, SqlDefinition } from "./definition.ts";

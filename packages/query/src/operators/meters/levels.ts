@@ -59,8 +59,11 @@ export class Levels {
   readonly lasts: Float64Array;
   readonly values: Float64Array;
   readonly counts: Float64Array;
+  /** V8 stores a slice of this array as doubles at once, whereas it would have to convert a new array. */
+  readonly #blank: number[];
 
   constructor(capacity: number) {
+    this.#blank = Array.from({ length: PACKED * capacity }, () => Number.NaN);
     this.firsts = new Float64Array(capacity);
     this.lasts = new Float64Array(capacity);
     this.values = new Float64Array(capacity);
@@ -102,6 +105,12 @@ export class Levels {
     this.length = level + 1;
   }
 
+  removeFirst(count: number): void {
+    if (count === 0) return;
+    for (const array of [this.firsts, this.lasts, this.values, this.counts]) array.copyWithin(0, count, this.length);
+    this.length -= count;
+  }
+
   addPacked(packed: Readonly<PackedLevels>): void {
     const { firsts, lasts, values, counts } = this;
     let level = this.length - 1;
@@ -124,7 +133,7 @@ export class Levels {
     const { values, counts } = this;
     const firsts = reverses ? this.lasts : this.firsts;
     const lasts = reverses ? this.firsts : this.lasts;
-    const packed = new Array<number>(PACKED * (to - from));
+    const packed = this.#blank.slice(0, PACKED * (to - from));
     for (let level = from; level < to; level++) {
       const at = PACKED * (reverses ? to - 1 - level : level - from);
       packed[at] = firsts[level] as number;

@@ -4,6 +4,7 @@
  */
 
 import type { Holding } from "@ringtide/sql";
+import { lowerBound } from "@ringtide/tsfile";
 import { isOrdinaryStep, Levels, NEIGHBORS, type PackedLevels, REACH, type Readings, STEADY_STEPS } from "./levels.ts";
 import { ACCEPTED, DROP, GAP, INVALID, JUMP, MeterRules } from "./rules.ts";
 
@@ -18,6 +19,8 @@ export interface MeterSink {
 }
 
 const CHUNK_ROWS = 1024;
+/** Enough to get past a short defect. */
+const FIRST_CHUNK_ROWS = 32;
 /** Of a longer section, the part that later levels cannot affect is decided without waiting for its end. */
 const MAX_WAITING_LEVELS = 3 * REACH;
 /** A meter packs its levels before any pause, so all queries of a thread share these arrays. */
@@ -36,10 +39,14 @@ export class Meter {
   #waiting: PackedLevels;
   /** The last level whose step has been passed on. */
   #done = 0;
+  /** False while a section may be open. */
+  #isSteady = false;
+  readonly #hasLimits: boolean;
 
   /** `before` has the levels that precede the first readings. */
   constructor(holding: Holding, sink: MeterSink, start: number, end: number, before: PackedLevels = []) {
     this.#holding = holding;
+    this.#hasLimits = holding.maxRate !== undefined || Number.isFinite(holding.maxAge);
     this.#sink = sink;
     this.#start = start;
     this.#end = end;
@@ -47,14 +54,27 @@ export class Meter {
   }
 
   add(readings: Readings, from: number, to: number): void {
-    for (let row = from; row < to; row += CHUNK_ROWS) {
-      this.#load();
-      LEVELS.addReadings(readings, row, Math.min(to, row + CHUNK_ROWS));
-      if (LEVELS.length === 0) continue;
-      const kept = this.#decide(false);
-      this.#waiting = LEVELS.pack(kept, LEVELS.length);
-      this.#done -= kept;
+    this.#load();
+    let kept = LEVELS.length === 0 || this.#isSteady ? 0 : this.#decide(false);
+    let checked = from;
+    for (let row = from, rows = FIRST_CHUNK_ROWS; row < to; rows = Math.min(2 * rows, CHUNK_ROWS)) {
+      const maySkip = row >= checked && this.#isSteady && !this.#hasLimits && readings.present === undefined;
+      if (maySkip) checked = nextUnusualRow(readings.values, row, to);
+      const steady = maySkip ? lastSafeRow(readings.values, row, checked) : row;
+      if (steady > row) {
+        this.#passReadings(readings, row, steady);
+        row = steady;
+        rows = FIRST_CHUNK_ROWS;
+      } else {
+        LEVELS.removeFirst(kept);
+        this.#done -= kept;
+      }
+      LEVELS.addReadings(readings, row, Math.min(to, row + rows));
+      row += rows;
+      kept = LEVELS.length === 0 ? 0 : this.#decide(false);
     }
+    this.#waiting = LEVELS.pack(kept, LEVELS.length);
+    this.#done -= kept;
   }
 
   /** `after` has the levels that follow the last readings. */
@@ -81,7 +101,8 @@ export class Meter {
       if (unusual > last && isFinal) first = last;
       else first = sectionStart(first, unusual);
       this.#passOrdinary(first);
-      if (unusual > last) return first;
+      this.#isSteady = unusual > last;
+      if (this.#isSteady) return first;
       const end = sectionEnd(unusual) ?? (isFinal ? last : undefined);
       if (end === undefined) {
         if (last - first < MAX_WAITING_LEVELS) return first;
@@ -93,10 +114,34 @@ export class Meter {
     }
   }
 
+  /** A shortcut for a steady meter: passes on all levels, and the steps up to the row `last` without making levels. */
+  #passReadings({ offsets, shift, values }: Readings, first: number, last: number): void {
+    this.#passOrdinary(LEVELS.length - 1);
+    let start = LEVELS.lasts[LEVELS.length - 1] as number;
+    let previous = LEVELS.values[LEVELS.length - 1] as number;
+    for (let row = first; row <= last; row++) {
+      const boundary = this.#sink.boundaryAfter(start);
+      if (row < last && (offsets[row + 1] as number) + shift <= boundary) {
+        row = Math.max(row, lowerBound(offsets, boundary - shift, row, last + 1) - 1);
+        // A reading exactly at a boundary ends its step there.
+        if (row < last && (offsets[row + 1] as number) + shift === boundary) row++;
+      }
+      const end = (offsets[row] as number) + shift;
+      const value = values[row] as number;
+      if (value > previous) {
+        if (start < this.revisedFrom && end >= this.#start && end < this.#end) this.revisedFrom = start;
+        this.#sink.step(start, end, value - previous);
+      }
+      start = end;
+      previous = value;
+    }
+    LEVELS.length = 0;
+    this.#done = 0;
+  }
+
   #passOrdinary(until: number): void {
     const { firsts, lasts, values } = LEVELS;
-    const { maxAge, maxRate } = this.#holding;
-    const hasLimits = maxRate !== undefined || Number.isFinite(maxAge);
+    const hasLimits = this.#hasLimits;
     if (until <= this.#done) return;
     for (let from = this.#done, to = from + 1; to <= until; from = to++) {
       const amount = (values[to] as number) - (values[from] as number);
@@ -172,6 +217,24 @@ export class Meter {
       if ((firsts[level] as number) >= this.#start && (firsts[level] as number) < this.#end)
         this.revisedFrom = lasts[from] as number;
   }
+}
+
+/** Like `nextUnusualStep`, for readings that continue LEVELS. */
+function nextUnusualRow(values: Float64Array, from: number, to: number): number {
+  let row = from;
+  for (let previous = LEVELS.values[LEVELS.length - 1] as number; row < to; row++) {
+    const value = values[row] as number;
+    if (!isOrdinaryStep(previous, value) && value !== previous) break;
+    previous = value;
+  }
+  return row;
+}
+
+/** Returns the row at which a section would begin if the row `end` were unusual, but at least `from`. */
+function lastSafeRow(values: Float64Array, from: number, end: number): number {
+  for (let row = end - 1, levels = 0; row > from; row--)
+    if (values[row] !== values[row - 1] && ++levels > NEIGHBORS) return row;
+  return from;
 }
 
 /** Returns the first level after `from` that no ordinary step leads to, or the number of levels. */

@@ -39,6 +39,7 @@ export class MeterRules {
   /** The first and the last level that the rules may see. */
   #first = 0;
   #last = 0;
+  #hasFalls = false;
   /** The increases that `#findNeighbors` has found. */
   readonly #steps = new Float64Array(2 * NEIGHBORS);
   readonly #rates = new Float64Array(2 * NEIGHBORS);
@@ -58,7 +59,12 @@ export class MeterRules {
     this.#last = last;
     for (let level = first; level <= last; level++)
       this.marks[level] = Number.isNaN(values[level]) ? INVALID : ACCEPTED;
-    for (let level = first; level < last - 1; level++) this.#markSpikesAfter(level);
+    this.#hasFalls = this.#countFalls(first, last) > 0;
+    // A spike ends with a decrease, so most levels need no search.
+    for (let level = first + 2, from = first; level <= last; level++) {
+      if ((values[level] as number) > (values[level - 1] as number)) continue;
+      for (from = Math.max(from, level - 1 - MAX_SPIKE_LEVELS); from < level - 1; from++) this.#markSpikesAfter(from);
+    }
     for (let level = first; level < last - 1; level++) if (this.#isKept(level, DIP)) this.#markDipAfter(level);
   }
 
@@ -77,6 +83,9 @@ export class MeterRules {
     if (this.#isNoise(from, to, after - before, elapsed)) return true;
     if (isOrdinaryStep(before, after)) return false;
     const limit = (after - before) / IMPOSSIBLE;
+    // Usually the next step is enough to accept this one.
+    const next = to < this.#last && this.marks[to + 1] === ACCEPTED ? (this.#values[to + 1] as number) : after;
+    if (before >= 0 && next - after >= limit) return false;
     this.#findNeighbors(from, to, ACCEPTED);
     if (before < 0 && after >= 0 && (this.#stepCount === 0 || this.#isUnusual(after - before))) return true;
     if (this.#stepCount === 0) return before >= 1 && limit > before;
@@ -105,7 +114,7 @@ export class MeterRules {
    * not ended yet, where the nearest steps are wrong too.
    */
   #isNoise(from: number, to: number, amount: number, elapsed: number): boolean {
-    if (this.#countFalls(from - NEIGHBORS, to + NEIGHBORS) === 0) return false;
+    if (!this.#hasFalls || this.#countFalls(from - NEIGHBORS, to + NEIGHBORS) === 0) return false;
     const values = this.#values;
     const last = Math.min(this.#last, to + MAX_WRONG_LEVELS);
     const floor = (1 - CLOSE) * (values[to] as number);

@@ -23,7 +23,7 @@ import { maskedRows, type Shape } from "./shapes.ts";
 
 /** The memory that is carried for each device and column. It may take an eighth of the query's memory. */
 const STATE_BYTES = 48;
-/** The same for the margins and undecided levels of a steady meter. An erratic one takes up to eight times the share. */
+/** The same for the margins and undecided levels of a steady meter. An erratic one takes up to ten times as much. */
 const METER_BYTES = 3072;
 const MEMORY_PARTS = 8;
 
