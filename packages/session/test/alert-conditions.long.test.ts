@@ -62,6 +62,8 @@ beforeAll(async () => {
     'ALTER TIMESERIES root.names.m.host:a."a.b *" UPSERT ALIAS=nick',
     "INSERT INTO root.mixed.m.host:a(time, t, u) VALUES (15000, 1, 2)",
     "INSERT INTO root.mixed.m.host:b(time, t, u) VALUES (5000, 'n/a', 2), (15000, 'n/a', null)",
+    "INSERT INTO root.meters.m.host:dropout(time, kwh) VALUES (12000, 8120), (14000, 0), (16000, 8121)",
+    "INSERT INTO root.meters.m.host:leak(time, kwh) VALUES (5000, 8120), (15000, 8160)",
     "INSERT INTO root.odd.m.host:a(time, t) VALUES (15000, 99)",
     "INSERT INTO root.odd.m.host:b(time, t) VALUES (15000, 'n/a')",
     "INSERT INTO root.odd.m.host:c(time, t) VALUES (15000, 'n/a')",
@@ -136,6 +138,13 @@ describe.each([
   ])("WHEN %s fires for '%s' and resolves for '%s'", async (condition, fired, resolved) => {
     expect(hostsOf((await run(`${on} ${condition}`)).fired)).toBe(fired);
     expect(hostsOf((await run(`${on} ${condition}`, { firing })).resolved)).toBe(resolved);
+  });
+
+  it("fires for a meter's consumption, but not for its wrong readings", async () => {
+    const rule = `root.meters.** ${by} WHEN`;
+    expect(hostsOf((await run(`${rule} increase(kwh) > 10`)).fired)).toBe("dropout leak");
+    expect(hostsOf((await run(`${rule} consumption(kwh) > 10`)).fired)).toBe("leak");
+    expect(hostsOf((await run(`${rule} count(meter_defect(kwh)) > 0`)).fired)).toBe("dropout");
   });
 
   it("fires only thresholds while silence is ignored", async () => {

@@ -6,6 +6,7 @@ import { heldGaps } from "./held-gaps.ts";
 import { intoWildcards } from "./into-wildcards.ts";
 import { leaderSites } from "./leader-sites.ts";
 import { lines } from "./lines.ts";
+import { meters } from "./meters.ts";
 import { mixedTypes } from "./mixed-types.ts";
 import { mqttDelivery } from "./mqtt-delivery.ts";
 import { mqttRules } from "./mqtt-rules.ts";
@@ -19,6 +20,7 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   intoWildcards,
   leaderSites,
   lines,
+  meters,
   mixedTypes,
   mqttDelivery,
   mqttRules,
