@@ -13,12 +13,27 @@ ZONE = "Europe/Berlin"
 WEEK = ("03-24", "03-31")
 
 
+def read_meter(machine, kwh):
+    """Returns the defects, which the simulation names, and the energy in each second."""
+    defects = pd.Series(None, kwh.index, dtype=object)
+    if "wrongKwh" in machine:
+        value = machine["wrongKwh"][1]
+        defects[kwh == value] = "spike" if value > 0 else "dip"
+    kwh = kwh[defects.isna()]
+    falls = kwh.diff() < 0
+    if "replaced" in machine:
+        defects[kwh.index[falls]] = "drop"
+    total = kwh.diff().mask(falls, 0 if "replaced" in machine else kwh).fillna(0).cumsum()
+    return defects.dropna(), total.resample("s").interpolate().diff().shift(-1).dropna()
+
+
 def read_machine(machine):
     pieces = {}
     for points in machine["points"]:
         index = pd.to_datetime(points["timesMs"], unit="ms", utc=True).tz_convert(ZONE)
         pieces.setdefault(points["measurement"], []).append(pd.Series(points["values"], index))
     series = {name: pd.concat(some).sort_index() for name, some in pieces.items()}
+    series["defects"], series["energy"] = read_meter(machine, series["kwh"])
     return SimpleNamespace(path=f"root.demo.{machine['name']}", line=machine["line"], vendor=machine["vendor"], **series)
 
 
@@ -42,10 +57,6 @@ def held(series, other, max_age=None):
 
 def each_second(series, start, end, max_age=None):
     return held(series, pd.Series(0, pd.date_range(at(start), at(end), freq="s", inclusive="left")), max_age)
-
-
-def steps(counter):
-    return counter.diff().mask(counter.diff() < 0, counter)
 
 
 def total_by(tag, compute):
@@ -128,17 +139,22 @@ def silent():
 
 @answers("How much energy was used each day?")
 def daily_energy():
-    return between(steps(PRESS.kwh), *WEEK).resample("D").sum().items()
+    return between(PRESS.energy, *WEEK).resample("D").sum().items()
+
+
+@answers("Which meter readings were ignored?")
+def ignored():
+    return [[time, m.path, m.kwh[time], defect] for m in MACHINES for time, defect in m.defects.items()]
 
 
 @answers("How much energy did each line use?")
 def line_energy():
-    return total_by("line", lambda m: between(steps(m.kwh), *WEEK).sum()).items()
+    return total_by("line", lambda m: between(m.energy, *WEEK).sum()).items()
 
 
 @answers("Which three machines used the most?")
 def top_three():
-    return total_by("path", lambda m: steps(m.kwh).sum()).nlargest(3).items()
+    return total_by("path", lambda m: m.energy.sum()).nlargest(3).items()
 
 
 @answers("How much energy did each shift use?")
@@ -146,25 +162,25 @@ def shifts():
     starts = ["03-29 14:00", "03-29 22:00", "03-30 06:00", "03-30 14:00"]
     kwh = PLANT["oven1"].kwh
     return [
-        [at(start), between(steps(kwh), start, end).sum(), each_second(kwh, start, end).count() / 3600]
+        [at(start), between(PLANT["oven1"].energy, start, end).sum(), each_second(kwh, start, end).count() / 3600]
         for start, end in zip(starts, starts[1:])
     ]
 
 
 @answers("How much energy did each batch use?")
 def batches():
-    energy = between(steps(PRESS.kwh), "03-25", "03-26")
+    energy = between(PRESS.energy, "03-25", "03-26")
     return energy.groupby(held(PRESS.batch, energy)).sum().items()
 
 
 @answers("How much energy was used without producing?")
 def standby():
-    return total_by("vendor", lambda m: steps(m.kwh)[held(m.state, m.kwh).isin(["idle", "fault", "off"])].sum()).items()
+    return total_by("vendor", lambda m: m.energy[held(m.state, m.energy).isin(["idle", "fault", "off"])].sum()).items()
 
 
 @answers("How many parts were made, and with how much energy each?")
 def parts():
-    frame = pd.DataFrame({"made": PRESS.parts.diff() % 65536, "kwh": steps(PRESS.kwh)})
+    frame = pd.DataFrame({"made": PRESS.parts.diff() % 65536, "kwh": PRESS.energy})
     weeks = frame.groupby(frame.index.isocalendar().week)
     return [[week.index[0].normalize(), week.made.sum(), 1000 * week.kwh.sum() / week.made.sum()] for _, week in weeks]
 
@@ -177,13 +193,13 @@ def part_rate():
 
 @answers("How does each day compare with the week before?")
 def week_before():
-    days = steps(PRESS.kwh).resample("D").sum()
+    days = PRESS.energy.resample("D").sum()
     return between(pd.concat([days, days.shift(7)], axis=1), "03-31", "04-03").itertuples()
 
 
 @answers("What was the plant's peak demand?")
 def peak_demand():
-    energy = pd.concat(between(steps(m.kwh), "03-31", "04-07") for m in MACHINES)
+    energy = pd.concat(between(m.energy, "03-31", "04-07") for m in MACHINES)
     return [[energy.resample("15min").sum().max() * 4]]
 
 
@@ -229,7 +245,7 @@ def fault_counts():
 
 @answers("What did the energy cost with a day and a night tariff?")
 def cost():
-    energy = between(steps(PRESS.kwh), *WEEK)
+    energy = between(PRESS.energy, *WEEK)
     return [[sum(kwh * (0.30 if 6 <= time.hour < 22 else 0.18) for time, kwh in energy.items())]]
 
 
@@ -262,7 +278,7 @@ def power_by_hall():
 @answers("What did the energy cost at changing prices?")
 def cost_by_price():
     periods = {0.25: ("03-24", "03-25 13:00"), 0.31: ("03-25 13:00", "03-31")}
-    return [[price, price * between(steps(PRESS.kwh), *period).sum()] for price, period in periods.items()]
+    return [[price, price * between(PRESS.energy, *period).sum()] for price, period in periods.items()]
 
 
 json.dump(ANSWERS, sys.stdout)

@@ -29,6 +29,11 @@ afterAll(() => Promise.all([session.close(), gateway?.stop()]));
 const pageOf = (name: string): string => readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), "utf8");
 const localTime = (ms: unknown): string => new Date(Number(ms)).toLocaleString("sv-SE", { timeZone: ZONE });
 
+/** The plant's meters have defects, which a note counts. */
+function unexpected(notes: readonly string[]): readonly string[] {
+  return notes.filter((note) => !note.startsWith("consumption ignored"));
+}
+
 async function tableOf(sql: string): Promise<Table> {
   const result = await session.execute(sql);
   const rows = (await result.toArray()).map(({ time, values }) => [
@@ -38,7 +43,7 @@ async function tableOf(sql: string): Promise<Table> {
       return value === null || typeof value === "string" ? value : Number(value);
     }),
   ]);
-  expect(result.notes).toEqual([]);
+  expect(unexpected(result.notes)).toEqual([]);
   return [["Time", ...result.columns.map(({ name }) => name)], ...rows].map((row) => row.slice(result.hasTime ? 0 : 1));
 }
 
@@ -64,7 +69,7 @@ it("the demo plant has a dashboard, whose panels have rows and units", async () 
   for (const panel of dashboard.panels) {
     const body = JSON.stringify({ ...panel, range: dashboard.range });
     const result = (await (await fetch(`${consoleUrl}/panel`, { method: "POST", body })).json()) as PanelResult;
-    expect(result, panel.sql).toMatchObject({ notes: [] });
+    expect(unexpected(result.notes), panel.sql).toEqual([]);
     expect(result.rows).not.toEqual([]);
     units.push((result.rowUnits ?? result.units).filter(Boolean).join());
   }
@@ -82,7 +87,7 @@ it("a client gets a hint with a statement that it can run", async () => {
   await result.toArray();
   const [reason, meant = ""] = result.notes.join().split(", write: ");
   expect(reason).toMatch(/^hint: root.demo.press1.kwh falls from/);
-  expect(await tableOf(meant)).toEqual(await tableOf("SELECT increase(kwh) AS e FROM root.demo.press1"));
+  expect(await tableOf(meant)).toEqual(await tableOf("SELECT consumption(kwh) AS e FROM root.demo.press1"));
 });
 
 it("the hourly values of the plant guide combine to those of the raw rows", async () => {

@@ -15,7 +15,7 @@ export const SAVE_DASHBOARD: OperatorCommand = {
       { title: "Oven 2: temperature", kind: "value", sql: `SELECT temperature FROM ${OVEN}`, high: 95 },
       { title: "Oven 2: state", kind: "value", sql: `SELECT state FROM ${OVEN}`, staleAfterMs: 0 },
       { title: "Oven 2: batch", kind: "value", sql: `SELECT batch FROM ${OVEN}`, staleAfterMs: 0 },
-      { title: "Oven 2: energy", kind: "value", sql: `SELECT increase(kwh) AS energy FROM ${OVEN}`, decimals: 0 },
+      { title: "Oven 2: energy", kind: "value", sql: `SELECT consumption(kwh) AS energy FROM ${OVEN}`, decimals: 0 },
       { title: "Oven temperatures", kind: "plot", sql: `SELECT temperature FROM ${DATABASE}.oven1, ${OVEN}` },
       { title: "Machine states", kind: "plot", sql: `SELECT state FROM ${DATABASE}.*`, staleAfterMs: 0 },
       {
@@ -28,12 +28,12 @@ export const SAVE_DASHBOARD: OperatorCommand = {
       {
         title: "Top five energy consumers",
         kind: "plot",
-        sql: `SELECT increase(kwh) AS energy FROM ${DATABASE}.* ORDER BY energy DESC LIMIT 5 ALIGN BY DEVICE`,
+        sql: `SELECT consumption(kwh) AS energy FROM ${DATABASE}.* ORDER BY energy DESC LIMIT 5 ALIGN BY DEVICE`,
       },
       {
         title: "Production lines",
         kind: "table",
-        sql: `SELECT increase(parts, 'rollover'='65536') AS produced, increase(kwh) AS energy, max(temperature) AS peak\nFROM ${DATABASE}.* ALIGN BY TAGS(line)`,
+        sql: `SELECT increase(parts, 'rollover'='65536') AS produced, consumption(kwh) AS energy, max(temperature) AS peak\nFROM ${DATABASE}.* ALIGN BY TAGS(line)`,
         isWide: true,
         decimals: 0,
       },

@@ -63,7 +63,7 @@ async function load(session: Session, operate: Operate): Promise<void> {
   print(`loaded ${counted(points, "point")} of ${MACHINES.length} machines into ${DATABASE}`);
   await addDashboard(operate);
   print(`Open the SQL shell with --zone ${ZONE}, and try:`);
-  print(`  SELECT increase(kwh) FROM ${DATABASE}.* GROUP BY ([2025-03-17, 2025-04-07), 1w) ALIGN BY TAGS(line);`);
+  print(`  SELECT consumption(kwh) FROM ${DATABASE}.* GROUP BY ([2025-03-17, 2025-04-07), 1w) ALIGN BY TAGS(line);`);
 }
 
 await runProgram(async (argv) => {

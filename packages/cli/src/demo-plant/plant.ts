@@ -44,6 +44,10 @@ export interface Machine {
   readonly runningCelsius: number;
   /** When the energy meter restarts at 0. */
   readonly reset?: string;
+  /** When the energy meter is replaced by one that has already counted something. */
+  readonly replaced?: string;
+  /** The energy meter reports another value during this time. */
+  readonly wrongKwh?: readonly [Period, number];
   /** The periodic readings of this time are lost. */
   readonly gap?: Period;
   /** The points of this time arrive after all others. */
@@ -59,9 +63,17 @@ export const MACHINES: readonly Machine[] = [
     vendor: "borg",
     runningKw: 52,
     runningCelsius: 58,
+    wrongKwh: [["2025-03-27T10:00+01:00", "2025-03-27T10:03+01:00"], 0],
     late: ["2025-03-25T08:00+01:00", "2025-03-25T20:00+01:00"],
   },
-  { name: "lathe1", line: "a", vendor: "acme", runningKw: 12, runningCelsius: 40 },
+  {
+    name: "lathe1",
+    line: "a",
+    vendor: "acme",
+    runningKw: 12,
+    runningCelsius: 40,
+    wrongKwh: [["2025-04-01T09:30+02:00", "2025-04-01T09:31+02:00"], 999_999.9],
+  },
   {
     name: "lathe2",
     line: "b",
@@ -77,6 +89,7 @@ export const MACHINES: readonly Machine[] = [
     vendor: "borg",
     runningKw: 75,
     runningCelsius: 86,
+    replaced: "2025-03-28T12:00+01:00",
     overheats: ["2025-03-27T13:00+01:00", "2025-03-27T13:45+01:00"],
   },
 ];
@@ -123,6 +136,9 @@ export function simulate(machine: Machine): readonly Points[] {
   const isDelayed = during(machine.late);
   const isOverheating = during(machine.overheats);
   const resetMs = Date.parse(machine.reset ?? "");
+  const replacedMs = Date.parse(machine.replaced ?? "");
+  const [wrongPeriod, wrongKwh = 0] = machine.wrongKwh ?? [];
+  const isWrong = during(wrongPeriod);
   const sent = new Map<string, Points>();
   const send = (measurement: Measurement, timeMs: number, value: number | string): void => {
     const key = isDelayed(timeMs) ? `late ${measurement}` : measurement;
@@ -144,11 +160,12 @@ export function simulate(machine: Machine): readonly Points[] {
     const target = isRunning ? machine.runningCelsius + 4 * random() : 20;
     temperature += ((isOverheating(timeMs) ? 99 : target) - temperature) / 8;
     kwh = (timeMs === resetMs ? 0 : kwh) + power / 60;
+    if (timeMs === replacedMs) kwh = 150;
     if (isRunning) parts = (parts + 10 + Math.floor(5 * random())) % 65_536;
     if (!isLost(timeMs)) {
       send("power", timeMs, power);
       send("temperature", timeMs, temperature);
-      send("kwh", timeMs, kwh);
+      send("kwh", timeMs, isWrong(timeMs) ? wrongKwh : kwh);
       send("parts", timeMs, parts);
       if (timeMs % (5 * MINUTE_MS) === 0) {
         send("volts", timeMs + 10_000, 396 + 8 * random());

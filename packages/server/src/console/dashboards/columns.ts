@@ -8,7 +8,7 @@ type Rows = PanelResult["rows"];
 
 /** The functions whose result has the unit of their first argument. */
 const KEEPS_UNIT =
-  /^((min|max|first|last)(_value)?|(min|max)_by|avg|mean|median|percentile|mode|extreme|sum|spread|stddev\w*|time_weighted_avg|increase|locf|lag|time_shift|abs|round|ceil|floor|diff|(non_negative_)?difference|moving_average|cumulative_sum|(top|bottom)_k|m4|change_points)$/i;
+  /^((min|max|first|last)(_value)?|(min|max)_by|avg|mean|median|percentile|mode|extreme|sum|spread|stddev\w*|time_weighted_avg|increase|consumption|locf|lag|time_shift|abs|round|ceil|floor|diff|(non_negative_)?difference|moving_average|cumulative_sum|(top|bottom)_k|m4|change_points)$/i;
 
 /** Captures the functions and the series of a name such as `round(avg(root.a.d.s), 1)`. */
 const NESTED_CALLS = /^((?:\w+\()*)((?:"[^"]*"|[^\s(),"])+)(?:(?:,[^()]*)?\))*$/;
