@@ -14,6 +14,7 @@ import { aggregatesLocf, aggregatesLocfOverTime } from "./locf-aggregates.ts";
 import { type Operand, pathOf, placeOf } from "./operand.ts";
 import { resolveOverKeys } from "./over.ts";
 import { isFullPath, withReferences } from "./references.ts";
+import { DEVICE_KEY } from "./tag-sets.ts";
 import { nodesOfTarget } from "./targets.ts";
 import { quote, refuse } from "./tokens.ts";
 
@@ -72,7 +73,7 @@ export function buildAlert(written: WrittenAlert, { precision }: ParseOptions): 
 }
 
 function resolveCondition(condition: Expression, tagKeys: readonly string[] | undefined): Expression {
-  const rows = { alignment: tagKeys ?? "device", within: "nothing" } as const;
+  const rows = { alignment: tagKeys ?? [DEVICE_KEY], within: "nothing" } as const;
   return resolveOverKeys(withReferences(condition, tagKeys !== undefined), rows);
 }
 

@@ -11,11 +11,12 @@
 import { nameOfNode } from "@ringtide/common";
 import type { Call, Expression, ParseOptions, Place, SelectStatement } from "./ast.ts";
 import { callWith, inputOf } from "./calls.ts";
-import { callsIn, expressionsOf, isDevice, isTimeName, mapExpressions } from "./expressions.ts";
+import { callsIn, expressionsOf, isTimeName, mapExpressions } from "./expressions.ts";
 import { entryOf, type FunctionName, isAggregate } from "./functions.ts";
 import { hasValueGroups, isGroupKey } from "./group-keys.ts";
 import { isAggregated } from "./items.ts";
 import { type Operand, pathOf } from "./operand.ts";
+import { DEVICE_KEY, LEVEL_KEY } from "./tag-sets.ts";
 import { quote, refuse } from "./tokens.ts";
 
 /** The aggregates of one input that depend on neither the time nor the order of their rows. */
@@ -64,7 +65,7 @@ export function overCallOf(operand: Operand, keys: readonly Operand[], place: Pl
   });
 }
 
-function hasOver(expression: Expression | undefined): boolean {
+export function hasOver(expression: Expression | undefined): boolean {
   return expression?.kind === "call" && (expression.function === "over" || expression.inputs.some(hasOver));
 }
 
@@ -79,8 +80,8 @@ export function withOverKeys(select: SelectStatement): SelectStatement {
 
 /** What distinguishes the rows of a result. */
 interface RowKeys {
-  /** `device`, or the keys of the tag sets. */
-  readonly alignment: "device" | readonly string[];
+  /** The names of the Level, tag and Device columns. */
+  readonly alignment: readonly string[];
   /** What distinguishes the rows of one device or tag set. */
   readonly within: "nothing" | "time" | "more";
   /** Returns the expression of any other key. */
@@ -89,7 +90,7 @@ interface RowKeys {
 
 function rowKeysOf(select: SelectStatement): RowKeys {
   const { items, alignByDevice, alignByTags, groupByTags, groupBy, groupByClock, groupByRows, subquery } = select;
-  const alignment = alignByDevice ? "device" : (alignByTags?.keys ?? groupByTags ?? []);
+  const alignment = alignByDevice ? [DEVICE_KEY] : (alignByTags?.keys ?? groupByTags ?? []);
   if (!items.some(isAggregated)) {
     // A name that is no measurement, such as that of a tag, would silently put all rows into one partition.
     if (subquery === undefined) return { alignment, within: alignByTags === undefined ? "time" : "more" };
@@ -123,6 +124,12 @@ function refuseOver(expression: Expression | undefined): void {
     refuse(place, "OVER is computed after WHERE, GROUP BY and aggregates: use HAVING, or select it in a subquery");
 }
 
+/** Only tags are case-sensitive. */
+function positionOf(name: string, keys: readonly string[]): number {
+  const builtIn = [DEVICE_KEY, LEVEL_KEY].find((key) => key.toLowerCase() === name.toLowerCase());
+  return keys.indexOf(keys.includes(name) ? name : (builtIn ?? name));
+}
+
 function resolveCall(call: Call, { alignment, within, columnOf }: RowKeys): Call {
   const place = call.place as Place;
   const parameters = new Map(call.parameters);
@@ -131,7 +138,7 @@ function resolveCall(call: Call, { alignment, within, columnOf }: RowKeys): Call
   const names: string[] = [];
   for (const text of JSON.parse(parameters.get("names") as string) as string[]) {
     const name = { kind: "series", path: { text, place } } as const;
-    const position = alignment === "device" ? (isDevice(name) ? 0 : -1) : alignment.indexOf(nameOfNode(text));
+    const position = positionOf(nameOfNode(text), alignment);
     if (position >= 0) positions.push(position);
     else if (isTimeName(name)) parameters.set("byTime", "true");
     else {
@@ -139,7 +146,7 @@ function resolveCall(call: Call, { alignment, within, columnOf }: RowKeys): Call
         columnOf?.(name) ??
           refuse(
             place,
-            `${quote(text)} in PARTITION BY must be time, or a key of GROUP BY or ALIGN BY. For the devices of each site, write ALIGN BY TAGS(site, name)`,
+            `${quote(text)} in PARTITION BY must be time, or a key of GROUP BY or ALIGN BY. For the devices of each site, write GROUP BY TAGS(site), device`,
           ),
       );
       continue;
@@ -147,11 +154,8 @@ function resolveCall(call: Call, { alignment, within, columnOf }: RowKeys): Call
     names.push(text);
   }
   const hasOneRow = within === "nothing" || (within === "time" && parameters.has("byTime"));
-  if (hasOneRow && alignment !== "device" && alignment.length === 0)
-    refuse(
-      place,
-      "OVER combines rows, but each device or level is a column here: use ALIGN BY DEVICE or ALIGN BY TAGS",
-    );
+  if (hasOneRow && alignment.length === 0)
+    refuse(place, "OVER combines rows, but each device is a column here: use ALIGN BY DEVICE or ALIGN BY TAGS");
   parameters.set("names", JSON.stringify(names)).set("positions", JSON.stringify(positions));
   return { ...call, inputs, parameters };
 }

@@ -8,6 +8,7 @@ import type { OrderItem, Place } from "./ast.ts";
 import { callsIn, seriesIn } from "./expressions.ts";
 import { isGroupKey } from "./group-keys.ts";
 import { isAggregated } from "./items.ts";
+import { hasOver } from "./over.ts";
 import { isFullPath } from "./references.ts";
 import type { Clause, SelectParts } from "./select.ts";
 import { checkTagKeys } from "./tag-groups.ts";
@@ -48,6 +49,16 @@ function hasReferences({ items, where, subquery }: SelectParts): boolean {
   return subquery === undefined && paths.some(isFullPath);
 }
 
+/** OVER combines rows, and a reference series is joined to each device, so neither works with a column for each level. */
+function needsLevelRows({ items, clauses }: SelectParts): boolean {
+  const sortKeys = clauses.flatMap((clause) => (clause.kind === "orderBy" ? clause.items : []));
+  return (
+    [...items, ...sortKeys].some(({ expression }) => hasOver(expression)) ||
+    clauses.some((clause) => clause.kind === "having" && hasOver(clause.condition)) ||
+    items.some(({ expression }) => seriesIn(expression).some(({ isReference }) => isReference))
+  );
+}
+
 export function withPartitionKeys(parts: SelectParts): SelectParts {
   const { clauses, items, subquery } = parts;
   const tags = clauses.filter(isByTags);
@@ -58,6 +69,7 @@ export function withPartitionKeys(parts: SelectParts): SelectParts {
   const isCombined =
     items.some(({ expression }) => isGroupKey(expression)) ||
     has("groupByRows") ||
+    (level !== undefined && needsLevelRows(parts)) ||
     (has("groupByTags") && hasReferences(parts)) ||
     (tags.length > 0 ? level !== undefined || has("alignByDevice") : subquery !== undefined);
   if (!isCombined) return parts;
