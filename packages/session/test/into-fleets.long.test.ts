@@ -39,7 +39,8 @@ let large: Node;
 
 beforeAll(async () => {
   small = await start({ query_memory_bytes: String(2 ** 20) });
-  large = await start({});
+  // With the default memory, this node would also read the fleet device by device.
+  large = await start({ query_memory_bytes: String(2 ** 30), memory_budget_bytes: String(2 ** 32) });
 });
 
 async function sameOnBoth<T>(act: (node: Node) => Promise<T>): Promise<T> {
@@ -62,10 +63,12 @@ describe("SELECT INTO with more series than it can list", () => {
     `sum(*) INTO root.t.\${3}(::) FROM root.raw.cpu.*`,
     `avg(*) INTO root.t.::(::) ${WINDOWS} ALIGN BY DEVICE`,
     `f* * 2 INTO root.t.::(${FIELDS}) FROM root.raw.cpu.* WHERE f1 > 1 ALIGN BY DEVICE`,
+    `f1 * root.raw.${LAST}.f2 INTO root.t.::(x) FROM root.raw.cpu.* ALIGN BY DEVICE`,
+    `avg(f2), sum(f0) INTO root.t.::(::) ${WINDOWS}`,
     `avg(*) INTO root.t.cpu(::) ${WINDOWS} ALIGN BY TAGS(host)`,
   ])("writes and reports the same: %s", async (text) => {
     const { points } = await sameOnBoth(async (node) => ({
-      result: await node.rows(`SELECT ${text}`),
+      result: await node.during(node.session.execute(`SELECT ${text}`).then((result) => result.toArray())),
       ...(await node.stored()),
     }));
     expect(points.length).toBeGreaterThanOrEqual(HOSTS.length);

@@ -163,7 +163,7 @@ export async function despiteMissingSources(
   }
 }
 
-function keepingMissing(select: SelectStatement): SelectStatement {
+export function keepingMissing(select: SelectStatement): SelectStatement {
   const subquery = select.subquery && { select: keepingMissing(select.subquery.select) };
   return { ...select, keepsMissing: true, ...(subquery && { subquery }) };
 }

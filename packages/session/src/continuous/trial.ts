@@ -1,4 +1,4 @@
-import { asRingtideError, hasWildcard } from "@ringtide/common";
+import { asRingtideError, hasWildcard, knows } from "@ringtide/common";
 import {
   formatTimestamp,
   hasKeyedTargets,
@@ -6,6 +6,7 @@ import {
   hasPlainSets,
   type SelectIntoStatement,
 } from "@ringtide/sql";
+import { isFleet, runsByDevice } from "../into/fleet-query.ts";
 import type { OnTargets } from "../into/select-into.ts";
 import { skippingOtherTypes } from "../into/wildcard-types.ts";
 import { WriteNumbers } from "../into/write-numbers.ts";
@@ -15,7 +16,7 @@ import type { Session } from "../session.ts";
 import { hintsOnStoredQuery } from "../stored-hints.ts";
 import { isLasting } from "./assignment.ts";
 import type { SqlDefinition } from "./definition.ts";
-import { despiteMissingSources, notesOnSeries, type RunParts, statementOver } from "./run.ts";
+import { despiteMissingSources, keepingMissing, notesOnSeries, type RunParts, statementOver } from "./run.ts";
 
 interface Trial {
   readonly session: Session;
@@ -80,15 +81,15 @@ async function hintsOf(
   const { schedule, grid } = definition;
   const start = grid.floor(schedule.rangeOf(schedule.upTo(schedule.first - 1n)).start);
   const body = statementOver(definition, { start, end: schedule.rangeOf(schedule.first).end });
-  const select = {
-    ...skippingOtherTypes(body, answers, cluster.metaState).statement.select,
-    keepsMissing: true as const,
-  };
+  const select = keepingMissing(skippingOtherTypes(body, answers, cluster.metaState).statement.select);
+  const mayBeFleet =
+    !select.alignByDevice && runsByDevice(select, answers) && knows(cluster.metaState, "streamedDevices");
   const watch = guard.watch(session.principal, select);
   const hints: string[] = [];
   try {
     await queries.use({ session, statement: select, request, now: cluster.time.nowTicks(), watch }, async (query) => {
-      for await (const hint of hintsOnStoredQuery(query, select, request.sql, answers)) hints.push(hint);
+      const read = mayBeFleet && (await isFleet(query, select)) ? { ...select, alignByDevice: true } : select;
+      for await (const hint of hintsOnStoredQuery(query, read, request.sql, answers)) hints.push(hint);
     });
   } catch (error) {
     hints.push(`the query could not be checked against recent points: ${asRingtideError(error).message}`);

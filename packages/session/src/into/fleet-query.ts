@@ -133,7 +133,9 @@ export function deviceListQuery(select: SelectStatement, skipsSeries: boolean): 
   const { items, where, having, groupByRows, tagCondition, wildcardTypes, keepsMissing } = select;
   const selected = items.map(({ expression }) => expression);
   const read = [...selected, where, having, groupByRows?.decider].flatMap(seriesIn);
-  const paths = new Map(read.filter(({ isTag }) => isTag !== true).map((path) => [path.text, path]));
+  const paths = new Map(
+    read.filter(({ isTag, isReference }) => (isTag ?? isReference) !== true).map((path) => [path.text, path]),
+  );
   const counts = Array.from(paths.values(), (path) => callOf("count", [{ kind: "series", path }]));
   const aggregates = skipsSeries ? selected.filter(({ kind }) => kind === "call") : [];
   return {

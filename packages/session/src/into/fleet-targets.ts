@@ -80,13 +80,17 @@ export class FleetTargets {
     const { measurements } = item;
     if (select.alignByDevice && !measurements.some(hasPlaceholder)) requireCount(measurements.length, columns.length);
     this.#parts = parts;
-    this.#columns = columns.flatMap((column, at) => {
+    const written = columns.flatMap((column, at) => {
       // FILL could give an empty column values, and with them a type that its source never had.
       if (column.isMissing && select.keepsMissing === true) return [];
       const given = measurements[at % measurements.length] as string;
       const name = given === SAME ? column.series : given;
       return { column, place: at, name, hasLevels: given !== SAME && hasPlaceholder(given), isValid: false };
     });
+    // Without ALIGN BY DEVICE, the series of a wildcard are reported in path order.
+    if (!select.alignByDevice && select.items.length === 1)
+      written.sort((a, b) => (a.column.series < b.column.series ? -1 : 1));
+    this.#columns = written;
   }
 
   /** Reads the result of `deviceListQuery`. Without ALIGN BY DEVICE, only the series that exist have targets. */

@@ -215,7 +215,9 @@ export class SetTargets {
 }
 
 /** Sorts the tags in among those at the end of the device, by key, as line protocol does. */
-function withTags(device: readonly string[], tags: readonly Tag[]): readonly string[] {
+function withTags(device: readonly string[], all: readonly Tag[]): readonly string[] {
+  // A placeholder may have copied the tag from the source device.
+  const tags = all.filter(({ node }) => !device.includes(node, 2));
   const own = device.map((node) => ({ key: tagOfNode(node)?.[0] ?? "", node }));
   const twice = tags.find(({ key }) => own.slice(2).some((tag) => tag.key === key));
   if (twice !== undefined)
