@@ -199,9 +199,8 @@ describe("GROUP BY TAGS", () => {
     ["SELECT avg(s1) AS city FROM root.f.* GROUP BY TAGS(city)", "has a column for the key"],
     ["SELECT count(*) AS n FROM root.f.* GROUP BY TAGS(city)", "would name 4 columns"],
     ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city, 'city')", "twice"],
-    ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city) ALIGN BY DEVICE", "cannot be combined with ALIGN BY DEVICE"],
-    ["SELECT avg(s1) FROM root.f.* GROUP BY ([1, 5), 2ms), TAGS(city) GROUP BY LEVEL = 1", "GROUP BY LEVEL"],
-    ["SELECT max_by(s1, s1) FROM root.f.* GROUP BY TAGS(city)", "does not support max_by"],
+    ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city) ALIGN BY TAGS(city)", "remove GROUP BY TAGS"],
+    ["SELECT max_by(d1.s1, d1.s1) FROM root.f GROUP BY TAGS(city)", "takes measurement names"],
   ])("refuses %s", async (sql, message) => {
     await expect(factory.table(sql)).rejects.toThrow(message);
   });

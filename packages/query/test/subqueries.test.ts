@@ -40,7 +40,7 @@ it.each([
   ["SELECT v FROM root.a.d1 WHERE v > time_shift(v, 1s)", "filter outside"],
   ["SELECT time_shift(avg(v), 15ms) FROM root.a.d1 GROUP BY time(10ms)", "does not move the windows onto each other"],
   ["SELECT v - time_shift(locf(v), 5ms) FROM root.a.d1", "apply locf outside"],
-  ["SELECT sum(v - lag(v)) FROM root.a.* ALIGN BY TAGS(k)", "would mix the devices"],
+  ["SELECT v - lag(v) FROM root.a.* ALIGN BY TAGS(k)", "would mix the devices"],
   [`SELECT DISTINCT * FROM ${BY_DEVICE}`, "name the columns"],
   [`SELECT *, -v FROM ${BY_DEVICE} ORDER BY 2`, "name the column"],
   ["SELECT d FROM (SELECT device AS d, v FROM root.a.* ALIGN BY DEVICE)", "rename it in the outer query"],

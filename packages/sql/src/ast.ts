@@ -265,7 +265,7 @@ export interface SelectStatement {
   /** `ALIGN BY DEVICE ALL AS name`: a virtual BOOLEAN series with a point wherever any series of its device has one. */
   readonly rowMarker?: string;
   readonly alignByTags?: AlignByTags<SelectStatement, Expression>;
-  /** Set if `alignByTags` has the key `Level` or `Device`, whose values come from the paths of the devices. */
+  /** Set if `alignByTags` keeps the devices of a set apart. Says whether it has the keys `Level` and `Device`. */
   readonly pathKeys?: { readonly levels: readonly number[] | undefined; readonly hasDevice: boolean };
   readonly withoutNull?: WithoutNull;
   readonly orderBy?: readonly OrderItem[];

@@ -29,7 +29,7 @@ export function newerFunctionOf(select: SelectStatement): NewerPart | undefined 
 function newerCombinationOf(select: SelectStatement): string | undefined {
   const { pathKeys, subquery, alignByTags, withoutNull, groupBy, groupByClock } = select;
   if (pathKeys?.levels !== undefined) return "LEVEL with other groups or with a subquery";
-  if (pathKeys !== undefined) return "TAGS with the groups of each device";
+  if (pathKeys?.hasDevice === true) return "TAGS with the groups of each device";
   if (alignByTags !== undefined && withoutNull !== undefined) return "ALIGN BY TAGS with WITHOUT NULL";
   if (alignByTags !== undefined && subquery === undefined && hasLagOfPoints(select))
     return "ALIGN BY TAGS with lag of a series";

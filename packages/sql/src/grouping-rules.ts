@@ -178,9 +178,13 @@ export class GroupingRules extends FillRules {
 
   private readonly levels: ParserMethod<[], readonly number[]> = this.RULE("levels", () => {
     const levels = [this.SUBRULE(this.level)];
-    this.MANY(() => {
-      this.CONSUME(Comma);
-      levels.push(this.SUBRULE(this.count, { ARGS: ["LEVEL", 0] }));
+    this.MANY({
+      // Anything but a number is the next entry of GROUP BY.
+      GATE: () => !this.syntax.groupsByValues || /^[-+]?[\d.]*$/.test(this.LA(2).image),
+      DEF: () => {
+        this.CONSUME(Comma);
+        levels.push(this.SUBRULE(this.count, { ARGS: ["LEVEL", 0] }));
+      },
     });
     return this.ACTION(() => {
       const most = Math.max(...levels);

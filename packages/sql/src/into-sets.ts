@@ -7,6 +7,7 @@ import { assert, hasWildcard, nameOfPlainNode, tagOfNode } from "@ringtide/commo
 import type { Expression, Into, IntoDevice, Place, SelectIntoStatement, SelectItem, SelectStatement } from "./ast.ts";
 import { callsIn, expressionsOf, seriesIn } from "./expressions.ts";
 import { hasEpisodes, hasValueGroups, isGroupKey } from "./group-keys.ts";
+import { hasLagOfPoints } from "./subqueries.ts";
 import { DEVICE_TAG } from "./tag-sets.ts";
 import { hasPlaceholder, nodesOfTarget, SAME } from "./targets.ts";
 import { quote, refuse } from "./tokens.ts";
@@ -55,7 +56,7 @@ export function hasPlainSets(select: SelectStatement): boolean {
   const { alignByTags, subquery, groupByRows, orderBy = [] } = select;
   if (alignByTags === undefined || (subquery ?? groupByRows ?? select.pathKeys) !== undefined || hasValueGroups(select))
     return false;
-  if (hasTimeShift(select) || rowLagsOf(select).length > 0) return false;
+  if (hasTimeShift(select) || rowLagsOf(select).length > 0 || hasLagOfPoints(select)) return false;
   return orderBy.every(({ expression }) => expression.kind === "time");
 }
 

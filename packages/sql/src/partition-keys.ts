@@ -66,11 +66,12 @@ export function withPartitionKeys(parts: SelectParts): SelectParts {
   const place = (tags[0] ?? level)?.place;
   if (place === undefined || !items.some(isAggregated)) return parts;
   const has = (kind: Clause["kind"]): boolean => clauses.some((clause) => clause.kind === kind);
+  const readsReferences = has("groupByTags") && hasReferences(parts);
   const isCombined =
     items.some(({ expression }) => isGroupKey(expression)) ||
     has("groupByRows") ||
     (level !== undefined && needsLevelRows(parts)) ||
-    (has("groupByTags") && hasReferences(parts)) ||
+    readsReferences ||
     (tags.length > 0 ? level !== undefined || has("alignByDevice") : subquery !== undefined);
   if (!isCombined) return parts;
   if (secondLevel !== undefined) refuse(secondLevel.place, "LEVEL is given twice: write LEVEL = 1, 2");
@@ -87,7 +88,7 @@ export function withPartitionKeys(parts: SelectParts): SelectParts {
   return {
     ...parts,
     clauses: [...(has("alignByTags") ? others : orderedByKeys(others, keys, place)), sets],
-    ...((levels !== undefined || hasDevice) && { pathKeys: { levels, hasDevice } }),
+    ...((levels !== undefined || hasDevice || readsReferences) && { pathKeys: { levels, hasDevice } }),
   };
 }
 

@@ -36,7 +36,7 @@ describe("GROUP BY of rows", () => {
     ["SESSION(1mo)", "SESSION does not accept calendar months"],
     ["COUNT(s1)", "expected GROUP BY COUNT(s1, 100)"],
     ["COUNT(s1, 0)", "expected GROUP BY COUNT(s1, 100)"],
-    ["COUNT(s1, 5) GROUP BY LEVEL = 1", "cannot be combined with GROUP BY LEVEL"],
+    ["COUNT(s1, 5) GROUP BY time(1h)", "cannot be combined with GROUP BY (…)"],
   ])("refuses %s", (clause, message) => {
     const error = errorOf(() => grouped(`GROUP BY ${clause}`));
     expect(error.code).toBe("SQL_SEMANTIC");

@@ -39,11 +39,9 @@ describe("ALIGN BY TAGS", () => {
 
   it.each([
     ["LAST s", "^", "SELECT LAST cannot have ALIGN BY TAGS"],
-    ["avg(s)", "^GROUP BY LEVEL = 1 ", "remove LEVEL"],
-    ["avg(s)", "^GROUP BY time(1h), LEVEL = 1 ", "remove LEVEL"],
+    ["s", "^GROUP BY LEVEL = 1 ", "remove LEVEL"],
     ["avg(s)", "GROUP BY time(1h)^, TAGS(h) ", "remove GROUP BY TAGS"],
-    ["avg(s)", "^GROUP BY SESSION(1h) ", "use time windows"],
-    ["s", "^WITHOUT NULL ANY ", "use IS NOT NULL"],
+    ["s", "^GROUP BY SESSION(1h) ", "needs aggregates"],
     ["s", "^ALIGN BY DEVICE ", "choose one of them"],
     ["s", "ORDER BY TIME, ^d.s ", "takes measurement names"],
     ["s", "WHERE time = 5 ^FILL(previous) ", "FILL at a single timestamp"],

@@ -39,7 +39,7 @@ export async function hintOnJointDevices(checked: CheckedSelect): Promise<string
 }
 
 function pairsSeries(call: Call): boolean {
-  return isAggregate(call.function) && !isHeldAggregate(call) && namesOf(measurementsIn(call)).length > 1;
+  return isAggregate(call.function) && !isHeldAggregate(call) && measurementsIn(call).length > 1;
 }
 
 /** True if one of the paths stands for series of several devices. */

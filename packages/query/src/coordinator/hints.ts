@@ -14,6 +14,7 @@ import {
   isChoice,
   isGroupKey,
   isTimeName,
+  levelsOf,
   mapSeries,
   PATH_TAG,
   type PathText,
@@ -36,12 +37,24 @@ import { joinsRows, operandsIn } from "../expressions/operands.ts";
 import { type Plan, type RowColumn, type Rows, type RowsPlan, WHOLE } from "../model.ts";
 import { partitioned, startOf } from "../partitions.ts";
 import { coveredRange, filtersDevices, usesHeldValues } from "../plan/held.ts";
+import { countsMixedRuns } from "../plan/outer-query.ts";
 import { withinRange } from "../plan/range.ts";
+import { interleavesDevices } from "../plan/sets.ts";
 import { sourceOfColumn } from "../series.ts";
 import { valuesOfSet } from "../set-batch.ts";
 import { counterCallsIn, DecreaseObserver } from "./decreases.ts";
 import { clausePerDevice, hintOnJointDevices, mayMatchSeveralDevices } from "./device-hints.ts";
-import { type Edit, measurementsIn, namesOf, Preview, Probes, type Scope, sampleOf, withLocf } from "./hint-probes.ts";
+import {
+  type CheckedSelect,
+  type Edit,
+  measurementsIn,
+  namesOf,
+  Preview,
+  Probes,
+  type Scope,
+  sampleOf,
+  withLocf,
+} from "./hint-probes.ts";
 import { adviceOnOperands, combinationsIn } from "./operand-advice.ts";
 import type { QueryRun } from "./reply.ts";
 import { checkStatement } from "./warnings.ts";
@@ -104,7 +117,8 @@ export function runWithHints<R extends Rows>(
     for (const hint of hints) run.notes.push(`hint: ${hint}`);
     const joint = await hintOnJointDevices(checked);
     if (suspects === undefined || hints.length > 0 || rows.foundNothing === true) {
-      if (joint !== undefined) run.notes.push(`hint: ${joint}`);
+      const hint = joint ?? (plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined);
+      if (hint !== undefined) run.notes.push(`hint: ${hint}`);
       run.decreases?.stop();
       return rows;
     }
@@ -131,8 +145,7 @@ function suspectsOf(select: SelectStatement): Suspects | undefined {
   const tested = measurementsIn(select.where);
   const hasWindows = (groupBy ?? groupByClock) !== undefined;
   const operands = items.flatMap(combinationsIn).flatMap(measurementsIn);
-  const mayMix = select.alignByTags !== undefined && mayMatchSeveralDevices(select);
-  const mixing = mayMix ? items.flatMap(callsIn).find(readsConsecutivePoints) : undefined;
+  const mixing = mixingCallOf(select);
   const filters = measurementsIn(select.where && withHeldSeries(select.where)).filter(
     ({ text, holding }) => holding === undefined && text !== measurementsIn(items[0])[0]?.text,
   );
@@ -155,6 +168,11 @@ function suspectsOf(select: SelectStatement): Suspects | undefined {
 
 function valueItemsOf({ items }: SelectStatement): readonly Expression[] {
   return items.map(({ expression }) => expression).filter((item) => !isTimeName(item) && !isGroupKey(item));
+}
+
+function mixingCallOf(select: SelectStatement): Call | undefined {
+  if (!interleavesDevices(select) || !mayMatchSeveralDevices(select)) return undefined;
+  return valueItemsOf(select).flatMap(callsIn).find(readsConsecutivePoints);
 }
 
 /** Held values are computed for each device, and a function of aggregates sees one row for each window. */
@@ -288,12 +306,32 @@ function withHeld(select: SelectStatement, paths: readonly PathText[]): SelectSt
 }
 
 async function hintOnMixedDevices(inspection: Inspection): Promise<string | undefined> {
-  const { select, probes } = inspection;
   const call = inspection.suspects.mixing;
-  if (call === undefined || select.alignByTags === undefined) return undefined;
+  if (call === undefined || !(await hasSharedSet(inspection, call))) return undefined;
+  if (counterCallsIn(call)[0] !== call) return hintOnOneSeries(call);
+  return `${call.function} subtracts points of different devices that share a tag set. ${await adviceOnCounter(inspection, call)}`;
+}
+
+/** Like `hintOnMixedDevices`, for a statement whose rows come from inner queries. */
+async function hintOnMixedInputs(checked: CheckedSelect): Promise<string | undefined> {
+  const levels = levelsOf(checked.select);
+  if (levels.some(countsMixedRuns))
+    return "count_if reads the devices of the subquery as one series. To count the runs of each device, use ALIGN BY DEVICE in both queries";
+  const select = levels.at(-1) as SelectStatement;
+  const call = mixingCallOf(select);
+  return call !== undefined && (await hasSharedSet({ ...checked, select }, call)) ? hintOnOneSeries(call) : undefined;
+}
+
+function hintOnOneSeries(call: Call): string {
+  return `${call.function} reads the devices of a tag set as one series. To compute it for each device, use ALIGN BY DEVICE, and combine the results in an outer query`;
+}
+
+/** True if two devices of one tag set have points for the call. */
+async function hasSharedSet(checked: CheckedSelect, call: Call): Promise<boolean> {
+  const { select, probes } = checked;
   const items = namesOf(measurementsIn(call)).map((name) => callOf("count", [seriesNamed(name)]));
-  const counts = sampleOf(select, items, timeConditionOf(inspection));
-  const alignByTags = { keys: [...select.alignByTags.keys, PATH_TAG] };
+  const counts = sampleOf(select, items, timeConditionOf(checked));
+  const alignByTags = { keys: [...(select.alignByTags?.keys ?? []), PATH_TAG] };
   let previous: string | undefined;
   const sharesSet = (partition: string): boolean => {
     const set = JSON.stringify(valuesOfSet(partition).slice(0, -1));
@@ -301,11 +339,7 @@ async function hintOnMixedDevices(inspection: Inspection): Promise<string | unde
     previous = set;
     return false;
   };
-  if (!(await probes.some({ ...counts, alignByTags }, ({ partitions }) => partitions.some(sharesSet))))
-    return undefined;
-  if (counterCallsIn(call)[0] !== call)
-    return `${call.function} reads the devices of a tag set as one series. To compute it for each device, use ALIGN BY DEVICE, and combine the results in an outer query`;
-  return `${call.function} subtracts points of different devices that share a tag set. ${await adviceOnCounter(inspection, call)}`;
+  return await probes.some({ ...counts, alignByTags }, ({ partitions }) => partitions.some(sharesSet));
 }
 
 async function hintOnReset(inspection: Inspection): Promise<string | undefined> {
@@ -506,7 +540,7 @@ function seriesOf(
   return { name, scope: { from, alignByDevice: true, ...(condition && { tagCondition: condition }) } };
 }
 
-function timeConditionOf({ select, plan: { source } }: Inspection): Expression {
+function timeConditionOf({ select, plan: { source } }: CheckedSelect): Expression {
   // If no row passes WHERE, GROUP BY time() may have only a placeholder window.
   return withinRange(undefined, select.groupBy === undefined ? source.range : coveredRange(source));
 }

@@ -218,7 +218,7 @@ export function sortKeys(columns: readonly RowColumn[], keys: readonly PlannedKe
     if (!("name" in by) && places.length > 1) {
       throw new RingtideError(
         "SQL_SEMANTIC",
-        `ORDER BY needs one column per key, but ${text} matches ${places.length}: use ALIGN BY DEVICE, or name one series. With GROUP BY LEVEL, add ALIGN BY TAGS() for a row per level`,
+        `ORDER BY needs one column per key, but ${text || "an expression"} matches ${places.length}: use ALIGN BY DEVICE, or name one series. With GROUP BY LEVEL, add ALIGN BY TAGS() for a row per level`,
       );
     }
     return places.map((column) => ({ ...order, column }));

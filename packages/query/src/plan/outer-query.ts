@@ -114,6 +114,14 @@ function countsRunsPerSeries(select: SelectStatement): boolean {
   );
 }
 
+/** True if `count_if` reads the rows of several series of a subquery as one. */
+export function countsMixedRuns(select: SelectStatement): boolean {
+  const { subquery } = select;
+  if (subquery === undefined || countsRunsPerSeries(select)) return false;
+  const countsRuns = aggregatesOf(select).some((call) => call.function === "count_if");
+  return countsRuns && missingKeys(seriesKeysOf(subquery.select) ?? [PATH_TAG], keyNamesOf(select)).length > 0;
+}
+
 /** Returns the columns that tell the series of a result apart, or undefined if it interleaves series without them. */
 export function seriesKeysOf(select: SelectStatement): readonly string[] | undefined {
   const { subquery, alignByTags, items } = select;

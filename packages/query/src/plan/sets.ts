@@ -2,9 +2,12 @@ import { assert, hasWildcard, knows, RingtideError } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   calledName,
+  callsIn,
   type Expression,
+  expressionsOf,
   fixTime,
   hasLagOfPoints,
+  hasValueGroups,
   isAggregate,
   PATH_TAG,
   type SelectItem,
@@ -59,6 +62,16 @@ export function setsPlan(
   context: PlanContext,
 ): Plan {
   return new SetPlanner(statement, windows, context).plan(subqueries);
+}
+
+/** True if functions of consecutive rows read a tag set as one series. Plain ALIGN BY TAGS does that, like InfluxDB. */
+export function interleavesDevices(select: SelectStatement): boolean {
+  const { alignByTags, pathKeys } = select;
+  if (alignByTags === undefined || (pathKeys ?? alignByTags.separatesDevices) !== undefined) return false;
+  const countsRuns = expressionsOf(select)
+    .flatMap(callsIn)
+    .some((call) => call.function === "count_if");
+  return !(countsRuns && hasValueGroups(select)) && !hasLagOfPoints(select);
 }
 
 /** The steps run in the order of `plan`. Each method adds those that the statement needs. */
@@ -167,7 +180,7 @@ class SetPlanner {
     const { groupByRows } = this.#statement;
     const separates = this.#separatesDevices;
     const isUnordered = separates || (this.#holdsHere && !this.#needsOrderedRows && groupByRows === undefined);
-    this.#compute(compute);
+    this.#compute(compute, !separates);
     this.#steps.push({
       kind: "aggregate",
       items: aggregates,
@@ -186,10 +199,8 @@ class SetPlanner {
     const { pathKeys } = this.#statement;
     if (ofRows === undefined || pathKeys?.hasDevice === true) return false;
     const countsRuns = ofRows.aggregates.some(({ name }) => name === "count_if");
-    // Plain ALIGN BY TAGS interleaves the devices of a set, as InfluxDB does.
-    if ((pathKeys ?? this.#byTags.separatesDevices) === undefined)
-      return (countsRuns && ofRows.keys !== undefined) || hasLagOfPoints(this.#statement);
-    return countsRuns || ofRows.compute.items.some(({ expression }) => joinsRows(expression));
+    const relatesRows = countsRuns || ofRows.compute.items.some(({ expression }) => joinsRows(expression));
+    return relatesRows && !interleavesDevices(this.#statement);
   }
 
   get #hasWindows(): boolean {
@@ -296,7 +307,7 @@ class SetPlanner {
     return withinRange(where, coveredRange({ range, windows }));
   }
 
-  #compute(step: ComputeStep): void {
+  #compute(step: ComputeStep, isInterleaved = true): void {
     this.#steps.push({
       ...step,
       needsValue: step.needsValue && this.#byTags.keepsNullRows !== true,
@@ -304,7 +315,7 @@ class SetPlanner {
       tagItems: this.#stages.read.flatMap(({ expression }, item) => (isTag(expression) ? [item] : [])),
       allowsNoColumns: true,
       descending: this.#descending,
-      isInterleaved: true,
+      isInterleaved,
     });
   }
 

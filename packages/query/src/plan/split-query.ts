@@ -37,7 +37,7 @@ import { keyNamedBy, keyNamesOf, withDeviceKey } from "./keys.ts";
 import { aggregatesOf, callsOf, columnNamed, outerPlan, seriesKeysOf } from "./outer-query.ts";
 import { isTest, withinRange } from "./range.ts";
 import { semantic, timeRangeOf } from "./select.ts";
-import type { PlanContext } from "./sets.ts";
+import { interleavesDevices, type PlanContext } from "./sets.ts";
 import { needsTagSets } from "./tags.ts";
 
 /*
@@ -87,7 +87,7 @@ function followsGroups(select: SelectStatement): boolean {
 
 /** True if a call must be computed for each device of a tag group or level, and the results added up. */
 function addsDevices(call: Call, select: SelectStatement): boolean {
-  const { groupByTags, alignByTags, groupByRows, pathKeys, subquery } = select;
+  const { groupByTags, alignByTags, groupByRows, subquery } = select;
   if (call.function !== "integral" && !isGroupRate(call)) return false;
   if ((groupByTags ?? alignByTags) === undefined || groupByRows !== undefined) return false;
   if (keyNamesOf(select).some((key) => isSameName(key, DEVICE_KEY))) return false;
@@ -95,7 +95,7 @@ function addsDevices(call: Call, select: SelectStatement): boolean {
   if (subquery !== undefined)
     return seriesKeysOf(subquery.select)?.some((key) => !keyNamesOf(select).includes(key)) ?? true;
   // Plain ALIGN BY TAGS draws one line through its devices, and the columns of GROUP BY TAGS are added up anyway.
-  return isGroupRate(call) || pathKeys !== undefined || (groupByTags !== undefined && needsTagSets(call));
+  return isGroupRate(call) || (groupByTags === undefined ? !interleavesDevices(select) : needsTagSets(call));
 }
 
 function isGroupRate(call: Call): boolean {

@@ -241,7 +241,10 @@ export function placedCall(
   const test = isNumber ? `${value} > 0` : result === "BOOLEAN" ? `${value} = true` : `NOT (${value} IS NULL)`;
   const pieces = place({ value, test });
   const { items, where, groupBy, having, devices } = pieces;
-  const from = devices === undefined ? DEVICES.slice(0, 1) : DEVICES;
+  // The model has only levels, which pair the series of different devices. The composition matrix covers several devices.
+  const isOfOneDevice =
+    groupBy?.includes(BY_TAGS) === true && result !== undefined && needsRowsOfDevices(expressionOf(value));
+  const from = isOfOneDevice || devices === undefined ? DEVICES.slice(0, 1) : DEVICES;
   const clauses = { fill: [], orderBy: [], ...pieces.clauses };
   const byDevice = devices === "aligned";
   const sql = [
@@ -256,7 +259,7 @@ export function placedCall(
   if (result === undefined || !isAllowed(pieces, expressionOf(value), place, isOwnDialect))
     return { sql, question: undefined, hasTags };
   const expressions = items.map(expressionOf);
-  const grouping = `GROUP BY ${groupBy?.replace(BY_TAGS, "LEVEL = 0")}`;
+  const grouping = `GROUP BY ${groupBy?.replace(`, ${BY_TAGS}`, isOfOneDevice ? "" : ", LEVEL = 0")}`;
   const question: Question = {
     items: expressions,
     from,
@@ -269,6 +272,15 @@ export function placedCall(
     clauses,
   };
   return { sql, question, hasTags };
+}
+
+/** True if GROUP BY TAGS computes an aggregate from the rows of each device, and not from each series as LEVEL does. */
+function needsRowsOfDevices(value: Expression): boolean {
+  return callsIn(value).some(
+    ({ function: name, inputs }) =>
+      isAggregate(name) &&
+      (/^(?:count_if|count_time|m.._by|corr)$/.test(name) || inputs.some(({ kind }) => kind !== "series")),
+  );
 }
 
 /** Implements the manual's rules for where functions are allowed. */
@@ -285,16 +297,7 @@ function isAllowed(
     const takesAggregates = place === IN_ROWS["SELECT"] || place === IN_ROWS["SELECT by device"];
     return !isFilter && (takesAggregates || !names.some(isAggregate));
   }
-  if (groupBy.includes(BY_TAGS) && isOwnDialect) {
-    const aggregates = callsIn(value).filter((call) => isAggregate(call.function));
-    return (
-      aggregates.length > 0 &&
-      aggregates.every(
-        (call) =>
-          !/^(?:count_if|count_time|m.._by)$/.test(call.function) && call.inputs.every(({ kind }) => kind === "series"),
-      )
-    );
-  }
+  if (groupBy.includes(BY_TAGS) && isOwnDialect) return names.some(isAggregate);
   if (groupBy.includes(BY_TAGS))
     return (
       items.every((item) => /^(?!count_if|count_time|m.._by)\w+\(\w+(?:, \w+)?\)$/.test(item)) &&
