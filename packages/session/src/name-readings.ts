@@ -1,5 +1,5 @@
 import { hasCode, RingtideError } from "@ringtide/common";
-import { OWN_SYNTAX, type ParsedStatement, type ParseOptions, parse, type Statement } from "@ringtide/sql";
+import type { ParsedStatement, Statement } from "@ringtide/sql";
 import type { SessionServiceOptions } from "./options.ts";
 import type { StatementResult } from "./requests.ts";
 import { firstFound } from "./templates/search.ts";
@@ -42,21 +42,6 @@ export async function runAmbiguous(statement: ParsedStatement, run: Run): Promis
       });
     if (hint === undefined) throw error;
     throw new RingtideError(error.code, `${error.message}. ${hint}`, { details: error.details });
-  }
-}
-
-/** True if nodes before cluster version 6 would reject a valid statement for its quoted names, or read them differently. */
-export function needsQuotedNames(sql: string, options: ParseOptions): boolean {
-  if (!/["`]/.test(sql)) return false;
-  const treeWith = (resolvesQuotedNames: boolean): string => {
-    const statement = parse(sql, { ...options, syntax: { ...(options.syntax ?? OWN_SYNTAX), resolvesQuotedNames } });
-    return JSON.stringify(statement, (_, value: unknown) => (typeof value === "bigint" ? String(value) : value));
-  };
-  try {
-    return treeWith(true) !== treeWith(false);
-  } catch (error) {
-    if (error instanceof RingtideError) return true;
-    throw error;
   }
 }
 

@@ -58,7 +58,7 @@ export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.t
 export { fixTime } from "./moved-time.ts";
 export { oneLine } from "./one-line.ts";
 export { textLiteral } from "./operand.ts";
-export { parse } from "./parse.ts";
+export { needsQuotedNames, parse } from "./parse.ts";
 export { withoutPasswords } from "./passwords.ts";
 export { NO_RENAMING } from "./refused.ts";
 export {

@@ -128,7 +128,7 @@ export function setIntoOf({ select, into, asLines }: Omit<SelectIntoStatement, "
   const { device } = target;
   const keys = [...rowKeysOf(select), ...(asLines?.tagColumns ?? [])];
   const takesPath = select.alignByDevice || (asLines === undefined && device.some(hasPlaceholder));
-  const pathKey = takesPath ? keys.findIndex((key) => key === "Device" || key === "Level") : -1;
+  const pathKey = takesPath ? keys.indexOf(keys.includes("Device") ? "Device" : "Level") : -1;
   return { ...target, parent: keys.length === 0 ? device : withoutLastTags(device), keys, pathKey };
 }
 

@@ -1,4 +1,4 @@
-import { hasSeparator } from "@ringtide/common";
+import { hasSeparator, RingtideError } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
 import type { ParsedStatement, ParseOptions, Statement } from "./ast.ts";
 import { candidatesAfter, nearestKeyword, wordsFor } from "./expected.ts";
@@ -36,6 +36,21 @@ export function parse(sql: string, options: ParseOptions): ParsedStatement {
     if (statement !== undefined) return statement;
     const refusal = error.code === "SQL_SYNTAX" ? refusalOf(sql, syntax.escapesQuotes) : undefined;
     throw explain(...withoutPasswordsIn(sql, refusal ?? error, syntax));
+  }
+}
+
+/** True if nodes before cluster version 6 would reject a valid statement for its quoted names, or read them differently. */
+export function needsQuotedNames(sql: string, options: ParseOptions): boolean {
+  if (!/["`]/.test(sql)) return false;
+  const treeWith = (resolvesQuotedNames: boolean): string => {
+    const statement = parse(sql, { ...options, syntax: { ...(options.syntax ?? OWN_SYNTAX), resolvesQuotedNames } });
+    return JSON.stringify(statement, (_, value: unknown) => (typeof value === "bigint" ? String(value) : value));
+  };
+  try {
+    return treeWith(true) !== treeWith(false);
+  } catch (error) {
+    if (error instanceof RingtideError) return true;
+    throw error;
   }
 }
 

@@ -8,12 +8,11 @@ import {
 } from "@ringtide/cluster";
 import { asRingtideError, listed, msOfTicks, Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { formatTimestamp, newerLocfAggregateOf } from "@ringtide/sql";
+import { formatTimestamp, needsQuotedNames, newerLocfAggregateOf } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import { on, type StatementOf } from "../access/needs.ts";
 import { maySee, requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
-import { needsQuotedNames } from "../name-readings.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { newerPartOf } from "../queries.ts";
 import type { AlertMessage, Delivery } from "../receivers.ts";

@@ -17,11 +17,17 @@ import {
   saltOf,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { fixedTargets, hasKeyedTargets, hasPlainSets, levelsOf, type ParsedStatement } from "@ringtide/sql";
+import {
+  fixedTargets,
+  hasKeyedTargets,
+  hasPlainSets,
+  levelsOf,
+  needsQuotedNames,
+  type ParsedStatement,
+} from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { lists, on } from "../access/needs.ts";
 import { namedTwice } from "../into/targets.ts";
-import { needsQuotedNames } from "../name-readings.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { newerPartOf } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
