@@ -75,6 +75,7 @@ export class HeldSeries {
     const isCounter = this.#holding.kind === "step";
     // For an aggregate over time, a value has expired at its maximum age, whether or not another series has a point there.
     const minLength = this.#holding.isOverTime === true || this.#holding.kind === "meter" ? 1 : 0;
+    const isMeter = this.#holding.kind === "meter";
     const { present } = input;
     const now = Number(this.#now - base);
     const none = rowsOf(input);
@@ -89,6 +90,7 @@ export class HeldSeries {
         const time = offsets[row] as number;
         if (source !== INSERTED && hasBit(present, source)) {
           found[row] = isCounter ? (time - since <= maxAge ? latest : none) : source;
+          if (isMeter && time >= now) found[row] = none;
           latest = source;
           since = time;
         } else {
@@ -96,7 +98,7 @@ export class HeldSeries {
           const until = time + (isCounter ? 1 : (lengths[row] as number));
           // An interval ends where its value expires, but that time is rounded if the maximum age exceeds an era.
           const age = time - since + Math.max(until - time, minLength) / 2;
-          found[row] = age <= maxAge && until <= now ? latest : none;
+          found[row] = age <= maxAge && until <= now && !(isMeter && time >= now) ? latest : none;
         }
       }
       if (latest < none) this.#carry(slot, valueAt(input, latest) as Value, base, since);

@@ -2,8 +2,9 @@
 
 import { isOrdinaryStep, Levels, type PackedLevels, REACH, type Readings, STEADY_STEPS } from "./levels.ts";
 
-/** The readings that complete the margin of a meter that runs steadily. */
-export const STEADY_READINGS: number = STEADY_STEPS + 1;
+/** The readings that complete the margin of a meter that runs steadily, and of one with a short defect. */
+const STEADY_READINGS = STEADY_STEPS + 1;
+export const USUAL_READINGS: number = 3 * STEADY_STEPS;
 
 const MAX_CHUNK_ROWS = 1024;
 /** A margin is packed before any pause, so all queries of a thread share these arrays. */

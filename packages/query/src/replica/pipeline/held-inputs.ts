@@ -78,6 +78,12 @@ export class HeldInputs {
     return this.filter === undefined && this.#plain.length === this.programs.length ? this.#plain : undefined;
   }
 
+  /** True if the rows of held values would only say where each meter begins, which `MeterSums` can do itself. */
+  get hasOnlyMeters(): boolean {
+    const lasting = this.meters.filter(({ holding }) => !Number.isFinite(holding.maxAge));
+    return this.filter === undefined && lasting.length === this.programs.length;
+  }
+
   #inputOf({ name, item, series }: AggregateColumn, argument: Expression | undefined): number {
     const key = `${series} ${argument === undefined ? "" : item}`;
     const known = this.#inputPlaces.get(key);

@@ -49,15 +49,17 @@ export async function readSurroundings(
   shapes: readonly Shape[],
 ): Promise<Surroundings> {
   const margins = marginsOf(context, request, shapes, true);
-  const earlier = await Array.fromAsync(rowsBefore(context, request, margins));
+  const earlier = await Array.fromAsync(rowsBefore(context, request, shapes, margins));
   const before = margins.levels();
   const after = await levelsAfter(context, request, shapes);
   const numbers = [...before, ...after].flat().reduce((sum, levels) => sum + (levels?.length ?? 0), 0);
   return { earlier, before, after, sizeBytes: earlier.reduce((sum, batch) => sum + batchBytes(batch), 8 * numbers) };
 }
 
-function rowsBefore(context: ScanContext, request: ScanRequest, margins: Margins): AsyncGenerator<ScanBatch> {
-  return scanLastRows(context, { ...request, range: { from: MIN_TIME, to: request.range.from - 1n } }, margins.of);
+async function* rowsBefore(context: ScanContext, request: ScanRequest, shapes: readonly Shape[], margins: Margins): AsyncGenerator<ScanBatch> {
+  const before = { ...request, range: { from: MIN_TIME, to: request.range.from - 1n }, descending: true };
+  if (Array.from(new Set(shapes)).every(({ held }) => held?.hasOnlyMeters === true)) await fillMargins(context, before, margins.of);
+  else yield* scanLastRows(context, before, margins.of);
 }
 
 async function levelsAfter(
@@ -133,17 +135,17 @@ async function* scanSome(
   const own = shapes.slice(first, end);
   const operatorsOf = ({ runs }: ScanBatch) => ofShapes.get(own[runs.ids[0] as number]) as ShapeOperators;
   const margins = marginsOf(context, request, surroundings === undefined ? own : [], true);
-  for await (const batch of surroundings?.earlier ?? rowsBefore(context, request, margins))
-    yield* operatorsOf(batch).rows.add(batch, slots);
+  for await (const batch of surroundings?.earlier ?? rowsBefore(context, request, own, margins))
+    yield* operatorsOf(batch).rows?.add(batch, slots) ?? [];
   before = surroundings?.before ?? margins.levels();
   for await (const batch of context.reader.scan(request) as AsyncGenerator<ScanBatch>) {
     const { rows, meters } = operatorsOf(batch);
-    yield* rows.add(batch, slots);
+    if (rows !== undefined) yield* rows.add(batch, slots);
     for (const sums of meters) yield* sums.add(batch, slots);
   }
   const after = surroundings?.after ?? (await levelsAfter(context, request, own));
   for (const { rows, meters } of ofShapes.values()) {
-    yield* rows.finish(needsDevice);
+    if (rows !== undefined) yield* rows.finish(needsDevice);
     for (const sums of meters)
       yield* sums.finish((device) =>
         needsDevice?.(device) === false ? undefined : after[sums.input]?.[device - first],
@@ -153,7 +155,7 @@ async function* scanSome(
 }
 
 interface ShapeOperators {
-  readonly rows: HeldExpressions | HeldSums;
+  readonly rows: HeldExpressions | HeldSums | undefined;
   readonly meters: readonly MeterSums[];
 }
 
@@ -183,6 +185,7 @@ function operatorsFor(
     const before = (device: number) => levelsBefore(meter.input, device);
     return new MeterSums(meter, { devices, inputs, series: seriesOf(meter.input), before, charge }, timeline);
   });
+  if (inputs.hasOnlyMeters) return { rows: undefined, meters };
   const plain = suitsHeldSums(timeline) ? inputs.plainInputs : undefined;
   if (plain !== undefined) return { rows: new HeldSums(plain, devices, timeline, seriesOf), meters };
   const types = shape.series.map(({ type }) => type);

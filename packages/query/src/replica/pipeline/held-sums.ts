@@ -256,8 +256,7 @@ class SeriesSums {
       let row = (SEGMENTS.to[at] as number) - 1;
       while (row >= from && !hasBit(present, row)) row--;
       if (row >= from) this.#times[slot] = offsets[row] as number;
-      if (row >= from || (start - (this.#times[slot] as number) < this.#holding.maxAge && start < this.#now))
-        out.set(at, 0);
+      if (start - (this.#times[slot] as number) < this.#holding.maxAge && start < this.#now) out.set(at, 0);
     }
   }
 

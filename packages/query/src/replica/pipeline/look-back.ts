@@ -4,7 +4,7 @@ import type { ScanBatch, ScannedSeries, ScanRequest, TimeRange } from "@ringtide
 import { columnAt, columnFromValues, type Value, valueAt } from "@ringtide/tsfile";
 import { rowsPerBatch } from "../../operators/merge.ts";
 import { type Readings, readingsOf } from "../../operators/meters/levels.ts";
-import { type Margin, STEADY_READINGS } from "../../operators/meters/margin.ts";
+import { type Margin, USUAL_READINGS } from "../../operators/meters/margin.ts";
 import { intersectRanges, isEmptyRange } from "../../ranges.ts";
 import type { ScanContext } from "../resolve.ts";
 
@@ -123,9 +123,9 @@ async function findNearestPoints(
   const fileStarts = reader.fileStarts?.(request.range) ?? [];
   for (const range of (descending === true ? roundsBackward : roundsForward)(request.range, fileStarts)) {
     for (const search of all) search.rows = 0;
-    await scan(range, hasMargins ? STEADY_READINGS : 1, 0);
+    await scan(range, hasMargins ? USUAL_READINGS : 1, 0);
     // A meter that is idle or has defects needs more readings.
-    if (hasMargins) await scan(range, undefined, STEADY_READINGS);
+    if (hasMargins) await scan(range, undefined, USUAL_READINGS);
     if (!all.some(isOpen)) return;
   }
 }

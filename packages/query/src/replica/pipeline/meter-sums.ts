@@ -5,7 +5,7 @@
 
 import type { ScanBatch } from "@ringtide/engine";
 import type { Holding } from "@ringtide/sql";
-import { type Column, columnAt, DataType, ERA_SPAN, emptyColumn, type SeriesType } from "@ringtide/tsfile";
+import { type Column, columnAt, DataType, ERA_SPAN, emptyColumn, hasBit, type SeriesType } from "@ringtide/tsfile";
 import type { Hold } from "../../functions/accumulator.ts";
 import { doublesOf } from "../../functions/numbers.ts";
 import type { TimelineSpec } from "../../held-model.ts";
@@ -51,6 +51,8 @@ export class MeterSums implements MeterSink {
   readonly #meters: (Meter | undefined)[];
   /** With a filter: for each slot, the starts and ends of the intervals that have passed it. */
   readonly #passing: number[][] | undefined;
+  /** Without rows of held values: for each slot, the end of its pieces. It is infinite before the first reading. */
+  readonly #covered: Float64Array | undefined;
   /** The parts of steps that count, before they are divided between windows. */
   #pieces: number[] = [];
   #slot = 0;
@@ -72,6 +74,7 @@ export class MeterSums implements MeterSink {
     this.#start = this.#reports.start;
     this.#end = Math.min(this.#reports.end, Number(now - this.#base));
     this.#meters = of.devices.map(() => undefined);
+    this.#covered = of.inputs.hasOnlyMeters ? new Float64Array(of.devices.length).fill(NEVER) : undefined;
     this.#passing = of.inputs.filter && of.devices.map(() => []);
   }
 
@@ -99,6 +102,8 @@ export class MeterSums implements MeterSink {
     const readings = readingsOf(columnAt(batch, this.input), batch.times, this.#base, batch.runs);
     for (let run = 0; run < count; run++) {
       const meter = this.#select(slots[ids[run] as number] as number);
+      for (let row = from[run] as number; row < (to[run] as number) && this.#covered?.[this.#slot] === NEVER; row++)
+        if (hasBit(readings.present, row)) this.#covered[this.#slot] = (readings.offsets[row] as number) + readings.shift;
       meter.add(readings, from[run] as number, to[run] as number);
       if (this.#passing === undefined) continue;
       const intervals = this.#seek(meter.decidedUntil);
@@ -118,6 +123,7 @@ export class MeterSums implements MeterSink {
       if (levels === undefined) continue;
       const meter = this.#select(slot);
       meter.finish(levels);
+      this.#cover(this.#end, this.#end);
       if (meter.revisedFrom < revisedFrom) {
         revisedFrom = meter.revisedFrom;
         revisedSlot = slot;
@@ -157,7 +163,11 @@ export class MeterSums implements MeterSink {
     const { start, end } = this.#reports;
     this.#slot = slot;
     this.#interval = 0;
-    this.#meters[slot] ??= new Meter(this.#holding, this, start, end, before(devices[slot] as number));
+    if (this.#meters[slot] === undefined) {
+      const levels = before(devices[slot] as number) ?? [];
+      if (this.#covered !== undefined && levels.length > 0) this.#covered[slot] = start;
+      this.#meters[slot] = new Meter(this.#holding, this, start, end, levels);
+    }
     return this.#meters[slot];
   }
 
@@ -172,7 +182,17 @@ export class MeterSums implements MeterSink {
   #addPiece(start: number, end: number, amount: number, from: number, to: number): void {
     const first = Math.max(start, from);
     const last = Math.min(end, to);
-    if (first < last) this.#pieces.push(this.#slot, first, last, amount * ((last - first) / (end - start)));
+    if (first >= last) return;
+    this.#cover(first, last);
+    this.#pieces.push(this.#slot, first, last, amount * ((last - first) / (end - start)));
+  }
+
+  /** Gives the time before the piece [start, end) the amount 0, so that its windows are not null. */
+  #cover(start: number, end: number): void {
+    if (this.#covered === undefined) return;
+    const covered = this.#covered[this.#slot] as number;
+    if (covered < start) this.#pieces.push(this.#slot, covered, start, 0);
+    this.#covered[this.#slot] = end;
   }
 
   #era(shift: number): EraCuts {
