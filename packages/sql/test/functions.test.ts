@@ -7,7 +7,7 @@ it("keeps the numbers that identify functions in messages between nodes", () => 
   const byNumber =
     "count sum avg min_value max_value min_time max_time first_value last_value extreme stddev stddev_pop " +
     "stddev_samp variance var_pop var_samp time_duration mode count_if count_time max_by min_by " +
-    "median percentile count_distinct integral spread time_of_min time_of_max time_weighted_avg duration duration_if increase rate corr";
+    "median percentile count_distinct integral spread time_of_min time_of_max time_weighted_avg duration duration_if increase rate corr consumption";
   expect(AGGREGATES.join(" ")).toBe(byNumber);
 });
 

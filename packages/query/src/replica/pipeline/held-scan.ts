@@ -56,9 +56,15 @@ export async function readSurroundings(
   return { earlier, before, after, sizeBytes: earlier.reduce((sum, batch) => sum + batchBytes(batch), 8 * numbers) };
 }
 
-async function* rowsBefore(context: ScanContext, request: ScanRequest, shapes: readonly Shape[], margins: Margins): AsyncGenerator<ScanBatch> {
+async function* rowsBefore(
+  context: ScanContext,
+  request: ScanRequest,
+  shapes: readonly Shape[],
+  margins: Margins,
+): AsyncGenerator<ScanBatch> {
   const before = { ...request, range: { from: MIN_TIME, to: request.range.from - 1n }, descending: true };
-  if (Array.from(new Set(shapes)).every(({ held }) => held?.hasOnlyMeters === true)) await fillMargins(context, before, margins.of);
+  if (Array.from(new Set(shapes)).every(({ held }) => held?.hasOnlyMeters === true))
+    await fillMargins(context, before, margins.of);
   else yield* scanLastRows(context, before, margins.of);
 }
 

@@ -103,7 +103,8 @@ export class MeterSums implements MeterSink {
     for (let run = 0; run < count; run++) {
       const meter = this.#select(slots[ids[run] as number] as number);
       for (let row = from[run] as number; row < (to[run] as number) && this.#covered?.[this.#slot] === NEVER; row++)
-        if (hasBit(readings.present, row)) this.#covered[this.#slot] = (readings.offsets[row] as number) + readings.shift;
+        if (hasBit(readings.present, row))
+          this.#covered[this.#slot] = (readings.offsets[row] as number) + readings.shift;
       meter.add(readings, from[run] as number, to[run] as number);
       if (this.#passing === undefined) continue;
       const intervals = this.#seek(meter.decidedUntil);
