@@ -104,7 +104,10 @@ export class HeldPlanner {
     checkAggregates(statement, aggregates);
     const needsIntervals = hasEpisodes(statement) || (held.length > 0 && statement.groupByRows === undefined);
     if (statement.subquery !== undefined && !hasEpisodes(statement)) checkKeysOfSubquery(keys, aggregates);
-    this.#holdsKeys = needsIntervals || groupsByStoredSeries(statement);
+    // Like the time-weighted aggregates, areas need keys that hold. Alone, they cannot move the rows of other aggregates.
+    const hasOnlyAreas =
+      aggregates.length > 0 && aggregates.every((call) => call.function === "integral" && canReadIntervals(call));
+    this.#holdsKeys = needsIntervals || hasOnlyAreas || groupsByStoredSeries(statement);
     const where = conditionOf(statement, aggregates, this.#holdsKeys ? keys : []);
     const conditions = [
       ...keys.map((key) => (this.#holdsKeys ? withAllSeriesHeld(key) : key)),
