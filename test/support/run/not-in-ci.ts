@@ -65,7 +65,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   },
   { files: "test/e2e/operations/monitoring/{moved-replicas,waiting}.test.ts", packages: ["server", "cluster"] },
   {
-    files: "test/e2e/sql/{last-names,many-queries,select-into,sql-limits}.test.ts",
+    files: "test/e2e/sql/{hints,last-names,many-queries,select-into,sql-limits}.test.ts",
     packages: ["sql", "query", "session"],
   },
   {

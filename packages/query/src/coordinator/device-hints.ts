@@ -1,11 +1,21 @@
 /* Hints for statements that combine several devices where the user probably means each one by itself. */
 
 import { hasWildcard, knows, PathPattern, splitPath } from "@ringtide/common";
-import { type Call, callsIn, expressionsOf, isAggregate, type PathText, type SelectStatement } from "@ringtide/sql";
+import {
+  type Call,
+  callOf,
+  callsIn,
+  expressionsOf,
+  isAggregate,
+  type PathText,
+  type SelectStatement,
+} from "@ringtide/sql";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import { filtersDevices } from "../plan/held.ts";
+import { columnNamed } from "../plan/outer-query.ts";
+import { withinRange } from "../plan/range.ts";
 import { patternsOfPath } from "../plan/select.ts";
-import { type CheckedSelect, measurementsIn, namesOf } from "./hint-probes.ts";
+import { type CheckedSelect, measurementsIn, namesOf, sampleOf } from "./hint-probes.ts";
 import type { QueryRun } from "./reply.ts";
 
 /** Bounds the work for a generated statement, whose patterns are each compared with each series. */
@@ -22,19 +32,19 @@ export function clausePerDevice({ cluster }: QueryRun, { groupByLevels }: Select
   return knows(cluster, "queryFindings") ? "ALIGN BY TAGS()" : undefined;
 }
 
-/** Needs no request, because the replicas of such a query have listed its series. */
+/** Rarely needs a request, because the replicas of such a query have listed its series. */
 export async function hintOnJointDevices(checked: CheckedSelect): Promise<string | undefined> {
-  const { run, select } = checked;
+  const { select } = checked;
   if (select.subquery !== undefined) return await hintOnJointDevices({ ...checked, select: select.subquery.select });
   if (filtersDevices(select)) return undefined;
   const hasLevels = select.groupByLevels !== undefined;
   // With levels, HAVING tests the aggregates of the levels, not those of the devices.
   const conditions = { WHERE: select.where, HAVING: hasLevels ? undefined : select.having };
   for (const [clause, condition] of Object.entries(conditions))
-    if (await spansDevices(run, select, measurementsIn(condition)))
+    if (await spansDevices(checked, measurementsIn(condition)))
       return `${clause} must be true for all devices at the same time. To test each device separately, ${await adviceOn(checked)}`;
   const pairing = hasLevels ? expressionsOf(select).flatMap(callsIn).find(pairsSeries) : undefined;
-  if (pairing === undefined || !(await spansDevices(run, select, measurementsIn(pairing)))) return undefined;
+  if (pairing === undefined || !(await spansDevices(checked, measurementsIn(pairing)))) return undefined;
   return `${pairing.function} also pairs the series of different devices. To pair only those of the same device, ${await adviceOn(checked)}`;
 }
 
@@ -43,7 +53,8 @@ function pairsSeries(call: Call): boolean {
 }
 
 /** True if one of the paths stands for series of several devices. */
-async function spansDevices(run: QueryRun, select: SelectStatement, paths: readonly PathText[]): Promise<boolean> {
+async function spansDevices(checked: CheckedSelect, paths: readonly PathText[]): Promise<boolean> {
+  const { run, select } = checked;
   const names = namesOf(paths).filter(
     (name) => hasWildcard(name) || (mayMatchSeveralDevices(select) && !name.startsWith("root.")),
   );
@@ -61,8 +72,16 @@ async function spansDevices(run: QueryRun, select: SelectStatement, paths: reado
       first ??= device;
       if (device !== first) return true;
     }
+    // A replica that aggregates by level lists only the first series of each level.
+    if (first !== undefined && select.groupByLevels !== undefined && !(await hasOneDevice(checked, name))) return true;
   }
   return false;
+}
+
+function hasOneDevice({ run: { options }, select, probes }: CheckedSelect, name: string): Promise<boolean> {
+  const range = withinRange(undefined, { from: options.now, to: options.now });
+  const counts = sampleOf(select, [callOf("count", [columnNamed(name)])], range);
+  return probes.some(counts, (_, columns) => new Set(columns.map(({ key }) => splitLastNode(key).parent)).size === 1);
 }
 
 async function adviceOn({ run, select, probes }: CheckedSelect): Promise<string> {

@@ -287,8 +287,9 @@ export async function notedBatches(
     alignByTags?.keys.filter((key, at) => replicaKeyOf(key, select) === key && (foundNothing || values?.[at] === "")) ??
     [];
   if (foundNothing) keys.push(...textsOf(named.filter(({ isTag }) => isTag === true)));
-  if (keys.length > 0 && (set !== undefined || run.notes.length === 0)) await noteUnknownKeys(run, paths, keys);
-  if (tagCondition === undefined && run.notes.length === 0)
+  const hasOnlyHints = (): boolean => run.notes.every((note) => note.startsWith("hint: "));
+  if (keys.length > 0 && (set !== undefined || hasOnlyHints())) await noteUnknownKeys(run, paths, keys);
+  if (tagCondition === undefined && hasOnlyHints())
     await noteUntagged(
       run,
       paths.flatMap((path) => Array.from(selected, (name) => `${path}.${name}`)),
