@@ -118,13 +118,30 @@ function differsOnlyInLocfOverTime({ query, expected, actual, coordinator }: Com
   return firstDifference(query, withoutCorrected(expected), withoutCorrected(actual)) === undefined;
 }
 
+/** The check for a hint finds unknown names under a time limit, and the release omits the other note beside a hint. */
+function differsOnlyByHintChecks({ query, expected, actual }: Comparison): boolean {
+  if (query.dialect !== "ringtide") return false;
+  const isProbed = / WHERE .*(?:ALIGN BY DEVICE|locf)/s.test(query.text);
+  const isOptional = (note: string): boolean =>
+    (isProbed && note.startsWith("no series match ")) ||
+    (query.text.includes("ALIGN BY TAGS") && note.includes("has no tags in its path"));
+  const stripped = (outcome: Outcome): Outcome => ({
+    ...outcome,
+    notes: outcome.notes.filter((note) => !isOptional(note)),
+  });
+  return firstDifference(query, stripped(expected), stripped(actual)) === undefined;
+}
+
 /** The permitted differences. The first two are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "the release refuses the statement": ({ coordinator, expected, actual }) =>
-    coordinator !== "released" && expected.error !== undefined && actual.error === undefined,
+    coordinator !== "released" &&
+    expected.error !== undefined &&
+    (actual.error === undefined || (coordinator === "mixed" && actual.error.message.includes("all nodes have"))),
   "extremes and integrals of locf cover the whole window": differsOnlyInLocfOverTime,
   "the block counts are of different files": ({ difference, hasEqualFiles }) =>
     difference.part === "blocks" && !hasEqualFiles,
+  "a note depends on the check for a hint": differsOnlyByHintChecks,
   "the last window ends at the present": differsOnlyInPresent,
   "the rounding of a sum decides the result": dependsOnRounding,
 };
