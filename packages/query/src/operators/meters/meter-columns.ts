@@ -16,7 +16,7 @@ import { Meter, type MeterSink } from "./meter.ts";
 import { MeterReports, type ReportedSeries } from "./reports.ts";
 import { DEFECTS, INVALID } from "./rules.ts";
 
-export interface MeterColumn {
+interface MeterColumn {
   readonly input: number;
   readonly holding: Holding;
   seriesOf(partition: string): ReportedSeries;

@@ -24,7 +24,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 const PIECE = 4;
 
 /** The devices of one shape. The slot of a device is its position in `devices`. */
-export interface MeteredDevices {
+interface MeteredDevices {
   readonly devices: readonly number[];
   readonly inputs: HeldInputs;
   readonly series: ReportedSeries;

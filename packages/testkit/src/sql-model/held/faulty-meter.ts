@@ -2,14 +2,14 @@
 
 import type { Dice } from "../dice.ts";
 
-export interface MeterReading {
+interface MeterReading {
   readonly time: number;
   readonly value: number;
   /** The true consumption since the first reading. */
   readonly truth: number;
 }
 
-export interface MeterOptions {
+interface MeterOptions {
   readonly start: number;
   readonly interval: number;
   readonly readings: number;
