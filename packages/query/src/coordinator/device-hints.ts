@@ -5,12 +5,15 @@ import {
   type Call,
   callOf,
   callsIn,
+  type Expression,
   expressionsOf,
   isAggregate,
   type PathText,
   type SelectStatement,
 } from "@ringtide/sql";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
+import { operandsIn } from "../expressions/operands.ts";
+import { levelOfDevice } from "../operators/aggregate-columns.ts";
 import { filtersDevices } from "../plan/held.ts";
 import { columnNamed } from "../plan/outer-query.ts";
 import { withinRange } from "../plan/range.ts";
@@ -43,9 +46,26 @@ export async function hintOnJointDevices(checked: CheckedSelect): Promise<string
   for (const [clause, condition] of Object.entries(conditions))
     if (await spansDevices(checked, measurementsIn(condition)))
       return `${clause} must be true for all devices at the same time. To test each device separately, ${await adviceOn(checked)}`;
+  if (pairsLevels(checked))
+    return `an expression of several aggregates has a column for each combination of levels. To compute it within each level, ${await adviceOn(checked)}`;
   const pairing = hasLevels ? expressionsOf(select).flatMap(callsIn).find(pairsSeries) : undefined;
   if (pairing === undefined || !(await spansDevices(checked, measurementsIn(pairing)))) return undefined;
   return `${pairing.function} also pairs the series of different devices. To pair only those of the same device, ${await adviceOn(checked)}`;
+}
+
+/** True for `sum(a) / sum(b)` if there are several levels. An operand with a longer path may name one level on purpose. */
+function pairsLevels({ run, select: { items, groupByLevels: levels } }: CheckedSelect): boolean {
+  const isOfEachLevel = (operand: Expression): boolean =>
+    measurementsIn(operand).some(({ text }) => splitLastNode(text).parent === "");
+  if (levels === undefined || !items.some(({ expression }) => operandsIn(expression).filter(isOfEachLevel).length > 1))
+    return false;
+  const firstLevels = new Map<string, string>();
+  for (const { device, measurement } of run.listedSeries()) {
+    const level = levelOfDevice(device, levels);
+    if ((firstLevels.get(measurement) ?? level) !== level) return true;
+    firstLevels.set(measurement, level);
+  }
+  return false;
 }
 
 function pairsSeries(call: Call): boolean {

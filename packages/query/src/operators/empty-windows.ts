@@ -48,7 +48,7 @@ async function* prepended(first: ColumnBatch, rest: AsyncIterable<ColumnBatch>):
 }
 
 /** Adds a row of nulls for each window in which a partition has no row. The input has at most one row for each. */
-export async function* addEmptyWindows(
+async function* addEmptyWindows(
   batches: AsyncIterable<ColumnBatch>,
   step: EmptyWindowsStep,
   pacer: QueryPacer,
