@@ -158,8 +158,16 @@ async function readLevels(
   const found = findSeries(source, [series]);
   checkFound(source, found);
   if (plan.steps.some(({ kind }) => kind === "notes")) await noteSelected(query, source, found);
-  const { budget, pacer, notes } = query;
-  const run = { source, found, budget, pacer, notes, inOrder: source.answers.order ?? (<T>(all: T): T => all) };
+  const { budget, pacer, notes, findings } = query;
+  const run = {
+    source,
+    found,
+    budget,
+    pacer,
+    notes,
+    findings,
+    inOrder: source.answers.order ?? (<T>(all: T): T => all),
+  };
   const columns = series.map(
     ({ path, type }): RowColumn => ({ name: path, key: path, type, aggregate: undefined, item: WHOLE }),
   );

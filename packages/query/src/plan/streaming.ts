@@ -9,7 +9,7 @@ import type { QueryCluster, QueryOptions } from "../api.ts";
 import { propagatesNull } from "../expressions/nulls.ts";
 import { looksAround } from "../expressions/operands.ts";
 import { needsAllPoints, needsCoordinator } from "../functions/aggregates.ts";
-import type { AggregateLevelsStep, ComputeStep, ResolvedSeries, RowsPlan } from "../model.ts";
+import type { AggregateLevelsStep, ComputeStep, ResolvedSeries, RowsPlan, Step } from "../model.ts";
 import type { TagsStep } from "../operators/tag-rows.ts";
 import { windowsOrRange } from "../operators/window-grid.ts";
 import { COLUMN_BYTES } from "../series.ts";
@@ -32,7 +32,7 @@ export function streamingOf({ source, steps }: RowsPlan, cluster: QueryCluster):
   const [first, second] = steps.filter(({ kind }) => kind !== "notes" && kind !== "columns" && kind !== "seconds");
   if (first?.kind === "level" && second?.kind === "tags" && knows(cluster, "skippedSeries"))
     return { of: "tag sets", lastStep: second };
-  if (first?.kind !== "compute" || second?.kind !== "aggregate" || !("levels" in second)) return undefined;
+  if (first?.kind !== "compute" || !aggregatesLevels(second)) return undefined;
   // Several operands combine the series of different devices, and a function of nulls sees the times of other devices.
   const isPerSeries = first.items.every(
     ({ operands, expression }) => operands.length === 1 && propagatesNull(expression) && !looksAround(expression),
@@ -41,6 +41,10 @@ export function streamingOf({ source, steps }: RowsPlan, cluster: QueryCluster):
   if (!isPerSeries || !mixesSeries || source.tagKeys !== undefined || !knows(cluster, "streamedDevices"))
     return undefined;
   return { of: "devices", compute: first, lastStep: second };
+}
+
+function aggregatesLevels(step: Step | undefined): step is AggregateLevelsStep {
+  return step?.kind === "aggregate" && "levels" in step;
 }
 
 /** Returns the number of columns above which a plan streams. `samples` has a series of each measurement and type. */
