@@ -153,6 +153,47 @@ describe("SELECT INTO with more series than it can list", () => {
   });
 });
 
+describe("SELECT INTO near the limit of its list", () => {
+  async function load(node: Node, devices: number, seriesOf: (device: number) => readonly [string, string]) {
+    const inserts = Array.from({ length: devices }, (_, i) => {
+      const [name, value] = seriesOf(i);
+      return node.session.execute(`INSERT INTO root.t.from.d${i}(time, ${name}) VALUES (1, ${value})`);
+    });
+    await node.during(Promise.all(inserts));
+  }
+
+  it("lists series of different types as long as they fit", async () => {
+    const report = await sameOnBoth(async (node) => {
+      await load(node, 345, (i) => ["s", i === 0 ? "true" : "1.5"]);
+      return await node.rows(`SELECT last_value(s) INTO root.t.\${3}(::) FROM root.t.from.*`);
+    });
+    expect(report).toHaveLength(345);
+  });
+
+  it("reads by device if the list turns out not to fit", async () => {
+    await sameOnBoth(async (node) => {
+      await load(node, 330, (i) => ["s".repeat(1000), i === 0 ? "true" : "1.5"]);
+      const select = `SELECT last_value(*) INTO root.t.\${3}(s) FROM root.t.from.* GROUP BY time(1h)`;
+      const { notes } = await node.during(node.session.execute(`CREATE CQ wide BEGIN ${select} END`));
+      await node.sql("DROP CQ wide");
+      expect(notes.filter((note) => note.includes("fail"))).toEqual([]);
+    });
+  });
+
+  it.each([
+    "s INTO root.t.to.::(::) FROM root.t.from.d7, root.t.from.d1*, root.t.from.d2",
+    "* INTO root.t.to.::(::) FROM root.t.from",
+    "s INTO root.t.to.::(::) FROM root.t.from.d7, root.t.from.d1* ALIGN BY DEVICE",
+  ])("reports in the same order: %s", async (text) => {
+    await sameOnBoth(async (node) => {
+      await load(node, 14, () => ["s, u", "1.5, 2.5"]);
+      await node.sql("INSERT INTO root.t.from.d1.t(time, s) VALUES (2, 1.5)");
+      const report = await node.during(node.session.execute(`SELECT ${text}`).then((result) => result.toArray()));
+      return { report: report.map(({ values }) => values.join()), ...(await node.stored()) };
+    });
+  });
+});
+
 describe("a continuous query with more series than it can list", () => {
   it.each([
     ["plain", "max_value(*)", "FILL(previous)"],

@@ -21,14 +21,21 @@ import type { WorkingQuery } from "../queries.ts";
 import { partitionOptions } from "./partitions.ts";
 import { TARGET_BYTES } from "./targets.ts";
 
-/** The query memory that a listed series takes with its target, if it has few points and if it has large blocks. */
-const MIN_LISTED_BYTES = 3 * 1024;
+/** The query memory that a listed series takes with its target: at least, and if it has large blocks. */
+const MIN_LISTED_BYTES = 2 * 1024 + TARGET_BYTES;
 const MAX_LISTED_BYTES = 256 * 1024;
 /** Reading by device gives every device a column for each measurement, so it suits devices that share theirs. */
 const MAX_SHARED_MEASUREMENTS = 1000;
 
-/** Decides from the schema whether a query for which `runsByDevice` is true is read that way. Needs `streamedDevices`. */
-export async function isFleet(query: WorkingQuery, select: SelectStatement): Promise<boolean> {
+/**
+ * Decides from the schema whether a query for which `runsByDevice` is true is read that way. With `keepsOrder`, a list
+ * that may fit is preferred, because only it has the order of the columns. Needs `streamedDevices`.
+ */
+export async function isFleet(
+  query: WorkingQuery,
+  select: SelectStatement,
+  { keepsOrder = false } = {},
+): Promise<boolean> {
   const { maxMemoryBytes } = query.options;
   const paths = readPaths(select);
   if (!paths.some(hasWildcard) && paths.length * MAX_LISTED_BYTES <= maxMemoryBytes) return false;
@@ -38,7 +45,7 @@ export async function isFleet(query: WorkingQuery, select: SelectStatement): Pro
   if (types.size === 0) return false;
   const keepsTypes =
     select.items.every(({ expression }) => hasFixedType(expression)) || types.values().every(({ size }) => size === 1);
-  const isSuitable = select.alignByDevice || (keepsTypes && types.size <= MAX_SHARED_MEASUREMENTS);
+  const isSuitable = select.alignByDevice || (!keepsOrder && keepsTypes && types.size <= MAX_SHARED_MEASUREMENTS);
   if (count === undefined) return isSuitable;
   // With ALIGN BY DEVICE, each device also has targets for the measurements that it lacks.
   const sparseBytes = select.alignByDevice ? types.size * TARGET_BYTES : 0;

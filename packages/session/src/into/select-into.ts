@@ -1,6 +1,7 @@
 import { type ExpiredRows, requireWritable } from "@ringtide/cluster";
 import {
   assert,
+  hasCode,
   isWildcard,
   knows,
   Pacer,
@@ -230,20 +231,20 @@ export class SelectInto {
       const hints = { sql: request.takesHints === true ? request.sql : undefined, isStored: how.isContinuous };
       const open: WorkingQuery["open"] = (read, forms) => query.open(read, { ...forms, ...hints });
       const item = knows(cluster.metaState, "streamedDevices") ? fleetItemOf(statement, answers) : undefined;
-      if (item !== undefined && (await isFleet(query, select))) {
-        // One device with another type must not stop a continuous query, which converts numbers to their targets' types.
-        const keepsTypes = !select.alignByDevice && !how.isContinuous;
-        const run = runOf(query, await openByDevice({ ...query, open }, select, answers, keepsTypes));
-        return await this.#write(run, await this.#outputOfFleet(run, item));
-      }
-      const isKeyed = hasKeyedTargets(select);
-      const options = {
-        ...partitionOptions(select),
-        listsDevices: !isKeyed || hasPlainSets(select),
-        integerSources: statement.asLines?.integerSources,
-      };
-      const run = runOf(query, await open(select, options));
-      return await this.#write(run, isKeyed ? this.#outputOfSets(run) : await this.#outputOfList(run));
+      const writeList = async (): Promise<IntoOutcome> =>
+        await this.#writeListed(runOf(query, await open(select, listOptionsOf(statement))));
+      if (item === undefined) return await writeList();
+      if (!(await isFleet(query, select, { keepsOrder: !how.isContinuous })))
+        try {
+          return await writeList();
+        } catch (error) {
+          // The schema tells neither the size of the blocks nor the length of all paths.
+          if (!hasCode(error, "QUERY_TOO_LARGE") || writer?.hasBegun === true) throw error;
+        }
+      // One device with another type must not stop a continuous query, which converts numbers to their targets' types.
+      const keepsTypes = !select.alignByDevice && !how.isContinuous;
+      const run = runOf(query, await openByDevice({ ...query, open }, select, answers, keepsTypes));
+      return await this.#write(run, await this.#outputOfFleet(run, item));
     };
     const watch = this.#guard.watch(session.principal, select);
     try {
@@ -280,6 +281,15 @@ export class SelectInto {
     if (metaState.policies.find(database)?.policies.some(({ name }) => name === policy) !== true)
       throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `retention policy not found: ${policy}`);
     await data.createStorageGroupFor(device, true);
+  }
+
+  async #writeListed(run: Run): Promise<IntoOutcome> {
+    try {
+      const isKeyed = hasKeyedTargets(run.statement.select);
+      return await this.#write(run, isKeyed ? this.#outputOfSets(run) : await this.#outputOfList(run));
+    } finally {
+      await run.rows.batches[Symbol.asyncIterator]().return?.();
+    }
   }
 
   async #write(run: Run, output: Output): Promise<IntoOutcome> {
@@ -427,6 +437,14 @@ function targetsToWiden([partition, targets]: Piece): readonly Target[] {
     if (type !== DataType.INT64 || !isFloat) return false;
     return exactNumbers(columnAt(rowsOfPartition(partition), place), type).unfit !== undefined;
   });
+}
+
+function listOptionsOf({ select, asLines }: SelectIntoStatement): Parameters<WorkingQuery["open"]>[1] {
+  return {
+    ...partitionOptions(select),
+    listsDevices: !hasKeyedTargets(select) || hasPlainSets(select),
+    integerSources: asLines?.integerSources,
+  };
 }
 
 function announce(run: Run, targets: TargetSummary, sourceCount: number): RangeOf | undefined {

@@ -32,6 +32,8 @@ export class TargetWriter {
   /** Acknowledged points, and the most of any target. */
   writtenPoints = 0;
   maxWritten = 0;
+  /** True once a block was added. */
+  hasBegun = false;
   /** A write is a row batch or has encoded blocks, and is aligned or not. Each combination has an entry. */
   readonly #pending = new Map<number, PendingWrite>();
   #failure: RingtideError | undefined;
@@ -47,6 +49,7 @@ export class TargetWriter {
 
   /** If this starts a write, it returns a promise to await before the next block, which rejects once a write has failed. */
   add(block: TargetBlock): Promise<void> | undefined {
+    this.hasBegun = true;
     if (block.sizeBytes >= SHARED_BYTES) return this.#send([block]);
     const key = 2 * Number("rows" in block) + Number(isAligned([block]));
     const pending = this.#pending.get(key);
