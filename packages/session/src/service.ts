@@ -1,14 +1,15 @@
 import { type ExpiredRows, ROOT_USER, type Written } from "@ringtide/cluster";
 import { Pacer, type RequestId, type Timer } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
-import { type ParsedStatement, parseInTurns, type Statement } from "@ringtide/sql";
+import { type ParsedStatement, parseInTurns, type Statement, type Syntax } from "@ringtide/sql";
 import { Guard } from "./access/guard.ts";
 import { type LogInRequest, LogIns } from "./access/log-ins.ts";
-import type { Need } from "./access/needs.ts";
+import { lists, type Need } from "./access/needs.ts";
 import type { Principal } from "./access/principal.ts";
 import { AccessStatements } from "./access/statements.ts";
 import { bytesOfRows } from "./access/user-limits.ts";
 import { Alerts } from "./alerts/alerts.ts";
+import { namesOrTexts } from "./backquotes.ts";
 import { type ColumnsWritten, type Encoded, type SentRows, writeColumns } from "./column-writes.ts";
 import { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { Runner } from "./continuous/runner.ts";
@@ -28,7 +29,7 @@ import { type Executors, execute } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
 import { TagChanges } from "./tags/tag-changes.ts";
 import { TemplateChanges } from "./templates/changes.ts";
-import { existingSeries } from "./templates/search.ts";
+import { existingSeries, hasSeries } from "./templates/search.ts";
 import { UndoStatements } from "./undo/undo-statements.ts";
 import { WriteGate } from "./write-gate.ts";
 import { Writes } from "./writes.ts";
@@ -229,7 +230,18 @@ export class SessionService {
     return this.#options.cluster.record.formedAtVersion === undefined;
   }
 
-  async parse({ principal, zone, dialect: { syntax } }: Session, sql: string): Promise<Statement> {
+  parse(session: Session, sql: string): Promise<Statement> {
+    const { syntax } = session.dialect;
+    if (!sql.includes("`")) return this.#parse(session, sql, syntax);
+    return namesOrTexts(sql, {
+      parse: (resolvesQuotedNames) =>
+        this.#parse(session, sql, resolvesQuotedNames ? syntax : { ...syntax, resolvesQuotedNames }),
+      hasSeries: (patterns) =>
+        hasSeries(this.#options, patterns, this.#guard.rights.viewOf(session.principal.name, lists(patterns))),
+    });
+  }
+
+  async #parse({ principal, zone }: Session, sql: string, syntax: Syntax): Promise<ParsedStatement> {
     const { precision } = this.#options;
     const options = { precision, zone, syntax, quotesKeywords: this.quotesKeywords };
     const statement: ParsedStatement = await parseInTurns(sql, options, this.#options);

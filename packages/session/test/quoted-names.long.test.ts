@@ -55,6 +55,14 @@ describe("a wildcard within a name", () => {
     expect(await left()).toEqual(["1"]);
   });
 
+  it("drops the databases that its preview counts", async () => {
+    for (const name of ["Site1", '"Site 2"', '"Old Site"'])
+      await at.sql(`INSERT INTO root.${name}.d(time, n) VALUES (1, 1)`);
+    expect(await valuesOf("EXPLAIN DROP DATABASE root.Site*")).toEqual(["2 2 2 true"]);
+    await at.sql("DROP DATABASE root.Site*");
+    expect(await valuesOf("SELECT n FROM root.*Site*.d ALIGN BY DEVICE")).toEqual(['root."Old Site".d 1']);
+  });
+
   it.each(["GRANT USER root PRIVILEGES READ_TIMESERIES ON root.hall.Fan*", "SET TTL TO root.hall.Fan* 1d"])(
     "cannot be stored in a grant or a TTL: %s",
     async (sql) => expect(await refusal(at.sql(sql))).toMatch(/^PATH_INVALID/),
@@ -74,6 +82,9 @@ describe("a name in backquotes", () => {
     ["SELECT CASE `set mode` WHEN `is mode` THEN `t in` ELSE `t out` END FROM root.plant.d", ["5", "3"]],
     ["SELECT count(`is mode` = `set mode`), count(`is mode` = 'c') FROM root.plant.d", ["2 2"]],
     ["SELECT concat(`is mode`, `set mode`) FROM root.plant.d", ["a ba b", "a bc"]],
+    ["SELECT n FROM (SELECT * FROM root.plant.d) WHERE n > `t out`", ["4"]],
+    ["SELECT n FROM (SELECT n, 5 - n AS `the rest` FROM root.plant.d) WHERE n > `the rest`", ["4"]],
+    ["SELECT m FROM (SELECT max(n) AS m, count(n) FROM root.plant.d ALIGN BY DEVICE) WHERE m > `count(n)`", ["4"]],
   ])("is a series: %s", async (sql, expected) => {
     expect(await valuesOf(sql)).toEqual(expected);
   });
@@ -96,6 +107,50 @@ describe("a name in backquotes", () => {
     ["SELECT n > 2 AS `is high`, count(n) FROM root.plant.d GROUP BY `is high`", ["false 1", "true 1"]],
   ])("finds an alias: %s", async (sql, expected) => {
     expect(await valuesOf(sql)).toEqual(expected);
+  });
+});
+
+describe("backquotes around a text that names no series", () => {
+  it.each([
+    ["SELECT n FROM root.plant.d WHERE `set mode` = `a b`", ["1"]],
+    ["SELECT count(n) FROM root.plant.* WHERE `set mode` != `a b` ALIGN BY TAGS()", ["1"]],
+    ["SELECT CASE WHEN n > 2 THEN `too high` ELSE 'ok' END FROM root.plant.d", ["ok", "too high"]],
+    ["SELECT max(n) FROM root.plant.d HAVING first_value(`set mode`) = `a b`", ["4"]],
+    ["SELECT n FROM (SELECT n, `set mode` AS m FROM root.plant.d) WHERE m = `a b`", ["1"]],
+  ])("keep it a text, with a note: %s", async (sql, expected) => {
+    expect(await valuesOf(sql)).toEqual(expected);
+    expect((await execute(sql)).notes.join()).toContain("single quotes");
+  });
+
+  it("do not reveal a series that the user may not read", async () => {
+    await at.sql("CREATE USER bob 'secret'", 'GRANT USER bob PRIVILEGES READ_TIMESERIES ON root.plant.d."is mode"');
+    const bob = await at.connect(at.cluster, { user: "bob", password: "secret" });
+    for (const name of ["`set mode`", "`no mode`"])
+      expect(await bob.rows(`SELECT "is mode" FROM root.plant.d WHERE "is mode" != ${name}`)).toHaveLength(2);
+  });
+
+  it("keep in alerts and continuous queries the meaning that they had at creation", async () => {
+    const alerts = {
+      text: "last_value(state) = `tool change`",
+      held: "duration_if(state = `tool change`) > 0",
+      named: "duration_if(state = `set state`) > 0",
+    };
+    await at.sql(`INSERT INTO root.mill.d(time, n, state, "set state") VALUES (1, 1, 'on', 'off')`);
+    for (const [name, when] of Object.entries(alerts))
+      await at.sql(`CREATE ALERT is_${name} ON root.mill.* WHEN ${when} OVER 1m EVERY 2s NOTIFY ops`);
+    for (const [name, other] of Object.entries({ of_text: "`tool change`", of_series: "`set state`" }))
+      await at.sql(
+        `CREATE CQ ${name} BEGIN SELECT max(n) INTO root.milled.d(${name}) FROM root.mill.d WHERE state = ${other} GROUP BY time(2s) END`,
+      );
+    const now = Math.floor(EPOCH_MS + at.cluster.world.nowMs);
+    await at.sql(
+      `INSERT INTO root.mill.d(time, n, state, "set state", "tool change") VALUES (${now}, 9, 'tool change', 'tool change', 'no')`,
+    );
+    await at.cluster.run(15_000);
+    expect(await valuesOf("SELECT of_text, of_series FROM root.milled.d")).toEqual(["9 9"]);
+    const firing = await valuesOf("SHOW FIRING ALERTS");
+    expect(firing).toEqual(Object.keys(alerts).map(() => expect.stringContaining("root.mill.d")));
+    await at.sql(...Object.keys(alerts).map((name) => `DROP ALERT is_${name}`));
   });
 });
 

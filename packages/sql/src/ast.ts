@@ -573,8 +573,10 @@ export interface ParseOptions {
 
 export type ParsedStatement = Statement & { readonly ambiguity?: Ambiguity };
 
-/** Set if the end of a name in the statement depends on the reading. */
+/** Set if the end or the meaning of a name in the statement depends on the reading. */
 interface Ambiguity {
+  /** Set if the statement was parsed without `resolvesQuotedNames`, because its backquotes name no series. */
+  readonly hasBackquotedTexts?: true;
   /** Tells the user about a guess that may be wrong. */
   readonly note?: string | undefined;
   /** Says why a path may not exist. It is set exactly if the statement differs from its `short` reading. */

@@ -31,6 +31,7 @@ export const quotedNames: UpgradeCase = {
       for (const device of [`Fan${i}`, `"Fan ${i}"`])
         await session.execute(`INSERT INTO root.quoted.${device}(time, a, b, c) VALUES (1, 1, 1, 1)`);
     await session.execute("DELETE FROM root.quoted.Fan*.a");
+    await session.execute('INSERT INTO root.quoted.none(time, "set a") VALUES (1, 1)');
   },
   async whileMixed({ session }) {
     expect((await valuesOf(session, "EXPLAIN DELETE FROM root.quoted.Fan*.b"))[0]).toBe(DEVICES);

@@ -18,6 +18,8 @@ export interface ContinuousOrder {
   readonly created: string;
   /** Without this, `--`, `&&` and spaces beyond ASCII end every unquoted name in `sql`, as they did up to 0.4.0. */
   readonly hasWholeNames?: true;
+  /** Without this, backquotes in `sql` enclose a text wherever one is allowed, as they did up to 0.5.0. */
+  readonly resolvesQuotedNames?: true;
   /** Set if `sql` is InfluxQL: the database to which the query belongs. */
   readonly database?: string;
 }
@@ -97,6 +99,7 @@ function readOrder({
   user,
   created,
   hasWholeNames,
+  resolvesQuotedNames,
   database,
 }: CommandFields): ContinuousOrder | undefined {
   const isOrder = isText(name) && isText(sql) && isText(dialect) && isText(zone) && isText(user) && isTicks(created);
@@ -109,6 +112,7 @@ function readOrder({
         user,
         created,
         ...(hasWholeNames === true && { hasWholeNames }),
+        ...(resolvesQuotedNames === true && { resolvesQuotedNames }),
         ...(isText(database) && { database }),
       }
     : undefined;

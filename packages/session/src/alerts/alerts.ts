@@ -8,7 +8,7 @@ import {
 } from "@ringtide/cluster";
 import { asRingtideError, listed, msOfTicks, Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { formatTimestamp, needsQuotedNames, newerLocfAggregateOf } from "@ringtide/sql";
+import { formatTimestamp, needsQuotedNames, newerLocfAggregateOf, type ParsedStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import { on, type StatementOf } from "../access/needs.ts";
 import { maySee, requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
@@ -50,7 +50,7 @@ export class Alerts {
   async create(
     session: Session,
     id: RequestId | undefined,
-    statement: StatementOf<"createAlert">,
+    statement: ParsedStatement & StatementOf<"createAlert">,
     request: StatementRequest,
   ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
     const { cluster, precision } = this.#options;
@@ -65,8 +65,9 @@ export class Alerts {
     if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
     const ofLocf = newerLocfAggregateOf(statement);
     if (ofLocf !== undefined) await requireFeature(cluster, "heldGaps", `an alert can use ${ofLocf} of locf`);
-    if (needsQuotedNames(sql, { precision, zone }))
-      await requireFeature(cluster, "quotedNames", "alerts can use quoted names in this way");
+    const resolvesQuotedNames =
+      statement.ambiguity?.hasBackquotedTexts !== true && needsQuotedNames(sql, { precision, zone });
+    if (resolvesQuotedNames) await requireFeature(cluster, "quotedNames", "alerts can use quoted names in this way");
     await requireAgreedMs(this.#options);
     const notes = await checkNewRule(this.#options, this.#parts, rule, session, request);
     const warnings = await this.#checkReceiver(session, receiver);
@@ -77,6 +78,7 @@ export class Alerts {
       zone,
       user: principal.name,
       created: String(cluster.time.nowTicks()),
+      ...(resolvesQuotedNames && { resolvesQuotedNames }),
     };
     const salt = saltOf(principal.credential ?? "");
     const { affected } = await cluster.coordinator.writeMeta(id, {

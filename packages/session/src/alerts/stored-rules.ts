@@ -36,9 +36,10 @@ export class StoredRules {
     return parsed;
   }
 
-  #parse({ sql, zone }: ContinuousOrder): Rule | RingtideError {
+  #parse({ sql, zone, resolvesQuotedNames }: ContinuousOrder): Rule | RingtideError {
     try {
-      const statement = parse(sql, { precision: this.#precision, zone, syntax: DIALECTS.ringtide.syntax });
+      const syntax = { ...DIALECTS.ringtide.syntax, resolvesQuotedNames: resolvesQuotedNames === true };
+      const statement = parse(sql, { precision: this.#precision, zone, syntax });
       assert(statement.kind === "createAlert", "the text of an alert rule is a CREATE ALERT statement");
       return new Rule(statement, sql);
     } catch (error) {

@@ -17,14 +17,7 @@ import {
   saltOf,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import {
-  fixedTargets,
-  hasKeyedTargets,
-  hasPlainSets,
-  levelsOf,
-  needsQuotedNames,
-  type ParsedStatement,
-} from "@ringtide/sql";
+import { fixedTargets, hasKeyedTargets, hasPlainSets, levelsOf, type ParsedStatement } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { lists, on } from "../access/needs.ts";
 import { namedTwice } from "../into/targets.ts";
@@ -80,6 +73,8 @@ export class ContinuousQueries {
     const nowMs = await requireAgreedMs(this.#options);
     const { principal, dialect, zone } = session;
     const created = String(cluster.time.nowTicks());
+    const resolvesQuotedNames =
+      ambiguity?.hasBackquotedTexts !== true && this.#parts.definitions.needsQuotedNames(sql, zone, dialect);
     const order = {
       name,
       sql,
@@ -88,6 +83,7 @@ export class ContinuousQueries {
       user: principal.name,
       created,
       ...(hasWholeNames && { hasWholeNames }),
+      ...(resolvesQuotedNames && { resolvesQuotedNames }),
     };
     const definition = this.#parts.definitions.of(order);
     if (definition instanceof RingtideError) throw definition;
@@ -100,7 +96,7 @@ export class ContinuousQueries {
       await requireFeature(cluster, "keyedTargets", "continuous queries can store such groups and subqueries");
     if (this.#parts.definitions.needsLocalTime(order, dialect))
       await requireFeature(cluster, "localTime", "continuous queries can use local time and INTERVAL");
-    if (needsQuotedNames(sql, { precision: this.#options.precision, zone, syntax: dialect.syntax }))
+    if (resolvesQuotedNames)
       await requireFeature(cluster, "quotedNames", "continuous queries can use quoted names in this way");
     const paths = () => [...definition.reads, ...definition.writes].map((nodes) => nodes.join("."));
     requireKnownNames(cluster.metaState.clusterVersion, paths);

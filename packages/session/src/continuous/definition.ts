@@ -1,7 +1,13 @@
 import type { ContinuousOrder } from "@ringtide/cluster";
 import { asRingtideError, assert, RingtideError, splitPath } from "@ringtide/common";
 import type { Duration } from "@ringtide/sql";
-import { type CreateContinuousQueryStatement, type ParseOptions, parse, resultWindowsOf } from "@ringtide/sql";
+import {
+  type CreateContinuousQueryStatement,
+  needsQuotedNames,
+  type ParseOptions,
+  parse,
+  resultWindowsOf,
+} from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 import { DIALECTS } from "../dialects/index.ts";
 import type { Pattern } from "../into/paths.ts";
@@ -75,6 +81,10 @@ export class Definitions {
     }
   }
 
+  needsQuotedNames(sql: string, zone: string, { syntax }: Dialect): boolean {
+    return needsQuotedNames(sql, { ...this.#options, zone, syntax });
+  }
+
   #translate({ sql, created }: ContinuousOrder): TranslatedDefinition {
     assert(this.#translator !== undefined, "the node has a translator for InfluxQL");
     const translated = this.#translator(sql);
@@ -104,7 +114,8 @@ export class Definitions {
   #read({ sql, zone, created, ...order }: ContinuousOrder): SqlDefinition {
     const dialect = Object.values(DIALECTS).find(({ name }) => name === order.dialect);
     assert(dialect !== undefined, `${order.dialect} is a dialect`);
-    const options = { ...this.#options, zone, syntax: dialect.syntax };
+    const syntax = { ...dialect.syntax, resolvesQuotedNames: order.resolvesQuotedNames === true };
+    const options = { ...this.#options, zone, syntax };
     const statement = parse(sql, order.hasWholeNames === true ? options : { ...options, reading: "short" });
     assert(statement.kind === "createContinuousQuery", "the text of a continuous query is a CREATE statement");
     const schedule = new Schedule(statement, BigInt(created), options);

@@ -1,7 +1,15 @@
 import type { ClusterFront } from "@ringtide/cluster";
-import { Deadline, isPrefixPath, RingtideError } from "@ringtide/common";
-import { executeQuery, findNamedSeries, type QueryStatement } from "@ringtide/query";
+import { Deadline, isPrefixPath, knows, RingtideError } from "@ringtide/common";
+import {
+  executeQuery,
+  findMeasurements,
+  findNamedSeries,
+  type QueryCluster,
+  type QueryOptions,
+  type QueryStatement,
+} from "@ringtide/query";
 import { type ColumnBatch, type Typed, valuesIn } from "@ringtide/tsfile";
+import type { View } from "../access/view.ts";
 import type { SessionServiceOptions } from "../options.ts";
 
 export type SearchOptions = Pick<
@@ -74,17 +82,33 @@ export async function* rowsFound(
 }
 
 /** Returns the types of the exact paths that name a series or an alias. Asks the leaders, ignoring privileges. */
-export async function existingSeries(
+export function existingSeries(search: SearchOptions, paths: readonly string[]): Promise<ReadonlyMap<string, Typed>> {
+  return askLeaders(search, undefined, (cluster, options) => findNamedSeries(paths, cluster, options));
+}
+
+/** True if one of the patterns matches a visible series. Always false in a cluster without `streamedDevices`. */
+export async function hasSeries(
+  search: SearchOptions,
+  patterns: readonly string[],
+  visible: View | undefined,
+): Promise<boolean> {
+  if (!knows(search.cluster.metaState, "streamedDevices")) return false;
+  const found = await askLeaders(search, visible, (cluster, options) => findMeasurements(patterns, cluster, options));
+  return found.size > 0;
+}
+
+async function askLeaders<T>(
   { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
-  paths: readonly string[],
-): Promise<ReadonlyMap<string, Typed>> {
+  visible: View | undefined,
+  ask: (cluster: QueryCluster, options: QueryOptions) => Promise<T>,
+): Promise<T> {
   const deadline = new Deadline(clock, queryTimeoutMs);
   const abort = new AbortController();
   const { signal } = abort;
-  const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible: undefined } as const;
+  const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible } as const;
   const options = { now: cluster.time.nowTicks(), maxMemoryBytes, deadline, signal, precision, zone: "UTC" };
   try {
-    return await cluster.data.read(how, (view) => findNamedSeries(paths, view, options));
+    return await cluster.data.read(how, (view) => ask(view, options));
   } finally {
     abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended"));
   }
