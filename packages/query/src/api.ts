@@ -130,7 +130,7 @@ export interface ResultSet {
   readonly notes?: readonly string[];
   /** Further notes, about the points that the query has read. Call it after the last batch that is needed. */
   readonly finalNotes?: () => readonly string[];
-  /** After the last row: times before the range from which `consumption` depends on readings within it. Only replicas report them. */
+  /** After the last row: times before the range from which `consumption` depends on readings within it. */
   readonly revisedFrom?: () => readonly bigint[];
   readonly operation: "QUERY" | "AGGREGATION" | "GROUPBYTIME" | "GROUP_BY_FILL" | "FILL" | "LAST" | "SHOW";
   /** Set only with `takesPoints`. The single batch then holds the points for these names; see `lastRowsOf`. */

@@ -206,3 +206,78 @@ it.each([
       expect((await ask(cluster, notes.split(", write: ")[1] ?? "")).values[0]).toBeCloseTo(truth);
   }
 });
+
+it("the note lists the ignored readings of a reference meter with its own options", async () => {
+  const meters = [
+    [1, 2, 3],
+    [8120, 0, 8121],
+  ].map((values, at) =>
+    seriesOf(
+      at,
+      values.map((value, time) => ({ time, value })),
+      -5n,
+    ),
+  );
+  const cluster = TestCluster.naive(meters, [PLANT]);
+  cluster.clusterVersion = 6;
+  const share = `consumption(kwh, 1ms) / consumption(${PLANT}.a.m0001.kwh)`;
+  const { notes } = await ask(cluster, `SELECT ${share} FROM ${PLANT}.a.m0000 ALIGN BY DEVICE`);
+  expect((await ask(cluster, notes.split(", write: ")[1] ?? "")).values).toEqual(["dip"]);
+});
+
+function counting(from: number, readings: number, step = 10): number[] {
+  return Array.from({ length: readings }, (_, at) => from + at * step);
+}
+
+it.each([
+  { name: "the end of the data within a dip", values: [...counting(8000, 40), 0, 4000], step: "0 to 4000" },
+  { name: "the start of the data within a dip", values: [0, 0, ...counting(8000, 40)], step: "0 to 8000" },
+  { name: "a spike that has not ended", values: [...counting(500, 40), 5000], step: "890 to 5000" },
+  {
+    name: "a replacement after idle time",
+    values: [...counting(500, 40, 1), ...counting(540, 900, 0), ...counting(8000, 40, 1)],
+    step: "540 to 8000",
+  },
+  {
+    name: "a jump by a small part of the reading",
+    values: [...counting(2e7, 200), ...counting(2.05e7, 200)],
+    step: "20001990 to 20500000",
+  },
+  { name: "a machine that starts", values: [...counting(100, 40, 0.01), ...counting(150, 40, 50)] },
+  { name: "a bridged outage", values: [...counting(500, 40), ...counting(0, 500, 0), ...counting(5900, 40)] },
+])("$name gets a warning if a doubtful step counts", async ({ values, step }) => {
+  for (const batchRows of [1, 40, 700])
+    for (const isHere of [false, true]) {
+      const cluster = clusterOf(values, batchRows);
+      cluster.computesHere = isHere;
+      const { notes } = await ask(cluster, `SELECT consumption(kwh) FROM ${PLANT}.a.*`);
+      expect(/warning: .* goes from (\d+ to \d+)/.exec(notes)?.[1]).toBe(step);
+      const allowed = await ask(cluster, `SELECT consumption(kwh, 'maxRate'='1e6/ms') FROM ${PLANT}.a.*`);
+      expect(allowed.notes).not.toContain("warning");
+    }
+});
+
+it("does not buffer the rows of other series between a meter's last reading and the range", async () => {
+  const readingsOf = (values: readonly number[]): Readings => values.map((value, time) => ({ time, value }));
+  const dense = { ...seriesOf(0, readingsOf(counting(1, 50_000, 0)), -50_000n), measurement: "mode" };
+  const cluster = TestCluster.naive([seriesOf(0, readingsOf(counting(8000, 20)), -50_000n), dense], [PLANT], 500);
+  cluster.clusterVersion = 6;
+  cluster.maxMemoryBytes = 1 << 20;
+  const sql = `SELECT mode, consumption(kwh) FROM ${dense.device} WHERE time >= -100 AND time < 0 GROUP BY mode`;
+  expect((await ask(cluster, sql)).values).toEqual([0]);
+});
+
+it.each([false, true])("finds the longest silence among many meters (on the coordinator: %s)", async (isHere) => {
+  const series = counting(1000, 1100, 1).map((number) => {
+    const readings = [number === 2099 ? -5000 : -20, -5].map((time, at) => ({ time, value: 100 + at }));
+    return { ...seriesOf(0, readings), measurement: `kwh${number}` };
+  });
+  const cluster = TestCluster.naive(series, [PLANT]);
+  cluster.clusterVersion = 6;
+  cluster.computesHere = isHere;
+  const result = await cluster.query(`SELECT consumption(*) FROM ${PLANT}.a.* WHERE time >= -10 AND time < 0`);
+  await collect(result);
+  const earliest = Math.min(...(result.revisedFrom?.() ?? []).map(Number));
+  expect(earliest).toBeLessThanOrEqual(-5000);
+  expect(earliest).toBeGreaterThan(-5500);
+});

@@ -46,7 +46,7 @@ export function withReferences(expression: Expression, isByTags: boolean, needsL
   const combinesRows = (isAggregate(name) && !isGroupKey(expression)) || isChoice(name);
   const readsPoints = combinesRows && seriesIn(expression).every(isFullPath);
   if (readsPoints && isByTags) checkCopies(expression);
-  const holds = name === "locf" || entryOf(name).reads !== undefined;
+  const holds = entryOf(name).kind === "held" || entryOf(name).reads !== undefined;
   return {
     ...expression,
     inputs: inputs.map((input) => withReferences(input, isByTags, needsLocf && !holds && !readsPoints)),

@@ -3,6 +3,7 @@
 import { RingtideError, splitSeries } from "@ringtide/common";
 import { columnAt, concatBatches, type SeriesType } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
+import { isMeter } from "../held-model.ts";
 import type { HoldStep, Rows, RowsPlan } from "../model.ts";
 import { joinReference, type ReferencePoints } from "../operators/held/reference-join.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
@@ -18,7 +19,12 @@ export async function addReferences(input: Rows, step: HoldStep, run: QueryRun, 
   const { paths, isSampled } = step.references;
   let rows = input;
   for (const path of paths) {
-    const { type, eras } = await readReference(path, step, run, readGroups);
+    // The reference is the only item of its own request, and a meter needs its readings around the range.
+    const meter = rows.columns
+      .filter(({ key }) => key === path)
+      .map(({ item }) => step.holdings[item])
+      .find(isMeter);
+    const { type, eras } = await readReference(path, { ...step, holdings: [meter] }, run, readGroups);
     const places = rows.columns.flatMap(({ key }, at) => (key === path ? [at] : []));
     const source = splitSeries(path).measurement;
     const columns = rows.columns.map((column) =>

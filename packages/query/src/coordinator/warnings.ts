@@ -5,11 +5,11 @@
 
 import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
-import { DOUBTFUL_RESET, METER_DEFECT } from "../operators/meters/reports.ts";
+import { DOUBTFUL_RESET, DOUBTFUL_STEP, METER_DEFECT } from "../operators/meters/reports.ts";
 import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
 import { hintOnEndedHistory, hintOnLocfOfRows, hintOnSubqueryColumns } from "./held-hints.ts";
 import type { CheckedSelect, FindingSummary } from "./hint-probes.ts";
-import { hintOnResets, noteOnDefects } from "./meter-notes.ts";
+import { hintOnResets, noteOnDefects, warningOnSteps } from "./meter-notes.ts";
 import { hintOnQuotedText } from "./quoted-names.ts";
 import type { QueryRun } from "./reply.ts";
 
@@ -38,6 +38,7 @@ export async function checkStatement(checked: CheckedSelect): Promise<readonly s
 
 /** The note for each kind of finding. One that starts with "hint: " goes only to callers that accept hints. */
 const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string | undefined>> = {
+  [DOUBTFUL_STEP]: warningOnSteps,
   [METER_DEFECT]: noteOnDefects,
   [DOUBTFUL_RESET]: hintOnResets,
   [LONG_RUN]: (summary) => `hint: ${hintOnRuns(summary)}`,

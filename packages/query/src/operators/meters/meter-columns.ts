@@ -52,6 +52,15 @@ class MeterSpans implements MeterSink {
     else this.#reports.addDefect(0, defect, first, last, count);
   }
 
+  doubtfulStep(start: number, end: number, before: number, after: number): void {
+    if (!this.#listsDefects) this.#reports.addDoubtfulStep(0, start, end, before, after);
+  }
+
+  finish(): void {
+    this.meter.finish();
+    this.#reports.addRevision(this.meter.revisedFrom);
+  }
+
   amountIn(from: number, to: number): number {
     const spans = this.#spans;
     let sum = 0;
@@ -200,7 +209,7 @@ export class MeterColumns {
   }
 
   #finishPartition(): void {
-    for (const { meter } of this.#current?.spans ?? []) meter.finish();
+    for (const spans of this.#current?.spans ?? []) spans.finish();
   }
 
   *#release(): Generator<PartitionedBatch> {
@@ -216,6 +225,8 @@ export class MeterColumns {
   #isDecided({ batch, partitions }: WaitingBatch): boolean {
     if (startOf(batch, batch.partitions.length - 1) === batch.rows) return true;
     const time = (batch.times.offsets[batch.rows - 1] as number) + Number(batch.times.base - this.#base);
+    // Rows before the range need no amounts, and a meter that has stopped would keep all of them waiting.
+    if (time < Number(this.#range.from - this.#base)) return true;
     return (partitions.at(-1) as PartitionMeters).spans.every(({ meter }) => meter.decidedUntil >= time);
   }
 }

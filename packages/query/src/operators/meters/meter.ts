@@ -5,6 +5,7 @@
 
 import type { Holding } from "@ringtide/sql";
 import { lowerBound } from "@ringtide/tsfile";
+import { DOUBTFUL_IF_ORDINARY, isDoubtfulStep, stepTo } from "./doubtful-steps.ts";
 import { isOrdinaryStep, Levels, NEIGHBORS, type PackedLevels, REACH, type Readings, STEADY_STEPS } from "./levels.ts";
 import { ACCEPTED, DROP, GAP, INVALID, JUMP, MeterRules } from "./rules.ts";
 
@@ -16,6 +17,8 @@ export interface MeterSink {
   step(start: number, end: number, amount: number): void;
   /** `count` readings in [first, last] have a defect, which is a position in DEFECTS. */
   defect(defect: number, first: number, last: number, count: number): void;
+  /** The step in [start, end) between two readings counts, although it may be a defect. */
+  doubtfulStep(start: number, end: number, before: number, after: number): void;
 }
 
 const CHUNK_ROWS = 1024;
@@ -147,10 +150,12 @@ export class Meter {
       const amount = (values[to] as number) - (values[from] as number);
       this.#noteRevision(from, to, to);
       if (hasLimits && this.#rejects(from, to, amount)) continue;
+      this.#checkSize(from, to, amount);
       const boundary = this.#sink.boundaryAfter(lasts[from] as number);
       while (to < until && (firsts[to + 1] as number) < boundary) {
-        if (hasLimits && this.#defectOf(to, to + 1, (values[to + 1] as number) - (values[to] as number)) !== ACCEPTED)
-          break;
+        const next = stepTo(LEVELS, to + 1);
+        if (next > DOUBTFUL_IF_ORDINARY * stepTo(LEVELS, to)) break;
+        if (hasLimits && this.#defectOf(to, to + 1, next) !== ACCEPTED) break;
         to++;
       }
       this.#sink.step(lasts[from] as number, firsts[to] as number, (values[to] as number) - (values[from] as number));
@@ -181,8 +186,23 @@ export class Meter {
     const amount = difference < 0 ? RULES.amountOfDecrease(from, to, this.#holding) : difference;
     if (Number.isNaN(amount)) this.#reject(to, DROP);
     else if (difference > 0 && this.#holding.maxRate === undefined && RULES.isJump(from, to)) this.#reject(to, JUMP);
-    else if (amount > 0 && !this.#rejects(from, to, amount))
+    else if (amount > 0 && !this.#rejects(from, to, amount)) {
+      this.#checkSize(from, to, amount);
       this.#sink.step(LEVELS.lasts[from] as number, LEVELS.firsts[to] as number, amount);
+    }
+  }
+
+  /** Reports a doubtful step, unless `maxRate` explains it without the idle time before it. */
+  #checkSize(from: number, to: number, amount: number): void {
+    const { firsts, lasts, values } = LEVELS;
+    const { maxRate = 0 } = this.#holding;
+    if (amount > maxRate * LEVELS.gap(from, to) && isDoubtfulStep(LEVELS, from, to, amount))
+      this.#sink.doubtfulStep(
+        lasts[from] as number,
+        firsts[to] as number,
+        values[from] as number,
+        values[to] as number,
+      );
   }
 
   /** Checks a step against the options. */
@@ -219,12 +239,15 @@ export class Meter {
   }
 }
 
-/** Like `nextUnusualStep`, for readings that continue LEVELS. */
+/** Like `nextUnusualStep`, for readings that continue LEVELS. It also stops at a step that may be doubtful. */
 function nextUnusualRow(values: Float64Array, from: number, to: number): number {
   let row = from;
+  let step = stepTo(LEVELS, LEVELS.length - 1);
   for (let previous = LEVELS.values[LEVELS.length - 1] as number; row < to; row++) {
     const value = values[row] as number;
-    if (!isOrdinaryStep(previous, value) && value !== previous) break;
+    if (value === previous) continue;
+    if (!isOrdinaryStep(previous, value) || value - previous > DOUBTFUL_IF_ORDINARY * step) break;
+    step = value - previous;
     previous = value;
   }
   return row;

@@ -1,14 +1,21 @@
 /* What counters and meters report for the notes of a result. */
 
 import type { TimeRange } from "@ringtide/engine";
+import { MIN_TIME } from "@ringtide/tsfile";
 import type { Finding, Findings } from "../../findings.ts";
+import { later } from "../../ranges.ts";
 
 /** Its values are a position in DEFECTS, and the number of readings. */
 export const METER_DEFECT = "meter defect";
-/** Its time is the earliest one whose consumption depends on readings within the query's range. It has no note. */
+/** Its values are the readings before and after a step that counts. */
+export const DOUBTFUL_STEP = "doubtful step";
+/** No consumption before its time depends on readings within the query's range. It has no series and no note. */
 export const METER_REVISION = "meter revision";
 /** Its values are the reading before a decrease, and the next one. */
 export const DOUBTFUL_RESET = "doubtful reset";
+
+/** With 64 bits of time, this gives fewer than MAX_FINDINGS different revisions. */
+const REVISIONS_PER_DOUBLING = 12;
 
 /** One column of several devices, each of which has a slot. */
 export interface ReportedSeries {
@@ -35,8 +42,17 @@ export class MeterReports {
       this.#add(METER_DEFECT, slot, first, [defect, count]);
   }
 
-  addRevision(slot: number, time: number): void {
-    if (time < this.start) this.#add(METER_REVISION, slot, time, []);
+  addDoubtfulStep(slot: number, start: number, end: number, before: number, after: number): void {
+    if (end > this.start && start < this.end && this.#series.findings.hasRoomFor(DOUBTFUL_STEP))
+      this.#add(DOUBTFUL_STEP, slot, end, [before, after]);
+  }
+
+  /** Rounds the time down, so that meters share findings and the earliest one is never dropped. */
+  addRevision(from: number): void {
+    if (from >= this.start) return;
+    const exponent = Math.ceil(REVISIONS_PER_DOUBLING * Math.log2(this.start - from)) / REVISIONS_PER_DOUBLING;
+    const time = later(MIN_TIME, this.#base + BigInt(this.start - Math.ceil(2 ** exponent)));
+    this.#series.findings.add({ kind: METER_REVISION, device: "", measurement: "", time, values: [] });
   }
 
   #add(kind: string, slot: number, time: number, values: readonly number[]): void {

@@ -117,7 +117,6 @@ export class MeterSums implements MeterSink {
   *finish(after: MeteredDevices["before"]): Generator<ScanBatch> {
     const maxPieces = rowsPerBatch(this.#types.length);
     let revisedFrom = NEVER;
-    let revisedSlot = 0;
     for (let slot = 0; slot < this.#meters.length; slot++) {
       const levels = after(this.#of.devices[slot] as number);
       // The pass has left this device to the next one, so some of its readings may be missing.
@@ -125,13 +124,10 @@ export class MeterSums implements MeterSink {
       const meter = this.#select(slot);
       meter.finish(levels);
       this.#cover(this.#end, this.#end);
-      if (meter.revisedFrom < revisedFrom) {
-        revisedFrom = meter.revisedFrom;
-        revisedSlot = slot;
-      }
+      revisedFrom = Math.min(revisedFrom, meter.revisedFrom);
       if (this.#pieces.length > PIECE * maxPieces) yield* this.#rows();
     }
-    this.#reports.addRevision(revisedSlot, revisedFrom);
+    this.#reports.addRevision(revisedFrom);
     yield* this.#rows();
   }
 
@@ -157,6 +153,10 @@ export class MeterSums implements MeterSink {
 
   defect(defect: number, first: number, last: number, count: number): void {
     this.#reports.addDefect(this.#slot, defect, first, last, count);
+  }
+
+  doubtfulStep(start: number, end: number, before: number, after: number): void {
+    this.#reports.addDoubtfulStep(this.#slot, start, end, before, after);
   }
 
   #select(slot: number): Meter {
