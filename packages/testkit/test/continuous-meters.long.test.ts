@@ -54,3 +54,85 @@ it("continuous queries end up with the true consumption, although readings come 
     expect(Math.abs(Number(totals[number]) / Number(readings.at(-1)?.truth) - 1)).toBeLessThan(0.01);
   expect((await rows("SHOW CONTINUOUS QUERIES")).join()).toContain("consumption ignored");
 });
+
+async function hall(nodes = 1) {
+  const at = await backingUp({ nodes });
+  const runUntil = (second: number) => at.cluster.run(START_MS + second * 1000 - EPOCH_MS - at.cluster.world.nowMs);
+  return {
+    ...at,
+    runUntil,
+    /** Waits until a second, and writes a reading at it. */
+    read: async (second: number, value: number, device = "root.hall.m") => {
+      await runUntil(second);
+      await at.sql(`INSERT INTO ${device}(time, kwh) VALUES (${START_MS + second * 1000}, ${value})`);
+    },
+    total: async () => Number(await at.rows("SELECT sum(kwh) FROM root.out.m")),
+    shown: async () => (await at.rows("SHOW CONTINUOUS QUERIES")).join(),
+  };
+}
+
+const BODY = "SELECT consumption(kwh) INTO root.out.m(kwh) FROM root.hall.m GROUP BY time(1s)";
+
+it("reports a spike that only a rewrite recognizes, which is no problem for doctor", async () => {
+  const { sql, read, runUntil, total, shown, problems } = await hall();
+  const earlierProblems = await problems();
+  await read(0, 8120);
+  await sql(`CREATE CQ q BEGIN ${BODY} END`);
+  await read(4, 99_999);
+  await read(8, 8128);
+  await runUntil(11);
+  expect(await total()).toBeCloseTo(8);
+  expect(await shown()).toContain("spike: 1");
+  expect(await problems()).toEqual(earlierProblems);
+});
+
+it("rewrites the windows of a reference meter", async () => {
+  const { sql, read, runUntil, total } = await hall();
+  await read(-1, 5);
+  await read(0, 8120, "root.site.main");
+  const select = "SELECT consumption(root.site.main.kwh) + count(kwh) INTO root.out.m(kwh) FROM root.hall.m";
+  await sql(`CREATE CQ q BEGIN ${select} GROUP BY time(1s) ALIGN BY DEVICE END`);
+  await read(8, 8128, "root.site.main");
+  await runUntil(11);
+  expect(await total()).toBeCloseTo(8);
+});
+
+it.each(["", "RESAMPLE FOR 15s"])(
+  "says if the TTL prevents a rewrite, and keeps earlier results: %s",
+  async (range) => {
+    const { sql, read, runUntil, total, shown } = await hall();
+    await read(0, 8000);
+    await sql("SET TTL TO root.hall 20000", `CREATE CQ q ${range} BEGIN ${BODY} END`);
+    for (let second = 3; second <= 21; second += 3) await read(second, 8000 + second);
+    await runUntil(24);
+    expect(await total()).toBeCloseTo(21);
+    expect(await shown()).not.toContain("TTL");
+    await read(37, 8037);
+    await runUntil(40);
+    // Of the last step, only the seconds in the newer half of the TTL count.
+    expect(Math.round(await total()) - 21).toBeOneOf([8, 9]);
+    expect(await shown()).toMatch(/the windows from .* may lack consumption.*TTL/);
+  },
+);
+
+it("another node completes a rewrite, and says which windows are too far back", async () => {
+  const { cluster, sql, read, runUntil, total, shown, confirmTime } = await hall(3);
+  await read(0, 1_000_000);
+  await sql(`CREATE CQ q TIMEOUT POLICY DISCARD BEGIN ${BODY} END`);
+  await runUntil(3);
+  for (const node of cluster.nodes) node.kill();
+  await runUntil(10_470);
+  await cluster.form();
+  await confirmTime();
+  await runUntil(10_499);
+  const runner = Number(/ active (\d+) /.exec(await shown())?.[1]);
+  await read(10_500, 1_010_500);
+  await runUntil(10_501);
+  for (let polls = 0; polls < 100 && (await total()) === 0; polls++) await cluster.run(20);
+  expect(await total()).toSatisfy((sum: number) => sum > 0 && sum < 9000);
+  cluster.nodes.find(({ node }) => node?.cluster.self === runner)?.kill();
+  await runUntil(10_580);
+  expect(await shown()).not.toContain(` active ${runner} `);
+  expect(await total()).toSatisfy((sum: number) => Math.abs(sum - 10_000) < 5);
+  expect(await shown()).toContain("more than 10000 runs");
+});

@@ -65,9 +65,11 @@ export class QueryRuns implements JobKind {
     }
     const range = this.#parts.chains.rangeOf(definition, border);
     const run = { assignment, definition, border, range, isEarly };
-    const unrevised = await reviseEarlierWindows(this.#options, this.#parts, run);
+    const revision = await reviseEarlierWindows(this.#options, this.#parts, run);
     const outcome = await computeRun(this.#options, this.#parts, run);
-    const warning = [unrevised, outcome.warning].filter((text) => text !== undefined).join("; ");
+    const warning = [revision.omitted, outcome.warning ?? revision.warning]
+      .filter((text) => text !== undefined)
+      .join("; ");
     assignment.done(border, schedule, warning === "" ? outcome : { ...outcome, warning });
   }
 

@@ -6,6 +6,7 @@
 import { hasCode, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import {
+  type Call,
   callOf,
   expressionsOf,
   formatTimestamp,
@@ -31,35 +32,80 @@ const RUNS_PER_STATEMENT = 64n;
 
 type RevisionParts = RunParts & { readonly chains: Chains };
 
-/** Rewrites the windows before a run that its readings affect. Returns a warning if some are too far back. */
+interface Revision {
+  /** Says which windows could not be rewritten. */
+  readonly omitted?: string | undefined;
+  /** The first warning about the rewritten windows, such as a spike that has only now been recognized. */
+  readonly warning?: string | undefined;
+}
+
+/** Rewrites the windows before a run that its readings affect. */
 export async function reviseEarlierWindows(
   options: SessionServiceOptions,
   parts: RevisionParts,
   run: Run,
-): Promise<string | undefined> {
+): Promise<Revision> {
+  if (run.definition.inexactness !== undefined) return {};
+  const discarded = firstDiscardedRange(options, run);
+  const resumed = discarded && (await reviseBefore(options, parts, { ...run, range: discarded }));
+  const own = await reviseBefore(options, parts, run);
+  return { omitted: resumed?.omitted ?? own.omitted, warning: resumed?.warning ?? own.warning };
+}
+
+/** DISCARD also drops a run that has failed during its rewrite. The saved progress may be slightly behind that run. */
+function firstDiscardedRange({ precision }: SessionServiceOptions, run: Run): RunRange | undefined {
+  const { schedule, timing } = run.definition;
+  const { last } = run.assignment;
+  if (!timing.discards || last === undefined) return undefined;
+  const start = schedule.rangeOf(last).end;
+  const end = earlier(run.range.start, schedule.rangeOf(schedule.after(last)).end + ticksOf(MAX_DELAY_MS, precision));
+  return start < end ? { start, end } : undefined;
+}
+
+async function reviseBefore(options: SessionServiceOptions, parts: RevisionParts, run: Run): Promise<Revision> {
   const { assignment, definition, range } = run;
-  const { schedule, timing, inexactness } = definition;
-  if (inexactness !== undefined) return undefined;
+  const { schedule, timing } = definition;
   const revised = await revisedFrom(options, parts, run);
-  if (revised === undefined) return undefined;
+  if (revised === undefined) return {};
   const wanted = later(revised, schedule.rangeOf(schedule.first).start);
   const every = roughTicks(timing.every, options.precision);
   const first = later(wanted, range.start - MAX_RUNS * every);
+  let warning: string | undefined;
+  let keptBefore: bigint | undefined;
   for (let start = first, length = RUNS_PER_STATEMENT * every; start < range.start; ) {
     const end = earlier(start + length, range.start);
     try {
-      await computeRun(options, parts, { ...run, range: { start, end } });
+      const outcome = await computeRun(options, parts, { ...run, range: { start, end } });
+      warning ??= outcome.warning;
+      keptBefore = outcome.keptBefore ?? keptBefore;
       start = end;
     } catch (error) {
       if (length === every || !hasCode(error, "QUERY_TOO_LARGE", "QUERY_TIMEOUT")) throw error;
       length = every;
     }
   }
-  if (first === wanted) return undefined;
-  const [from, to] = [wanted, first].map((time) =>
-    formatTimestamp(time, options.precision, assignment.query.order.zone),
-  );
-  return `the windows from ${from} to ${to} lack the consumption of a meter that was silent for more than ${MAX_RUNS} runs: compute them again with SELECT INTO`;
+  const shown = (time: bigint): string => formatTimestamp(time, options.precision, assignment.query.order.zone);
+  if (keptBefore !== undefined && (await newReadingsAffect(options, parts, run, keptBefore))) {
+    const omitted = `the windows from ${shown(wanted)} to ${shown(keptBefore)} may lack consumption, because they are older than half the TTL of their source: raise the TTL, and use SELECT INTO for those whose readings still exist`;
+    return { omitted, warning };
+  }
+  if (first === wanted) return { warning };
+  const omitted = `the windows from ${shown(wanted)} to ${shown(first)} may lack the consumption of a meter that was silent for more than ${MAX_RUNS} runs: compute them again with SELECT INTO`;
+  return { omitted, warning };
+}
+
+/** A long FOR reaches windows that are too old to rewrite, but earlier runs have usually completed them. */
+async function newReadingsAffect(
+  options: SessionServiceOptions,
+  parts: RevisionParts,
+  run: Run,
+  before: bigint,
+): Promise<boolean> {
+  const { assignment, definition, range } = run;
+  const start = assignment.last === undefined ? range.start : definition.schedule.rangeOf(assignment.last).end;
+  if (start <= range.start) return true;
+  const from = await revisedFrom(options, parts, { ...run, range: { ...range, start } });
+  return from !== undefined && definition.grid.floor(from) < before;
 }
 
 /** Returns undefined unless the query or an upstream query reads meters. */
@@ -93,24 +139,36 @@ async function revisedFrom(
   return upstream.reduceRight((time: bigint, [{ grid }]) => grid.rowsOf({ start: time, end: time }).start, from);
 }
 
-/** Returns a query that replicas compute, for all meters of a continuous query. */
+/** Returns a query without windows for all meters of a continuous query. */
 function selectOfMeters({ statement }: SqlDefinition, { start, end }: RunRange): SelectStatement | undefined {
   const select = levelsOf(statement.body.select).at(-1) as SelectStatement;
   const calls = expressionsOf(select)
     .flatMap(callsIn)
     .filter((call) => call.function === "consumption" || call.function === "meter_defect");
   if (calls.length === 0) return undefined;
+  const meters = calls.flatMap(seriesIn);
+  const hasReferences = meters.some(({ isReference }) => isReference);
+  // A reference series can only be read together with a measurement of the devices.
+  const companions = meters.every(({ isReference }) => isReference)
+    ? select.items
+        .flatMap(({ expression }) => seriesIn(expression))
+        .filter(({ isReference, isTag }) => !isReference && !isTag)
+    : [];
+  const expressions = [
+    ...calls.map((call): Call => ({ ...call, function: "consumption" })),
+    ...companions.map((path) => callOf("count", [{ kind: "series", path }])),
+  ];
   return {
     kind: "select",
     last: false,
-    items: calls.map((call) => ({ expression: { ...call, function: "consumption" }, alias: undefined })),
+    items: expressions.map((expression) => ({ expression, alias: undefined })),
     from: select.from,
     where: callOf("and", [timeIs(">=", start), timeIs("<", end)]),
     ...(select.tagCondition && { tagCondition: select.tagCondition }),
     groupBy: undefined,
     groupByLevels: undefined,
     fill: [],
-    alignByDevice: calls.flatMap(seriesIn).every(({ text }) => text !== "**" && nodesOfTarget(text).length === 1),
+    alignByDevice: hasReferences || meters.every(({ text }) => text !== "**" && nodesOfTarget(text).length === 1),
     descending: false,
     offset: 0,
     limit: undefined,

@@ -39,13 +39,18 @@ export interface Run {
   readonly isEarly: boolean;
 }
 
+interface ComputedRun extends RunOutcome {
+  /** Some target has kept its earlier results before this time, because their source rows may have expired. */
+  readonly keptBefore?: bigint;
+}
+
 /** If a run exceeds the query limits after looking back this many times its own range, the next try looks back less. */
 const FAR_BACK = 16n;
 /** A target may be skipped only in the runs that have rows for it, so `doctor` keeps reporting it for this long. */
 const REPORTED_MS = 5n * 60_000n;
 
 /** Computes and writes the rows of one run, as the creator of the query. */
-export async function computeRun(options: SessionServiceOptions, parts: RunParts, run: Run): Promise<RunOutcome> {
+export async function computeRun(options: SessionServiceOptions, parts: RunParts, run: Run): Promise<ComputedRun> {
   const { assignment, definition, border, range, isEarly } = run;
   const { grid, schedule } = definition;
   const { into } = parts;
@@ -59,9 +64,9 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   const beganMs = options.clock.monotonicMs();
   try {
     const beginning = await lookBack.find();
-    let skipsNewRows = false;
-    const onSkip = () => {
-      skipsNewRows = true;
+    let keptBefore = rows.start;
+    const onSkip = (end: bigint): void => {
+      keptBefore = later(keptBefore, end);
     };
     const limited = limitTargets(options, definition, { assignment, rows, newFrom, beginning, beganMs, onSkip });
     const plain = statementOver(definition, { start: beginning.from, end: rows.readEnd });
@@ -84,7 +89,8 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     return {
       ...(knows(options.cluster.metaState, "continuousOutput") && { output }),
       ...(omission !== undefined && { omission }),
-      isIncomplete: last !== undefined && newFrom < rows.end && skipsNewRows,
+      isIncomplete: last !== undefined && newFrom < rows.end && keptBefore > newFrom,
+      ...(keptBefore > rows.start && { keptBefore }),
       ...(warnings.length > 0 && { warning: warnings.join("; ") }),
     };
   } catch (error) {
@@ -201,8 +207,8 @@ interface RunPlan {
   readonly newFrom: bigint;
   readonly beginning: Beginning;
   readonly beganMs: number;
-  /** Called if a target does not get all rows from `newFrom` on. */
-  readonly onSkip: () => void;
+  /** Called if a target does not get the rows before `end`. */
+  readonly onSkip: (end: bigint) => void;
 }
 
 /** Limits each target to the run's rows, except those that would be computed from partly expired data. */
@@ -228,13 +234,13 @@ function limitTargets(options: SessionServiceOptions, definition: SqlDefinition,
       // an earlier run wrote the correct result.
       if (holdsValues && expiredBefore !== undefined) safe = later(safe, earlier(newFrom, (expiredBefore + now) / 2n));
       const start = later(later(safe, edge), beginning.rightFrom.get(scope) ?? safe);
-      if (start > newFrom) onSkip();
+      if (start > rows.start) onSkip(start);
       return { start, end: rows.end };
     };
     if (hasKeyedTargets(select)) {
       const edge = expiry.edgeOf("", sources);
       // If all rows of the run have expired, there is no tag set to report it.
-      if (edge !== undefined && edge > newFrom) onSkip();
+      if (edge !== undefined && edge > rows.start) onSkip(edge);
       return ({ sourceDevice, column }) => rangeOf(expiry.scopeOf(sourceDevice, column), edge);
     }
     const ranges = new Map<string, RunRange>();
