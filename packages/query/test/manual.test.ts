@@ -21,7 +21,9 @@ function cluster(): TestCluster {
     ...["t", "name"].map((name) => texts(device, name)),
     conditions(device, "b"),
   ]);
-  return TestCluster.naive(series, ["root.sg"], 7);
+  const newest = TestCluster.naive(series, ["root.sg"], 7);
+  newest.clusterVersion = 6;
+  return newest;
 }
 
 function examplesOfFunctions(): readonly string[] {
