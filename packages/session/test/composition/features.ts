@@ -3,7 +3,7 @@
 import type { Row } from "./plant.ts";
 
 /** The input of one result row. */
-export interface Cell {
+interface Cell {
   readonly rows: readonly Row[];
   /** The length of its window or range. Undefined for value groups and episodes. */
   readonly seconds: number | undefined;
