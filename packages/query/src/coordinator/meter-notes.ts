@@ -1,4 +1,4 @@
-/* The notes about the readings that `consumption` has ignored or doubts, and those that `increase` has taken for resets. */
+/* The notes about the readings that `consumption` has ignored or suspects, and those that `increase` has taken for resets. */
 
 import { type Call, callsIn, expressionsOf, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";

@@ -20,7 +20,7 @@ export function isSameName(a: string, b: string): boolean {
 }
 
 /** A column of an inner result, with the position of its values. */
-export interface InnerColumn
+interface InnerColumn
   extends Pick<RowColumn, "name" | "type">,
     Partial<Pick<RowColumn, "isMissing" | "prefix" | "item" | "aggregate">> {
   readonly source?: string | undefined;
