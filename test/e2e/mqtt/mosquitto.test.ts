@@ -133,7 +133,8 @@ describe.skipIf(missing.length > 0)("mosquitto", () => {
         await arrival(broker, device, count - 1);
       }
       expect(await valuesOf(device, "v")).toEqual(range(count));
-      expect(await discarded()).toEqual(before.map((earlier) => earlier + rounds));
+      // Refusals are counted when their whole batch is written, and its values can be readable before that.
+      await expect.poll(discarded).toEqual(before.map((earlier) => earlier + rounds));
     },
   );
 
