@@ -228,16 +228,19 @@ export function checkFormation(value: unknown, source: string): FormationRecord 
 
 /** Parses the members that a peer reports. `source` names it in errors. */
 export function parseKnownMembers(json: string, source: string): KnownMembers {
-  const message = `${source}: not a list of members`;
-  let known: KnownMembers | null;
+  let known: KnownMembers;
   try {
-    known = JSON.parse(json) as KnownMembers | null;
+    known = JSON.parse(json) as KnownMembers;
   } catch (cause) {
-    throw new RingtideError("FRAME_MALFORMED", message, { cause });
+    throw new RingtideError("FRAME_MALFORMED", `${source}: the list of members is not JSON`, { cause });
   }
-  if (known === null || !Number.isSafeInteger(known.index) || !areMembers(known.nodes))
-    throw new RingtideError("FRAME_MALFORMED", message);
+  checkKnownMembers(known, source);
   return known;
+}
+
+export function checkKnownMembers(known: KnownMembers, source: string): void {
+  if (!Number.isSafeInteger(known?.index) || !areMembers(known.nodes))
+    throw new RingtideError("FRAME_MALFORMED", `${source}: not a list of members`);
 }
 
 function areMembers(members: readonly NodeRecord[]): boolean {

@@ -14,7 +14,7 @@ import {
 import { decodeMessage, encodeMessage, JoinRequest, JsonText } from "@ringtide/proto";
 import { addressText, type FormationRecord, type NodeAddresses } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
-import { checkFormation, type KnownMembers } from "./identity.ts";
+import { checkFormation, checkKnownMembers, type KnownMembers } from "./identity.ts";
 import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts";
 
 /** The data that a node needs to start as a member of a running cluster. Sent as JSON. */
@@ -94,7 +94,9 @@ async function ask(
     const request = encodeMessage(JoinRequest, { hello: helloOf(self), addresses, replace });
     const reply = await connection.unary("Join", request, { timeoutMs: ASK_TIMEOUT_MS, signal });
     const answer = JSON.parse(decodeMessage(JsonText, reply, "join response").json) as JoinAnswer;
-    checkFormation(answer.formation, `response of ${addressText(seed)}`);
+    const source = `response of ${addressText(seed)}`;
+    checkFormation(answer.formation, source);
+    checkKnownMembers(answer.known, source);
     return answer;
   } catch (error) {
     if (hasCode(error, "UNSUPPORTED"))
