@@ -3,6 +3,7 @@ import { TRASH_FOLDER } from "../base/group-disks.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { replacedIn } from "../base/replaced.ts";
 import { MARKER_FILE, readMarker } from "../disks/marker.ts";
+import { temporaryLinksIn } from "../disks/temporary-links.ts";
 import { AGES_FILES } from "../formation/ages-file.ts";
 import { IDENTITY_FILE, readIdentity } from "../formation/identity.ts";
 
@@ -61,7 +62,8 @@ async function setOtherAside(disk: Disk, dataDirectory: string, directory: strin
   if (marker === undefined || marker.nodeUuid !== (await readIdentity(disk, dataDirectory))?.nodeUuid) return;
   const replaced = replacedIn(directory);
   await makeDirectory(disk, replaced);
-  for (const name of [...NEEDLESS, "backup-links"]) await disk.removeDir(`${directory}/${name}`);
+  for (const name of NEEDLESS) await disk.removeDir(`${directory}/${name}`);
+  await disk.removeDir(temporaryLinksIn(directory));
   await move(disk, `${directory}/groups`, `${replaced}/groups`);
   for (const synced of [replaced, directory]) await disk.syncDir(synced);
   await disk.unlink(`${directory}/${MARKER_FILE}`);
