@@ -20,6 +20,7 @@ export { batchBytes, constantText } from "./columns.ts";
 export { requiredTagKeys } from "./coordinator/deletion-keys.ts";
 export { findTagSets } from "./coordinator/execute.ts";
 export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts";
+export { MISSING_CONSUMPTION } from "./coordinator/meter-notes.ts";
 export { countSeries } from "./coordinator/mixed-types.ts";
 export { findMeasurements, findNamedSeries, type NamedSeries } from "./coordinator/named-series.ts";
 export { closestName, hintOnKeys, NO_SERIES, withShortPaths } from "./coordinator/notes.ts";

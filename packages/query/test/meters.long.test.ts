@@ -11,7 +11,7 @@ import {
   type TimeScale,
 } from "@ringtide/testkit/sql-model/held/random-plant";
 import { amount, SEED, seeds } from "@ringtide/testkit/testing";
-import { DataType } from "@ringtide/tsfile";
+import { DataType, MIN_TIME } from "@ringtide/tsfile";
 import { expect, it, onTestFinished } from "vitest";
 import { Engines } from "./support/engines.ts";
 import { hasLittleMemory, plantCluster, queryPlant, storePlant, VARIANTS } from "./support/stored-plant.ts";
@@ -280,4 +280,72 @@ it.each([false, true])("finds the longest silence among many meters (on the coor
   const earliest = Math.min(...(result.revisedFrom?.() ?? []).map(Number));
   expect(earliest).toBeLessThanOrEqual(-5000);
   expect(earliest).toBeGreaterThan(-5500);
+});
+
+/** Meters that stop, pause, idle or report rarely, each beside a dense series that switches with every point. */
+function sparseMeters(): TestCluster {
+  const points = 100_000;
+  const at = (start: number, interval: number, values: readonly number[]): Readings =>
+    values.map((value, index) => ({ time: start + index * interval, value }));
+  const modes = at(
+    0,
+    1,
+    counting(0, points, 1).map((time) => time % 2),
+  );
+  const series = [
+    at(0, 10, counting(8000, 20)),
+    [...at(0, 10, [...counting(8000, 20), 0]), ...at(80_000, 10, counting(8300, 1500))],
+    at(0, 500, [...counting(8000, 20), ...counting(8200, 170, 0)]),
+    at(7, 19_000, [8000, 8100, 0, 8300, 8400, 8500]),
+  ].flatMap((readings, number) => [
+    seriesOf(number, readings, BigInt(-points)),
+    { ...seriesOf(number, modes, BigInt(-points)), measurement: "mode" },
+  ]);
+  const cluster = TestCluster.naive(series, [PLANT], 500);
+  cluster.clusterVersion = 6;
+  return cluster;
+}
+
+it.each([
+  `SELECT mode, consumption(kwh) FROM ${PLANT}.a.m0000 GROUP BY mode`,
+  `SELECT mode, consumption(kwh) FROM ${PLANT}.a.* WHERE time >= -99000 AND time < -30000 GROUP BY mode ALIGN BY TAGS()`,
+  `SELECT mode, consumption(kwh) FROM ${PLANT}.a.* GROUP BY mode ALIGN BY DEVICE`,
+  `SELECT avg(mode), count(meter_defect(kwh)) FROM ${PLANT}.a.* ALIGN BY TAGS()`,
+  `SELECT consumption(m0001.kwh) + consumption(m0003.kwh) FROM ${PLANT}.a WHERE m0000.mode = 1`,
+  `SELECT avg(mode), consumption(${PLANT}.a.m0001.kwh) FROM ${PLANT}.a.m0002 ALIGN BY DEVICE`,
+  `SELECT consumption(kwh) FROM ${PLANT}.a.* WHERE mode = 1 GROUP BY ([-100000, 0), 7777ms) ALIGN BY DEVICE`,
+])("a silent meter beside a dense series needs little memory: %s", async (sql) => {
+  const cluster = sparseMeters();
+  cluster.computesHere = true;
+  cluster.maxMemoryBytes = 1 << 30;
+  const { values, notes } = await ask(cluster, sql);
+  expect(values.some((value) => Number(value) > 0)).toBe(true);
+  cluster.computesHere = false;
+  cluster.maxMemoryBytes = 1 << 20;
+  const limited = await ask(cluster, sql);
+  expect(limited.values.map(Number)).toEqual(values.map((value) => expect.closeTo(Number(value), 6)));
+  expect(limited.notes).toBe(notes);
+  expect([cluster.openStreams, cluster.memory.usedBytes]).toEqual([0, 0]);
+});
+
+it.each([
+  { where: "time >= -70", expiredBefore: -80n, hasNote: true },
+  { where: "time >= -200", expiredBefore: -80n, hasNote: true },
+  { where: "time >= -70 AND time < -60", expiredBefore: -80n, hasNote: true },
+  { where: "time >= -20", expiredBefore: -80n, hasNote: false },
+  { where: "time < 0", expiredBefore: -80n, hasNote: false },
+  { where: "time >= -70", expiredBefore: -100n, hasNote: false },
+  { where: "time >= -200", expiredBefore: MIN_TIME, hasNote: false },
+])("notes a step that a TTL may have cut: $where, from $expiredBefore", async ({ where, expiredBefore, hasNote }) => {
+  const paused = [-100, -20, -10].map((time) => ({ time, value: 8000 + time }));
+  const installed = [-15, -5].map((time) => ({ time, value: 15 + time }));
+  const cluster = TestCluster.naive([seriesOf(0, paused), seriesOf(1, installed)], [PLANT]);
+  cluster.clusterVersion = 6;
+  cluster.expiredNow = [{ path: PLANT, from: expiredBefore }];
+  for (const isHere of [false, true])
+    for (const clause of ["", "ALIGN BY DEVICE", "ALIGN BY TAGS()"]) {
+      cluster.computesHere = isHere;
+      const { notes } = await ask(cluster, `SELECT consumption(kwh) FROM ${PLANT}.a.* WHERE ${where} ${clause}`);
+      expect(notes).toMatch(hasNote ? /m0000.kwh at \S+59.980\S* \(1 in total\).*TTL/ : /^$/);
+    }
 });

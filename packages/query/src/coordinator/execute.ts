@@ -57,7 +57,7 @@ import { readSets } from "./merge-sets.ts";
 import { mergeTimes } from "./merge-times.ts";
 import { notedBatches, noteGroupedKeys, noteHeldColumns, noteSelected } from "./notes.ts";
 import { prepareSelect } from "./prepare.ts";
-import { addReferences } from "./references.ts";
+import { addReferences, laterPointsReader } from "./references.ts";
 import { closingBatches, type FragmentRequest, plainFragment, QueryRun } from "./reply.ts";
 import { show } from "./show.ts";
 import { sourcesOf } from "./sources.ts";
@@ -178,6 +178,7 @@ function answerOfNothing({ answer, replicaSteps }: Plan): Plan["answer"] {
 
 interface PlanRun extends StepContext {
   readonly query: QueryRun;
+  readonly readsSubquery: boolean;
 }
 
 interface PlanRows extends Rows {
@@ -206,7 +207,8 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   measurements: (rows, step, run) => alignMeasurements(rows, step, run, run.query.options.mixesDevices === true),
   hold: async (rows, step, run) => {
     await noteHeldColumns(run.query, run.source, rows);
-    return holdValues(await addReferences(rows, step, run.query, readGroups), step, run);
+    const readLater = run.readsSubquery ? undefined : laterPointsReader(run.query, readGroups);
+    return holdValues(await addReferences(rows, step, run.query, readGroups), step, run, readLater);
   },
   seconds: convertToSeconds,
   compute: (rows, step, run) => computeColumns(run.query.decreases?.observe(rows, step) ?? rows, step, run),
@@ -259,7 +261,8 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
     ? runInputs(query, merge, watched)
     : (streamed ?? readGroups(query, plan)));
   const inOrder: StepContext["inOrder"] = source.answers.order ?? ((series) => series);
-  const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes, findings };
+  const readsSubquery = merge.by === "results";
+  const run: PlanRun = { query, readsSubquery, source, found, inOrder, budget, pacer, notes, findings };
   let rows: Rows = watched?.watch(merged, lastStreamed ?? merge) ?? merged;
   let aligned: Rows["aligned"] = [];
   for (const step of steps) {

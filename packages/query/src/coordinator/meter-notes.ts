@@ -1,9 +1,13 @@
 /* The notes about the readings that `consumption` has ignored or suspects, and those that `increase` has taken for resets. */
 
-import { type Call, callsIn, expressionsOf, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { nearestTtlPath } from "@ringtide/common";
+import { type Call, callsIn, expressionsOf, levelsOf, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { MIN_TIME } from "@ringtide/tsfile";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
 import { DEFECTS } from "../operators/meters/rules.ts";
+import { timeRangeOf } from "../plan/select.ts";
 import { type FindingSummary, suggest } from "./hint-probes.ts";
+import type { QueryRun } from "./reply.ts";
 
 export function noteOnDefects({ select, findings, example, place }: FindingSummary): string {
   const counts = DEFECTS.map(() => 0);
@@ -31,9 +35,36 @@ function listingOf(select: SelectStatement, example: Finding): string {
   return `write: SELECT ${name}, ${defect} FROM ${from} WHERE ${defect} IS NOT NULL ALIGN BY DEVICE`;
 }
 
-export function warningOnSteps({ count, example, place }: FindingSummary): string {
-  const [before, after] = example.values.map(shownReading);
-  return `warning: consumption may be too high: ${place} goes from ${before} to ${after}, far more than the steps around it (${count} in total). Check these readings, and set 'maxRate' to the meter's highest real rate`;
+/**
+ * Returns those of the meters' oldest readings that may follow expired ones. Expired points may be deleted already, so
+ * a new meter looks the same. A statement without a lower bound asks only for the readings that exist.
+ */
+export function readingsAfterExpiry(
+  { cluster, options: { now } }: QueryRun,
+  select: SelectStatement,
+  oldest: readonly Finding[],
+): readonly Finding[] {
+  const hasStart = ({ where, groupBy }: SelectStatement): boolean =>
+    groupBy !== undefined || timeRangeOf(where, now).from > MIN_TIME;
+  if (oldest.length === 0 || !levelsOf(select).some(hasStart)) return [];
+  const floors = new Map(cluster.expired?.(now).map(({ path, from }) => [path, from]));
+  return oldest.filter(({ device }) => (floors.get(nearestTtlPath(floors, device) ?? "") ?? MIN_TIME) > MIN_TIME);
+}
+
+export const MISSING_CONSUMPTION = "consumption is missing before";
+
+export function noteOnOldestReadings({ count, place }: FindingSummary): string {
+  return `${MISSING_CONSUMPTION} a meter's oldest reading, such as ${place} (${count} in total). Unless the meter is new, its earlier readings have expired: make the TTL longer than the time range plus the longest silence`;
+}
+
+export function warningOnSteps({ run, count, example, place }: FindingSummary): string {
+  return `warning: consumption may be too high: ${place} ${shownStep(run, example) ?? "rises"}, far more than the steps around it (${count} in total). Check these readings, and set 'maxRate' to the meter's highest real rate`;
+}
+
+/** Returns undefined unless the caller has typed the statement: SHOW gives a run's notes to users who may not read its series. */
+function shownStep({ options }: QueryRun, { values }: Finding): string | undefined {
+  const [before, after] = values.map(shownReading);
+  return options.sql === undefined ? undefined : `goes from ${before} to ${after}`;
 }
 
 /** The digits that a FLOAT gains as a double are noise. */
@@ -49,7 +80,6 @@ export function hintOnResets({ run, select, count, example, place }: FindingSumm
   // `consumption` needs windows of time, and has no counterpart of `rate`.
   const isReplaceable = select.groupByRows === undefined && calls.every((call) => call.function !== "rate");
   const text = isReplaceable ? suggest(run, select, edits)?.text : undefined;
-  const [before, after] = example.values.map(shownReading);
   const advice = text === undefined ? `use consumption(${example.measurement})` : `write: ${text}`;
-  return `hint: ${place} goes from ${before} to ${after}, which looks like a wrong reading or a replaced meter (${count} in total), but increase and rate count every decrease as a reset. For a meter, ${advice}`;
+  return `hint: ${place} ${shownStep(run, example) ?? "decreases"}, which looks like a wrong reading or a replaced meter (${count} in total), but increase and rate count every decrease as a reset. For a meter, ${advice}`;
 }

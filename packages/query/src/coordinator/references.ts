@@ -1,13 +1,17 @@
-/* Reads the reference series of a query, which may be in other groups than its devices. */
+/* Reads single series beside the input of a query: its reference series, and the later readings of slow meters. */
 
 import { RingtideError, splitSeries } from "@ringtide/common";
-import { columnAt, concatBatches, type SeriesType } from "@ringtide/tsfile";
+import type { TimeRange } from "@ringtide/engine";
+import { columnAt, concatBatches, DataType, MAX_TIME, type SeriesType, timeAt } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import { isMeter } from "../held-model.ts";
-import type { HoldStep, Rows, RowsPlan } from "../model.ts";
+import type { HoldStep, RowColumn, Rows, RowsPlan } from "../model.ts";
+import { commonType } from "../operators/common-type.ts";
 import { joinReference, type ReferencePoints } from "../operators/held/reference-join.ts";
+import type { ReadLaterPoints } from "../operators/meters/meter-columns.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
 import { sourceOfDevices } from "../plan/select.ts";
+import { ALL_TIMES } from "../ranges.ts";
 import type { QueryRun } from "./reply.ts";
 
 /** Sends the fragments of a plan and merges the responses, without running its steps. */
@@ -42,18 +46,8 @@ async function readReference(
   run: QueryRun,
   readGroups: ReadGroups,
 ): Promise<{ readonly type: SeriesType; readonly eras: readonly ReferencePoints[] }> {
-  const { device, measurement } = splitSeries(path);
-  const place = { offset: 0, length: 0 };
-  const item = { expression: { kind: "series", path: { text: measurement, place } }, alias: undefined } as const;
-  const source = sourceOfDevices({ from: [{ text: device, place }], items: [item] }, run.cluster, run.options);
   // The step makes the fragment read the same range as those of the devices, with the points before it.
-  const { columns, batches } = await readGroups(run, {
-    source: { ...source, byDevice: false, keepsMissing: true },
-    replicaSteps: [],
-    merge: { by: "time" },
-    descending: false,
-    steps: [step],
-  });
+  const { columns, batches } = await readGroups(run, { ...planOfSeries(path, ALL_TIMES, run), steps: [step] });
   const type = columns[0]?.type;
   if (type === undefined)
     throw new RingtideError("PATH_NOT_FOUND", `the reference series ${path} does not exist`, {
@@ -72,4 +66,38 @@ async function readReference(
     return { times: all.times, values: columnAt(all, 0) };
   });
   return { type, eras };
+}
+
+export function laterPointsReader(query: QueryRun, readGroups: ReadGroups): ReadLaterPoints {
+  return async (path, after, add) => {
+    // A split repeats the request, which must then continue behind the points that were added.
+    let last = after;
+    return await query.followUp(async (run) => {
+      if (last === MAX_TIME) return true;
+      const { columns, batches } = await readGroups(run, planOfSeries(path, { from: last + 1n, to: MAX_TIME }, run));
+      if (columns.length !== 1 || commonType((columns[0] as RowColumn).type, DataType.DOUBLE) === undefined)
+        return false;
+      for await (const batch of batches) {
+        if (batch.rows === 0) continue;
+        const points = partitioned(batch);
+        if (!add(points)) break;
+        last = timeAt(points.times, points.rows - 1);
+      }
+      return true;
+    });
+  };
+}
+
+function planOfSeries(path: string, range: TimeRange, { cluster, options }: QueryRun): RowsPlan {
+  const { device, measurement } = splitSeries(path);
+  const place = { offset: 0, length: 0 };
+  const item = { expression: { kind: "series", path: { text: measurement, place } }, alias: undefined } as const;
+  const source = sourceOfDevices({ from: [{ text: device, place }], items: [item] }, cluster, options);
+  return {
+    source: { ...source, range, byDevice: false, keepsMissing: true },
+    replicaSteps: [],
+    merge: { by: "time" },
+    descending: false,
+    steps: [],
+  };
 }

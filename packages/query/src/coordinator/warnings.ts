@@ -5,11 +5,17 @@
 
 import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
-import { DOUBTFUL_RESET, DOUBTFUL_STEP, METER_DEFECT } from "../operators/meters/reports.ts";
+import { DOUBTFUL_RESET, DOUBTFUL_STEP, METER_DEFECT, OLDEST_READING } from "../operators/meters/reports.ts";
 import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
 import { hintOnEndedHistory, hintOnLocfOfRows, hintOnSubqueryColumns } from "./held-hints.ts";
 import type { CheckedSelect, FindingSummary } from "./hint-probes.ts";
-import { hintOnResets, noteOnDefects, warningOnSteps } from "./meter-notes.ts";
+import {
+  hintOnResets,
+  noteOnDefects,
+  noteOnOldestReadings,
+  readingsAfterExpiry,
+  warningOnSteps,
+} from "./meter-notes.ts";
 import { hintOnQuotedText } from "./quoted-names.ts";
 import type { QueryRun } from "./reply.ts";
 
@@ -39,6 +45,7 @@ export async function checkStatement(checked: CheckedSelect): Promise<readonly s
 /** The note for each kind of finding. One that starts with "hint: " goes only to callers that accept hints. */
 const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string | undefined>> = {
   [DOUBTFUL_STEP]: warningOnSteps,
+  [OLDEST_READING]: noteOnOldestReadings,
   [METER_DEFECT]: noteOnDefects,
   [DOUBTFUL_RESET]: hintOnResets,
   [LONG_RUN]: (summary) => `hint: ${hintOnRuns(summary)}`,
@@ -50,10 +57,11 @@ export function notesOnFindings(run: QueryRun, select: SelectStatement): readonl
   const { precision, zone, sql, isStored = false } = run.options;
   const notes: string[] = [];
   for (const [kind, noteOn] of Object.entries(FINDING_NOTES)) {
-    const findings = run.findings.all.filter((finding) => finding.kind === kind);
+    const reported = run.findings.all.filter((finding) => finding.kind === kind);
+    const findings = kind === OLDEST_READING ? readingsAfterExpiry(run, select, reported) : reported;
     if (findings.length === 0) continue;
     const example = findings.reduce(earlierFinding);
-    const count = `${findings.length === MAX_FINDINGS ? "at least " : ""}${findings.length}`;
+    const count = `${reported.length === MAX_FINDINGS ? "at least " : ""}${findings.length}`;
     const place = `${seriesOf(example)} at ${formatTimestamp(example.time, precision, zone)}`;
     const note = noteOn({ run, select, findings, count, example, place });
     if (note !== undefined && (sql !== undefined || isStored || !note.startsWith("hint: "))) notes.push(note);

@@ -4,7 +4,7 @@
  */
 
 import { hasCode, ticksOf } from "@ringtide/common";
-import { earlier, later } from "@ringtide/query";
+import { earlier, later, MISSING_CONSUMPTION } from "@ringtide/query";
 import {
   type Call,
   callOf,
@@ -39,6 +39,14 @@ interface Revision {
   readonly warning?: string | undefined;
 }
 
+/** The effect of the readings in a range. */
+interface ReadingsEffect {
+  /** The earliest time whose consumption they may change. */
+  readonly from: bigint;
+  /** The note about a meter whose earlier readings may have expired. */
+  readonly missing: string | undefined;
+}
+
 /** Rewrites the windows before a run that its readings affect. */
 export async function reviseEarlierWindows(
   options: SessionServiceOptions,
@@ -65,9 +73,9 @@ function firstDiscardedRange({ precision }: SessionServiceOptions, run: Run): Ru
 async function reviseBefore(options: SessionServiceOptions, parts: RevisionParts, run: Run): Promise<Revision> {
   const { assignment, definition, range } = run;
   const { schedule, timing } = definition;
-  const revised = await revisedFrom(options, parts, run);
-  if (revised === undefined) return {};
-  const wanted = later(revised, schedule.rangeOf(schedule.first).start);
+  const effect = await effectOfReadings(options, parts, run);
+  if (effect === undefined) return {};
+  const wanted = later(effect.from, schedule.rangeOf(schedule.first).start);
   const every = roughTicks(timing.every, options.precision);
   const first = later(wanted, range.start - MAX_RUNS * every);
   let warning: string | undefined;
@@ -85,7 +93,9 @@ async function reviseBefore(options: SessionServiceOptions, parts: RevisionParts
     }
   }
   const shown = (time: bigint): string => formatTimestamp(time, options.precision, assignment.query.order.zone);
-  if (keptBefore !== undefined && (await newReadingsAffect(options, parts, run, keptBefore))) {
+  const recent = keptBefore === undefined ? undefined : await effectOfNewReadings(options, parts, run, effect);
+  warning = recent?.missing ?? warning;
+  if (keptBefore !== undefined && recent !== undefined && definition.grid.floor(recent.from) < keptBefore) {
     const omitted = `the windows from ${shown(wanted)} to ${shown(keptBefore)} may lack consumption, because they are older than half the TTL of their source: raise the TTL, and use SELECT INTO for those whose readings still exist`;
     return { omitted, warning };
   }
@@ -95,30 +105,30 @@ async function reviseBefore(options: SessionServiceOptions, parts: RevisionParts
 }
 
 /** A long FOR reaches windows that are too old to rewrite, but earlier runs have usually completed them. */
-async function newReadingsAffect(
+async function effectOfNewReadings(
   options: SessionServiceOptions,
   parts: RevisionParts,
   run: Run,
-  before: bigint,
-): Promise<boolean> {
+  ofAll: ReadingsEffect,
+): Promise<ReadingsEffect | undefined> {
   const { assignment, definition, range } = run;
   const start = assignment.last === undefined ? range.start : definition.schedule.rangeOf(assignment.last).end;
-  if (start <= range.start) return true;
-  const from = await revisedFrom(options, parts, { ...run, range: { ...range, start } });
-  return from !== undefined && definition.grid.floor(from) < before;
+  if (start <= range.start) return ofAll;
+  return await effectOfReadings(options, parts, { ...run, range: { ...range, start } });
 }
 
 /** Returns undefined unless the query or an upstream query reads meters. */
-async function revisedFrom(
+async function effectOfReadings(
   options: SessionServiceOptions,
   parts: RevisionParts,
   run: Run,
-): Promise<bigint | undefined> {
+): Promise<ReadingsEffect | undefined> {
   const { assignment, definition, border, range } = run;
   const upstream = parts.chains.allUpstreamOf(definition);
   const rows = definition.grid.rowsOf(range);
   if (rows.start >= rows.end) return undefined;
   let from: bigint | undefined;
+  let missing: string | undefined;
   for (const [source, query] of [[definition, assignment.query] as const, ...upstream]) {
     if (source.translated !== undefined) continue;
     const delay = earlier(ticksOf(MAX_DELAY_MS, options.precision), roughTicks(source.timing.every, options.precision));
@@ -132,11 +142,14 @@ async function revisedFrom(
       const result = await working.open(asked, { mixesDevices: true });
       for await (const _ of result.batches);
       from = (result.revisedFrom?.() ?? []).reduce(earlier, earlier(start, from ?? start));
+      if (source === definition && start >= BigInt(query.order.created))
+        missing = result.finalNotes?.().find((note) => note.startsWith(MISSING_CONSUMPTION));
     });
   }
   if (from === undefined) return undefined;
   // An upstream query writes each window at its start.
-  return upstream.reduceRight((time: bigint, [{ grid }]) => grid.rowsOf({ start: time, end: time }).start, from);
+  from = upstream.reduceRight((time: bigint, [{ grid }]) => grid.rowsOf({ start: time, end: time }).start, from);
+  return { from, missing };
 }
 
 /** Returns a query without windows for all meters of a continuous query. */

@@ -1,5 +1,5 @@
 import { hasCode, knows, listed, TICKS_PER_MS } from "@ringtide/common";
-import { earlier, later, usesHeldValues } from "@ringtide/query";
+import { earlier, later, MISSING_CONSUMPTION, usesHeldValues } from "@ringtide/query";
 import {
   formatTimestamp,
   hasKeyedTargets,
@@ -78,9 +78,11 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     const output = { points, targets: targetCount };
     const since = formatTimestamp(rows.start, options.precision, zone);
     const omission = omissionOf(outcome, border, options, wildcardTypes !== undefined);
+    // Missing readings are normal before the query was created, and harmless in windows that keep their results.
+    const expectsMissing = rows.start < later(keptBefore, BigInt(assignment.query.order.created));
     const warnings = [
       ...notesOnSeries(outcome),
-      ...outcome.finalNotes,
+      ...outcome.finalNotes.filter((note) => !(expectsMissing && note.startsWith(MISSING_CONSUMPTION))),
       isEarly && earlyRunNote(since),
       expired !== undefined && expiredNote(expired, options.precision, zone),
       lookBack.hasGivenUp &&

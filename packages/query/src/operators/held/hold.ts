@@ -8,17 +8,21 @@ import type { HoldStep, RowColumn, Rows } from "../../model.ts";
 import { mapBatches, type PartitionedBatch, PartitionList, partitioned, startOf } from "../../partitions.ts";
 import { valuesOfSet } from "../../set-batch.ts";
 import type { StepContext } from "../context.ts";
-import { MeterColumns } from "../meters/meter-columns.ts";
+import { MeterColumns, type ReadLaterPoints } from "../meters/meter-columns.ts";
 import type { ReportedSeries } from "../meters/reports.ts";
 import type { Partition } from "../time-windows.ts";
 import { type HeldBatch, HeldRows, heldType } from "./held-rows.ts";
 import { INSERTED } from "./timeline.ts";
 
-/** Keeps the positions of the columns, and appends those of LENGTH_ITEM and POINT_ITEM. */
+/**
+ * Keeps the positions of the columns, and appends those of LENGTH_ITEM and POINT_ITEM. `readLater` is undefined unless the
+ * columns are stored series.
+ */
 export function holdValues(
   rows: Rows,
   { holdings, timeline }: HoldStep,
   { budget, pacer, findings }: StepContext,
+  readLater: ReadLaterPoints | undefined,
 ): Rows {
   const outputs = rows.columns.map(({ item, isMissing }, input) => ({
     input,
@@ -31,6 +35,7 @@ export function holdValues(
   }));
   const seriesOf = (input: number, partitionOf: (slot: number) => string): ReportedSeries => ({
     findings,
+    mayExpire: readLater !== undefined,
     nameOf: (slot) => {
       const { parent, name } = splitLastNode(rows.columns[input]?.key ?? "");
       return { device: parent === "" ? deviceOf(partitionOf(slot)) : parent.slice(0, -1), measurement: name };
@@ -51,7 +56,7 @@ export function holdValues(
       : [],
   );
   const meters = holdings.some(isMeter) ? new MeterColumns(meterColumns, timeline, budget) : undefined;
-  const batches = heldBatches(meters?.readAhead(rows.batches) ?? rows.batches, partitions, pacer);
+  const batches = heldBatches(meters?.readAhead(rows.batches, readLater) ?? rows.batches, partitions, pacer);
   return {
     ...rows,
     columns: [...columns, addedColumn(LENGTH_ITEM, DataType.DOUBLE), addedColumn(POINT_ITEM, DataType.BOOLEAN)],

@@ -35,6 +35,9 @@ export class Meter {
   decidedUntil: number = Number.POSITIVE_INFINITY;
   /** The earliest time whose consumption may depend on the readings in [start, end). */
   revisedFrom: number = Number.POSITIVE_INFINITY;
+  /** The earliest reading that the meter has seen, including the levels around the range. NaN without one. */
+  oldestTime: number = Number.NaN;
+  oldestValue: number = Number.NaN;
   readonly #holding: Holding;
   readonly #sink: MeterSink;
   readonly #start: number;
@@ -97,6 +100,10 @@ export class Meter {
   /** Passes on the steps that later readings cannot change, and returns the first level that is still needed. */
   #decide(isFinal: boolean): number {
     const last = LEVELS.length - 1;
+    if (Number.isNaN(this.oldestTime)) {
+      this.oldestTime = LEVELS.firsts[0] as number;
+      this.oldestValue = LEVELS.values[0] as number;
+    }
     if (this.#done === 0) this.decidedUntil = LEVELS.lasts[0] as number;
     if (this.#done === 0 && (last > 0 || isFinal) && Number.isNaN(LEVELS.values[0])) this.#ignore(0, INVALID);
     for (let first = 0; ; ) {

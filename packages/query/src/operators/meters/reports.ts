@@ -11,6 +11,8 @@ export const METER_DEFECT = "meter defect";
 export const DOUBTFUL_STEP = "doubtful step";
 /** No consumption before its time depends on readings within the query's range. It has no series and no note. */
 export const METER_REVISION = "meter revision";
+/** The oldest reading of a meter, if it is after the start of the range. It has no values. */
+export const OLDEST_READING = "oldest reading";
 /** Its values are the reading before a decrease, and the next one. */
 export const DOUBTFUL_RESET = "doubtful reset";
 
@@ -20,6 +22,8 @@ const REVISIONS_PER_DOUBLING = 12;
 /** One column of several devices, each of which has a slot. */
 export interface ReportedSeries {
   readonly findings: Findings;
+  /** False if no TTL can have removed earlier points. */
+  readonly mayExpire: boolean;
   nameOf(slot: number): Pick<Finding, "device" | "measurement">;
 }
 
@@ -45,6 +49,13 @@ export class MeterReports {
   addDoubtfulStep(slot: number, start: number, end: number, before: number, after: number): void {
     if (end > this.start && start < this.end && this.#series.findings.hasRoomFor(DOUBTFUL_STEP))
       this.#add(DOUBTFUL_STEP, slot, end, [before, after]);
+  }
+
+  /** A meter that starts at 0 has counted nothing before. */
+  addOldestReading(slot: number, time: number, value: number): void {
+    const { mayExpire, findings } = this.#series;
+    if (mayExpire && time > this.start && value !== 0 && findings.hasRoomFor(OLDEST_READING))
+      this.#add(OLDEST_READING, slot, time, []);
   }
 
   /** Rounds the time down, so that meters share findings and the earliest one is never dropped. */

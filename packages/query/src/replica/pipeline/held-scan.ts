@@ -182,6 +182,7 @@ function operatorsFor(
   const inputs = shape.held as HeldInputs;
   const seriesOf = (input: number): ReportedSeries => ({
     findings: context.findings,
+    mayExpire: context.fragment.expired.length > 0,
     nameOf: (slot) => ({
       device: paths[devices[slot] as number] as string,
       measurement: shape.series[input]?.measurement ?? "",

@@ -11,7 +11,7 @@ import { doublesOf } from "../../functions/numbers.ts";
 import type { TimelineSpec } from "../../held-model.ts";
 import { EraCuts } from "../../operators/held/timeline.ts";
 import { rowsPerBatch } from "../../operators/merge.ts";
-import { meterBase, type PackedLevels, readingsOf } from "../../operators/meters/levels.ts";
+import { meterBase, type PackedLevels, type Readings, readingsOf } from "../../operators/meters/levels.ts";
 import { Meter, type MeterSink } from "../../operators/meters/meter.ts";
 import { MeterReports, type ReportedSeries } from "../../operators/meters/reports.ts";
 import { type WindowGrid, windowsOrRange } from "../../operators/window-grid.ts";
@@ -109,6 +109,7 @@ export class MeterSums implements MeterSink {
       if (this.#passing === undefined) continue;
       const intervals = this.#seek(meter.decidedUntil);
       this.#of.charge(-8 * intervals.splice(0, this.#interval).length);
+      this.#mergeIntervals(intervals, readings, from[run] as number, to[run] as number);
     }
     return this.#rows();
   }
@@ -123,6 +124,7 @@ export class MeterSums implements MeterSink {
       if (levels === undefined) continue;
       const meter = this.#select(slot);
       meter.finish(levels);
+      this.#reports.addOldestReading(slot, meter.oldestTime, meter.oldestValue);
       this.#cover(this.#end, this.#end);
       revisedFrom = Math.min(revisedFrom, meter.revisedFrom);
       if (this.#pieces.length > PIECE * maxPieces) yield* this.#rows();
@@ -177,6 +179,29 @@ export class MeterSums implements MeterSink {
     const intervals = this.#passing?.[this.#slot] as number[];
     while (this.#interval < intervals.length && (intervals[this.#interval + 1] as number) <= time) this.#interval += 2;
     return intervals;
+  }
+
+  /**
+   * Between two readings, only the total length of a window's intervals affects its amount. Merging those within the rows
+   * [from, to) keeps a filter on a dense series from filling the memory while the meter is silent.
+   */
+  #mergeIntervals(intervals: number[], { offsets, shift, present }: Readings, from: number, to: number): void {
+    if (present === undefined) return;
+    let kept = intervals.length;
+    while (kept > 0 && (intervals[kept - 2] as number) >= (offsets[from] as number) + shift) kept -= 2;
+    const era = this.#era(shift);
+    for (let at = kept, row = from, limit = -NEVER; at < intervals.length; at += 2) {
+      const start = intervals[at] as number;
+      const end = intervals[at + 1] as number;
+      if (end <= limit) (intervals[kept - 1] as number) += end - start;
+      else {
+        while (row < to - 1 && ((offsets[row] as number) + shift <= start || !hasBit(present, row))) row++;
+        limit = Math.min(offsets[row] as number, era.after(start - shift)) + shift;
+        intervals[kept++] = start;
+        intervals[kept++] = end;
+      }
+    }
+    this.#of.charge(-8 * intervals.splice(kept).length);
   }
 
   /** Adds the part of a step that is within [from, to). */
