@@ -136,3 +136,66 @@ it("another node completes a rewrite, and says which windows are too far back", 
   expect(await total()).toSatisfy((sum: number) => Math.abs(sum - 10_000) < 5);
   expect(await shown()).toContain("more than 10000 runs");
 });
+
+it.each([
+  [30, ""],
+  [30.5, ""],
+  [30.5, "RESAMPLE FOR 15s"],
+])(
+  "says that a step is lost if a meter returns at %d s, after its readings have expired: %s",
+  async (second, range) => {
+    const { sql, read, runUntil, total, shown } = await hall();
+    await read(0, 8000);
+    await sql("SET TTL TO root.hall 20000", `CREATE CQ q ${range} BEGIN ${BODY} END`);
+    await read(3, 8003);
+    await read(second, 8030);
+    await read(33, 8033);
+    await runUntil(36);
+    expect(await total()).toBeCloseTo(6);
+    expect(await shown()).toMatch(/consumption is missing before .*root.hall.m.kwh.*TTL/);
+  },
+);
+
+it("SHOW ALERTS has the latest note about a meter for a day, and no SHOW reveals its readings", async () => {
+  const { cluster, sql, rows, read, runUntil, shown, confirmTime } = await hall();
+  const alerts = async () => (await rows("SHOW ALERTS")).join();
+  await sql(
+    "CREATE ALERT leak ON root.hall.m WHEN consumption(kwh) > 1e6 OVER 4s EVERY 1s NOTIFY ops",
+    `CREATE CQ q BEGIN ${BODY} END`,
+  );
+  for (let second = 0; second < 20; second++) await read(second, second === 3 ? 0 : 500 + 10 * second);
+  expect(await alerts()).toMatch(/ active .*consumption ignored 1 reading \(dip: 1\)/);
+  await read(20, 4321);
+  await runUntil(30);
+  for (const text of [await alerts(), await shown()]) {
+    expect(text).toContain("warning: consumption may be too high: root.hall.m.kwh at");
+    expect(text).not.toContain("4321");
+  }
+  // The TTL spares the alert an hour of runs that catch up.
+  await sql("DROP CQ q", "SET TTL TO root.hall 20000");
+  cluster.node(0).kill();
+  await runUntil(86_500);
+  await cluster.form();
+  await confirmTime();
+  await cluster.run(10_000);
+  expect(await alerts()).not.toContain("warning");
+});
+
+it("keeps its total while a meter is widened, and a spike is deleted and restored", async () => {
+  const { sql, read, runUntil, total } = await hall();
+  await sql("CREATE TIMESERIES root.hall.m.kwh INT32", `CREATE CQ q BEGIN ${BODY} END`);
+  await read(0, 8120);
+  await read(4, 99_999);
+  await runUntil(7);
+  await sql(
+    `DELETE FROM root.hall.m.kwh WHERE time > ${START_MS}`,
+    "ALTER TIMESERIES root.hall.m.kwh SET DATA TYPE DOUBLE",
+  );
+  await read(10, 8130.5);
+  await runUntil(13);
+  expect(await total()).toBeCloseTo(10.5);
+  await sql("UNDO DELETION 1");
+  await read(20, 8140);
+  await runUntil(23);
+  expect(await total()).toBeCloseTo(20);
+});

@@ -34,6 +34,8 @@ interface RuleRun {
 export interface Evaluation extends Verdicts {
   /** What the rule does not watch, although its creator may expect it to. */
   readonly warnings: readonly string[];
+  /** The notes about the readings of meters in the window. */
+  readonly meterNotes: readonly string[];
 }
 
 /** The `*` of SILENT must not match the devices below those of ON, and notes would cost requests in every run. */
@@ -116,7 +118,11 @@ class Evaluator {
     await this.#addPending();
     this.#query.check();
     const verdicts = this.#builder.finish();
-    return { ...verdicts, warnings: [...(result?.skipNotes ?? []), ...(verdicts.matched === 0 ? [NO_INSTANCES] : [])] };
+    return {
+      ...verdicts,
+      warnings: [...(result?.skipNotes ?? []), ...(verdicts.matched === 0 ? [NO_INSTANCES] : [])],
+      meterNotes: result?.finalNotes?.() ?? [],
+    };
   }
 
   #open(columns: readonly Expression[]): Promise<QueryResult> {

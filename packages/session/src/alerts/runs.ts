@@ -10,7 +10,7 @@ import {
 import { asRingtideError, RingtideError, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { nodesOfTarget } from "@ringtide/sql";
-import { type Assignment, isLasting } from "../continuous/assignment.ts";
+import { type Assignment, isLasting, type RunOutcome } from "../continuous/assignment.ts";
 import { creatorOf } from "../continuous/run.ts";
 import { type Job, LOOK_EVERY_MS, type Runner } from "../continuous/runner.ts";
 import type { RunTimes } from "../continuous/schedule.ts";
@@ -20,7 +20,7 @@ import type { SessionServiceOptions } from "../options.ts";
 import { changesOfFailure, changesOfRun } from "./changes.ts";
 import type { Rule } from "./definition.ts";
 import { RuleDelivery } from "./delivery.ts";
-import { type EvaluationParts, evaluate } from "./evaluate.ts";
+import { type Evaluation, type EvaluationParts, evaluate } from "./evaluate.ts";
 import type { ParsedRule, StoredRules } from "./stored-rules.ts";
 
 export interface AlertParts extends EvaluationParts {
@@ -35,6 +35,8 @@ const FAILED_RUNS_TO_FIRE = 3;
 /** Retries count as one failed run per EVERY, or per this time if it is shorter. */
 const FAILED_RUN_MS = 60_000;
 const MAX_DELIVERY_WAIT_MS = 2000;
+/** A wrong reading has usually left the window before an operator looks, so SHOW ALERTS keeps its note for this long. */
+const METER_NOTE_MS = 86_400_000;
 
 /** The runs of one alert rule on this node, during one attempt. */
 export class RuleRuns implements Job {
@@ -185,11 +187,16 @@ export class RuleRuns implements Job {
     }
     this.#ranAt = now;
     this.#failedRuns = 0;
-    const text = verdicts.warnings.join("; ");
     assignment.done(at, this.schedule, {
       output: { points: 0, targets: verdicts.matched },
-      omission: text === "" ? undefined : { text, until: String(at) },
+      omission: this.#omissionOf(verdicts, at),
     });
+  }
+
+  #omissionOf({ warnings, meterNotes }: Evaluation, at: bigint): RunOutcome["omission"] {
+    const text = [...warnings, ...meterNotes].join("; ");
+    if (warnings.length > 0) return { text, until: String(at) };
+    return text === "" ? undefined : { text, until: String(at + this.#ticks(METER_NOTE_MS)), isRemark: true };
   }
 
   /** Returns false if the meta group refused the changes because they are outdated. */

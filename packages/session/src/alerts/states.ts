@@ -43,7 +43,7 @@ export interface AlertState {
   /** Why its runs are failing. */
   readonly error: string | undefined;
   readonly deliveryError: string | undefined;
-  /** What the last run could not watch. */
+  /** What the last run could not watch, or what a recent run has noted about meters. */
   readonly warning: string | undefined;
   /** A dropped rule only delivers its last messages. Another rule may have its name. */
   readonly isDropped: boolean;

@@ -77,7 +77,7 @@ export class Assignment {
     const isOver = previous !== undefined && output !== undefined && BigInt(previous.until) < border;
     const kept = isOver ? undefined : previous;
     // A remark must not replace a problem that is still to be reported.
-    const reported = omission?.isRemark === true ? (kept ?? omission) : (omission ?? kept);
+    const reported = omission?.isRemark === true && kept?.isRemark !== true ? (kept ?? omission) : (omission ?? kept);
     this.#failure = undefined;
     this.#pauseMs = FIRST_PAUSE_MS;
     const hasWritten = output?.points !== 0 || progress.output?.emptyRuns === 0;
