@@ -190,6 +190,8 @@ export const FEATURES = {
   quotedNames: 6,
   /** Replicas group devices by level as they do by tag, and nodes accept the combinations of `newerCombinationOf`. */
   composedClauses: 6,
+  /** A query fragment may limit the number of series that a replica names. */
+  limitedSeries: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -12,4 +12,6 @@ export interface AskedProperties {
   readonly tagKeys?: readonly string[] | undefined;
   /** Asks the replica to send its `Findings`. Requires cluster version 6. */
   readonly reportsFindings?: boolean;
+  /** A SELECT that would name more series fails with QUERY_TOO_LARGE before it reads points. Requires cluster version 6. */
+  readonly maxSeries?: number | undefined;
 }

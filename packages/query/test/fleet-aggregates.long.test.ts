@@ -49,7 +49,7 @@ afterAll(() => engines.close());
 async function resultOf(sql: string, maxMemoryBytes: number, dialect?: DialectName): Promise<unknown> {
   // The results with ample memory are the reference, so they must come from the columns.
   const maxFleetColumns = maxMemoryBytes === 64 << 20 ? Number.POSITIVE_INFINITY : undefined;
-  const cluster = clusterOf(engines, { maxMemoryBytes, maxFleetColumns });
+  const cluster = clusterOf(engines, { maxMemoryBytes, maxFleetColumns, clusterVersion: 6 });
   const result = await cluster.query(sql, undefined, "UTC", dialect);
   const rows = await collect(result);
   expect(cluster.memory.usedBytes).toBe(0);
@@ -124,6 +124,31 @@ it.each([
 ])("with ample memory, %s streams: %s", async (sql, streams) => {
   const { rows } = await clusterOf(engines).rows(`EXPLAIN ${sql}`);
   expect(rows.every(({ values }) => values[0] !== "merge by time")).toBe(streams);
+});
+
+it.each([
+  "SELECT avg(f0), max(f0) FROM root.g.cpu.*.* GROUP BY TAGS(dc)",
+  "SELECT avg(f0 * 2) FROM root.g.cpu.dc:1.* GROUP BY LEVEL = 3",
+])("%s has few columns, and needs one request per group", async (sql) => {
+  const asked: number[] = [];
+  class Counting extends TestCluster {
+    override clusterVersion = 6;
+    override run(...request: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+      asked.push(request[0]);
+      return super.run(...request);
+    }
+  }
+  const cluster = new Counting(engines.engines, ["root.g"]);
+  expect((await cluster.rows(sql)).rows).toEqual((await clusterOf(engines).rows(sql)).rows);
+  expect(asked).toEqual([...cluster.readers.keys()]);
+});
+
+it.each([BY_HOST, BY_LEVEL])("%s releases its fragments if only some groups have too many columns", async (sql) => {
+  const { rows } = await clusterOf(engines).rows(sql);
+  // The devices are not divided evenly, so some groups have more than their share of this limit.
+  const cluster = clusterOf(engines, { clusterVersion: 6, maxFleetColumns: HOSTS });
+  expect((await cluster.rows(sql)).rows).toEqual(rows);
+  expect(cluster.memory.usedBytes).toBe(0);
 });
 
 const IN_PASSES = `SELECT count(a), sum(f0) ${FROM} GROUP BY ([0, 64), 2ms), TAGS(host)`;

@@ -40,6 +40,7 @@ export const composedClauses: UpgradeCase = {
       expect.soft(await refusal(rows(session, sql)), sql).toMatch(/^UNSUPPORTED/);
   },
   async after({ session }) {
+    expect(await rows(session, `SELECT sum(v) ${FROM} GROUP BY TAGS(line)`)).toEqual(["a 48"]);
     expect(await rows(session, BY_LEVEL)).toEqual(["root.*.site.*.* off 36", "root.*.site.*.* on 12"]);
     for (const sql of STORED) {
       await session.execute(sql);

@@ -40,7 +40,7 @@ import { addWindowEnds } from "../operators/window-ends.ts";
 import { mapBatches, partitioned } from "../partitions.ts";
 import { coveredRange } from "../plan/held.ts";
 import { allSets } from "../plan/sets.ts";
-import { streamingOf } from "../plan/streaming.ts";
+import { maxSeriesPerGroup, type Streaming, streamingOf } from "../plan/streaming.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { checkFound, findSeries, type MatchedSeries } from "../series.ts";
 import type { TagSet } from "../set-batch.ts";
@@ -58,7 +58,7 @@ import { mergeTimes } from "./merge-times.ts";
 import { notedBatches, noteGroupedKeys, noteHeldColumns, noteSelected } from "./notes.ts";
 import { prepareSelect } from "./prepare.ts";
 import { addReferences, laterPointsReader } from "./references.ts";
-import { closingBatches, type FragmentRequest, plainFragment, QueryRun } from "./reply.ts";
+import { closingBatches, type FragmentRequest, type GroupReply, plainFragment, QueryRun } from "./reply.ts";
 import { show } from "./show.ts";
 import { sourcesOf } from "./sources.ts";
 import { notesOnFindings } from "./warnings.ts";
@@ -178,6 +178,7 @@ function answerOfNothing({ answer, replicaSteps }: Plan): Plan["answer"] {
 
 interface PlanRun extends StepContext {
   readonly query: QueryRun;
+  readonly steps: readonly Step[];
   readonly readsSubquery: boolean;
 }
 
@@ -211,7 +212,12 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
     return holdValues(await addReferences(rows, step, run.query, readGroups), step, run, readLater);
   },
   seconds: convertToSeconds,
-  compute: (rows, step, run) => computeColumns(run.query.decreases?.observe(rows, step) ?? rows, step, run),
+  compute: (rows, step, run) =>
+    computeColumns(
+      run.query.decreases?.observe(rows, step) ?? rows,
+      step,
+      run,
+    ),
   regroup: regroupRows,
   reverse: (rows, step, run) => ({ ...rows, batches: reverseRows(rows.batches, step, run) }),
   emptyWindows: (rows, step, { pacer }) => withEmptyWindows(rows, step, pacer),
@@ -254,15 +260,19 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
   // Planning a long statement is slow, and so is encoding its fragments, so yield in between.
   if (pacer.isDue) await pacer.pace();
   const streaming = streamingOf(plan, query.cluster);
-  const streamed = streaming && (await streamFleet(query, plan, streaming, (inner) => runPlan(query, inner, watched)));
+  const replies = streaming && (await openFewColumns(query, plan, streaming));
+  const streamed =
+    streaming !== undefined && replies === undefined
+      ? await streamFleet(query, plan, streaming, (inner) => runPlan(query, inner, watched))
+      : undefined;
   const lastStreamed = streamed && streaming?.lastStep;
   const steps = lastStreamed === undefined ? plan.steps : plan.steps.slice(plan.steps.indexOf(lastStreamed) + 1);
   const { found, ...merged } = await (merge.by === "results"
     ? runInputs(query, merge, watched)
-    : (streamed ?? readGroups(query, plan)));
+    : (streamed ?? readGroups(query, plan, replies)));
   const inOrder: StepContext["inOrder"] = source.answers.order ?? ((series) => series);
   const readsSubquery = merge.by === "results";
-  const run: PlanRun = { query, readsSubquery, source, found, inOrder, budget, pacer, notes, findings };
+  const run: PlanRun = { steps, query, readsSubquery, source, found, inOrder, budget, pacer, notes, findings };
   let rows: Rows = watched?.watch(merged, lastStreamed ?? merge) ?? merged;
   let aligned: Rows["aligned"] = [];
   for (const step of steps) {
@@ -338,13 +348,26 @@ function rangeToRead({ source, steps }: RowsPlan): TimeRange {
   return joins ? source.range : coveredRange(source);
 }
 
-/** Sends the fragments, and merges the responses. */
-async function readGroups(query: QueryRun, plan: RowsPlan): Promise<PlanRows> {
+/** Starts a plan that could stream, unless it has many columns. That spares a small query the request that counts them. */
+async function openFewColumns(
+  query: QueryRun,
+  plan: RowsPlan,
+  streaming: Streaming,
+): Promise<readonly GroupReply[] | undefined> {
+  if (!knows(query.cluster, "limitedSeries")) return undefined;
+  const maxSeries = maxSeriesPerGroup(plan, streaming, query.options);
+  return await query.openIfFewSeries(
+    new Map(plan.source.groups.map((group) => [group, { ...fragmentFor(query, plan, group, undefined), maxSeries }])),
+  );
+}
+
+/** Sends the fragments unless they are `opened` already, and merges the responses. */
+async function readGroups(query: QueryRun, plan: RowsPlan, opened?: readonly GroupReply[]): Promise<PlanRows> {
   const { source } = plan;
   const last = LastMerge.of(query, plan);
-  const replies = await query.openSelect(
-    new Map(source.groups.map((group) => [group, fragmentFor(query, plan, group, last)])),
-  );
+  const replies =
+    opened ??
+    (await query.openSelect(new Map(source.groups.map((group) => [group, fragmentFor(query, plan, group, last)]))));
   if (plan.merge.by === "tag set") return { found: [], ...readSets(query, plan, plan.merge, replies) };
   if (plan.merge.by === "device") {
     const devices = await mergeDevices(query, replies);

@@ -90,6 +90,16 @@ export class GroupStream {
     }
   }
 
+  /** Releases the memory of a response whose rows will not be read. The stream must still be closed. */
+  discard(): void {
+    const { budget } = this.#run;
+    for (const series of this.series.splice(0)) budget.release(this.#bytesOf(series));
+    this.#ahead = this.#ahead?.then((step) => {
+      if ("bytes" in step) budget.release(step.bytes?.length ?? 0);
+      return { bytes: undefined };
+    });
+  }
+
   async close(): Promise<void> {
     this.#isEnded = true;
     await this.#ahead;
@@ -158,8 +168,10 @@ export class GroupStream {
     this.#failures.push(error);
     if (!this.#hasAllSeries) for (const series of this.series.splice(0)) budget.release(this.#bytesOf(series));
     const delivered = { series: this.series, last: this.#last, rows: this.#rows };
+    // Once the series are known, the query cannot change its plan because more have been created.
+    const maxSeries = this.#hasAllSeries ? undefined : this.#fragment.maxSeries;
     // A local replica that has failed is followed by a remote one, whose rows should be encoded.
-    const fragment = { ...this.#fragment, compact: NEWEST_ENCODER_VERSION };
+    const fragment = { ...this.#fragment, maxSeries, compact: NEWEST_ENCODER_VERSION };
     const isUntouched = !this.#hasAllSeries && this.#last === undefined;
     this.#waiting = isUntouched ? [{ fragment }] : continuationsOf(fragment, delivered, knows(cluster, "resumedReads"));
     this.#askNext({ error, count: this.#failures.length });

@@ -2,6 +2,7 @@ import {
   abortWith,
   asRingtideError,
   type GroupNumber,
+  hasCode,
   knows,
   PathPattern,
   RingtideError,
@@ -22,7 +23,7 @@ import { MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
 import { Findings } from "../findings.ts";
 import type { DevicesMessage, Fragment, Operation, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
 import type { DecreaseObserver } from "./decreases.ts";
-import { GroupStream } from "./group-stream.ts";
+import { GroupStream, type StreamingRun } from "./group-stream.ts";
 
 /** Wraps batches so that the query is closed at their end, on an error, and on `return()`, even before any read. */
 export function closingBatches(run: QueryRun, batches: AsyncGenerator<ColumnBatch>): AsyncIterable<ColumnBatch> {
@@ -102,6 +103,7 @@ export class QueryRun {
   readonly #over = new AbortController();
   readonly #leaveCaller: () => void;
   readonly #replies: GroupReply[] = [];
+  readonly #discarded: GroupReply[] = [];
   #hasFollowUps = false;
   /** The totals of the follow-up runs that have ended. */
   #followUps: Traffic = { receivedBytes: 0, blocks: { inRange: 0, decoded: 0, rows: 0, files: 0 } };
@@ -128,7 +130,29 @@ export class QueryRun {
     return replies;
   }
 
-  open(fragments: ReadonlyMap<GroupNumber, FragmentRequest>): GroupReply[] {
+  /** Like `openSelect`, but cancels all fragments and returns undefined if a group exceeds their `maxSeries`. */
+  async openIfFewSeries(fragments: ReadonlyMap<GroupNumber, FragmentRequest>): Promise<GroupReply[] | undefined> {
+    const { cluster, options, budget, pacer, findings } = this;
+    const abort = new AbortController();
+    abortWith(abort, this.signal);
+    const replies = this.open(fragments, { cluster, options, budget, pacer, findings, signal: abort.signal });
+    let hasTooMany = false;
+    const onError = (error: unknown): void => {
+      if (!hasCode(error, "QUERY_TOO_LARGE")) throw error;
+      hasTooMany = true;
+    };
+    await Promise.all(replies.map((reply) => reply.readSeries().catch(onError)));
+    if (!hasTooMany) return replies;
+    abort.abort(CLOSED);
+    for (const reply of replies) {
+      reply.discard();
+      this.#replies.splice(this.#replies.indexOf(reply), 1);
+      this.#discarded.push(reply);
+    }
+    return undefined;
+  }
+
+  open(fragments: ReadonlyMap<GroupNumber, FragmentRequest>, run: StreamingRun = this): GroupReply[] {
     if (!knows(this.cluster, "partialWildcards")) for (const fragment of fragments.values()) refuseNewerPaths(fragment);
     const replies = [...fragments].map(([group, fragment]) => {
       const { now } = this.options;
@@ -150,7 +174,7 @@ export class QueryRun {
         hasProperties,
         reportsFindings: fragment.held !== undefined && knows(this.cluster, "queryFindings"),
       };
-      return new GroupReply(group, this, asked);
+      return new GroupReply(group, run, asked);
     });
     this.#replies.push(...replies);
     return replies;
@@ -199,7 +223,7 @@ export class QueryRun {
   /** True once all replies were read to their ends. They then hold nothing on the replicas. */
   get isRead(): boolean {
     // A follow-up may be running, which `close` has to abort.
-    return !this.#hasFollowUps && this.#replies.every((reply) => reply.isRead);
+    return !this.#hasFollowUps && this.#discarded.length === 0 && this.#replies.every((reply) => reply.isRead);
   }
 
   /** Ends a query that `isRead`. */
@@ -212,7 +236,7 @@ export class QueryRun {
     this.release();
     if (this.isRead) return;
     this.#over.abort(CLOSED);
-    const closed = Promise.all(this.#replies.map((reply) => reply.close()));
+    const closed = Promise.all([...this.#replies, ...this.#discarded].map((reply) => reply.close()));
     await within(closed, this.options.deadline.clock, CLOSE_LIMIT_MS, () => CLOSED).catch(unlessClosed);
   }
 }
@@ -253,7 +277,7 @@ export class GroupReply {
   /** The device of the most recent rows. */
   #device: number | undefined;
 
-  constructor(group: GroupNumber, run: QueryRun, fragment: Fragment) {
+  constructor(group: GroupNumber, run: StreamingRun, fragment: Fragment) {
     this.group = group;
     this.#stream = new GroupStream(run, group, fragment);
     this.#pacer = run.pacer;
@@ -330,6 +354,10 @@ export class GroupReply {
       if (rows === undefined) return;
       yield rows.batch;
     }
+  }
+
+  discard(): void {
+    this.#stream.discard();
   }
 
   close(): Promise<void> {

@@ -62,6 +62,15 @@ export function maxColumnsOf(
   return maxFleetColumns ?? (prefersColumns ? fitting : Math.min(fitting, FEW_COLUMNS));
 }
 
+/** If no data group names more series than this, the plan uses its columns. */
+export function maxSeriesPerGroup(plan: RowsPlan, streaming: Streaming, options: QueryOptions): number {
+  const { items, groups } = plan.source;
+  const columns = streaming.of === "devices" ? streaming.compute.items : items;
+  const columnsPerSeries = Math.max(1, columns.length - new Set(items.map(({ text }) => text)).size + 1);
+  const maxColumns = Math.min(maxColumnsOf(plan, streaming, [], options), Number.MAX_SAFE_INTEGER);
+  return Math.floor(maxColumns / columnsPerSeries / Math.max(1, groups.length));
+}
+
 function hasMixedTypes(series: readonly ResolvedSeries[]): boolean {
   const types = new Map(series.map(({ measurement, type }) => [measurement, type]));
   return series.some(({ measurement, type }) => types.get(measurement) !== type);

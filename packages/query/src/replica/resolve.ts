@@ -1,4 +1,4 @@
-import { type ByteCache, type Compute, hasWildcard, PathPattern, splitSeries } from "@ringtide/common";
+import { type ByteCache, type Compute, hasWildcard, PathPattern, RingtideError, splitSeries } from "@ringtide/common";
 import type { BlockCounts, EngineReader, Series } from "@ringtide/engine";
 import { seriesIn } from "@ringtide/sql";
 import { seriesTypeOf } from "@ringtide/tsfile";
@@ -77,8 +77,14 @@ async function matchesOf(context: ReplicaContext, text: string, at: number): Pro
     if (isSkipped(fragment, text, resolved)) continue;
     budget.reserve(resolvedBytes(resolved, fragment));
     found.push(resolved);
+    checkSeriesCount(found.length, fragment.maxSeries);
   }
   return found;
+}
+
+export function checkSeriesCount(count: number, maxSeries: number | undefined): void {
+  if (maxSeries !== undefined && count > maxSeries)
+    throw new RingtideError("QUERY_TOO_LARGE", `the fragment matches more than ${maxSeries} series`);
 }
 
 export function isForWildcards(series: Series, { pathTags }: Fragment): boolean {

@@ -11,7 +11,7 @@ import { choiceKey } from "../wire/fragment.ts";
 import { type DeviceKind, DeviceKinds, kindBytes } from "./device-kinds.ts";
 import { DevicePaths, deviceOrderOf } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
-import { neededMeasurements } from "./resolve.ts";
+import { checkSeriesCount, neededMeasurements } from "./resolve.ts";
 import type { TagPositions } from "./series-tags.ts";
 import type { ChosenDevices } from "./tag-choice.ts";
 import { chosenAmong, chosenAtOnce, chosenDevices } from "./tag-index.ts";
@@ -126,7 +126,7 @@ export async function selectDevices(
   const updated = outdated && (await withNewDevices(context, outdated));
   if (updated !== undefined) return updated;
   const { version } = context.reader.schema;
-  const walk = new DeviceWalk(context, {});
+  const walk = new DeviceWalk(context, { maxKinds: context.fragment.maxSeries });
   const first = await walk.next();
   const hasMore = !walk.isDone;
   let seriesCount = selectedIn(first);
@@ -227,6 +227,8 @@ interface WalkOptions {
   /** Visits only these devices, which must be in order. */
   readonly among?: readonly string[];
   readonly kindsByKey?: ReadonlyMap<string, DeviceKind>;
+  /** The walk fails with QUERY_TOO_LARGE as soon as it finds more. */
+  readonly maxKinds?: number | undefined;
 }
 
 /** Visits the selected devices in order, and assigns their kinds. */
@@ -235,17 +237,19 @@ class DeviceWalk {
   isDone = false;
   readonly #context: ReplicaContext;
   readonly #paths: DevicePaths;
+  readonly #maxKinds: number | undefined;
   readonly #chunks: AsyncIterator<ChosenDevices> | undefined;
   #devices: Iterator<string>;
   #partly: ChosenDevices["partly"];
   #after: string | undefined;
   #list = new ListBuilder();
 
-  constructor(context: ReplicaContext, { after, among, kindsByKey }: WalkOptions) {
+  constructor(context: ReplicaContext, { after, among, kindsByKey, maxKinds }: WalkOptions) {
     this.kinds = new DeviceKinds(context, kindsByKey);
     this.#context = context;
     this.#paths = new DevicePaths(context.fragment.patterns);
     this.#after = after;
+    this.#maxKinds = maxKinds;
     const all = among === undefined ? chosenAtOnce(context, this.#paths) : undefined;
     this.#devices = (all ?? [])[Symbol.iterator]();
     if (among !== undefined) this.#chunks = chosenAmong(context, among);
@@ -265,6 +269,7 @@ class DeviceWalk {
       }
       const kind = this.#kindOf(step.value);
       if (kind !== undefined) {
+        checkSeriesCount(this.kinds.byKey.size, this.#maxKinds);
         if (list.paths.length === maxDevices) this.#list = new ListBuilder();
         this.#list.add(step.value, kind);
       }

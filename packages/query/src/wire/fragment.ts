@@ -370,8 +370,9 @@ const HAS_HELD = 8;
 const LOOKS_BACK = 16;
 /** Requires cluster version 6. */
 const REPORTS_FINDINGS = 32;
-/** `RawMeters` comes last. Requires cluster version 6. */
+/** `RawMeters` and `maxSeries` come last. They require cluster version 6. */
 const HAS_METERS = 64;
+const LIMITS_SERIES = 128;
 
 /** The flags of `PathTags`. */
 const FILTERS_DEVICES = 1;
@@ -392,6 +393,7 @@ function writeProperties(out: ByteWriter, properties: Properties): void {
     (held === undefined ? 0 : HAS_HELD) +
     (properties.reportsFindings === true ? REPORTS_FINDINGS : 0) +
     (properties.meters === undefined ? 0 : HAS_METERS) +
+    (properties.maxSeries === undefined ? 0 : LIMITS_SERIES) +
     (onlyLastBefore === undefined ? 0 : LOOKS_BACK);
   out.u8((needsPoint === true ? NEEDS_POINT : 0) + added);
   writeList(out, tagKeys ?? [], (key) => out.text(key));
@@ -400,6 +402,7 @@ function writeProperties(out: ByteWriter, properties: Properties): void {
   if (held !== undefined) writeHeld(out, held);
   if (onlyLastBefore !== undefined) out.i64(onlyLastBefore);
   if (properties.meters !== undefined) writeMeters(out, properties.meters);
+  if (properties.maxSeries !== undefined) out.u53(properties.maxSeries);
 }
 
 function writePathTags(out: ByteWriter, pathTags: PathTags): void {
@@ -434,6 +437,7 @@ function readProperties(input: ByteReader): Properties {
     ...((flags & HAS_HELD) !== 0 && { held: readHeld(input) }),
     ...((flags & LOOKS_BACK) !== 0 && { onlyLastBefore: input.i64() }),
     ...((flags & HAS_METERS) !== 0 && { meters: readMeters(input) }),
+    ...((flags & LIMITS_SERIES) !== 0 && { maxSeries: input.u53() }),
   };
 }
 

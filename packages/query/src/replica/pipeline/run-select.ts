@@ -10,7 +10,7 @@ import { intersectRanges, isEmptyRange } from "../../ranges.ts";
 import { encodeSeries } from "../../wire/message.ts";
 import { paced, type Work } from "../../work.ts";
 import type { DeviceKind } from "../device-kinds.ts";
-import type { ReplicaContext } from "../resolve.ts";
+import { checkSeriesCount, type ReplicaContext } from "../resolve.ts";
 import { type DeviceList, partOfList } from "../selection.ts";
 import { type AggregatedShape, CellBuffer } from "./cell-buffer.ts";
 import { partitionedResults, pivotedResults, windowsPerBatch } from "./cell-results.ts";
@@ -32,6 +32,7 @@ const SAMPLE_PASSES = 2;
 export async function* runSelect(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {
   const { pacer } = context;
   const selection = await select(context, operation);
+  checkSeriesCount(selection.named.length, context.fragment.maxSeries);
   // These loops avoid `yield*`, which wraps each step of a plain generator in several promises.
   for (const message of encodeSeries(selection.named, selection.seriesCount)) yield message;
 
