@@ -8,6 +8,9 @@ const POINTS: Readonly<Record<string, Readonly<Record<number, number | string>>>
   // Amounts per interval under two tariffs, and a price that holds.
   "east.a.day": { 0: 5, 10: 5, 20: 5 },
   "east.a.night": { 30: 2, 40: 2, 50: 2, 55: 2 },
+  // Both have a point only in the interval in which the tariff changes.
+  "east.a.peak": { 0: 5, 10: 5, 20: 3 },
+  "east.a.base": { 20: 1, 30: 2, 40: 2 },
   "east.a.price": { [-1]: 2, 15: 4 },
   // 100 W until 80, 200 W until 90, and then 400 W.
   "east.a.volts": { [-1]: 100, 90: 200 },
@@ -76,6 +79,14 @@ const RUNNING = "WHERE locf(state) = 'running'";
 
 it.each<[string, readonly number[]]>([
   [`SELECT sum(day + night) ${A}`, [23]],
+  [`SELECT sum(peak + base) ${A}`, [18]],
+  [`SELECT sum(day + parts) ${A} GROUP BY ([0, 40), 20ms) ALIGN BY DEVICE`, [13, 12]],
+  [`SELECT sum(day + parts) ${EAST} ALIGN BY TAGS()`, [30]],
+  [`SELECT sum(peak + base) ${A} GROUP BY TAGS(name)`, [18]],
+  [`SELECT sum(day + night) ${A} GROUP BY TAGS(name)`, [23]],
+  [`SELECT sum(day + night) FROM (SELECT day, night ${A})`, [23]],
+  [`SELECT max(e) FROM (SELECT sum(peak + base) AS e ${A})`, [18]],
+  [`SELECT sum(peak + base) ${A} ${RUNNING}`, [9]],
   [`SELECT sum(2 * day - night / 2) ${A} GROUP BY ([0, 60), 20ms)`, [20, 9, -3]],
   [`SELECT avg(volts * amps) ${A} ${RANGE}`, [140]],
   [`SELECT min(volts * amps), max(volts * amps) ${A} ${RANGE}`, [100, 400]],
@@ -113,6 +124,13 @@ it.each<[string, readonly number[]]>([
 
 it.each<[sql: string, advice: string, followed: string, truth: readonly number[]]>([
   [`SELECT sum(day * price) ${A}`, "sum(amount * locf(price))", `SELECT sum(day * locf(price)) ${A}`, [40]],
+  [`SELECT sum(day * amps) ${A}`, "sum(amount * locf(price))", `SELECT sum(day * locf(amps)) ${A}`, [15]],
+  [
+    `SELECT avg(volts * amps) FROM (SELECT volts, amps ${A}) ${RANGE}`,
+    "time_weighted_avg",
+    `SELECT time_weighted_avg(volts * amps) FROM (SELECT volts, amps ${A}) ${RANGE}`,
+    [140],
+  ],
   [`SELECT count(day + price) ${A}`, "points should count", `SELECT count(day + locf(price)) ${A}`, [3]],
   [`SELECT avg(volts * amps) ${A}`, "with a time range", `SELECT time_weighted_avg(volts * amps) ${A} ${RANGE}`, [140]],
   [
@@ -168,6 +186,10 @@ it.each([
 });
 
 it.each([
+  `SELECT sum(kwh + parts), count(night) ${A}`,
+  `SELECT avg(day * parts) ${A}`,
+  `SELECT sum(peak + base) ${A} WHERE peak + base IS NOT NULL`,
+  `SELECT sum(peak + base) FROM (SELECT peak, base ${A}) WHERE peak + base IS NOT NULL`,
   `SELECT kwh ${ALL} WHERE day > 0`,
   `SELECT kwh ${ALL} WHERE root.plant.east.a.parts > 1 AND root.plant.east.b.parts > 1`,
   `SELECT kwh ${ALL} WHERE parts > 1 AND TAGS(name) = 'a'`,

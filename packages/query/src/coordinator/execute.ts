@@ -50,6 +50,7 @@ import { explain, WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
 import { streamFleet } from "./fleet-aggregates.ts";
 import { runWithHints } from "./hints.ts";
+import { incompleteRowsObserver } from "./incomplete-rows.ts";
 import { foundBy, mergeDevices, mergeRuns } from "./merge-devices.ts";
 import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
@@ -217,6 +218,7 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
       run.query.decreases?.observe(rows, step) ?? rows,
       step,
       run,
+      incompleteRowsObserver(step, run.steps, run.query),
     ),
   regroup: regroupRows,
   reverse: (rows, step, run) => ({ ...rows, batches: reverseRows(rows.batches, step, run) }),

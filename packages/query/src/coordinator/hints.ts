@@ -55,7 +55,7 @@ import {
   sampleOf,
   withLocf,
 } from "./hint-probes.ts";
-import { adviceOnOperands, combinationsIn } from "./operand-advice.ts";
+import { adviceOnOperands, combinationsIn, DIFFERENT_TIMES } from "./operand-advice.ts";
 import type { QueryRun } from "./reply.ts";
 import { checkStatement } from "./warnings.ts";
 
@@ -280,7 +280,7 @@ async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<numbe
   );
   if (!hasNulls) return undefined;
   const alsoJoint = clause === "" ? "" : `, and without ${clause} the statement combines all devices`;
-  const reason = `${names.join(" and ")} have points at different times${alsoJoint}`;
+  const reason = `${names.join(" and ")} ${DIFFERENT_TIMES}${alsoJoint}`;
   const edits = filters.map(withLocf);
   // Operands that share their times must not hold, or they would count again at each point of the filter.
   if (filters.length > 0 && (await hasValuesIfHeld(filters))) {

@@ -3,15 +3,27 @@
  * appears in several rows, which a maximum tolerates, but a sum or a mean does not.
  */
 
-import { type Call, callsIn, type Expression, expressionsOf, isAggregate, type SelectStatement } from "@ringtide/sql";
+import {
+  type Call,
+  callsIn,
+  type Expression,
+  expressionsOf,
+  isAggregate,
+  levelsOf,
+  type SelectStatement,
+} from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { joinsRows } from "../expressions/operands.ts";
 import { timeRangeOf } from "../plan/select.ts";
-import { type CheckedSelect, type Edit, measurementsIn, namesOf, textAt, withLocf } from "./hint-probes.ts";
+import { type CheckedSelect, type Edit, measurementsIn, namesOf, suggest, textAt, withLocf } from "./hint-probes.ts";
+import type { QueryRun } from "./reply.ts";
 
 /** The aggregates whose result does not change if a row is repeated at a later time. */
 const TOLERATES_REPEATS = ["min_value", "max_value", "extreme", "first_value", "last_value", "max_by", "min_by"];
 
+export const DIFFERENT_TIMES = "have points at different times";
+export const HOLD_ONE_OPERAND =
+  "Put locf around a series whose value holds until the next one, but not around the one whose points should count, as in sum(amount * locf(price))";
 const IF_HELD = "If each value holds until the next one, and is not an amount per interval";
 
 /** Returns the aggregates of an item that combine several series row by row, or the item if it does so without one. */
@@ -27,13 +39,9 @@ export async function adviceOnOperands(
   clause: string,
 ): Promise<string> {
   const parts = combinationsOf(select);
-  const paths = parts.flatMap(measurementsIn);
-  const suggest = (own: readonly Edit[]): Promise<string | undefined> =>
+  const suggestWith = (own: readonly Edit[]): Promise<string | undefined> =>
     probes.suggestValid(select, [...edits, ...own], clause);
-  if (parts.every((part) => aggregateOf(part) === "sum" && isAdditive(part))) {
-    const text = await suggest(paths.map(({ place }) => ({ place, text: `coalesce(${textAt(run, place)}, 0)` })));
-    return text === undefined ? "Sum each series separately" : `To count a missing point as 0, write: ${text}`;
-  }
+  if (parts.every(isTotal)) return adviceOnZeros(await suggestWith(withZeros(run, parts)));
   const aggregates = parts.map(aggregateOf);
   if (aggregates.includes("integral"))
     return `${IF_HELD}, put locf around each series of integral, and give a time range`;
@@ -50,9 +58,27 @@ export async function adviceOnOperands(
       ? [{ place: { ...place, length: typed.length }, text: "time_weighted_avg" }]
       : undefined;
   });
-  const text = held.every((one) => one !== undefined) ? await suggest(held.flat()) : undefined;
+  const text = held.every((one) => one !== undefined) ? await suggestWith(held.flat()) : undefined;
   if (text !== undefined) return `${IF_HELD}, write: ${text}`;
-  return "Put locf around a series whose value holds until the next one, but not around the one whose points should count, as in sum(amount * locf(price))";
+  return HOLD_ONE_OPERAND;
+}
+
+/** The advice for all totals of a statement and its subqueries. */
+export function adviceOnSums(run: QueryRun, select: SelectStatement): string {
+  const totals = levelsOf(select).flatMap(combinationsOf).filter(isTotal);
+  return adviceOnZeros(suggest(run, select, withZeros(run, totals))?.text);
+}
+
+function adviceOnZeros(statement: string | undefined): string {
+  return statement === undefined ? "Sum each series separately" : `To count a missing point as 0, write: ${statement}`;
+}
+
+function withZeros(run: QueryRun, totals: readonly Expression[]): readonly Edit[] {
+  return totals.flatMap(measurementsIn).map(({ place }) => ({ place, text: `coalesce(${textAt(run, place)}, 0)` }));
+}
+
+function isTotal(part: Expression): boolean {
+  return aggregateOf(part) === "sum" && isAdditive(part);
 }
 
 function combinationsOf(select: SelectStatement): readonly Expression[] {
@@ -64,7 +90,7 @@ function aggregateOf(part: Expression): string | undefined {
 }
 
 /** True if the series are only added, subtracted and scaled. A constant term would count once in every row. */
-function isAdditive(expression: Expression): boolean {
+export function isAdditive(expression: Expression): boolean {
   if (expression.kind !== "call") return expression.kind === "series";
   const { function: name, inputs } = expression;
   if (name === "sum" || name === "+" || name === "-") return inputs.every(isAdditive);

@@ -9,6 +9,7 @@ import { DOUBTFUL_RESET, DOUBTFUL_STEP, METER_DEFECT, OLDEST_READING } from "../
 import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
 import { hintOnEndedHistory, hintOnLocfOfRows, hintOnSubqueryColumns } from "./held-hints.ts";
 import type { CheckedSelect, FindingSummary } from "./hint-probes.ts";
+import { hintOnIncompleteRows, SKIPPED_AMOUNT, SKIPPED_ROWS } from "./incomplete-rows.ts";
 import {
   hintOnResets,
   noteOnDefects,
@@ -48,6 +49,8 @@ const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string
   [OLDEST_READING]: noteOnOldestReadings,
   [METER_DEFECT]: noteOnDefects,
   [DOUBTFUL_RESET]: hintOnResets,
+  [SKIPPED_AMOUNT]: hintOnIncompleteRows,
+  [SKIPPED_ROWS]: hintOnIncompleteRows,
   [LONG_RUN]: (summary) => `hint: ${hintOnRuns(summary)}`,
 };
 

@@ -25,13 +25,24 @@ import { combinationsByDevice, missingColumn, type ReadColumn, withFirstSeries }
 import { rowsPerBatch } from "./merge.ts";
 import { Parts } from "./parts.ts";
 
+/** Receives the input rows that pass the condition, and returns the same rows. */
+export type InputObserver = (
+  batches: AsyncGenerator<ColumnBatch>,
+  columns: readonly ComputedColumn[],
+) => AsyncGenerator<ColumnBatch>;
+
 /**
  * Computes the columns of the items. Functions of several rows restart in each partition.
  *
  * A condition normally filters the rows before anything is computed. One that depends on other rows, such as `HAVING
  * difference(avg(s)) > 0`, filters after those functions, so that the result shows the values that it tested.
  */
-export async function computeColumns(rows: Rows, step: ComputeStep, run: StepContext): Promise<Rows> {
+export async function computeColumns(
+  rows: Rows,
+  step: ComputeStep,
+  run: StepContext,
+  observe?: InputObserver,
+): Promise<Rows> {
   const { budget, pacer } = run;
   const heldFilter = rows.columns.at(-1)?.item === POINT_ITEM ? step.condition : undefined;
   const { computed, calls } = await columnsOfItems(rows.columns, step.items, run, heldFilter);
@@ -45,6 +56,7 @@ export async function computeColumns(rows: Rows, step: ComputeStep, run: StepCon
     const selected = step.needsSelectedValue === true ? placesOfSelected(rows, step) : undefined;
     batches = rowsWhere(batches, conditions, { step, required: selected, pacer });
   }
+  if (observe !== undefined && !filtersLast) batches = observe(batches, results);
   if (calls.length > 0) {
     batches = addChoices(batches, calls, {
       types: rows.columns.map(({ type }) => type),
@@ -129,11 +141,13 @@ async function* computedRows(
   }
 }
 
-interface ComputedColumn {
+export interface ComputedColumn {
   readonly column: RowColumn;
   readonly program: Program;
   /** The indexes of the columns that it reads. The columns of choice calls are numbered after the input columns. */
   readonly reads: readonly number[];
+  /** The index of the input column of each operand. */
+  readonly operandPlaces: readonly number[];
 }
 
 interface ComputedColumns {
@@ -262,7 +276,11 @@ function computedColumn(
   const { isMissing, ...computed } = compiled;
   const { type } = computed.program;
   const named = { name: alias ?? key, key, item, prefix, type, aggregate: undefined };
-  return { column: { ...named, isHidden, isMissing, operands, needsFirstOperand }, ...computed };
+  return {
+    column: { ...named, isHidden, isMissing, operands, needsFirstOperand },
+    operandPlaces: operands.map(({ at }) => at),
+    ...computed,
+  };
 }
 
 /** CASE would do the same, but convert integers to DOUBLE. `flags` is the position of the column of POINT_ITEM. */
