@@ -151,6 +151,11 @@ it.each([BY_HOST, BY_LEVEL])("%s releases its fragments if only some groups have
   expect(cluster.memory.usedBytes).toBe(0);
 });
 
+it("an aggregate of an expression is not added to the group without the tag if its tag is empty", async () => {
+  const result = resultOf(`SELECT sum(f0), sum(f0 * 2) ${FROM} GROUP BY TAGS(rack)`, 64 << 20);
+  await expect(result).rejects.toThrow("the tag rack is empty");
+});
+
 const IN_PASSES = `SELECT count(a), sum(f0) ${FROM} GROUP BY ([0, 64), 2ms), TAGS(host)`;
 
 it.each([IN_PASSES, BY_LEVEL])("%s continues on another replica", async (sql) => {

@@ -122,9 +122,19 @@ function sortInputs(
     budget,
     pacer,
   });
-  return mapBatches(joins ? joinAdjacentRows(sorted, isAdded) : sorted, (batch) =>
-    partitionByColumns(batch, read.length, tags),
-  );
+  return mapBatches(joins ? joinAdjacentRows(sorted, isAdded) : sorted, (batch) => {
+    if (joins) for (const [at, key] of keys.entries()) checkEmptyTags(key, columnAt(batch, read.length + at));
+    return partitionByColumns(batch, read.length, tags);
+  });
+}
+
+/** GROUP BY TAGS distinguishes an empty value from a missing tag. Tag sets do not, so their rows would join the wrong group. */
+function checkEmptyTags({ name, inner }: OuterColumn, values: Column): void {
+  if (inner.some((column) => column?.origin === "key") && Array.from(valuesIn(values)).includes(""))
+    throw new RingtideError(
+      "SQL_SEMANTIC",
+      `the tag ${name} is empty for some series, and these aggregates cannot distinguish that from a missing tag: use ALIGN BY TAGS, which combines both`,
+    );
 }
 
 async function* concatInputs(inputs: Reading["inputs"], columns: readonly OuterColumn[]): AsyncGenerator<ColumnBatch> {
