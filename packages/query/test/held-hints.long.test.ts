@@ -20,6 +20,7 @@ function series(path: string, start: number, points: Readonly<Record<number, num
 const PLANT = [
   series("old.kw", OLD, { 0: 5, 1000: 0, 3000: 7, 4000: 7 }),
   series("off.kw", OLD, { 0: 5, 1000: 0 }),
+  series("imported.rpm", OLD, Object.fromEntries(Array.from({ length: 30 }, (_, at) => [at * 1000, 900]))),
   series("live.kw", 0, { 100: 10, 200: 20, 600: 2, 700: 4 }),
   series("live.amps", 0, { 100: 1, 200: 2, 600: 3, 700: 4 }),
   series("live.state", 0, { 0: "run", 500: "stop" }),
@@ -48,6 +49,35 @@ it.each([
   expect(await ask(`SELECT ${select} WHERE ${advice} ${clause}`)).toMatchObject({ note: "", values });
 });
 
+it.each([
+  "duration(kw) FROM root.p.old WHERE time < today()",
+  "duration(kw) FROM root.p.old WHERE root.p.live.level > 0 ALIGN BY DEVICE",
+  "duration(kw) AS n FROM (SELECT kw FROM root.p.old ALIGN BY DEVICE) ORDER BY n ALIGN BY DEVICE",
+])("SELECT %s says that old data still holds", async (select) => {
+  expect((await ask(`SELECT ${select}`)).note).toMatch(/^hint: the last point.* is at 1962/);
+});
+
+it("a device that stopped before the range needs a maximum age", async () => {
+  const select = (argument: string): string => `SELECT duration(${argument}) FROM root.p.* WHERE time >= now() - 30d`;
+  expect((await ask(select("rpm"))).note).toMatch(/root.p.imported is at 1962.*maximum age/);
+  expect((await ask(select("locf(rpm, 1h)"))).note).toBe("");
+});
+
+it.each([
+  ["state, kw FROM (SELECT state, kw FROM root.p.live) WHERE state = 'run'", "state is null in rows of kw"],
+  ["count(state), avg(kw) FROM (SELECT state, kw FROM root.p.live) GROUP BY state", "state is null in rows of kw"],
+  ["duration(state) FROM (SELECT state FROM root.p.live WHERE time >= 100) WHERE time >= 200", "hides the point"],
+  ["increase(amps) FROM (SELECT amps FROM root.p.live WHERE time >= 200)", "hides the point"],
+  ["integral(v) FROM (SELECT locf(kw) AS v FROM root.p.live)", "integral(locf(v))"],
+  ["min(v) FROM (SELECT locf(level) AS v FROM root.p.live WHERE time >= 100)", "min(locf(v))"],
+  ["avg(v) FROM (SELECT locf(level) AS v, kw FROM root.p.live)", "time_weighted_avg(v)"],
+  ["avg(locf(level)) FROM root.p.live WHERE state != 'off' GROUP BY state", "time_weighted_avg"],
+  // With locf in WHERE, the sum would include other points.
+  ["max(locf(level)), sum(kw) FROM root.p.live WHERE state = 'stop'", "a query of its own"],
+])("SELECT %s gets a hint with: %s", async (select, text) => {
+  expect((await ask(`SELECT ${select}`)).note).toContain(text);
+});
+
 it("a stopped device among live ones needs a maximum age", async () => {
   const select = (argument: string): string => `SELECT duration_if(${argument} > 0) FROM root.p.* GROUP BY LEVEL = 1`;
   expect((await ask(select("kw"))).note).toMatch(/root.p.old is at 1962.*maximum age/);
@@ -63,6 +93,20 @@ it.each([
   const { note, values } = await ask(`SELECT sum(kw) FROM ${rest}`);
   expect(values).toEqual([5, 7, 7]);
   expect(note).toMatch(/^the windows end at the last point, 1962-01-01T00:00:04.*$/);
+});
+
+it("windows that end early can be ordered by an alias", async () => {
+  expect((await ask("SELECT sum(kw) AS n FROM root.p.old GROUP BY time(2s) ORDER BY n DESC")).values).toEqual([
+    7, 7, 5,
+  ]);
+});
+
+it("the windows of all items end at the same point", async () => {
+  const { note, values } = await ask(
+    "SELECT duration(kw), max(rpm * 2) FROM root.p.old, root.p.imported GROUP BY time(10s), TAGS(line)",
+  );
+  expect(values).toEqual(["a", 10, 1800, "a", 10, 1800, "a", 9.001, 1800]);
+  expect(note.match(/the windows end.*/g)).toEqual([expect.stringContaining("1962-01-01T00:00:29")]);
 });
 
 it("too many windows still fail if the statement has an end, or the data spans them", async () => {
@@ -106,6 +150,10 @@ it.each([
   "duration_if(kw > 0) FROM root.p.off",
   "duration(kw, 1h), max(locf(kw)) FROM root.p.old",
   "duration(kw) FROM root.p.live",
+  "duration(kw) FROM root.p.old WHERE time >= now() - 30d",
+  "duration(state) FROM (SELECT state FROM root.p.live WHERE time >= 100) WHERE time >= 600",
+  "increase(amps) FROM (SELECT amps FROM root.p.live WHERE time >= 200) WHERE time >= 600",
+  "integral(locf(v)), max(v) FROM (SELECT locf(kw) AS v FROM root.p.live)",
   "max(locf(kw)) FROM root.p.* WHERE locf(state) = 'run' GROUP BY TAGS(line)",
   "max(locf(kw)) FROM (SELECT kw, state FROM root.p.* ALIGN BY TAGS(line)) WHERE locf(state) = 'run' GROUP BY TAGS(line)",
   "state, max(locf(kw)) FROM root.p.* GROUP BY state, LEVEL = 1",

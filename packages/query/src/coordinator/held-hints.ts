@@ -53,7 +53,9 @@ async function adviceOnLocf(
   { run, select, probes }: CheckedSelect,
   calls: readonly Call[],
 ): Promise<string | undefined> {
-  const [tested] = pointSeriesIn(select.where);
+  // The keys of value groups hold in WHERE too, unless they are columns of a subquery.
+  const keys = select.subquery === undefined ? namesOf(aggregatesOf(select).filter(isGroupKey).flatMap(seriesIn)) : [];
+  const tested = pointSeriesIn(select.where).find(({ text }) => !keys.includes(text));
   const ofRows = calls.find((call) => !aggregatesLocfOverTime(call));
   // A condition on points chooses the rows itself.
   if (ofRows !== undefined && tested === undefined) {
@@ -76,8 +78,12 @@ async function adviceOnLocf(
   if (HeldPlanner.of(ungrouped, run.cluster, run.options)?.rules.hasIntervals === true) return undefined;
   if (tested === undefined)
     return `${overTime.typed} of locf misses the value from before a window, because another part of the statement needs rows with points: compute it in a query of its own`;
+  const cause = `${overTime.typed} of locf sees only the times at which ${tested.text} has a point. To include the time between them`;
+  // A condition that holds would let the other aggregates count more points.
+  if (aggregatesOf(select).some((call) => !isGroupKey(call) && !aggregatesLocfOverTime(call)))
+    return `${cause}, compute it in a query of its own, with locf(${tested.text}) in WHERE`;
   const text = await probes.suggestValid(select, pointSeriesIn(select.where).map(withLocf));
-  return `${overTime.typed} of locf sees only the times at which ${tested.text} has a point. To include the time between them, ${text === undefined ? `write locf(${tested.text}) in WHERE` : `write: ${text}`}`;
+  return `${cause}, ${text === undefined ? `write locf(${tested.text}) in WHERE` : `write: ${text}`}`;
 }
 
 function weightedMean({ place }: Call, sql = ""): readonly Edit[] {
@@ -109,7 +115,9 @@ function probeOf(
   const { subquery, skipped } = select;
   const alignByDevice =
     subquery?.select.alignByDevice ??
-    [...expressions, where].flatMap(seriesIn).every(({ text }) => splitLastNode(text).parent === "");
+    [...expressions, where]
+      .flatMap(seriesIn)
+      .every(({ text, isReference }) => isReference ?? splitLastNode(text).parent === "");
   return {
     ...sampleOf({ ...select, alignByDevice }, expressions, where),
     ...(subquery && { subquery }),
@@ -125,7 +133,12 @@ export function hintOnEndedHistory(checked: CheckedSelect): Promise<string | und
   // A stored statement does not choose its range.
   if (run.options.isStored === true) return undefined;
   const range = rangeOf(select, now);
-  if (range.to < now - 1n || run.notes.some((note) => note.startsWith(WINDOWS_END_EARLY))) return undefined;
+  // A range that ends with `today()` counts nearly as much of the silence.
+  if (
+    range.to < now - ticksOf(MIN_SILENCE_MS, precision) ||
+    run.notes.some((note) => note.startsWith(WINDOWS_END_EARLY))
+  )
+    return undefined;
   const calls = growingAggregatesOf(select, range);
   const hasOpenWindows =
     select.groupByClock !== undefined &&
@@ -135,7 +148,8 @@ export function hintOnEndedHistory(checked: CheckedSelect): Promise<string | und
   if (calls.length === 0 && !hasOpenWindows) return undefined;
   // Windows without a lower bound start at the first point, which the plan already knows.
   const from = later(range.from, coveredRange(checked.plan.source).from);
-  if (now - from <= ticksOf(calls.length > 0 ? MIN_SILENCE_MS : MIN_WINDOWED_RANGE_MS, precision)) return undefined;
+  if (earlier(now, range.to) - from <= ticksOf(calls.length > 0 ? MIN_SILENCE_MS : MIN_WINDOWED_RANGE_MS, precision))
+    return undefined;
   return probeEndedHistory(checked, range, calls, hasOpenWindows);
 }
 
@@ -157,11 +171,11 @@ async function probeEndedHistory(
   calls: readonly Call[],
   hasOpenWindows: boolean,
 ): Promise<string | undefined> {
-  const { precision, zone } = checked.run.options;
-  const { stopped, lastOfAll } = await findStoppedDevices(checked, range);
+  const { now, precision, zone } = checked.run.options;
+  const { stopped, absent, lastOfAll } = await findStoppedDevices(checked, { ...range, to: later(range.to, now) });
   const bound =
     lastOfAll === undefined ? undefined : `add to WHERE: time <= ${formatTimestamp(lastOfAll, precision, zone)}`;
-  for (const one of calls.length === 0 ? [] : stopped) {
+  for (const one of calls.length === 0 ? [] : [...stopped, ...(await findStoppedBefore(checked, absent, range))]) {
     if (!(await countsSilence(checked, calls, one))) continue;
     const cause = `the last point${one.device === undefined ? "" : ` of ${one.device}`} is at ${formatTimestamp(one.last, precision, zone)}, but its value holds until now`;
     return bound === undefined || (lastOfAll ?? 0n) - one.last > ticksOf(MIN_SILENCE_MS, precision)
@@ -176,22 +190,49 @@ interface StoppedDevice {
   /** Undefined if the series of all devices were examined together. */
   readonly device: string | undefined;
   readonly last: bigint;
+  readonly points: bigint;
 }
 
-/** Returns the devices that stopped first. `lastOfAll` is undefined unless all devices have stopped. */
-async function findStoppedDevices(
-  { run, select, probes }: CheckedSelect,
+interface StoppedDevices {
+  /** Those that stopped first. */
+  readonly stopped: readonly StoppedDevice[];
+  /** The first devices without a point in the range. */
+  readonly absent: readonly string[];
+  /** Undefined unless all devices have stopped. */
+  readonly lastOfAll: bigint | undefined;
+}
+
+/** Examines the history of devices without points in the range. A few old points are a setting, which is meant to hold. */
+async function findStoppedBefore(
+  checked: CheckedSelect,
+  devices: readonly string[],
   range: TimeRange,
-): Promise<{ readonly stopped: readonly StoppedDevice[]; readonly lastOfAll: bigint | undefined }> {
+): Promise<readonly StoppedDevice[]> {
+  if (devices.length === 0 || range.from === MIN_TIME) return [];
+  const select = { ...checked.select, from: devices.map(columnNamed).flatMap(seriesIn) };
+  const { stopped } = await findStoppedDevices({ ...checked, select }, { from: MIN_TIME, to: range.from });
+  return stopped.filter(({ points }) => points > SILENT_INTERVALS);
+}
+
+async function findStoppedDevices({ run, select, probes }: CheckedSelect, range: TimeRange): Promise<StoppedDevices> {
   const { now, precision } = run.options;
-  const items = namesOf(expressionsOf(select).flatMap(measurementsIn)).flatMap((name) =>
-    (["min_time", "max_time", "count"] as const).map((aggregate) => callOf(aggregate, [columnNamed(name)])),
-  );
+  // Other clauses may name aliases. A full path belongs to another device, which may still be running.
+  const paths = [...aggregatesOf(select), select.where].flatMap(measurementsIn);
+  const items = namesOf(paths)
+    .filter((name) => !name.startsWith("root."))
+    .flatMap((name) =>
+      (["min_time", "max_time", "count"] as const).map((aggregate) => callOf(aggregate, [columnNamed(name)])),
+    );
   const probe = { ...probeOf(select, items, withinRange(undefined, range)), limit: undefined };
   let stopped: readonly StoppedDevice[] = [];
+  const absent: string[] = [];
   let last = MIN_TIME;
   let hasLiveDevice = false;
   const isComplete = await probes.forEach(probe, (batch, columns) => {
+    const deviceAt = (row: number): string | undefined =>
+      probe.alignByDevice && select.subquery === undefined
+        ? batch.partitions[batch.ends.findIndex((end) => end > row)]
+        : undefined;
     for (let row = 0; row < batch.rows; row++) {
       let times = NO_TIMES;
       let count = 0n;
@@ -201,7 +242,11 @@ async function findStoppedDevices(
         if (items[item]?.function === "count") count = later(count, value);
         else times = hullOf(times, { from: value, to: value });
       }
-      if (count === 0n) continue;
+      if (count === 0n) {
+        const device = absent.length < MAX_PROBED_DEVICES ? deviceAt(row) : undefined;
+        if (device !== undefined) absent.push(device);
+        continue;
+      }
       const history = times.to - times.from;
       const usualSilence = earlier(history, (SILENT_INTERVALS * history) / count);
       last = later(last, times.to);
@@ -209,16 +254,12 @@ async function findStoppedDevices(
         hasLiveDevice = true;
         continue;
       }
-      const device =
-        probe.alignByDevice && select.subquery === undefined
-          ? batch.partitions[batch.ends.findIndex((end) => end > row)]
-          : undefined;
-      stopped = [...stopped, { device, last: times.to }]
+      stopped = [...stopped, { device: deviceAt(row), last: times.to, points: count }]
         .sort((a, b) => Number(a.last - b.last))
         .slice(0, MAX_PROBED_DEVICES);
     }
   });
-  return { stopped, lastOfAll: isComplete && !hasLiveDevice && stopped.length > 0 ? last : undefined };
+  return { stopped, absent, lastOfAll: isComplete && !hasLiveDevice && stopped.length > 0 ? last : undefined };
 }
 
 /** True if the later half of the silence affects a result. It does not if the machine was off, or its value has expired. */
@@ -245,7 +286,27 @@ function countsSilence(
 export function hintOnSubqueryColumns(checked: CheckedSelect): Promise<string | undefined> | undefined {
   const inner = checked.select.subquery?.select;
   if (inner === undefined || inner.last || inner.fill.length > 0 || aggregatesOf(inner).length > 0) return undefined;
-  return hintOnNullColumn(checked).then((hint) => hint ?? hintOnCutLookBack(checked, inner));
+  return hintOnNullColumn(checked).then(
+    (hint) => hint ?? hintOnLocfColumn(checked, inner) ?? hintOnCutLookBack(checked, inner),
+  );
+}
+
+/** For an aggregate of a column that the subquery selects with `locf`. Unlike an aggregate of `locf`, it sees only rows. */
+function hintOnLocfColumn({ run, select }: CheckedSelect, inner: SelectStatement): string | undefined {
+  // These statements are about certain rows.
+  if (pointSeriesIn(inner.where).length + pointSeriesIn(select.where).length > 0) return undefined;
+  if (select.groupByRows !== undefined || singleTime(inner.where) !== undefined) return undefined;
+  const hasStart = select.groupByClock !== undefined || rangeOf(select, run.options.now).from !== MIN_TIME;
+  const held = inner.items.filter(({ expression }) => expression.kind === "call" && expression.function === "locf");
+  for (const { function: name, typed, inputs } of aggregatesOf(select)) {
+    const column = inputs[0]?.kind === "series" ? inputs[0].path.text : undefined;
+    if (column === undefined || !held.some(({ alias }) => alias === column)) continue;
+    const cause = `a subquery's columns do not hold, so ${typed} sees ${column} only in its rows. To include the time between them, use`;
+    if (name === "avg") return `${cause} time_weighted_avg(${column})`;
+    if (name === "integral" || (hasStart && (name === "min_value" || name === "max_value")))
+      return `${cause} ${typed}(locf(${column}))`;
+  }
+  return undefined;
 }
 
 /** For a key or a condition that is null in rows where an item has a value, although it had one earlier. */
@@ -258,7 +319,8 @@ async function hintOnNullColumn({ select, probes }: CheckedSelect): Promise<stri
     aggregates.length > 0 && aggregates.every((call) => call.function === "integral" && aggregatesLocf(call));
   const filter = select.where === undefined || isIntegral || usesGaps(select.where) ? [] : [select.where];
   const tested = [...keys, ...filter].flatMap(pointSeriesIn).filter(isSingleName);
-  const [subject] = namesOf(values.flatMap(seriesIn).filter(isSingleName));
+  const subjects = namesOf(values.flatMap(seriesIn).filter(isSingleName));
+  const subject = subjects.find((name) => !tested.some(({ text }) => text === name)) ?? subjects[0];
   if (subject === undefined) return undefined;
   for (const name of namesOf(tested).filter((one) => one !== subject)) {
     const column = columnNamed(name);
@@ -293,7 +355,8 @@ async function hintOnCutLookBack(
   const { now, precision, zone } = run.options;
   const { from } = timeRangeOf(inner.where, now);
   if (run.options.isStored === true) return undefined;
-  if (from === MIN_TIME || rangeOf(select, now).from > from || !usesHeldValues(select)) return undefined;
+  if (from === MIN_TIME || !usesHeldValues(select)) return undefined;
+  const start = rangeOf(select, now).from;
   const holding = expressionsOf(select)
     .flatMap(callsIn)
     .filter((call) => call.function === "locf" || isHeldAggregate(call) || (isGroupKey(call) && hasEpisodes(select)));
@@ -301,13 +364,18 @@ async function hintOnCutLookBack(
     const source = sourceOf(select, name);
     if (source === undefined) continue;
     const series = columnNamed(source);
-    const isCarried = callOf("and", [
-      callOf("is null", [series]),
-      callOf("not", [callOf("is null", [callOf("locf", [series])])]),
-    ]);
-    const probe = probeOf(inner, [callOf("locf", [series])], withinRange(isCarried, { from, to: from }));
+    // A step that ends at the start of the range counts, so a counter needs an earlier point.
+    const isCounter = holding.some(
+      (call) => (call.function === "increase" || call.function === "rate") && namesOf(seriesIn(call)).includes(name),
+    );
+    const time = isCounter ? start - 1n : start;
+    const latest = callOf("locf", [series]);
+    const visible = { ...latest, parameters: new Map([["maxAge", String(time - from + 1n)]]) };
+    const hasValue = callOf("not", [callOf("is null", [latest])]);
+    const isHidden = time < from ? hasValue : callOf("and", [hasValue, callOf("is null", [visible])]);
+    const probe = probeOf(inner, [latest], withinRange(isHidden, { from: time, to: time }));
     if (await probes.some(probe, ({ rows }) => rows > 0))
-      return `${name} has no value until its first row in the subquery, whose range hides the point before it. Start the subquery earlier, and add to the outer WHERE: time >= ${formatTimestamp(from, precision, zone)}`;
+      return `${name} has no value until its first row in the subquery, whose range hides the point before it. Start the subquery earlier, and add to the outer WHERE: time >= ${formatTimestamp(start, precision, zone)}`;
   }
   return undefined;
 }

@@ -22,7 +22,14 @@ import { windowGrid } from "../operators/window-grid.ts";
 import { partitioned } from "../partitions.ts";
 import { clockRange, clockWindows, isTooManyWindows, minTimeItems } from "../plan/clock.ts";
 import { usesHeldValues } from "../plan/held.ts";
-import { checkLagOfSets, checkWithoutTime, rangeOfResult, subqueryFor, subqueryPlan } from "../plan/outer-query.ts";
+import {
+  aggregatesOf,
+  checkLagOfSets,
+  checkWithoutTime,
+  rangeOfResult,
+  subqueryFor,
+  subqueryPlan,
+} from "../plan/outer-query.ts";
 import { planOf } from "../plan/plan.ts";
 import { withinRange } from "../plan/range.ts";
 import { sourceOf, timeRangeOf } from "../plan/select.ts";
@@ -56,7 +63,8 @@ export async function prepareSelect(run: QueryRun, asked: SelectStatement, runPl
     const mayEndEarly =
       asked.groupByClock !== undefined && asked.alignByTags?.windowRange === undefined && run.answers.hasNotes;
     if (!mayEndEarly || !isTooManyWindows(error) || timeRangeOf(asked.where, now).to !== MAX_TIME) throw error;
-    const items = expressionsOf(asked)
+    // Outside aggregates and WHERE, a name is an alias or a key.
+    const items = [...aggregatesOf(asked), asked.where]
       .flatMap(seriesIn)
       .filter(({ isTag }) => isTag !== true)
       .map((path) => ({ expression: callOf("max_time", [{ kind: "series", path }]), alias: undefined }));
@@ -76,7 +84,8 @@ async function prepareAsWritten(run: QueryRun, asked: SelectStatement, runPlan: 
   if (needsSplit(asked, run)) {
     const split = new SplitQuery(asked, run);
     const inputs: PreparedSelect[] = [];
-    for (const query of split.queries) inputs.push(await prepareSelect(run, query, runPlan));
+    // If the windows must end early, they end at the same time in all queries.
+    for (const query of split.queries) inputs.push(await prepareAsWritten(run, query, runPlan));
     return { statement: asked, plan: split.plan(inputs, run) };
   }
   if (asked.subquery !== undefined) {
