@@ -69,6 +69,20 @@ it("widens a series on the target when the source has widened it", async () => {
   expect((await rowsOf("SELECT w FROM root.f7.line.wide")).flatMap(({ values }) => values)).toEqual([1, 2.5]);
 });
 
+it("the target finds a meter's consumption across rounds, a widening and a deletion", async () => {
+  const total = async () =>
+    (await rowsOf("SELECT consumption(kwh) FROM root.f7.line.meter WHERE time >= 2"))[0]?.values;
+  await from.execute("CREATE TIMESERIES root.line.meter.kwh INT32");
+  await from.execute("INSERT INTO root.line.meter(time, kwh) VALUES (1, 8000), (3, 8002), (4, 8003), (5, 0)");
+  expect(await client(...SENT, "--once")).toMatchObject({ code: 0 });
+  expect(await total()).toEqual([2]);
+  await from.execute("ALTER TIMESERIES root.line.meter.kwh SET DATA TYPE DOUBLE");
+  await from.execute("INSERT INTO root.line.meter(time, kwh) VALUES (6, 8005.5)");
+  await from.execute("DELETE FROM root.line.meter.kwh WHERE time = 1");
+  expect(await client(...SENT, "--once")).toMatchObject({ code: 0 });
+  expect(await total()).toEqual([3.5]);
+});
+
 it("reports held-back deletions and conflicts in the client and in nodetool", async () => {
   await to.execute("CREATE TIMESERIES root.f7.line.m2.s WITH DATATYPE=DOUBLE TAGS(unit=rpm)");
   await to.execute("INSERT INTO root.f7.line.m2(time, s) VALUES (1, 1), (2, 2)");
