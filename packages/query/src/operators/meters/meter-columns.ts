@@ -62,6 +62,7 @@ class MeterSpans implements MeterSink {
   readonly #listsDefects: boolean;
   readonly #spans: number[] = [];
   #next = 0;
+  #isFinished = false;
 
   constructor(holding: Holding, reports: MeterReports) {
     this.meter = new Meter(holding, this, reports.start, reports.end);
@@ -95,7 +96,8 @@ class MeterSpans implements MeterSink {
   }
 
   finish(): void {
-    if (this.readUntil === MAX_TIME) return;
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     this.readUntil = MAX_TIME;
     this.meter.finish();
     this.#reports.addRevision(this.meter.revisedFrom);
