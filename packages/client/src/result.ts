@@ -93,6 +93,8 @@ export class Result implements AsyncIterable<Row> {
   readonly descending: boolean;
   /** The kind of statement: "select", "insert", ... */
   readonly operation: string;
+  /** Notes and hints for the user. Those about the points that a query reads are added at the end of the result. */
+  notes: readonly string[] = [];
   readonly #firstNotes: readonly string[];
   #reader: ResultReader;
   readonly #statement: RunningStatement;
@@ -116,11 +118,12 @@ export class Result implements AsyncIterable<Row> {
     this.#reader = reader;
     this.#asked = asked;
     this.#statement = statement;
+    this.#updateNotes();
   }
 
-  /** Notes and hints for the user. Those about the points that a query reads are added at the end of the result. */
-  get notes(): readonly string[] {
-    return [...this.#firstNotes, ...(this.#reader.done?.notes ?? [])];
+  /** `notes` is no getter, because programs spread and serialize results. */
+  #updateNotes(): void {
+    this.notes = [...this.#firstNotes, ...(this.#reader.done?.notes ?? [])];
   }
 
   /** The number of rows written, for statements that write. */
@@ -160,6 +163,7 @@ export class Result implements AsyncIterable<Row> {
         }
         block = await this.#reader.block();
       }
+      this.#updateNotes();
     } finally {
       await this.#reader.close();
     }
@@ -244,6 +248,7 @@ export class Result implements AsyncIterable<Row> {
     const isUnread = this.#first !== undefined;
     const { rows, reader } = await (isUnread ? this.#statement.complete(read(this), read) : read(this));
     this.#reader = reader;
+    this.#updateNotes();
     return rows;
   }
 

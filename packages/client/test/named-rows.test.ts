@@ -1,5 +1,5 @@
 import { columnFromValues, DataType, encodeBlock, timesFromBigints } from "@ringtide/tsfile";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { connect, type Result, type Session } from "../src/index.ts";
 import { deviceOf, namesOf } from "../src/result.ts";
 import { FakeNode } from "./fake-node.ts";
@@ -41,6 +41,27 @@ describe("deviceOf", () => {
     const columns = [{ name: `${device}.s` }, { name: `abs(${device}.s)` }];
     expect(namesOf(columns, true, deviceOf("SELECT s, abs(s) FROM root.a--b"))).toEqual(["s", "abs(s)"]);
   });
+});
+
+it("a copy of a result has its notes, including those that follow the rows once they are read", async () => {
+  const node = await new FakeNode().start();
+  onTestFinished(() => node.stop());
+  node.onExecute = async function* ({ sql }) {
+    yield { header: { columns: [{ name: "s", type: "DOUBLE" }], operation: "select", notes: ["first"] } };
+    const columns = [columnFromValues(DataType.DOUBLE, [1])];
+    if (!sql.includes("empty")) yield { batch: encodeBlock({ rows: 1, times: undefined, columns }) };
+    yield { done: { notes: ["final"] } };
+  };
+  const session = await connect({ addresses: [node.address] });
+  onTestFinished(() => session.close());
+  const copiedNotes = (result: Result): readonly string[] => structuredClone(result).notes;
+  for (const read of [(result: Result) => result.toArray(), (result: Result) => Array.fromAsync(result)]) {
+    const result = await session.execute("SELECT s FROM root.a.d");
+    expect(copiedNotes(result)).toEqual(["first"]);
+    await read(result);
+    expect(copiedNotes(result)).toEqual(["first", "final"]);
+  }
+  expect(copiedNotes(await session.execute("SELECT s FROM root.a.empty"))).toEqual(["first", "final"]);
 });
 
 describe("rows by name", () => {
