@@ -88,6 +88,8 @@ export interface CreatedExport {
   readonly note?: string;
   /** Set if the task has turned an ordinary export into an archive. */
   readonly archiveNote?: string;
+  /** Set if a wildcard in the path misses quoted names. */
+  readonly quotesNote?: string;
 }
 
 export interface ExportHistory {

@@ -53,9 +53,14 @@ export async function createExport(serving: Serving, fields: Fields, principal: 
   if (task === undefined)
     throw new RingtideError("OUTCOME_UNKNOWN", "the task was created, but this node does not show it yet: see status");
   const missesQuoted = hasPartialNames && task.ignoresQuotes !== true;
-  const note = (await noteOnPath(serving, principal, task.path)) ?? (missesQuoted ? QUOTES_NOTE : undefined);
+  const note = await noteOnPath(serving, principal, task.path);
   const isConverted = isArchive && deleted.some((before) => before.feed === task.feed && !before.isArchive);
-  return { task, ...(note !== undefined && { note }), ...(isConverted && { archiveNote: CONVERSION_NOTE }) };
+  return {
+    task,
+    ...(note !== undefined && { note }),
+    ...(isConverted && { archiveNote: CONVERSION_NOTE }),
+    ...(missesQuoted && { quotesNote: QUOTES_NOTE }),
+  };
 }
 
 function modeOf({ cluster, config }: Serving, fields: Fields): Pick<ExportOrder, "mode" | "from"> {
