@@ -235,6 +235,16 @@ it.each([
   expect(await ask(sql, new CountingCluster())).toEqual({ notes, extraRequests: 0 });
 });
 
+it.each([
+  `SELECT avg(locf(power)) ${ALL} WHERE locf(ampz) > 0 ALIGN BY DEVICE`,
+  `SELECT power ${ALL} WHERE ampz > 0 AND state != "power" ALIGN BY DEVICE`,
+  `SELECT count(power) ${ALL} WHERE ampz > 0 HAVING percentile(power, 0.95) > 0 ALIGN BY DEVICE`,
+])("a hint does not hide the note on an unknown name: %s", async (sql) => {
+  const { notes } = await ask(sql);
+  expect(notes).toContainEqual(expect.stringMatching(/^hint: /));
+  expect(notes).toContain("no series match root.hall.*.ampz, did you mean root.hall.*.amps?");
+});
+
 it.each(["power", "*", "count(power)"])("ALIGN BY DEVICE notes an unknown name in WHERE: SELECT %s", async (item) => {
   const { notes } = await ask(`SELECT ${item} ${ALL} WHERE ampz > 0 ALIGN BY DEVICE`);
   expect(notes).toEqual(["no series match root.hall.*.ampz, did you mean root.hall.*.amps?"]);

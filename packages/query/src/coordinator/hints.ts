@@ -106,26 +106,28 @@ export function runWithHints<R extends Rows>(
   if (run.options.sql === undefined || !run.answers.hasNotes || !knows(run.cluster, "heldValues"))
     return runPlan(run, plan);
   const fraction = expressionsOf(select).flatMap(callsIn).find(isPercentileOfFraction);
-  if (fraction !== undefined) run.notes.push(`hint: ${hintOnFraction(fraction)}`);
-  const suspects = fraction === undefined && READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
+  const suspects = READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
   if (suspects?.hasCounters === true) run.decreases = new DecreaseObserver();
   return runPlan(run, plan).then(async (rows) => {
-    if (rows.foundNothing === true && run.options.isStored !== true) return rows;
-    const probes = new Probes(run, runPlan);
-    const checked = { run, select, probes, plan };
-    const hints = await checkStatement(checked);
-    for (const hint of hints) run.notes.push(`hint: ${hint}`);
-    const joint = await hintOnJointDevices(checked);
-    if (suspects === undefined || hints.length > 0 || rows.foundNothing === true) {
-      const hint = joint ?? (plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined);
-      if (hint !== undefined) run.notes.push(`hint: ${hint}`);
-      run.decreases?.stop();
-      return rows;
+    const hints = fraction === undefined ? [] : [hintOnFraction(fraction)];
+    let { batches } = rows;
+    if (rows.foundNothing !== true || run.options.isStored === true) {
+      const checked = { run, select, probes: new Probes(run, runPlan), plan };
+      hints.push(...(await checkStatement(checked)));
+      const joint = await hintOnJointDevices(checked);
+      let hint = joint ?? (plan.merge.by === "results" ? await hintOnMixedInputs(checked) : undefined);
+      if (suspects !== undefined && rows.foundNothing !== true) {
+        const inspection = { ...checked, suspects, preview: new Preview(rows), joint };
+        const empty = await findEmptyItems(inspection, new Probes(run, runPlan));
+        if (hints.length === 0) hint = await findHint(inspection, empty);
+        batches = inspection.preview.replay();
+      }
+      if (hint !== undefined) hints.push(hint);
     }
-    const preview = new Preview(rows);
-    const hint = await findHint({ run, select, suspects, plan, preview, probes, joint });
-    if (hint !== undefined) run.notes.push(`hint: ${hint}`);
-    return { ...rows, batches: preview.replay() };
+    run.decreases?.stop();
+    // Hints come last, because some notes are added only if there is no other.
+    for (const hint of hints) run.notes.push(`hint: ${hint}`);
+    return { ...rows, batches };
   });
 }
 
@@ -199,8 +201,12 @@ function isMean(call: Call): boolean {
   return call.function === "avg" && call.inputs[0]?.kind === "series";
 }
 
-async function findHint(inspection: Inspection): Promise<string | undefined> {
-  const { run, suspects, preview, joint } = inspection;
+/**
+ * Reads the first rows, and returns the items without values, unless a note on an unknown name explains them. That note
+ * has its own `probes`, so that the checks for hints cannot use up its time.
+ */
+async function findEmptyItems(inspection: Inspection, probes: Probes): Promise<ReadonlySet<number>> {
+  const { run, select, suspects, preview } = inspection;
   const { filters, operands, heldNames, hasCounters } = suspects;
   // A filter empties all items, but an expression only its own.
   const needsAllEmpty = operands.length + heldNames.length === 0;
@@ -214,10 +220,21 @@ async function findHint(inspection: Inspection): Promise<string | undefined> {
     return hasCounters || empty.size > 0;
   });
   run.decreases?.stop();
+  if (preview.failure !== undefined || empty.size === 0) return empty;
+  // ALIGN BY DEVICE reports only the selected names that no device has. With ALL AS, missing series are expected.
+  const checksFilters = select.alignByDevice && inspection.plan.source.pathTags?.rowMarker === undefined;
+  const unreported = checksFilters ? [...heldNames, ...filters] : heldNames;
+  const unsure = run.notes.length > 0 ? [] : namesOf(unreported).filter((name) => !name.startsWith("root."));
+  if (unsure.length > 0 && (await probes.noteUnknown(namesOf(select.from), unsure))) empty.clear();
+  return empty;
+}
+
+async function findHint(inspection: Inspection, empty: ReadonlySet<number>): Promise<string | undefined> {
+  const { suspects, preview, joint } = inspection;
   if (preview.failure !== undefined) return joint;
   let hint = empty.size > 0 ? await hintOnEmptyItems(inspection, empty) : undefined;
   hint ??= joint ?? (await hintOnMixedDevices(inspection));
-  if (hasCounters) hint ??= await hintOnReset(inspection);
+  if (suspects.hasCounters) hint ??= await hintOnReset(inspection);
   if (suspects.fillsPrevious) hint ??= await hintOnFill(inspection);
   if (suspects.means.length > 0) hint ??= await hintOnMean(inspection);
   return hint;
@@ -249,12 +266,7 @@ function itemsWithValues(
 /** Gives advice if the statement would have the values that it lacks now, were its series to hold. */
 async function hintOnEmptyItems(inspection: Inspection, empty: ReadonlySet<number>): Promise<string | undefined> {
   const { run, select, suspects, probes, joint } = inspection;
-  const { filters, operands, heldNames } = suspects;
-  // ALIGN BY DEVICE reports only the selected names that no device has. With ALL AS, missing series are expected.
-  const checksFilters = select.alignByDevice && inspection.plan.source.pathTags?.rowMarker === undefined;
-  const unreported = checksFilters ? [...heldNames, ...filters] : heldNames;
-  const unsure = run.notes.length > 0 ? [] : namesOf(unreported).filter((name) => !name.startsWith("root."));
-  if (unsure.length > 0 && (await probes.noteUnknown(namesOf(select.from), unsure))) return undefined;
+  const { filters, operands } = suspects;
   const clause = joint === undefined ? "" : clausePerDevice(run, select);
   if (select.offset > 0 || clause === undefined || filters.length + operands.length === 0) return undefined;
   const perDevice = select.groupByLevels === undefined ? { alignByDevice: true } : { alignByTags: { keys: [] } };
