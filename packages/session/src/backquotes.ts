@@ -1,12 +1,15 @@
 /*
  * Up to 0.5.0, the right side of state = `tool change` was always a text. A statement that is valid that way keeps its
- * meaning, unless such a name is that of a series.
+ * meaning, unless such a name is that of a series. Likewise, ORDER BY "t in" never meant an alias, and means one
+ * only if there is no such series or column.
  */
 
-import { nameOfNode, RingtideError } from "@ringtide/common";
+import { hasWildcard, nameOfNode, RingtideError, withoutNeedlessQuotes } from "@ringtide/common";
 import {
   expressionsOf,
+  isGroupKey,
   levelsOf,
+  nodesOfTarget,
   type ParsedStatement,
   type PathText,
   type SelectStatement,
@@ -23,6 +26,8 @@ interface Readings {
 interface UsedName {
   readonly path: PathText;
   readonly from: readonly PathText[];
+  /** True if it is in quotes, and its query has an alias of that name. */
+  readonly mayBeAlias: boolean;
   /** The subqueries whose columns it may name. */
   readonly inner: readonly SelectStatement[];
 }
@@ -30,25 +35,41 @@ interface UsedName {
 const TEXT_NOTE =
   "a name in backquotes was read as a text, because it names no series that the statement can use there: write a text in single quotes";
 const STORED_NOTE = `warning: ${TEXT_NOTE}. It stays a text even if such a series appears later`;
+const ALIAS_NOTE =
+  "a quoted name in ORDER BY or GROUP BY was read as a series or a subquery's column, not as the alias of that name: rename the alias to refer to it";
+const UNTIL_RENAMED = "Until then, backquotes enclose a text wherever one is allowed";
 /** Matches the name of a column without an alias: a full path, a call or a calculation. */
 const GENERATED_NAME = /^root\.|\w\(| [-+*/%] /;
 /** A statement that needs more lookups is read with names. */
 const MAX_PATTERNS = 10_000;
 
-/** Parses a statement, and lets the schema decide whether its backquotes enclose names or texts. */
+export function mayHaveAmbiguousQuotes(sql: string): boolean {
+  return sql.includes("`") || (sql.includes('"') && mayUseAliases(sql));
+}
+
+function mayUseAliases(sql: string): boolean {
+  return /\bBY\b/i.test(sql) && /\bAS\b/i.test(sql) && /\bSELECT\b/i.test(sql);
+}
+
+/** Parses a statement, and lets the schema decide whether its quotes enclose series, aliases or texts. */
 export async function namesOrTexts(sql: string, { parse, hasSeries }: Readings): Promise<ParsedStatement> {
   const asNames = await parse(true).catch(asRefusal);
-  if (asNames instanceof RingtideError) {
-    const asTexts = await parse(false).catch(asRefusal);
-    if (asTexts instanceof RingtideError) throw asNames;
-    return withTextNote(asTexts);
-  }
-  const quoted = namesIn(asNames).filter(({ path }) => path.text.startsWith('"') && sql[path.place.offset] === "`");
-  if (quoted.length === 0) return asNames;
+  const names = asNames instanceof RingtideError ? [] : namesIn(asNames);
+  const quoted = names.filter(({ path }) => path.text.startsWith('"') && sql[path.place.offset] === "`");
+  if (!(asNames instanceof RingtideError) && quoted.length === 0 && !mayUseAliases(sql)) return asNames;
   const asTexts = await parse(false).catch(asRefusal);
-  if (asTexts instanceof RingtideError) return asNames;
+  if (asTexts instanceof RingtideError) {
+    if (asNames instanceof RingtideError) throw asNames;
+    return asNames;
+  }
   const certain = new Set(namesIn(asTexts).map(({ path }) => path.place.offset));
   const ambiguous = quoted.filter(({ path }) => !certain.has(path.place.offset));
+  const unchanged = new Set(names.map(({ path }) => path.place.offset));
+  const aliases = namesIn(asTexts).filter(({ path, mayBeAlias }) => mayBeAlias && !unchanged.has(path.place.offset));
+  if (await hasInputs(aliases, hasSeries))
+    return withNote(asTexts, ambiguous.length === 0 ? ALIAS_NOTE : `warning: ${ALIAS_NOTE}. ${UNTIL_RENAMED}`);
+  if (asNames instanceof RingtideError)
+    return sql.includes("`") ? withTextNote(asTexts) : withNote(asTexts, ALIAS_NOTE);
   const patternCount = ambiguous.reduce((sum, { from }) => sum + from.length, 0);
   if (patternCount === 0 || patternCount > MAX_PATTERNS || ambiguous.some(isColumn)) return asNames;
   const patterns = new Set(ambiguous.flatMap(({ path, from }) => from.map(({ text }) => `${text}.${path.text}`)));
@@ -65,7 +86,7 @@ function namesIn(statement: Statement): readonly UsedName[] {
     case "createAlert":
       return [statement.when, statement.until]
         .flatMap(seriesIn)
-        .map((path) => ({ path, from: statement.paths, inner: [] }));
+        .map((path) => ({ path, from: statement.paths, mayBeAlias: false, inner: [] }));
     case "createContinuousQuery":
       return namesIn(statement.body);
     case "explain":
@@ -77,7 +98,12 @@ function namesIn(statement: Statement): readonly UsedName[] {
       return levels.flatMap((level, at) =>
         expressionsOf(level)
           .flatMap(seriesIn)
-          .map((path) => ({ path, from, inner: levels.slice(at + 1) })),
+          .map((path) => ({
+            path,
+            from,
+            mayBeAlias: path.text.startsWith('"') && level.items.some(({ alias }) => alias === nameOfNode(path.text)),
+            inner: levels.slice(at + 1),
+          })),
       );
     }
     default:
@@ -92,9 +118,36 @@ function isColumn({ path, inner }: UsedName): boolean {
   );
 }
 
+/** True if one of the names is a series, or a column of its subquery. */
+async function hasInputs(names: readonly UsedName[], hasSeries: Readings["hasSeries"]): Promise<boolean> {
+  const patterns = new Set<string>();
+  for (const { path, from, inner } of names) {
+    // A column passes through the subqueries that select a wildcard.
+    const end = inner.findIndex((select) => !columnNamesOf(select).some(hasWildcard));
+    const columns = (end < 0 ? inner : inner.slice(0, end + 1)).flatMap(columnNamesOf);
+    if (columns.includes(nameOfNode(path.text))) return true;
+    if (end >= 0 || patterns.size > MAX_PATTERNS) continue;
+    const spellings = inner.length === 0 ? [path.text] : [path.text, withoutNeedlessQuotes(path.text)];
+    for (const { text } of from) for (const name of spellings) patterns.add(`${text}.${name}`);
+  }
+  return patterns.size > 0 && (await hasSeries([...patterns]));
+}
+
+function columnNamesOf({ items, alignByTags, groupByTags = [] }: SelectStatement): readonly string[] {
+  const selected = items.flatMap(({ alias, expression }) => {
+    const value = isGroupKey(expression) ? expression.inputs[0] : expression;
+    return alias ?? (value?.kind === "series" ? nameOfNode(nodesOfTarget(value.path.text).at(-1) ?? "") : []);
+  });
+  return [...(alignByTags?.keys ?? groupByTags), ...selected];
+}
+
 function withTextNote(statement: ParsedStatement): ParsedStatement {
-  const { kind, ambiguity } = statement;
-  const own = kind === "createAlert" || kind === "createContinuousQuery" ? STORED_NOTE : TEXT_NOTE;
+  const { kind } = statement;
+  return withNote(statement, kind === "createAlert" || kind === "createContinuousQuery" ? STORED_NOTE : TEXT_NOTE);
+}
+
+function withNote(statement: ParsedStatement, own: string): ParsedStatement {
+  const { ambiguity } = statement;
   const note = ambiguity?.note === undefined ? own : `${own}; ${ambiguity.note}`;
   return { ...statement, ambiguity: { ...ambiguity, note, hasBackquotedTexts: true } };
 }

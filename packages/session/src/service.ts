@@ -9,7 +9,7 @@ import type { Principal } from "./access/principal.ts";
 import { AccessStatements } from "./access/statements.ts";
 import { bytesOfRows } from "./access/user-limits.ts";
 import { Alerts } from "./alerts/alerts.ts";
-import { namesOrTexts } from "./backquotes.ts";
+import { mayHaveAmbiguousQuotes, namesOrTexts } from "./backquotes.ts";
 import { type ColumnsWritten, type Encoded, type SentRows, writeColumns } from "./column-writes.ts";
 import { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { Runner } from "./continuous/runner.ts";
@@ -232,7 +232,7 @@ export class SessionService {
 
   parse(session: Session, sql: string): Promise<Statement> {
     const { syntax } = session.dialect;
-    if (!sql.includes("`")) return this.#parse(session, sql, syntax);
+    if (!mayHaveAmbiguousQuotes(sql)) return this.#parse(session, sql, syntax);
     return namesOrTexts(sql, {
       parse: (resolvesQuotedNames) =>
         this.#parse(session, sql, resolvesQuotedNames ? syntax : { ...syntax, resolvesQuotedNames }),

@@ -9,7 +9,7 @@ import type { Clause } from "./select.ts";
  * Replaces the quoted aliases in GROUP BY, HAVING and ORDER BY with their expressions. An alias loses its quotes, but a
  * series keeps them, so later steps would not find it.
  */
-export function withoutQuotedAliases(clause: Clause, items: readonly SelectItem[]): Clause {
+export function withoutQuotedAliases(clause: Clause, items: readonly SelectItem[], clauses: readonly Clause[]): Clause {
   const resolve = (expression: Expression): Expression => {
     if (expression.kind !== "series" || expression.path.isTag || !expression.path.text.startsWith('"'))
       return expression;
@@ -18,7 +18,7 @@ export function withoutQuotedAliases(clause: Clause, items: readonly SelectItem[
     if (item === undefined) return expression;
     // Where a selected series of that name is valid too, it takes precedence.
     const isSeries = isAggregated(item)
-      ? clause.kind === "groupByValue"
+      ? clauses.some((one) => groupsBySeries(one, text))
       : items.some((one) => seriesIn(one.expression).some((path) => path.text === text));
     return isSeries ? expression : item.expression;
   };
@@ -36,4 +36,8 @@ export function withoutQuotedAliases(clause: Clause, items: readonly SelectItem[
     default:
       return clause;
   }
+}
+
+function groupsBySeries(clause: Clause, name: string): boolean {
+  return clause.kind === "groupByValue" && seriesIn(clause.expression).some(({ text }) => text === name);
 }

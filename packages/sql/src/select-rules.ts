@@ -90,7 +90,7 @@ export class SelectRules extends ResultRules {
       const { syntax } = this;
       const hasAliases =
         syntax.resolvesQuotedNames && last === undefined && items.some(({ alias }) => alias !== undefined);
-      const resolved = hasAliases ? clauses.map((clause) => withoutQuotedAliases(clause, items)) : clauses;
+      const resolved = hasAliases ? clauses.map((clause) => withoutQuotedAliases(clause, items, clauses)) : clauses;
       const written = {
         last: last !== undefined,
         distinct,
