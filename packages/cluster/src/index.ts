@@ -51,6 +51,7 @@ export type { Coordinator } from "./coordinator/coordinator.ts";
 export type { ExpiredRows, PatternDeletion, Written } from "./coordinator/device-write.ts";
 export type { Consistency, OnServed, Served } from "./coordinator/group-reader.ts";
 export type { ListedQuery, OwnQueries, QueriesQuestion } from "./coordinator/node-queries.ts";
+export type { VisiblePart } from "./coordinator/read-view.ts";
 export type { RestoreReport } from "./data/restore-request.ts";
 export type { NewSeries } from "./data/series-limit.ts";
 export { DataFileDescriptors } from "./disks/open-files.ts";

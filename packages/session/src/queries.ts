@@ -1,8 +1,9 @@
-import { type Consistency, requireFeature } from "@ringtide/cluster";
+import { type Consistency, requireFeature, type VisiblePart } from "@ringtide/cluster";
 import {
   type ByteCache,
   type Clock,
   Deadline,
+  findPrefix,
   hasCode,
   knows,
   msText,
@@ -220,8 +221,11 @@ type ResultForms = Pick<
 >;
 
 interface BegunQuery {
-  /** Starts the statement, or another that reads the same paths. Resolves when the columns are known. */
-  readonly open: (statement: QueryStatement, forms: ResultForms) => Promise<QueryResult>;
+  /**
+   * Starts the statement, or another that reads the same paths. Resolves when the columns are known. With `within`, it
+   * sees no series outside those subtrees.
+   */
+  readonly open: (statement: QueryStatement, forms: ResultForms, within?: readonly string[]) => Promise<QueryResult>;
   readonly options: QueryOptions;
   readonly places: ReadPlaces;
   readonly turns: Turns;
@@ -314,8 +318,8 @@ export class Queries {
     return this.#begin({ ...asked, request: { ...asked.request, consistency: "strong" } }, async (begun) => {
       const { options, turns } = begun;
       const results: QueryResult[] = [];
-      const open: WorkingQuery["open"] = async (statement, forms) => {
-        const rows = await begun.open(statement, forms);
+      const open: WorkingQuery["open"] = async (statement, forms, within) => {
+        const rows = await begun.open(statement, forms, within);
         results.push(rows);
         return rows;
       };
@@ -394,10 +398,11 @@ export class Queries {
       const style = { precision, zone, answers: dialect.answers };
       const options = { now, maxMemoryBytes, deadline, signal, traces, progress, lastNames: this.#lastNames, ...style };
       const { check, view } = watch;
-      const how = { consistency, deadline, signal, onServed, visible: view, query };
-      const open: BegunQuery["open"] = async (one, forms) => {
-        rows = await this.#options.cluster.data.read(how, (cluster) =>
-          executeQuery(one, cluster, { ...options, ...forms }),
+      const how = { consistency, deadline, signal, onServed, query };
+      const open: BegunQuery["open"] = async (one, forms, within) => {
+        rows = await this.#options.cluster.data.read(
+          { ...how, visible: within === undefined ? view : narrowedView(view, within) },
+          (cluster) => executeQuery(one, cluster, { ...options, ...forms }),
         );
         return rows;
       };
@@ -468,6 +473,19 @@ export class Queries {
     const { changes } = session;
     if ((await this.#options.cluster.coordinator.catchUpMetaForWrite()) === "leader") session.caughtUpTo(changes);
   }
+}
+
+/** Returns the part of a user's view that lies in the subtrees. Without a view, the user may read everything. */
+function narrowedView(view: VisiblePart | undefined, subtrees: readonly string[]): VisiblePart {
+  const inside = (paths: readonly string[], tops: ReadonlySet<string>): readonly string[] =>
+    paths.filter((path) => findPrefix(path, (prefix) => tops.has(prefix)) !== undefined);
+  return {
+    paths:
+      view === undefined
+        ? subtrees
+        : [...inside(view.paths, new Set(subtrees)), ...inside(subtrees, new Set(view.paths))],
+    hasStorageGroup: (group) => view?.hasStorageGroup(group) ?? true,
+  };
 }
 
 function readsRows({ kind }: QueryStatement): boolean {

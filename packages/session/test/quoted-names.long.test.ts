@@ -110,6 +110,105 @@ describe("a name in backquotes", () => {
   });
 });
 
+describe("a quoted name of both an alias and something else", () => {
+  it.each([
+    ['SELECT n AS "t in" FROM root.plant.d ORDER BY "t in"', ["4", "1"]],
+    ["SELECT n AS `t in` FROM root.plant.* ORDER BY `t in`", ["4", "1"]],
+    ['SELECT n AS "t in" FROM (SELECT * FROM root.plant.d) ORDER BY "t in"', ["4", "1"]],
+    ['SELECT v AS w FROM (SELECT n AS v, -n AS w FROM root.plant.d) ORDER BY "w"', ["4", "1"]],
+    ['SELECT -n AS n FROM (SELECT * FROM root.plant.d) ORDER BY "n"', ["-1", "-4"]],
+    ['SELECT n AS "t in", count(n) FROM root.plant.d GROUP BY n, "t in" ORDER BY 1', ["5 1 1", "2 4 1"]],
+  ])("means the series or column, with a note: %s", async (sql, expected) => {
+    expect(await valuesOf(sql)).toEqual(expected);
+    expect((await execute(sql)).notes.join()).toContain("rename the alias");
+  });
+
+  it("means the key of a group", async () => {
+    const grouped = 'SELECT max(n) AS "t in" FROM root.plant.d GROUP BY "t in"';
+    expect(await valuesOf(`${grouped} ORDER BY "t in"`)).toEqual(["2 4", "5 1"]);
+    expect(await valuesOf(`${grouped} HAVING "t in" > 3`)).toEqual(["5 1"]);
+  });
+
+  it("means the alias if a subquery does not select the series", async () => {
+    const sql = 'SELECT n AS "t in" FROM (SELECT n FROM root.plant.d) ORDER BY "t in" DESC';
+    expect(await valuesOf(sql)).toEqual(["4", "1"]);
+  });
+});
+
+describe("INTO with targets by position, and none for a quoted name", () => {
+  const FANS = { Fan1: 1, '"Fan 2"': 2, Fan3: 3 };
+  const FROM = "FROM root.hall.Fan*";
+
+  it("writes the other series, and says so", async () => {
+    const { notes } = await execute(`SELECT rpm INTO root.copy.d(one) ${FROM}`);
+    expect(notes.join()).toContain('root.hall."Fan 2".rpm');
+    await execute(`SELECT rpm INTO root.copy.d(a, b) ${FROM}`);
+    expect(await valuesOf("SELECT one, a, b FROM root.copy.d")).toEqual(["1 2 1"]);
+    expect(await refusal(execute(`SELECT rpm INTO root.copy.d(a, b, c) ${FROM}`))).toContain("for 2 columns");
+  });
+
+  it("reads no series that the user may not read", async () => {
+    await loadFans("root.barn");
+    await at.sql(
+      "INSERT INTO root.barn.Fan1(time, secret) VALUES (1, 7)",
+      "INSERT INTO root.barns.d(time, one) VALUES (1, 0)",
+      "CREATE USER eve 'secret'",
+      'GRANT READ ON root.barn.Fan1.rpm, root.barn."Fan 2".rpm TO USER eve',
+      "GRANT WRITE ON root.barns.** TO USER eve",
+    );
+    const eve = await at.connect(at.cluster, { user: "eve", password: "secret" });
+    await eve.sql("SELECT * INTO root.barns.d(one) FROM root.barn.Fan*");
+    expect(await valuesOf("SELECT * FROM root.barns.d")).toEqual(["1"]);
+  });
+
+  it("keeps the sources of a continuous query from before the upgrade", async () => {
+    const old = await backingUp({ nodes: 1, flags: { hold_upgrade_at: "0.5.0" } });
+    const writeAndRun = async (fans: Readonly<Record<string, number>>): Promise<void> => {
+      const now = Math.floor(EPOCH_MS + old.cluster.world.nowMs);
+      for (const [fan, rpm] of Object.entries(fans))
+        await old.sql(`INSERT INTO root.hall.${fan}(time, rpm, "rpm max") VALUES (${now}, ${rpm}, 9)`);
+      await old.cluster.run(15_000);
+    };
+    await writeAndRun(FANS);
+    for (const fan of Object.keys(FANS)) await old.sql(`ALTER TIMESERIES root.hall.${fan}.rpm UPSERT ALIAS=speed`);
+    const queries = [
+      [`max(rpm) INTO root.q0.d(a, b) ${FROM} GROUP BY time(2s)`, "1 3"],
+      [`max(speed) INTO root.q1.d(a, b) ${FROM} WHERE rpm != 2 GROUP BY time(2s)`, "1 3"],
+      [`max(rpm) INTO root.q2.a(x), root.q2.b(x) ${FROM} WHERE "rpm max" > 0 GROUP BY time(2s) ALIGN BY DEVICE`, "1 3"],
+      [`max(rpm*) INTO root.q3.d(a, b) ${FROM} GROUP BY time(2s)`, "1 3"],
+      [`max(rpm) INTO root.q4.d(a, b) ${FROM} GROUP BY time(2s), LEVEL = 2`, "1 3"],
+      // These have a target for the quoted device.
+      [`sum(rpm) INTO root.q5.d(a) ${FROM} GROUP BY time(2s), LEVEL = 1`, "6"],
+      [`max(rpm) INTO root.q6.::(a) ${FROM} GROUP BY time(2s)`, "2 1 3"],
+    ];
+    for (const [n, [body]] of queries.entries()) await old.sql(`CREATE CQ q${n} BEGIN SELECT ${body} END`);
+    await writeAndRun(FANS);
+    for (const [n, [body, values]] of queries.entries())
+      expect.soft(await old.rows(`SELECT max(*) FROM root.q${n}.*`), body).toEqual([values]);
+    expect((await old.rows("SHOW CONTINUOUS QUERIES"))[0]).toContain('root.hall."Fan 2".rpm');
+
+    // With one device less, the quoted one must not take a position.
+    await old.sql("DELETE TIMESERIES root.hall.Fan3.*");
+    await writeAndRun({ Fan1: 1, '"Fan 2"': 2 });
+    expect(await old.rows("SELECT max(a), min(b) FROM root.q0.d")).toEqual(["1 3"]);
+  });
+
+  it("never gives the target of a quoted device to another one in a new continuous query", async () => {
+    await loadFans("root.shed");
+    await at.sql(
+      "CREATE CQ shed BEGIN SELECT max(rpm) INTO root.sheds.d(two, one) FROM root.shed.Fan* GROUP BY time(2s) END",
+    );
+    for (const count of [2, 3]) {
+      const now = Math.floor(EPOCH_MS + at.cluster.world.nowMs);
+      for (const [fan, rpm] of Object.entries(FANS).slice(0, count))
+        await at.sql(`INSERT INTO root.shed.${fan}(time, rpm) VALUES (${now}, ${rpm})`);
+      await at.cluster.run(15_000);
+      expect(await valuesOf("SELECT one, two FROM root.sheds.d")).toEqual(["1 2"]);
+    }
+    await at.sql("DROP CQ shed");
+  });
+});
+
 describe("backquotes around a text that names no series", () => {
   it.each([
     ["SELECT n FROM root.plant.d WHERE `set mode` = `a b`", ["1"]],

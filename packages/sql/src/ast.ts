@@ -298,6 +298,8 @@ export type Into =
 
 export interface SelectIntoStatement {
   readonly kind: "selectInto";
+  /** Set for a continuous query: whether `d*` matched `"d 1"` when its targets were listed. */
+  readonly ignoresQuotes?: boolean;
   readonly select: SelectStatement;
   readonly into: Into;
   /** WITH TAGS: the targets get the tags and attributes of their sources. */
@@ -575,7 +577,7 @@ export type ParsedStatement = Statement & { readonly ambiguity?: Ambiguity };
 
 /** Set if the end or the meaning of a name in the statement depends on the reading. */
 interface Ambiguity {
-  /** Set if the statement was parsed without `resolvesQuotedNames`, because its backquotes name no series. */
+  /** Set if the statement was parsed without `resolvesQuotedNames`, because of the series that exist. */
   readonly hasBackquotedTexts?: true;
   /** Tells the user about a guess that may be wrong. */
   readonly note?: string | undefined;

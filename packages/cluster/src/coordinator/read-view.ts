@@ -27,7 +27,7 @@ export interface ReadOptions {
   readonly query?: number;
 }
 
-interface VisiblePart {
+export interface VisiblePart {
   /** The series at and below these paths. */
   readonly paths: readonly string[];
   hasStorageGroup(path: string): boolean;

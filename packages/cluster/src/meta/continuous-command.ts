@@ -20,6 +20,8 @@ export interface ContinuousOrder {
   readonly hasWholeNames?: true;
   /** Without this, backquotes in `sql` enclose a text wherever one is allowed, as they did up to 0.5.0. */
   readonly resolvesQuotedNames?: true;
+  /** Without this, targets that INTO lists by position are not meant for `"d 1"` as a match of `d*`, as up to 0.5.0. */
+  readonly ignoresQuotes?: true;
   /** Set if `sql` is InfluxQL: the database to which the query belongs. */
   readonly database?: string;
 }
@@ -100,6 +102,7 @@ function readOrder({
   created,
   hasWholeNames,
   resolvesQuotedNames,
+  ignoresQuotes,
   database,
 }: CommandFields): ContinuousOrder | undefined {
   const isOrder = isText(name) && isText(sql) && isText(dialect) && isText(zone) && isText(user) && isTicks(created);
@@ -113,6 +116,7 @@ function readOrder({
         created,
         ...(hasWholeNames === true && { hasWholeNames }),
         ...(resolvesQuotedNames === true && { resolvesQuotedNames }),
+        ...(ignoresQuotes === true && { ignoresQuotes }),
         ...(isText(database) && { database }),
       }
     : undefined;

@@ -9,6 +9,7 @@ import {
 import {
   assert,
   hasCode,
+  knows,
   listed,
   Pacer,
   type RequestId,
@@ -75,6 +76,7 @@ export class ContinuousQueries {
     const created = String(cluster.time.nowTicks());
     const resolvesQuotedNames =
       ambiguity?.hasBackquotedTexts !== true && this.#parts.definitions.needsQuotedNames(sql, zone, dialect);
+    const ignoresQuotes = sql.includes("*") && knows(cluster.metaState, "quotedNames");
     const order = {
       name,
       sql,
@@ -84,6 +86,7 @@ export class ContinuousQueries {
       created,
       ...(hasWholeNames && { hasWholeNames }),
       ...(resolvesQuotedNames && { resolvesQuotedNames }),
+      ...(ignoresQuotes && { ignoresQuotes }),
     };
     const definition = this.#parts.definitions.of(order);
     if (definition instanceof RingtideError) throw definition;

@@ -118,9 +118,10 @@ export class Definitions {
     const options = { ...this.#options, zone, syntax };
     const statement = parse(sql, order.hasWholeNames === true ? options : { ...options, reading: "short" });
     assert(statement.kind === "createContinuousQuery", "the text of a continuous query is a CREATE statement");
+    const body = { ...statement.body, ignoresQuotes: order.ignoresQuotes === true };
     const schedule = new Schedule(statement, BigInt(created), options);
     return {
-      statement,
+      statement: { ...statement, body },
       dialect,
       schedule,
       ...pathsOf(statement.body, dialect),

@@ -40,6 +40,7 @@ import { LineRows } from "./line-rows.ts";
 import { type Partition, partitionOptions, partitionsOf, rowsOfPartition } from "./partitions.ts";
 import { pathsOf } from "./paths.ts";
 import { PatternIndex } from "./pattern-index.ts";
+import { openForListedTargets } from "./quoted-sources.ts";
 import { showWritten } from "./report.ts";
 import { SetTargets } from "./set-targets.ts";
 import { SkippedTargets } from "./skipped-targets.ts";
@@ -229,10 +230,15 @@ export class SelectInto {
     };
     const execute = async (query: WorkingQuery): Promise<IntoOutcome> => {
       const hints = { sql: request.takesHints === true ? request.sql : undefined, isStored: how.isContinuous };
-      const open: WorkingQuery["open"] = (read, forms) => query.open(read, { ...forms, ...hints });
+      const open: WorkingQuery["open"] = (read, forms, within) => query.open(read, { ...forms, ...hints }, within);
       const item = knows(cluster.metaState, "streamedDevices") ? fleetItemOf(statement, answers) : undefined;
-      const writeList = async (): Promise<IntoOutcome> =>
-        await this.#writeListed(runOf(query, await open(select, listOptionsOf(statement))));
+      const writeList = async (): Promise<IntoOutcome> => {
+        const read = (within?: readonly string[]) => open(select, listOptionsOf(statement), within);
+        const rows = knows(cluster.metaState, "hiddenSeries")
+          ? await openForListedTargets(statement, session.dialect, new Pacer(clock), read)
+          : await read();
+        return await this.#writeListed(runOf(query, rows));
+      };
       if (item === undefined) return await writeList();
       if (!(await isFleet(query, select, { keepsOrder: !how.isContinuous })))
         try {

@@ -106,6 +106,18 @@ export async function targetsOf(
   return [...targets.values()];
 }
 
+/** Returns the error of `targetsOf` if INTO has too few or too many targets. */
+export function countErrorOf(statement: SelectIntoStatement, sources: ResultSources): RingtideError | undefined {
+  try {
+    // The counts are checked before the first match.
+    matched(statement, sources)[Symbol.iterator]().next();
+    return undefined;
+  } catch (error) {
+    if (error instanceof RingtideError) return error;
+    throw error;
+  }
+}
+
 function validTarget(match: Match, skipped: SkippedTargets): Target | undefined {
   try {
     return match();
