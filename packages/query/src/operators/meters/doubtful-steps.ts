@@ -14,6 +14,26 @@ export function stepTo({ values }: Levels, level: number): number {
   return level < 1 ? 0 : (values[level] as number) - (values[level - 1] as number);
 }
 
+/**
+ * Returns a size below which none of the consecutive increases between two levels is doubtful. If there are enough of
+ * them, a doubtful one must dwarf at least FEW_STEPS others, and therefore the third smallest.
+ */
+export function minDoubtfulStep({ values, length }: Levels, from: number, to: number): number {
+  if (to - from < 2 * FEW_STEPS) return 0;
+  const last = Math.min(length - 1, to + NEIGHBORS);
+  let smallest = Number.POSITIVE_INFINITY;
+  let second = smallest;
+  let third = smallest;
+  for (let level = Math.max(0, from - NEIGHBORS); level < last; level++) {
+    const step = (values[level + 1] as number) - (values[level] as number);
+    if (!(step > 0 && step < third)) continue;
+    third = Math.max(second, step);
+    second = Math.min(second, Math.max(smallest, step));
+    smallest = Math.min(smallest, step);
+  }
+  return DOUBTFUL * third;
+}
+
 export function isDoubtfulStep(levels: Levels, from: number, to: number, amount: number): boolean {
   const isOrdinary = isOrdinaryStep(levels.values[from] as number, levels.values[to] as number);
   const maxStep = amount / (isOrdinary ? DOUBTFUL_IF_ORDINARY : DOUBTFUL);

@@ -5,7 +5,7 @@
 
 import type { Holding } from "@ringtide/sql";
 import { lowerBound } from "@ringtide/tsfile";
-import { DOUBTFUL_IF_ORDINARY, isDoubtfulStep, stepTo } from "./doubtful-steps.ts";
+import { DOUBTFUL_IF_ORDINARY, isDoubtfulStep, minDoubtfulStep, stepTo } from "./doubtful-steps.ts";
 import { isOrdinaryStep, Levels, NEIGHBORS, type PackedLevels, REACH, type Readings, STEADY_STEPS } from "./levels.ts";
 import { ACCEPTED, DROP, GAP, INVALID, JUMP, MeterRules } from "./rules.ts";
 
@@ -182,11 +182,37 @@ export class Meter {
         // Ordinary steps count too: they may have been taken for a spike before the neighbors were known.
         this.#noteRevision(from, to, Math.min(last, to + NEIGHBORS));
         this.#passStep(from, to, (values[to] as number) - (values[from] as number));
+        to = this.#passIncreases(to, until, last);
       } else if (to > first + 1 || LEVELS.isLong(first)) this.#reject(to, GAP);
     }
     this.#done = until;
     const accepted = RULES.acceptedBefore(until + 1);
     this.decidedUntil = lasts[accepted < 0 || until === last ? until : accepted] as number;
+  }
+
+  /**
+   * Passes on the accepted increases after a level as one step, and returns the level at which they end. They make up
+   * most of a section after a reset, because no step of a low reading is ordinary.
+   */
+  #passIncreases(from: number, until: number, last: number): number {
+    const { firsts, lasts, values } = LEVELS;
+    const boundary = this.#sink.boundaryAfter(lasts[from] as number);
+    let to = from;
+    for (; to < until && (firsts[to + 1] as number) < boundary; to++) {
+      const amount = (values[to + 1] as number) - (values[to] as number);
+      if (RULES.marks[to + 1] !== ACCEPTED || amount < 0 || RULES.isJump(to, to + 1)) break;
+      if (this.#hasLimits && this.#defectOf(to, to + 1, amount) !== ACCEPTED) break;
+    }
+    if (to === from) return from;
+    for (let level = from; level < to && (lasts[level] as number) < this.revisedFrom; level++)
+      this.#noteRevision(level, level + 1, Math.min(last, level + 1 + NEIGHBORS));
+    const minDoubtful = minDoubtfulStep(LEVELS, from, to);
+    for (let level = from; level < to; level++) {
+      const amount = (values[level + 1] as number) - (values[level] as number);
+      if (amount >= minDoubtful) this.#checkSize(level, level + 1, amount);
+    }
+    this.#sink.step(lasts[from] as number, firsts[to] as number, (values[to] as number) - (values[from] as number));
+    return to;
   }
 
   #passStep(from: number, to: number, difference: number): void {

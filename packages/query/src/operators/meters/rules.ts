@@ -36,6 +36,8 @@ export class MeterRules {
   readonly marks: Uint8Array;
   readonly #levels: Levels;
   readonly #values: Float64Array;
+  /** For `mark`: the levels that are not above the previous one. This includes the steps to and from NaN. */
+  readonly #decreases: Int32Array;
   /** The first and the last level that the rules may see. */
   #first = 0;
   #last = 0;
@@ -49,23 +51,34 @@ export class MeterRules {
   constructor(levels: Levels) {
     this.#levels = levels;
     this.#values = levels.values;
+    this.#decreases = new Int32Array(levels.values.length);
     this.marks = new Uint8Array(levels.values.length);
   }
 
   /** Marks the wrong ones among the levels [first, last]. The other methods then refer to these levels. */
   mark(first: number, last: number): void {
     const values = this.#values;
+    const marks = this.marks;
+    const decreases = this.#decreases;
     this.#first = first;
     this.#last = last;
-    for (let level = first; level <= last; level++)
-      this.marks[level] = Number.isNaN(values[level]) ? INVALID : ACCEPTED;
-    this.#hasFalls = this.#countFalls(first, last) > 0;
-    // A spike ends with a decrease, so most levels need no search.
-    for (let level = first + 2, from = first; level <= last; level++) {
-      if ((values[level] as number) > (values[level - 1] as number)) continue;
+    let count = 0;
+    for (let level = first; level <= last; level++) {
+      marks[level] = Number.isNaN(values[level]) ? INVALID : ACCEPTED;
+      if (level > first && !((values[level] as number) > (values[level - 1] as number))) decreases[count++] = level;
+    }
+    // A spike ends with a decrease, and a dip begins with one or with a spike, so most levels need no search.
+    this.#hasFalls = false;
+    for (let at = 0, from = first; at < count; at++) {
+      const level = decreases[at] as number;
+      this.#hasFalls ||= this.#countFalls(level - 1, level) > 0;
       for (from = Math.max(from, level - 1 - MAX_SPIKE_LEVELS); from < level - 1; from++) this.#markSpikesAfter(from);
     }
-    for (let level = first; level < last - 1; level++) if (this.#isKept(level, DIP)) this.#markDipAfter(level);
+    for (let at = 0, from = first; at < count; at++) {
+      const level = decreases[at] as number;
+      for (from = Math.max(from, level - 1 - MAX_SPIKE_LEVELS); from < Math.min(level, last - 1); from++)
+        if (this.#isKept(from, DIP)) this.#markDipAfter(from);
+    }
   }
 
   /** Returns the accepted level at which the step to `level` begins, or -1. */
@@ -79,19 +92,27 @@ export class MeterRules {
   isJump(from: number, to: number): boolean {
     const before = this.#values[from] as number;
     const after = this.#values[to] as number;
-    const elapsed = before <= 0 ? this.#levels.gap(from, to) : this.#levels.elapsed(from, to);
-    if (this.#isNoise(from, to, after - before, elapsed)) return true;
-    if (isOrdinaryStep(before, after)) return false;
-    const limit = (after - before) / IMPOSSIBLE;
+    if (this.#hasFalls && this.#isNoise(from, to, after - before, this.#elapsed(from, to))) return true;
     // Usually the next step is enough to accept this one.
     const next = to < this.#last && this.marks[to + 1] === ACCEPTED ? (this.#values[to + 1] as number) : after;
-    if (before >= 0 && next - after >= limit) return false;
+    if (before >= 0 && next - after >= (after - before) / IMPOSSIBLE) return false;
+    return !isOrdinaryStep(before, after) && this.#dwarfsNeighbors(from, to);
+  }
+
+  #elapsed(from: number, to: number): number {
+    return (this.#values[from] as number) <= 0 ? this.#levels.gap(from, to) : this.#levels.elapsed(from, to);
+  }
+
+  #dwarfsNeighbors(from: number, to: number): boolean {
+    const before = this.#values[from] as number;
+    const after = this.#values[to] as number;
+    const limit = (after - before) / IMPOSSIBLE;
     this.#findNeighbors(from, to, ACCEPTED);
     if (before < 0 && after >= 0 && (this.#stepCount === 0 || this.#isUnusual(after - before))) return true;
     if (this.#stepCount === 0) return before >= 1 && limit > before;
     if (this.#countStepsBelow(limit) < this.#stepCount) return false;
     // A frozen reading may catch up for all the time in which it has not changed.
-    return limit > this.#rateAt(1) * Math.max(this.#levels.gap(from, to), elapsed / NOISE);
+    return limit > this.#rateAt(1) * Math.max(this.#levels.gap(from, to), this.#elapsed(from, to) / NOISE);
   }
 
   /** Returns what the meter has counted across a rollover or since a reset, or NaN if the decrease is neither. */
@@ -152,8 +173,9 @@ export class MeterRules {
   #markSpikesAfter(from: number): void {
     const values = this.#values;
     const before = values[from] as number;
+    const limit = Math.min(this.#last, from + 1 + MAX_SPIKE_LEVELS);
     let lowest = Number.POSITIVE_INFINITY;
-    for (let to = from + 1; to <= Math.min(this.#last, from + 1 + MAX_SPIKE_LEVELS); to++) {
+    for (let to = from + 1; to <= limit; to++) {
       const after = values[to] as number;
       if (!(after >= before && after < lowest)) continue;
       if (Number.isFinite(lowest) && this.#isSpike(from, to, lowest))

@@ -48,6 +48,8 @@ export class MeterSums implements MeterSink {
   readonly #start: number;
   readonly #end: number;
   readonly #eras = new Map<number, EraCuts>();
+  /** The era at `base`, which usually has the whole range. A lookup in the map for each piece is slow. */
+  #baseEra: EraCuts | undefined;
   readonly #meters: (Meter | undefined)[];
   /** With a filter: for each slot, the starts and ends of the intervals that have passed it. */
   readonly #passing: number[][] | undefined;
@@ -58,6 +60,9 @@ export class MeterSums implements MeterSink {
   #slot = 0;
   /** The position in the slot's intervals that its steps have reached. */
   #interval = 0;
+  /** No window or era divides [spanStart, spanEnd). Most steps are in the same span as the one before. */
+  #spanStart = NEVER;
+  #spanEnd = NEVER;
 
   constructor({ input, holding, column }: MeterInput, of: MeteredDevices, timeline: TimelineSpec) {
     const { range, windows, now } = timeline;
@@ -136,12 +141,15 @@ export class MeterSums implements MeterSink {
   boundaryAfter(time: number): number {
     if (time < this.#start) return this.#start;
     if (time >= this.#end) return NEVER;
-    const shift = eraStart(time);
-    const cut = this.#era(shift).after(time - shift) + shift;
-    if (this.#passing === undefined) return Math.min(cut, shift + ERA_TICKS);
+    if (time < this.#spanStart || time >= this.#spanEnd) {
+      const shift = eraStart(time);
+      this.#spanStart = time;
+      this.#spanEnd = Math.min(this.#era(shift).after(time - shift), ERA_TICKS) + shift;
+    }
+    if (this.#passing === undefined) return this.#spanEnd;
     const intervals = this.#seek(time);
     const start = intervals[this.#interval] ?? NEVER;
-    return Math.min(cut, shift + ERA_TICKS, start > time ? start : (intervals[this.#interval + 1] as number));
+    return Math.min(this.#spanEnd, start > time ? start : (intervals[this.#interval + 1] as number));
   }
 
   step(start: number, end: number, amount: number): void {
@@ -209,8 +217,23 @@ export class MeterSums implements MeterSink {
     const first = Math.max(start, from);
     const last = Math.min(end, to);
     if (first >= last) return;
-    this.#cover(first, last);
-    this.#pieces.push(this.#slot, first, last, amount * ((last - first) / (end - start)));
+    const part = amount * ((last - first) / (end - start));
+    const pieces = this.#pieces;
+    const at = pieces.length - PIECE;
+    if (
+      at >= 0 &&
+      pieces[at] === this.#slot &&
+      (pieces[at + 1] as number) >= this.#spanStart &&
+      last <= this.#spanEnd
+    ) {
+      // The previous piece is in the same windows.
+      pieces[at + 2] = last;
+      (pieces[at + 3] as number) += part;
+      if (this.#covered !== undefined) this.#covered[this.#slot] = last;
+    } else {
+      this.#cover(first, last);
+      pieces.push(this.#slot, first, last, part);
+    }
   }
 
   /** Gives the time before the piece [start, end) the amount 0, so that its windows are not null. */
@@ -222,11 +245,12 @@ export class MeterSums implements MeterSink {
   }
 
   #era(shift: number): EraCuts {
-    let era = this.#eras.get(shift);
+    let era = shift === 0 ? this.#baseEra : this.#eras.get(shift);
     if (era === undefined) {
       const { range, now } = this.#timeline;
       era = new EraCuts(this.#base + BigInt(shift), this.#timeline, this.#grid, earlier(range.to + 1n, now));
-      this.#eras.set(shift, era);
+      if (shift === 0) this.#baseEra = era;
+      else this.#eras.set(shift, era);
     }
     return era;
   }
