@@ -21,7 +21,8 @@ export const BENCH: Script = {
     query: { file: "bench/cluster/query.ts", description: "latency of ten typical queries" },
     expressions: {
       file: "bench/cluster/expressions.ts",
-      description: "cost of expressions, text filters and sorting, relative to plain reads",
+      description:
+        "cost of expressions, text filters and sorting, relative to plain reads; of consumption (--data meters)",
     },
     threads: {
       file: "bench/cluster/threads.ts",

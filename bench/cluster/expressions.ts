@@ -1,13 +1,16 @@
 /**
- * Measures the cost of expressions, text filters and sorting relative to plain reads. The two queries of a pair
- * alternate and are compared by node CPU time, so other load on the machine barely affects the ratios.
+ * Measures the cost of expressions, text filters and sorting relative to plain reads, or with `--data meters`, that of
+ * `consumption` relative to `increase`. The two queries of a pair alternate and are compared by node CPU time, so other
+ * load on the machine barely affects the ratios.
  */
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { flushEveryReplica } from "../support/checkpoint.ts";
 import { gaussian, seeded } from "../support/data-kinds.ts";
-import { printTable, type Range, range, short } from "../support/figures.ts";
+import { printColumns, type Range, range, short } from "../support/figures.ts";
+import { METERS } from "../support/meters.ts";
+import type { QueryPair, QueryPairs } from "../support/query-pairs.ts";
 import { benchArguments, openTarget } from "../support/target.ts";
-import { runBoth } from "../support/turns.ts";
+import { type Pair, runBoth } from "../support/turns.ts";
 import { cpuMsOfAll } from "../support/usage.ts";
 
 const DEVICE = "root.expressions.d";
@@ -17,52 +20,42 @@ const START_MS = 1_700_000_000_000;
 
 /** A short query is repeated within a round until it has used this much CPU time. */
 const TURN_MS = 10;
-const WARM_UP_MS = 1500;
-/** Rounds per repetition (`--repetitions`). */
-const TURNS = 4;
 
-interface Pair {
-  readonly name: string;
-  readonly sql: string;
-  readonly beside: string;
-  readonly limit: number;
-}
-
-const PAIRS: readonly Pair[] = [
+const PAIRS: readonly QueryPair[] = [
   {
     name: "a * 2 + b",
     sql: `SELECT a * 2 + b FROM ${DEVICE}`,
-    beside: `SELECT a, b FROM ${DEVICE}`,
+    baseline: `SELECT a, b FROM ${DEVICE}`,
     limit: 1.5,
   },
   {
     name: "avg(a) * 2",
     sql: `SELECT avg(a) * 2 FROM ${DEVICE}`,
-    beside: `SELECT avg(a) FROM ${DEVICE}`,
+    baseline: `SELECT avg(a) FROM ${DEVICE}`,
     limit: 1.05,
   },
   {
     name: "ORDER BY a * 2 + b LIMIT 10",
     sql: `SELECT a, b FROM ${DEVICE} ORDER BY a * 2 + b LIMIT 10`,
-    beside: `SELECT a, b FROM ${DEVICE}`,
+    baseline: `SELECT a, b FROM ${DEVICE}`,
     limit: 1.3,
   },
   {
     name: "LIKE '%word%'",
     sql: `SELECT a FROM ${DEVICE} WHERE line LIKE '%leak%'`,
-    beside: `SELECT a FROM ${DEVICE} WHERE line = 'pump 17 reports a leak'`,
+    baseline: `SELECT a FROM ${DEVICE} WHERE line = 'pump 17 reports a leak'`,
     limit: 2,
   },
   {
     name: "REGEXP, texts of double length",
     sql: `SELECT a FROM ${DEVICE} WHERE lines REGEXP 'l[aeo]+k$'`,
-    beside: `SELECT a FROM ${DEVICE} WHERE line REGEXP 'l[aeo]+k$'`,
+    baseline: `SELECT a FROM ${DEVICE} WHERE line REGEXP 'l[aeo]+k$'`,
     limit: 2.5,
   },
 ];
 
 /** One row of each tablet has the text that the filters look for. */
-async function load(session: Session): Promise<void> {
+async function load(session: Session, flush: () => Promise<unknown>): Promise<void> {
   const random = seeded(1);
   const walk = () => {
     let at = 100;
@@ -91,7 +84,10 @@ async function load(session: Session): Promise<void> {
       }),
     );
   }
+  await flush();
 }
+
+const EXPRESSIONS: QueryPairs = { pairs: PAIRS, warmUpMs: 1500, turns: 4, load };
 
 /** Returns the nodes' CPU time per query in ms. Repeats the query until it has used `leastMs`. */
 async function measure(session: Session, pids: readonly number[], sql: string, leastMs: number): Promise<number> {
@@ -107,30 +103,34 @@ async function measure(session: Session, pids: readonly number[], sql: string, l
 
 const args = benchArguments();
 if (args.connect !== undefined) throw new Error("this benchmark must start its own cluster: omit --connect");
+if (args.data !== undefined && args.data !== "meters") throw new Error("--data must be meters, or omitted");
+const suite = args.data === undefined ? EXPRESSIONS : METERS;
 const target = await openTarget(args);
 try {
   const pids = target.nodes.map(({ pid }) => pid);
   const session = await connect({ addresses: target.addresses });
-  await load(session);
-  await flushEveryReplica(target.addresses);
+  await suite.load(session, () => flushEveryReplica(target.addresses));
   const ratios: Record<string, Range> = {};
-  for (const { name, sql, beside } of PAIRS) {
-    const sides = { ours: sql, theirs: beside };
-    await runBoth(0, sides, (side) => measure(session, pids, side, WARM_UP_MS));
-    const samples: number[] = [];
-    for (let turn = 0; turn < TURNS * Number(args.repetitions); turn++) {
-      const { ours, theirs } = await runBoth(turn, sides, (side) => measure(session, pids, side, TURN_MS));
-      samples.push(ours / theirs);
-    }
-    ratios[name] = range(samples);
+  const table = [["", "node CPU ms", "baseline", "ratio", "range", "at most"]];
+  for (const { name, sql, baseline, limit } of suite.pairs) {
+    const sides = { ours: sql, theirs: baseline };
+    await runBoth(0, sides, (side) => measure(session, pids, side, suite.warmUpMs));
+    const samples: Pair<number>[] = [];
+    for (let turn = 0; turn < suite.turns * Number(args.repetitions); turn++)
+      samples.push(await runBoth(turn, sides, (side) => measure(session, pids, side, TURN_MS)));
+    const ratio = range(samples.map(({ ours, theirs }) => ours / theirs));
+    ratios[name] = ratio;
+    table.push([
+      name,
+      short(range(samples.map(({ ours }) => ours)).median),
+      short(range(samples.map(({ theirs }) => theirs)).median),
+      short(ratio.median),
+      `${short(ratio.min)} to ${short(ratio.max)}`,
+      String(limit),
+    ]);
   }
   await session.close();
-  printTable(
-    PAIRS.map(({ name, limit }) => {
-      const { min, median, max } = ratios[name] as Range;
-      return [name, `${short(median)} (${short(min)} to ${short(max)}); target: at most ${limit}`];
-    }),
-  );
+  printColumns(table);
   if (args.json) console.log(JSON.stringify({ ...target.header, ratios }));
 } finally {
   await target.end();
