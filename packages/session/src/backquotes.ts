@@ -72,7 +72,8 @@ export async function namesOrTexts(sql: string, { parse, hasSeries }: Readings):
     return sql.includes("`") ? withTextNote(asTexts) : withNote(asTexts, ALIAS_NOTE);
   const patternCount = ambiguous.reduce((sum, { from }) => sum + from.length, 0);
   if (patternCount === 0 || patternCount > MAX_PATTERNS || ambiguous.some(isColumn)) return asNames;
-  const patterns = new Set(ambiguous.flatMap(({ path, from }) => from.map(({ text }) => `${text}.${path.text}`)));
+  const written = ambiguous.flatMap(({ path, from }) => from.map(({ text }) => `${text}.${path.text}`));
+  const patterns = new Set([...written, ...written.map(withoutNeedlessQuotes)]);
   return (await hasSeries([...patterns])) ? asNames : withTextNote(asTexts);
 }
 

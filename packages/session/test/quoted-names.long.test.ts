@@ -72,6 +72,7 @@ describe("a wildcard within a name", () => {
 describe("a name in backquotes", () => {
   it.each([
     ["SELECT n FROM root.plant.d WHERE `t in` > `t out`", ["1"]],
+    ['SELECT n FROM root.plant."d" WHERE `t in` > `t out`', ["1"]],
     ["SELECT n FROM root.plant.d WHERE `is mode` != `set mode`", ["4"]],
     ['SELECT n FROM root.plant.d WHERE "t in" > `t out`', ["1"]],
     ["SELECT n FROM root.plant.d WHERE n > `t out`", ["4"]],
