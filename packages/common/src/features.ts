@@ -192,6 +192,8 @@ export const FEATURES = {
   composedClauses: 6,
   /** A query fragment may limit the number of series that a replica names. */
   limitedSeries: 6,
+  /** A deletion of points can have several time ranges, or the rows that a condition on values has chosen. */
+  deletedRows: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -8,6 +8,7 @@ export {
   decodeWrite,
   encodeCommand,
   encodeWrittenRows,
+  hasDeletedTimes,
   hasFilter,
   isImport,
   isShared,
@@ -34,6 +35,16 @@ export { type Selection, selectionOf } from "./commands/selection.ts";
 export { batchOfRows } from "./commands/statement-rows.ts";
 export { fitRows, newType } from "./commands/values.ts";
 export { takesIntegers } from "./commands/widening.ts";
+export {
+  areEncodedRanges,
+  type DeletedTimes,
+  decodeRanges,
+  encodeRanges,
+  isDeletedTimes,
+  rangeFinder,
+  rowChecksum,
+  type TestedValues,
+} from "./deleted-times.ts";
 export { Engine } from "./engine.ts";
 export { decodeFeedUpdate, encodeFeedUpdate, isSameBorder } from "./feeds/feed.ts";
 export { bordersOf, knownBorder } from "./feeds/feed-table.ts";

@@ -1,5 +1,6 @@
 import type { RequestId } from "@ringtide/common";
 import type { DataType, Meaning, PlainRow, RowBatch } from "@ringtide/tsfile";
+import type { DeletedTimes, TestedValues } from "./deleted-times.ts";
 import type { Border } from "./feeds/feed.ts";
 import type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
 import type { VisibleRows } from "./feeds/visible-rows.ts";
@@ -299,6 +300,10 @@ export type Command =
       readonly kind: "deleteData";
       /** Asks the leader to remove the devices that have no points afterward. It is never in the log. */
       readonly removesEmpty?: boolean | undefined;
+      /** Limits the deletion to some of the times between `from` and `to`. */
+      readonly times?: DeletedTimes | undefined;
+      /** For the leader only. It is never in the log. */
+      readonly tested?: TestedValues | undefined;
       readonly patterns: readonly string[];
       readonly from: bigint;
       readonly to: bigint;

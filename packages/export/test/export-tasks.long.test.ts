@@ -100,6 +100,16 @@ describe("a table that follows", () => {
     expect(await table("root.a")).toEqual(["root.a.dropped 1000 s_text=again", "root.a.expired 1000 s=7"]);
   });
 
+  it("follows a deletion by value", async () => {
+    const { sql, create, table, follows } = await exporting();
+    await sql(...[-127, 5, -127, 6].map((value, time) => insert("root.a.d", time, value)));
+    await create();
+    await follows();
+    await sql("DELETE FROM root.a.d WHERE s = -127");
+    await follows();
+    expect(await table("root.a")).toEqual(["root.a.d 1000 s=5", "root.a.d 3000 s=6"]);
+  });
+
   it("resumes exactly when its task is deleted and created again", async () => {
     const { cluster, store, sql, create, ask, follows, table } = await exporting();
     await sql(insert("root.a.d", 1, 1), insert("root.b.d", 1, 1));

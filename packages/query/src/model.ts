@@ -215,6 +215,10 @@ export type Operation =
   | { readonly kind: "countTypes" }
   /** Counts what a deletion of the patterns would remove. */
   | { readonly kind: "countDeleted"; readonly maxDevices: number }
+  /** The same for the output of `encodeRanges`. Like `listDeleted`, it requires the feature `deletedRows`. */
+  | { readonly kind: "countDeletedRanges"; readonly maxDevices: number; readonly ranges: string }
+  /** Lists the series that a deletion matches. */
+  | { readonly kind: "listDeleted" }
   /** Lists the values of a tag, or without `key` the keys. */
   | { readonly kind: "listTags"; readonly key: string | undefined; readonly limit: number | undefined }
   /** See `SummaryStatement`. */

@@ -15,6 +15,7 @@ import type { SelectInto } from "./into/select-into.ts";
 import type { ReloadedKey } from "./options.ts";
 import type { Queries } from "./queries.ts";
 import type { StatementRequest, StatementResult } from "./requests.ts";
+import { deleteRows, explainRows, isRowDeletion } from "./row-deletions/row-deletions.ts";
 import type { SchemaExport } from "./schema-export/schema-export.ts";
 import { alterSeries, createSeries, widenSeries } from "./series.ts";
 import type { Session } from "./session.ts";
@@ -223,7 +224,10 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     return statement.copiesTags ? copyWithTags(statement, execution) : into.answer(session, statement, request, now);
   },
   explain: query,
-  explainDeletion: query,
+  explainDeletion: (statement, execution) => {
+    const count = () => query(statement, execution);
+    return isRowDeletion(statement.deletion) ? explainRows(statement.deletion, execution, count) : count();
+  },
   showStorageGroup: async (statement, execution) => {
     const result = await query(statement, execution);
     if (result.kind === "rows" && statement.hasSettings)
@@ -293,7 +297,9 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   ),
   deleteData: undoable((statement, deleter, execution) =>
     withReach(statement, execution, (reach) =>
-      execution.writes.deleteData(deleter, { ...statement, ...reach }, execution.now, execution.session.dialect),
+      isRowDeletion(statement)
+        ? deleteRows({ ...statement, ...reach }, deleter, execution)
+        : execution.writes.deleteData(deleter, { ...statement, ...reach }, execution.now, execution.session.dialect),
     ),
   ),
   createStorageGroup: numbered((statement, request, execution) =>

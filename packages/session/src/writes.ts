@@ -102,7 +102,11 @@ export function patternsOf(paths: readonly Pick<PathText, "text">[], { answers }
 }
 
 /** For a deletion that matched nothing: throws PATH_NOT_FOUND if one of the paths must exist. */
-function refuseMissing(patterns: readonly PathPattern[], needed: NeededPaths, filter: SeriesFilter | undefined): void {
+export function refuseMissing(
+  patterns: readonly PathPattern[],
+  needed: NeededPaths,
+  filter: SeriesFilter | undefined,
+): void {
   // Like a wildcard, a condition on tags may match nothing.
   if (filter !== undefined && needed !== "all paths") return;
   const missing = patterns.find(({ isExact }) => needed === "all paths" || (needed === "exact paths" && isExact));

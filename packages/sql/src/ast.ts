@@ -362,6 +362,8 @@ export interface DeleteDataStatement extends DeletedSeries {
   readonly kind: "deleteData";
   /** Also removes the devices that are left without points, where EXPIRE_SERIES is set. It has no syntax. */
   readonly removesEmpty?: true;
+  /** Replaces the bounds if WHERE tests values or has several time ranges. It is evaluated for each device. */
+  readonly rowCondition?: Expression;
   /** Both bounds are inclusive. Undefined means unbounded. */
   readonly from: TimeExpression | undefined;
   readonly to: TimeExpression | undefined;

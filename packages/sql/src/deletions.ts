@@ -1,14 +1,16 @@
-import { isWildcard, PathPattern, tagOfNode } from "@ringtide/common";
+import { hasWildcard, isWildcard, PathPattern, tagOfNode } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { DeletionStatement, Expression, PathText, Place, Statement } from "./ast.ts";
 import { timeRangeOf } from "./create.ts";
-import { seriesIn } from "./expressions.ts";
+import { mapSeries, seriesIn, timeLimitOf } from "./expressions.ts";
 import { placeOf } from "./operand.ts";
+import type { Syntax } from "./syntax.ts";
 import { splitByTags } from "./tag-conditions.ts";
-import { refuse } from "./tokens.ts";
+import { nodesOfTarget } from "./targets.ts";
+import { quote, refuse } from "./tokens.ts";
 
 const MIXED =
-  "DELETE can join conditions on tags and on time only with AND: add parentheses, or use several statements";
+  "DELETE can join conditions on tags to other conditions only with AND: add parentheses, or use several statements";
 
 /** Builds DELETE FROM or DELETE TIMESERIES. `place` is the position of the condition. */
 export function buildDeletion(
@@ -16,18 +18,39 @@ export function buildDeletion(
   paths: readonly PathText[],
   condition: Expression | undefined,
   place: Place,
+  { deletesRows }: Syntax,
 ): DeletionStatement {
   const series = seriesIn(condition).find(({ isTag }) => isTag !== true);
-  if (series !== undefined)
+  const takesRows = deletesRows && kind === "deleteData";
+  if (series !== undefined && !takesRows)
     refuse(
       series.place,
-      "DELETE can only filter by time and tags, not by values. A condition on a tag is written TAGS(key) = 'value'",
+      `${deletesRows ? "DELETE TIMESERIES can only filter by" : "DELETE can only filter by time and"} tags, not by values. A condition on a tag is written TAGS(key) = 'value'`,
     );
   const { where, ...tags } = condition === undefined ? { where: undefined } : splitByTags(condition, MIXED);
+  if (takesRows && where !== undefined && !isOneRange(where)) {
+    const rowCondition = mapSeries(where, (path) => asMeasurement(path, paths));
+    return { kind, paths, ...tags, from: undefined, to: undefined, rowCondition };
+  }
   if (kind === "deleteData") return { kind, paths, ...tags, ...timeRangeOf(where, place) };
   if (where !== undefined)
     refuse(place, "DELETE TIMESERIES can only filter by tags. Use DELETE FROM to delete a time range");
   return { kind, paths, ...tags };
+}
+
+function isOneRange(condition: Expression): boolean {
+  if (condition.kind === "call" && condition.function === "and") return condition.inputs.every(isOneRange);
+  const limit = timeLimitOf(condition);
+  return limit !== undefined && limit.comparison !== "!=";
+}
+
+/** A full path is allowed only where it cannot be mistaken for a reference series of several devices. */
+function asMeasurement({ text, place }: PathText, paths: readonly PathText[]): PathText {
+  const nodes = nodesOfTarget(text);
+  const isOnlySeries = nodes[0] === "root" && paths.every((path) => path.text === text);
+  if (hasWildcard(text) || (nodes.length > 1 && !isOnlySeries))
+    refuse(place, `DELETE tests each device's own series: replace ${quote(text)} with the name of one measurement`);
+  return { text: nodes.at(-1) as string, place };
 }
 
 export function isDeletion(statement: Statement): statement is DeletionStatement {

@@ -223,7 +223,7 @@ export class Grammar extends TemplateRules {
       this.CONSUME(K.WHERE);
       return this.SUBRULE(this.conditionWithTags);
     });
-    return this.ACTION(() => buildDeletion(kind, paths, where, placeBetween(first, this.LA(0))));
+    return this.ACTION(() => buildDeletion(kind, paths, where, placeBetween(first, this.LA(0)), this.syntax));
   });
 
   /** Prepares the parser for the tokens of another statement. */

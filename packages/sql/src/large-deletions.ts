@@ -19,7 +19,7 @@ interface Size {
   readonly details: string;
 }
 
-/** True if the statement deletes by tag, or deletes every point of its paths. */
+/** True if the statement deletes by tag or by a condition on rows, or deletes every point of its paths. */
 export function mayNeedConfirmation(statement: Statement): statement is DeletionStatement {
   return isDeletion(statement) && (!hasRange(statement) || tagConditionOf(statement) !== undefined);
 }
@@ -33,17 +33,21 @@ export async function warningBefore(statement: Statement, sql: string, query: Qu
   if (!mayNeedConfirmation(statement)) return undefined;
   const paths = statement.paths.map(({ text }) => text);
   const isByTag = tagConditionOf(statement) !== undefined;
+  const isByRow = statement.kind === "deleteData" && statement.rowCondition !== undefined;
   const place = `${isByTag ? "with these tags " : ""}at and below ${paths.join(", ")}`;
   try {
     const { series, devices, details } = await explainedSize(sql, query).catch((error: unknown) => {
-      if (isByTag) throw error;
+      if (isByTag || isByRow) throw error;
       return listedSize(paths, query);
     });
     if (devices < 2 && series <= MAX_SERIES) return undefined;
     const count = `${series.toLocaleString("en-US")} series ${place}`;
     if (statement.kind !== "deleteData") return `This deletes ${count} and all their points${details}`;
+    if (isByRow) return `This deletes the matching rows of ${count}${details}`;
     return `This deletes ${hasRange(statement) ? "a time range" : "every point"} of ${count}${details}`;
   } catch (error) {
+    if (isByRow)
+      return `This deletes the matching rows ${place}; they could not be counted (${asRingtideError(error).code}).`;
     const what = hasRange(statement) ? "a time range of everything" : "everything";
     return `This deletes ${what} ${place}; the series could not be counted (${asRingtideError(error).code}).`;
   }

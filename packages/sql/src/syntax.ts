@@ -40,6 +40,8 @@ export interface Syntax {
   readonly resolvesQuotedNames: boolean;
   /** Subqueries, `first`, `last`, `lag`, `time_shift`, and sorting or filtering the rows of tag groups are accepted. */
   readonly hasSubqueries: boolean;
+  /** DELETE FROM takes conditions on values, and several time ranges. */
+  readonly deletesRows: boolean;
   /** GROUP BY takes values and episodes, and SELECT takes DISTINCT, and `time` and `device` beside aggregates. */
   readonly groupsByValues: boolean;
   /** TRACING SELECT returns the rows plus execution statistics. If false, it means EXPLAIN ANALYZE SELECT. */
@@ -69,6 +71,7 @@ export const OWN_SYNTAX: Syntax = {
   hasAlerts: true,
   resolvesQuotedNames: true,
   hasSubqueries: true,
+  deletesRows: true,
   groupsByValues: true,
   tracesRows: false,
   limitsInto: false,

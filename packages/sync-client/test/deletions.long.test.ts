@@ -55,6 +55,19 @@ it("keeps the rows that a TTL hides on the source, and reports them", async () =
   expect(edge.said).toContainEqual(expect.stringMatching(/root\.ttl3\.d\.s: the series is kept with 3 rows/));
 });
 
+it.each([
+  ["listed", "time IN (1, 5)"],
+  ["valued", "s IS NOT NULL AND time != 3"],
+])("deletes only the %s rows at the target", async (name, where) => {
+  const series = `root.${name}.d.s`;
+  await edge.write(series, [1, 3, 5]);
+  await edge.send(centre);
+  await centre.write(series, [2]);
+  await edge.run(`DELETE FROM ${series} WHERE ${where}`);
+  expect((await edge.send(centre)).heldBack).toBe(0);
+  expect(await centre.times(series)).toEqual([2, 3]);
+});
+
 it("keeps the rows that expired on the source, also after its TTL was removed", async () => {
   await edge.write("root.gone.d.s", YEARS);
   await edge.send(centre);

@@ -1,5 +1,5 @@
 import type { Ttl } from "@ringtide/common";
-import type { SeriesFilter } from "@ringtide/engine";
+import type { DeletedTimes, SeriesFilter } from "@ringtide/engine";
 
 /** Who deleted, when and how. The coordinator adds it to the meta command that lists a deletion. */
 export interface DeletionStamp {
@@ -23,7 +23,7 @@ export type PatternTarget = {
   | { readonly kind: "series" }
   | { readonly kind: "template"; readonly template?: string | undefined }
   /** The times are inclusive, in ticks. */
-  | { readonly kind: "points"; readonly from: string; readonly to: string }
+  | { readonly kind: "points"; readonly from: string; readonly to: string; readonly times?: DeletedTimes }
 );
 
 export interface DatabaseTarget {

@@ -311,7 +311,7 @@ export class DataRouter {
         return this.#write({ group, request: as, encode, isOnce: false, aliasesCount, table, deadline, again });
       });
       // The chosen series may be too many for one group only. The deletion must then stay undoable.
-      return sumOf(writes, { reportsAnyPart: what.filter !== undefined });
+      return sumOf(writes, { reportsAnyPart: what.filter !== undefined || "times" in what });
     };
     const all = metaState.table.groups.map(({ group }) => group);
     return { affected: await send(all, request), redirect: undefined };
@@ -509,7 +509,8 @@ function deletionCommand(what: PatternDeletion, patterns: readonly string[]): Co
   const { mark, filter } = what;
   if (what.kind === "template") return { kind: "deactivateTemplate", patterns, mark, template: what.template };
   if (what.kind === "series") return { kind: "deleteSeries", patterns, mark, filter };
-  return { kind: "deleteData", patterns, mark, filter, from: what.from, to: what.to, removesEmpty: what.removesEmpty };
+  const { from, to, times, tested, removesEmpty } = what;
+  return { kind: "deleteData", patterns, mark, filter, from, to, times, tested, removesEmpty };
 }
 
 function commandEncoder(command: Command): Encode {

@@ -1,6 +1,7 @@
 import type { NodeId, PathPattern } from "@ringtide/common";
 import type {
   AlterSeriesCommand,
+  DeletedTimes,
   DeletionMark,
   DeviceBlock,
   EnsureSeriesCommand,
@@ -8,6 +9,7 @@ import type {
   NumberRules,
   SeriesDefinition,
   SeriesFilter,
+  TestedValues,
   WrittenRow,
 } from "@ringtide/engine";
 import type { RowBatch } from "@ringtide/tsfile";
@@ -52,6 +54,8 @@ export type PatternDeletion = ByAlias & {
         readonly to: bigint;
         /** See the command `deleteData`. Requires the feature `emptiedDevices`. */
         readonly removesEmpty?: boolean | undefined;
+        readonly times?: DeletedTimes;
+        readonly tested?: TestedValues;
       }
   );
 

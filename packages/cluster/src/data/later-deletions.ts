@@ -8,6 +8,7 @@ import type {
   TagTest,
   TimeRange,
 } from "@ringtide/engine";
+import { rangeFinder, timeRangeOf } from "@ringtide/engine";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { DeletionRecord, ListedDeletions } from "../base/deletion-record.ts";
 import { type FilterOptions, scopeTestOf } from "./filtered-deletions.ts";
@@ -18,6 +19,8 @@ export interface Cover extends TimeRange {
   readonly record: DeletionRecord;
   readonly pattern: PathPattern;
   readonly dropsSeries: boolean;
+  /** Set if the deletion has only some of the times between `from` and `to`. */
+  readonly rangesOf: ((device: string) => readonly TimeRange[]) | undefined;
   readonly filter: SeriesFilter | undefined;
   readonly isInScope: (series: Series) => boolean;
 }
@@ -42,10 +45,12 @@ function coversOf(record: DeletionRecord): readonly Cover[] {
   const texts = target.kind === "database" ? [target.path] : target.patterns;
   const filter = target.kind === "database" ? undefined : target.filter;
   const isInScope = scopeTestOf(filter);
+  const rangesOf = target.kind === "points" && target.times !== undefined ? rangeFinder(target.times) : undefined;
   covers = texts.map((text) => ({
     record,
     pattern: PathPattern.fromLog(text),
     dropsSeries,
+    rangesOf,
     from,
     to,
     filter,
@@ -53,6 +58,21 @@ function coversOf(record: DeletionRecord): readonly Cover[] {
   }));
   COVERS.set(record, covers);
   return covers;
+}
+
+/** Returns a function that replaces a cover of several ranges with one for each range that overlaps the part. */
+function rangeSplitter({ device, block }: DeletedPart): (cover: Cover) => readonly Cover[] {
+  const known = new Map<Cover, readonly Cover[]>();
+  return (cover) => {
+    if (cover.rangesOf === undefined || block === undefined) return [cover];
+    let covers = known.get(cover);
+    if (covers !== undefined) return covers;
+    const { from, to } = timeRangeOf(block);
+    const overlapping = cover.rangesOf(device).filter((range) => range.from <= to && range.to >= from);
+    covers = overlapping.map((range) => ({ ...cover, ...range }));
+    known.set(cover, covers);
+    return covers;
+  };
 }
 
 /** Finds the deletions that would have removed a point if an earlier deletion had not. */
@@ -95,6 +115,7 @@ export class LaterDeletions {
     const passing = new Map<SeriesFilter, ReadonlySet<Series>>();
     for (const { filter } of near)
       if (filter !== undefined && !passing.has(filter)) passing.set(filter, await this.#testOf(filter)(tagged));
+    const rangesOf = rangeSplitter(part);
     return tagged.map((series) => {
       // A series that still has its id has survived every drop by tag, whatever its tags are now.
       const hasSurvived = this.#schema.find(series.device, series.measurement)?.id === series.id;
@@ -105,7 +126,7 @@ export class LaterDeletions {
       // If nothing else explains that the series was dropped, it had other tags at the time of a drop by tag.
       if (!covers.some(({ dropsSeries }) => dropsSeries) && this.#needsLaterDrop(part, series))
         covers.push(...possible.filter(({ dropsSeries }) => dropsSeries));
-      return covers.filter(({ record }) => !this.#ignored.has(record.number));
+      return covers.filter(({ record }) => !this.#ignored.has(record.number)).flatMap(rangesOf);
     });
   }
 

@@ -16,6 +16,7 @@ import {
   type CheckedWrite,
   encodeCommand,
   fitRows,
+  hasDeletedTimes,
   hasFilter,
   isImport,
   type LooseRow,
@@ -44,6 +45,7 @@ import { FreeTimes } from "./free-times.ts";
 import type { LeaderLog, Watcher } from "./log-watch.ts";
 import type { RestoreRequest } from "./restore-request.ts";
 import { type RestoreHost, RestoringWrite } from "./restoring-write.ts";
+import { deleteUnchangedRows } from "./row-deletions.ts";
 import { type Effects, type LogPlace, SchemaChanges } from "./schema-changes.ts";
 import { fullNodeReason, MAX_SERIES_ID, newSeriesOf, seriesLimitError, usedUpIdsReason } from "./series-limit.ts";
 import { siftInserts } from "./shared-inserts.ts";
@@ -101,6 +103,7 @@ export class LeaderWrites {
   }
 
   async propose(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
+    if (hasDeletedTimes(request.payload)) return this.#proposeWithTimes(request, checked, timeoutMs);
     if (hasFilter(request.payload) || removesEmpty(request.payload))
       return this.#proposeFiltered(request, checked, timeoutMs);
     const { clock, agreed, storage } = this.#parts;
@@ -141,6 +144,20 @@ export class LeaderWrites {
           storage().check(request.payload, true, agreed.writeRules, maxPathLengthOf(agreed)),
         );
     }
+  }
+
+  async #proposeWithTimes(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
+    const { clock, storage, options } = this.#parts;
+    const deadline = new Deadline(clock, timeoutMs);
+    const log = this.#logOf(this.#requireLeader().term, request);
+    await log.drain(deadline);
+    const propose = (payload: Uint8Array, guarded: LeaderLog): Promise<Applied> => {
+      const synced = this.#isRepeat(checked) ? undefined : this.#synced.commandOf(payload, checked);
+      if (synced === undefined) return guarded.append(payload, checked, deadline);
+      return this.#synced.propose(payload, synced, checked, guarded, deadline.leftMs);
+    };
+    const chosen = await withChosenSeries(request.payload, storage(), options, deadline);
+    return await deleteUnchangedRows(chosen, { storage, log, deadline, propose });
   }
 
   /** Series ids are never reused, so the chosen ones stay valid whatever is appended in the meantime. */

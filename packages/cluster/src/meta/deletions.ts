@@ -1,5 +1,5 @@
 import { FOREVER_MS, isPrefixPath, PathPattern, ttlFinder, ttlTopOf, utf8Bytes } from "@ringtide/common";
-import type { ApplyOutcome, SeriesFilter } from "@ringtide/engine";
+import { type ApplyOutcome, isDeletedTimes, type SeriesFilter } from "@ringtide/engine";
 import type {
   DatabaseTarget,
   DeletionRecord,
@@ -92,6 +92,7 @@ function readTarget({
   template,
   from,
   to,
+  times,
 }: CommandFields): PatternTarget | undefined {
   if (!Array.isArray(patterns) || !patterns.every((text) => typeof text === "string")) return undefined;
   for (const text of patterns) PathPattern.fromLog(text);
@@ -99,7 +100,10 @@ function readTarget({
   const common = { patterns, aliasesCount: aliasesCount === true, ...(filter && { filter }) };
   if (kind === "series") return { kind, ...common };
   if (kind === "template") return { kind, ...common, ...(typeof template === "string" && { template }) };
-  return kind === "points" && isTime(from) && isTime(to) ? { kind, ...common, from, to } : undefined;
+  if (times !== undefined && !isDeletedTimes(times)) return undefined;
+  return kind === "points" && isTime(from) && isTime(to)
+    ? { kind, ...common, from, to, ...(times && { times }) }
+    : undefined;
 }
 
 function isTime(value: unknown): value is string {

@@ -227,7 +227,14 @@ function targetOf(what: PatternDeletion, maxBytes: number): PatternTarget {
   const texts = what.patterns.map(({ loggedText }) => loggedText);
   const patterns = utf8Bytes(JSON.stringify(texts)).length > maxBytes ? [commonPrefix(what)] : texts;
   const common = { patterns, aliasesCount: what.aliasesCount === true, ...(what.filter && { filter: what.filter }) };
-  if (what.kind === "points") return { kind: "points", ...common, from: String(what.from), to: String(what.to) };
+  if (what.kind === "points")
+    return {
+      kind: "points",
+      ...common,
+      from: String(what.from),
+      to: String(what.to),
+      ...(what.times && { times: what.times }),
+    };
   return what.kind === "series"
     ? { kind: "series", ...common }
     : { kind: "template", ...common, template: what.template };

@@ -11,6 +11,7 @@ import type {
   ImportItem,
   TimeRange,
 } from "../api.ts";
+import { type DeletedTimes, rangeFinder } from "../deleted-times.ts";
 import { keptRecords } from "../feeds/kept-deletions.ts";
 import type { VisibleRows } from "../feeds/visible-rows.ts";
 import type { ReplicaState } from "../memory/state.ts";
@@ -128,6 +129,13 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
     case "deleteSeries":
       return deleteSeries(state, { index, visible, mark: command.mark }, matchChosen(state.schema, command));
     case "deleteData":
+      if (command.times !== undefined)
+        return deleteTimes(
+          state,
+          { index, visible, mark: command.mark },
+          matchChosen(state.schema, command),
+          command.times,
+        );
       return deleteData(state, { index, visible, mark: command.mark }, matchChosen(state.schema, command), command);
     case "import":
       return importItems(state, index, command, rules);
@@ -227,6 +235,20 @@ function deleteData(state: ReplicaState, entry: Deleter, matched: Matched, { fro
   if (entry.mark !== undefined) state.marked.add(entry.mark, entry.index, matched, false);
   keepForFeeds(state, entry, matched, { from, to, dropsSeries: false });
   return deletePoints(state, entry.index, matched, from, to);
+}
+
+/** Applies a range deletion for each of the times, under one mark. */
+function deleteTimes(state: ReplicaState, { mark, ...entry }: Deleter, matched: Matched, times: DeletedTimes): number {
+  const rangesOf = rangeFinder(times);
+  const affected = matched.filter(({ device }) => rangesOf(device.path).length > 0);
+  if (mark !== undefined) state.marked.add(mark, entry.index, affected, false);
+  let count = 0;
+  for (const match of affected) {
+    const ranges = rangesOf(match.device.path);
+    for (const range of ranges) deleteData(state, entry, [match], range);
+    count += times.kind === "rows" ? ranges.length : match.ids.size;
+  }
+  return count;
 }
 
 /** Retains a deletion for the change feeds, resolved to the series that it matches now. */

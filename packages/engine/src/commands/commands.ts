@@ -19,6 +19,7 @@ import type {
   Write,
   WrittenRow,
 } from "../api.ts";
+import { isDeletedTimes } from "../deleted-times.ts";
 import { readVisibleRows, type VisibleRows, writeVisibleRows } from "../feeds/visible-rows.ts";
 import { readExtras, writeExtras } from "../store/extras.ts";
 import { isExtended, readAlteration, readDefinition, writeAlteration, writeDefinition } from "./definitions.ts";
@@ -87,6 +88,8 @@ const CHOSEN_DELETION = 28;
 const EMPTYING_DELETION = 40;
 /** `expireDevices` without a flush index. */
 const EMPTIED_DEVICES = 41;
+/** `DeletedTimes` and `TestedValues`, followed by a deletion of points. */
+const DELETION_WITH_TIMES = 42;
 /** The kinds of rows that are sent to a leader, by number rules. These kinds never appear in the log. */
 const WRITTEN_ROWS = { exact: 7, float: 8, double: 9 } as const satisfies Record<NumberRules, number>;
 
@@ -100,6 +103,12 @@ const ITEM_OVERHEAD_BYTES = 32;
 export function encodeCommand(request: RequestId | undefined, command: Command, epoch = 0): Uint8Array {
   const writer = new ByteWriter(estimateBytes(command));
   writeHead(writer, request, epoch, "isAligned" in command || "isInferred" in command ? insertFlagsOf(command) : 0);
+  if (command.kind === "deleteData" && command.times !== undefined) {
+    const { measurements = [], checksums = [] } = command.tested ?? {};
+    writeTexts(writer.u8(DELETION_WITH_TIMES).text(JSON.stringify(command.times)), measurements);
+    writer.u32(checksums.length);
+    for (const checksum of checksums) writer.u32(checksum);
+  }
   if (command.kind === "deleteData" && command.removesEmpty) writer.u8(EMPTYING_DELETION);
   if ("filter" in command && command.filter !== undefined) {
     const { condition, scope } = command.filter;
@@ -323,6 +332,11 @@ export function removesEmpty(payload: Uint8Array): boolean {
   return kindCodeOf(payload) === EMPTYING_DELETION;
 }
 
+/** True when the payload is a deletion with `times`. Does not validate the payload. */
+export function hasDeletedTimes(payload: Uint8Array): boolean {
+  return kindCodeOf(payload) === DELETION_WITH_TIMES;
+}
+
 function kindCodeOf(payload: Uint8Array): number | undefined {
   const flags = payload[1] ?? 0;
   return payload[2 + (flags & HAS_REQUEST ? REQUEST_BYTES : 0) + (flags & HAS_EPOCH ? EPOCH_BYTES : 0)];
@@ -453,6 +467,8 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
     case FILTERED_DELETION:
     case CHOSEN_DELETION:
       return readRestrictedDeletion(reader, kind);
+    case DELETION_WITH_TIMES:
+      return readDeletionWithTimes(reader);
     case EMPTYING_DELETION:
       return readEmptyingDeletion(reader);
     case EMPTIED_DEVICES:
@@ -512,6 +528,25 @@ function readEmptyingDeletion(reader: ByteReader): Command & Write {
   const command = kind > CHOSEN_DELETION ? undefined : readBody(reader, kind);
   if (command?.kind === "deleteData") return { ...command, removesEmpty: true };
   return reader.fail("only a deletion of points can remove empty devices");
+}
+
+function readDeletionWithTimes(reader: ByteReader): Command & Write {
+  const times = readJson(reader);
+  if (!isDeletedTimes(times)) return reader.fail("the times of a deletion are invalid");
+  const tested = { measurements: readTexts(reader), checksums: readList(reader, 4, (one) => one.u32()) };
+  const kind = reader.u8();
+  const command = kind > CHOSEN_DELETION ? undefined : readBody(reader, kind);
+  if (command?.kind !== "deleteData") return reader.fail("only a deletion of points can have times");
+  return { ...command, times, ...(tested.measurements.length > 0 && { tested }) };
+}
+
+function readJson(reader: ByteReader): unknown {
+  const text = reader.text();
+  try {
+    return JSON.parse(text);
+  } catch {
+    return reader.fail("invalid JSON");
+  }
 }
 
 function readMarkedDeletion(reader: ByteReader): Command & Write {

@@ -36,14 +36,15 @@ export async function* readTrash(read: TrashRead): AsyncGenerator<DeletedPart> {
       if (position < read.skippedDevices || wanted.length === 0) continue;
       const sources = [...(await files.blocksOf(device.id)), ...blocks];
       const byId = new Map(device.series.map((one) => [one.id, one]));
-      for (const deletion of wanted.reverse()) {
+      for (const ranges of Array.from(Map.groupBy(wanted, ({ index }) => index).values()).reverse()) {
+        const deletion = ranges[0] as Deletion;
         const { number, index, dropsSeries } = marks.get(deletion.index) as AppliedMark;
         const partOf = (ids: Iterable<number>, block: Uint8Array | undefined): DeletedPart => {
           const series = Array.from(ids, (id) => byId.get(id) as Series);
           return { number, index, position, device: device.path, isAligned: device.isAligned, series, block };
         };
         if (dropsSeries) yield partOf(deletion.seriesIds, undefined);
-        const input = { ...removedBy(deletion, sources, deletions), blockRows: DEFAULT_BLOCK_ROWS, encoderVersion };
+        const input = { ...removedBy(ranges, sources, deletions), blockRows: DEFAULT_BLOCK_ROWS, encoderVersion };
         for await (const made of mergedBlocks(input, pacer))
           for (const block of made) yield partOf(block.seriesIds, await block.read());
         if (pacer.isDue) await pacer.pace();
@@ -54,21 +55,27 @@ export async function* readTrash(read: TrashRead): AsyncGenerator<DeletedPart> {
   }
 }
 
-/** Selects the state just before a deletion, within its series and times. */
+/** Selects the state just before a deletion, within its series and times. Its ranges ascend, and have the same series. */
 function removedBy(
-  deletion: Deletion,
+  ranges: readonly Deletion[],
   sources: readonly StoredBlock[],
   all: readonly Deletion[],
 ): Pick<FileInput, "blocks" | "deletions"> {
-  const { index, seriesIds, from, to } = deletion;
+  const deletion = ranges[0] as Deletion;
+  const { index, seriesIds, from } = deletion;
+  const { to } = ranges.at(-1) as Deletion;
   const blocks = sources.flatMap((block) => {
-    if (deletionsOf(block, [deletion]).length === 0) return [];
+    if (deletionsOf(block, ranges).length === 0) return [];
     const columns = block.seriesIds.flatMap((id, column) => (seriesIds.has(id) ? [column] : []));
     if (columns.length === block.seriesIds.length) return [block];
     return columns.length === 0 ? [] : [selectedBlock(block, columns)];
   });
   const deletions = deletionsOver(all, 0, from, to).filter((earlier) => earlier.index < index);
-  if (from > MIN_TIME) deletions.push({ ...deletion, from: MIN_TIME, to: from - 1n });
+  let next = MIN_TIME;
+  for (const range of ranges) {
+    if (range.from > next) deletions.push({ ...deletion, from: next, to: range.from - 1n });
+    next = range.to + 1n;
+  }
   if (to < MAX_TIME) deletions.push({ ...deletion, from: to + 1n, to: MAX_TIME });
   return { blocks, deletions };
 }

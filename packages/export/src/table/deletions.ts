@@ -19,14 +19,30 @@ export function withoutDeleted(
   const kept = new Map<number, (Value | null)[]>();
   let deletedValues = 0;
   for (const [column, values] of rows.columns) kept.set(column, [...values]);
-  for (const { measurements, from, to } of deletions)
+  for (const { measurements, from, to } of deletions) {
+    const first = countBefore(rows.times, from);
+    const end = countBefore(rows.times, to + 1n);
+    if (first === end) continue;
     for (const column of measurements.flatMap((measurement) => columns.numbersOf(measurement))) {
       const values = kept.get(column);
-      for (const [row, time] of rows.times.entries())
-        if (values !== undefined && values[row] !== null && time >= from && time <= to) {
+      for (let row = first; row < end; row++)
+        if (values !== undefined && values[row] !== null) {
           values[row] = null;
           deletedValues++;
         }
     }
+  }
   return { rows: withoutEmptyRows({ times: rows.times, columns: kept }), deletedValues };
+}
+
+/** Uses binary search, because a deletion by value can have thousands of ranges. */
+function countBefore(times: Rows["times"], time: bigint): number {
+  let low = 0;
+  let high = times.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((times[middle] as bigint) < time) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

@@ -1,4 +1,5 @@
 import { PathPattern, RingtideError, splitPath } from "@ringtide/common";
+import { encodeRanges, type TimeRange } from "@ringtide/engine";
 import {
   type DeletionStatement,
   type ExplainDeletionStatement,
@@ -8,13 +9,15 @@ import {
   tagConditionOf,
 } from "@ringtide/sql";
 import { DataType, type Value, valuesIn } from "@ringtide/tsfile";
-import type { ResultSet } from "../api.ts";
+import type { QueryCluster, QueryOptions, ResultSet } from "../api.ts";
+import type { Operation } from "../model.ts";
 import { choiceByTags, devicesBelow } from "../plan/select.ts";
+import { timeRangesOf } from "../plan/time-ranges.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { requiredTagKeys, tagKeysIn } from "./deletion-keys.ts";
 import { batchRows } from "./keyed-rows.ts";
 import { closestName, hintOnKeys } from "./notes.ts";
-import { closingBatches, plainFragment, type QueryRun, showResult } from "./reply.ts";
+import { closingBatches, plainFragment, QueryRun, showResult } from "./reply.ts";
 import { openTagLists, tagKeysBelow } from "./tag-lists.ts";
 
 /** Each group counts an equal share of this many devices. */
@@ -78,7 +81,40 @@ function hasTag(run: QueryRun, { paths }: DeletionStatement, key: string): Promi
   });
 }
 
-async function countsOf(run: QueryRun, deletion: DeletionStatement): Promise<Value[]> {
+export interface MatchedSeries {
+  readonly device: string;
+  readonly measurement: string;
+  readonly type: string;
+}
+
+/** Lists the series that the paths and tags of a deletion match. It stops once there are more than `maxSeries`. */
+export async function findDeletedSeries(
+  deletion: DeletionStatement,
+  maxSeries: number,
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<readonly MatchedSeries[]> {
+  const run = new QueryRun(cluster, options, false);
+  const found: MatchedSeries[] = [];
+  try {
+    for (const reply of openDeletion(run, deletion, () => ({ kind: "listDeleted" })))
+      for await (const { columns } of reply.batches()) {
+        const [devices = [], measurements = [], types = []] = columns.map((column) => valuesIn(column).map(String));
+        for (const [row, device] of devices.entries())
+          found.push({ device, measurement: measurements[row] as string, type: types[row] as string });
+        if (found.length > maxSeries) return found;
+      }
+    return found;
+  } finally {
+    await run.close();
+  }
+}
+
+function openDeletion(
+  run: QueryRun,
+  deletion: DeletionStatement,
+  operationFor: (groupCount: number) => Operation,
+): ReturnType<QueryRun["openAll"]> {
   const { cluster, options } = run;
   const range = { ...ALL_TIMES };
   if (deletion.kind === "deleteData") {
@@ -88,10 +124,21 @@ async function countsOf(run: QueryRun, deletion: DeletionStatement): Promise<Val
   const patterns = patternsOf(run, deletion);
   const devices = patterns.flatMap((text) => devicesBelow(PathPattern.fromLog(text).text));
   const groups = isEmptyRange(range) ? [] : Array.from(new Set(cluster.groupsOf(devices)));
-  const operation = { kind: "countDeleted", maxDevices: Math.ceil(MAX_DEVICES / groups.length) } as const;
   const pathTags = choiceByTags(tagConditionOf(deletion), cluster);
+  return run.openAll(groups, { ...plainFragment(run, { patterns, range }, operationFor(groups.length)), pathTags });
+}
+
+/** The session counts a deletion by value itself, with the queries that find its rows. */
+async function countsOf(run: QueryRun, deletion: DeletionStatement): Promise<Value[]> {
+  const condition = deletion.kind === "deleteData" ? deletion.rowCondition : undefined;
+  const ranges: readonly TimeRange[] | undefined = condition && timeRangesOf(condition, run.options.now);
+  const operationFor = (groupCount: number): Operation => {
+    const maxDevices = Math.ceil(MAX_DEVICES / groupCount);
+    if (ranges === undefined) return { kind: "countDeleted", maxDevices };
+    return { kind: "countDeletedRanges", maxDevices, ranges: encodeRanges(ranges) };
+  };
   let sums = [0n, 0n, 0n, 0n];
-  for (const reply of run.openAll(groups, { ...plainFragment(run, { patterns, range }, operation), pathTags }))
+  for (const reply of openDeletion(run, deletion, operationFor))
     for await (const { columns } of reply.batches()) {
       const counts = columns.slice(1).flatMap((column) => valuesIn(column));
       sums = sums.map((sum, at) => sum + (counts[at] as bigint));

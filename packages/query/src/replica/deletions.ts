@@ -1,9 +1,9 @@
 /* The replica's part of deletion by tag, and of EXPLAIN DELETE. */
 
 import { ByteReader, ByteWriter, type Clock, hexBytes, hexText, PathPattern } from "@ringtide/common";
-import { matchAliases, type ScannedSeries, type Series, type TagTest } from "@ringtide/engine";
+import { matchAliases, type ScannedSeries, type Series, type TagTest, type TimeRange } from "@ringtide/engine";
 import type { Expression } from "@ringtide/sql";
-import { columnFromValues, DataType, isPresent, seriesTypeOf } from "@ringtide/tsfile";
+import { columnFromValues, DataType, isPresent, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { QueryPacer } from "../budget.ts";
 import { textColumn } from "../columns.ts";
 import { tagPredicateOf } from "../plan/select.ts";
@@ -36,7 +36,11 @@ export function compileTagTest(condition: string, clock: Clock): TagTest {
 }
 
 /** Sends one row: an empty key, the numbers of devices, series and points, and 1 if there are more devices. */
-export async function* countDeleted(context: ReplicaContext, maxDevices: number): AsyncGenerator<Uint8Array> {
+export async function* countDeleted(
+  context: ReplicaContext,
+  maxDevices: number,
+  ranges: readonly TimeRange[],
+): AsyncGenerator<Uint8Array> {
   const { fragment, pacer, budget } = context;
   const condition = fragment.pathTags?.condition;
   const choice = condition && new TagChoice(condition, pacer);
@@ -51,7 +55,10 @@ export async function* countDeleted(context: ReplicaContext, maxDevices: number)
     budget.reserve((devices.size - known) * ENTRY_BYTES);
     const counted = chosen.filter(({ device }) => devices.has(device));
     series += counted.length;
-    if (counted.length > 0) points += await countPoints(context, counted);
+    for (const range of counted.length > 0 ? ranges : []) {
+      points += await countPoints(context, counted, range);
+      if (pacer.isDue) await pacer.pace();
+    }
     hasMore = counted.length < chosen.length;
     if (hasMore) break;
     await pacer.pace();
@@ -60,6 +67,23 @@ export async function* countDeleted(context: ReplicaContext, maxDevices: number)
     columnFromValues(DataType.INT64, [count]),
   );
   yield* encodeRows(0, { rows: 1, times: undefined, columns: [textColumn([""]), ...counts] });
+}
+
+/** Sends a row for each series: its device, its measurement and its type. */
+export async function* listDeleted(context: ReplicaContext): AsyncGenerator<Uint8Array> {
+  const { fragment, pacer } = context;
+  const condition = fragment.pathTags?.condition;
+  const choice = condition && new TagChoice(condition, pacer);
+  for (const candidates of matchedSeries(context)) {
+    const chosen = Array.from((await choice?.passing(candidates)) ?? candidates);
+    const columns = [
+      textColumn(chosen.map(({ device }) => device)),
+      textColumn(chosen.map(({ measurement }) => measurement)),
+      textColumn(chosen.map((series) => typeName(seriesTypeOf(series)))),
+    ];
+    if (chosen.length > 0) yield* encodeRows(0, { rows: chosen.length, times: undefined, columns });
+    await pacer.pace();
+  }
 }
 
 /** Yields each series once that is at or below a match of a pattern, or whose alias matches. */
@@ -82,8 +106,9 @@ function* matchedSeries({ fragment, reader: { schema }, budget }: ReplicaContext
 }
 
 async function countPoints(
-  { fragment, reader, signal, pacer }: ReplicaContext,
+  { reader, signal, pacer }: ReplicaContext,
   series: readonly Series[],
+  range: TimeRange,
 ): Promise<number> {
   const byDevice = Map.groupBy(series, ({ device }) => device);
   // Devices that share a list of series also share batches.
@@ -94,7 +119,7 @@ async function countPoints(
     if (!shared.has(key)) shared.set(key, list);
     return shared.get(key);
   });
-  const request = { devices: Array.from(byDevice.keys()), range: fragment.range, statistics: ANY_STATISTICS, signal };
+  const request = { devices: Array.from(byDevice.keys()), range, statistics: ANY_STATISTICS, signal };
   let points = 0;
   for await (const batch of reader.scan({ ...request, seriesOf: (at) => lists[at] ?? [] })) {
     if (pacer.isDue) await pacer.pace();

@@ -1,5 +1,6 @@
 import { asRingtideError, type Clock, msText, nearestTtlPath, RingtideError, yieldTurn } from "@ringtide/common";
 import type { BlockCounts, EngineReader } from "@ringtide/engine";
+import { decodeRanges } from "@ringtide/engine";
 import { type FragmentMemory, MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
 import { Findings } from "../findings.ts";
 import type { Fragment } from "../model.ts";
@@ -7,7 +8,7 @@ import { decodeFragment } from "../wire/fragment.ts";
 import { encodeCounts, encodeFindings } from "../wire/message.ts";
 import { AliasSchema } from "./alias-schema.ts";
 import { countSeries, listChildren, listDevices, listSeries } from "./browse.ts";
-import { countDeleted } from "./deletions.ts";
+import { countDeleted, listDeleted } from "./deletions.ts";
 import { runLast } from "./last.ts";
 import { runFill } from "./nearest-point.ts";
 import { runSelect } from "./pipeline/run-select.ts";
@@ -160,7 +161,11 @@ function messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> {
     case "count":
       return countSeries(context, operation.level);
     case "countDeleted":
-      return countDeleted(context, operation.maxDevices);
+      return countDeleted(context, operation.maxDevices, [context.fragment.range]);
+    case "countDeletedRanges":
+      return countDeleted(context, operation.maxDevices, decodeRanges(operation.ranges));
+    case "listDeleted":
+      return listDeleted(context);
     case "countTypes":
       return countTypes(withAliases(context));
     case "last":

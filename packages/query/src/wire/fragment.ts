@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, type GroupNumber, RingtideError } from "@ringtide/common";
+import { areEncodedRanges } from "@ringtide/engine";
 import { AGGREGATES, type SchemaSearch } from "@ringtide/sql";
 import { commonEncoderVersion, type EncoderVersion, seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import type { AskedProperties } from "../asked-properties.ts";
@@ -78,6 +79,8 @@ const KINDS = [
   "sets",
   "countTypes",
   "countDeleted",
+  "countDeletedRanges",
+  "listDeleted",
 ] as const;
 const SUMMARIES = ["names", "tag values", "series", "columns"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
@@ -223,6 +226,11 @@ function writeOperation(out: ByteWriter, operation: Operation): void {
       writeList(out, operation.keys, (key) => out.text(key));
       writeOptional(out, operation.limit, (limit) => out.u53(limit));
       return;
+    case "listDeleted":
+      return;
+    case "countDeletedRanges":
+      out.text(operation.ranges).u32(operation.maxDevices);
+      return;
     case "countDeleted":
       out.u32(operation.maxDevices);
       return;
@@ -273,6 +281,12 @@ function readOperation(input: ByteReader): Operation {
         keys: readList(input, 4, () => input.text()),
         limit: readOptional(input, () => input.u53()),
       };
+    case "listDeleted":
+      return { kind };
+    case "countDeletedRanges": {
+      const ranges = input.text();
+      return areEncodedRanges(ranges) ? { kind, ranges, maxDevices: input.u32() } : input.fail("invalid time ranges");
+    }
     case "countDeleted":
       return { kind, maxDevices: input.u32() };
     case "count":

@@ -15,6 +15,7 @@ export const IOTDB_SYNTAX: Syntax = {
   limitsInto: true,
   hasLocalTime: false,
   hasSubqueries: false,
+  deletesRows: false,
   schedules: "earlier",
 };
 

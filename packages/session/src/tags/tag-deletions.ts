@@ -34,7 +34,7 @@ const MISSES_QUOTED =
 export async function withReach(
   statement: Deletion,
   context: DeletionContext,
-  run: (reach: DeletionReach) => Promise<Written>,
+  run: (reach: DeletionReach) => Promise<Written & { readonly notes?: readonly string[] }>,
 ): Promise<Written & { readonly notes: readonly string[] }> {
   const { cluster, guard, session } = context;
   const { name } = session.principal;
@@ -44,8 +44,10 @@ export async function withReach(
   const missesQuoted =
     !knows(cluster.metaState, "quotedNames") && patterns.some(({ hasPartialNames }) => hasPartialNames);
   const notes = missesQuoted ? [MISSES_QUOTED] : [];
-  if (statement.tagCondition === undefined)
-    return { ...(await run({ aliasesCount: mayDeleteDevices })), notes: [...notesOnTagNodes(statement), ...notes] };
+  if (statement.tagCondition === undefined) {
+    const written = await run({ aliasesCount: mayDeleteDevices });
+    return { ...written, notes: [...(written.notes ?? []), ...notesOnTagNodes(statement), ...notes] };
+  }
 
   await requireFeature(cluster, "deletions", "DELETE can have conditions on tags");
   const view = guard.viewOf(session.principal, statement);
@@ -55,7 +57,8 @@ export async function withReach(
   // An alias cannot lead out of a scope, which applies to the real paths.
   const aliasesCount = isPart || (mayDeleteDevices && guard.rights.aliasesCount(name, "READ_TIMESERIES", devices));
   const written = await run({ aliasesCount, filter });
-  if (written.affected === 0) notes.unshift("nothing matches the path and the condition, so nothing was deleted");
+  if (written.notes?.length) notes.unshift(...written.notes);
+  else if (written.affected === 0) notes.unshift("nothing matches the path and the condition, so nothing was deleted");
   if (isPart) notes.push(`the deletion is limited to what user ${name} may read; there may be more`);
   return { ...written, notes };
 }

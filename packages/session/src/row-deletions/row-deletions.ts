@@ -1,0 +1,224 @@
+/* DELETE FROM with a condition on values, or with several time ranges. Both become range deletions under one number. */
+
+import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
+import { counted, listed, RingtideError, utf8Bytes } from "@ringtide/common";
+import { type DeletedTimes, encodeRanges, type TimeRange } from "@ringtide/engine";
+import { earlier, findDeletedSeries, later, timeRangesOf } from "@ringtide/query";
+import type { DeleteDataStatement, Expression, Statement } from "@ringtide/sql";
+import { DataType } from "@ringtide/tsfile";
+import type { Guard } from "../access/guard.ts";
+import { lists, on } from "../access/needs.ts";
+import { notesOn } from "../access/view.ts";
+import type { ContinuousQueries } from "../continuous/continuous-queries.ts";
+import type { Deleter } from "../deleter.ts";
+import type { Queries, WorkingQuery } from "../queries.ts";
+import type { StatementRequest, StatementResult } from "../requests.ts";
+import type { Session } from "../session.ts";
+import { showRows } from "../show-rows.ts";
+import { type DeletionReach, patternsOf, refuseMissing } from "../writes.ts";
+import { MAX_RANGES, MAX_SERIES_RANGES, RowFinder } from "./find-rows.ts";
+
+type RowDeletion = DeleteDataStatement & { readonly rowCondition: Expression };
+type Outcome = Written & { readonly notes: readonly string[] };
+
+interface RowContext {
+  readonly cluster: ClusterFront;
+  readonly guard: Guard;
+  readonly queries: Queries;
+  readonly continuous: ContinuousQueries;
+  readonly session: Session;
+  readonly request: StatementRequest;
+  readonly now: bigint;
+}
+
+/** The list of deletions stores the times, and has room for 4 MiB per user. */
+const MAX_TIMES_BYTES = 1024 * 1024;
+const MAX_LISTED = 5;
+const NEW_SYNTAX = "DELETE can test values or several time ranges";
+const TOO_MANY = `a statement can delete at most ${MAX_RANGES} rows or time ranges, and ${MAX_SERIES_RANGES} summed over its series. Narrow the path or the time, or delete a long period as one time range`;
+
+export function isRowDeletion(statement: Statement): statement is RowDeletion {
+  return statement.kind === "deleteData" && statement.rowCondition !== undefined;
+}
+
+export async function deleteRows(
+  statement: RowDeletion & DeletionReach,
+  deleter: Deleter,
+  context: RowContext,
+): Promise<Outcome> {
+  const { cluster, now } = context;
+  await requireFeature(cluster, "deletedRows", NEW_SYNTAX);
+  const ranges = timeRangesOf(statement.rowCondition, now);
+  return await (ranges === undefined
+    ? deleteByValue(statement, deleter, context)
+    : deleteRanges(statement, ranges, deleter, context));
+}
+
+/** Like the deletion of one range, this needs no privilege to read. */
+async function deleteRanges(
+  statement: RowDeletion & DeletionReach,
+  ranges: readonly TimeRange[],
+  deleter: Deleter,
+  context: RowContext,
+): Promise<Outcome> {
+  const { dialect } = context.session;
+  const { aliasesCount, filter } = statement;
+  const from = ranges[0]?.from;
+  const to = ranges.at(-1)?.to;
+  if (from === undefined || to === undefined)
+    throw new RingtideError("SQL_SEMANTIC", "the time range to delete is empty");
+  await withQuery(statement, context, (query) =>
+    checkRanges(statement, ranges, query, filter ? query.askVisible : query.askLeaders),
+  );
+  const patterns = patternsOf(statement.paths, dialect);
+  const times: DeletedTimes = { kind: "ranges", ranges: encodeRanges(ranges) };
+  const affected = await deleter.delete({ kind: "points", patterns, from, to, times, aliasesCount, filter }, () =>
+    refuseMissing(patterns, dialect.writes.deletionNeeds.data, filter),
+  );
+  return { affected, redirect: undefined, notes: [] };
+}
+
+async function checkRanges(
+  statement: RowDeletion,
+  ranges: readonly TimeRange[],
+  { options }: WorkingQuery,
+  ask: WorkingQuery["askLeaders"],
+): Promise<void> {
+  if (ranges.length < 2) return;
+  if (ranges.length > MAX_RANGES) throw tooMany();
+  const maxSeries = MAX_SERIES_RANGES / ranges.length;
+  const series = await ask((cluster) => findDeletedSeries(statement, maxSeries, cluster, options));
+  if (series.length > maxSeries) throw tooMany();
+}
+
+async function deleteByValue(
+  statement: RowDeletion & DeletionReach,
+  deleter: Deleter,
+  context: RowContext,
+): Promise<Outcome> {
+  const { guard, session, request } = context;
+  const { paths, aliasesCount, filter } = statement;
+  // A deletion by tag is limited to what the user may read.
+  if (filter === undefined)
+    await guard.require(
+      session.principal,
+      on(
+        "READ_TIMESERIES",
+        paths.map(({ text }) => text),
+      ),
+      request.sql,
+    );
+  const patterns = patternsOf(paths, session.dialect);
+  const found = await withQuery(statement, context, (query) =>
+    findRows(statement, query, context, () =>
+      refuseMissing(patterns, session.dialect.writes.deletionNeeds.data, filter),
+    ),
+  );
+  if (!found.isComplete) throw tooMany();
+  const byDevice = Map.groupBy(found.rows, ({ device }) => device);
+  const devices = Array.from(byDevice, ([device, rows]) => ({
+    device,
+    ranges: encodeRanges(rows.map(({ time }) => ({ from: time, to: time }))),
+  }));
+  if (utf8Bytes(JSON.stringify(devices)).length > MAX_TIMES_BYTES)
+    throw new RingtideError(
+      "QUERY_TOO_LARGE",
+      `the rows of ${devices.length} devices are too many for one deletion: narrow the path`,
+    );
+  const { retry } = deleter.origin.request;
+  let affected = 0;
+  // A retry may find nothing because its first attempt took effect. The groups then repeat that attempt's outcome.
+  if (found.rows.length > 0 || retry) {
+    const rows = Array.from(byDevice.values()).flat();
+    const all = rows.length === 0 ? [0n] : rows.map(({ time }) => time);
+    const range = { from: all.reduce(earlier), to: all.reduce(later) };
+    const tested = { measurements: found.tested, checksums: rows.map(({ checksum }) => checksum) };
+    const times: DeletedTimes = { kind: "rows", devices };
+    affected = await deleter.delete(
+      { kind: "points", patterns, ...range, times, tested, aliasesCount, filter },
+      () => undefined,
+    );
+  }
+  const summary = retry ? `deleted ${counted(affected, "row")}` : summaryOf(found, affected);
+  const kept = found.rows.length - affected;
+  const changes =
+    kept > 0
+      ? [
+          `warning: kept ${counted(kept, "row")} that other statements may have changed meanwhile: run the statement again`,
+        ]
+      : [];
+  return { affected, redirect: undefined, notes: [summary, ...changes, ...found.notes] };
+}
+
+function summaryOf({ rows, points, measurements }: RowFinder, affected: number): string {
+  if (rows.length === 0) return "no row matches the condition, so nothing was deleted";
+  const deleted = `deleted ${counted(affected, "row")}`;
+  if (affected !== rows.length) return deleted;
+  return `${deleted} with ${counted(points, "point")} of ${listed(Array.from(measurements), MAX_LISTED)}`;
+}
+
+/** Implements EXPLAIN. `countRanges` runs it as an ordinary query, which is enough for a condition on time. */
+export async function explainRows(
+  deletion: RowDeletion,
+  context: RowContext,
+  countRanges: () => Promise<StatementResult>,
+): Promise<StatementResult> {
+  const { cluster, guard, session, now } = context;
+  await requireFeature(cluster, "deletedRows", NEW_SYNTAX);
+  const limited = <T>(act: (query: WorkingQuery) => Promise<T>): Promise<T> =>
+    guard.limited(session, 0, () => withQuery(deletion, context, act));
+  const ranges = timeRangesOf(deletion.rowCondition, now);
+  if (ranges !== undefined) {
+    await limited((query) => checkRanges(deletion, ranges, query, query.askVisible));
+    return await countRanges();
+  }
+  return await limited(async (query) => {
+    const statement = { kind: "explainDeletion", deletion, onlyNotes: true } as const;
+    const onTags = (await query.open(statement, {})).notes ?? [];
+    const found = await findRows(deletion, query, context, () => undefined);
+    const rows = showRows(
+      ["Devices", DataType.INT64, [BigInt(new Set(found.rows.map(({ device }) => device)).size)]],
+      ["Series", DataType.INT64, [BigInt(found.series.size)]],
+      ["Points", DataType.INT64, [BigInt(found.points)]],
+      ["Complete", DataType.BOOLEAN, [found.isComplete]],
+    );
+    const notes = [
+      ...onTags,
+      ...found.notes,
+      ...notesOn(guard.viewOf(session.principal, statement), session.principal),
+    ];
+    if (!found.isComplete) notes.unshift(`counting stopped, and the deletion would be refused: ${TOO_MANY}`);
+    return { kind: "rows", rows: { ...rows, notes }, served: () => "leader" };
+  });
+}
+
+async function findRows(
+  statement: RowDeletion,
+  query: WorkingQuery,
+  { guard, session, request }: RowContext,
+  onNoSeries: () => void,
+): Promise<RowFinder> {
+  const matched = await query.askVisible((cluster) =>
+    findDeletedSeries(statement, MAX_SERIES_RANGES, cluster, query.options),
+  );
+  if (matched.length === 0) onNoSeries();
+  const finder = new RowFinder(query, statement.rowCondition, matched);
+  await finder.find(async (paths) => await guard.require(session.principal, on("READ_TIMESERIES", paths), request.sql));
+  return finder;
+}
+
+/** The caller counts against the user's limits. */
+function withQuery<T>(
+  deletion: RowDeletion,
+  { guard, queries, session, request, now }: RowContext,
+  act: (query: WorkingQuery) => Promise<T>,
+): Promise<T> {
+  // The tested series may lie outside the paths.
+  const view = guard.rights.viewOf(session.principal.name, lists(["root"]));
+  const watch = { view, check: () => undefined, end: () => undefined };
+  return queries.use({ session, statement: { kind: "explainDeletion", deletion }, request, now, watch }, act);
+}
+
+function tooMany(): RingtideError {
+  return new RingtideError("QUERY_TOO_LARGE", `the deletion is refused: ${TOO_MANY}`);
+}
