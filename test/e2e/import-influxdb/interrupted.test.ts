@@ -1,11 +1,7 @@
-import { once } from "node:events";
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { text } from "node:stream/consumers";
-import { amount, freePort } from "@ringtide/testkit/testing";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { amount } from "@ringtide/testkit/testing";
+import { describe, expect, it } from "vitest";
 import { Script } from "../../support/scripts.ts";
-import { send } from "../http/support.ts";
-import { InfluxClient } from "../influxql/support.ts";
+import type { InfluxClient } from "../influxql/support.ts";
 import {
   argumentsOf,
   copiedPoints,
@@ -14,6 +10,7 @@ import {
   runImport,
   SCRIPT,
   startPair,
+  throughProxy,
   WEEK_MS,
 } from "./support.ts";
 
@@ -37,24 +34,6 @@ async function fill(influx: InfluxClient, rp: string, points: number): Promise<v
       Array.from({ length: Math.min(BATCH_LINES, count - first) }, (_, i) => line(first + i)),
       { rp },
     );
-}
-
-/** Returns true if it has handled the response itself. */
-type Fault = (path: string, body: string, response: ServerResponse) => boolean;
-
-async function throughProxy({ url, database }: InfluxClient, fault: Fault): Promise<InfluxClient> {
-  const forward = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    const { url: path = "", headers } = request;
-    const body = await text(request);
-    if (fault(path, body, response)) return;
-    const answer = await send(url + path, body, { "content-type": headers["content-type"] ?? "" });
-    response.writeHead(answer.status).end(answer.text);
-  };
-  const server = createServer((request, response) => void forward(request, response).catch(() => response.destroy()));
-  const port = await freePort();
-  await once(server.listen(port, "127.0.0.1"), "listening");
-  onTestFinished(() => server.close().closeAllConnections());
-  return new InfluxClient(`http://127.0.0.1:${port}`, database);
 }
 
 describe.skipIf(!hasInflux)("import-influxdb", () => {

@@ -1,9 +1,14 @@
 import { spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { text } from "node:stream/consumers";
 import type { Report } from "@ringtide/bulk/influxdb";
-import { expect } from "vitest";
+import { freePort } from "@ringtide/testkit/testing";
+import { expect, onTestFinished } from "vitest";
 import { startInflux } from "../../support/influxdb.ts";
 import { runScript } from "../../support/scripts.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
+import { send } from "../http/support.ts";
 import { InfluxClient } from "../influxql/support.ts";
 
 export const hasInflux = spawnSync("influxd", ["version"]).status === 0;
@@ -47,4 +52,26 @@ export async function expectEqualAnswers({ influx, ringtide }: Pair, ...statemen
     };
     expect(await answer(ringtide), statement).toEqual(await answer(influx));
   }
+}
+
+/** Returns true if it has handled the response itself. */
+type Fault = (path: string, body: string, response: ServerResponse) => boolean;
+
+export async function throughProxy(
+  { url, database }: InfluxClient,
+  fault: Fault,
+  rewrite = (answer: string): string => answer,
+): Promise<InfluxClient> {
+  const forward = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+    const { url: path = "", headers } = request;
+    const body = await text(request);
+    if (fault(path, body, response)) return;
+    const answer = await send(url + path, body, { "content-type": headers["content-type"] ?? "" });
+    response.writeHead(answer.status).end(rewrite(answer.text));
+  };
+  const server = createServer((request, response) => void forward(request, response).catch(() => response.destroy()));
+  const port = await freePort();
+  await once(server.listen(port, "127.0.0.1"), "listening");
+  onTestFinished(() => server.close().closeAllConnections());
+  return new InfluxClient(`http://127.0.0.1:${port}`, database);
 }

@@ -32,8 +32,8 @@ type FieldTypes = ReadonlyMap<string, readonly string[]>;
 
 export async function fieldTypes(server: Server, { database, from }: Measurement): Promise<FieldTypes> {
   const types = new Map<string, readonly string[]>();
-  for (const [field = "", type = ""] of await server.rows(`SHOW FIELD KEYS ${from}`, database))
-    types.set(field, [...(types.get(field) ?? []), type]);
+  const rows = await server.rows(`SHOW FIELD KEYS ${from}`, ["fieldKey", "fieldType"], database);
+  for (const { fieldKey, fieldType } of rows) types.set(fieldKey, [...(types.get(fieldKey) ?? []), fieldType]);
   return types;
 }
 
@@ -96,9 +96,8 @@ async function typeIn(options: PeriodOptions, field: string, range: TimeRange): 
 
 /** Returns what InfluxDB would read for a field, or for `*`. A series counts once in each shard. */
 export async function explain(source: Server, { database, from }: Measurement, field: string, range: TimeRange) {
-  const plan = (await source.names(`EXPLAIN SELECT ${field}::field ${from} ${whereClause(range)}`, database)).join(
-    "\n",
-  );
+  const statement = `EXPLAIN SELECT ${field}::field ${from} ${whereClause(range)}`;
+  const plan = (await source.column(statement, "QUERY PLAN", database)).join("\n");
   return {
     shards: Number(/^NUMBER OF SHARDS: (\d+)/m.exec(plan)?.[1] ?? 1),
     series: Number(/^NUMBER OF SERIES: (\d+)/m.exec(plan)?.[1] ?? 1),
@@ -109,8 +108,9 @@ export async function explain(source: Server, { database, from }: Measurement, f
 async function checkIntegers(options: PeriodOptions, field: string, range: TimeRange): Promise<void> {
   const { database, from, label } = options.measurement;
   const name = `${identifier(field)}::field`;
-  const [row] = await options.source.rows(`SELECT min(${name}), max(${name}) ${from} ${whereClause(range)}`, database);
-  const large = row?.slice(1).find((value) => Math.abs(Number(value)) > Number.MAX_SAFE_INTEGER);
+  const statement = `SELECT min(${name}), max(${name}) ${from} ${whereClause(range)}`;
+  const [row] = await options.source.rows(statement, ["min", "max"], database);
+  const large = [row?.min, row?.max].find((value) => Math.abs(Number(value)) > Number.MAX_SAFE_INTEGER);
   if (large === undefined) return;
   options.report.precisionLoss(
     `${label}: the field ${field} has both floats and integers, so integers as large as ${large} are rounded to floats`,

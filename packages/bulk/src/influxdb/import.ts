@@ -74,7 +74,7 @@ class Import {
     for (const [policy, counts] of this.#policies) {
       const shards = await this.#schema.shardRanges(policy);
       const existsInTarget = pass !== "survey" || policy.creation === undefined;
-      for (const name of shards.length === 0 ? [] : await source.names("SHOW MEASUREMENTS", policy.database)) {
+      for (const name of shards.length === 0 ? [] : await source.column("SHOW MEASUREMENTS", "name", policy.database)) {
         const measurement = measurementOf(policy, name);
         const targetTypes = async () => (existsInTarget ? fieldTypes(target, measurement) : new Map());
         const copy = new MeasurementCopy({

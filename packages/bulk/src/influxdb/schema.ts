@@ -26,7 +26,7 @@ export class Schema {
 
   async databases(): Promise<readonly string[]> {
     const { source, databases } = this.#options;
-    const all = await source.names("SHOW DATABASES");
+    const all = await source.column("SHOW DATABASES", "name");
     const unknown = databases.find((name) => !all.includes(name));
     if (unknown !== undefined)
       throw new RingtideError("REQUEST_INVALID", `InfluxDB has no database ${unknown}; it has: ${all.join(", ")}`);
@@ -36,14 +36,16 @@ export class Schema {
   /** The default policy comes first, and is created together with its database, so that no interruption separates them. */
   async policies(database: string): Promise<readonly Policy[]> {
     const { source, target } = this.#options;
-    const exists = (await target.names("SHOW DATABASES")).includes(database);
+    const exists = (await target.column("SHOW DATABASES", "name")).includes(database);
     const existing = exists ? await listPolicies(target, database) : [];
     const wanted = await listPolicies(source, database);
     if (wanted.length === 0) this.#report.warn(`the database ${database} is skipped: it has no retention policy`);
-    return wanted.map(({ name, duration, seconds, settings, isDefault }, i): Policy => {
+    return wanted.map(({ name, duration, seconds, settings, isDefault, writeLimits }, i): Policy => {
       const policy = `RETENTION POLICY ${identifier(name)} ON ${identifier(database)}`;
       const present = existing.find((other) => other.name === name);
       this.#reserve(databasePath(database, name));
+      for (const limit of writeLimits)
+        this.#report.warn(`${database}.${name}: ${limit} is not copied, so Ringtide accepts points beyond it`);
       if (exists && isDefault && present?.isDefault !== true)
         this.#report.fail(`${database} has another default policy in Ringtide; to change it: ALTER ${policy} DEFAULT`);
       if (present !== undefined && present.seconds !== seconds)
@@ -68,11 +70,11 @@ export class Schema {
   /** Returns the periods in which InfluxDB has shards of the policy, within --since and --until. */
   async shardRanges({ database, name }: Policy): Promise<readonly TimeRange[]> {
     const { source, since = -Infinity, until = Infinity } = this.#options;
-    const shards = (await source.rows("SHOW SHARD GROUPS"))
-      .filter((row) => row[1] === database && row[2] === name)
-      .map(([, , , start = "", end = ""]) => ({
-        from: Math.max(since, Date.parse(start) / 1000),
-        to: Math.min(until, Date.parse(end) / 1000),
+    const shards = (await source.rows("SHOW SHARD GROUPS", ["database", "retention_policy", "start_time", "end_time"]))
+      .filter((row) => row.database === database && row.retention_policy === name)
+      .map((row) => ({
+        from: Math.max(since, Date.parse(row.start_time) / 1000),
+        to: Math.min(until, Date.parse(row.end_time) / 1000),
       }));
     return disjointRanges(shards.filter(({ from, to }) => from < to));
   }
@@ -102,34 +104,40 @@ export class Schema {
   /** InfluxDB does not reveal passwords, so users can only be listed. */
   async listUsers(databases: readonly string[]): Promise<void> {
     const { source, target } = this.#options;
-    const users = await source.rows("SHOW USERS");
+    const users = await source.rows("SHOW USERS", ["user", "admin"]);
     // The import needs no privilege to list Ringtide's users. Without it, all of InfluxDB's are reported.
-    const existing = await target.names("SHOW USERS").catch((): readonly string[] => []);
-    for (const [name = "", admin] of users) {
+    const existing = await target.column("SHOW USERS", "user").catch((): readonly string[] => []);
+    for (const { user: name, admin } of users) {
       if (existing.includes(name)) continue;
       const user = identifier(name);
-      const grants = (await source.rows(`SHOW GRANTS FOR ${user}`))
-        .filter(([database = "", privilege]) => databases.includes(database) && privilege !== "NO PRIVILEGES")
-        .map(([database = "", privilege]) => `GRANT ${privilege} ON ${identifier(database)} TO ${user}`);
+      const grants = (await source.rows(`SHOW GRANTS FOR ${user}`, ["database", "privilege"]))
+        .filter(({ database, privilege }) => databases.includes(database) && privilege !== "NO PRIVILEGES")
+        .map(({ database, privilege }) => `GRANT ${privilege} ON ${identifier(database)} TO ${user}`);
       const creation = `CREATE USER ${user} WITH PASSWORD <password>${admin === "true" ? " WITH ALL PRIVILEGES" : ""}`;
       this.#report.users.push({ name, statements: [creation, ...grants] });
     }
   }
 
   async listSubscriptions(databases: readonly string[]): Promise<void> {
-    for (const { name = "", values = [] } of await this.#options.source.series("SHOW SUBSCRIPTIONS"))
-      for (const row of databases.includes(name) ? values : [])
-        this.#report.warn(`the subscription ${String(row[1])} on ${name} is not copied: Ringtide has no subscriptions`);
+    for (const { seriesName, name } of await this.#options.source.rows("SHOW SUBSCRIPTIONS", ["name"]))
+      if (databases.includes(seriesName))
+        this.#report.warn(`the subscription ${name} on ${seriesName} is not copied: Ringtide has no subscriptions`);
   }
 }
 
 async function listPolicies(server: Server, database: string) {
-  const rows = await server.rows(`SHOW RETENTION POLICIES ON ${identifier(database)}`, database);
-  const policies = rows.map(([name = "", duration = "", shardDuration = "", replicas, isDefault]) => {
+  const columns = ["name", "duration", "shardGroupDuration", "replicaN", "default"] as const;
+  const rows = await server.rows(`SHOW RETENTION POLICIES ON ${identifier(database)}`, columns, database);
+  const policies = rows.map((row) => {
+    // InfluxDB has had write limits since version 1.12.
+    const { name, duration, shardGroupDuration, replicaN, futureWriteLimit = "0s", pastWriteLimit = "0s" } = row;
+    const writeLimits = Object.entries({ FUTURE: futureWriteLimit, PAST: pastWriteLimit })
+      .filter(([, limit]) => limit !== "0s")
+      .map(([side, limit]) => `${side} LIMIT ${durationLiteral(limit)}`);
     const seconds = secondsOf(duration) || Infinity;
     const literal = seconds === Infinity ? "INF" : durationLiteral(duration);
-    const settings = `DURATION ${literal} REPLICATION ${replicas} SHARD DURATION ${durationLiteral(shardDuration)}`;
-    return { name, duration: literal, seconds, settings, isDefault: isDefault === "true" };
+    const settings = `DURATION ${literal} REPLICATION ${replicaN} SHARD DURATION ${durationLiteral(shardGroupDuration)}`;
+    return { name, duration: literal, seconds, settings, writeLimits, isDefault: row.default === "true" };
   });
   return policies.sort((a, b) => Number(b.isDefault) - Number(a.isDefault));
 }
@@ -146,7 +154,7 @@ function durationLiteral(duration: string): string {
 }
 
 async function listContinuousQueries(server: Server, databases: readonly string[]) {
-  return (await server.series("SHOW CONTINUOUS QUERIES")).flatMap(({ name: database = "", values = [] }) =>
-    databases.includes(database) ? values.map((row) => ({ database, name: String(row[0]), text: String(row[1]) })) : [],
-  );
+  return (await server.rows("SHOW CONTINUOUS QUERIES", ["name", "query"]))
+    .filter(({ seriesName }) => databases.includes(seriesName))
+    .map(({ seriesName, name, query }) => ({ database: seriesName, name, text: query }));
 }

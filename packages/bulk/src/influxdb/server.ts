@@ -13,6 +13,9 @@ export interface Series {
   readonly values?: readonly (readonly Cell[])[];
 }
 
+/** The cells of a row as text, by column, and the name of its series. Columns that were not required may be absent. */
+type Row<Column extends string> = Readonly<Record<Column | "seriesName", string> & Partial<Record<string, string>>>;
+
 interface Chunk {
   readonly error?: string;
   readonly results?: readonly { readonly series?: readonly Series[]; readonly error?: string }[];
@@ -88,14 +91,25 @@ export class Server {
     return this.withRetries(() => Array.fromAsync(this.stream(statement, database)));
   }
 
-  /** Returns the rows of all series, as text. */
-  async rows(statement: string, database = ""): Promise<readonly (readonly string[])[]> {
-    return (await this.series(statement, database)).flatMap(({ values = [] }) => values.map((row) => row.map(String)));
+  /** Returns the named columns of all series. Their positions differ between versions of InfluxDB. */
+  async rows<Column extends string>(
+    statement: string,
+    required: readonly Column[],
+    database = "",
+  ): Promise<readonly Row<Column>[]> {
+    return (await this.series(statement, database)).flatMap(({ name = "", columns, values = [] }) => {
+      const missing = values.length === 0 ? undefined : required.find((column) => !columns.includes(column));
+      if (missing !== undefined)
+        throw this.#error("REQUEST_INVALID", `${statement} returned no column ${missing}, only ${columns.join(", ")}`);
+      return values.map((row) => {
+        const cells = Object.fromEntries(columns.map((column, i) => [column, String(row[i])]));
+        return { ...cells, seriesName: name } as Row<Column>;
+      });
+    });
   }
 
-  /** Returns the first column. */
-  async names(statement: string, database = ""): Promise<readonly string[]> {
-    return (await this.rows(statement, database)).map(([name = ""]) => name);
+  async column<Column extends string>(statement: string, column: Column, database = ""): Promise<readonly string[]> {
+    return (await this.rows(statement, [column], database)).map((row) => row[column]);
   }
 
   async write(database: string, policy: string, lines: string): Promise<void> {
