@@ -184,6 +184,8 @@ export const FEATURES = {
   queryFindings: 6,
   /** `nullif`, the MQTT setting `availability`, and alerts on further aggregates of `locf`, such as `integral`. */
   heldGaps: 6,
+  /** The MQTT settings `events` and `compat`. */
+  mqttEvents: 6,
   /** Continuous queries with GROUP BY TAGS, value groups, sorted tag sets or a subquery. */
   keyedTargets: 6,
   /** `d*` matches `"d 1"` in deletions and exports. Stored queries can compare backquoted series, and quote aliases. */
