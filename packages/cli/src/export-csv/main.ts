@@ -58,10 +58,11 @@ async function exportQuery(sql: string, number: number, running: Running, restar
   };
   const exported = await exportRows(result, { ...parts, forSpreadsheets, onFormula, progress, signal }).catch(
     (error: unknown) => {
-      const { spec, message } = asRingtideError(error);
+      const { code, spec, message } = asRingtideError(error);
       if (spec.retryable && restarts < MAX_RESTARTS && !signal.aborted)
         return void progress.say(`the result was interrupted, so its export starts again: ${message}`);
-      progress.say("the export stopped, and its incomplete file was removed. Run it again to export all rows");
+      const advice = code === "TYPE_MISMATCH" ? "" : ". Run it again to export all rows";
+      progress.say(`the export stopped, and its incomplete file was removed${advice}`);
       throw error;
     },
   );
