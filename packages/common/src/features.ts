@@ -196,6 +196,8 @@ export const FEATURES = {
   limitedSeries: 6,
   /** A deletion of points can have several time ranges, or the rows that a condition on values has chosen. */
   deletedRows: 6,
+  /** The meta group keeps former and copied default retention policies, and the alias of a policy. */
+  policyDefaults: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */
