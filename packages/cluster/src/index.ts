@@ -114,3 +114,4 @@ export { Forwarder, serveForward } from "./transport/forwarder.ts";
 export { Transport } from "./transport/transport.ts";
 export type { Deleted, DeletionOrigin } from "./undo/cluster-deletions.ts";
 export type { UndoResult } from "./undo/undo-run.ts";
+export { widenTargets } from "./widen-targets.ts";

@@ -194,6 +194,8 @@ export const FEATURES = {
   composedClauses: 6,
   /** A query fragment may limit the number of series that a replica names. */
   limitedSeries: 6,
+  /** INT32 series can become INT64, and FLOAT series DOUBLE. */
+  numericWidening: 6,
   /** A deletion of points can have several time ranges, or the rows that a condition on values has chosen. */
   deletedRows: 6,
   /** The meta group keeps former and copied default retention policies, and the alias of a policy. */

@@ -34,7 +34,6 @@ export { blockOfRow, insertedNames } from "./commands/row-blocks.ts";
 export { type Selection, selectionOf } from "./commands/selection.ts";
 export { batchOfRows } from "./commands/statement-rows.ts";
 export { fitRows, newType } from "./commands/values.ts";
-export { takesIntegers } from "./commands/widening.ts";
 export {
   areEncodedRanges,
   type DeletedTimes,

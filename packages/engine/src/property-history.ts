@@ -1,9 +1,11 @@
+import { DataType } from "@ringtide/tsfile";
 import type { Series, SeriesProperties } from "./api.ts";
 
 /** The properties of a series just before a change. */
 export interface EarlierProperties {
   /** The `alteredAt` that the change gave its device. */
   readonly at: number;
+  /** `widenedFrom` is that of the series, except that INT64 stands for an INT32 series that had become INT64. */
   readonly properties: SeriesProperties & Pick<Series, "widenedFrom">;
 }
 
@@ -23,7 +25,8 @@ export interface PropertyHistory {
 export function recordChange({ bySeries }: PropertyHistory, series: Series, at: number, newestBorder: number): void {
   const earlier = bySeries.get(series.id) ?? [];
   if (series.id >= newestBorder || (earlier.at(-1)?.at ?? -1) >= newestBorder) return;
-  const { alias, tags, attributes, settings, widenedFrom } = series;
+  const { alias, tags, attributes, settings, type } = series;
+  const widenedFrom = type === DataType.INT64 && series.widenedFrom !== undefined ? type : series.widenedFrom;
   bySeries.set(series.id, [...earlier, { at, properties: { alias, tags, attributes, settings, widenedFrom } }]);
 }
 

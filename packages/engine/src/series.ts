@@ -18,7 +18,7 @@ export interface SeriesProperties {
 export interface TypeOrigin {
   /** True if an insert without declared types created the series as INT64. A fraction may then widen it. */
   readonly isInferred?: true | undefined;
-  /** The former integer type of a DOUBLE series. Its stored columns and its inserts may still have integers. */
+  /** The type with which a widened series was created. Its stored columns and its inserts may still be narrower. */
   readonly widenedFrom?: DataType | undefined;
 }
 

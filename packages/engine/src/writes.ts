@@ -1,5 +1,5 @@
 import type { RequestId } from "@ringtide/common";
-import type { DataType, Meaning, PlainRow, RowBatch } from "@ringtide/tsfile";
+import type { DataType, Meaning, PlainRow, RowBatch, TypeChange } from "@ringtide/tsfile";
 import type { DeletedTimes, TestedValues } from "./deleted-times.ts";
 import type { Border } from "./feeds/feed.ts";
 import type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
@@ -225,11 +225,13 @@ export interface ExpireDevicesCommand {
 }
 
 /**
- * Changes integer series to DOUBLE. It skips a series that has got an integer beyond ±2^53 after `examinedIndex`, and has
+ * Changes the type of series. It skips a series that has got an integer beyond ±2^53 after `examinedIndex`, and has
  * no effect if a FLUSH came after that index.
  */
 export interface WidenSeriesCommand {
   readonly kind: "widenSeries";
+  /** Default: `integerToDouble`. */
+  readonly change?: TypeChange;
   readonly series: readonly Pick<Series, "id" | "device">[];
   /** The proposer has found no such integer in the entries up to this one. */
   readonly examinedIndex: number;

@@ -1,4 +1,4 @@
-import { DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { DataType, MAX_TIME, MIN_TIME, type TypeChange } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { encodeCommand } from "../src/index.ts";
 import { ANY_STATISTICS, lastOf, scanned } from "./scan-results.ts";
@@ -7,21 +7,25 @@ import { useHosts } from "./support/fixtures.ts";
 import type { Host } from "./support/host.ts";
 
 const start = useHosts();
-const { INT64, DOUBLE } = DataType;
+const { INT32, INT64, FLOAT, DOUBLE } = DataType;
 const LIMIT = 2n ** 53n;
 const DEVICES = ["root.a.d1", "root.a.d2"];
 
-function write(host: Host, from: number, rows: number, value: bigint | number) {
+function write(
+  host: Host,
+  from: number,
+  rows: number,
+  value: bigint | number,
+  type: DataType = typeof value === "bigint" ? INT64 : DOUBLE,
+) {
   const times = range(from, rows).map(BigInt);
-  const blocks = DEVICES.map((device) =>
-    block(device, times, ["w", typeof value === "bigint" ? INT64 : DOUBLE, times.map(() => value)]),
-  );
+  const blocks = DEVICES.map((device) => block(device, times, ["w", type, times.map(() => value)]));
   return host.apply({ kind: "insertBlocks", blocks });
 }
 
-function widen(host: Host, examinedIndex = host.engine.appliedIndex) {
+function widen(host: Host, examinedIndex = host.engine.appliedIndex, change: TypeChange = "integerToDouble") {
   const series = DEVICES.flatMap((device) => host.engine.schema.ofDevice(device));
-  return host.append(encodeCommand(undefined, { kind: "widenSeries", series, examinedIndex }));
+  return host.append(encodeCommand(undefined, { kind: "widenSeries", change, series, examinedIndex }));
 }
 
 function requestOf(type: DataType, devices = DEVICES) {
@@ -80,4 +84,33 @@ it.each([1, 40])("a large integer that races with a widening is never rounded (%
     values: [{ kind: "integer", value: LIMIT + 1n } as const],
   };
   expect(host.apply({ kind: "insertRows", rows: [row] })).toMatchObject({ code: "VALUE_OUT_OF_RANGE" });
+});
+
+it.each([1, 40])(
+  "flushes and compactions keep the digits of a former INT32 series (%i rows at a time)",
+  async (rows) => {
+    const host = await start();
+    write(host, 0, rows, -1, INT32);
+    await host.flushMemtable();
+    write(host, 100, rows, -2, INT32);
+    widen(host, undefined, "int32ToInt64");
+    write(host, 200, rows, LIMIT + 1n);
+    write(host, 300, rows, 3, INT32);
+    await host.flushMemtable();
+    await host.compact(host.engine.files().map(({ index }) => index));
+    await host.restart();
+    const expected = [-1n, -2n, LIMIT + 1n, 3n].flatMap((value) => Array(rows).fill(value));
+    const found = await scanned(host.engine, requestOf(INT64));
+    expect(found.map((one) => one.rows.map(([, value]) => value))).toEqual([expected, expected]);
+  },
+);
+
+it("a log of 0.5.0 with several types in one series gives the file that 0.5.0 wrote", async () => {
+  const host = await start();
+  write(host, 0, 40, -1, INT32);
+  widen(host);
+  write(host, 100, 40, 5n);
+  expect(write(host, 200, 40, 0.5, FLOAT)).toMatchObject({ code: "TYPE_MISMATCH" });
+  await host.flushMemtable();
+  expect(host.engine.files()[0]?.digest).toBe("349d575e12d5187b");
 });

@@ -96,11 +96,9 @@ it("ALTER TIMESERIES changes only the named integer series, also those of a temp
   await widen("root.some.**");
   await node.sql("INSERT INTO root.some.d(time, a, b, c) VALUES (2, 1.5, 2, 3.5)");
   await node.sql("CREATE TIMESERIES root.some.e.plain DOUBLE");
-  await expect(node.sql("SELECT count(a) INTO root.some.e(plain) FROM root.some.d")).rejects.toMatchObject({
-    code: "TYPE_MISMATCH",
-  });
+  await node.sql("SELECT count(a) INTO root.some.e(plain) FROM root.some.d");
   await node.sql("SELECT count(a) INTO root.some.d(c) FROM root.some.d GROUP BY ([1, 3), 2ms)");
-  expect(await node.values("root.some")).toMatchObject({ "d.a": [1, 1.5], "d.c": [2, 3.5] });
+  expect(await node.values("root.some")).toMatchObject({ "d.a": [1, 1.5], "d.c": [2, 3.5], "e.plain": [2] });
 });
 
 async function undoLastDeletion(): Promise<void> {

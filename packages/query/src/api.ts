@@ -250,8 +250,13 @@ export interface AnswerStyle {
   readonly hasNotes: boolean;
   /** `"flow"` finds the series `flow`, unless one was stored with the quotes. */
   readonly ignoresNeedlessQuotes: boolean;
-  /** Series of unsuitable types are skipped with a note, and numbers of all types share a column of ALIGN BY DEVICE. */
+  /** Series of unsuitable types are skipped with a note. */
   readonly mixesTypes: boolean;
+  /**
+   * Numbers of all types share a column of ALIGN BY DEVICE, unless that is `refused`. If the column rounds an integer,
+   * `noted` adds a note, `exact` fails the query, and `rounded` does neither.
+   */
+  readonly mixedNumbers: "noted" | "exact" | "rounded" | "refused";
   /** A result keeps its columns even if no series matched them. */
   readonly keepsColumns: boolean;
   /** Column names spell function names as the statement does. */
@@ -316,6 +321,7 @@ export const OWN_ANSWERS: AnswerStyle = {
   hasNotes: true,
   ignoresNeedlessQuotes: true,
   mixesTypes: true,
+  mixedNumbers: "noted",
   keepsColumns: false,
   namesAsTyped: false,
   namesInShort: false,

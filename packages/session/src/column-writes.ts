@@ -4,9 +4,11 @@ import type { DeviceBlock } from "@ringtide/engine";
 import {
   type Column,
   castColumn,
+  convertExactly,
   DataType,
   type EncoderVersion,
   encodeBlock,
+  isNumericType,
   layoutOf,
   type RowBatch,
   RowBuilder,
@@ -90,10 +92,8 @@ type Cast = typeof castColumn;
 
 function castExactly(column: Column, want: string | undefined): Column | undefined {
   const cast = castColumn(column, want);
-  if (cast?.type !== DataType.FLOAT && cast?.type !== DataType.DOUBLE) return cast;
-  if (column.type === DataType.INT32) return cast.values.every((one, i) => one === column.values[i]) ? cast : undefined;
-  if (column.type !== DataType.INT64) return cast;
-  return cast.values.every((one, i) => BigInt(one) === column.values[i]) ? cast : undefined;
+  if (cast === undefined || !isNumericType(cast.type)) return cast;
+  return convertExactly(column, cast.type).unfit === undefined ? cast : undefined;
 }
 
 /** The columns that one attempt of a write rejected. */

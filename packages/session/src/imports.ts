@@ -1,6 +1,7 @@
 import { type ClusterFront, requireWritable, type Written } from "@ringtide/cluster";
 import { knows, RingtideError } from "@ringtide/common";
 import type { ImportCommand, ImportItem } from "@ringtide/engine";
+import { typeChangeFor } from "@ringtide/tsfile";
 import type { Guard } from "./access/guard.ts";
 import type { Need } from "./access/needs.ts";
 import type { Principal } from "./access/principal.ts";
@@ -42,6 +43,18 @@ export async function takeImport(
     throw new RingtideError(
       "SOURCE_MISMATCH",
       `the rows of ${source.clusterName} go to ${source.targetPath}, not to ${path}`,
+    );
+  if (
+    command.items.some(
+      (item) =>
+        item.kind === "series" &&
+        item.widenedFrom !== undefined &&
+        typeChangeFor(item.widenedFrom, item.type) !== "integerToDouble",
+    )
+  )
+    throw new RingtideError(
+      "FRAME_MALFORMED",
+      "the sync protocol marks only integer series that became DOUBLE as widened",
     );
   const bytes = bytesOf(command.items);
   const end = guard.limits.begin(principal.name, bytes);

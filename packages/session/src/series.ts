@@ -6,10 +6,11 @@ import {
   type CreateTimeseriesStatement,
   encodingsFor,
   NO_RENAMING,
+  type Statement,
   type WrittenAlteration,
   type WrittenProperties,
 } from "@ringtide/sql";
-import { SeriesType, typedAs } from "@ringtide/tsfile";
+import { SeriesType, type TypeChange, typedAs } from "@ringtide/tsfile";
 import type { Dialect } from "./dialects/dialect.ts";
 
 /** The series of one device are created atomically. */
@@ -47,15 +48,28 @@ export async function alterSeries(
   });
 }
 
-/** Executes SET DATA TYPE DOUBLE. `affected` includes series that were DOUBLE before, so a retry returns the same count. */
+const OTHER_TYPES: Readonly<Record<TypeChange, string>> = {
+  integerToDouble: "neither INT32 nor INT64. To widen FLOAT series, add FROM FLOAT",
+  int32ToInt64: "not INT32",
+  floatToDouble: "not FLOAT",
+};
+
+/** Executes SET DATA TYPE. `affected` includes series that had the type before, so a retry returns the same count. */
 export async function widenSeries(
   cluster: ClusterFront,
-  path: string,
+  { path, change: written }: Extract<Statement, { kind: "widenTimeseries" }>,
   { answers }: Dialect,
 ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
   // The change is irreversible, so a path without wildcards names one series in every dialect.
   const pattern = answers.fixesDepth || new PathPattern(path).isExact ? `${path}!` : path;
-  const { doubles, others, refused, refusals } = await cluster.data.widen({ pattern });
+  let change: TypeChange = written ?? "integerToDouble";
+  let report = await cluster.data.widen({ pattern, change });
+  // Scripts for earlier releases rely on a pattern that matches integers leaving FLOAT series unchanged.
+  if (written === undefined && report.doubles + report.refused === 0 && report.others > 0) {
+    change = "floatToDouble";
+    report = await cluster.data.widen({ pattern, change });
+  }
+  const { doubles, others, refused, refusals } = report;
   const [first] = refusals.toSorted((a, b) => (a.path < b.path ? -1 : 1));
   if (first !== undefined) {
     const totals =
@@ -67,12 +81,12 @@ export async function widenSeries(
   if (doubles + others === 0)
     throw new RingtideError("PATH_NOT_FOUND", `no series ${path} exists`, { details: { path } });
   if (doubles === 0) {
-    const message = `${path} is neither INT32 nor INT64, so it cannot become DOUBLE. Use SELECT … INTO to copy its points to a new series`;
+    const message = `${path} is ${written === undefined ? "not numeric" : OTHER_TYPES[written]}, so its type stays. Use SELECT … INTO to copy its points to a new series`;
     throw new RingtideError("UNSUPPORTED", message);
   }
   return {
     affected: doubles,
-    notes: others === 0 ? [] : [`skipped ${others} series whose type is neither INT32 nor INT64`],
+    notes: others === 0 ? [] : [`skipped ${others} series whose type is ${OTHER_TYPES[change]}`],
   };
 }
 

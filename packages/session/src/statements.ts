@@ -279,7 +279,9 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     ]);
     return alterSeries(cluster, request, statement, byAlias);
   }),
-  widenTimeseries: numbered(({ path }, _request, { cluster, session }) => widenSeries(cluster, path, session.dialect)),
+  widenTimeseries: numbered((statement, _request, { cluster, session }) =>
+    widenSeries(cluster, statement, session.dialect),
+  ),
   alterDevice: (statement, execution) => alterDevice(statement, execution.tags, execution),
   createTemplate: template,
   alterTemplate: template,

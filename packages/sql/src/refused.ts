@@ -113,7 +113,7 @@ const CLAUSES: readonly (readonly [before: string, ...Refusal])[] = [
   [
     "ALTER TIMESERIES \\S+ ",
     "SET (?:DATA TYPE|STORAGE_PROPERTIES)",
-    "an integer series can become DOUBLE, but no other type or encoding can change. Use SELECT … INTO to copy its points to a new series",
+    "INT32 can become INT64, and any number DOUBLE, but no other type or encoding can change. Use SELECT … INTO to copy its points to a new series",
   ],
 ];
 

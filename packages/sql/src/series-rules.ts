@@ -183,8 +183,25 @@ export class SeriesRules extends ClusterRules {
     this.CONSUME(K.SET);
     this.CONSUME(K.DATA);
     this.CONSUME(K.TYPE);
-    this.CONSUME(K.DOUBLE);
-    return this.ACTION((): Statement => ({ kind: "widenTimeseries", path: path.text }));
+    const change = this.OR([
+      {
+        ALT: () => {
+          this.CONSUME(K.INT64);
+          return "int32ToInt64" as const;
+        },
+      },
+      {
+        ALT: () => {
+          this.CONSUME(K.DOUBLE);
+          return this.OPTION(() => {
+            this.CONSUME(K.FROM);
+            this.CONSUME(K.FLOAT);
+            return "floatToDouble" as const;
+          });
+        },
+      },
+    ]);
+    return this.ACTION((): Statement => ({ kind: "widenTimeseries", path: path.text, change }));
   });
 
   protected readonly alterDevice: ParserMethod<[], Statement> = this.RULE("alterDevice", () => {

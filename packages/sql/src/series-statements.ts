@@ -45,9 +45,11 @@ export interface AlterDeviceStatement {
   readonly alteration: DeviceAlteration;
 }
 
-/** ALTER TIMESERIES … SET DATA TYPE DOUBLE. */
+/** ALTER TIMESERIES … SET DATA TYPE. */
 export interface WidenTimeseriesStatement {
   readonly kind: "widenTimeseries";
+  /** Undefined for DOUBLE without FROM FLOAT. */
+  readonly change: "int32ToInt64" | "floatToDouble" | undefined;
   /** May contain wildcards. */
   readonly path: string;
 }

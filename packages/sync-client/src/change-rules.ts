@@ -1,6 +1,6 @@
 import { type DeletionItem, type ImportItem, type RangeReader, type SeriesItem, shownFormat } from "@ringtide/engine";
 import type { CopyRefusal } from "@ringtide/proto";
-import { blockBatch, blockOf, type EncoderVersion } from "@ringtide/tsfile";
+import { blockBatch, blockOf, type EncoderVersion, typeChangeFor } from "@ringtide/tsfile";
 import type { SenderSettings } from "./settings.ts";
 
 interface RuleParts extends Pick<SenderSettings, "sendsDeletions"> {
@@ -30,7 +30,8 @@ export class ChangeRules {
       return { ...item, block: blockOf(blockBatch(item.block), RELEASE_3_ENCODER) };
     if (item.kind !== "series") return item;
     // Targets up to 0.4.0 cannot decode these fields, and never widen a series.
-    const series = this.#parts.protocol < 3 ? { ...item, isInferred: undefined, widenedFrom: undefined } : item;
+    const series =
+      this.#parts.protocol < 3 ? { ...item, isInferred: undefined, widenedFrom: undefined } : withSentWidening(item);
     if (this.#parts.protocol < 2) return this.#seriesForRelease3(series);
     // The target merges each change with the previous properties, so only the main feed sends them, in order.
     return this.#parts.isAhead ? { ...series, ...NO_PROPERTIES, change: { before: {} } } : series;
@@ -59,6 +60,13 @@ export class ChangeRules {
     this.#withRows ??= this.#parts.reader.seriesWithRows();
     return (await this.#withRows).has(item.place.minor) ? undefined : item;
   }
+}
+
+/** The protocol marks only integer series that became DOUBLE. The target widens the others when their rows arrive. */
+function withSentWidening(item: SeriesItem): SeriesItem {
+  const { widenedFrom, type } = item;
+  if (widenedFrom === undefined || typeChangeFor(widenedFrom, type) === "integerToDouble") return item;
+  return { ...item, widenedFrom: undefined };
 }
 
 const NO_PROPERTIES = { alias: undefined, tags: undefined, attributes: undefined, settings: undefined } as const;

@@ -114,9 +114,10 @@ function lacksOldRows(own: DaySum, other: DaySum): boolean {
   return own.count < other.count && beginsEarlier && isSameValue(own.last, other.last);
 }
 
-/** A FLOAT that the target widened to DOUBLE prints with more digits there. */
+/** A FLOAT that one cluster has widened to DOUBLE prints with more digits there. */
 function isSameValue(here: string, there: string): boolean {
-  return here === there || (here !== "" && there !== "" && Math.fround(Number(here)) === Number(there));
+  if (here === there || here === "" || there === "") return here === there;
+  return Math.fround(Number(here)) === Number(there) || Number(here) === Math.fround(Number(there));
 }
 
 /**

@@ -6,17 +6,24 @@ import { refusedSeries } from "@ringtide/session";
 import {
   type BlockView,
   blockBatch,
+  type Column,
   type ColumnBatch,
-  canWiden,
   columnAt,
+  convertExactly,
+  countBits,
   type DataType,
   type EncoderVersion,
+  inexactReason,
+  isConvertible,
   openBlock,
+  seriesTypeOf,
   sliceBatch,
+  type TypeChange,
+  typeChangeFor,
   typeName,
   typeOf,
 } from "@ringtide/tsfile";
-import { encodeWidened, widen } from "./widen.ts";
+import { encodeWidened } from "./widen.ts";
 
 type RowsItem = Extract<ImportItem, { readonly kind: "rows" }>;
 
@@ -25,7 +32,7 @@ const MAX_KNOWN = 50_000;
 
 type KnownCluster = Pick<ClusterFront["metaState"], "formation" | "storageGroups" | "storageGroupOf">;
 
-/** Learns from errors which columns of a range this cluster cannot store as sent, and widens or drops them. */
+/** Learns from errors which columns of a range this cluster cannot store as sent, and converts or drops them. */
 export class RejectedColumns {
   /** The local type of each mismatched series, by path. */
   readonly #types = new Map<string, DataType>();
@@ -33,18 +40,20 @@ export class RejectedColumns {
   readonly #impossible = new Map<string, string>();
   /** Rows after this time cannot be stored. */
   #lastTime: bigint | undefined;
+  /** The series that this range has tried to widen. */
+  readonly #widened = new Set<string>();
   readonly #named = new Set<string>();
 
   /** Returns true if the error revealed something new about the items, so that a retry may succeed. */
   learn(refusal: RingtideError, items: readonly ImportItem[], cluster: KnownCluster): boolean {
     switch (refusal.code) {
       case "TYPE_MISMATCH":
-        return refusedSeries(refusal).reduce((isNew, { path, want }) => this.#learnType(path, want) || isNew, false);
       case "VALUE_OUT_OF_RANGE":
-        // The local series is a DATE, and the values are not valid dates.
-        return this.#learnImpossible(
-          refusedSeries(refusal).flatMap(({ path, message }) => (this.#impossible.has(path) ? [] : [[path, message]])),
-        );
+        return refusedSeries(refusal).reduce((isNew, { path, want, message }) => {
+          if (want !== "DATE") return this.#learnType(path, want) || isNew;
+          // The local series is a DATE, and the values are not valid dates.
+          return this.#impossible.has(path) ? isNew : this.#learnImpossible([[path, message]]);
+        }, false);
       case "TIME_OUT_OF_RANGE": {
         const isNew = this.#lastTime === undefined;
         this.#lastTime = LAST_TICKS[cluster.formation.precision];
@@ -62,11 +71,34 @@ export class RejectedColumns {
     }
   }
 
+  /**
+   * Returns the changes that would let narrower local series take the items' numbers, once for each series. It forgets
+   * their types, so the next write shows whether the changes have succeeded.
+   */
+  takeWidenings(items: readonly ImportItem[]): ReadonlyMap<string, TypeChange> {
+    const changes = new Map<string, TypeChange>();
+    for (const item of items) {
+      if (item.kind !== "rows") continue;
+      const view = openBlock(item.block);
+      for (const [i, name] of item.measurements.entries()) {
+        const path = `${item.device}.${name}`;
+        const have = seriesTypeOf({ type: view.type(i), meaning: item.meanings?.[i] });
+        const change = typeChangeFor(this.#types.get(path) ?? have, have);
+        if (change === undefined || this.#widened.has(path)) continue;
+        changes.set(path, change);
+        this.#widened.add(path);
+        this.#types.delete(path);
+      }
+    }
+    return changes;
+  }
+
   /** Call only between entries: a retry must avoid what every group has rejected of the entry so far. */
   forgetIfMany(): void {
-    if (this.#types.size + this.#impossible.size <= MAX_KNOWN) return;
+    if (this.#types.size + this.#impossible.size + this.#widened.size <= MAX_KNOWN) return;
     this.#types.clear();
     this.#impossible.clear();
+    this.#widened.clear();
     this.#named.clear();
   }
 
@@ -107,33 +139,34 @@ export class RejectedColumns {
     const view = openBlock(block);
     const rows = this.#rowsInTime(view);
     if (rows < view.rows) this.#leaveOut(device, "rows with times after the year 9999", leftOut);
-    const wider = new Map<number, DataType>();
+    const converted = new Map<number, Column>();
     const kept = measurements.flatMap((name, i) => {
       const path = `${device}.${name}`;
       const impossible = this.#impossible.get(path);
       const have = view.type(i);
       const want = this.#types.get(path) ?? have;
       if (impossible === undefined && want === have) return [i];
-      if (impossible === undefined && canWiden(typeName(have), typeName(want))) {
-        wider.set(i, want);
-        return [i];
-      }
-      const reason = impossible ?? `it is ${typeName(want)} on the target, but ${typeName(have)} on the source`;
-      this.#leaveOut(path, reason, leftOut);
-      return [];
+      const reason = `it is ${typeName(want)} on the target, but ${typeName(have)} on the source`;
+      if (impossible !== undefined || !isConvertible({ type: have, meaning: item.meanings?.[i] }, want))
+        return this.#leaveOut(path, impossible ?? reason, leftOut);
+      const { column, unfit } = convertExactly(view.column(i), want);
+      if (unfit !== undefined) this.#leaveOut(path, reason + inexactReason(path, have, want), leftOut);
+      if (column.present !== undefined && countBits(column.present, 0, rows) === 0) return [];
+      converted.set(i, column);
+      return [i];
     });
     if (kept.length === 0 || rows === 0) return [];
     const left = kept.map((i) => measurements[i] as string);
-    if (wider.size === 0 && rows === view.rows)
+    if (converted.size === 0 && rows === view.rows)
       return [kept.length === measurements.length ? item : withOnlyColumns(item, kept)];
     const all = blockBatch(block);
-    const columns = kept.map((i) => widen(columnAt(all, i), wider.get(i)));
+    const columns = kept.map((i) => converted.get(i) ?? columnAt(all, i));
     const batch: ColumnBatch = { rows: all.rows, times: all.times, columns };
     return encodeWidened(sliceBatch(batch, 0, rows), encoder).map((bytes) => ({
       ...item,
       measurements: left,
-      // A widened column belongs to an existing series, so it needs no logical type.
-      meanings: item.meanings && kept.map((i) => (wider.has(i) ? undefined : item.meanings?.[i])),
+      // A converted column belongs to an existing series, so it needs no logical type.
+      meanings: item.meanings && kept.map((i) => (converted.has(i) ? undefined : item.meanings?.[i])),
       block: bytes,
     }));
   }

@@ -1,3 +1,4 @@
+import { widenTargets } from "@ringtide/cluster";
 import { allEnded, asRingtideError, type Clock, knows, type Logger, RingtideError, retry } from "@ringtide/common";
 import { divideItem, type ImportItem, isChecked } from "@ringtide/engine";
 import type { SyncRefused } from "@ringtide/proto";
@@ -30,7 +31,7 @@ interface TakeOptions {
 
 /**
  * Writes pieces of one range and item type, and resolves when a majority of each group has them on disk. Columns that
- * do not match the local series are widened or dropped.
+ * do not match the local series widen it, or are converted or dropped.
  */
 export async function takePieces(range: IncomingRange, pieces: readonly Piece[], options: TakeOptions): Promise<Taken> {
   range.rejectedColumns.forgetIfMany();
@@ -94,7 +95,11 @@ async function takeItems(
         all = resolved(all, refusal, taken);
         continue;
       }
-      if (range.rejectedColumns.learn(refusal, items, cluster.metaState)) continue;
+      if (range.rejectedColumns.learn(refusal, items, cluster.metaState)) {
+        const changes = range.rejectedColumns.takeWidenings(items);
+        await withRetries(() => widenTargets(cluster, changes, { onlyInferred: false }), clock, retryTimeoutMs, signal);
+        continue;
+      }
       if (refusal.code !== "TYPE_MISMATCH" || ++unnamed > MAX_UNNAMED_REFUSALS) throw refusal;
     }
   }

@@ -5,7 +5,6 @@ import {
   type Column,
   type ColumnValues,
   DataType,
-  type DataTypeName,
   type FixedType,
   hasBytes,
   isBytesType,
@@ -89,28 +88,6 @@ const WIDTHS: readonly number[] = [1, 4, 8, 4, 8, 4, 0, 0, 0, 0, 4];
 
 // `ignoreBOM` keeps a byte order mark: it is part of the text.
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
-const WIDER: Partial<Record<DataTypeName, readonly DataTypeName[]>> = { INT32: ["INT64", "DOUBLE"], FLOAT: ["DOUBLE"] };
-
-/** True if every value of type `have` can be represented in the wider type `want`. */
-export function canWiden(have: DataTypeName, want: DataTypeName): boolean {
-  return WIDER[have]?.includes(want) === true;
-}
-
-/** Converts a column to the series type `want`. Returns undefined if there is no such conversion. */
-export function castColumn(column: Column, want: string | undefined): Column | undefined {
-  const { type, values, present } = column;
-  if (type === DataType.TEXT && want === "BLOB") return { type: DataType.BLOB, values, present };
-  if (type === DataType.INT32 && want === "INT64")
-    return { type: DataType.INT64, values: BigInt64Array.from(values, BigInt), present };
-  if (type === DataType.INT32 && want === "FLOAT")
-    return { type: DataType.FLOAT, values: Float32Array.from(values), present };
-  if ((type === DataType.INT32 || type === DataType.FLOAT) && want === "DOUBLE")
-    return { type: DataType.DOUBLE, values: Float64Array.from(values), present };
-  if (type === DataType.INT64 && want === "DOUBLE")
-    return { type: DataType.DOUBLE, values: Float64Array.from(values, Number), present };
-  return undefined;
-}
 
 /** The size of a value in memory. For TEXT and BLOB, this counts only the offset, not the bytes. */
 export function widthOf(type: DataType): number {

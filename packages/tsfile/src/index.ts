@@ -20,8 +20,6 @@ export {
   blobColumn,
   bytesAt,
   bytesOf,
-  canWiden,
-  castColumn,
   clearBit,
   columnFromValues,
   countBits,
@@ -41,6 +39,27 @@ export {
   valuesOver,
   widthOf,
 } from "./columns.ts";
+export {
+  alwaysFits,
+  castColumn,
+  columnAs,
+  commonType,
+  convertExactly,
+  exactValue,
+  inexactReason,
+  isConvertible,
+  isIntegerType,
+  isLargeInteger,
+  isNumericType,
+  largeIntegerOf,
+  mayBeRounded,
+  statisticsAs,
+  type TypeChange,
+  typeAfter,
+  typeChangeFor,
+  valueAs,
+  widensTo,
+} from "./conversion.ts";
 export * from "./dates.ts";
 export {
   commonEncoderVersion,
@@ -121,4 +140,3 @@ export {
   MAX_INSERT_DECODED_BYTES,
 } from "./types.ts";
 export { valueNumber, valueText, valueTexts, writeDigits, writeNumber } from "./value-texts.ts";
-export { columnAs, isIntegerType, isLargeInteger, largeIntegerOf, statisticsAs, valueAs } from "./widening.ts";

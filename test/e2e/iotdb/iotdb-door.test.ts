@@ -169,6 +169,27 @@ describe("an IoTDB client", () => {
     });
   });
 
+  it.each(["V_0_12", "V_0_13", "V_1_0"] as const)(
+    "of %s aligns by device after one device has widened",
+    async (version) => {
+      await withClient(version, async (client) => {
+        const top = `root.unlike_${version}`;
+        for (const device of ["a", "b"])
+          await client.execute(`CREATE TIMESERIES ${top}.${device}.v WITH DATATYPE=INT64, ENCODING=PLAIN`);
+        await client.execute(`ALTER TIMESERIES ${top}.a.v SET DATA TYPE DOUBLE`);
+        await client.execute(`INSERT INTO ${top}.a(time, v) VALUES (1, 1.5)`);
+        await client.execute(`INSERT INTO ${top}.b(time, v) VALUES (1, 4)`);
+        const select = () => client.execute(`SELECT v FROM ${top}.* ALIGN BY DEVICE`);
+        const result = await select();
+        expect(result.status).toMatchObject({ code: 200 });
+        const values = Buffer.from(result.rows?.values[1] ?? []);
+        expect([values.readDoubleBE(0), values.readDoubleBE(8)]).toEqual([1.5, 4]);
+        await client.execute(`INSERT INTO ${top}.b(time, v) VALUES (2, 9007199254740993)`);
+        expect((await select()).status.message).toContain("rounded integers");
+      });
+    },
+  );
+
   it("whose batch was partly rejected does not overwrite later writes", async () => {
     const count = 1500;
     await withClient("V_0_12", async (other) => {

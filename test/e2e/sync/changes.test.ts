@@ -69,6 +69,29 @@ it("widens a series on the target when the source has widened it", async () => {
   expect((await rowsOf("SELECT w FROM root.f7.line.wide")).flatMap(({ values }) => values)).toEqual([1, 2.5]);
 });
 
+it("follows series that the source creates again with other numeric types, or alters", async () => {
+  const post = async (route: string, body: string) =>
+    expect(
+      (await fetch(`http://${edge.nodes[0]?.influx}/${route}&db=line&u=root&p=root`, { method: "POST", body })).ok,
+    ).toBe(true);
+  await post("write?precision=ms", "again w=1i,x=0.5 1");
+  await from.execute("ALTER DATABASE root.line WITH EXPIRE_SERIES=true");
+  await from.execute("CREATE ALIGNED TIMESERIES root.line.altered(i INT32, f FLOAT)");
+  await from.execute("INSERT INTO root.line.altered(time, i, f) VALUES (1, -1, 0.5)");
+  expect(await client(...SENT, "--once")).toMatchObject({ code: 0 });
+  await post("query?q=DELETE+FROM+again", "");
+  await post("write?precision=ms", "again w=1.5,x=7i 2");
+  expect(await client(...SENT, "--once")).toMatchObject({ code: 0 });
+  const valuesOf = async (sql: string) => (await rowsOf(sql)).flatMap(({ values }) => values);
+  expect(await valuesOf("SELECT w, x FROM root.f7.line.again")).toEqual([1.5, 7]);
+  await from.execute("ALTER TIMESERIES root.line.altered.i SET DATA TYPE INT64");
+  await from.execute("ALTER TIMESERIES root.line.altered.f SET DATA TYPE DOUBLE");
+  await from.execute("INSERT INTO root.line.altered(time, i, f) VALUES (2, 9007199254740993, 0.1)");
+  for (const device of ["again", "altered"])
+    expect(await client("--verify", `root.line.${device}`)).toMatchObject({ code: 0 });
+  expect(await valuesOf("SELECT i, f FROM root.f7.line.altered")).toEqual([-1n, 0.5, 2n ** 53n + 1n, 0.1]);
+});
+
 it("the target finds a meter's consumption across rounds, a widening and a deletion", async () => {
   const total = async () =>
     (await rowsOf("SELECT consumption(kwh) FROM root.f7.line.meter WHERE time >= 2"))[0]?.values;

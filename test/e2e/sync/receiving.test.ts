@@ -121,20 +121,28 @@ it("widens columns where that is lossless, skips the others, and reports them on
   const from = await sender();
   const item = (minor: number) =>
     rowsOf(at(minor), "root.types.d", [BigInt(minor)], {
-      ...{ long: ["INT32", [minor]], real: ["FLOAT", [0.5]], exact: ["INT64", [1n]], flag: ["INT32", [1]] },
+      ...{
+        long: ["INT32", [minor]],
+        real: ["FLOAT", [0.5]],
+        exact: ["INT64", [minor === 1 ? 2n ** 53n + 1n : 1n]],
+        flag: ["INT32", [1]],
+      },
       fine: ["TEXT", ["x"]],
     });
   await from.range(range(50));
   const { error, refused } = await from.items([item(1)]);
   expect(error).toBeNull();
   expect(refused.map(({ path, reason }) => [path, reason])).toEqual([
-    ["root.types.d.exact", "it is DOUBLE on the target, but INT64 on the source"],
+    [
+      "root.types.d.exact",
+      "it is DOUBLE on the target, but INT64 on the source: integers beyond ±2^53 would be rounded",
+    ],
     ["root.types.d.flag", "it is BOOLEAN on the target, but INT32 on the source"],
   ]);
   expect((await from.items([item(2)])).refused).toEqual([]);
   expect(await rows("SELECT long, real, exact, flag, fine FROM root.types.d")).toEqual([
     [1, 1n, 0.5, null, null, "x"],
-    [2, 2n, 0.5, null, null, "x"],
+    [2, 2n, 0.5, 1, null, "x"],
   ]);
 });
 

@@ -1,7 +1,7 @@
-import { readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { addressOf, killNode, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { type Finished, runScript, temporaryDirectory } from "../../support/scripts.ts";
 
@@ -33,6 +33,23 @@ it.each([
   const { code, err } = await run("export-csv.sh", "-td", ".", "-tf", "long", "-q", QUERY, ...flags);
   expect([code, err.includes("--for-spreadsheets prevents that")]).toEqual([0, hasNote]);
   expect(readFileSync(`${cwd}/dump0.csv`, "utf8").split("\n")[1]).toBe(row);
+});
+
+it.each([
+  ["TEXT", "'n/a'", "n/a"],
+  ["INT64", "9007199254740993", "9007199254740993"],
+])("writes no file if ALIGN BY DEVICE would lose a value of %s", async (type, literal, text) => {
+  const top = `root.with_${type}`;
+  const session = await connect({ addresses: rpcAddresses(cluster) });
+  onTestFinished(() => session.close());
+  await session.execute(`CREATE TIMESERIES ${top}.d2.v ${type}`);
+  for (const [i, value] of [1.5, 2.5, literal].entries())
+    await session.execute(`INSERT INTO ${top}.d${i}(time, v) VALUES (1, ${value})`);
+  const exported = (align: string) => run("export-csv.sh", "-td", type, "-q", `SELECT v FROM ${top}.* ${align}`);
+  expect(await exported("ALIGN BY DEVICE")).toMatchObject({ code: 1, err: expect.stringContaining("not exact") });
+  expect(readdirSync(`${cwd}/${type}`)).toEqual([]);
+  expect(await exported("")).toMatchObject({ code: 0 });
+  expect(readFileSync(`${cwd}/${type}/dump0.csv`, "utf8")).toContain(text);
 });
 
 it("writes no file from a replica that may be behind, unless the user asks for that level", async () => {

@@ -140,10 +140,13 @@ it("widens values for a series of another type where that is lossless, and repor
     await session.execute(`CREATE TIMESERIES ${device}.${name} ${type}`);
   const { code, err } = await load(`${WRITERS}/2.5.0-aligned.tsfile`);
   expect(err.match(/^skipped: .*TYPE_MISMATCH.*/gm)).toEqual([
-    `skipped: ${device}.INT64_TS_2DIFF_SNAPPY: TYPE_MISMATCH: the series is DOUBLE in the cluster but INT64 in the file`,
+    `skipped: ${device}.INT64_TS_2DIFF_SNAPPY: TYPE_MISMATCH: the series is DOUBLE in the cluster but INT64 in the file: integers beyond ±2^53 would be rounded`,
   ]);
   expect(code).toBe(1);
-  wanted.delete(`${device}.INT64_TS_2DIFF_SNAPPY`);
+  const exact = wanted.get(`${device}.INT64_TS_2DIFF_SNAPPY`) ?? new Map();
+  for (const [time, value] of exact)
+    if (BigInt(Number(value)) === value) exact.set(time, Number(value));
+    else exact.delete(time);
   const widened = wanted.get(`${device}.INT32_RLE_SNAPPY`) ?? new Map();
   for (const [time, value] of widened) widened.set(time, BigInt(value));
   expect(differences(await stored(), wanted)).toEqual([]);

@@ -1,5 +1,5 @@
-import type { Session } from "@ringtide/client";
-import { counted, hasInto, RingtideError, skipBlank } from "@ringtide/common";
+import type { Result, Session } from "@ringtide/client";
+import { counted, hasInto, RingtideError, requireExactCopy, skipBlank } from "@ringtide/common";
 import { type Progress, rateText, writeWhole } from "@ringtide/program";
 import { type ColumnBatch, dateText, timeAt, type Value } from "@ringtide/tsfile";
 import { withoutFormulas } from "../text/formulas.ts";
@@ -41,7 +41,10 @@ export function requireQuery(sql: string): void {
 }
 
 /** Writes a result so that an import reads it back without loss. Each file starts with the header. */
-export async function exportRows(result: ResultRows, parts: ExportParts): Promise<{ rows: number; files: number }> {
+export async function exportRows(
+  result: ResultRows & Pick<Result, "notes">,
+  parts: ExportParts,
+): Promise<{ rows: number; files: number }> {
   const { pathOf, rowsPerFile, progress, signal } = parts;
   const batches = result.batches();
   const writers = result.columns.map(({ name, type }, i) =>
@@ -53,6 +56,8 @@ export async function exportRows(result: ResultRows, parts: ExportParts): Promis
   const hasMore = async () => {
     while (batch === undefined || row === batch.rows) {
       const next = await batches.next();
+      // The note on rounded values comes with the end of the result, which is before the last file is complete.
+      requireExactCopy(result.notes);
       if (next.done === true) return false;
       [batch, row] = [next.value, 0];
     }

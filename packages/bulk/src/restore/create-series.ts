@@ -2,7 +2,7 @@ import type { PartPiece } from "@ringtide/backup";
 import { type Session, sql } from "@ringtide/client";
 import { asRingtideError, hasCode, RingtideError, splitSeries } from "@ringtide/common";
 import { encodingsFor, isKnownSetting } from "@ringtide/sql";
-import { seriesTypeOf, typeName } from "@ringtide/tsfile";
+import { DataType, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { pairsClause } from "../writing/properties.ts";
 
 /** A series from a backup, with its target path. */
@@ -14,15 +14,21 @@ export type RestoredSeries = Extract<PartPiece, { readonly kind: "series" }>["se
 /** Creates a series. Rejects with SERIES_EXISTS if it existed, or if a template in the cluster has just created it. */
 export async function createSeries(session: Session, series: RestoredSeries): Promise<void> {
   const type = series.widenedFrom;
-  // Widening it again lets its integer writers continue, and also fits a series that they have recreated.
-  if (type === undefined || (await widen(session, series.path)) !== "missing") return createOrActivate(session, series);
-  await createOrActivate(session, { ...series, type }).finally(() => widen(session, series.path));
+  // Widening it again lets its former writers continue, and also fits a series that they have recreated.
+  if (type === undefined || (await widen(session, series)) !== "missing") return createOrActivate(session, series);
+  await createOrActivate(session, { ...series, type }).finally(() => widen(session, series));
 }
 
-/** After a refusal, such as that of an earlier release, the series is restored like any other DOUBLE series. */
-async function widen(session: Session, path: string): Promise<"widened" | "missing" | "refused"> {
+/** After a refusal, such as that of an earlier release, the series is restored like any other of its type. */
+async function widen(
+  session: Session,
+  { path, type, widenedFrom }: RestoredSeries,
+): Promise<"widened" | "missing" | "refused"> {
   try {
-    await session.execute(sql`ALTER TIMESERIES ${sql.path(path)} SET DATA TYPE DOUBLE`);
+    const from = widenedFrom === DataType.FLOAT ? " FROM FLOAT" : "";
+    await session.execute(`ALTER TIMESERIES ? SET DATA TYPE ${typeName(type)}${from}`, {
+      parameters: [sql.path(path)],
+    });
     return "widened";
   } catch (error) {
     const { code, spec } = asRingtideError(error);

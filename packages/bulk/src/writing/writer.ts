@@ -2,11 +2,12 @@ import { type Session, Tablet } from "@ringtide/client";
 import { asRingtideError, hasCode, pathWeight, type RingtideError, splitSeries } from "@ringtide/common";
 import {
   type Column,
-  canWiden,
-  castColumn,
+  convertExactly,
   countBits,
   type DataType,
   decodedBytesOf,
+  inexactReason,
+  isConvertible,
   seriesTypeOf,
   sliceBatch,
   storedType,
@@ -121,23 +122,32 @@ export class Writer {
 
   async #refused(rows: Rows, { code, message, details }: RingtideError): Promise<void> {
     const path = `${rows.device}.${rows.measurements[0]}`;
-    const want = code === "TYPE_MISMATCH" && typeof details["want"] === "string" ? typeOf(details["want"]) : undefined;
+    // A widened series rejects large integers as out of range.
+    const isMismatch = code === "TYPE_MISMATCH" || (code === "VALUE_OUT_OF_RANGE" && details["want"] === "DOUBLE");
+    const want = isMismatch && typeof details["want"] === "string" ? typeOf(details["want"]) : undefined;
     if (want === undefined || want === rows.batch.columns[1]?.type) return this.#leaveOut(path, `${code}: ${message}`);
     if (this.#types.size >= MAX_KNOWN) this.#types.clear();
     this.#types.set(path, want);
     await this.#insert([rows]);
   }
 
-  /** Widens columns to their types in the cluster, and skips those that cannot be converted without loss. */
+  /** Converts columns to their types in the cluster, and skips the values that would change. */
   #fitted(rows: Rows): Rows {
     const kept = rows.measurements.flatMap((measurement, i) => {
       const path = `${rows.device}.${measurement}`;
       const column = rows.batch.columns[i + 1] as Column;
-      const [have, want] = [typeName(column.type), typeName(this.#types.get(path) ?? column.type)];
+      const { type } = column;
+      const want = this.#types.get(path) ?? type;
       if (countOf(column, rows.batch.rows) === 0) return [];
-      if (have === want || canWiden(have, want)) return [{ measurement, column: castColumn(column, want) ?? column }];
-      this.#leaveOut(path, `TYPE_MISMATCH: the series is ${want} in the cluster but ${have} in the file`);
-      return [];
+      if (type === want) return [{ measurement, column }];
+      const reason = `TYPE_MISMATCH: the series is ${typeName(want)} in the cluster but ${typeName(type)} in the file`;
+      if (!isConvertible({ type, meaning: rows.meanings?.get(measurement) }, want)) {
+        this.#leaveOut(path, reason);
+        return [];
+      }
+      const { column: converted, unfit } = convertExactly(column, want);
+      if (unfit !== undefined) this.#leaveOut(path, reason + inexactReason(path, type, want));
+      return countOf(converted, rows.batch.rows) === 0 ? [] : [{ measurement, column: converted }];
     });
     const measurements = kept.map(({ measurement }) => measurement);
     return withColumns(

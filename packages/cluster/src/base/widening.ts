@@ -1,9 +1,20 @@
-/** Asks to change integer series to DOUBLE. Repeating it is harmless. It is sent between nodes as JSON. */
-export type Widening =
+import type { TypeChange } from "@ringtide/tsfile";
+
+/** Asks to widen series. Repeating it is harmless. It is sent between nodes as JSON. */
+export type Widening = WidenedSeries & {
+  /** Default: `integerToDouble`, which is the only one that earlier releases know. */
+  readonly change?: TypeChange;
+};
+
+type WidenedSeries =
   /** A pattern also matches the series below it. */
   | { readonly pattern: string }
   /** Missing series are ignored. With `onlyInferred`, series whose type was declared are refused. */
   | { readonly paths: readonly string[]; readonly onlyInferred: boolean };
+
+export function featureOf(change: TypeChange = "integerToDouble"): "widening" | "numericWidening" {
+  return change === "integerToDouble" ? "widening" : "numericWidening";
+}
 
 export type GroupWidening = Widening & { readonly epoch: number };
 
@@ -11,9 +22,9 @@ export type GroupWidening = Widening & { readonly epoch: number };
 export const MAX_WIDENING_PATHS = 512;
 
 export interface WideningReport {
-  /** The series that are DOUBLE now, including those that already were. */
+  /** The series that have the new type now, even if it is INT64, including those that already had it. */
   doubles: number;
-  /** The series that are neither integers nor DOUBLE. */
+  /** The series to whose type the change does not apply. */
   others: number;
   /** The integer series that keep their type. For a pattern, `refusals` may list only some of them. */
   refused: number;

@@ -29,7 +29,7 @@ import {
 import { type LargeText, longestText, MIN_TIME, type RowBatch, writeTooLarge } from "@ringtide/tsfile";
 import { requireFeature } from "../base/older-nodes.ts";
 import type { ClusterOptions } from "../base/options.ts";
-import type { Widening, WideningReport } from "../base/widening.ts";
+import { featureOf, type Widening, type WideningReport } from "../base/widening.ts";
 import { requireWritable } from "../base/writable.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
@@ -228,7 +228,12 @@ export class DataRouter {
 
   async widen(what: Widening): Promise<WideningReport> {
     requireWritable(this.#parts.metaState);
-    await requireFeature(this.#parts, "widening", "integer series can become DOUBLE");
+    const feature = featureOf(what.change);
+    const ability =
+      feature === "widening"
+        ? "integer series can become DOUBLE"
+        : "INT32 series can become INT64, and FLOAT series DOUBLE";
+    await requireFeature(this.#parts, feature, ability);
     return widenInGroups(this.#parts, what);
   }
 

@@ -199,7 +199,12 @@ export class LeaderWrites {
     const { clock, storage, options, logger, raft } = this.#parts;
     const log = this.ownLog();
     const onWidened = (series: number, example: string): void =>
-      logger.info("integer series widened to DOUBLE", { group: groupName(raft.group), series, example });
+      logger.info("series widened", {
+        group: groupName(raft.group),
+        change: request.change ?? "integerToDouble",
+        series,
+        example,
+      });
     const host = { storage, log, maxEntryBytes: options.maxEntryBytes, onWidened };
     const report = await new WideningWrite(host, request, new Deadline(clock, timeoutMs)).run();
     return { index: storage().appliedIndex, affected: 0, report: JSON.stringify(report) };

@@ -1,13 +1,5 @@
-import {
-  type AlterSeriesCommand,
-  type DeletedPart,
-  type Pairs,
-  type SchemaView,
-  type Series,
-  type SeriesDefinition,
-  takesIntegers,
-} from "@ringtide/engine";
-import { DataType, isIntegerType, seriesTypeOf } from "@ringtide/tsfile";
+import type { AlterSeriesCommand, DeletedPart, Pairs, SchemaView, Series, SeriesDefinition } from "@ringtide/engine";
+import { commonType, seriesTypeOf } from "@ringtide/tsfile";
 import type { KnownTemplates } from "./first-use.ts";
 
 /** Plans the schema changes that bring deleted series back. Existing series, properties and templates win. */
@@ -41,7 +33,7 @@ export class RestoredSeries {
         alias: this.#aliasOf(series),
         template: this.#templateOf(series),
       });
-    else if (seriesTypeOf(existing) === seriesTypeOf(series) || restoresAsDouble(series, existing, series.type))
+    else if (commonType(seriesTypeOf(existing), seriesTypeOf(series)) !== undefined)
       this.#merge(path, series, existing);
   }
 
@@ -69,16 +61,6 @@ export class RestoredSeries {
     if (template === undefined || this.#templates.setOn(device)?.template.name !== template) return undefined;
     return (this.#schema.factsOf(device)?.template ?? template) === template ? template : undefined;
   }
-}
-
-/**
- * True if the deleted series' points of `type` are integers that return as doubles. That includes a series that a writer
- * has created again with a fraction, if the deleted one would have accepted that fraction.
- */
-export function restoresAsDouble(deleted: Series, existing: Series | undefined, type: DataType): boolean {
-  if (takesIntegers(existing, type)) return true;
-  const tookFractions = deleted.isInferred === true || deleted.widenedFrom !== undefined;
-  return tookFractions && isIntegerType(type) && existing?.type === DataType.DOUBLE;
 }
 
 function missingPairs(deleted: Pairs | undefined, existing: Pairs | undefined): Pairs | undefined {

@@ -9,16 +9,15 @@ import {
   encodeCommand,
   type Series,
   type TimeRange,
-  takesIntegers,
   timeRangeOf,
   withVisibleRows,
 } from "@ringtide/engine";
-import { DataType, MAX_TIME, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import { commonType, DataType, inexactReason, MAX_TIME, seriesTypeOf, typeChangeFor, typeName } from "@ringtide/tsfile";
 import type { KnownTemplates } from "./first-use.ts";
 import { type Cover, type CoverHost, LaterDeletions } from "./later-deletions.ts";
 import { commandUnlessInsert, type LeaderLog, NO_EFFECTS, prefixesOf, type Watcher } from "./log-watch.ts";
 import { addReport, emptyReport, type RestoreReport, type RestoreRequest } from "./restore-request.ts";
-import { RestoredSeries, restoresAsDouble } from "./restored-series.ts";
+import { RestoredSeries } from "./restored-series.ts";
 
 export interface RestoreHost extends CoverHost {
   readonly clock: Clock;
@@ -132,13 +131,14 @@ export class RestoringWrite {
     }
   }
 
-  /** A writer may have created a DOUBLE series again with an integer. Widening it makes the candidates stale. */
+  /** A writer may have created a FLOAT or DOUBLE series again with an integer. Widening it makes the candidates stale. */
   async #widenRecreated(candidates: readonly Candidate[]): Promise<void> {
     const { schema } = this.#host.storage();
     const paths = new Set<string>();
     for (const { part, covers } of candidates)
       for (const [column, { device, measurement, type }] of part.series.entries()) {
-        if (type !== DataType.DOUBLE || covers[column]?.some(({ dropsSeries }) => dropsSeries)) continue;
+        if (typeChangeFor(DataType.INT64, type) === undefined) continue;
+        if (covers[column]?.some(({ dropsSeries }) => dropsSeries)) continue;
         const existing = schema.find(device, measurement);
         if (existing?.type === DataType.INT64 && existing.isInferred) paths.add(`${device}.${measurement}`);
       }
@@ -204,7 +204,7 @@ export class RestoringWrite {
     }
     if (sieve === undefined || range === undefined) return;
     report.superseded = await this.#removeExisting(part, range, sieve);
-    this.#convertIntegers(candidate, sieve);
+    this.#convertNumbers(candidate, sieve);
     const { columns } = sieve;
     const visible = { from: this.#host.visibleFrom(device), to: MAX_TIME };
     for (const column of columns) {
@@ -216,16 +216,18 @@ export class RestoringWrite {
     if (columns.length > 0) candidate.rows = { device, measurements, block: sieve.finish() };
   }
 
-  /** Prepares integers for DOUBLE series. A series may have been widened only because its large integers were deleted. */
-  #convertIntegers({ part, report }: Candidate, sieve: BlockSieve): void {
+  /** Converts the points to the current types of their series. Those that would change stay in the trash. */
+  #convertNumbers({ part, report }: Candidate, sieve: BlockSieve): void {
     const { schema } = this.#host.storage();
-    for (const [column, series] of part.series.entries()) {
-      const { device, measurement } = series;
-      const existing = schema.find(device, measurement);
-      if (!restoresAsDouble(series, existing, sieve.typeOf(column))) continue;
-      const rejected = sieve.removeLargeIntegers(column);
-      if (!takesIntegers(existing, sieve.typeOf(column))) sieve.widen(column);
-      const problem = `${device}.${measurement} is now DOUBLE, and takes no integer beyond ±2^53`;
+    for (const column of sieve.columns) {
+      const { device, measurement } = part.series[column] as Series;
+      const have = sieve.typeOf(column);
+      // The series may have been dropped during the scan, which makes the candidate stale.
+      const want = schema.find(device, measurement)?.type ?? have;
+      if (have === want || commonType(have, want) === undefined) continue;
+      const rejected = sieve.convert(column, want);
+      const path = `${device}.${measurement}`;
+      const problem = `${path} was ${typeName(have)} and is now ${typeName(want)}${inexactReason(path, have, want)}`;
       if (rejected > 0) addReport(report, { rejected, problems: [problem], unfinished: [part.number] });
     }
   }
@@ -237,7 +239,8 @@ export class RestoringWrite {
     if (agreed.storageGroupOf(series.device) === undefined) return `${path} is not in any database`;
     const existing = storage().schema.find(series.device, series.measurement);
     if (existing === undefined) return `${path} is now the alias of another series`;
-    if (existing.type === type || restoresAsDouble(series, existing, type)) return undefined;
+    if (existing.type === type || commonType(seriesTypeOf(existing), seriesTypeOf(series)) !== undefined)
+      return undefined;
     return `${path} was ${typeName(seriesTypeOf({ ...series, type }))} and is now ${typeName(seriesTypeOf(existing))}`;
   }
 

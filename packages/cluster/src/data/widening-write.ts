@@ -1,6 +1,15 @@
 import { type Deadline, hasCode, Pacer, PathPattern, RingtideError, splitSeries } from "@ringtide/common";
 import { ALL_TIMES, encodeCommand, type ReplicaStorage, type Series } from "@ringtide/engine";
-import { columnAt, computeStatistics, DataType, isIntegerType, largeIntegerOf, seriesTypeOf } from "@ringtide/tsfile";
+import {
+  alwaysFits,
+  columnAt,
+  computeStatistics,
+  largeIntegerOf,
+  seriesTypeOf,
+  type TypeChange,
+  typeAfter,
+  typeChangeFor,
+} from "@ringtide/tsfile";
 import { type GroupWidening, MAX_WIDENING_PATHS, type WideningReport } from "../base/widening.ts";
 import { type LeaderLog, NO_EFFECTS } from "./log-watch.ts";
 
@@ -23,6 +32,7 @@ const NEVER = new AbortController().signal;
 export class WideningWrite {
   readonly #host: WideningHost;
   readonly #request: GroupWidening;
+  readonly #change: TypeChange;
   readonly #deadline: Deadline;
   readonly #pacer: Pacer;
   readonly #report: WideningReport = { doubles: 0, others: 0, refused: 0, refusals: [] };
@@ -31,6 +41,7 @@ export class WideningWrite {
   constructor(host: WideningHost, request: GroupWidening, deadline: Deadline) {
     this.#host = host;
     this.#request = request;
+    this.#change = request.change ?? "integerToDouble";
     this.#deadline = deadline;
     this.#pacer = new Pacer(deadline.clock);
   }
@@ -69,12 +80,13 @@ export class WideningWrite {
         if (this.#deadline.isOver)
           throw new RingtideError("OVERLOADED", "the series to widen could not be examined in time");
         const current = storage().schema.find(device, measurement);
-        if (current?.type === DataType.DOUBLE) this.#report.doubles++;
+        if (current !== undefined && seriesTypeOf(current) === typeAfter(this.#change)) this.#report.doubles++;
         else if (current !== undefined && (await this.#mayWiden(current))) series.push(current);
         if (this.#pacer.isDue) await this.#pacer.pace();
       }
       if (series[0] === undefined) return;
-      const payload = encodeCommand(undefined, { kind: "widenSeries", series, examinedIndex }, this.#request.epoch);
+      const command = { kind: "widenSeries", change: this.#change, series, examinedIndex } as const;
+      const payload = encodeCommand(undefined, command, this.#request.epoch);
       const { affected } = await log.append(payload, NO_EFFECTS, this.#deadline);
       if (affected > 0) {
         this.#hasWidened = true;
@@ -87,7 +99,7 @@ export class WideningWrite {
   /** Adds the series to the report unless it may be widened. */
   async #mayWiden(series: Series): Promise<boolean> {
     const report = this.#report;
-    if (!isIntegerType(seriesTypeOf(series))) {
+    if (typeChangeFor(seriesTypeOf(series), typeAfter(this.#change)) !== this.#change) {
       report.others++;
       return false;
     }
@@ -101,7 +113,7 @@ export class WideningWrite {
   async #obstacleOf({ device, measurement, type, isInferred }: Series): Promise<string | undefined> {
     if ("paths" in this.#request && this.#request.onlyInferred && isInferred !== true)
       return `to store fractions, run in SQL: ALTER TIMESERIES ${device}.${measurement} SET DATA TYPE DOUBLE`;
-    if (type === DataType.INT32) return undefined;
+    if (alwaysFits(type, typeAfter(this.#change))) return undefined;
     const storage = this.#host.storage();
     const release = storage.hold();
     try {

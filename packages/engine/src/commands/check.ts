@@ -44,7 +44,7 @@ import { checkPathLengths } from "./path-lengths.ts";
 import { checkAlias } from "./properties.ts";
 import { type BlockFacts, type BlockNames, RowFacts } from "./row-blocks.ts";
 import { castLoose, fitLoose, refusalOf, typeMismatch } from "./values.ts";
-import { refusalOfIntegers, takesIntegers } from "./widening.ts";
+import { refusalOfIntegers, takesNarrower } from "./widening.ts";
 
 /** The largest timestamp: the end of the year 9999, or for ns the 64-bit maximum. */
 export const LAST_TICKS: Readonly<Record<Precision, bigint>> = {
@@ -316,7 +316,7 @@ function checkDeviceBlock(
     if (other !== undefined) found.mismatches.push(noDate(`${device}.${measurements[i]}`, other));
     if (!checkType || series?.type === have) return;
     const measurement = measurements[i] as string;
-    if (takesIntegers(series, have)) {
+    if (takesNarrower(series, have)) {
       const refusal = refusalOfIntegers(`${device}.${measurement}`, view, i);
       if (refusal !== undefined) found.mismatches.push(refusal);
       return;

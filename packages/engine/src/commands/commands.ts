@@ -7,6 +7,7 @@ import {
   RowBatchWriter,
   RowBuilder,
   readPlainRows,
+  type TypeChange,
 } from "@ringtide/tsfile";
 import type {
   BatchInsert,
@@ -88,6 +89,8 @@ const CHOSEN_DELETION = 28;
 const EMPTYING_DELETION = 40;
 /** `expireDevices` without a flush index. */
 const EMPTIED_DEVICES = 41;
+/** The kinds of `widenSeries`. The last two require the feature `numericWidening`. */
+const WIDENING_CODES = { integerToDouble: KIND_CODES.widenSeries, int32ToInt64: 50, floatToDouble: 51 } as const;
 /** `DeletedTimes` and `TestedValues`, followed by a deletion of points. */
 const DELETION_WITH_TIMES = 42;
 /** The kinds of rows that are sent to a leader, by number rules. These kinds never appear in the log. */
@@ -127,6 +130,8 @@ export function encodeCommand(request: RequestId | undefined, command: Command, 
     writeBlocks(writer.u8(BLOCKS_WITH_MEANINGS), command.blocks, true);
   else if (command.kind === "expireDevices" && command.flushIndex === undefined)
     writeTexts(writer.u8(EMPTIED_DEVICES), command.devices);
+  else if (command.kind === "widenSeries" && command.change !== undefined)
+    writeBody(writer.u8(WIDENING_CODES[command.change]), command);
   else writeBody(writer.u8(KIND_CODES[command.kind]), command);
   return writer.view();
 }
@@ -489,7 +494,11 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
     case KIND_CODES.expireDevices:
       return { kind: "expireDevices", flushIndex: reader.u53(), devices: readTexts(reader) };
     case KIND_CODES.widenSeries:
-      return readWidening(reader);
+      return readWidening(reader, "integerToDouble");
+    case WIDENING_CODES.int32ToInt64:
+      return readWidening(reader, "int32ToInt64");
+    case WIDENING_CODES.floatToDouble:
+      return readWidening(reader, "floatToDouble");
     case KIND_CODES.replaceFile:
       return readReplacement(reader);
     case KIND_CODES.dropStorageGroup:
@@ -499,10 +508,10 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
   }
 }
 
-function readWidening(reader: ByteReader): Command & Write {
+function readWidening(reader: ByteReader, change: TypeChange): Command & Write {
   const examinedIndex = reader.u53();
   const series = readList(reader, 12, (one) => ({ id: one.u53(), device: one.text() }));
-  return { kind: "widenSeries", examinedIndex, series };
+  return { kind: "widenSeries", change, examinedIndex, series };
 }
 
 function readReplacement(reader: ByteReader): Command & Write {

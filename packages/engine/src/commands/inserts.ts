@@ -21,7 +21,7 @@ import { Creations, type NamingRules } from "../schema/creations.ts";
 import type { Device, Schema } from "../schema/schema.ts";
 import { type BlockFacts, type BlockNames, RowFacts } from "./row-blocks.ts";
 import { castLoose, inferredType, typeMismatch } from "./values.ts";
-import { largeIntegerError, refusalOfIntegers, takesIntegers } from "./widening.ts";
+import { largeIntegerError, refusalOfIntegers, takesNarrower } from "./widening.ts";
 
 /**
  * Blocks up to this size are split into rows and buffered with other single rows. Kept as a block, each would cost
@@ -85,7 +85,7 @@ export function planBatch(
   };
 }
 
-/** Buffers a batch in which the `widened` devices have integers for DOUBLE series. Each device's rows keep their order. */
+/** Buffers a batch in which the `widened` devices have values of narrower types. Each device's rows keep their order. */
 function addConverted(
   state: ReplicaState,
   index: number,
@@ -258,7 +258,7 @@ function judgeBlock(
     const have = view.type(i);
     const want = creations.typeOf(device, measurement);
     if (want === have) continue;
-    if (want !== undefined && takesIntegers(creations.existing(device, measurement), have)) {
+    if (want !== undefined && takesNarrower(creations.existing(device, measurement), have)) {
       const refusal = refusalOfIntegers(`${device}.${measurement}`, view, i);
       if (refusal !== undefined) throw refusal;
       continue;
@@ -308,7 +308,7 @@ function judgeRow(creations: Creations, { device, measurements, values }: LooseR
     if (
       value.kind === "integer" &&
       isLargeInteger(value.value) &&
-      takesIntegers(creations.existing(device, measurement), DataType.INT64)
+      takesNarrower(creations.existing(device, measurement), DataType.INT64)
     )
       throw largeIntegerError(path, value.value);
   });

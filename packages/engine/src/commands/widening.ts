@@ -1,14 +1,28 @@
-/* Changes integer series to DOUBLE, and keeps integers that a DOUBLE may round out of them. */
+/* Widens series, and keeps integers that a DOUBLE may round out of them. */
 import { RingtideError } from "@ringtide/common";
-import { columnAt, computeStatistics, DataType, isIntegerType, largeIntegerOf, seriesTypeOf } from "@ringtide/tsfile";
+import {
+  columnAt,
+  computeStatistics,
+  isIntegerType,
+  largeIntegerOf,
+  type SeriesType,
+  seriesTypeOf,
+  typeAfter,
+  typeChangeFor,
+  widensTo,
+} from "@ringtide/tsfile";
 import type { Series, WidenSeriesCommand } from "../api.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { columnOfSeries, decodeInMemory, type Source } from "../sources/source.ts";
 import type { BlockFacts } from "./row-blocks.ts";
 
 /** `apply` cannot read files, so the leader has examined the history. This examines what was written since. */
-export function widenSeries(state: ReplicaState, { series, examinedIndex }: WidenSeriesCommand): number {
+export function widenSeries(
+  state: ReplicaState,
+  { series, examinedIndex, change = "integerToDouble" }: WidenSeriesCommand,
+): number {
   if (state.flushIndex > examinedIndex) return 0;
+  const type = typeAfter(change);
   let widened = 0;
   for (const [path, listed] of Map.groupBy(series, ({ device }) => device)) {
     const device = state.schema.device(path);
@@ -17,10 +31,10 @@ export function widenSeries(state: ReplicaState, { series, examinedIndex }: Wide
     const recent = state.memtable.sourcesOf(device.id).filter(({ index }) => index > examinedIndex);
     const chosen = device
       .series()
-      .filter((one) => ids.has(one.id) && isIntegerType(seriesTypeOf(one)))
+      .filter((one) => ids.has(one.id) && typeChangeFor(seriesTypeOf(one), type) === change)
       .map(({ id }) => id)
       .filter((id) => !recent.some((source) => hasLargeInteger(source, id)));
-    if (chosen.length > 0) state.widenSeries(device, new Set(chosen));
+    if (chosen.length > 0) state.widenSeries(device, new Set(chosen), type);
     widened += chosen.length;
   }
   return widened;
@@ -34,9 +48,13 @@ function hasLargeInteger(source: Source, seriesId: number): boolean {
   return largeIntegerOf(statistics) !== undefined;
 }
 
-/** True if the series was widened and the type is an integer type. Its former writers thus keep working. */
-export function takesIntegers(series: Series | undefined, type: DataType): boolean {
-  return series?.type === DataType.DOUBLE && series.widenedFrom !== undefined && isIntegerType(type);
+/**
+ * True if a widened series accepts columns of a narrower type, so that its former writers keep working. A former integer
+ * series must go on rejecting FLOAT, because the logs of earlier releases may contain such inserts.
+ */
+export function takesNarrower(series: Pick<Series, "type" | "widenedFrom"> | undefined, type: SeriesType): boolean {
+  if (series?.widenedFrom === undefined) return false;
+  return widensTo(type, series.type) && isIntegerType(type) === isIntegerType(series.widenedFrom);
 }
 
 /** Returns the error for an integer column that a widened series must refuse. */

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, isErrorCode, type Pacer, type RequestId, type SlotStrategy } from "@ringtide/common";
-import { DataType, type EncoderVersion } from "@ringtide/tsfile";
+import type { DataType, EncoderVersion } from "@ringtide/tsfile";
 import type { ApplyOutcome, ReplaceFileCommand, Series, SeriesProperties } from "../api.ts";
 import type { FeedUpdate } from "../feeds/feed.ts";
 import { type FeedChanges, FeedTable } from "../feeds/feed-table.ts";
@@ -207,6 +207,8 @@ export interface Captured {
   readonly memtable: Memtable;
   /** The encoder version for this file's new blocks, and for later ones. */
   readonly encoderVersion: EncoderVersion;
+  /** See `FileInput.keepsIntegers`. */
+  readonly keepsIntegers: boolean;
   readonly nextIds: { readonly device: number; readonly series: number };
   readonly devices: readonly DeviceChange[];
   readonly addedDeletions: readonly Deletion[];
@@ -327,16 +329,17 @@ export class ReplicaState {
     this.#noteAltered(device, isTracked ? series : undefined);
   }
 
-  /** Changes these integer series of a device to DOUBLE. */
-  widenSeries(device: Device, ids: ReadonlySet<number>): void {
+  /** Changes these series of a device to a wider type. */
+  widenSeries(device: Device, ids: ReadonlySet<number>, type: DataType): void {
     const before = device.series();
-    const type = DataType.DOUBLE;
     // Not every encoding of integers is valid for DOUBLE.
     const { encoding } = shownFormat({ type });
     this.#memtable.sealRowsOf(device.id);
     this.schema.replace(
       device,
-      before.map((one) => (ids.has(one.id) ? { ...one, type, encoding, widenedFrom: one.type } : one)),
+      before.map((one) =>
+        ids.has(one.id) ? { ...one, type, encoding, widenedFrom: one.widenedFrom ?? one.type } : one,
+      ),
     );
     for (const one of before) if (ids.has(one.id)) this.#noteAltered(device, one);
   }
@@ -380,7 +383,7 @@ export class ReplicaState {
   compact({ border = 0, ...compaction }: Compaction): void {
     // The proposer may not have known the newest feed position, and files must never be compacted across one.
     if (compaction.inputs.length > 1 && border !== this.feeds.newestBorder) return;
-    this.#compactions.push(compaction);
+    this.#compactions.push(this.schema.hasWidenedInt64 ? { ...compaction, keepsIntegers: true } : compaction);
   }
 
   /** The replacements of damaged files since the last FLUSH. */
@@ -397,6 +400,7 @@ export class ReplicaState {
     const captured: Captured = {
       memtable: this.#memtable,
       encoderVersion,
+      keepsIntegers: this.schema.hasWidenedInt64,
       nextIds: this.schema.nextIds,
       devices: this.#changedDevices.map((device) => this.#changeOf(device)),
       addedDeletions: this.#addedDeletions,

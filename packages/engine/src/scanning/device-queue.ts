@@ -1,5 +1,5 @@
 import { type Pacer, RingtideError } from "@ringtide/common";
-import { lowerBound, MIN_TIME, storedType } from "@ringtide/tsfile";
+import { lowerBound, MIN_TIME, storedType, typeName, widensTo } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { Memtable } from "../memory/memtable.ts";
 import type { ReplicaState } from "../memory/state.ts";
@@ -123,10 +123,10 @@ function writeIds(device: Device | undefined, series: readonly ScannedSeries[], 
     const format = device.formatAt(position);
     if (format.seriesType === type) ids[start + 1 + i] = device.idAt(position);
     // Unlike a series that was dropped and created again, a widened one was never empty.
-    else if (format.widenedFrom === type)
+    else if (format.widenedFrom !== undefined && widensTo(type, format.type))
       throw new RingtideError(
         "TYPE_CHANGED",
-        `${device.path}.${measurement} was widened to DOUBLE during the query: run it again`,
+        `${device.path}.${measurement} was widened to ${typeName(format.type)} during the query: run it again`,
       );
   }
 }

@@ -1,4 +1,4 @@
-import { type DataType, type Meaning, type SeriesType, seriesTypeOf } from "@ringtide/tsfile";
+import { DataType, type Meaning, type SeriesType, seriesTypeOf } from "@ringtide/tsfile";
 import type { TypeOrigin } from "../series.ts";
 import { nameBytes, nameWeight } from "./name-sizes.ts";
 
@@ -108,6 +108,12 @@ export class Layouts {
   readonly #formats = new Map<string, SharedFormat>();
   #sizeBytes = 0;
   #nameWeight = 0;
+  #widenedInt64s = 0;
+
+  /** The count depends on how devices share layouts, but whether it is zero depends only on the series. */
+  get hasWidenedInt64(): boolean {
+    return this.#widenedInt64s > 0;
+  }
 
   get nameWeight(): number {
     return this.#nameWeight;
@@ -129,9 +135,10 @@ export class Layouts {
   release(layout: Layout, count: number): void {
     if (count === 0) return;
     layout.removeUser(count);
-    const { names, users } = layout;
+    const { names, formats, users } = layout;
     let length = names.length;
-    for (; length > 0 && users[length] === 0; length--) this.#count(names[length - 1] as string, -1);
+    for (; length > 0 && users[length] === 0; length--)
+      this.#count(names[length - 1] as string, formats[length - 1] as Format, -1);
     if (length < names.length) layout.truncate(length);
     if (length > 0) return;
     this.#sizeBytes -= LAYOUT_BYTES;
@@ -158,10 +165,11 @@ export class Layouts {
 
   #push(layout: Layout, name: string, format: SharedFormat, hash: number): void {
     layout.push(name, format, hash);
-    this.#count(name, 1);
+    this.#count(name, format, 1);
   }
 
-  #count(name: string, sign: 1 | -1): void {
+  #count(name: string, { type, widenedFrom }: Format, sign: 1 | -1): void {
+    if (type === DataType.INT64 && widenedFrom !== undefined) this.#widenedInt64s += sign;
     this.#sizeBytes += sign * (COLUMN_BYTES + nameBytes(name));
     this.#nameWeight += sign * nameWeight(name);
   }

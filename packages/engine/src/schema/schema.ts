@@ -69,6 +69,11 @@ export class Schema implements OwnSchema {
     return this.#nameWeight + this.#layouts.nameWeight;
   }
 
+  /** True if an INT64 series was INT32 before. */
+  get hasWidenedInt64(): boolean {
+    return this.#layouts.hasWidenedInt64;
+  }
+
   get hasAliases(): boolean {
     return this.#aliasCount > 0;
   }

@@ -9,7 +9,7 @@ import {
   slotOf,
 } from "@ringtide/common";
 import { knownEncoderVersion, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import type { DeletionItem, ImportItem, RangePlace, Series, SeriesItem, SlotRun } from "../api.ts";
+import type { DeletionItem, ImportItem, RangePlace, SeriesItem, SlotRun } from "../api.ts";
 import { ITEM_ROOM } from "../commands/divide.ts";
 import { guardedIfOpen } from "../commands/import.ts";
 import { decodeFeed } from "../feeds/feed.ts";
@@ -357,12 +357,15 @@ export class RangeReader {
     const meaningOf = new Map(
       device.series.flatMap(({ id, meaning }) => (meaning === undefined ? [] : [[id, meaning]])),
     );
-    const isWidened = (one: Series) =>
-      one.widenedFrom !== undefined && seriesAt(device, one, typesAt).type === one.type;
-    const widened = new Set(device.series.filter(isWidened).map((one) => one.id));
+    const widened = new Map(
+      device.series
+        .filter(({ widenedFrom }) => widenedFrom !== undefined)
+        .map((one) => [one.id, seriesAt(device, one, typesAt).type]),
+    );
     const input = {
       blocks: unsent,
       widened,
+      keepsIntegers: true,
       deletions,
       blockRows,
       encoderVersion: knownEncoderVersion(encoderVersion),

@@ -47,9 +47,10 @@ export function changedSeries(device: StoredDevice, { first, end }: SeriesRange)
 export function seriesAt({ history }: StoredDevice, series: Series, position: number): Series {
   const earlier = earlierAt(history, series.id, position)?.properties ?? series;
   const then = { ...series, ...propertiesOf(earlier) };
-  const type = series.widenedFrom;
-  if (type === undefined || earlier.widenedFrom !== undefined) return then;
-  return { ...then, type, encoding: shownFormat({ type }).encoding, widenedFrom: undefined };
+  if (series.widenedFrom === undefined || earlier.widenedFrom === series.widenedFrom) return then;
+  const type = earlier.widenedFrom ?? series.widenedFrom;
+  const widenedFrom = type === series.widenedFrom ? undefined : series.widenedFrom;
+  return { ...then, type, encoding: shownFormat({ type }).encoding, widenedFrom };
 }
 
 function propertiesOf({ alias, tags, attributes, settings }: SeriesProperties): SeriesProperties {

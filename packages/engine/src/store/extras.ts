@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from "@ringtide/common";
-import { type DataType, isIntegerType, type Meaning } from "@ringtide/tsfile";
+import { DataType, type Meaning, widensTo } from "@ringtide/tsfile";
 import type { Pairs, SeriesExtras } from "../api.ts";
 
 /*
@@ -69,7 +69,7 @@ export function readExtras(reader: ByteReader): SeriesExtras {
   if (bits & BITS.isInferred) extras.isInferred = true;
   if (bits & BITS.widenedFrom) {
     extras.widenedFrom = reader.u8() as DataType;
-    if (!isIntegerType(extras.widenedFrom)) reader.fail("invalid former type of a series");
+    if (!widensTo(extras.widenedFrom, DataType.DOUBLE)) reader.fail("invalid former type of a series");
   }
   return extras;
 }

@@ -254,28 +254,38 @@ export interface Compaction {
   readonly encoderVersion: EncoderVersion;
   /** The log index of the newest feed position that the proposer knew, or 0. Omitted once the entry is applied. */
   readonly border?: number;
+  /** See `FileInput.keepsIntegers`. Set when the entry is applied. */
+  readonly keepsIntegers?: true;
 }
 
 /** The record version for compactions that include a feed position. */
 const BORDER_RECORD_VERSION = 3;
+/** The same layout, for compactions with `keepsIntegers`. */
+const INTEGERS_RECORD_VERSION = 4;
 
-export function encodeCompaction({ inputs, encoderVersion, border = 0 }: Omit<Compaction, "index">): Uint8Array {
-  const version = border === 0 ? recordVersion(encoderVersion) : BORDER_RECORD_VERSION;
+export function encodeCompaction({
+  inputs,
+  encoderVersion,
+  border = 0,
+  keepsIntegers,
+}: Omit<Compaction, "index">): Uint8Array {
+  let version = border === 0 ? recordVersion(encoderVersion) : BORDER_RECORD_VERSION;
+  if (keepsIntegers) version = INTEGERS_RECORD_VERSION;
   const writer = new ByteWriter(32 + inputs.length * 8).u8(version).u32(inputs.length);
   for (const input of inputs) writer.u53(input);
-  if (border === 0) return withEncoderVersion(writer, encoderVersion).finish();
+  if (version < BORDER_RECORD_VERSION) return withEncoderVersion(writer, encoderVersion).finish();
   return writer.u8(encoderVersion).u53(border).finish();
 }
 
 export function decodeCompaction(index: number, bytes: Uint8Array): Compaction {
   const reader = new ByteReader(bytes, `compaction ${index}`);
   const version = reader.u8();
-  if (version < VERSION || version > BORDER_RECORD_VERSION) reader.fail(`unknown version ${version}`);
+  if (version < VERSION || version > INTEGERS_RECORD_VERSION) reader.fail(`unknown version ${version}`);
   const inputs = Array.from({ length: reader.count(8) }, () => reader.u53());
   const encoderVersion = version === VERSION ? 1 : knownEncoderVersion(reader.u8());
-  const border = version === BORDER_RECORD_VERSION ? reader.u53() : 0;
+  const border = version >= BORDER_RECORD_VERSION ? reader.u53() : 0;
   reader.end();
-  return { index, inputs, encoderVersion, border };
+  return { index, inputs, encoderVersion, border, ...(version === INTEGERS_RECORD_VERSION && { keepsIntegers: true }) };
 }
 
 export function encodeDeletion({ seriesIds, from, to }: Deletion): Uint8Array {

@@ -2,17 +2,14 @@ import {
   type BlockView,
   blockBatch,
   type Column,
-  columnAs,
-  DataType,
+  convertExactly,
+  type DataType,
   encodeBlock,
-  isLargeInteger,
   isPresent,
   knownEncoderVersion,
-  largeIntegerOf,
   lowerBound,
   openBlock,
   type TimeVector,
-  valueAt,
 } from "@ringtide/tsfile";
 import type { ScanBatch, TimeRange } from "../api.ts";
 import { withoutEmptyRows } from "../sources/source.ts";
@@ -25,7 +22,7 @@ export class BlockSieve {
   /** By column and row: 1 for a point that remains. Only examined columns have an entry. */
   readonly #remaining = new Map<number, Uint8Array>();
   readonly #counts: number[];
-  readonly #widened = new Set<number>();
+  readonly #converted = new Map<number, Column>();
   #times: TimeVector | undefined;
 
   constructor(block: Uint8Array) {
@@ -63,24 +60,19 @@ export class BlockSieve {
     return this.#view.type(column);
   }
 
-  /** Removes a column's integers beyond ±2^53. Returns their number. */
-  removeLargeIntegers(column: number): number {
-    if (this.#counts[column] === 0 || largeIntegerOf(this.#view.statistics(column)) === undefined) return 0;
-    const values = this.#view.column(column);
+  /** Converts a numeric column, and removes the points whose values would change. Returns their number. */
+  convert(column: number, type: DataType): number {
+    const values = convertExactly(this.#view.column(column), type).column;
+    this.#converted.set(column, values);
     const mask = this.#remainingOf(column);
     let removed = 0;
     for (let row = 0; row < mask.length; row++) {
-      if (mask[row] === 0 || !isLargeInteger(valueAt(values, row))) continue;
+      if (mask[row] === 0 || isPresent(values, row)) continue;
       mask[row] = 0;
       removed++;
     }
     this.#counts[column] = (this.#counts[column] as number) - removed;
     return removed;
-  }
-
-  /** Makes `finish` convert an integer column to DOUBLE. Call `removeLargeIntegers` first. */
-  widen(column: number): void {
-    this.#widened.add(column);
   }
 
   /** Removes the points for which a scan of `columns` has found a value. Returns their number. */
@@ -113,11 +105,11 @@ export class BlockSieve {
   finish(): Uint8Array {
     const view = this.#view;
     const isComplete = this.#counts.every((count, column) => count > 0 && count === view.count(column));
-    if (isComplete && this.#widened.size === 0) return this.#block;
+    if (isComplete && this.#converted.size === 0) return this.#block;
     const { rows, times, columns: all } = blockBatch(this.#block);
     const columns = this.columns.map((column) => {
-      const values = withoutValues(all[column] as Column, rows, gapsOf(this.#remaining.get(column)));
-      return this.#widened.has(column) ? columnAs(values, DataType.DOUBLE) : values;
+      const values = this.#converted.get(column) ?? (all[column] as Column);
+      return withoutValues(values, rows, gapsOf(this.#remaining.get(column)));
     });
     return encodeBlock(withoutEmptyRows({ rows, times, columns }), knownEncoderVersion(view.encoderVersion));
   }

@@ -44,7 +44,12 @@ export async function* readTrash(read: TrashRead): AsyncGenerator<DeletedPart> {
           return { number, index, position, device: device.path, isAligned: device.isAligned, series, block };
         };
         if (dropsSeries) yield partOf(deletion.seriesIds, undefined);
-        const input = { ...removedBy(ranges, sources, deletions), blockRows: DEFAULT_BLOCK_ROWS, encoderVersion };
+        const input = {
+          ...removedBy(ranges, sources, deletions),
+          blockRows: DEFAULT_BLOCK_ROWS,
+          encoderVersion,
+          keepsIntegers: true,
+        };
         for await (const made of mergedBlocks(input, pacer))
           for (const block of made) yield partOf(block.seriesIds, await block.read());
         if (pacer.isDue) await pacer.pace();

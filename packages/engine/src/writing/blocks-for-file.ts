@@ -1,6 +1,7 @@
 import type { Pacer } from "@ringtide/common";
 import {
   type ColumnBatch,
+  commonType,
   compactedBlock,
   concatBatches,
   DataType,
@@ -97,8 +98,13 @@ export interface FileInput {
    * compresses texts, and encodes a bulky block once more instead of copying it.
    */
   readonly isThorough?: boolean;
-  /** The ids of series that become DOUBLE even if all their blocks have integers. */
-  readonly widened?: ReadonlySet<number>;
+  /** The types that widened series get even if all their blocks are narrower, by series id. */
+  readonly widened?: ReadonlyMap<number, DataType>;
+  /**
+   * Merges INT32 and INT64 blocks of a series to INT64. Otherwise they become DOUBLE, which the logs of earlier releases
+   * must still produce. A flush or compaction sets it if a series is a widened INT64 when its entry is applied.
+   */
+  readonly keepsIntegers?: boolean | undefined;
 }
 
 /**
@@ -145,7 +151,7 @@ export async function* entriesOf(blocks: AsyncIterable<readonly MadeBlock[]>, pa
  */
 export async function* mergedBlocks(input: FileInput, pacer: Pacer): AsyncGenerator<readonly MadeBlock[]> {
   for (const blocks of componentsOf(withoutDeletedColumns(input))) {
-    const wanted = seriesOf(blocks, input.widened);
+    const wanted = seriesOf(blocks, input);
     const width = wanted.length <= MAX_BLOCK_COLUMNS ? wanted.length : SPLIT_COLUMNS;
     for (let at = 0; at < wanted.length; at += width)
       yield* blocksOfComponent(blocks, wanted.slice(at, at + width), input, pacer);
@@ -198,16 +204,17 @@ function componentsOf(blocks: readonly StoredBlock[]): Iterable<StoredBlock[]> {
  * Returns the series of all blocks, in order of first appearance. Usually all blocks have the same series. A series with
  * several types was widened, so the blocks alone decide its type, whatever the schema is by now.
  */
-function seriesOf(blocks: readonly StoredBlock[], widened: FileInput["widened"]): Wanted[] {
+function seriesOf(blocks: readonly StoredBlock[], { widened, keepsIntegers }: FileInput): Wanted[] {
   const types = new Map<number, Wanted>();
   let before: StoredBlock | undefined;
   for (const block of blocks) {
     const { seriesIds } = block;
     if (before !== undefined && areSameSeries(seriesIds, before.seriesIds) && haveSameTypes(block, before)) continue;
     seriesIds.forEach((id, column) => {
-      const type = widened?.has(id) ? DataType.DOUBLE : block.type(column);
-      const known = types.get(id);
-      if (known?.type !== type) types.set(id, { id, type: known === undefined ? type : DataType.DOUBLE });
+      const own = block.type(column);
+      const known = types.get(id)?.type ?? widened?.get(id) ?? own;
+      const type = known === own || keepsIntegers ? commonType(known, own) : undefined;
+      types.set(id, { id, type: type ?? DataType.DOUBLE });
     });
     before = block;
   }

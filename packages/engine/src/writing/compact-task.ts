@@ -31,6 +31,7 @@ export interface CompactionInput {
   readonly deletions: Uint8Array;
   readonly blockRows: number;
   readonly encoderVersion: EncoderVersion;
+  readonly keepsIntegers?: boolean | undefined;
   readonly bytesPerSecond: number;
   /** A flag shared with the caller. Setting it to 1 aborts the work with SHUTTING_DOWN. */
   readonly stop: Int32Array<SharedArrayBuffer>;

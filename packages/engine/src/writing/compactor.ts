@@ -261,7 +261,7 @@ export class Compactor {
   }
 
   async #compact(
-    { index, encoderVersion }: Compaction,
+    { index, encoderVersion, keepsIntegers }: Compaction,
     inputs: readonly DataFile[],
     signal: AbortSignal,
   ): Promise<FinishedFile | undefined> {
@@ -282,6 +282,7 @@ export class Compactor {
       deletions: await packDeletions(relevant, index, pacer),
       blockRows,
       encoderVersion,
+      keepsIntegers,
       bytesPerSecond,
       stop: this.#stopFlag,
     };

@@ -22,7 +22,7 @@ export interface FileDevice extends Pick<FileInput, "blocks" | "deletions"> {
 }
 
 /** The settings that decide the bytes of a file. */
-export interface FileEncoding {
+export interface FileEncoding extends Pick<FileInput, "keepsIntegers"> {
   readonly blockRows: number;
   readonly encoderVersion: EncoderVersion;
   readonly isCompaction?: boolean;
@@ -90,8 +90,8 @@ class PartEncoder {
 
   async #addMerged(device: FileDevice): Promise<void> {
     const { id, slot, blocks, deletions } = device;
-    const { blockRows, encoderVersion } = this.#file;
-    const input = { blocks, deletions, blockRows, encoderVersion, isThorough: this.#isThorough };
+    const { blockRows, encoderVersion, keepsIntegers } = this.#file;
+    const input = { blocks, deletions, blockRows, encoderVersion, keepsIntegers, isThorough: this.#isThorough };
     const { only, all } = await lookAhead(mergedBlocks(input, this.#pacer));
     const member = this.#hasPacks && only !== undefined ? await memberOfBlock(only, blockRows) : undefined;
     if (member !== undefined) return this.#addMember(device, member);

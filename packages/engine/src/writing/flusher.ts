@@ -256,9 +256,9 @@ export class Flusher {
   }
 
   /** Rewrites the file if it is damaged when first opened, since the memtable still has all the data. */
-  async #makeFile(index: number, { memtable, encoderVersion }: Captured, signal: AbortSignal) {
+  async #makeFile(index: number, { memtable, encoderVersion, keepsIntegers }: Captured, signal: AbortSignal) {
     const { logger, files, blockRows, deletions } = this.#options;
-    const input = { memtable, deletions, index, blockRows, encoderVersion };
+    const input = { memtable, deletions, index, blockRows, encoderVersion, keepsIntegers };
     for (let attempt = 1; ; attempt++) {
       // Created before the encoding, so that it notices the rows that arrive meanwhile.
       const pace = this.#pace(signal);

@@ -1,5 +1,5 @@
 import { createDisk, systemClock } from "@ringtide/common/node";
-import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
+import { NEWEST_ENCODER_VERSION, openBlock, typeChangeFor } from "@ringtide/tsfile";
 import type { Border, ImportItem, RangePlace } from "../../src/api.ts";
 import { encodeCommand } from "../../src/commands/commands.ts";
 import { isSameBorder } from "../../src/feeds/feed.ts";
@@ -60,12 +60,15 @@ export class Copy {
 
   #import(border: Border, cut: number, items: readonly ImportItem[]): void {
     const { schema, appliedIndex: examinedIndex } = this.host.engine;
-    const series = items.flatMap((item) =>
-      item.kind === "series" && item.widenedFrom !== undefined
-        ? (schema.find(item.device, item.measurements[0] ?? "") ?? [])
-        : [],
-    );
-    if (series.length > 0) this.host.append(encodeCommand(undefined, { kind: "widenSeries", series, examinedIndex }));
+    for (const item of items) {
+      if (item.kind !== "series" && item.kind !== "rows") continue;
+      for (const [i, measurement] of item.measurements.entries()) {
+        const own = schema.find(item.device, measurement);
+        const change = own && typeChangeFor(own.type, item.kind === "rows" ? openBlock(item.block).type(i) : item.type);
+        if (own !== undefined && change !== undefined)
+          this.host.append(encodeCommand(undefined, { kind: "widenSeries", change, series: [own], examinedIndex }));
+      }
+    }
     const origin = { feed: this.#feed, group: GROUP };
     const outcome = this.host.append(
       encodeCommand(undefined, { kind: "import", origin, border, cut, splits: [], items }),

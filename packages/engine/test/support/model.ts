@@ -29,11 +29,11 @@ export class Model {
     return this.#devices.get(device)?.get(measurement)?.isWidened === true;
   }
 
-  widen(device: string, measurement: string): void {
+  widen(device: string, measurement: string, type: DataType): void {
     const series = this.#series(device, measurement, DataType.DOUBLE);
-    series.type = DataType.DOUBLE;
+    series.type = type;
     series.isWidened = true;
-    for (const [time, value] of series.points) series.points.set(time, Number(value));
+    for (const [time, value] of series.points) series.points.set(time, widened(value, type));
   }
 
   apply(command: Command): void {
@@ -50,7 +50,7 @@ export class Model {
             for (let row = 0; row < batch.rows; row++) {
               const value = valueAt(column, row);
               if (value !== null && batch.times !== undefined)
-                series.points.set(timeAt(batch.times, row), series.isWidened ? Number(value) : value);
+                series.points.set(timeAt(batch.times, row), series.isWidened ? widened(value, series.type) : value);
             }
           });
         }
@@ -152,4 +152,8 @@ function inferred(value: LooseValue): DataType {
 function cast(value: Exclude<LooseValue, { kind: "null" }>, type: DataType): Value {
   if (value.kind !== "integer") return type === DataType.FLOAT ? Math.fround(Number(value.value)) : value.value;
   return type === DataType.INT64 ? value.value : Number(value.value);
+}
+
+function widened(value: Value, type: DataType): Value {
+  return type === DataType.INT64 ? BigInt(value) : Number(value);
 }

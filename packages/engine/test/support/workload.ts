@@ -1,4 +1,4 @@
-import { DataType, isIntegerType, isLargeInteger, MAX_TIME, MIN_TIME, type Value } from "@ringtide/tsfile";
+import { DataType, isLargeInteger, MAX_TIME, MIN_TIME, typeAfter, typeChangeFor, type Value } from "@ringtide/tsfile";
 import { expect } from "vitest";
 import type { Command, DeviceBlock, LooseValue, TimeRange } from "../../src/api.ts";
 import { encodeCommand } from "../../src/index.ts";
@@ -34,18 +34,19 @@ export function randomCommand(random: SeededRandom, model: Model): Command {
   return { kind: "createSeries", series: [{ path, type: random.pick(TYPES), encoding: "", compression: "" }] };
 }
 
-/** Sometimes widens the integer series of a device that a leader would accept, in the model and on the hosts. */
+/** Sometimes widens the series of a device that a leader would accept, in the model and on the hosts. */
 export function widenSometimes(random: SeededRandom, model: Model, hosts: readonly Host[]): void {
-  if (!random.chance(15)) return;
+  if (!random.chance(30)) return;
+  const change = random.pick(["integerToDouble", "int32ToInt64", "floatToDouble"] as const);
   const { engine } = hosts[0] as Host;
   const device = random.pick(DEVICES);
   const series = engine.schema.ofDevice(device).filter(({ type, measurement }) => {
     const points = model.points(device, measurement, { from: MIN_TIME, to: MAX_TIME });
-    return isIntegerType(type) && !points.some(([, value]) => isLargeInteger(value));
+    return typeChangeFor(type, typeAfter(change)) === change && !points.some(([, value]) => isLargeInteger(value));
   });
-  const payload = encodeCommand(undefined, { kind: "widenSeries", series, examinedIndex: engine.appliedIndex });
+  const payload = encodeCommand(undefined, { kind: "widenSeries", change, series, examinedIndex: engine.appliedIndex });
   for (const host of hosts) expect(host.append(payload)).toEqual({ ok: true, affected: series.length });
-  for (const { measurement } of series) model.widen(device, measurement);
+  for (const { measurement } of series) model.widen(device, measurement, typeAfter(change));
 }
 
 function randomPattern(random: SeededRandom): string {
@@ -66,8 +67,10 @@ function randomBlocks(random: SeededRandom, model: Model): DeviceBlock[] {
     if (measurements.length === 0) measurements.push("s1");
     const columns = measurements.map((measurement): TestColumn => {
       const known = random.chance(97) ? model.type(device, measurement) : undefined;
-      const sendsIntegers = model.isWidened(device, measurement) && random.chance(40);
-      const type = sendsIntegers ? random.pick([DataType.INT32, DataType.INT64]) : (known ?? random.pick(TYPES));
+      const sendsNarrower = model.isWidened(device, measurement) && random.chance(40);
+      const type = sendsNarrower
+        ? random.pick([DataType.INT32, DataType.INT64, DataType.FLOAT])
+        : (known ?? random.pick(TYPES));
       const gaps = random.chance(50) ? 0 : random.below(100);
       return [measurement, type, times.map(() => (random.chance(gaps) ? undefined : randomValue(random, type)))];
     });

@@ -2,12 +2,12 @@ import { nameOfNode, type Precision, RingtideError } from "@ringtide/common";
 import type { MetaData } from "@ringtide/delta";
 import { type ParquetColumn, timeColumn, type Values, valueColumn } from "@ringtide/parquet";
 import {
+  alwaysFits,
   type Column,
-  canWiden,
   DataType,
   daysOf,
-  isMeaning,
   type Meaning,
+  SeriesType,
   type SeriesTypeName,
   typeName,
   valuesIn,
@@ -119,7 +119,9 @@ export class TableColumns {
     const key = `${type} ${measurement}`;
     const known =
       this.#places.get(key) ??
-      this.#columns.findIndex((one) => one.measurement === measurement && fits(type, one.type));
+      this.#columns.findIndex(
+        (one) => one.measurement === measurement && alwaysFits(SeriesType[type], SeriesType[one.type]),
+      );
     const place = known >= 0 ? known : this.#add({ name: this.#nameFor(measurement, type), measurement, type });
     this.#places.set(key, place);
     return place;
@@ -197,9 +199,4 @@ export class TableColumns {
     const base = hasColumn ? `${plain}_${type.toLowerCase()}` : plain;
     for (let i = 1, name = base; ; name = `${base}_${++i}`) if (!isTaken(name)) return name;
   }
-}
-
-function fits(type: ColumnType, column: ColumnType): boolean {
-  if (type === column) return true;
-  return !isMeaning(type) && !isMeaning(column) && canWiden(type, column);
 }

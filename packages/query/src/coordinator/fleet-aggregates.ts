@@ -148,7 +148,7 @@ async function readLevels(
   const { source } = plan;
   const devices = await runPlan({
     ...plan,
-    source: { ...source, byDevice: true, answers: { ...source.answers, mixesTypes: true } },
+    source: { ...source, byDevice: true, answers: { ...source.answers, mixedNumbers: "rounded" } },
     merge: { by: "device", alwaysStreams: true },
     steps: [{ kind: "measurements", items: [], listsSeries: true, ordersByFrom: false }, compute],
   });

@@ -4,8 +4,10 @@ import {
   type Column,
   type ColumnBatch,
   castColumn,
+  columnAt,
   DataType,
   emptyColumn,
+  mayBeRounded,
   SeriesType,
   storedType,
   typeName,
@@ -23,6 +25,7 @@ import type {
   SetsOperation,
 } from "../model.ts";
 import { checkAlias, typeOfMissing } from "../operators/columns.ts";
+import { reportRounding } from "../operators/common-type.ts";
 import { joinRuns, rowsPerBatch } from "../operators/merge.ts";
 import { SetLayout, type SetMeasurement } from "../operators/set-layout.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
@@ -69,8 +72,22 @@ export function readSets(
   });
   const hasPartials = items[0]?.name !== undefined;
   const plan = { descending, reversesSets, mostRows, hasPartials, types: typesOf(layout) };
-  const batches = mergeSets(run, groups, plan, (merged) => resultBatch(merged, layout, outputs));
+  const integers = new Set(named.flatMap(({ type, measurement }) => (type === DataType.INT64 ? measurement : [])));
+  const widened = [...outputs.entries()].filter(([, { column }]) => integers.has(column.key) && widensInt64(column));
+  const batches = mergeSets(run, groups, plan, (merged) => {
+    const batch = resultBatch(merged, layout, outputs);
+    // Replicas have converted the integers already, so only their magnitude is left to examine.
+    for (const [at, { column }] of widened)
+      if ((columnAt(batch, at).values as Float64Array).some(mayBeRounded))
+        reportRounding(column.key, source.answers, run.findings);
+    return batch;
+  });
   return { columns: outputs.map(({ column }) => column), batches };
+}
+
+/** True for a DOUBLE column that would be INT64 if all its series were. */
+function widensInt64({ type, aggregate }: RowColumn): boolean {
+  return type === DataType.DOUBLE && (aggregate === undefined || aggregateResultType(aggregate, "INT64") === "INT64");
 }
 
 /** A statement that was translated for integers would cut off the fractions. */

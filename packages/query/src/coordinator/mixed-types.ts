@@ -1,4 +1,4 @@
-import { hasCode, knows } from "@ringtide/common";
+import { hasCode, knows, OTHER_TYPE_REASON } from "@ringtide/common";
 import { callsIn, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type SeriesType, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
@@ -43,7 +43,6 @@ interface Skip {
 
 const MAX_EXAMPLES = 3;
 const UNSUITABLE = "the statement needs another type";
-const OUTNUMBERED = "other devices have this measurement with another type. Query them separately";
 
 /** Runs a SELECT, if necessary without the series whose types would make it fail for all others. */
 export async function withMixedTypes(
@@ -244,7 +243,7 @@ function skipsOf(select: SelectStatement, paths: readonly CountedPath[], rule: T
     return [...unsuitable, ...outnumbered].map((series) => ({
       series,
       keys: keys.get(series) ?? [],
-      reason: unsuitable.has(series) ? UNSUITABLE : OUTNUMBERED,
+      reason: unsuitable.has(series) ? UNSUITABLE : OTHER_TYPE_REASON,
     }));
   });
 }

@@ -2,11 +2,10 @@
 
 import { RingtideError, splitSeries } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
-import { columnAt, concatBatches, DataType, MAX_TIME, type SeriesType, timeAt } from "@ringtide/tsfile";
+import { columnAt, commonType, concatBatches, DataType, MAX_TIME, type SeriesType, timeAt } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import { isMeter } from "../held-model.ts";
 import type { HoldStep, RowColumn, Rows, RowsPlan } from "../model.ts";
-import { commonType } from "../operators/common-type.ts";
 import { joinReference, type ReferencePoints } from "../operators/held/reference-join.ts";
 import type { ReadLaterPoints } from "../operators/meters/meter-columns.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";

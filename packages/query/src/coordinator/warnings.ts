@@ -5,6 +5,7 @@
 
 import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
+import { noteOnRounding, ROUNDED_INTEGERS } from "../operators/common-type.ts";
 import { DOUBTFUL_RESET, DOUBTFUL_STEP, METER_DEFECT, OLDEST_READING } from "../operators/meters/reports.ts";
 import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
 import { hintOnEndedHistory, hintOnLocfOfRows, hintOnSubqueryColumns } from "./held-hints.ts";
@@ -45,6 +46,7 @@ export async function checkStatement(checked: CheckedSelect): Promise<readonly s
 
 /** The note for each kind of finding. One that starts with "hint: " goes only to callers that accept hints. */
 const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string | undefined>> = {
+  [ROUNDED_INTEGERS]: ({ findings }) => noteOnRounding(findings.map(({ measurement }) => measurement).sort()),
   [DOUBTFUL_STEP]: warningOnSteps,
   [OLDEST_READING]: noteOnOldestReadings,
   [METER_DEFECT]: noteOnDefects,

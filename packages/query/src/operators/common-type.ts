@@ -1,19 +1,21 @@
+import { OTHER_TYPE_REASON, RingtideError } from "@ringtide/common";
 import type { FunctionName } from "@ringtide/sql";
-import { DataType, type SeriesType, type Value } from "@ringtide/tsfile";
+import type { AnswerStyle } from "../api.ts";
+import type { Findings } from "../findings.ts";
 
-const INTEGERS: readonly SeriesType[] = [DataType.INT32, DataType.INT64];
-const NUMBERS: readonly SeriesType[] = [...INTEGERS, DataType.FLOAT, DataType.DOUBLE];
+/** The kind of finding for a measurement whose large integers share a DOUBLE column. */
+export const ROUNDED_INTEGERS = "roundedIntegers";
 
-/** Returns the type of a column that holds values of both types, or undefined if they cannot share one. */
-export function commonType(a: SeriesType, b: SeriesType): SeriesType | undefined {
-  if (a === b) return a;
-  if (INTEGERS.includes(a) && INTEGERS.includes(b)) return DataType.INT64;
-  return NUMBERS.includes(a) && NUMBERS.includes(b) ? DataType.DOUBLE : undefined;
+export function noteOnRounding(measurements: readonly string[]): string {
+  return `rounded integers beyond ±2^53 in ${measurements.join(", ")}: ${OTHER_TYPE_REASON}`;
 }
 
-/** Converts a value for a column of the common type. */
-export function widened(value: Value | null | undefined, type: SeriesType): Value | null | undefined {
-  return typeof value === "bigint" && type === DataType.DOUBLE ? Number(value) : value;
+/** Reports that a shared column rounds integers of a measurement, with a note or an error. */
+export function reportRounding(measurement: string, { mixedNumbers }: AnswerStyle, findings: Findings): void {
+  // TYPE_MISMATCH would make the query run again without some series.
+  if (mixedNumbers === "exact")
+    throw new RingtideError("VALUE_OUT_OF_RANGE", `the result would have ${noteOnRounding([measurement])}`);
+  if (mixedNumbers === "noted") findings.add({ kind: ROUNDED_INTEGERS, device: "", measurement, time: 0n, values: [] });
 }
 
 /** True for the aggregates that use only the timestamps of points, and can therefore combine series of any types. */

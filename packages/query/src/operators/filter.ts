@@ -4,6 +4,7 @@ import {
   type Column,
   type ColumnBatch,
   columnAt,
+  commonType,
   DataType,
   type SeriesType,
   type TimeVector,
@@ -19,7 +20,6 @@ import { amongNumbers, type ListTest, listTest } from "../functions/membership.t
 import type { ExpressionLeaf, Predicate, RowColumn, Rows } from "../model.ts";
 import { isSelected } from "../series.ts";
 import { atOnce, type Work } from "../work.ts";
-import { commonType } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 import { Parts } from "./parts.ts";
 

@@ -1,12 +1,11 @@
 import { assert, RingtideError } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
-import { type Column, type ColumnBatch, columnAt, DataType, SeriesType, typeName } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, columnAt, commonType, DataType, SeriesType, typeName } from "@ringtide/tsfile";
 import type { AnswerStyle } from "../api.ts";
 import { finishPartials, mergePartials, partsOf, usedPartsOf } from "../functions/aggregates.ts";
 import type { KeyedColumn, PlannedItem, RowColumn, Rows, Source } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { columnKey } from "./aggregate-columns.ts";
-import { commonType } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 
 /** A column that is merged from partial results of several series, or of several groups. */

@@ -1,12 +1,16 @@
 import { nameOfNode, RingtideError } from "@ringtide/common";
 import { aggregateResultType } from "@ringtide/sql";
 import {
+  alwaysFits,
   type Column,
   type ColumnBatch,
   castColumn,
   columnAt,
+  commonType,
+  computeStatistics,
   DataType,
   emptyColumn,
+  largeIntegerOf,
   SeriesType,
   typeName,
 } from "@ringtide/tsfile";
@@ -27,7 +31,7 @@ import { type PartitionedBatch, PartitionList } from "../partitions.ts";
 import { isExact } from "../series.ts";
 import { aggregateColumns, ownerOf, SentColumns } from "./aggregate-columns.ts";
 import { checkAlias, noRows, typeOfMissing } from "./columns.ts";
-import { commonType } from "./common-type.ts";
+import { reportRounding } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 import { joinRuns, MAX_ROWS } from "./merge.ts";
 
@@ -51,7 +55,7 @@ export async function alignMeasurements(
   if (devices.length === 0 && !run.source.answers.keepsColumns) return noRows();
   const columns = await (run.source.pathTags?.rowMarker === undefined ? columnsOf : columnsByType)(run, devices);
   const runs = rows.runs ?? listedRuns(run, devices);
-  const project = (one: MergedRun, slice: ColumnBatch) => projectPart(run.source.items, one, slice, columns, step);
+  const project = (one: MergedRun, slice: ColumnBatch) => projectPart(run, one, slice, columns, step);
   // Joining a device that lacks nearly all columns copies its nulls. That is wasted if the result separates the devices.
   const staysApart = ({ part }: MergedRun) =>
     !mixesDevices && (part.columns ?? part.series).length * SPARSE_RATIO < columns.length;
@@ -81,7 +85,7 @@ async function columnsOf(
   devices: readonly DeviceRows[],
 ): Promise<readonly MeasurementColumn[]> {
   const columns: MeasurementColumn[] = [];
-  const widens = source.answers.mixesTypes || source.keepsMissing === true;
+  const widens = source.answers.mixedNumbers !== "refused";
   for (const [at, item] of source.items.entries()) {
     const seen = new Map<string, { type: SeriesType; path: string }>();
     for (const pattern of item.patterns) {
@@ -177,7 +181,7 @@ async function* listedRuns(
 
 /** Returns a slice of a run's part with the columns of the result. A column that the part lacks is null. */
 function projectPart(
-  items: readonly PlannedItem[],
+  { source: { items, answers }, findings }: StepContext,
   { group, part }: MergedRun,
   batch: ColumnBatch,
   columns: readonly MeasurementColumn[],
@@ -212,6 +216,8 @@ function projectPart(
         ? at
         : sent.placeOf({ ...column, type, item: ownerOf(column.item, column.aggregate) }, likely);
     const own = columnAt(batch, place);
+    if (!alwaysFits(type, column.type) && largeIntegerOf(computeStatistics(own, undefined)) !== undefined)
+      reportRounding(column.key, answers, findings);
     return castColumn(own, typeName(column.type)) ?? own;
   });
   return { rows: batch.rows, times: batch.times, columns: values };

@@ -1,11 +1,11 @@
 import { RingtideError } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
-import { DataType, SeriesType, typeName } from "@ringtide/tsfile";
+import { commonType, DataType, SeriesType, typeName } from "@ringtide/tsfile";
 import { partsOf, usedPartsOf } from "../functions/aggregates.ts";
 import type { ResolvedSeries, SetItem } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { aggregateColumns, columnKey } from "./aggregate-columns.ts";
-import { commonType, ignoresValues } from "./common-type.ts";
+import { ignoresValues } from "./common-type.ts";
 
 /** A measurement that an item matches, with the type that holds its values in all devices. */
 export interface SetMeasurement {

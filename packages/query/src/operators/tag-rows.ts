@@ -1,5 +1,15 @@
 import { RingtideError } from "@ringtide/common";
-import { type ColumnBatch, columnAt, columnFromValues, DataType, takeRows, typeName, valueAt } from "@ringtide/tsfile";
+import {
+  type ColumnBatch,
+  columnAt,
+  columnFromValues,
+  commonType,
+  DataType,
+  takeRows,
+  typeName,
+  valueAs,
+  valueAt,
+} from "@ringtide/tsfile";
 import type { AnswerStyle, TagValues } from "../api.ts";
 import { textColumn } from "../columns.ts";
 import { nameOfItem } from "../expressions/name.ts";
@@ -7,7 +17,6 @@ import { type PlannedItem, type RowColumn, type Rows, type Step, WHOLE } from ".
 import { comparePaths } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
 import { checkAlias } from "./columns.ts";
-import { commonType, widened } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
 
@@ -133,7 +142,8 @@ function partOf(batch: ColumnBatch, { keys, groups, results }: Shape, from: numb
   const aggregates = results.map(({ type }, at) => {
     const values = ofRows.map(({ places }, row) => {
       const place = places[at];
-      return place === undefined ? null : widened(valueAt(columnAt(batch, place), windows[row] as number), type);
+      const value = place === undefined ? null : valueAt(columnAt(batch, place), windows[row] as number);
+      return value === null ? null : valueAs(value, type);
     });
     return columnFromValues(type, values);
   });

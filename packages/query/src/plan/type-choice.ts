@@ -10,9 +10,9 @@ import {
   type TypedInput,
   type TypeName,
 } from "@ringtide/sql";
-import { DataType, SeriesType, typeName } from "@ringtide/tsfile";
+import { commonType, DataType, SeriesType, typeName } from "@ringtide/tsfile";
 import type { ResolvedSeries } from "../model.ts";
-import { commonType, ignoresValues } from "../operators/common-type.ts";
+import { ignoresValues } from "../operators/common-type.ts";
 
 /** A path as the statement writes it, and the expressions that contain it. */
 export interface PathUse {

@@ -7,9 +7,8 @@ import {
   bytesAt,
   type Column,
   type ColumnBatch,
-  canWiden,
-  castColumn,
   columnAt,
+  convertExactly,
   countBits,
   decodedBytesOf,
   type EncoderVersion,
@@ -33,7 +32,6 @@ import {
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
-import { exactNumbers } from "./exact-numbers.ts";
 import { type Partition, rowsOfPartition } from "./partitions.ts";
 import type { SkippedTargets } from "./skipped-targets.ts";
 import { CHECKED_TARGETS } from "./target-checks.ts";
@@ -90,7 +88,7 @@ export type Piece = readonly [partition: Partition, targets: readonly Target[]];
 export interface Routing {
   /** Returns groups of targets that can share a block. */
   readonly targetsOf: (partition: Partition) => readonly (readonly Target[])[];
-  /** Set if the targets were not checked in advance. It is called before the pieces are converted. */
+  /** Checks new targets, or widens targets. It is called before the pieces are converted. */
   readonly check?: (pieces: readonly Piece[]) => Promise<void>;
 }
 
@@ -236,10 +234,10 @@ function withTargetTypes(batch: ColumnBatch, targets: readonly Target[], skipped
   const columns = targets.map((target, at) => {
     const { path, type } = target;
     const own = columnAt(batch, at);
-    const [have, want] = [typeName(own.type), typeName(type)];
-    if (have === want || canWiden(have, want)) return castColumn(own, want) ?? own;
-    const { column, unfit } = exactNumbers(own, type);
+    const { column, unfit } = convertExactly(own, type);
     if (unfit === undefined) return column;
+    const have = typeName(own.type);
+    const want = typeName(type);
     const message = `INTO: ${path} is ${want}, but its column ${target.column.name} has the value ${unfit}: use CAST, or another target`;
     const details = { path, have, want, column: target.column.name };
     skipped.addValues(target, new RingtideError("TYPE_MISMATCH", message, { details }));

@@ -115,7 +115,10 @@ export async function openByDevice(
   if (!keepsTypes || select.items.every(({ expression }) => hasFixedType(expression)))
     return await query.open(byDevice, partitionOptions(byDevice));
   try {
-    return await query.open(byDevice, { ...partitionOptions(byDevice), answers: { ...answers, mixesTypes: false } });
+    return await query.open(byDevice, {
+      ...partitionOptions(byDevice),
+      answers: { ...answers, mixesTypes: false, mixedNumbers: "refused" },
+    });
   } catch (error) {
     if (!hasCode(error, "SQL_SEMANTIC")) throw error;
     throw new RingtideError(

@@ -9,10 +9,11 @@ import {
   policyOfPath,
   RingtideError,
   randomId,
+  requireExactCopy,
   splitPath,
   splitSeries,
 } from "@ringtide/common";
-import { findMeasurements, type QueryResult, type ResultSources, readPaths } from "@ringtide/query";
+import { type AnswerStyle, findMeasurements, type QueryResult, type ResultSources, readPaths } from "@ringtide/query";
 import {
   formatTimestamp,
   hasKeyedTargets,
@@ -24,7 +25,6 @@ import {
   seriesIn,
   setIntoOf,
 } from "@ringtide/sql";
-import { columnAt, DataType } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import { expiredNote } from "../expired-rows.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -33,11 +33,10 @@ import type { StatementRequest, StatementResult } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { isHint } from "../stored-hints.ts";
 import { blocksOf, contentOf, inBlockGroups, type Piece, type Routing, type TargetBlock } from "./blocks.ts";
-import { exactNumbers } from "./exact-numbers.ts";
 import { deviceListQuery, fleetItemOf, isFleet, openByDevice } from "./fleet-query.ts";
 import { FleetTargets } from "./fleet-targets.ts";
 import { LineRows } from "./line-rows.ts";
-import { type Partition, partitionOptions, partitionsOf, rowsOfPartition } from "./partitions.ts";
+import { type Partition, partitionOptions, partitionsOf } from "./partitions.ts";
 import { pathsOf } from "./paths.ts";
 import { PatternIndex } from "./pattern-index.ts";
 import { openForListedTargets } from "./quoted-sources.ts";
@@ -206,14 +205,16 @@ export class SelectInto {
     requireWritable(cluster.metaState);
     const { statement, notes } = skippingOtherTypes(written, session.dialect.answers, cluster.metaState);
     const { select } = statement;
-    const { answers } = session.dialect;
+    // A continuous query and InfluxQL report what they skip or round, and write the rest.
+    const isExact = !how.isContinuous && statement.asLines === undefined;
+    const answers: AnswerStyle = { ...session.dialect.answers, mixedNumbers: isExact ? "exact" : "noted" };
     let writer: TargetWriter | undefined;
     const runOf = (query: WorkingQuery, rows: QueryResult): Run => {
       const sources = rows.sources?.();
       assert(sources !== undefined, "a SELECT knows its sources");
       // Keyed targets have no check before the first write, so the others are completed before an error is reported.
       const skipped = new SkippedTargets(how.isContinuous || hasKeyedTargets(select));
-      writer = this.#writerFor(session, statement, request, how.numbers, skipped);
+      writer = this.#writerFor(session, statement, request, how, skipped);
       return {
         ...how,
         session,
@@ -230,7 +231,8 @@ export class SelectInto {
     };
     const execute = async (query: WorkingQuery): Promise<IntoOutcome> => {
       const hints = { sql: request.takesHints === true ? request.sql : undefined, isStored: how.isContinuous };
-      const open: WorkingQuery["open"] = (read, forms, within) => query.open(read, { ...forms, ...hints }, within);
+      const open: WorkingQuery["open"] = (read, forms, within) =>
+        query.open(read, { answers, ...forms, ...hints }, within);
       const item = knows(cluster.metaState, "streamedDevices") ? fleetItemOf(statement, answers) : undefined;
       const writeList = async (): Promise<IntoOutcome> => {
         const read = (within?: readonly string[]) => open(select, listOptionsOf(statement), within);
@@ -264,15 +266,15 @@ export class SelectInto {
     { principal }: Session,
     { asLines }: SelectIntoStatement,
     { sql }: StatementRequest,
-    numbers: WriteNumbers,
+    { numbers, isContinuous }: RunOptions,
     skipped: SkippedTargets,
   ): TargetWriter {
     const { rights } = this.#guard;
     return new TargetWriter(async (blocks, isAligned) => {
       const names = blocks.flatMap(({ targets }) => namesOf(targets));
       await rights.require(principal, () => rights.missingForSeries(principal.name, names), sql);
-      const isInferred = asLines !== undefined;
-      if (isInferred) await this.#requireStorageGroup(names[0]?.device as string);
+      const isInferred = asLines !== undefined || isContinuous;
+      if (asLines !== undefined) await this.#requireStorageGroup(names[0]?.device as string);
       return numbers.write((id) =>
         this.#options.cluster.data.write({ ...contentOf(blocks), isAligned, isInferred }, id),
       );
@@ -301,6 +303,7 @@ export class SelectInto {
   async #write(run: Run, output: Output): Promise<IntoOutcome> {
     const { targets, summary, isRead, lines } = output;
     const { statement, request, writer, query, rows, sources, skipped, pacer, isContinuous } = run;
+    if (!isContinuous && statement.asLines === undefined) requireExactCopy(rows.skipNotes ?? []);
     const droppedByChecks = skipped.droppedCount;
     if (isRead) requireFirstAttempt(request);
     const blocks = this.#blocksOf(run, output);
@@ -349,7 +352,14 @@ export class SelectInto {
     const bySource = Map.groupBy(targets, ({ sourceDevice }) => sourceDevice);
     const groups = new Map(Array.from(bySource, ([source, some]) => [source, inBlockGroups(some)]));
     const partitions = partitionsOf(rows, statement.select);
-    return { targets, summary, isRead, partitions, targetsOf: ({ key }) => groups.get(key) ?? [] };
+    return {
+      targets,
+      summary,
+      isRead,
+      partitions,
+      targetsOf: ({ key }) => groups.get(key) ?? [],
+      ...widening(run, checks),
+    };
   }
 
   /** The devices are listed after the query has started, so the list has all that existed at its start. */
@@ -383,7 +393,14 @@ export class SelectInto {
     const rangeOf = announce(run, summary, targets.sourceCount);
     if (rangeOf !== undefined) await targets.limit(rangeOf);
     const partitions = partitionsOf(rows, { ...select, alignByDevice: true });
-    return { targets, summary, isRead, partitions, targetsOf: ({ key = "" }) => targets.of(key) };
+    return {
+      targets,
+      summary,
+      isRead,
+      partitions,
+      targetsOf: ({ key = "" }) => targets.of(key),
+      ...widening(run, checks),
+    };
   }
 
   #outputOfSets(run: Run): Output {
@@ -407,8 +424,7 @@ export class SelectInto {
       const added = targets.unchecked.splice(0);
       if (needsPrivileges) await checks.checkPrivileges(added);
       if (added.length > 0) await checks.fit(added);
-      if (lines !== undefined)
-        await checks.widen([...new Set(pieces.flatMap(targetsToWiden))].filter((target) => !skipped.has(target)));
+      if (lines !== undefined || run.isContinuous) await checks.widen(pieces);
     };
     const rangeOf = announce(run, summary, 0);
     const partitions = partitionsOf(rows, select);
@@ -436,13 +452,9 @@ export class SelectInto {
   }
 }
 
-/** Returns the INT64 targets that are about to get a fraction. */
-function targetsToWiden([partition, targets]: Piece): readonly Target[] {
-  return targets.filter(({ type, column, place }) => {
-    const isFloat = column.type === DataType.DOUBLE || column.type === DataType.FLOAT;
-    if (type !== DataType.INT64 || !isFloat) return false;
-    return exactNumbers(columnAt(rowsOfPartition(partition), place), type).unfit !== undefined;
-  });
+/** A continuous query runs unattended, so its targets follow sources that become wider. */
+function widening({ isContinuous }: Run, checks: TargetChecks): Pick<Routing, "check"> {
+  return isContinuous ? { check: (pieces) => checks.widen(pieces) } : {};
 }
 
 function listOptionsOf({ select, asLines }: SelectIntoStatement): Parameters<WorkingQuery["open"]>[1] {

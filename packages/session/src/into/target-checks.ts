@@ -1,13 +1,27 @@
-import type { ClusterFront } from "@ringtide/cluster";
+import { type ClusterFront, widenTargets } from "@ringtide/cluster";
 import { type BrokenRule, hasCode, knows, maxPathLengthOf, pathTooLongError, RingtideError } from "@ringtide/common";
 import { findMeasurements, findNamedSeries, type NamedSeries } from "@ringtide/query";
 import type { SelectIntoStatement } from "@ringtide/sql";
-import { canWiden, DataType, isIntegerType, seriesTypeOf, type Typed, typedAs, typeName } from "@ringtide/tsfile";
+import {
+  columnAt,
+  convertExactly,
+  DataType,
+  isNumericType,
+  mayBeRounded,
+  seriesTypeOf,
+  type TypeChange,
+  type Typed,
+  typeAfter,
+  typeChangeFor,
+  typedAs,
+  typeName,
+  widensTo,
+} from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import type { WorkingQuery } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { isNumeric } from "./exact-numbers.ts";
+import { type Partition, rowsOfPartition } from "./partitions.ts";
 import { pathsOf } from "./paths.ts";
 import type { SkippedTargets } from "./skipped-targets.ts";
 import type { Target } from "./targets.ts";
@@ -92,29 +106,47 @@ export class TargetChecks {
     });
   }
 
-  /** Changes INT64 series to DOUBLE if their type was inferred. The others keep their type, and refuse fractions. */
-  async widen(targets: readonly Target[]): Promise<void> {
-    if (targets.length === 0 || !knows(this.#cluster.metaState, "widening")) return;
-    const byPath = Map.groupBy(targets, ({ device, measurement }) => `${device}.${measurement}`);
-    const { refusals } = await this.#cluster.data.widen({ paths: Array.from(byPath.keys()), onlyInferred: true });
-    for (const { path } of refusals) byPath.delete(path);
-    for (const target of Array.from(byPath.values()).flat()) target.type = DataType.DOUBLE;
+  /** Widens the targets that cannot hold a value of the pieces. Those that keep their type reject such values later. */
+  async widen(pieces: readonly (readonly [Partition, readonly Target[]])[]): Promise<void> {
+    const { session, statement } = this.#run;
+    const targets = new Set(pieces.flatMap(([rows, all]) => all.filter((target) => this.#isTooNarrow(target, rows))));
+    const pathOf = ({ device, measurement }: Target): string => `${device}.${measurement}`;
+    const changeOf = ({ type, column }: Target) => typeChangeFor(type, column.type) as TypeChange;
+    // InfluxQL's INTO writes as line protocol does, which never changes a declared type.
+    const keepsDeclared = (target: Target): boolean =>
+      statement.asLines !== undefined ||
+      this.#guard.rights.missing(session.principal.name, [{ privilege: "ALTER_TIMESERIES", path: pathOf(target) }]) !==
+        undefined;
+    for (const [onlyInferred, some] of Map.groupBy(targets, keepsDeclared)) {
+      const changes = new Map(some.map((target) => [pathOf(target), changeOf(target)]));
+      const refused = await widenTargets(this.#cluster, changes, { onlyInferred });
+      for (const target of some) if (!refused.has(pathOf(target))) target.type = typeAfter(changeOf(target));
+    }
+  }
+
+  #isTooNarrow(target: Target, partition: Partition): boolean {
+    const { statement, skipped } = this.#run;
+    const { type, column, place, sourceDevice } = target;
+    if (typeChangeFor(type, column.type) === undefined || skipped.has(target)) return false;
+    const { unfit } = convertExactly(columnAt(rowsOfPartition(partition), place), type);
+    // In a column that devices share, such a value may come from a source that is still INT64.
+    if (mayBeRounded(unfit) && type === DataType.INT64 && sourceDevice !== undefined)
+      return statement.asLines !== undefined;
+    return unfit !== undefined;
   }
 
   #fitType(target: Target, series: Typed): void {
     const { session, statement, skipped, isContinuous } = this.#run;
     const { path, column } = target;
     target.type = series.type;
-    if (takes(series, column, session.dialect.writes.castsNumbers)) return;
+    if (takes(series, column)) return;
     // The type of a column that devices share depends on which of them exist, so it may change between two runs.
     const isShared = target.sourceDevice !== undefined || statement.select.groupByLevels !== undefined;
-    const convertsNumbers = target.total !== undefined || (isContinuous && isShared);
-    if (convertsNumbers && isNumeric(series) && isNumeric(column)) return;
-    if (series.type === DataType.DOUBLE && isIntegerType(seriesTypeOf(column)) && this.#mayBeWidened(target)) {
-      // The leader accepts the integers only if the series was widened.
-      target.type = column.type;
-      return;
-    }
+    const convertsNumbers = target.total !== undefined || isContinuous || isShared;
+    if (convertsNumbers && isNumericType(seriesTypeOf(series)) && isNumericType(seriesTypeOf(column))) return;
+    // IoTDB 0.13 rejects a wider target, but widening a series must not break the statements that write to it.
+    const takesWider = !session.dialect.writes.separatesQueries || this.#mayBeWidened(target, series);
+    if (takesWider && widensTo(seriesTypeOf(column), seriesTypeOf(series))) return;
     const have = typeName(seriesTypeOf(column));
     const want = typeName(seriesTypeOf(series));
     const message = `INTO: ${path} is ${want}, but its column ${column.name} is ${have}: use CAST, or another target`;
@@ -123,10 +155,10 @@ export class TargetChecks {
   }
 
   /** This node may have no replica of the series, or one that lags. */
-  #mayBeWidened({ device, measurement }: Target): boolean {
+  #mayBeWidened({ device, measurement }: Target, { type }: Typed): boolean {
     const { metaState, data } = this.#cluster;
     const local = data.localSchemaOf(device)?.find(device, measurement);
-    return local?.type === DataType.DOUBLE ? local.widenedFrom !== undefined : metaState.widenings > 0;
+    return local?.type === type ? local.widenedFrom !== undefined : metaState.widenings > 0;
   }
 
   /** Returns the type that each target gets if it is missing: from a template, or else from its column. */
@@ -199,8 +231,6 @@ function namedByAlias(path: string): RingtideError {
 }
 
 /** Types with the same storage type accept each other's values, except that not every number is a valid DATE. */
-function takes(series: Typed, column: Typed, castsNumbers: boolean): boolean {
-  if (series.type === column.type) return series.meaning !== "DATE" || column.meaning === "DATE";
-  const areNumbers = series.meaning === undefined && column.meaning === undefined;
-  return castsNumbers && areNumbers && canWiden(typeName(column.type), typeName(series.type));
+function takes(series: Typed, column: Typed): boolean {
+  return series.type === column.type && (series.meaning !== "DATE" || column.meaning === "DATE");
 }

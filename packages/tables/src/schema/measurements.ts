@@ -1,6 +1,7 @@
 /* Reads the result of SHOW MEASUREMENT COLUMNS, and describes each measurement as a table. */
 
 import type { Result } from "@ringtide/client";
+import { commonType, SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import { distinctNames, MAX_COLUMNS } from "../base/names.ts";
 import type { SeriesTable } from "../base/series-table.ts";
 import type { ColumnType, TableColumn, TableName } from "../base/tables.ts";
@@ -60,13 +61,13 @@ export function seriesTable(name: TableName, rows: Measurement, hasNanoseconds: 
   const names = distinctNames([...tagNames, ...fieldNames], RESERVED);
   for (const { column: key } of tags) columns.push({ name: names.shift() as string, type: "text", role: "tag", key });
   for (const { node: key, dataType } of fields)
-    columns.push({ name: names.shift() as string, type: commonType(dataType.split(",")), role: "field", key });
+    columns.push({ name: names.shift() as string, type: columnTypeFor(dataType.split(",")), role: "field", key });
   const storedTags = new Set(stored.map(({ column }) => column));
   return { table: { ...name, kind: "series", columns }, devices: devicesOf(rows), storedTags };
 }
 
-function commonType(types: readonly string[]): ColumnType {
+function columnTypeFor(types: readonly string[]): ColumnType {
   if (types.length === 1) return columnTypeOf(types[0]);
-  if (types.every((type) => type === "INT32" || type === "INT64")) return "int8";
-  return types.every((type) => ["INT32", "INT64", "FLOAT", "DOUBLE"].includes(type)) ? "float8" : "text";
+  const common = types.map(seriesTypeNamed).reduce((a, b) => commonType(a, b) ?? SeriesType.TEXT);
+  return columnTypeOf(typeName(common));
 }

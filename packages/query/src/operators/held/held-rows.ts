@@ -6,6 +6,7 @@ import type { Holding } from "@ringtide/sql";
 import {
   type Column,
   type ColumnBatch,
+  commonType,
   concatColumns,
   DataType,
   emptyColumn,
@@ -20,7 +21,6 @@ import {
 import { rowsToRepeat } from "../../columns.ts";
 import type { Hold } from "../../functions/accumulator.ts";
 import type { TimelineSpec } from "../../held-model.ts";
-import { commonType } from "../common-type.ts";
 import { rowsPerBatch } from "../merge.ts";
 import type { ReportedSeries } from "../meters/reports.ts";
 import { HeldSeries } from "./held-series.ts";

@@ -2,13 +2,12 @@
 
 import { RingtideError } from "@ringtide/common";
 import { type Expression, entryOf, type Holding, resultTypeOf, seriesIn } from "@ringtide/sql";
-import { DataType, type SeriesType, typeName } from "@ringtide/tsfile";
+import { commonType, DataType, type SeriesType, typeName } from "@ringtide/tsfile";
 import { conditionFor, programFor } from "../../expressions/bind.ts";
 import type { Program } from "../../expressions/bound.ts";
 import type { AggregateCall } from "../../functions/accumulators.ts";
 import { type HeldAggregation, OWN_SERIES } from "../../held-model.ts";
 import type { AggregateColumn, Fragment, ResolvedSeries } from "../../model.ts";
-import { commonType } from "../../operators/common-type.ts";
 import { type HeldColumn, heldType } from "../../operators/held/held-rows.ts";
 import { isSkipped } from "../../series.ts";
 

@@ -1,9 +1,8 @@
 /* Reads the readings of meters on both sides of a time range. */
 
 import type { ScanBatch, ScanRequest } from "@ringtide/engine";
-import { DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { commonType, DataType, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { RawMeters } from "../../held-model.ts";
-import { commonType } from "../../operators/common-type.ts";
 import { meterBase, type PackedLevels } from "../../operators/meters/levels.ts";
 import { Margin } from "../../operators/meters/margin.ts";
 import { intersectRanges } from "../../ranges.ts";

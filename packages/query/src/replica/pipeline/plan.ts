@@ -1,11 +1,10 @@
 /* Translates the released `raw`, `aggregate` and `sets` fragments into the one plan that replicas run. */
 
 import { RingtideError } from "@ringtide/common";
-import { DataType, rowNumbers } from "@ringtide/tsfile";
+import { commonType, DataType, rowNumbers } from "@ringtide/tsfile";
 import { needsAllPoints } from "../../functions/aggregates.ts";
 import type { AggregateColumn, AggregateItem, Fragment, ResolvedSeries, SetsOperation } from "../../model.ts";
 import { aggregateColumns, columnKey, keyedColumns, levelOfDevice } from "../../operators/aggregate-columns.ts";
-import { commonType } from "../../operators/common-type.ts";
 import { levelColumns } from "../../operators/level.ts";
 import { SetLayout } from "../../operators/set-layout.ts";
 import { measurementKey } from "../../resumed.ts";

@@ -1,0 +1,153 @@
+import { EPOCH_MS } from "@ringtide/testkit";
+import { beforeAll, describe, expect, it } from "vitest";
+import { backingUp, refusal } from "../../../test/support/backing-up.ts";
+
+const LARGE = 2n ** 53n + 1n;
+
+async function running(nodes: number) {
+  const at = await backingUp({ nodes });
+  await at.cluster.run(2000);
+  const { session } = await at.during(at.cluster.connect({ zone: "UTC" }));
+  const answer = async (sql: string) => {
+    const result = await at.during(session.execute(sql));
+    const values = (await at.during(result.toArray())).flatMap((row) => row.values);
+    return { values, types: result.columns.map(({ type }) => type), notes: result.notes };
+  };
+  /** Creates the series `v` of a device, with points from the time `from` on. */
+  const create = async (device: string, type: string, values: readonly unknown[], from = 1) => {
+    await at.sql(`CREATE TIMESERIES ${device}.v ${type}`);
+    for (const [i, value] of values.entries())
+      await at.sql(`INSERT INTO ${device}(time, v) VALUES (${from + i}, ${value})`);
+  };
+  return {
+    ...at,
+    answer,
+    create,
+    valuesOf: async (device: string) => (await answer(`SELECT v FROM ${device}`)).values,
+  };
+}
+
+let at: Awaited<ReturnType<typeof running>>;
+beforeAll(async () => {
+  at = await running(3);
+});
+
+describe("ALTER TIMESERIES", () => {
+  it.each([
+    ["INT32", "INT64", [-7], [3_000_000_000n, LARGE], [-7n, 3_000_000_000n, LARGE]],
+    ["FLOAT", "DOUBLE", [0.1], [0.1, 1e300], [Math.fround(0.1), 0.1, 1e300]],
+  ])("widens %s to %s, through a compaction and an undo", async (from, to, before, after, expected) => {
+    const device = `root.altered.from_${from}`;
+    await at.create(device, from, before);
+    await at.sql("FLUSH", `ALTER TIMESERIES ${device}.v SET DATA TYPE ${to}`);
+    await at.sql(`INSERT INTO ${device}(time, v) VALUES (2, ${after[0]}), (3, ${after[1]})`);
+    expect(await at.valuesOf(device)).toEqual(expected);
+    await at.sql(`DELETE TIMESERIES ${device}.v`);
+    await undoLast();
+    await at.sql("FLUSH", "FULL MERGE");
+    expect(await at.answer(`SELECT v FROM ${device}`)).toEqual({ values: expected, types: [to], notes: [] });
+  });
+
+  it("leaves a FLOAT among integers until FROM FLOAT names it, and narrows nothing", async () => {
+    for (const [i, type] of ["INT32", "FLOAT", "DATE"].entries()) await at.create(`root.some.d${i}`, type, []);
+    const alter = (type: string) => at.answer(`ALTER TIMESERIES root.some.** SET DATA TYPE ${type}`);
+    const types = async () => (await at.answer("SELECT v FROM root.some.*")).types;
+    await alter("INT64");
+    expect(await types()).toEqual(["INT64", "FLOAT", "DATE"]);
+    expect((await alter("DOUBLE")).notes.join()).toContain("add FROM FLOAT");
+    expect(await types()).toEqual(["DOUBLE", "FLOAT", "DATE"]);
+    await alter("DOUBLE FROM FLOAT");
+    expect(await types()).toEqual(["DOUBLE", "DOUBLE", "DATE"]);
+    expect(await refusal(alter("INT64"))).toMatch(/^UNSUPPORTED/);
+  });
+});
+
+async function undoLast(): Promise<readonly string[]> {
+  const { values, types } = await at.answer("SHOW DELETIONS");
+  const numbers = values.filter((_, i) => i % types.length === 0).map(Number);
+  return (await at.answer(`UNDO DELETION ${Math.max(...numbers)}`)).notes;
+}
+
+describe("UNDO after a series was created again", () => {
+  it.each([
+    ["FLOAT", "DOUBLE", [0.1], [Math.fround(0.1), 9]],
+    ["INT32", "INT64", [-5], [-5n, 9n]],
+    ["INT32", "DOUBLE", [-5], [-5, 9]],
+    ["INT64", "DOUBLE", [5, LARGE], [5, 9]],
+    ["INT32", "FLOAT", [5, 2 ** 24 + 1], [5, 9]],
+    ["DOUBLE", "FLOAT", [0.5, 0.1], [0.5, 9]],
+  ])("restores the %s values that %s holds exactly", async (from, to, before, expected) => {
+    const device = `root.undone.${from}_${to}`;
+    await at.create(device, from, before);
+    await at.sql(`DELETE TIMESERIES ${device}.v`);
+    await at.create(device, to, [9], 100);
+    const notes = await undoLast();
+    expect(await at.valuesOf(device)).toEqual(expected);
+    expect(notes.join().includes(`is now ${to}`)).toBe(expected.length <= before.length);
+  });
+
+  it("restores the rest after the statement that it advises", async () => {
+    await at.create("root.undone.rest", "INT64", [5, LARGE]);
+    await at.sql("DELETE TIMESERIES root.undone.rest.v");
+    await at.create("root.undone.rest", "INT32", []);
+    await at.sql(/ALTER .* INT64/.exec((await undoLast()).join("\n"))?.[0] ?? "no advice");
+    await undoLast();
+    expect(await at.valuesOf("root.undone.rest")).toEqual([5n, LARGE]);
+  });
+});
+
+describe.each([
+  ["ALIGN BY DEVICE", "::(::)", "devices"],
+  ["ALIGN BY TAGS(host)", "m(v)", "sets"],
+])("INTO with %s over unlike devices", (align, target, name) => {
+  it.each([
+    ["TEXT", "'n/a'", "skipped 1 TEXT series"],
+    ["INT64", LARGE, "rounded integers beyond ±2^53 in v"],
+  ])("fails instead of losing a value of %s, for which SELECT has a note", async (type, value, note) => {
+    const top = `root.${name}_${type}`;
+    await at.create(`${top}.m.host:a`, type, [value]);
+    for (const host of ["b", "c"]) await at.create(`${top}.m.host:${host}`, "DOUBLE", [1.5]);
+    const copy = at.answer(`SELECT v INTO ${top}_copy.${target} FROM ${top}.m.* ${align}`);
+    await expect(copy).rejects.toThrow(note);
+    expect(await at.valuesOf(`${top}_copy.m.*`)).toEqual([]);
+    expect((await at.answer(`SELECT v FROM ${top}.m.* ${align}`)).notes.join()).toContain(note);
+  });
+
+  it("keeps the types of existing targets", async () => {
+    await at.create(`root.${name}.m.host:a`, "INT64", [4]);
+    await at.create(`root.${name}.m.host:b`, "DOUBLE", [1.5]);
+    await at.create(`root.${name}_copy.m.host:a`, "INT64", []);
+    await at.sql(`SELECT v INTO root.${name}_copy.${target} FROM root.${name}.m.* ${align}`);
+    expect(await at.valuesOf(`root.${name}_copy.m.*`)).toEqual([4n, 1.5]);
+  });
+});
+
+describe.each([
+  ["::(::)", ""],
+  ["::(::)", "ALIGN BY DEVICE"],
+  ["m(v)", "ALIGN BY TAGS(host)"],
+])("a continuous query into %s %s", (target, align) => {
+  it.each([
+    ["INT64", "DOUBLE", 2.5],
+    ["INT32", "INT64", LARGE],
+    ["FLOAT", "DOUBLE", 0.1],
+  ])("follows the one source that widens from %s to %s", async (from, to, value) => {
+    const one = await running(1);
+    const send = async (...values: readonly unknown[]) => {
+      const time = Math.floor(EPOCH_MS + one.cluster.world.nowMs) + 1000;
+      for (const [host, v] of values.entries())
+        await one.sql(`INSERT INTO root.raw.m.host:h${host}(time, v) VALUES (${time}, ${v})`);
+      await one.cluster.run(3500);
+    };
+    for (const host of [0, 1]) await one.create(`root.raw.m.host:h${host}`, from, []);
+    await one.sql(
+      `CREATE CQ q BEGIN SELECT max_value(v) INTO root.results.${target} FROM root.raw.m.* GROUP BY time(1s) ${align} END`,
+    );
+    await send(1, 2);
+    await one.sql(`ALTER TIMESERIES root.raw.m.host:h0.v SET DATA TYPE ${to}`);
+    await send(value, 3);
+    const { values, types } = await one.answer("SELECT v FROM root.results.m.*");
+    expect(values.map(String)).toEqual(["1", "2", String(value), "3"]);
+    expect(types).toEqual([to, from]);
+  });
+});
