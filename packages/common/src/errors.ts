@@ -181,7 +181,7 @@ export const ERRORS = {
     "UNDO DELETION restored only part of the points. If nodes were unavailable, run it again when they are back.",
   ),
   PURGE_INCOMPLETE: spec(2065, 700, "PURGE DELETIONS emptied the list, but deleted points may remain on disk."),
-  TYPE_CHANGED: spec(2069, 700, "An integer series was widened to DOUBLE while the query was running. Run it again."),
+  TYPE_CHANGED: spec(2069, 700, "A series was widened while the query was running. Run it again."),
   DASHBOARD_INVALID: wrongData(2090, 700, "The JSON is not a valid dashboard."),
   DASHBOARD_NOT_FOUND: wrongData(2091, 700, "The dashboard does not exist, or the user may not run any of its panels."),
   DASHBOARD_EXISTS: wrongData(2092, 700, "The owner already has a dashboard of this name."),
