@@ -18,6 +18,7 @@ export * from "./names.ts";
 export * from "./null-logger.ts";
 export { batchesByPath, pathWeight, requireShortPath } from "./path-sizes.ts";
 export { listedName, nameOfPlainNode, plainNode, tagNode, tagOfNode } from "./path-tags.ts";
+export * from "./policy-coverage.ts";
 export * from "./ports/index.ts";
 export { printable, printableLines, printableMessage } from "./printable.ts";
 export * from "./privileges.ts";

@@ -32,6 +32,8 @@ export interface PolicyChange {
   readonly shardDurationMs?: number | undefined;
   readonly replication?: number | undefined;
   readonly isDefault: boolean;
+  /** Makes the path of a new database an alias of this policy, in SQL and in grants. Requires `policyDefaults`. */
+  readonly isAliased?: true;
   /** The change has no effect unless the `scope` is still in the `expected` state, on which it was decided. */
   readonly scope: "database" | "policy";
   readonly expected: PolicyState;

@@ -42,9 +42,15 @@ export interface DatabaseTarget {
 export interface DatabaseRecord {
   readonly name: string;
   readonly defaultPolicy: string;
+  /** The latest earlier defaults. This field, `defaultSource` and `isAliased` require the feature `policyDefaults`. */
+  readonly formerDefaults?: readonly string[];
+  /** Set if the default was copied: identifies the source, which may change it again. */
+  readonly defaultSource?: string;
   readonly policies: readonly {
     readonly name: string;
     readonly number: number;
+    /** See `PolicyChange`. */
+    readonly isAliased?: true;
     readonly declared?: { readonly shardDurationMs: number; readonly replication: number };
   }[];
 }

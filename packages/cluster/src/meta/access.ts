@@ -69,9 +69,14 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
   #changes = 0;
 
   readonly #policyPaths: (database: string) => readonly string[];
+  readonly #aliasOf: (path: string) => string | undefined;
 
-  /** `policyPaths` returns the paths of the current retention policies of an InfluxDB database. */
-  constructor(policyPaths: (database: string) => readonly string[] = () => []) {
+  /** `policyPaths` returns the paths of an InfluxDB database's retention policies. For `aliasOf`, see `Policies`. */
+  constructor(
+    policyPaths: (database: string) => readonly string[] = () => [],
+    aliasOf: (path: string) => string | undefined = () => undefined,
+  ) {
+    this.#aliasOf = aliasOf;
     this.#policyPaths = policyPaths;
     this.restore({});
   }
@@ -135,12 +140,31 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
     if (user === ROOT_USER) return true;
     // Maintaining the cluster requires monitoring it.
     if (privilege === "MONITOR" && this.may(user, "MAINTAIN")) return true;
-    if (allows(known.grants, privilege, path)) return true;
-    for (const role of known.roles) {
-      const grants = this.#roles.get(role);
-      if (grants !== undefined && allows(grants, privilege, path)) return true;
-    }
+    if (this.#allows(known.grants, privilege, path)) return true;
+    for (const role of known.roles) if (this.roleMay(role, privilege, path)) return true;
     return false;
+  }
+
+  roleMay(role: string, privilege: Privilege, path: string): boolean {
+    const grants = this.#roles.get(role);
+    return grants !== undefined && this.#allows(grants, privilege, path);
+  }
+
+  #allows(grants: Grants, privilege: Privilege, path: string): boolean {
+    if (allows(grants, privilege, path)) return true;
+    const policy = grants.size > 0 ? policyAround(path) : undefined;
+    if (policy === undefined) return false;
+    const database = pathOfScope(policy.scope);
+    if (database === policy.path || this.#aliasOf(database) !== policy.path) return false;
+    return allows(grants, privilege, database + path.slice(policy.path.length));
+  }
+
+  /** Returns the other path that a grant covers, if the path of its database is an alias of a retention policy. */
+  aliasOfGrant(granted: string): string | undefined {
+    const database = policyAround(granted)?.path;
+    if (database === undefined) return undefined;
+    const policy = this.#aliasOf(database);
+    return policy && policy + granted.slice(database.length);
   }
 
   /**
@@ -156,7 +180,11 @@ export class Access implements MetaPart<AccessCommand, StoredAccess> {
       const above = grants && coveringPath(grants, privilege, path);
       if (above !== undefined) return [above];
       for (const [granted, privileges] of grants ?? []) {
-        if (!privileges.has(privilege) || !isPrefixPath(path, granted)) continue;
+        if (!privileges.has(privilege)) continue;
+        const aliased = this.aliasOfGrant(granted);
+        if (aliased !== undefined && isPrefixPath(aliased, path)) return [aliased];
+        if (aliased !== undefined && isPrefixPath(path, aliased)) below.add(aliased);
+        if (!isPrefixPath(path, granted)) continue;
         const top = pathOfScope(granted);
         below.add(top);
         if (top !== granted) for (const policy of this.#policyPaths(policyOfPath(top).database)) below.add(policy);

@@ -3,9 +3,14 @@ import {
   type DroppedOwner,
   databasePath,
   FOREVER_MS,
+  knows,
   type PolicyChange,
   type PolicyDatabase,
+  type PolicyMap,
+  type PolicyPaths,
   policyOfPath,
+  policyPathAmong,
+  policyPathsOf,
   policyState,
   splitBucket,
   splitPath,
@@ -17,6 +22,8 @@ import type { CommandFields } from "./part.ts";
 
 /** The shard duration of a new database in InfluxDB. */
 const DEFAULT_SHARD_DURATION_MS = 7 * 24 * 3_600_000;
+const MAX_FORMER_DEFAULTS = 16;
+const MAX_SOURCE_LENGTH = 4096;
 
 /** Requires the feature `retentionPolicies`. Its outcome is 1, or 0 if the state was not the expected one. */
 export interface PolicyCommand extends PolicyChange {
@@ -32,7 +39,33 @@ export function readPolicyCommand(fields: CommandFields): PolicyCommand | undefi
     return undefined;
   if (scope !== "database" && scope !== "policy") return undefined;
   if (expected !== "missing" && expected !== "implicit" && expected !== "declared") return undefined;
-  return { kind: "setPolicy", path, ttlMs, defaultTtlMs, shardDurationMs, replication, isDefault, scope, expected };
+  const alias = fields["isAliased"] === true && ({ isAliased: true } as const);
+  return {
+    kind: "setPolicy",
+    path,
+    ttlMs,
+    defaultTtlMs,
+    shardDurationMs,
+    replication,
+    isDefault,
+    scope,
+    expected,
+    ...alias,
+  };
+}
+
+/** Requires the feature `policyDefaults`. Its outcome is 1, or 0 unless `takesDefault` holds. */
+export interface CopyDefaultCommand {
+  readonly kind: "copyDefaultPolicy";
+  readonly path: string;
+  /** The UUID of the source cluster. A restore has none, so that an older backup cannot change the default back. */
+  readonly source: string | undefined;
+}
+
+export function readCopyDefaultCommand({ path, source }: CommandFields): CopyDefaultCommand | undefined {
+  if (typeof path !== "string" || splitPath(path).length !== 2) return undefined;
+  if (source !== undefined && (typeof source !== "string" || source.length > MAX_SOURCE_LENGTH)) return undefined;
+  return { kind: "copyDefaultPolicy", path, source };
 }
 
 function isAmount(value: unknown): value is number | undefined {
@@ -58,10 +91,45 @@ export class Policies {
   /** By database: its storage groups, each with the name of its policy. */
   readonly #groups = new Map<string, Map<string, string>>();
   readonly #ttls: () => readonly Ttl[];
+  readonly #clusterVersion: () => number;
   #changes = 0;
+  /** Cached, because statements and checks of privileges read it. */
+  #map: PolicyMap | undefined;
 
-  constructor(ttls: () => readonly Ttl[]) {
+  constructor(ttls: () => readonly Ttl[], clusterVersion: () => number) {
     this.#ttls = ttls;
+    this.#clusterVersion = clusterVersion;
+  }
+
+  get map(): PolicyMap {
+    this.#map ??= this.#buildMap();
+    return this.#map;
+  }
+
+  #buildMap(): PolicyMap {
+    const map = new Map<string, PolicyPaths>();
+    for (const [database, groups] of this.#groups) {
+      const { defaultPolicy = AUTOGEN, formerDefaults = [], policies = [] } = this.#records.get(database) ?? {};
+      if ([defaultPolicy, ...formerDefaults, ...groups.values()].every((name) => name === AUTOGEN)) continue;
+      const paths = policyPathsOf([...groups.keys()]);
+      const pathOf = (policy: string): string => policyPathAmong(paths, database, policy);
+      const aliased = policies.find(({ isAliased }) => isAliased);
+      map.set(database, {
+        paths,
+        defaultPath: pathOf(defaultPolicy),
+        formerDefaults: formerDefaults.map(pathOf),
+        aliased: aliased && pathOf(aliased.name),
+      });
+    }
+    return map;
+  }
+
+  /** Returns the path of the policy for which `path` is an alias, if it is one. */
+  aliasOf(path: string): string | undefined {
+    if (this.map.size === 0) return undefined;
+    const { database } = policyOfPath(path);
+    const aliased = this.map.get(database)?.aliased;
+    return aliased !== undefined && path === databasePath(database) ? aliased : undefined;
   }
 
   /** Increases whenever a record changes. New policies take their numbers from it. */
@@ -107,7 +175,7 @@ export class Policies {
       const longestMs = storageGroups.reduce((ms, path) => Math.max(ms, ttlMsOf(`${path}.*`) ?? FOREVER_MS), 0);
       return {
         name,
-        paths: Array.from(new Set(storageGroups.map((path) => `root.${splitPath(path)[1]}`))),
+        paths: policyPathsOf(storageGroups),
         storageGroups,
         ttlMs: longestMs === 0 || longestMs === FOREVER_MS ? undefined : longestMs,
         shardDurationMs: declared?.shardDurationMs ?? DEFAULT_SHARD_DURATION_MS,
@@ -136,6 +204,7 @@ export class Policies {
   #put(record: DatabaseRecord): void {
     this.#records.set(record.name, record);
     this.#changes++;
+    this.#map = undefined;
   }
 
   /** Records a change, and returns true, if the state is the expected one. The caller changes the storage groups. */
@@ -152,21 +221,51 @@ export class Policies {
       shardDurationMs: change.shardDurationMs ?? former?.declared?.shardDurationMs ?? DEFAULT_SHARD_DURATION_MS,
       replication: change.replication ?? former?.declared?.replication ?? 1,
     };
+    // An alias of an existing policy would extend grants to its points.
+    const alias = found === undefined && change.isAliased && { isAliased: change.isAliased };
     const policies =
       former === undefined
-        ? [...record.policies, { name: policy, number, declared }]
+        ? [...record.policies, { name: policy, number, declared, ...alias }]
         : record.policies.map((one) => (one === former ? { ...one, declared } : one));
-    this.#put({ ...record, defaultPolicy: change.isDefault ? policy : record.defaultPolicy, policies });
+    this.#put({ ...(change.isDefault ? this.#withDefault(record, policy) : record), policies });
+    return true;
+  }
+
+  #withDefault({ defaultSource: _, ...record }: DatabaseRecord, defaultPolicy: string): DatabaseRecord {
+    const former = [...(record.formerDefaults ?? []), record.defaultPolicy].filter((name) => name !== defaultPolicy);
+    const isRecorded = former.length > 0 && knows({ clusterVersion: this.#clusterVersion() }, "policyDefaults");
+    return { ...record, defaultPolicy, ...(isRecorded && { formerDefaults: former.slice(-MAX_FORMER_DEFAULTS) }) };
+  }
+
+  /** True if the policy at `path` exists, and nobody but `source` has chosen the default of its database. */
+  takesDefault(path: string, source: string | undefined): boolean {
+    const { database, policy } = policyOfPath(path);
+    if (policyState(this.find(database), policy) === "missing") return false;
+    const { defaultPolicy, formerDefaults, defaultSource } = this.#completeRecord(database);
+    if (defaultSource !== undefined) return defaultSource === source;
+    return defaultPolicy === AUTOGEN && formerDefaults === undefined;
+  }
+
+  /** The policy stays implicit, so that CREATE RETENTION POLICY can still give it a duration. */
+  copyDefault({ path, source }: CopyDefaultCommand): boolean {
+    if (!this.takesDefault(path, source)) return false;
+    const { database, policy } = policyOfPath(path);
+    this.#put({
+      ...this.#withDefault(this.#completeRecord(database), policy),
+      ...(source && { defaultSource: source }),
+    });
     return true;
   }
 
   groupCreated(path: string): void {
+    this.#map = undefined;
     const { database, policy } = policyOfPath(path);
     this.#groups.set(database, (this.#groups.get(database) ?? new Map<string, string>()).set(path, policy));
   }
 
   /** A policy ends with its last storage group. So does a database, unless only a policy of it is being dropped. */
   groupsDropped(paths: readonly string[], owner: DroppedOwner | undefined): void {
+    this.#map = undefined;
     const keepsDatabase = owner?.policy !== undefined;
     if (keepsDatabase && this.#exists(owner.database)) this.#put(this.#completeRecord(owner.database));
     const byDatabase = Map.groupBy(paths, (path) => policyOfPath(path).database);
@@ -205,6 +304,7 @@ export class Policies {
 
   restore({ retentionPolicies }: StoredPolicies, storageGroups: readonly string[]): void {
     this.#records.clear();
+    this.#map = undefined;
     this.#groups.clear();
     this.#changes = retentionPolicies?.changes ?? 0;
     for (const record of retentionPolicies?.databases ?? []) this.#records.set(record.name, record);

@@ -3,6 +3,7 @@ import {
   findPrefix,
   type GroupNumber,
   hexText,
+  type PolicyMap,
   RingtideError,
   type Ttl,
   utf8Bytes,
@@ -27,6 +28,7 @@ const ANY_CLUSTER: FormationRecord = {
  */
 export class RestoredMeta {
   readonly storageGroups: readonly string[];
+  readonly policies: PolicyMap;
   readonly ttls: readonly Ttl[];
   readonly alertReceivers: readonly string[];
   readonly encoderVersion: EncoderVersion;
@@ -48,6 +50,7 @@ export class RestoredMeta {
       };
       const state = new MetaState(ANY_CLUSTER, this.encode(new Uint8Array(0)));
       this.storageGroups = state.storageGroups;
+      this.policies = state.policies.map;
       this.ttls = state.ttls;
       this.alertReceivers = [...new Set(state.alertRules.map(({ alert }) => alert.receiver))];
       this.encoderVersion = state.encoderVersion;

@@ -53,6 +53,7 @@ function makeParts(formation: FormationRecord) {
   const feeds = new Feeds();
   const access = new Access(
     (database) => storageGroups.policies.find(database)?.policies.flatMap(({ paths }) => paths) ?? [],
+    (path) => storageGroups.policies.aliasOf(path),
   );
   const versions = new Versions();
   const storageGroups = new StorageGroups(() => versions.cluster);
@@ -277,7 +278,10 @@ export class MetaState {
     return this.#parts.storageGroups.ttls;
   }
 
-  get policies(): Pick<Policies, "changes" | "defaultOf" | "pathOf" | "find" | "list"> {
+  get policies(): Pick<
+    Policies,
+    "changes" | "defaultOf" | "pathOf" | "find" | "list" | "map" | "aliasOf" | "takesDefault"
+  > {
     return this.#parts.storageGroups.policies;
   }
 

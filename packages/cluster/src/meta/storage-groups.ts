@@ -12,7 +12,15 @@ import {
 } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { CommandFields, MetaPart } from "./part.ts";
-import { isDroppedOwner, Policies, type PolicyCommand, readPolicyCommand, type StoredPolicies } from "./policies.ts";
+import {
+  type CopyDefaultCommand,
+  isDroppedOwner,
+  Policies,
+  type PolicyCommand,
+  readCopyDefaultCommand,
+  readPolicyCommand,
+  type StoredPolicies,
+} from "./policies.ts";
 import { TTL_REACHES, type TtlReach, Ttls } from "./ttls.ts";
 
 /**
@@ -46,6 +54,7 @@ export type StorageGroupCommand =
       /** Requires the feature `retentionPolicies`. */
       readonly owner?: DroppedOwner;
     }
+  | CopyDefaultCommand
   | PolicyCommand
   | { readonly kind: "dropDone"; readonly path: string; readonly number: number };
 
@@ -88,6 +97,8 @@ export function readStorageGroupCommand(fields: CommandFields): StorageGroupComm
       return isDroppedOwner(owner) ? { kind, paths, owner } : undefined;
     case "setPolicy":
       return readPolicyCommand(fields);
+    case "copyDefaultPolicy":
+      return readCopyDefaultCommand(fields);
     default:
       return undefined;
   }
@@ -133,7 +144,10 @@ function noStorageGroup(path: string): ApplyOutcome {
 
 /** The storage groups, their TTLs, and the deletions in progress. */
 export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorageGroups> {
-  readonly policies: Policies = new Policies(() => this.ttls);
+  readonly policies: Policies = new Policies(
+    () => this.ttls,
+    () => this.#clusterVersion(),
+  );
   readonly #names = new Set<string>();
   readonly #ttls = new Ttls(this.#names);
   readonly #settings = new Map<string, StorageGroupSettings>();
@@ -217,6 +231,8 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
         return this.#delete(command.paths, command.owner);
       case "setPolicy":
         return this.#setPolicy(command);
+      case "copyDefaultPolicy":
+        return { ok: true, affected: this.policies.copyDefault(command) ? 1 : 0 };
       case "dropDone":
         return { ok: true, affected: this.#dropDone(command) };
     }
