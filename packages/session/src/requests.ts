@@ -45,6 +45,10 @@ export interface StatementRequest {
   readonly takesSets?: boolean;
   /** Hints are optional, because they may vary, and the client of 0.4.0 needs a repeated query to have the same notes. */
   readonly takesHints?: boolean;
+  /** Set by callers that have chosen the retention policies: paths follow no alias, and get no note on other policies. */
+  readonly hasChosenPolicies?: boolean;
+  /** Set by exports: a query names the retention policies that it omits, even if none is the default. */
+  readonly namesOmittedPolicies?: boolean;
   /** Set if the query is listed as part of this statement. */
   readonly partOf?: ListedStatement;
   /** For a query without a client: what the list of running queries shows instead of an address. */
@@ -81,3 +85,10 @@ export type StatementResult =
       /** Those of `notes` that say whether and how the statement can be undone. */
       readonly undoNotes?: readonly string[];
     };
+
+/** Appends notes to those of a result. */
+export function withNotes(result: StatementResult, notes: readonly string[]): StatementResult {
+  if (notes.length === 0) return result;
+  if (result.kind === "done") return { ...result, notes: [...(result.notes ?? []), ...notes] };
+  return { ...result, rows: { ...result.rows, notes: [...(result.rows.notes ?? []), ...notes] } };
+}

@@ -19,6 +19,8 @@ import { SelectInto } from "./into/select-into.ts";
 import { nameOrComment, runAmbiguous } from "./name-readings.ts";
 import { OpenSessions } from "./open-sessions.ts";
 import type { SessionServiceOptions } from "./options.ts";
+import { DefaultPolicies } from "./policies/defaults.ts";
+import { executeWithPolicies } from "./policies/statements.ts";
 import { Queries } from "./queries.ts";
 import { QueryGate } from "./query-gate.ts";
 import type { ListedStatement, Numbering, StatementRequest, StatementResult } from "./requests.ts";
@@ -51,6 +53,7 @@ export class SessionService {
   readonly shared: SharedSessions;
   /** Listeners pass every write through it, before they parse the rows. */
   readonly writeGate: WriteGate;
+  readonly defaultPolicies: DefaultPolicies;
   readonly #options: SessionServiceOptions;
   readonly #sessions: OpenSessions;
   readonly #executors: Executors;
@@ -114,6 +117,7 @@ export class SessionService {
       defaultConsistency: () => options.defaultConsistency,
       loadConfiguration: () => options.loadConfiguration(),
     };
+    this.defaultPolicies = new DefaultPolicies(this.#executors);
     this.#sweep = options.clock.setTimer(SWEEP_MS, () => this.#closeIdle());
   }
 
@@ -265,7 +269,17 @@ export class SessionService {
     if (permitted !== undefined) await permitted;
     // Yield if necessary: checking the many paths of a long statement takes time.
     if (pacer.isDue) await pacer.pace();
-    return execute(statement, { ...this.#executors, session, request, now });
+    const run = (one: Statement, how: StatementRequest) =>
+      execute(one, { ...this.#executors, session, request: how, now });
+    if (request.hasChosenPolicies === true || cluster.metaState.policies.map.size === 0) return run(statement, request);
+    return executeWithPolicies(statement, request, {
+      options: this.#options,
+      guard: this.#guard,
+      defaults: this.defaultPolicies,
+      user: session.principal.name,
+      parse: (sql) => this.parse(session, sql),
+      execute: run,
+    });
   }
 
   /** Lists a statement that runs as several queries in SHOW QUERIES. KILL QUERY aborts `abort`. */

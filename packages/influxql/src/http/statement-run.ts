@@ -98,6 +98,7 @@ export class StatementRun {
       timeoutMs: 0,
       consistency: undefined,
       takesSets: true,
+      hasChosenPolicies: true,
       partOf: this.#listed,
     });
   }

@@ -4,6 +4,7 @@ import {
   FOREVER_MS,
   type PolicyChange,
   type PolicyDatabase,
+  policyOfPath,
   type RetentionPolicy,
   RingtideError,
   TICKS_PER_MS,
@@ -35,8 +36,13 @@ export async function applyChange(
   isByWriter = false,
 ): Promise<boolean> {
   const kind = change.expected === "missing" ? "createPolicy" : "alterPolicy";
+  const { principal, node } = context.caller;
+  const formerPath = node.cluster.metaState.policies.pathOf(policyOfPath(change.path).database);
   const result = await context.perform({ kind, change, isByWriter });
-  return result.kind === "done" && result.affected > 0;
+  if (result.kind !== "done" || result.affected === 0) return false;
+  if (change.isDefault)
+    for (const note of node.sessions.defaultPolicies.notesOnChange(principal.name, formerPath)) context.warn(note);
+  return true;
 }
 
 /**

@@ -4,6 +4,7 @@ import {
   databasePath,
   FOREVER_MS,
   hasCode,
+  isPrefixPath,
   knows,
   type PolicyDatabase,
   policyState,
@@ -108,15 +109,35 @@ class DatabaseCreation {
     requireShardFits(values);
     if (existing !== undefined) await requireNoLoss(existing, values, CONFLICT, this.#context);
     const keptTtlMs = existing === undefined ? this.#context.caller.node.cluster.expiry.defaultTtlMs : existing.ttlMs;
+    // After the same statement, programs of release 0.4.0 expect their points at the path of the database.
+    const isAliased =
+      database === undefined &&
+      this.#isBasic &&
+      this.#policy !== AUTOGEN &&
+      knows(this.#context.caller.node.cluster.metaState, "policyDefaults");
     const change = {
       ...values,
       path: existing?.paths[0] ?? this.#path,
       shardDurationMs: shardDurationOf(values.shardDurationMs, values.ttlMs ?? keptTtlMs),
       isDefault: true,
+      ...(isAliased && { isAliased }),
       scope: "database",
       expected: policyState(database),
     } as const;
-    return applyChange(change, this.#context, isByWriter);
+    const isApplied = await applyChange(change, this.#context, isByWriter);
+    if (isApplied && isAliased) this.#warnOfGrants();
+    return isApplied;
+  }
+
+  #warnOfGrants(): void {
+    const { access } = this.#context.caller.node.cluster.metaState;
+    const path = databasePath(this.#name);
+    const grants = [
+      ...access.users.flatMap((user) => access.grantsTo("user", user)),
+      ...access.roles.flatMap((role) => access.grantsTo("role", role)),
+    ];
+    if (grants.some((grant) => isPrefixPath(path, grant.path)))
+      this.#context.warn(`the existing grants on ${path} also apply to the retention policy ${this.#policy}`);
   }
 
   #may(privilege: "SET_STORAGE_GROUP" | "INSERT_TIMESERIES"): boolean {

@@ -3,7 +3,9 @@ import { isPrefixPath, pathOfScope, policyAround } from "@ringtide/common";
 import { needsOf } from "./needs.ts";
 
 /** True if a grant covers all or part of a path. */
-export function overlaps(granted: string, path: string): boolean {
+export function overlaps(access: Access, granted: string, path: string): boolean {
+  const aliased = access.aliasOfGrant(granted);
+  if (aliased !== undefined && overlaps(access, aliased, path)) return true;
   return isPrefixPath(granted, path) || isPrefixPath(path, granted) || policyAround(path)?.scope === granted;
 }
 
@@ -39,7 +41,7 @@ export function leftAfterRevoke(
   for (const [kind, holder] of [[grantee, name] as const, ...roles])
     for (const grant of access.grantsTo(kind, holder)) {
       const privilege = grant.privileges.find((each) => privileges.includes(each));
-      const isAround = paths.some((path) => overlaps(grant.path, path));
+      const isAround = paths.some((path) => overlaps(access, grant.path, path));
       if (privilege !== undefined && isAround)
         return `${grantee} ${name} still has ${privilege}, because ${kind} ${holder} was granted it on ${grant.path}`;
     }

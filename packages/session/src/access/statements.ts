@@ -163,7 +163,7 @@ function grantsOf(
   return [
     ...access.grantsTo(grantee, name).map((grant) => ({ role: "", ...grant })),
     ...roles.flatMap((role) => access.grantsTo("role", role).map((grant) => ({ role, ...grant }))),
-  ].filter(({ path }) => paths.length === 0 || paths.some((each) => overlaps(path, each)));
+  ].filter(({ path }) => paths.length === 0 || paths.some((each) => overlaps(access, path, each)));
 }
 
 /** One row per path, as in `root.ln : READ_TIMESERIES INSERT_TIMESERIES`. For users, a column names the role. */

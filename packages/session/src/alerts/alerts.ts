@@ -6,7 +6,17 @@ import {
   requireFeature,
   type StoredRule,
 } from "@ringtide/cluster";
-import { asRingtideError, listed, msOfTicks, Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
+import {
+  asRingtideError,
+  listed,
+  msOfTicks,
+  omissionText,
+  omittedDefaults,
+  Pacer,
+  type RequestId,
+  RingtideError,
+  saltOf,
+} from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { formatTimestamp, needsQuotedNames, newerLocfAggregateOf, type ParsedStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
@@ -167,7 +177,11 @@ export class Alerts {
   async show(session: Session): Promise<ResultSet> {
     const { cluster, precision } = this.#options;
     const statuses = this.#visibleTo(session).length > 0 ? (await cluster.clusterStatus()).values() : [];
-    const states = this.#statesOf(this.#visibleTo(session), statuses);
+    const reads = new Map(this.paths().map((rule) => [rule.query.order.name, rule.reads]));
+    const states = this.#statesOf(this.#visibleTo(session), statuses).map((state) => {
+      const omissions = omittedDefaults(reads.get(state.name) ?? [], cluster.metaState.policies.map).map(omissionText);
+      return omissions.length === 0 ? state : { ...state, warning: omissions.concat(state.warning ?? []).join("; ") };
+    });
     return showAlerts(states, (ticks) => formatTimestamp(ticks, precision, session.zone));
   }
 
@@ -199,6 +213,16 @@ export class Alerts {
     const { rule } = this.#parts.rules.of(order);
     const paths = rule instanceof RingtideError ? ["root"] : rule.readPaths;
     return this.#parts.guard.rights.missing(principal.name, on("READ_TIMESERIES", paths)) === undefined;
+  }
+
+  /** Returns the patterns that each current rule reads. */
+  paths(): readonly { readonly query: StoredRule; readonly reads: readonly string[] }[] {
+    return this.#options.cluster.metaState.alertRules.flatMap((query) => {
+      const { rule } = this.#parts.rules.of(query.order);
+      return rule instanceof RingtideError || query.alert.droppedAt !== undefined
+        ? []
+        : { query, reads: rule.readPaths };
+    });
   }
 
   /** Sorted by name. */

@@ -11,6 +11,8 @@ import {
   hasCode,
   knows,
   listed,
+  omissionText,
+  omittedDefaults,
   Pacer,
   type RequestId,
   RingtideError,
@@ -101,7 +103,7 @@ export class ContinuousQueries {
       await requireFeature(cluster, "localTime", "continuous queries can use local time and INTERVAL");
     if (resolvesQuotedNames)
       await requireFeature(cluster, "quotedNames", "continuous queries can use quoted names in this way");
-    const paths = () => [...definition.reads, ...definition.writes].map((nodes) => nodes.join("."));
+    const paths = () => textsOf([...definition.reads, ...definition.writes]);
     requireKnownNames(cluster.metaState.clusterVersion, paths);
     const twice = fixedTargets(statement.body.into).find((path, at, all) => all.indexOf(path) < at);
     if (twice !== undefined) throw namedTwice(twice);
@@ -221,7 +223,26 @@ export class ContinuousQueries {
     const states = await this.states(asksNodes ? (await cluster.clusterStatus()).values() : []);
     const seen = new Set(this.visibleTo(session).map(({ name }) => name));
     const shown = states.filter(({ name }) => seen.has(name));
-    return showContinuous(shown, session, precision, (query) => this.#nameFor(session, query));
+    const notes = shown.flatMap(({ name, definition }) =>
+      omittedDefaults(textsOf(definition?.reads ?? []), metaState.policies.map).map(
+        (omission) => `continuous query ${name} misses new points: ${omissionText(omission)}`,
+      ),
+    );
+    const rows = showContinuous(shown, session, precision, (query) => this.#nameFor(session, query));
+    return notes.length === 0 ? rows : { ...rows, notes: [listed(notes, MAX_LISTED)] };
+  }
+
+  /** Returns the patterns that each query reads and writes. */
+  paths(): readonly {
+    readonly query: ContinuousQuery;
+    readonly reads: readonly string[];
+    readonly writes: readonly string[];
+  }[] {
+    return this.#options.cluster.metaState.continuousQueries.flatMap((query) => {
+      const definition = this.#parts.definitions.of(query.order);
+      if (definition instanceof RingtideError) return [];
+      return { query, reads: textsOf(definition.reads), writes: textsOf(definition.writes) };
+    });
   }
 
   /** Returns the queries that the user may see, in order of creation. */
@@ -238,6 +259,10 @@ export class ContinuousQueries {
   states(statuses: Iterable<NodeStatus | undefined>): Promise<readonly ContinuousState[]> {
     return statesOf(this.#options, this.#parts, statuses);
   }
+}
+
+function textsOf(patterns: Definition["reads"]): readonly string[] {
+  return patterns.map((nodes) => nodes.join("."));
 }
 
 export async function requireAgreedMs({ cluster }: SessionServiceOptions): Promise<number> {
