@@ -2,7 +2,7 @@ export { type BackupOptions, type BackupResult, makeBackup } from "./backup.ts";
 export { freeBytesAt } from "./fetching.ts";
 export { type Keep, parseKeep } from "./keep.ts";
 export { keyOf } from "./key.ts";
-export { type Backup, type Manifest, sizeOf } from "./manifest.ts";
+export { type Backup, type Manifest, metaOf, sizeOf } from "./manifest.ts";
 export { type PartOptions, type PartPiece, readPart } from "./part.ts";
 export type { Progress } from "./progress.ts";
 export { Repository, type RepositoryOptions } from "./repository.ts";

@@ -32,6 +32,8 @@ export interface ExecuteOptions {
   readonly signal?: AbortSignal;
   /** Consistency level of a read. Default: the node's `consistency_level`. */
   readonly consistency?: "strong" | "mid" | "weak";
+  /** Makes a query note the retention policies that it omits, even if none of them is the default. */
+  readonly namesOmittedPolicies?: boolean;
 }
 
 /** `timeoutMs` applies to each query. */
@@ -223,6 +225,7 @@ export class Session {
       knowsLaterTypes: true,
       takesDeviceRuns: true,
       takesHints: true,
+      namesOmittedPolicies: options.namesOmittedPolicies ?? false,
       ...last.request,
     });
     const late = new AbortController();

@@ -1,3 +1,5 @@
+import type { PolicyPaths } from "@ringtide/common";
+
 /**
  * The requests that a sync client or collector sends to its local node. Only the owner of the data directory may send
  * them. "Copy" in these names means a sync target or an export.
@@ -98,6 +100,8 @@ export interface CopySource {
   /** The encoder version for blocks that the program encodes itself. */
   readonly encoderVersion: number;
   readonly storageGroups: readonly string[];
+  /** The entries of the `PolicyMap`. Absent if the node runs release 0.5.0 or earlier. */
+  readonly policies?: readonly (readonly [database: string, paths: PolicyPaths])[];
   readonly feeds: readonly CopyFeed[];
   /** The data groups of which this node has a replica. */
   readonly groups: readonly { readonly group: number; readonly leads: boolean }[];

@@ -90,6 +90,8 @@ export interface CreatedExport {
   readonly archiveNote?: string;
   /** Set if a wildcard in the path misses quoted names. */
   readonly quotesNote?: string;
+  /** Names the retention policies that the path omits. */
+  readonly policyNote?: string;
 }
 
 export interface ExportHistory {

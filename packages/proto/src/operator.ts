@@ -41,6 +41,8 @@ export type OperatorCommand =
   | { readonly do: "leaderSites" }
   /** Names the sites whose nodes should lead; with none, all nodes may. Returns `LeaderSitesReport`. */
   | { readonly do: "setLeaderSites"; readonly sites: readonly string[] }
+  /** Makes a restored retention policy the default, unless the database has chosen one. Returns a list of notes. */
+  | { readonly do: "restoreDefaultPolicy"; readonly path: string }
   /** Lists the nodes that have the data of a path, or of a storage group. Returns `HoldersReport`. */
   | { readonly do: "holders"; readonly path: string }
   /**

@@ -77,6 +77,7 @@ async function greet({ cluster }: Serving): Promise<CopySource> {
   return {
     ...{ clusterUuid, clusterName, precision, slotStrategy, encoderVersion, storageGroups, feeds },
     isCurrent,
+    policies: [...metaState.policies.map],
     node: self,
     version: VERSION,
     groups: cluster

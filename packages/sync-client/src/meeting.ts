@@ -1,5 +1,13 @@
 import type { OwnNode } from "@ringtide/client/internal";
-import { isPrefixPath, RingtideError } from "@ringtide/common";
+import {
+  AUTOGEN,
+  isPrefixPath,
+  omissionText,
+  omittedPolicies,
+  policyOfPath,
+  RingtideError,
+  uncopiedDefaultText,
+} from "@ringtide/common";
 import {
   type CopyFeed,
   type CopySource,
@@ -11,7 +19,7 @@ import {
 } from "@ringtide/proto";
 import type { Connected } from "./delivery.ts";
 import { feedFor, restartFromScratch } from "./feed-choice.ts";
-import { pathHere, pathThere, storageGroupsThere } from "./paths.ts";
+import { defaultPoliciesThere, pathHere, pathThere, policiesOf, storageGroupsThere } from "./paths.ts";
 import type { SenderPorts } from "./ports.ts";
 import type { SenderSettings } from "./settings.ts";
 import { TargetCluster } from "./target-cluster.ts";
@@ -24,14 +32,20 @@ export class Meeting {
   readonly #settings: SenderSettings;
   readonly #node: OwnNode;
   readonly #centre: TargetCluster;
+  readonly #logger: SenderPorts["logger"];
   #beginsAnew: boolean;
   #feed = NO_FEED;
   /** The storage groups that the target was last told about. */
   #storageGroups = "";
+  /** Likewise for `chosenDefaults`. */
+  #defaults = "";
+  /** The latest notes on retention policies, which are logged only when they are new. */
+  readonly #notes: Record<"source" | "target", readonly string[]> = { source: [], target: [] };
 
-  constructor({ net }: SenderPorts, settings: SenderSettings, node: OwnNode) {
+  constructor({ net, logger }: SenderPorts, settings: SenderSettings, node: OwnNode) {
     this.#settings = settings;
     this.#node = node;
+    this.#logger = logger;
     this.#centre = new TargetCluster(net, settings);
     this.#beginsAnew = settings.fromStart;
   }
@@ -47,6 +61,28 @@ export class Meeting {
     this.#beginsAnew = false;
     this.#feed = feed.id;
     return { source, feed };
+  }
+
+  /** Names the retention policies that are not sent, and passes on a changed default even if there are no new rows. */
+  async followPolicies(source: CopySource, { id, settings }: CopyFeed, signal: AbortSignal): Promise<void> {
+    const omissions = omittedPolicies(this.#settings.storageGroups, policiesOf(source));
+    this.#log(
+      "source",
+      omissions.map((omission) => `${omissionText(omission)}: only the named paths are sent`),
+    );
+    if (this.#chosenDefaults(source).join() !== this.#defaults)
+      await this.#greet(source, id, signal, settings.clusterUuid);
+  }
+
+  /** Returns the defaults of the databases that have other policies than `autogen`. */
+  #chosenDefaults(source: CopySource): readonly string[] {
+    const policies = policiesOf(source);
+    return defaultPoliciesThere(source, this.#settings).filter((path) => policies.has(policyOfPath(path).database));
+  }
+
+  #log(side: "source" | "target", notes: readonly string[]): void {
+    for (const note of notes) if (!this.#notes[side].includes(note)) this.#logger.warn(note);
+    this.#notes[side] = notes;
   }
 
   /** Opens a stream to the target. With `elsewhere`, prefers another node than the last one. */
@@ -77,7 +113,7 @@ export class Meeting {
   }
 
   /** `centreUuid` is the cluster that the feed belongs to. Any other cluster records and creates nothing. */
-  #greet(source: CopySource, feed: number, signal: AbortSignal, centreUuid = ""): Promise<SyncWelcome> {
+  async #greet(source: CopySource, feed: number, signal: AbortSignal, centreUuid = ""): Promise<SyncWelcome> {
     const { clusterUuid, clusterName, precision, version } = source;
     const { targetPath } = this.#settings;
     const storageGroups = storageGroupsThere(source.storageGroups, this.#settings);
@@ -94,8 +130,16 @@ export class Meeting {
       protocolMax: SYNC_PROTOCOL.max,
       targetPath,
       passesOn,
+      defaultPolicies: [...defaultPoliciesThere(source, this.#settings)],
     };
-    return this.#centre.greet(greeting, signal);
+    const welcome = await this.#centre.greet(greeting, signal);
+    if (feed === NO_FEED) return welcome;
+    const chosen = this.#chosenDefaults(source);
+    this.#defaults = chosen.join();
+    const ignored = welcome.takesDefaultPolicies ? [] : chosen.filter((path) => policyOfPath(path).policy !== AUTOGEN);
+    const reason = `the target runs release ${welcome.serverVersion}`;
+    this.#log("target", [...welcome.policyNotes, ...ignored.map((path) => uncopiedDefaultText(path, reason))]);
+    return welcome;
   }
 
   /** Returns true if the storage groups have changed since the last greeting, so that the target needs a new one. */

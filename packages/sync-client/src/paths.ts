@@ -1,6 +1,14 @@
-import { isPrefixPath, MAX_PATH_LENGTH, SHORT_PATH_LENGTH } from "@ringtide/common";
+import {
+  isPrefixPath,
+  MAX_PATH_LENGTH,
+  type PolicyMap,
+  policyMapOf,
+  policyOfPath,
+  policyPathsOf,
+  SHORT_PATH_LENGTH,
+} from "@ringtide/common";
 import { type ImportItem, withOnlyColumns } from "@ringtide/engine";
-import type { CopyRefusal } from "@ringtide/proto";
+import type { CopyRefusal, CopySource } from "@ringtide/proto";
 import type { SenderSettings } from "./settings.ts";
 
 type PathSettings = Pick<SenderSettings, "targetPath" | "storageGroups">;
@@ -62,6 +70,21 @@ export function storageGroupsThere(
   const isNeeded = (group: string) =>
     isSent(group, storageGroups) || storageGroups.some((path) => isPrefixPath(group, path));
   return all.filter(isNeeded).map((group) => pathThere(group, targetPath));
+}
+
+export function policiesOf({ policies, storageGroups }: CopySource): PolicyMap {
+  return policies === undefined ? policyMapOf(storageGroups) : new Map(policies);
+}
+
+/** Returns the default retention policies that are sent. Below another target path, policies are ordinary paths. */
+export function defaultPoliciesThere(source: CopySource, settings: PathSettings): readonly string[] {
+  if (settings.targetPath !== ROOT || source.policies === undefined || !source.isCurrent) return [];
+  const policies = policiesOf(source);
+  // A database that was dropped and created again may have returned to `autogen`, so those are listed too.
+  const defaults = policyPathsOf(source.storageGroups).map(
+    (path) => policies.get(policyOfPath(path).database)?.defaultPath ?? path,
+  );
+  return storageGroupsThere([...new Set(defaults)], settings);
 }
 
 /** Converts a target path to a source path. */

@@ -1,5 +1,13 @@
 import { OwnNode } from "@ringtide/client/internal";
-import { asRingtideError, type PathPattern, type RingtideError, randomBelow, sleep } from "@ringtide/common";
+import {
+  asRingtideError,
+  omissionText,
+  omittedDefaults,
+  type PathPattern,
+  RingtideError,
+  randomBelow,
+  sleep,
+} from "@ringtide/common";
 import { selectionOf, type TimeRange } from "@ringtide/engine";
 import type { CopySource } from "@ringtide/proto";
 import { withAdvice } from "./advice.ts";
@@ -8,7 +16,7 @@ import { cleaningUp } from "./clean-up.ts";
 import { Condition } from "./condition.ts";
 import { Delivery } from "./delivery.ts";
 import { Meeting } from "./meeting.ts";
-import { isSent } from "./paths.ts";
+import { isSent, policiesOf } from "./paths.ts";
 import type { SenderPorts } from "./ports.ts";
 import type { TransferParts } from "./range-transfer.ts";
 import { type Progress, type RoundReport, Tally } from "./report.ts";
@@ -42,6 +50,8 @@ export class Sender {
   readonly #condition = new Condition();
   /** True if the node may still be showing an error from this client or an earlier one. */
   #isShown = true;
+  /** Set if the last round did not send a default retention policy. */
+  #omission: RingtideError | undefined;
 
   private constructor(ports: SenderPorts, settings: SenderSettings, events: SenderEvents, log: SyncLog) {
     this.#ports = ports;
@@ -68,7 +78,9 @@ export class Sender {
       try {
         const report = await this.round(signal);
         if (!report.isPaused) this.#condition.sends(() => logger.info("sync resumed"));
-        if (this.#isShown) await this.#tellNode(undefined);
+        if (this.#omission !== undefined)
+          await this.#tellNode({ code: this.#omission.code, text: this.#omission.message });
+        else if (this.#isShown) await this.#tellNode(undefined);
         this.#events.onRound?.(report);
       } catch (error) {
         if (!signal.aborted) await this.#tell(asRingtideError(error));
@@ -135,6 +147,13 @@ export class Sender {
     return cleaningUp(this.#ports.logger, work, () => this.#ports.disk.removeDir(directory));
   }
 
+  #checkDefaults(source: CopySource, { storageGroups }: SenderSettings): void {
+    const omissions = omittedDefaults(storageGroups, policiesOf(source)).map(omissionText);
+    const message = `${omissions.join("; ")}: add it to sync_storage_groups, and send its earlier rows with --resend`;
+    if (omissions.length > 0 && message !== this.#omission?.message) this.#ports.logger.warn(message);
+    this.#omission = omissions.length === 0 ? undefined : new RingtideError("CONFIG_CONFLICT", message);
+  }
+
   async #attempt(
     meeting: Meeting,
     settings: SenderSettings,
@@ -157,6 +176,8 @@ export class Sender {
         this.#condition.isPaused(() => logger.info("the sync target is paused; nothing is sent", { name: feed.name }));
         return tally.report(0, true);
       }
+      this.#checkDefaults(source, settings);
+      await attempts.run(() => meeting.followPolicies(source, feed, signal));
       const connect = (elsewhere: boolean) => meeting.connect(feed, elsewhere, signal);
       delivery = new Delivery({ clock, attempts, signal, maxBytesPerSecond, connect });
       await work({ ports: this.#ports, settings, log, node: this.#node, source, feed, attempts, delivery, tally });

@@ -4,9 +4,11 @@ import {
   hasCode,
   isPrefixPath,
   knows,
+  policyOfPath,
   RingtideError,
   requireShortPath,
   splitPath,
+  uncopiedDefaultText,
   VERSION,
 } from "@ringtide/common";
 import { type Init, SYNC_PROTOCOL, type SyncGreeting, type SyncWelcome } from "@ringtide/proto";
@@ -30,10 +32,12 @@ export async function greet(
   refuseOtherPrecision(greeting, cluster);
   refuseCircle(greeting, cluster);
   await node.sessions.require(principal, needsOfImport(targetPath), IMPORT);
+  let policyNotes: readonly string[] = [];
   // A client without a feed for this cluster only learns the cluster's identity.
   if (greeting.feed > 0 && ["", record.clusterUuid].includes(greeting.centreUuid)) {
     await noteSource(greeting, cluster);
     await createStorageGroups(greeting, principal, node);
+    policyNotes = await copyDefaultPolicies(greeting, principal, node);
     node.sessions.noteLogIn(principal);
   }
   const others = await node.otherAddresses();
@@ -44,6 +48,8 @@ export async function greet(
     serverVersion: VERSION,
     maxChunkBytes: limitsOf(config).chunkBytes,
     windowBytes,
+    takesDefaultPolicies: true,
+    policyNotes: [...policyNotes],
     nodes: Array.from(others, ([nodeId, address]) => ({ nodeId, address: addressText(address) })),
   };
 }
@@ -138,4 +144,24 @@ async function createStorageGroups(
       if (!hasCode(error, "STORAGE_GROUP_EXISTS")) throw error;
     }
   }
+}
+
+/** A default that cannot be copied is reported, and does not hold back the rows. */
+async function copyDefaultPolicies(
+  { defaultPolicies, targetPath, clusterUuid }: SyncGreeting,
+  principal: Principal,
+  { cluster, sessions }: ServingNode,
+): Promise<readonly string[]> {
+  const notes: string[] = [];
+  for (const path of targetPath === "root" ? defaultPolicies : []) {
+    const { database, policy } = policyOfPath(path);
+    if (cluster.metaState.policies.defaultOf(database) === policy) continue;
+    try {
+      notes.push(...(await sessions.defaultPolicies.copy(principal, path, clusterUuid)));
+    } catch (error) {
+      if (!hasCode(error, "NO_PERMISSION", "UNSUPPORTED")) throw error;
+      notes.push(uncopiedDefaultText(path, error.message));
+    }
+  }
+  return notes;
 }

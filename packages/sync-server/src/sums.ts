@@ -29,6 +29,7 @@ export async function* answerSums(
         sessions.perform(session, statement, {
           ...{ sql, statementId: ++statementId, numbering: undefined, timeoutMs: 0, signal },
           consistency: "strong",
+          hasChosenPolicies: true,
         }),
     });
     for await (const sum of sums) yield encodeMessage(SyncSums, sum);

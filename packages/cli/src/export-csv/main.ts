@@ -50,7 +50,12 @@ async function exportQuery(sql: string, number: number, running: Running, restar
     return pathOf(part);
   };
   const timeOf = timeWriter(flags.timeFormat, session.cluster.precision as Precision, flags.zone ?? "UTC");
-  const result = await session.execute(sql, { signal, consistency, ...(timeout > 0 && { timeoutMs: timeout }) });
+  const result = await session.execute(sql, {
+    signal,
+    consistency,
+    namesOmittedPolicies: true,
+    ...(timeout > 0 && { timeoutMs: timeout }),
+  });
   const parts = { pathOf: beginPart, rowsPerFile: linesPerFile ?? Infinity, hasTypes: flags.datatype, quotes, timeOf };
   let hasFormulas = false;
   const onFormula = () => {

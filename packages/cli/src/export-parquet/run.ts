@@ -62,8 +62,8 @@ export class ExportRun {
       await this.#until(() => tool.progress.role === "active");
       this.#start(collector);
       this.#created = await beginTask(cluster, order);
-      const { archiveNote, quotesNote } = this.#created;
-      for (const note of [archiveNote, quotesNote]) if (note !== undefined) progress.say(`note: ${note}`);
+      const { archiveNote, quotesNote, policyNote } = this.#created;
+      for (const note of [archiveNote, quotesNote, policyNote]) if (note !== undefined) progress.say(`note: ${note}`);
       await this.#until(() => this.#outcome !== undefined);
       const result = this.#outcome as SingleResult;
       await this.#finish(this.#created, result);

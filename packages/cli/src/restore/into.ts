@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { type Backup, Repository, readPart } from "@ringtide/backup";
 import { expiredRowsNote } from "@ringtide/bulk";
 import { PartWriter } from "@ringtide/bulk/restore";
-import { counted, RingtideError, splitPath } from "@ringtide/common";
+import { operate, type Session } from "@ringtide/client";
+import { type Address, counted, hasCode, RingtideError, splitPath, uncopiedDefaultText } from "@ringtide/common";
 import {
   askInTurn,
   CREDENTIAL_FLAGS,
@@ -16,10 +17,11 @@ import {
   TLS_FLAGS,
   withPasswordFlag,
 } from "@ringtide/common/node";
-import { byteProgress, openSession, print, say } from "@ringtide/program";
+import { byteProgress, netWith, openSession, print, say } from "@ringtide/program";
 import { parseTimestamp } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine } from "../backup/program.ts";
+import { type Part, planRestore } from "./policies.ts";
 
 const USAGE = `$0 --from DEST --into HOST -sg PATH [--as PATH] [--since TIME] [--until TIME]
 
@@ -39,7 +41,7 @@ function parse(words: readonly string[]) {
     .option("storage-group", {
       ...text,
       demandOption: true,
-      describe: "database to restore, or any path above or below one (also -sg)",
+      describe: "database to restore with its retention policies, or any path above or below one (also -sg)",
     })
     .option("as", { ...text, describe: "restore to this path instead of the original one" })
     .option("since", { ...text, describe: "restore only rows at or after this time" })
@@ -82,25 +84,68 @@ export async function restoreInto(words: readonly string[], signal: AbortSignal)
   let workDirectory: string | undefined;
   try {
     workDirectory = await mkdtemp(join(flags.workDir, "ringtide-restore-"));
-    const writer = new PartWriter({ session, path, as, ...times, precision: backup.cluster.precision, say });
-    const reading = { repository, backup, path, ...times, workDirectory, acceptsLoss: flags.acceptLoss };
-    let lacksFiles = false;
-    for await (const piece of readPart({ ...reading, disk: MACHINE.disk, progress: byteProgress() })) {
-      signal.throwIfAborted();
-      if (piece.kind === "loss") lacksFiles = true;
-      else await writer.take(piece);
+    const reading = { repository, backup, ...times, workDirectory, acceptsLoss: flags.acceptLoss };
+    const { parts, defaults, notes } = planRestore({ path, as }, backup);
+    for (const note of notes) say(note);
+    let series = 0;
+    for (const part of parts) {
+      try {
+        series += await restorePart(part, reading, session, signal);
+      } catch (error) {
+        if (part.path === path || !hasCode(error, "NO_PERMISSION")) throw error;
+        say(`skipped the retention policy ${part.path}: ${error.message}`);
+        process.exitCode = 1;
+      }
     }
-    const { points, expiredRows, series, leftOut } = await writer.end();
-    const rest = leftOut === 0 ? "" : `; ${leftOut} series were skipped, fully or in part`;
-    const of = `backup ${backup.number} of ${new Date(backup.beganMs).toJSON()}`;
-    print(`wrote ${counted(points, "point")} of ${series.toLocaleString("en-US")} series to ${as}, from ${of}${rest}`);
-    if (expiredRows > 0) say(expiredRowsNote(expiredRows));
-    if (series + leftOut === 0) say(`backup ${backup.number} has no series at ${path}`);
-    if (leftOut > 0 || series === 0 || lacksFiles) process.exitCode = 1;
+    if (series === 0) {
+      say(`backup ${backup.number} has no series at ${path}`);
+      process.exitCode = 1;
+    }
+    const access = { net: netWith(readTls(flags)), ...credentials };
+    for (const policy of defaults) for (const note of await restoreDefault(policy, nodes, access)) say(note);
   } catch (error) {
     throw explainRefusal(error, credentials);
   } finally {
     await session.close();
     if (workDirectory !== undefined) await MACHINE.disk.removeDir(workDirectory);
+  }
+}
+
+/** Returns the number of series that the backup has there. */
+async function restorePart(
+  { path, as }: Part,
+  reading: Omit<Parameters<typeof readPart>[0], "path" | "disk" | "progress">,
+  session: Session,
+  signal: AbortSignal,
+): Promise<number> {
+  const { backup, from, to } = reading;
+  const writer = new PartWriter({ session, path, as, from, to, precision: backup.cluster.precision, say });
+  let lacksFiles = false;
+  for await (const piece of readPart({ ...reading, path, disk: MACHINE.disk, progress: byteProgress() })) {
+    signal.throwIfAborted();
+    if (piece.kind === "loss") lacksFiles = true;
+    else await writer.take(piece);
+  }
+  const { points, expiredRows, series, leftOut } = await writer.end();
+  const rest = leftOut === 0 ? "" : `; ${leftOut} series were skipped, fully or in part`;
+  const of = `backup ${backup.number} of ${new Date(backup.beganMs).toJSON()}`;
+  print(`wrote ${counted(points, "point")} of ${series.toLocaleString("en-US")} series to ${as}, from ${of}${rest}`);
+  if (expiredRows > 0) say(expiredRowsNote(expiredRows));
+  if (leftOut > 0 || lacksFiles) process.exitCode = 1;
+  return series + leftOut;
+}
+
+async function restoreDefault(
+  path: string,
+  nodes: readonly Address[],
+  access: Parameters<typeof operate>[2],
+): Promise<readonly string[]> {
+  try {
+    return await askInTurn(nodes, say, (node) =>
+      operate<readonly string[]>(node, { do: "restoreDefaultPolicy", path }, access),
+    );
+  } catch (error) {
+    if (!hasCode(error, "NO_PERMISSION", "UNSUPPORTED")) throw error;
+    return [uncopiedDefaultText(path, error.message)];
   }
 }

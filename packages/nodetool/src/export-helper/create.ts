@@ -87,8 +87,15 @@ export const create: Command = {
       ...(typeof ts === "string" && { from: ts }),
       ...(isArchive && { isArchive }),
     } as const;
-    const { task, note: pathNote, archiveNote, quotesNote } = await operate<CreatedExport>(address, command, access);
-    for (const text of [pathNote, archiveNote, quotesNote]) if (text !== undefined) note(printable(`note: ${text}`));
+    const {
+      task,
+      note: pathNote,
+      archiveNote,
+      quotesNote,
+      policyNote,
+    } = await operate<CreatedExport>(address, command, access);
+    for (const text of [pathNote, archiveNote, quotesNote, policyNote])
+      if (text !== undefined) note(printable(`note: ${text}`));
     const report = await verdictOn(task, call);
     if (report?.isAccepted === false) {
       const refusal = report.failure?.text ?? "the SyncTool cannot write to the destination";

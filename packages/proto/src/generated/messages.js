@@ -751,6 +751,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteRequest.prototype.lastNamesDigest = "";
             ExecuteRequest.prototype.takesDeviceRuns = false;
             ExecuteRequest.prototype.takesHints = false;
+            ExecuteRequest.prototype.namesOmittedPolicies = false;
 
             ExecuteRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -787,6 +788,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(104).bool(message.takesDeviceRuns);
                 if (message.takesHints != null && $Object.hasOwnProperty.call(message, "takesHints") && message.takesHints !== false)
                     writer.uint32(112).bool(message.takesHints);
+                if (message.namesOmittedPolicies != null && $Object.hasOwnProperty.call(message, "namesOmittedPolicies") && message.namesOmittedPolicies !== false)
+                    writer.uint32(120).bool(message.namesOmittedPolicies);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -944,6 +947,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.takesHints = value;
                             else
                                 delete message.takesHints;
+                            continue;
+                        }
+                    case 15: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.namesOmittedPolicies = value;
+                            else
+                                delete message.namesOmittedPolicies;
                             continue;
                         }
                     }
@@ -6938,6 +6950,7 @@ export const ringtide = $root.ringtide = (() => {
             const SyncGreeting = function (properties) {
                 this.passesOn = [];
                 this.storageGroups = [];
+                this.defaultPolicies = [];
                 if (properties)
                     for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                         if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -6955,6 +6968,7 @@ export const ringtide = $root.ringtide = (() => {
             SyncGreeting.prototype.storageGroups = $util.emptyArray;
             SyncGreeting.prototype.version = "";
             SyncGreeting.prototype.centreUuid = "";
+            SyncGreeting.prototype.defaultPolicies = $util.emptyArray;
 
             SyncGreeting.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -6987,6 +7001,9 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(82).string(message.version);
                 if (message.centreUuid != null && $Object.hasOwnProperty.call(message, "centreUuid") && message.centreUuid !== "")
                     writer.uint32(90).string(message.centreUuid);
+                if (message.defaultPolicies != null && message.defaultPolicies.length)
+                    for (let i = 0; i < message.defaultPolicies.length; ++i)
+                        writer.uint32(98).string(message.defaultPolicies[i]);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -7117,6 +7134,14 @@ export const ringtide = $root.ringtide = (() => {
                                 delete message.centreUuid;
                             continue;
                         }
+                    case 12: {
+                            if (wireType !== 2)
+                                break;
+                            if (!(message.defaultPolicies && message.defaultPolicies.length))
+                                message.defaultPolicies = [];
+                            message.defaultPolicies.push(reader.stringVerify());
+                            continue;
+                        }
                     }
                     reader.skipType(wireType, _depth, tag);
                     if (!reader.discardUnknown) {
@@ -7141,6 +7166,7 @@ export const ringtide = $root.ringtide = (() => {
 
             const SyncWelcome = function (properties) {
                 this.nodes = [];
+                this.policyNotes = [];
                 if (properties)
                     for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                         if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -7154,6 +7180,8 @@ export const ringtide = $root.ringtide = (() => {
             SyncWelcome.prototype.maxChunkBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             SyncWelcome.prototype.windowBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             SyncWelcome.prototype.nodes = $util.emptyArray;
+            SyncWelcome.prototype.takesDefaultPolicies = false;
+            SyncWelcome.prototype.policyNotes = $util.emptyArray;
 
             SyncWelcome.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -7177,6 +7205,11 @@ export const ringtide = $root.ringtide = (() => {
                 if (message.nodes != null && message.nodes.length)
                     for (let i = 0; i < message.nodes.length; ++i)
                         $root.ringtide.v1.NodeAddress.encode(message.nodes[i], writer.uint32(58).fork(), _depth + 1).ldelim();
+                if (message.takesDefaultPolicies != null && $Object.hasOwnProperty.call(message, "takesDefaultPolicies") && message.takesDefaultPolicies !== false)
+                    writer.uint32(64).bool(message.takesDefaultPolicies);
+                if (message.policyNotes != null && message.policyNotes.length)
+                    for (let i = 0; i < message.policyNotes.length; ++i)
+                        writer.uint32(74).string(message.policyNotes[i]);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -7270,6 +7303,23 @@ export const ringtide = $root.ringtide = (() => {
                             if (!(message.nodes && message.nodes.length))
                                 message.nodes = [];
                             message.nodes.push($root.ringtide.v1.NodeAddress.decode(reader, reader.size(), $undefined, _depth + 1));
+                            continue;
+                        }
+                    case 8: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.takesDefaultPolicies = value;
+                            else
+                                delete message.takesDefaultPolicies;
+                            continue;
+                        }
+                    case 9: {
+                            if (wireType !== 2)
+                                break;
+                            if (!(message.policyNotes && message.policyNotes.length))
+                                message.policyNotes = [];
+                            message.policyNotes.push(reader.stringVerify());
                             continue;
                         }
                     }

@@ -89,6 +89,8 @@ export interface ExecuteRequest {
   readonly takesDeviceRuns: boolean;
   /** The client accepts notes that start with "hint: ". Two runs of a query on the same data may differ in these. */
   readonly takesHints: boolean;
+  /** The notes of a query name the retention policies that it omits, even if none of them is the default. */
+  readonly namesOmittedPolicies: boolean;
 }
 export const ExecuteRequest: MessageType<ExecuteRequest> = messageType("ExecuteRequest", ringtide.v1["ExecuteRequest"] as never);
 
@@ -638,6 +640,8 @@ export interface SyncGreeting {
   readonly version: string;
   /** The cluster that the feed belongs to, or "" for any. Another cluster responds as if `feed` were 0. */
   readonly centreUuid: string;
+  /** The paths of the default retention policies of the databases that are sent. Only with the target path "root". */
+  readonly defaultPolicies: readonly string[];
 }
 export const SyncGreeting: MessageType<SyncGreeting> = messageType("SyncGreeting", ringtide.v1["SyncGreeting"] as never);
 
@@ -653,6 +657,10 @@ export interface SyncWelcome {
   readonly windowBytes: number;
   /** The other members of the cluster. */
   readonly nodes: readonly NodeAddress[];
+  /** False if the node ignores `default_policies`. */
+  readonly takesDefaultPolicies: boolean;
+  /** Says which default policies were changed, and which were not copied. */
+  readonly policyNotes: readonly string[];
 }
 export const SyncWelcome: MessageType<SyncWelcome> = messageType("SyncWelcome", ringtide.v1["SyncWelcome"] as never);
 

@@ -245,6 +245,7 @@ async function parseAndPerform(
     takesPoints: request.takesLastPoints && request.knowsLaterTypes,
     mixesDevices: request.takesDeviceRuns,
     takesHints: request.takesHints,
+    namesOmittedPolicies: request.namesOmittedPolicies,
     signal,
   });
   return { statement, result };

@@ -24,6 +24,7 @@ export async function noteOnPath(
       {
         ...{ sql: `SHOW TIMESERIES ${withQuotedEnd(path)} LIMIT 1`, statementId: 1, numbering: undefined },
         ...{ timeoutMs: TIMEOUT_MS, consistency: "mid", signal: new AbortController().signal },
+        hasChosenPolicies: true,
       },
     );
     if (result.kind !== "rows") return undefined;

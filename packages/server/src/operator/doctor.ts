@@ -18,6 +18,7 @@ import { moveProblems } from "./move-problems.ts";
 import { mqttProblems, mqttRemarks } from "./mqtt-problems.ts";
 import { deadNodeProblems, nodeProblems, nodeRemarks, noticeRemarks } from "./node-problems.ts";
 import { openFileProblems, openFileRemarks } from "./open-file-problems.ts";
+import { policyProblems, policyRemarks } from "./policy-problems.ts";
 import { protocolProblems, protocolRemarks } from "./protocol-problems.ts";
 import { protocolsReport } from "./protocols.ts";
 import { repairProblems } from "./repair-problems.ts";
@@ -67,6 +68,8 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
     mqttRules: cluster.metaState.mqttRules,
     clusterVersion: cluster.metaState.clusterVersion,
     isReadOnly: cluster.metaState.isReadOnly,
+    policies: cluster.metaState.policies.map,
+    affectedByDefaults: sessions.defaultPolicies.affected(),
     alerts: sessions.alerts.states(facts.statuses.values()),
     continuousQueries: await sessions.continuous.states(facts.statuses.values()),
   };
@@ -93,6 +96,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     backupProblems,
     continuousProblems,
     alertProblems,
+    policyProblems,
     openFileProblems,
     protocolProblems,
     mqttProblems,
@@ -110,6 +114,7 @@ export function remarksOf(evidence: Evidence): readonly Remark[] {
     diskRemarks,
     trashRemarks,
     continuousRemarks,
+    policyRemarks,
     certificateRemarks,
     openFileRemarks,
     protocolRemarks,

@@ -1,5 +1,5 @@
 import { type RunningCluster, requireFeature } from "@ringtide/cluster";
-import { knows, PathPattern, RingtideError, randomId } from "@ringtide/common";
+import { knows, omissionText, omittedPolicies, PathPattern, RingtideError, randomId } from "@ringtide/common";
 import {
   type CreatedExport,
   destinationUrl,
@@ -55,11 +55,13 @@ export async function createExport(serving: Serving, fields: Fields, principal: 
   const missesQuoted = hasPartialNames && task.ignoresQuotes !== true;
   const note = await noteOnPath(serving, principal, task.path);
   const isConverted = isArchive && deleted.some((before) => before.feed === task.feed && !before.isArchive);
+  const omissions = omittedPolicies([task.path], metaState.policies.map).map(omissionText);
   return {
     task,
     ...(note !== undefined && { note }),
     ...(isConverted && { archiveNote: CONVERSION_NOTE }),
     ...(missesQuoted && { quotesNote: QUOTES_NOTE }),
+    ...(omissions.length > 0 && { policyNote: `${omissions.join("; ")}: each policy needs its own export` }),
   };
 }
 

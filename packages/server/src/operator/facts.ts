@@ -7,9 +7,17 @@ import {
   replicaIn,
   type SourcePlan,
 } from "@ringtide/cluster";
-import { type GroupNumber, groupName, META_GROUP, type NodeId, type Precision, RingtideError } from "@ringtide/common";
+import {
+  type GroupNumber,
+  groupName,
+  META_GROUP,
+  type NodeId,
+  type PolicyMap,
+  type Precision,
+  RingtideError,
+} from "@ringtide/common";
 import type { CopyFeed, DeletedExport, ExportTask, LastBackup, MqttRule, NodeNotice } from "@ringtide/proto";
-import type { AlertState, ContinuousState } from "@ringtide/session";
+import type { AffectedObject, AlertState, ContinuousState } from "@ringtide/session";
 import { nodeNotices } from "../health/node-notices.ts";
 import { wantedMetaVoters } from "../health/replication.ts";
 import type { Statuses } from "../readiness.ts";
@@ -49,6 +57,8 @@ export interface Evidence extends ClusterFacts {
   readonly earlier: Statuses;
   readonly continuousQueries?: readonly ContinuousState[];
   readonly alerts?: readonly AlertState[];
+  readonly policies?: PolicyMap;
+  readonly affectedByDefaults?: readonly AffectedObject[];
   readonly lastBackup?: LastBackup | undefined;
   /** The setting of the queried node. */
   readonly backupMaxAgeHours?: number;

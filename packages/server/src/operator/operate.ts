@@ -106,6 +106,9 @@ export async function operate(serving: Serving, principal: Principal, json: stri
   const asked = fields["do"];
   const ofExports = EXPORT_COMMANDS.get(asked);
   if (ofExports !== undefined) return ofExports(serving, fields, principal);
+  // It needs privileges on its path instead of MAINTAIN.
+  if (asked === "restoreDefaultPolicy")
+    return sessions.defaultPolicies.copy(principal, textOf(fields, "path"), undefined);
   const question = QUESTIONS.get(asked);
   if (question !== undefined) {
     await sessions.require(principal, [{ privilege: "MONITOR" }], json);

@@ -1,0 +1,256 @@
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { addressOf, type LocalClusterState } from "@ringtide/cli";
+import { connect, type DoctorReport, operate, type Session } from "@ringtide/client";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { type Finished, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
+import { basic } from "../http/support.ts";
+import { InfluxClient } from "./support.ts";
+
+/* Whatever takes the path of a database covers its retention policies, or names those that it omits. */
+
+const PASSWORD = "correct-horse-42";
+const directory = temporaryDirectory();
+let source: LocalClusterState;
+let target: LocalClusterState;
+let session: Session;
+let address: string;
+
+beforeAll(async () => {
+  [source, target] = await Promise.all([startTestCluster({ nodes: 1 }), startTestCluster({ nodes: 1 })]);
+  address = rpcAddresses(source).join();
+  session = await connect({ addresses: [address] });
+});
+afterAll(async () => {
+  await session.close();
+  await Promise.all([source, target].map(endTestCluster));
+  rmSync(directory, { recursive: true });
+});
+
+async function notesOf(sql: string): Promise<string> {
+  const result = await session.execute(sql);
+  await result.toArray();
+  return result.notes.join("\n");
+}
+
+async function cellsOf(sql: string): Promise<readonly unknown[]> {
+  return (await (await session.execute(sql)).toArray()).flatMap(({ values }) => values);
+}
+
+async function valuesOf(client: InfluxClient, from = "m"): Promise<readonly unknown[]> {
+  return (await client.rows(`SELECT v FROM ${from}`)).map(([, v]) => v);
+}
+
+async function newDefault(client: InfluxClient, policy: string): Promise<string> {
+  return (
+    await client.ask(`CREATE RETENTION POLICY ${policy} ON ${client.database} DURATION INF REPLICATION 1 DEFAULT`)
+  ).text;
+}
+
+/** Writes 1 to `autogen`, 2 to the default policy `month`, and 3 to `year`. */
+async function threePolicies(database: string): Promise<InfluxClient> {
+  const client = new InfluxClient(source, database);
+  await client.write("m,host=a v=1 1");
+  await newDefault(client, "month");
+  await client.write("m,host=a v=2 2");
+  await client.write("m,host=a v=3 3", { rp: "year" });
+  return client;
+}
+
+function omission(database: string): string {
+  return `root.${database} does not include the retention policies root.${database}/month (the default), root.${database}/year`;
+}
+
+async function userOf(database: string, name: string, path: string): Promise<InfluxClient> {
+  await session.execute(`CREATE USER ${name} '${PASSWORD}'`);
+  await session.execute(`GRANT READ_TIMESERIES, INSERT_TIMESERIES ON ${path} TO USER ${name}`);
+  return new InfluxClient(source, database, basic(name, PASSWORD));
+}
+
+async function doctor(): Promise<string> {
+  const { problems, remarks = [] } = await operate<DoctorReport>(addressOf(address), { do: "doctor" });
+  return [...problems, ...remarks]
+    .map(({ text }) => text)
+    .filter((text) => text.includes("retention polic"))
+    .join("\n");
+}
+
+function alertOn(name: string, paths: string): string {
+  return `CREATE ALERT ${name} ON ${paths} WHEN last_value(v) > 90 OVER 5m EVERY 1m NOTIFY ops`;
+}
+
+it("statements name the policies that they omit, and do not reach them", async () => {
+  const client = await threePolicies("s");
+  const reader = await userOf("s", "narrow", "root.s");
+  expect(await notesOf("SELECT v FROM root.s.**, root.s/month.**")).toBe("");
+  expect(await notesOf("SELECT v FROM root.s/year.**")).toBe("");
+  for (const sql of [
+    "SELECT v FROM root.s.**",
+    "SHOW TIMESERIES root.s",
+    "SELECT v INTO root.copy.d(v) FROM root.s.m.host:a",
+    alertOn("late", "root.s.**"),
+    "GRANT DELETE_TIMESERIES ON root.s TO USER narrow",
+    "EXPLAIN DELETE FROM root.s.** WHERE TAGS(host) = 'a'",
+    "DELETE FROM root.s.** WHERE TAGS(host) = 'a'",
+    "DELETE TIMESERIES root.s.m.**",
+    "SET TTL TO root.s 1d",
+    "DROP DATABASE root.s",
+  ])
+    expect.soft(await notesOf(sql), sql).toContain(omission("s"));
+  await expect(session.execute("DROP DATABASE root.s")).rejects.toThrow(omission("s"));
+  expect([await valuesOf(client), await valuesOf(client, "year.m")]).toEqual([[2], [3]]);
+  await expect(reader.write("m v=1 1")).rejects.toThrow("403");
+});
+
+it("a change of the default names what it affects, and doctor does until that is corrected", async () => {
+  const client = new InfluxClient(source, "c");
+  const archive = (path: string) =>
+    operate(addressOf(address), {
+      do: "createExport",
+      path,
+      mode: "FULL",
+      isArchive: true,
+      destination: `file://${directory}/${path}`,
+    });
+  await client.write("m v=1 1");
+  await session.execute(alertOn("hot", "root.c.**"));
+  await session.execute("CREATE CQ means BEGIN SELECT avg(v) INTO root.means.m(v) FROM root.c.m GROUP BY (1h) END");
+  await client.series("CREATE CONTINUOUS QUERY sums ON c BEGIN SELECT sum(v) INTO n FROM m GROUP BY time(1h) END");
+  await userOf("c", "anna", "root.c");
+  await userOf("c", "whole", "root.c");
+  await client.series("GRANT ALL ON c TO whole");
+  await archive("root.c");
+  const names = ["alert hot", "continuous query means", "sums", "archive of root.c", "user anna"];
+  for (const text of [await newDefault(client, "month"), await doctor()]) {
+    for (const name of names) expect(text).toContain(name);
+    expect(text).not.toContain("whole");
+  }
+  expect((await cellsOf("SHOW ALERTS")).join()).toContain("root.c/month (the default)");
+  expect(await notesOf("SHOW CONTINUOUS QUERIES")).toContain("means misses new points");
+
+  await session.execute("DROP ALERT hot");
+  await session.execute(alertOn("hot", "root.c/month.**"));
+  await session.execute("GRANT READ_TIMESERIES, INSERT_TIMESERIES ON root.c/month TO USER anna");
+  await archive("root.c/month");
+  expect(await doctor()).not.toMatch(/hot|anna|archive/);
+  for (const text of [await newDefault(client, "week"), await doctor()]) expect(text).toContain("alert hot");
+  for (const path of ["root.c", "root.c/month"]) await operate(addressOf(address), { do: "deleteExport", path });
+});
+
+it("exports name the policies that they omit", async () => {
+  const client = await threePolicies("e");
+  const parquet = await runScript("export-parquet.sh", [
+    "-h",
+    address,
+    "--archive",
+    "-t",
+    "root.e",
+    join(directory, "lake"),
+  ]);
+  expect.soft(parquet).toMatchObject({ code: 0, err: expect.stringContaining(omission("e")) });
+  await client.series("ALTER RETENTION POLICY autogen ON e DEFAULT");
+  const csv = await runScript("export-csv.sh", ["-h", address, "-t", directory, "-q", "SELECT v FROM root.e.**"]);
+  expect(csv).toMatchObject({ code: 0, err: expect.stringContaining("policies root.e/month, root.e/year") });
+  expect(await doctor()).toContain("the export of root.e does not include");
+});
+
+it("restore --into restores all policies and the default, but keeps a default that the target has chosen", async () => {
+  await threePolicies("r");
+  const store = join(directory, "backups");
+  expect(await runScript("backup.sh", ["--to", store, "-h", address])).toMatchObject({ code: 0 });
+  const restore = (...flags: string[]): Promise<Finished> =>
+    runScript("restore.sh", ["--from", store, "--into", rpcAddresses(target).join(), "-sg", ...flags]);
+  expect(await restore("root.r", "--as", "root.old")).toMatchObject({ code: 0 });
+  const old = new InfluxClient(target, "old");
+  expect(await valuesOf(old)).toEqual([2]);
+  expect([await valuesOf(old, "autogen.m"), await valuesOf(old, "year.m")]).toEqual([[1], [3]]);
+
+  const own = new InfluxClient(target, "r");
+  await own.series("CREATE DATABASE r WITH NAME year");
+  expect((await restore("root.r")).err).toContain("root.r/month was not copied");
+  expect(await valuesOf(own)).toEqual([3]);
+  expect((await restore("root.r", "--as", "root.deep.er")).err).toContain(omission("r"));
+  expect((await restore("root.r/autogen", "--as", "root.one")).out).toMatch(/^wrote 1 point .* to root.one,.*\n$/);
+});
+
+it("sync carries the default until the target chooses its own, and names the policies that it omits", async () => {
+  const client = await threePolicies("y");
+  const copy = new InfluxClient(target, "y");
+  const flags = [
+    "--data_dirs",
+    source.nodes[0]?.dataDirectory ?? "",
+    "--home",
+    source.directory,
+    "--server_port",
+    String(addressOf(target.nodes[0]?.sync ?? "").port),
+    "--sync_storage_groups",
+  ];
+  const sync = async (): Promise<string> => {
+    const { code, out, err } = await runScript("start-sync-client.sh", [...flags, "root.y,root.y/month", "--once"]);
+    expect(code, err).toBe(0);
+    return out + err;
+  };
+  expect.soft(await sync()).toContain("root.y does not include the retention policy root.y/year");
+  expect(await valuesOf(copy)).toEqual([2]);
+  await client.series("ALTER RETENTION POLICY autogen ON y DEFAULT");
+  await sync();
+  expect(await valuesOf(copy)).toEqual([1]);
+  await copy.series("ALTER RETENTION POLICY month ON y DEFAULT");
+  expect(await sync()).toContain("root.y was not copied");
+  expect(await valuesOf(copy)).toEqual([2]);
+
+  expect((await client.ask("ALTER RETENTION POLICY year ON y DEFAULT")).text).toContain("sync_storage_groups");
+  const running = new Script("start-sync-client.sh", [...flags, "root.y"]);
+  onTestFinished(() => running.end());
+  await expect.poll(doctor).toMatch(/sync client.*root.y\/year \(the default\)/);
+});
+
+describe("after CREATE DATABASE x WITH NAME raw", () => {
+  it("SQL finds the points under both paths, and shows them as it was asked", async () => {
+    const client = new InfluxClient(source, "x");
+    await client.series("CREATE DATABASE x WITH NAME raw");
+    await client.write(["m v=1 1", "m v=2 2", 't device="root.x/raw.m" 1']);
+    for (const top of ["root.x/raw", "root.x"]) {
+      const result = await session.execute(`SELECT sum(v) FROM ${top}.m WHERE ${top}.m.v > 0`);
+      expect(await result.toArray()).toMatchObject([{ values: [3] }]);
+      expect(result.columns).toMatchObject([{ name: `sum(${top}.m.v)` }]);
+      expect(await cellsOf(`SELECT v FROM ${top}.** LIMIT 1 ALIGN BY DEVICE`)).toEqual([`${top}.m`, 1]);
+      expect(await cellsOf(`SELECT device FROM ${top}.t ALIGN BY DEVICE`)).toEqual([`${top}.t`, "root.x/raw.m"]);
+      expect(await cellsOf(`SELECT LAST v FROM ${top}.m`)).toContain(`${top}.m.v`);
+      expect(await cellsOf(`SHOW TIMESERIES ${top}.m`)).toContain(`${top}.m.v`);
+    }
+    await session.execute(alertOn("aliased", "root.x.**"));
+    expect(await cellsOf("SHOW ALERTS")).toContain(alertOn("aliased", "root.x/raw.**"));
+    await session.execute("CREATE CQ hourly BEGIN SELECT avg(v) INTO root.hourly.m(v) FROM root.x.m GROUP BY (1h) END");
+    expect((await cellsOf("SHOW CONTINUOUS QUERIES")).join()).toContain("FROM root.x/raw.m GROUP");
+    expect(await notesOf("DELETE FROM root.x.m.v WHERE time = 1")).toContain(
+      "stands for the retention policy root.x/raw",
+    );
+    expect(await valuesOf(client, "raw.m")).toEqual([2]);
+    await session.execute("SET TTL TO root.x 5200w");
+    expect(await client.rows("SHOW RETENTION POLICIES")).toEqual([["raw", "873600h0m0s", "168h0m0s", 1, true]]);
+
+    await session.execute("INSERT INTO root.x.own(time, v) VALUES (1, 7)");
+    expect([await cellsOf("SELECT v FROM root.x.own"), await cellsOf("SELECT v FROM root.x.m")]).toEqual([[7], [2]]);
+    expect(await notesOf("DROP DATABASE root.x")).toContain("does not include the retention policy root.x/raw");
+    expect(await valuesOf(client)).toEqual([2]);
+  });
+
+  it("a grant on root.x covers that policy, but no later default", async () => {
+    const client = new InfluxClient(source, "g");
+    const whole = await userOf("g", "early", "root.g");
+    expect.soft((await client.ask("CREATE DATABASE g WITH NAME raw")).text).toContain("grants on root.g also apply");
+    const part = await userOf("g", "partial", "root.g.m");
+    await whole.write(["m v=1 1", "hidden v=9 1"]);
+    expect(await valuesOf(part, "/.*/")).toEqual([1]);
+    await expect(part.write("hidden v=1 1")).rejects.toThrow("403");
+    const own = await connect({ addresses: [address], user: "partial", password: PASSWORD });
+    onTestFinished(() => own.close());
+    expect(await (await own.execute("SELECT v FROM root.g.**")).toArray()).toMatchObject([{ values: [1] }]);
+    expect(await newDefault(client, "month")).toContain("user early");
+    await expect(whole.write("m v=2 2")).rejects.toThrow("403");
+    await session.execute("REVOKE INSERT_TIMESERIES ON root.g FROM USER early");
+    await expect(whole.write("m v=2 2", { rp: "raw" })).rejects.toThrow("403");
+  });
+});
