@@ -61,7 +61,13 @@ export class Publisher {
 }
 
 /** Publishes one message with MQTT 5, and returns the reason code of its acknowledgement. */
-export async function publishAs(address: Address, user: string, password: string, payload: string): Promise<number> {
+export async function publishAs(
+  address: Address,
+  user: string,
+  password: string,
+  payload: string,
+  topic = "t",
+): Promise<number> {
   const { promise: reasonCode, resolve } = Promise.withResolvers<number>();
   const publisher = new Publisher(address, {
     clientId: user,
@@ -71,7 +77,7 @@ export async function publishAs(address: Address, user: string, password: string
   });
   try {
     if (!(await publisher.accepted)) throw new Error(`${user} cannot log in`);
-    publisher.publish("t", payload, 1);
+    publisher.publish(topic, payload, 1);
     return await reasonCode;
   } finally {
     publisher.close();

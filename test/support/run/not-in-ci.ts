@@ -22,6 +22,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     packages: ["cluster", "raft"],
   },
   { files: "test/upgrade/{compression,sync-changes}.test.ts", packages: ["rpc", "sync-client", "sync-server"] },
+  { files: "test/upgrade/senders.test.ts", packages: ["ingest", "influxql"] },
   { files: "test/upgrade/encodings.test.ts", packages: ["tsfile"] },
   { files: "test/upgrade/console.test.ts", packages: ["server"] },
 
@@ -50,7 +51,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "test/e2e/export/{programs,to-directory}.test.ts", packages: ["export", "delta", "parquet"] },
   { files: "test/e2e/http/live.test.ts", packages: ["http", "server"] },
   { files: "test/e2e/influxql/{deletions,limits,moving}.test.ts", packages: ["influxql", "ingest"] },
-  { files: "test/e2e/import-influxdb/{access,interrupted,losses}.test.ts", packages: ["bulk"] },
+  { files: "test/e2e/import-influxdb/{access,interrupted,losses,versions}.test.ts", packages: ["bulk"] },
   {
     files: "test/e2e/iotdb/{iotdb-door,iotdb-manuals,iotdb-upkeep,moving-from-iotdb,undo}.test.ts",
     packages: ["iotdb", "iotdb-files", "thrift"],

@@ -52,7 +52,7 @@ export class Collisions {
     }
   }
 
-  /** A clock with whole seconds gives different readings one time, so those get the next free tick. */
+  /** A clock with whole seconds, or that of a rule with `events`, gives different readings one time, so those get the next free tick. */
   resolve(added: AddedObject, reading: Reading): void {
     const { batch, fromRow, toRow, isArrival } = added;
     const { state } = reading;
@@ -68,11 +68,12 @@ export class Collisions {
       state.previousArrivalMs = reading.nowMs;
     }
     if (recent.recordIfLatest(added, time)) return;
-    const mayShift = !isArrival && !state.rule.overwrites && time % this.#ticksPerSecond === 0n;
+    const { overwrites, keepsEvents } = state.rule;
+    const mayShift = !isArrival && !overwrites && (keepsEvents || time % this.#ticksPerSecond === 0n);
     if (mayShift && recent.compare(added, time) !== "unknown") {
       // Local times repeat when clocks go back, and a lost connection delays the message that is sent again.
       const mayCorrect = (stepMs >= CORRECTION_STEP_MS && !reading.hasLocalTime) || (isAfterPause && !reading.isResent);
-      if (mayCorrect && this.#isCorrection(added, time, reading)) {
+      if (mayCorrect && !keepsEvents && this.#isCorrection(added, time, reading)) {
         this.count(fromRow, reading);
         return;
       }
@@ -122,7 +123,7 @@ export class Collisions {
   #reportShifted({ json, path, fromRow }: AddedObject, reading: Reading): void {
     const { into } = reading;
     const settings = separatingSettings(json, this.#differingSeries(into.batch, fromRow), reading);
-    if (settings === undefined) into.adjusted("timeShifted", 1, `${path}: different values have the same second`);
+    if (settings === undefined) into.adjusted("timeShifted", 1, `${path}: different values have the same time`);
     else into.adjusted("rowsMixed", 1, `${path} gets the values of several sensors with the same time`, settings);
   }
 

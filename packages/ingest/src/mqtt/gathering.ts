@@ -48,9 +48,31 @@ export function refuseElement(reading: Reading, thrown: unknown): void {
   else throw message.endsWith(REST_UNREAD) ? thrown : new RingtideError(code, message + REST_UNREAD);
 }
 
+/** The rows of a reading that may be discarded, and what happens only if it is kept, such as counting its rejections. */
+export interface Draft {
+  readonly fromRow: number;
+  readonly toRow: number;
+  readonly effects: readonly (() => void)[];
+}
+
+/** Two readings of a text. The first applies if its series is TEXT. */
+export interface TextChoice {
+  readonly device: string;
+  readonly measurement: string;
+  readonly asText: Draft;
+  readonly otherwise: Draft;
+  /** Set if the other reading is line protocol or pairs. A full line has tags or a timestamp. */
+  readonly line?: { readonly state: TopicState; readonly isFull: boolean } | undefined;
+}
+
+/** An estimate of the memory of a choice, without its rows. */
+const CHOICE_BYTES = 384;
+
 /** Messages that are written together: their rows, and what was rejected or adjusted while they were read. */
 export class Gathering implements Messages {
-  readonly batch: ParsedRows = new ParsedRows(this);
+  batch: ParsedRows = new ParsedRows(this);
+  /** The batch can be written only once these are settled. */
+  readonly choices: TextChoice[] = [];
   /** A row's origin is the position of its message here. */
   readonly receipts: Receipt[] = [];
   payloadBytes = 0;
@@ -58,10 +80,12 @@ export class Gathering implements Messages {
   pathBytes = 0;
   /** The cluster's time when the first payload was read. */
   nowMs: number | undefined;
-  readonly refusals = new EventCounts<ErrorCode>();
-  readonly adjustments = new EventCounts<Adjustment>();
+  refusals = new EventCounts<ErrorCode>();
+  adjustments = new EventCounts<Adjustment>();
   /** The text of each cell that was parsed from text, so that a TEXT series gets 1.10 rather than 1.1. */
-  readonly #spellings = new Map<number, string>();
+  #spellings = new Map<number, string>();
+  /** The effects of the draft that is being read. */
+  #effects: (() => void)[] | undefined;
 
   /** The position of the message that is being read. */
   get origin(): number {
@@ -69,7 +93,7 @@ export class Gathering implements Messages {
   }
 
   get sizeBytes(): number {
-    return Math.max(this.batch.sizeBytes + this.pathBytes, this.payloadBytes);
+    return Math.max(this.batch.sizeBytes + this.pathBytes + CHOICE_BYTES * this.choices.length, this.payloadBytes);
   }
 
   /** `given` has the values as they were sent, some of them as text. */
@@ -79,6 +103,7 @@ export class Gathering implements Messages {
     values: readonly Scalar[],
     time: number | bigint,
     given: readonly Scalar[],
+    origin: number = this.origin,
   ): void {
     const { batch } = this;
     for (let i = 0; i < values.length; i++) {
@@ -88,7 +113,7 @@ export class Gathering implements Messages {
       else if (typeof value === "boolean") batch.addBoolean(value);
       else batch.addInteger(value);
     }
-    batch.endRow(device, layout, time, this.origin);
+    batch.endRow(device, layout, time, origin);
     if (given === values) return;
     const start = batch.starts[batch.rows - 1] as number;
     for (let i = 0; i < values.length; i++)
@@ -98,13 +123,59 @@ export class Gathering implements Messages {
   /** Rejects the message that is being read, or a part of it. */
   refuse({ code, message }: Reason): void {
     const receipt = this.receipts.at(-1) as Receipt;
-    receipt.refusal ??= { code, message };
-    this.refusals.add(code, 1, message, receipt.topic);
+    this.ifKept(() => {
+      receipt.refusal ??= { code, message };
+      this.refusals.add(code, 1, message, receipt.topic);
+    });
   }
 
   /** `settings` are those of a rule that would avoid the adjustment. */
   adjusted(how: Adjustment, count: number, example: string, settings?: readonly string[]): void {
-    this.adjustments.add(how, count, example, this.topicOf(this.origin), settings);
+    if (count === 0) return;
+    const topic = this.topicOf(this.origin);
+    this.ifKept(() => this.adjustments.add(how, count, example, topic, settings));
+  }
+
+  /** Runs the effect at once, or within a draft when that is kept. */
+  ifKept(effect: () => void): void {
+    if (this.#effects === undefined) effect();
+    else this.#effects.push(effect);
+  }
+
+  /** Adds rows that `settle` may remove. An error in `read` rejects the message only if the draft is kept. */
+  draft(reading: Reading, read: () => void): Draft {
+    const fromRow = this.batch.rows;
+    const outer = this.#effects;
+    const effects: (() => void)[] = [];
+    this.#effects = effects;
+    try {
+      read();
+    } catch (thrown) {
+      this.batch.dropRow();
+      refuse(reading, asRingtideError(thrown));
+    }
+    this.#effects = outer;
+    return { fromRow, toRow: this.batch.rows, effects };
+  }
+
+  /** Ends all choices, and replaces the batch with one that lacks the discarded rows. */
+  settle(kept: readonly Draft[], discarded: readonly Draft[]): void {
+    this.choices.length = 0;
+    for (const { effects } of kept) for (const effect of effects) effect();
+    const { batch } = this;
+    const spellings = this.#spellings;
+    const isDiscarded = new Uint8Array(batch.rows);
+    for (const { fromRow, toRow } of discarded) isDiscarded.fill(1, fromRow, toRow);
+    if (!isDiscarded.includes(1)) return;
+    this.batch = new ParsedRows(this);
+    this.#spellings = new Map();
+    for (const [row, layout] of batch.layouts.entries()) {
+      if (isDiscarded[row] === 1) continue;
+      const start = batch.starts[row] as number;
+      const values = layout.types.map((_, i) => batch.valueAt(start + i) as Scalar);
+      const given = values.map((value, i) => spellings.get(start + i) ?? value);
+      this.addRow(batch.devices[row] as string, layout, values, batch.timeOf(row), given, batch.origins[row]);
+    }
   }
 
   topicOf(origin: number): string {
@@ -115,10 +186,12 @@ export class Gathering implements Messages {
     return valueOfType(this.#spellings.get(cell) ?? String(this.batch.valueAt(cell)), type);
   }
 
-  /** Reports the counts, once for each reason. */
+  /** Reports the counts since the last call, once for each reason. */
   report(counts: ProtocolCounts): void {
     this.refusals.report((...events) => counts.refused("mqtt", ...events));
     this.adjustments.report((...events) => counts.adjusted("mqtt", ...events));
+    this.refusals = new EventCounts();
+    this.adjustments = new EventCounts();
   }
 }
 
@@ -147,6 +220,16 @@ export class Layouts {
     const layout = this.#known.get(key) ?? this.#create(key, names, types);
     this.#last = { names, layout };
     return layout;
+  }
+
+  /** The layout of one text, or undefined if no series can have that name. */
+  ofText(name: string): Layout | undefined {
+    try {
+      return this.of([name], [""]);
+    } catch (error) {
+      if (error instanceof RingtideError) return undefined;
+      throw error;
+    }
   }
 
   #create(key: string, names: readonly string[], types: readonly FieldType[]): Layout {

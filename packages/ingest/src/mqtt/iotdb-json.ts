@@ -2,11 +2,20 @@ import { ByteCache, isNode, MAX_PATH_LENGTH, quotedNode, RingtideError, splitPat
 import type { SessionService } from "@ringtide/session";
 import { ownPath } from "@ringtide/sql";
 import type { Arrivals } from "./arrivals.ts";
-import { type Gathering, Layouts, type Reading, refuseElement } from "./gathering.ts";
+import { Layouts, type Reading, refuseElement } from "./gathering.ts";
 import { countValues } from "./json.ts";
 import { MAX_NAMES } from "./message.ts";
 import type { Rule } from "./rule-syntax.ts";
-import { guessedValue, isObject, isScalar, type JsonObject, valueOfText } from "./values.ts";
+import type { TextSeries } from "./text-series.ts";
+import {
+  guessedValue,
+  isObject,
+  isScalar,
+  type JsonObject,
+  legacyValue,
+  placeholderText,
+  valueOfText,
+} from "./values.ts";
 
 const DEVICE_BYTES = 16 * 1024 * 1024;
 const KEYS: ReadonlySet<string> = new Set(["device", "measurements", "timestamp", "timestamps", "values"]);
@@ -31,10 +40,12 @@ export function isIotdbMessage(json: unknown, { format, rows }: Rule): json is I
 export class IotdbJson {
   readonly #sessions: SessionService;
   readonly #arrivals: Arrivals;
+  readonly #texts: TextSeries;
   readonly #devices = new ByteCache<string>(DEVICE_BYTES);
   readonly #layouts = new Layouts((name) => this.#nodeOf(name));
 
-  constructor(sessions: SessionService, arrivals: Arrivals) {
+  constructor(sessions: SessionService, arrivals: Arrivals, texts: TextSeries) {
+    this.#texts = texts;
     this.#sessions = sessions;
     this.#arrivals = arrivals;
   }
@@ -53,7 +64,7 @@ export class IotdbJson {
         throw misshapen(device, `"values" must have an array for each element of "timestamps"`);
       for (const [i, time] of timestamps.entries())
         try {
-          this.#addRow(device, measurements, values[i], ticksOf(device, time), into);
+          this.#addRow(device, measurements, values[i], ticksOf(device, time), reading);
         } catch (thrown) {
           refuseElement(reading, thrown);
         }
@@ -61,24 +72,27 @@ export class IotdbJson {
     }
     const hasNoTime = timestamp === undefined || timestamp === null;
     const time = hasNoTime ? this.#arrivals.next(device, reading) : ticksOf(device, timestamp);
-    if (time !== undefined) this.#addRow(device, measurements, values, time, into);
+    if (time !== undefined) this.#addRow(device, measurements, values, time, reading);
   }
 
-  #addRow(device: string, names: readonly string[], given: unknown, time: number | bigint, into: Gathering): void {
+  #addRow(device: string, names: readonly string[], given: unknown, time: number | bigint, reading: Reading): void {
+    const { into, state } = reading;
     if (!Array.isArray(given) || given.length !== names.length)
       throw misshapen(device, `a row of "values" must be an array with a value for each measurement`);
     const all: readonly unknown[] = given;
     const sent = all.every(isScalar) ? all : all.filter(isScalar);
-    if (sent !== all)
-      into.adjusted(
-        "valueSkipped",
-        all.length - sent.length,
-        `${device}: a value is null, empty, an array or an object`,
-      );
+    for (const [i, value] of sent === all ? [] : all.entries()) {
+      if (isScalar(value)) continue;
+      const text = placeholderText(value);
+      const layout = text === undefined ? undefined : this.#layouts.ofText(names[i] as string);
+      if (text === undefined || layout === undefined)
+        into.adjusted("valueSkipped", 1, `${device}: a value is null, empty, an array or an object`);
+      else this.#texts.addPlaceholder({ device, layout, text, time }, reading);
+    }
     if (sent.length === 0) return;
     const kept = sent === all ? names : names.filter((_, i) => isScalar(all[i]));
     // Senders for IoTDB may put any value in quotes.
-    const values = sent.map(guessedValue);
+    const values = sent.map(state.rule.isLegacy ? legacyValue : guessedValue);
     into.addRow(device, this.#layouts.of(kept, values), values, time, sent);
   }
 

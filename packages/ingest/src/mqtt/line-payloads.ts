@@ -19,6 +19,11 @@ export function isLineProtocol(text: string): boolean {
   return LINE_START.test(text.slice(0, LINE_START_LENGTH));
 }
 
+/** True if line protocol begins with tags or ends with a timestamp, which other text rarely does. */
+export function isFullLine(text: string): boolean {
+  return /^[^ ,=]+,[^ ,=]+=/.test(text) || / \d{10,19}$/.test(text.slice(-20));
+}
+
 /** Reads payloads in line protocol. Most have one line, so they share a parser and a buffer. */
 export class LinePayloads {
   readonly #names: NameCache;
@@ -76,7 +81,7 @@ export class LinePayloads {
     const reading = this.#reading as Reading;
     const { into, state } = reading;
     const ms = Math.round(Number(time) / this.#ticksPerMs);
-    if (isPlausibleNumber(ms, reading, isSeconds)) return time;
+    if (state.rule.isLegacy || isPlausibleNumber(ms, reading, isSeconds)) return time;
     state.sendsUptime ||= isUptime(ms / 1000);
     const shown = formatTimestamp(BigInt(time), this.#precision, "Z");
     into.adjusted("timeReplaced", 1, `${device}: the timestamp of a line would be ${shown}, which is not plausible`);

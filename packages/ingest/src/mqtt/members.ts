@@ -2,7 +2,8 @@ import { bytesText, MAX_PATH_LENGTH, pathTooLongError, plainNode, RingtideError 
 import { Layouts, type Reading } from "./gathering.ts";
 import { countValues } from "./json.ts";
 import { MAX_NAMES } from "./message.ts";
-import { guessedValue, isScalar, type Scalar, UNAVAILABLE } from "./values.ts";
+import type { TextSeries } from "./text-series.ts";
+import { CLEARED, guessedValue, isScalar, legacyValue, placeholderText, type Scalar, UNAVAILABLE } from "./values.ts";
 
 /** Longer arrays have a limit of their own, so that a waveform cannot get the rest of its message rejected. */
 const SHORT_ARRAY = 16;
@@ -16,6 +17,11 @@ const AVAILABLE_SUFFIX = "_available";
 /** Converts the members of JSON objects and arrays to rows. */
 export class Members {
   readonly #layouts = new Layouts(nodeOf);
+  readonly #texts: TextSeries;
+
+  constructor(texts: TextSeries) {
+    this.#texts = texts;
+  }
 
   /** The scalars of an object or array are one row, and each nested one is a device below it. */
   add(device: string, members: object, time: number | bigint, reading: Reading, depth = 0): void {
@@ -37,6 +43,12 @@ export class Members {
         const flag = key + AVAILABLE_SUFFIX;
         // A sender's own flag has precedence.
         if (!key.endsWith(AVAILABLE_SUFFIX) && !Object.hasOwn(members, flag)) {
+          const text = placeholderText(value);
+          if (text !== undefined && CLEARED.test(text)) {
+            this.#addRow(device, [flag], [false], time, reading);
+            this.#addPlaceholder(device, key, value, time, reading, into.batch.starts.at(-1));
+            continue;
+          }
           names.push(flag);
           values.push(isAvailable);
           if (!isAvailable) continue;
@@ -47,7 +59,7 @@ export class Members {
         values.push(value);
       } else if (typeof value === "object" && value !== null)
         this.#addNested(`${device}.${nodeOf(key)}`, value, time, reading, depth + 1);
-      else if (value !== undefined) into.adjusted("valueSkipped", 1, `${device}.${key} is ${whyUnfit(value)}`);
+      else if (value !== undefined) this.#addPlaceholder(device, key, value, time, reading);
     }
     if (values.length > 0) this.#addRow(device, names, values, time, reading);
   }
@@ -58,8 +70,34 @@ export class Members {
     else this.add(device, { [name]: value }, time, reading);
   }
 
+  /** Adds any text as it is. */
+  addText(device: string, name: string, text: string, time: bigint, reading: Reading): void {
+    const hasFlag = reading.state.rule.storesAvailability && !name.endsWith(AVAILABLE_SUFFIX);
+    const names = hasFlag ? [name, name + AVAILABLE_SUFFIX] : [name];
+    const values = hasFlag ? [text, true] : [text];
+    reading.into.addRow(device, this.#layouts.of(names, values), values, time, values);
+  }
+
+  #addPlaceholder(
+    device: string,
+    key: string,
+    value: unknown,
+    time: number | bigint,
+    reading: Reading,
+    flagCell?: number,
+  ): void {
+    const text = placeholderText(value);
+    const layout = text === undefined ? undefined : this.#layouts.ofText(key);
+    if (text === undefined || layout === undefined)
+      reading.into.adjusted("valueSkipped", 1, `${device}.${key} is ${whyUnfit(value)}`);
+    else {
+      countPath(device, reading);
+      this.#texts.addPlaceholder({ device, layout, text, time, flagCell }, reading);
+    }
+  }
+
   #addRow(device: string, names: string[], given: Scalar[], time: number | bigint, reading: Reading): void {
-    const values = reading.guessesTypes ? given.map(guessedValue) : given;
+    const values = reading.guessesTypes ? given.map(reading.state.rule.isLegacy ? legacyValue : guessedValue) : given;
     reading.into.addRow(device, this.#layouts.of(names, values), values, time, given);
   }
 
@@ -72,6 +110,10 @@ export class Members {
     }
     if (reading.isInLongArray || !Array.isArray(members) || members.length <= SHORT_ARRAY) {
       this.add(device, members, time, reading, depth);
+      return;
+    }
+    if (reading.state.rule.isLegacy) {
+      skip(`has over ${SHORT_ARRAY} elements, and its rule has compat=0.4.0`);
       return;
     }
     const elements = reading.elements + Math.max(members.length, countValues(members));

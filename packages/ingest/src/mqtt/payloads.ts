@@ -1,22 +1,22 @@
 import { asRingtideError, type Config, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { MqttRule } from "@ringtide/proto";
-import type { ServingNode } from "@ringtide/session";
 import type { NameCache } from "../lines/name-cache.ts";
 import { Arrivals } from "./arrivals.ts";
 import { Collisions } from "./collisions.ts";
 import { type Gathering, type Reading, refuse, refuseElement } from "./gathering.ts";
 import { IotdbJson, isIotdbMessage } from "./iotdb-json.ts";
 import { parsePayload } from "./json.ts";
-import { isLineProtocol, LinePayloads } from "./line-payloads.ts";
+import { isFullLine, isLineProtocol, LinePayloads } from "./line-payloads.ts";
 import type { Message } from "./message.ts";
-import type { Format } from "./rule-syntax.ts";
+import type { Format, Rule } from "./rule-syntax.ts";
 import { resolveSenml } from "./senml.ts";
 import { inspect, watchSensors } from "./suggestions.ts";
 import { parseCsvLine, parsePairs } from "./text-formats.ts";
+import { type ReadingNode, TextSeries } from "./text-series.ts";
 import { PayloadTimes } from "./times.ts";
 import { TopicValues } from "./topic-values.ts";
 import { Topics } from "./topics.ts";
-import { isObject, NO_VALUE, UNAVAILABLE, valueOfText } from "./values.ts";
+import { CLEARED, isObject, NO_VALUE, UNAVAILABLE, valueOfText } from "./values.ts";
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 const LENIENT_UTF8 = new TextDecoder();
@@ -30,12 +30,11 @@ const MAY_BEGIN_WITH_READING = /^(?:\p{L}+:)?[+-]?\d+(?:\.\d+)?[°%\p{L}]{0,3} /
 /** The payloads of a topic rarely change their form, so a finding is reused for this long. */
 const INSPECTION_MS = 10_000;
 
-export type ReadingNode = Pick<ServingNode, "cluster" | "sessions">;
-
 /** Converts each payload to rows, in the format that its rule names or that it appears to have. */
 export class Payloads {
   /** The write queue uses it to pace bursts, and to give a retransmitted message its earlier times. */
   readonly arrivals: Arrivals;
+  readonly texts: TextSeries;
   readonly #topics = new Topics();
   readonly #rules: () => readonly MqttRule[];
   readonly #nowMs: () => number;
@@ -57,14 +56,15 @@ export class Payloads {
     const now = (): bigint => preview?.now ?? node.cluster.time.nowTicks();
     const arrivals = new Arrivals(precision, now);
     this.arrivals = arrivals;
+    this.texts = new TextSeries(node);
     this.#rules = () => preview?.rules ?? node.cluster.metaState.mqttRules;
     this.#nowMs = () => Number(now() / TICKS_PER_MS[precision]);
     this.#times = new PayloadTimes(precision, config.timeZone);
     this.#collisions = new Collisions(precision);
     const { salt } = node.cluster.metaState.formation.slotStrategy;
     this.#lines = new LinePayloads(precision, arrivals, names, salt);
-    this.#iotdb = new IotdbJson(node.sessions, arrivals);
-    this.#values = new TopicValues(this.#times, arrivals, this.#collisions);
+    this.#iotdb = new IotdbJson(node.sessions, arrivals, this.texts);
+    this.#values = new TopicValues(this.#times, arrivals, this.#collisions, this.texts);
   }
 
   /** Adds the rows of the gathering's latest message, or rejects it there. */
@@ -108,26 +108,18 @@ export class Payloads {
 
   #readText(untrimmed: string, reading: Reading): void {
     const text = untrimmed.trim();
-    const { into, topic, state } = reading;
-    const format = text === "" ? "value" : (state.rule.format ?? formatOf(text));
-    const fromRow = into.batch.rows;
+    const { state } = reading;
+    const format = text === "" ? "value" : (state.rule.format ?? formatOf(text, state.rule));
     switch (format) {
       case "json":
-        reading.guessesTypes = state.rule.readsNumbers;
-        this.#readDocument(parsePayload(text, reading), reading);
+        this.#readJson(text, reading);
         break;
       case "senml":
         reading.guessesTypes = false;
         this.#readDocument(resolveSenml(parsePayload(text, reading), reading.nowMs), reading);
         break;
       case "line":
-        if (state.rule.format === undefined && MAY_BEGIN_WITH_READING.test(text))
-          into.adjusted("formatGuessed", 1, `topic ${topic}: a number was read as the measurement of line protocol`);
-        try {
-          this.#lines.read(reading);
-        } finally {
-          this.#collisions.count(fromRow, reading);
-        }
+        this.#readLineOrText(text, reading, "line", () => this.#readLines(text, reading));
         break;
       case "pairs":
         this.#readPairs(text, reading);
@@ -140,13 +132,79 @@ export class Payloads {
         this.#values.readValue(text, reading);
         break;
       case "value":
-        if (!NO_VALUE.test(text)) this.#values.readValue(text, reading);
-        // An empty payload only clears a retained message.
-        else if (state.rule.storesAvailability && text !== "") this.#values.readValue(null, reading);
-        else {
-          const settings = UNAVAILABLE.test(text) ? ["availability"] : undefined;
-          into.adjusted("valueSkipped", 1, `topic ${topic}: the payload is '${text}'`, settings);
-        }
+        if (NO_VALUE.test(text)) this.#readPlaceholder(text, reading);
+        else this.#values.readValue(text, reading);
+    }
+  }
+
+  /** Stores the payload as it is if the topic's series is TEXT, and otherwise as `read` does. */
+  #readTextOr(text: string, reading: Reading, read: () => void): void {
+    const { into, state } = reading;
+    const { parent: device, measurement, rule } = state;
+    if (!takesPayloads(rule) || !text.isWellFormed() || this.texts.isText(device, measurement) === false) {
+      read();
+      return;
+    }
+    const otherwise = into.draft(reading, read);
+    const asText = into.draft(reading, () => this.#values.readText(text, reading));
+    into.choices.push({ device, measurement, asText, otherwise });
+  }
+
+  /** The same for a payload that looks like line protocol or pairs. */
+  #readLineOrText(text: string, reading: Reading, format: Format, read: () => void): void {
+    const { into, state } = reading;
+    const { parent: device, measurement, rule } = state;
+    if (rule.format !== undefined || !takesPayloads(rule) || !this.texts.mayTakeLine(reading, text)) {
+      read();
+      return;
+    }
+    const otherwise = into.draft(reading, read);
+    const asText = into.draft(reading, () => {
+      this.#values.readText(text, reading);
+      if (otherwise.toRow > otherwise.fromRow)
+        into.adjusted("numberAsText", 1, `${state.path} is TEXT, so it got the whole payload`, [`format=${format}`]);
+    });
+    into.choices.push({ device, measurement, asText, otherwise, line: { state, isFull: isFullLine(text) } });
+  }
+
+  #readPlaceholder(text: string, reading: Reading): void {
+    const { into, topic, state } = reading;
+    const { storesAvailability } = state.rule;
+    const skip = (): void => {
+      // An empty payload may only clear a retained message.
+      if (storesAvailability && text !== "") this.#values.readValue(null, reading);
+      else {
+        const settings = UNAVAILABLE.test(text) ? ["availability"] : undefined;
+        into.adjusted("valueSkipped", 1, `topic ${topic}: the payload is '${text}'`, settings);
+      }
+    };
+    if (storesAvailability && !CLEARED.test(text)) skip();
+    else this.#readTextOr(text, reading, skip);
+  }
+
+  #readJson(text: string, reading: Reading): void {
+    const { rule } = reading.state;
+    let json: unknown;
+    try {
+      json = parsePayload(text, reading);
+    } catch (thrown) {
+      if (rule.format !== undefined) throw thrown;
+      this.#readTextOr(text, reading, () => refuse(reading, asRingtideError(thrown)));
+      return;
+    }
+    reading.guessesTypes = rule.readsNumbers;
+    this.#readDocument(json, reading);
+  }
+
+  #readLines(text: string, reading: Reading): void {
+    const { into, topic, state } = reading;
+    const fromRow = into.batch.rows;
+    if (state.rule.format === undefined && MAY_BEGIN_WITH_READING.test(text))
+      into.adjusted("formatGuessed", 1, `topic ${topic}: a number was read as the measurement of line protocol`);
+    try {
+      this.#lines.read(reading);
+    } finally {
+      this.#collisions.count(fromRow, reading);
     }
   }
 
@@ -161,8 +219,10 @@ export class Payloads {
         );
       this.#readDocument(pairs, reading);
     } else if (pairs !== undefined && isLineProtocol(text)) {
-      into.adjusted("formatGuessed", 1, `topic ${topic}: the payload was read as key=value pairs`);
-      this.#readDocument(pairs, reading);
+      this.#readLineOrText(text, reading, "pairs", () => {
+        into.adjusted("formatGuessed", 1, `topic ${topic}: the payload was read as key=value pairs`);
+        this.#readDocument(pairs, reading);
+      });
     } else {
       // Release 0.4.0 stored pairs without a space between them as one text, and that series must continue.
       const hasNumber = Object.values(pairs ?? {}).some((value) => typeof valueOfText(String(value)) === "number");
@@ -218,10 +278,16 @@ export class Payloads {
   }
 }
 
+/** With `value=`, the topic's series holds the values of that key, rather than whole payloads. */
+function takesPayloads({ isLegacy, value }: Rule): boolean {
+  return !isLegacy && value === undefined;
+}
+
 /** Broken JSON counts as JSON. Stored as text, it would fix the type of a new series. */
-function formatOf(text: string): Format {
+function formatOf(text: string, { isLegacy }: Rule): Format {
   const first = text[0];
   if (first === "{" || first === '"' || (first === "[" && !LABELED.test(text))) return "json";
+  if (isLegacy && isLineProtocol(text)) return "line";
   if (BEGINS_WITH_PAIR.test(text)) return "pairs";
   return isLineProtocol(text) && !BEGINS_WITH_READING.test(text) ? "line" : "value";
 }

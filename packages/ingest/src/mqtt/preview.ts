@@ -10,8 +10,9 @@ import { expiredRows } from "../rows/expired-rows.ts";
 import type { Layout } from "../rows/parsed-rows.ts";
 import { Gathering } from "./gathering.ts";
 import type { Sender } from "./message.ts";
-import { Payloads, type ReadingNode } from "./payloads.ts";
+import { Payloads } from "./payloads.ts";
 import { checkedRule } from "./rule-syntax.ts";
+import type { ReadingNode } from "./text-series.ts";
 import { filterFor, ruleFor, suggestedRule } from "./topics.ts";
 
 /** These bound the response. */
@@ -52,6 +53,7 @@ export async function previewMessage(node: PreviewNode, principal: Principal, sa
   into.receipts.push({ sender: NO_SENDER, topic, qos: 0, id: 0, arrivedMs: 0, isDone: false, refusal: undefined });
   payloads.arrivals.begin(topic, arrivals);
   payloads.read({ topic, payload: utf8Bytes(payload), isRetained: false, isResent: false }, into);
+  await payloads.texts.choose(into);
   into.adjusted(
     "expired",
     expiredRows(into.batch, cluster).length,

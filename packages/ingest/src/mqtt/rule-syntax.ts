@@ -12,6 +12,9 @@ type Unit = (typeof UNITS)[number];
 /** The value of `time` for topics whose own times are not used. */
 export const ARRIVAL = "arrival";
 
+/** Zigbee2MQTT and Shelly send several events with one value of these keys, so they imply the setting `events`. */
+const EVENT_TIME_KEYS: ReadonlySet<string | undefined> = new Set(["last_seen", "params.ts"]);
+
 /** How each setting is written. One without `=` takes no value. */
 const EXAMPLES: ReadonlyMap<string, string> = new Map(
   [
@@ -25,7 +28,9 @@ const EXAMPLES: ReadonlyMap<string, string> = new Map(
     "skip=rssi,debug",
     "numbers",
     "overwrite",
+    "events",
     "availability",
+    "compat=0.4.0",
     "format=json",
     "columns=time,temperature,humidity",
     "ignore",
@@ -34,9 +39,9 @@ const EXAMPLES: ReadonlyMap<string, string> = new Map(
 
 /** The settings that apply to the formats whose keys a rule cannot choose. */
 const ALLOWED: Readonly<Partial<Record<Format, readonly string[]>>> = {
-  line: ["format", "unit", "overwrite"],
-  senml: ["format", "skip", "overwrite"],
-  value: ["format", "availability"],
+  line: ["format", "unit", "overwrite", "compat"],
+  senml: ["format", "skip", "overwrite", "events"],
+  value: ["format", "availability", "compat"],
   text: ["format", "availability"],
 };
 
@@ -54,6 +59,10 @@ export interface Rule extends MqttRule {
   readonly skipped: readonly string[];
   readonly readsNumbers: boolean;
   readonly overwrites: boolean;
+  /** A different value with the same time is a further event, and never a correction. */
+  readonly keepsEvents: boolean;
+  /** Payloads are read as release 0.4.0 did. */
+  readonly isLegacy: boolean;
   readonly storesAvailability: boolean;
 }
 
@@ -81,7 +90,9 @@ export function parseRule({ topics, settings }: MqttRule): Rule {
     value: values.get("value"),
     skipped: list("skip"),
     readsNumbers: values.has("numbers"),
-    overwrites: values.has("overwrite"),
+    overwrites: values.has("overwrite") || (values.has("compat") && !values.has("events")),
+    keepsEvents: values.has("events") || EVENT_TIME_KEYS.has(values.get("time")),
+    isLegacy: values.has("compat"),
     storesAvailability: values.has("availability"),
   };
 }
@@ -144,6 +155,7 @@ function checkedSetting(word: string): string {
   const value = items.join(",");
   if (name === "format") return checkedChoice(name, value, FORMATS);
   if (name === "unit") return checkedChoice(name, value, UNITS);
+  if (name === "compat" && value !== "0.4.0") throw invalid(`'${word}' is not supported: write ${example}`);
   // Throws for an unknown zone.
   if (name === "zone") offsetsOf(value);
   return `${name}=${value}`;
@@ -161,6 +173,8 @@ function checkCombination(rule: Rule): void {
   if (twice !== undefined) throw invalid(`${twice} is set twice: write it once, as in ${EXAMPLES.get(twice)}`);
   if (rule.ignores && names.length > 1)
     throw invalid("ignore stores nothing, so it takes no other settings. To leave out some keys, write skip=KEY,KEY");
+  if (names.includes("events") && names.includes("overwrite"))
+    throw invalid("events keeps the values that overwrite replaces: remove one of them");
   const unused = names.find((name) => format !== undefined && ALLOWED[format]?.includes(name) === false);
   if (unused !== undefined) throw invalid(`${unused} has no effect with format=${format}: remove one of them`);
   if (rule.time === ARRIVAL && (rule.unit ?? rule.zone) !== undefined)

@@ -10,7 +10,7 @@ const KEY = /"[^"]*"|(?:^|[\s,;&|])([^\s,;&|="]+)=/g;
 export function parsePairs(text: string): JsonObject | undefined {
   const keys = Array.from(text.matchAll(KEY)).filter((match) => match[1] !== undefined);
   if (keys[0]?.index !== 0) return undefined;
-  const pairs = new Map<string, string | null>();
+  const pairs = new Map<string, string | symbol>();
   for (const [i, match] of keys.entries()) {
     let end = keys[i + 1]?.index ?? text.length;
     while (/[\s,;&|]/.test(text.charAt(end - 1))) end--;
@@ -30,15 +30,15 @@ export function parseCsvLine(line: string, columns: readonly string[]): JsonObje
   const fields = splitOutsideQuotes(line, separator)
     .filter((field) => separator !== " " || field !== "")
     .map(fieldOf);
-  if (fields.length === columns.length + 1 && fields.at(-1) === null) fields.pop();
+  if (fields.length === columns.length + 1 && typeof fields.at(-1) === "symbol") fields.pop();
   if (fields.length !== columns.length)
     throw new RingtideError(
       "TABLET_SHAPE",
       `a line has ${fields.length} values, but the rule has ${columns.length} columns: name each one in columns=`,
     );
   if (fields.every((field, i) => field === columns[i])) return undefined;
-  const values = separator === ";" ? fields.map((field) => field?.replace(/^([+-]?\d+),(\d+)$/, "$1.$2")) : fields;
-  return Object.fromEntries(columns.map((name, i) => [name, values[i] ?? null]));
+  const values = separator === ";" ? fields.map(withDecimalPoint) : fields;
+  return Object.fromEntries(columns.map((name, i) => [name, values[i]]));
 }
 
 function splitOutsideQuotes(line: string, separator: string): readonly string[] {
@@ -54,8 +54,13 @@ function splitOutsideQuotes(line: string, separator: string): readonly string[] 
   return [...fields, line.slice(start)];
 }
 
-function fieldOf(given: string): string | null {
+function withDecimalPoint(field: string | symbol): string | symbol {
+  return typeof field === "string" ? field.replace(/^([+-]?\d+),(\d+)$/, "$1.$2") : field;
+}
+
+/** See `placeholderText` for the symbol. */
+function fieldOf(given: string): string | symbol {
   const text = given.trim();
-  if (NO_VALUE.test(text)) return null;
+  if (NO_VALUE.test(text)) return Symbol(text);
   return /^".*"$/s.test(text) ? text.slice(1, -1).replaceAll('""', '"') : text;
 }

@@ -7,6 +7,7 @@ import { countNames, Members, requireShort } from "./members.ts";
 import { TIME_KEYS } from "./message.ts";
 import { type Labels, NO_LABELS, pathOf, type RowPath, takeLabels } from "./row-paths.ts";
 import { ARRIVAL, NO_RULE } from "./rule-syntax.ts";
+import type { TextSeries } from "./text-series.ts";
 import type { PayloadTimes } from "./times.ts";
 import { isObject, isScalar, type JsonObject } from "./values.ts";
 
@@ -31,12 +32,13 @@ const SHOWN_KEYS = 10;
 
 /** Reads the payloads whose series are named by their topic and its rule: objects and bare values. */
 export class TopicValues {
-  readonly #members = new Members();
+  readonly #members: Members;
   readonly #times: PayloadTimes;
   readonly #arrivals: Arrivals;
   readonly #collisions: Collisions;
 
-  constructor(times: PayloadTimes, arrivals: Arrivals, collisions: Collisions) {
+  constructor(times: PayloadTimes, arrivals: Arrivals, collisions: Collisions, texts: TextSeries) {
+    this.#members = new Members(texts);
     this.#times = times;
     this.#arrivals = arrivals;
     this.#collisions = collisions;
@@ -48,8 +50,17 @@ export class TopicValues {
     const fromRow = reading.into.batch.rows;
     const time = this.#arrivals.next(path, reading);
     if (time === undefined) return;
+    reading.state.sendsValues = true;
     this.#members.addValue(parent, lastLevel, value, time, reading);
     this.#collisions.count(fromRow, reading);
+  }
+
+  /** Stores any text as it is. */
+  readText(text: string, reading: Reading): void {
+    const { path, parent, lastLevel } = reading.state;
+    requireShort(path);
+    const time = this.#arrivals.next(path, reading);
+    if (time !== undefined) this.#members.addText(parent, lastLevel, text, time, reading);
   }
 
   readObject(json: JsonObject, reading: Reading): void {
@@ -109,7 +120,8 @@ export class TopicValues {
     if (time === undefined) {
       const shown = isScalar(member.value) ? ` (${String(member.value).slice(0, 40)})` : "";
       reading.into.adjusted("timeReplaced", 1, `${path}: "${member.key}"${shown} is not a plausible time`);
-    } else take(member);
+    }
+    if (time !== undefined || reading.state.rule.isLegacy) take(member);
     return time;
   }
 

@@ -21,6 +21,12 @@ export interface TopicState {
   /** The path without its last node, and the last level: the device and measurement of a bare value. */
   readonly parent: string;
   readonly lastLevel: string;
+  /** The last level as a path node. */
+  readonly measurement: string;
+  /** True once the topic has had a bare value, which may have created its series. */
+  sendsValues: boolean;
+  /** When the topic was last found to have no TEXT series. */
+  noSeriesAtMs: number | undefined;
   /** The latest time that a payload has stated. */
   latestMs: number;
   /** The time that the previous row has stated. */
@@ -56,12 +62,16 @@ export class Topics {
     const rule = this.#rules.find(({ filter }) => matches(filter, levels))?.rule ?? NO_RULE;
     const lastLevel = levels.pop() as string;
     const parent = [DATABASE, ...levels.map(plainNode)].join(".");
-    const path = `${parent}.${plainNode(lastLevel)}`;
+    const measurement = plainNode(lastLevel);
+    const path = `${parent}.${measurement}`;
     const state: TopicState = {
       rule,
       path,
       parent,
       lastLevel,
+      measurement,
+      sendsValues: false,
+      noSeriesAtMs: undefined,
       latestMs: 0,
       previousMs: undefined,
       previousArrivalMs: 0,

@@ -27,6 +27,18 @@ export function isScalar(value: unknown): value is Scalar {
   return typeof value === "boolean" || typeof value === "bigint";
 }
 
+/**
+ * Returns the text of a value that is no scalar, but that a TEXT series stores, such as "" or "NaN". In CSV and pairs,
+ * such a field is a symbol, because an unquoted `none` is one too.
+ */
+export function placeholderText(value: unknown): string | undefined {
+  if (typeof value === "symbol") return value.description;
+  return typeof value === "string" && NO_QUOTED_VALUE.test(value) ? value : undefined;
+}
+
+/** The placeholders that are states of a TEXT series, rather than gaps for the setting `availability`. */
+export const CLEARED = /^(?:\s*|none)$/i;
+
 export const INTEGER = /^[+-]?\d+$/;
 const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 /** Digits that are more likely an identifier than a number: 0002, or the hexadecimal 14512E10. */
@@ -46,6 +58,13 @@ export function valueOfText(text: string): Scalar {
 /** Returns text without a stated type as a new series stores it. */
 export function guessedValue(value: Scalar): Scalar {
   return typeof value !== "string" || CODE.test(value) ? value : valueOfText(value);
+}
+
+/** Like `guessedValue` in release 0.4.0, which also took identifiers for numbers. */
+export function legacyValue(value: Scalar): Scalar {
+  if (typeof value !== "string") return value;
+  const exact = valueOfText(value);
+  return typeof exact === "string" && INTEGER.test(exact) && Number.isFinite(Number(exact)) ? Number(exact) : exact;
 }
 
 const BOOLEANS: ReadonlyMap<string, boolean> = new Map([

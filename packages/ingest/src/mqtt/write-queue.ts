@@ -153,6 +153,7 @@ export class WriteQueue {
   async #writeNext(): Promise<void> {
     const { host, total } = this.#parts;
     const gathering = this.#open;
+    const { sizeBytes } = gathering;
     this.#open = new Gathering();
     this.#state = "writing";
     this.#startedMs = host.clock.monotonicMs();
@@ -160,7 +161,7 @@ export class WriteQueue {
     const writing = this.#write(gathering);
     this.#wake();
     const error = await writing;
-    total.bytes -= gathering.sizeBytes;
+    total.bytes -= sizeBytes;
     this.obstacle = undefined;
     this.#awaited.clear();
     const senders = new Set<Sender>();
@@ -187,13 +188,20 @@ export class WriteQueue {
   }
 
   /** Retries until the oldest message has waited too long. Returns the error if the messages were not written. */
-  async #write({ batch, receipts }: Gathering): Promise<RingtideError | undefined> {
-    const { host, writer, stopping } = this.#parts;
+  async #write(gathering: Gathering): Promise<RingtideError | undefined> {
+    const { host, writer, stopping, payloads } = this.#parts;
+    const { receipts } = gathering;
     const { arrivedMs, sender } = receipts[0] as Receipt;
     const caller = { ...this.caller, principal: { ...this.caller.principal, from: sender.from } };
     const { writeGate } = caller.node.sessions;
-    for (let pauseMs = FIRST_PAUSE_MS; batch.rows > 0; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
       try {
+        if (gathering.choices.length > 0) {
+          await payloads.texts.choose(gathering);
+          gathering.report(host.protocols);
+        }
+        const { batch } = gathering;
+        if (batch.rows === 0) break;
         const { refusals } = await writeGate.run({ protocol: "mqtt" }, batch.sizeBytes, () =>
           writer.write(caller, batch),
         );

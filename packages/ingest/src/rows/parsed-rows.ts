@@ -104,6 +104,10 @@ export class ParsedRows extends RowBuilder {
     this.integers[this.timeCellOf(row)] = time;
   }
 
+  setBoolean(cell: number, value: boolean): void {
+    this.words[2 * cell] = Number(value);
+  }
+
   typeAt(cell: number): FieldType {
     return this.types[cell] as FieldType;
   }

@@ -10,10 +10,11 @@ const RULES = ["tags=id", "name=id value=a", "rows=rows name=id", "rows=rows tim
 /** The last three are not plausible, so they are values. */
 const TIMES = [T, T, T / 1000, T + 250, '"2025-10-26T02:10:00"', '"2025-10-26T02:50:00"', "uptime", "uptime", "uptime"];
 
-/** Makes payloads in which each value is a number that no other value has, or is no value at all. */
+/** Makes payloads in which each value is a number or a blank text that no other value has, or is no value at all. */
 class Device {
   /** How many values it has sent, of both kinds. */
   sent = 0;
+  blanks = 0;
   readonly #random: SeededRandom;
   readonly #topic: string;
   readonly #hasIds: boolean;
@@ -49,7 +50,8 @@ class Device {
 
   #scalar(): string {
     const number = this.#number();
-    return this.#random.pick([number, number, number, `"${number}"`, `"#${number}"`, "nan", "null", '""']);
+    const value = this.#random.pick([number, number, number, `"${number}"`, `"#${number}"`, "nan", "null", '""']);
+    return value === '""' ? `"${" ".repeat(this.blanks++)}"` : value;
   }
 
   #row(): string {
@@ -82,14 +84,19 @@ it.each([
       for (const payload of payloads) await plant.send(`${name}/m`, payload);
       const series = [await plant.values(name), await plant.values(`${name}x`)].flatMap((all) => Object.values(all));
       const numbers = series.flat().map((value) => Number(String(value).replace("#", "")));
-      const readable = numbers.filter((number) => number >= FIRST_VALUE && number < FIRST_VALUE + device.sent);
+      const blanks = series.flat().filter((value) => String(value).trim() === "");
+      const readable = [
+        ...blanks,
+        ...numbers.filter((number) => number >= FIRST_VALUE && number < FIRST_VALUE + device.sent),
+      ];
       const counts = plant.byTopic.get(`${name}/m`) ?? {};
       const lost = LOSSES.reduce((sum, reason) => sum + (counts[reason] ?? 0), 0);
       const input = [rule, ...payloads, JSON.stringify(counts)].join("\n");
       expect(new Set(readable).size, input).toBe(readable.length);
       expect(readable.length + lost, input).toBeGreaterThanOrEqual(device.sent);
-      // A value of the wrong type may also count as overwriting, because its series refuses it only later.
-      expect(readable.length + lost - (counts["TYPE_MISMATCH"] ?? 0), input).toBeLessThanOrEqual(device.sent);
+      // A blank or a value of the wrong type may also count as overwriting, because its series refuses it only later.
+      const refusedLater = (counts["TYPE_MISMATCH"] ?? 0) + device.blanks - blanks.length;
+      expect(readable.length + lost - refusedLater, input).toBeLessThanOrEqual(device.sent);
       for (const reason of Object.keys(plant.said())) reasons.add(reason);
     }
     expect([...reasons]).toEqual(expect.arrayContaining(["valueOverwritten", "timeShifted", "TYPE_MISMATCH"]));

@@ -284,7 +284,7 @@ it.each(["temp=21.5 hum=40", "temp=21.5, hum=40", "temp=21.5; hum=40; p=nan;"])(
 it.each([
   ["format=text", "boot ok reason=power", { m: ["boot ok reason=power"] }],
   ["format=pairs", 'a=1&b="x c=2"', { "m.a": [1], "m.b": ["x c=2"] }],
-  ["columns=a,b", 'a;b\n21,5;"x;y"\r\n22;\n', { "m.a": [21.5, 22], "m.b": ["x;y"] }],
+  ["columns=a,b", 'a;b\n21,5;"x;y"\r\n22;\n', { "m.a": [21.5, 22], "m.b": ["x;y", ""] }],
   ["rows=d time=0 value=1", `{"d":[[${T},5],[${T + 1},6]]}`, { m: [5, 6] }],
   ["format=json", '{"device":"x","measurements":[1]}', { "m.device": ["x"], "m.measurements.0": [1] }],
   ["time=arrival skip=a.b", `{"time":${T},"a":{"b":1}}`, { "m.time": [T] }],

@@ -87,6 +87,8 @@ function isSettled({ topic, settings, agoMs }: TopicEvents, rules: readonly Mqtt
   const current = ruleFor(topic, rules)?.settings ?? [];
   if (current.includes("ignore")) return true;
   const [main] = settings ?? [];
+  const decidesRepeats = ["events", "compat=0.4.0"].some((word) => current.includes(word));
+  if (decidesRepeats && main === "time=arrival") return true;
   if (main === undefined) return false;
   return agoMs < PROBLEM_MS ? current.includes(main) : current.map(nameOfSetting).includes(nameOfSetting(main));
 }

@@ -18,6 +18,8 @@ export async function setMqttRule(cluster: RunningCluster, fields: Fields): Prom
   await requireFeature(cluster, "mqttRules", "MQTT rules can be added");
   if (after.settings.includes("availability"))
     await requireFeature(cluster, "heldGaps", "the setting availability can be used");
+  const newer = after.settings.find((word) => word === "events" || word.startsWith("compat="));
+  if (newer !== undefined) await requireFeature(cluster, "mqttEvents", `the setting ${newer} can be used`);
   const before = cluster.metaState.mqttRules.find(({ topics }) => topics === after.topics);
   const { index } = await cluster.coordinator.writeMeta(undefined, { kind: "setMqttRule", ...after });
   await knownEverywhere(cluster, index, "the rule is stored");

@@ -105,7 +105,7 @@ function adjustmentAdvice(reason: string, precision: Facts["precision"]): string
     numberQuoted:
       "A number in quotes creates a TEXT series, unless a rule says numbers. Existing series keep their type until they are dropped.",
     valueOverwritten:
-      "A series has one value for each time. In a rule, tags= separates sensors, time=arrival replaces a clock that stands still, and overwrite accepts corrections.",
+      "A series has one value for each time. In a rule, tags= separates sensors, time=arrival replaces a clock that stands still, events keeps each value of JSON, and overwrite accepts corrections.",
     repeatSkipped: "A message was sent again, and its values were stored once. No action is needed.",
     rowsMixed: "All values are stored, a tick apart. A rule with tags= or name= gives each sensor its own series.",
     topicShared: "All values are stored, but in the same series. A rule with tags= gives each sensor its own.",

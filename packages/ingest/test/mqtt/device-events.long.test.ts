@@ -1,0 +1,179 @@
+import { readFileSync } from "node:fs";
+import { beforeAll, expect, it } from "vitest";
+import { Plant, T } from "./plant.ts";
+
+/** Messages in the format of a real sender, with invented values, and the values of each series below `path`. */
+interface Sequence {
+  readonly name: string;
+  readonly topic: string;
+  readonly payloads: readonly unknown[];
+  readonly pauseMs?: number;
+  readonly path: string;
+  readonly stored: Readonly<Record<string, readonly unknown[]>>;
+}
+
+const ISO = "2025-12-31T23:59:00.250Z";
+const TS = T / 1000 + 0.25;
+const SWITCHED = ["ON", "OFF", "ON"];
+const PUSH = ["btn_down", "btn_up", "single_push"];
+
+const SEQUENCES: readonly Sequence[] = [
+  {
+    name: "Tasmota: changes within a second, delayed by the network",
+    topic: "tele/plug/STATE",
+    payloads: SWITCHED.map((POWER) => ({ Time: "2026-01-01T00:59:00", POWER })),
+    pauseMs: 6000,
+    path: "tele.plug.STATE",
+    stored: { POWER: SWITCHED },
+  },
+  {
+    name: "Tasmota: responses to commands",
+    topic: "stat/plug/RESULT",
+    payloads: SWITCHED.map((POWER) => ({ POWER })),
+    path: "stat.plug.RESULT",
+    stored: { POWER: SWITCHED },
+  },
+  {
+    name: "Zigbee2MQTT: commands that do not change last_seen",
+    topic: "zigbee2mqtt/lamp",
+    payloads: ["ON", ...SWITCHED].map((state) => ({ state, last_seen: ISO })),
+    path: "zigbee2mqtt.lamp",
+    stored: { state: SWITCHED },
+  },
+  {
+    name: "Zigbee2MQTT: an occupancy timeout, with ISO_8601_local",
+    topic: "zigbee2mqtt/hall",
+    payloads: [true, false].map((occupancy) => ({ occupancy, last_seen: "2026-01-01T00:59:00+01:00" })),
+    pauseMs: 6000,
+    path: "zigbee2mqtt.hall",
+    stored: { occupancy: [true, false] },
+  },
+  {
+    name: "Zigbee2MQTT: an action and its reset, with epoch",
+    topic: "zigbee2mqtt/button",
+    payloads: ["single", ""].map((action) => ({ action, last_seen: T + 250 })),
+    path: "zigbee2mqtt.button",
+    stored: { action: ["single", ""] },
+  },
+  {
+    name: "Zigbee2MQTT: a request for a value",
+    topic: "zigbee2mqtt/fan/get",
+    payloads: [{ state: "" }],
+    path: "zigbee2mqtt.fan",
+    stored: {},
+  },
+  {
+    name: "Zigbee2MQTT: availability in both formats",
+    topic: "zigbee2mqtt/plug/availability",
+    payloads: ["online", { state: "offline" }],
+    path: "zigbee2mqtt.plug",
+    stored: { availability: ["online", "offline"] },
+  },
+  {
+    name: "Home Assistant: a preset that is cleared",
+    topic: "states/select/preset/state",
+    payloads: ["unknown", "eco", "none", "unavailable"],
+    path: "states.select.preset",
+    stored: { state: ["eco", "none"], state_available: [false, true, true, false] },
+  },
+  {
+    name: "Home Assistant: readings with and without quotes",
+    topic: "states/sensor/oven/state",
+    payloads: ['"21.5"', '"unavailable"', "22"],
+    path: "states.sensor.oven",
+    stored: { state: [21.5, 22], state_available: [true, false, true] },
+  },
+  {
+    name: "Shelly: the events of a button within 10 ms",
+    topic: "door/events/rpc",
+    payloads: PUSH.map((event) => ({ method: "NotifyEvent", params: { ts: TS, events: [{ id: 0, event }] } })),
+    path: "door.events.rpc",
+    stored: { "events.0.event": PUSH, "events.0.id": [0, 0, 0] },
+  },
+  {
+    name: "Shelly: partial updates, the first before the clock is set",
+    topic: "pump/events/rpc",
+    payloads: [
+      { method: "NotifyStatus", params: { ts: 3.12, cloud: { connected: false } } },
+      ...[{ output: true }, { apower: 310.5 }, { output: false, errors: null }].map((change) => ({
+        method: "NotifyStatus",
+        params: { ts: TS, "switch:0": change },
+      })),
+    ],
+    path: "pump.events.rpc",
+    stored: {
+      ts: [3.12],
+      "cloud.connected": [false],
+      "switch%3A0.output": [true, false],
+      "switch%3A0.apower": [310.5],
+    },
+  },
+  {
+    name: "ESPHome: a text sensor that is cleared",
+    topic: "gate/sensor/badge/state",
+    payloads: ["74102233", "", "0012"],
+    path: "gate.sensor.badge",
+    stored: { state: ["74102233", "", "0012"] },
+  },
+  {
+    name: "ESPHome: a sensor without a first reading",
+    topic: "gate/sensor/temperature/state",
+    payloads: ["nan", "21.5"],
+    path: "gate.sensor.temperature",
+    stored: { state: [21.5] },
+  },
+  {
+    name: "The Things Stack: an alarm, an uplink without a payload, and the end of the alarm",
+    topic: "v3/farm/devices/tank/up",
+    payloads: [{ alarm: "low" }, undefined, { alarm: "" }].map((decoded_payload, i) => ({
+      uplink_message: { f_cnt: i + 1, decoded_payload, received_at: `2025-12-31T23:59:0${i}.123456789Z` },
+    })),
+    path: "v3.farm.devices.tank.up",
+    stored: { alarm: ["low", ""] },
+  },
+  {
+    name: "Kepware: a repeated value, and a change of quality with the same time",
+    topic: "iotgateway",
+    payloads: [true, true, false].map((q) => ({ values: [{ id: "Force", v: q ? 7.5 : "", q, t: T + 120 }] })),
+    path: "iotgateway",
+    stored: { Force: [7.5], "Force.q": [true, false] },
+  },
+  {
+    name: "Telegraf: several metrics within a second",
+    topic: "telegraf",
+    payloads: ["full", ""].map((error) => ({
+      fields: { error },
+      name: "disk",
+      tags: { host: "a" },
+      timestamp: T / 1000,
+    })),
+    pauseMs: 6000,
+    path: "telegraf.disk",
+    stored: { "host:a.error": ["full", ""] },
+  },
+];
+
+let plant: Plant;
+beforeAll(async () => {
+  plant = await Plant.start();
+  const manual = readFileSync(new URL("../../../../docs/mqtt-rules.md", import.meta.url), "utf8");
+  const devices = manual.slice(manual.indexOf("## Rules for common devices"));
+  for (const [, rule = ""] of devices.matchAll(/^ringtide nodetool mqtt-rule (.+)$/gm))
+    await plant.addRule(rule.replaceAll("'", ""));
+});
+
+it.each(SEQUENCES)("the manual's rules keep $name", async ({ topic, payloads, pauseMs = 0, path, stored }) => {
+  plant.said();
+  for (const payload of payloads) {
+    expect(await plant.send(topic, payload)).toBeUndefined();
+    await plant.node.cluster.run(pauseMs);
+  }
+  expect(await plant.values(path)).toEqual(stored);
+  expect(plant.said()).not.toHaveProperty("valueOverwritten");
+});
+
+it("events that are sent again are stored once", async () => {
+  for (const dup of [false, true])
+    for (const state of SWITCHED) await plant.send("zigbee2mqtt/again", { state, last_seen: ISO }, { dup });
+  expect(await plant.points("zigbee2mqtt.again")).toEqual({ state: SWITCHED.map((state, i) => [T + 250 + i, state]) });
+});
