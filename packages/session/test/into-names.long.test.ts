@@ -17,6 +17,20 @@ describe("the placeholders of SELECT INTO", () => {
   });
 
   it.each([
+    ["*", "root.copy.d(::)", "root.raw.missing"],
+    ["*", "root.copy.::(::)", "root.rav.**"],
+    ["s, z", "root.copy.::(::)", "root.a.*"],
+    ["s", "root.copy.::(::)", "root.b.* ALIGN BY DEVICE"],
+    ["avg(z)", "root.copy.::(mean)", "root.a.* GROUP BY ([0, 10), 10ms)"],
+    ["s", "root.copy.::(::)", "root.a.* WHERE TAGS(hots) = 'a'"],
+  ])("keep the note of SELECT on a misspelled source: %s INTO %s FROM %s", async (items, target, from) => {
+    const { session } = await at.during(at.cluster.connect({}));
+    const { notes } = await at.during(session.execute(`SELECT ${items} FROM ${from}`));
+    expect(notes).toEqual([expect.stringMatching(/^no series/)]);
+    expect((await at.during(session.execute(`SELECT ${items} INTO ${target} FROM ${from}`))).notes).toEqual(notes);
+  });
+
+  it.each([
     ["*", "FROM root.raw.m.*"],
     ["avg(*)", WINDOW],
     ["avg(*) + 1", WINDOW],

@@ -31,7 +31,6 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { Queries, WorkingQuery } from "../queries.ts";
 import type { StatementRequest, StatementResult } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { isHint } from "../stored-hints.ts";
 import { blocksOf, contentOf, inBlockGroups, type Piece, type Routing, type TargetBlock } from "./blocks.ts";
 import { deviceListQuery, fleetItemOf, isFleet, openByDevice } from "./fleet-query.ts";
 import { FleetTargets } from "./fleet-targets.ts";
@@ -151,9 +150,7 @@ export class SelectInto {
     try {
       let notes: string[] = [];
       const onTargets: OnTargets = ({ notesOfQuery, notesOfStatement }) => {
-        notes = [...notesOfStatement];
-        // A misspelled key would otherwise merge all sets unnoticed, because the result does not list them.
-        notes.push(...(hasKeyedTargets(statement.select) ? notesOfQuery : notesOfQuery.filter(isHint)));
+        notes = [...notesOfStatement, ...notesOfQuery];
         return () => undefined;
       };
       const how = { numbers, onTargets, isContinuous: false };
@@ -173,9 +170,8 @@ export class SelectInto {
           expired,
           notes: skippedSources.concat(roundingNote ?? []),
         };
-      if (!hasKeyedTargets(statement.select)) notes.push(...skippedSources);
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
-      notes.push(...finalNotes);
+      notes.push(...finalNotes.filter((note) => !notes.includes(note)));
       if (afterWrite !== undefined) notes.push(...(await afterWrite(targets)));
       const { writes, lists } = session.dialect;
       if (writes.separatesQueries)
