@@ -1,5 +1,15 @@
 import { FOREVER_MS, isPrefixPath, type Ttl, ttlsFor, ttlTopOf } from "@ringtide/common";
-import { type DeviceBlock, RangeReader, type Series, STATE_FILE } from "@ringtide/engine";
+import {
+  type DeviceBlock,
+  devicePairsOf,
+  hasDevicePairs,
+  inheritedFrom,
+  RangeReader,
+  type Series,
+  type SeriesProperties,
+  STATE_FILE,
+  withoutDevicePairs,
+} from "@ringtide/engine";
 import type { LinkedFile } from "@ringtide/proto";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { Fetching, type FetchingOptions, freeBytesAt, stateBytesOf } from "./fetching.ts";
@@ -23,7 +33,13 @@ export type PartPiece =
   /** A TTL that applied to some of the data being read. */
   | ({ readonly kind: "ttl" } & Ttl)
   | { readonly kind: "loss" }
-  | { readonly kind: "series"; readonly series: readonly Series[]; readonly isAligned: boolean }
+  | {
+      readonly kind: "series";
+      readonly series: readonly Series[];
+      readonly isAligned: boolean;
+      /** The tags and attributes of the device, unless only one of its series is read. */
+      readonly ofDevice: SeriesProperties | undefined;
+    }
   | (DeviceBlock & { readonly kind: "rows" });
 
 /** Reads the live points under a path. Throws BACKUP_REFUSED if the backup has no storage group there. */
@@ -80,7 +96,9 @@ async function* readGroup(
     const series = all.filter(({ device, measurement }) => takes(`${device}.${measurement}`));
     if (series[0] === undefined) continue;
     devices.add(series[0].device);
-    yield { kind: "series", series, isAligned };
+    const heir = takes(series[0].device) ? series.find(hasDevicePairs) : undefined;
+    const ofDevice = heir && inheritedFrom(devicePairsOf(heir));
+    yield { kind: "series", series: series.map(withoutDevicePairs), isAligned, ofDevice };
   }
   if (devices.size === 0) fetching.totalBytes -= bytesOf(group.files);
   else {

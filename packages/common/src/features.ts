@@ -200,6 +200,12 @@ export const FEATURES = {
   deletedRows: 6,
   /** The meta group keeps former and copied default retention policies, and the alias of a policy. */
   policyDefaults: 6,
+  /** Devices have tags and attributes, which their later series inherit. */
+  deviceTags: 6,
+  /** The trash tells UNDO which series a later deletion has matched. */
+  matchedSeries: 6,
+  /** The list of deletions records dropped users, and the archives that still need a deletion's expired rows. */
+  deletionOwners: 6,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -153,6 +153,8 @@ export interface AppliedMark extends DeletionMark {
   readonly dropsSeries: boolean;
   /** The number of devices that it matched. */
   readonly devices: number;
+  /** Series with lower ids were created before it. Absent in the trash of release 0.5.0. */
+  readonly nextSeriesId?: number;
 }
 
 /** The undoable deletions between the checkpoint at `index` and the previous one. All replicas agree on it. */

@@ -1,5 +1,6 @@
 export type * from "./api.ts";
 export { withAliases, withoutAliases } from "./commands/aliases.ts";
+export { areSame } from "./commands/apply-schema.ts";
 export { checkPayload, LAST_TICKS, recoded } from "./commands/check.ts";
 export {
   addsRows,
@@ -30,6 +31,7 @@ export {
   MAX_GUARDED_SERIES,
 } from "./commands/import.ts";
 export { conflictsOf } from "./commands/merge-series.ts";
+export { alteredByDevice } from "./commands/properties.ts";
 export { blockOfRow, insertedNames } from "./commands/row-blocks.ts";
 export { type Selection, selectionOf } from "./commands/selection.ts";
 export { batchOfRows } from "./commands/statement-rows.ts";
@@ -58,6 +60,17 @@ export { TaskReader } from "./reading/tasks/task-reader.ts";
 export { ALL_TIMES } from "./reads.ts";
 export { oneRun } from "./scanning/run-collector.ts";
 export { shownFormat } from "./schema/creations.ts";
+export {
+  deviceKey,
+  devicePairsOf,
+  hasDevicePairs,
+  inheritedFrom,
+  isDeviceKey,
+  toDevicePairs,
+  withInherited,
+  withoutDevicePairs,
+  withoutInherited,
+} from "./schema/device-pairs.ts";
 export { matchAliases } from "./schema/match-aliases.ts";
 export { Schema } from "./schema/schema.ts";
 export { checkSnapshot, type FileCheck, type InstallOptions, presentFiles } from "./snapshot/install.ts";

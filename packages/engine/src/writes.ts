@@ -78,7 +78,21 @@ export type Alteration =
   | { readonly kind: "drop"; readonly keys: readonly string[] }
   | { readonly kind: "addTags" | "addAttributes"; readonly pairs: Pairs }
   /** Adds or overwrites the given properties. */
-  | ({ readonly kind: "upsert" } & Omit<SeriesProperties, "settings">);
+  | ({ readonly kind: "upsert" } & Omit<SeriesProperties, "settings">)
+  | DeviceAlteration;
+
+/**
+ * Changes the device of the named series, which need not exist itself. The outcome counts the changed series. Keys are
+ * those of `deviceKey`. Requires the feature `deviceTags`.
+ */
+export interface DeviceAlteration {
+  readonly kind: "device";
+  readonly pairs: Pairs;
+  /** Only for `replace`. */
+  readonly dropped: readonly string[];
+  /** `replace` also overwrites the series' own values, `addMissing` overwrites nothing, and `deviceOnly` tags no series. */
+  readonly mode: "replace" | "addMissing" | "deviceOnly";
+}
 
 export interface AlterSeriesCommand {
   readonly kind: "alterSeries";

@@ -26,4 +26,4 @@ export const CLIENT_PROTOCOL = { min: 1, max: 1 } as const;
 export const SYNC_SERVICE = "ringtide.v1.Sync";
 
 /** The sync protocol versions that this release supports. */
-export const SYNC_PROTOCOL = { min: 1, max: 3 } as const;
+export const SYNC_PROTOCOL = { min: 1, max: 4 } as const;

@@ -77,6 +77,8 @@ export interface QueryOptions {
   readonly sql?: string | undefined;
   /** Set for an alert or a continuous query. Its hints also consider future devices and points. */
   readonly isStored?: boolean;
+  /** Adds a column with the stored settings to SHOW TIMESERIES, for the statements that change tags. */
+  readonly listsSettings?: boolean;
   /** Defaults to `OWN_ANSWERS`. */
   readonly answers?: AnswerStyle;
   /** Whether to count the blocks read, and the rows and elapsed time of each step. */

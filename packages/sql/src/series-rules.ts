@@ -218,8 +218,13 @@ export class SeriesRules extends ClusterRules {
   private readonly upsertOnDevice: ParserMethod<[], DeviceAlteration> = this.RULE("upsertOnDevice", () => {
     const word = this.CONSUME(K.UPSERT);
     const lists = this.SUBRULE(this.tagsAndAttributes);
+    const without = this.OPTION(() => {
+      this.CONSUME(K.WITHOUT);
+      return this.CONSUME(K.TIMESERIES);
+    });
     return this.ACTION((): DeviceAlteration => {
-      if ((lists.tags ?? lists.attributes) !== undefined) return { kind: "upsert", ...lists };
+      if ((lists.tags ?? lists.attributes) !== undefined)
+        return { kind: "upsert", ...lists, ...(without && { isDeviceOnly: true }) };
       throw new Fault(
         "SQL_SYNTAX",
         placeBetween(word, word),

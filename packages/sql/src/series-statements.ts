@@ -35,7 +35,8 @@ export interface AlterTimeseriesStatement {
 
 /** A change to many series. It is not atomic, so it has only forms that can safely be repeated. */
 export type DeviceAlteration =
-  | ({ readonly kind: "upsert" } & Omit<WrittenProperties, "alias">)
+  /** WITHOUT TIMESERIES sets `isDeviceOnly`: existing series, and the devices below the path, stay as they are. */
+  | ({ readonly kind: "upsert"; readonly isDeviceOnly?: true } & Omit<WrittenProperties, "alias">)
   | { readonly kind: "drop"; readonly of: "tags" | "attributes"; readonly keys: readonly string[] };
 
 export interface AlterDeviceStatement {

@@ -1,4 +1,11 @@
-import { type DeletionItem, type ImportItem, type RangeReader, type SeriesItem, shownFormat } from "@ringtide/engine";
+import {
+  type DeletionItem,
+  type ImportItem,
+  type RangeReader,
+  type SeriesItem,
+  shownFormat,
+  withoutDevicePairs,
+} from "@ringtide/engine";
 import type { CopyRefusal } from "@ringtide/proto";
 import { blockBatch, blockOf, type EncoderVersion, typeChangeFor } from "@ringtide/tsfile";
 import type { SenderSettings } from "./settings.ts";
@@ -29,9 +36,12 @@ export class ChangeRules {
     if (item.kind === "rows" && this.#parts.protocol < 2)
       return { ...item, block: blockOf(blockBatch(item.block), RELEASE_3_ENCODER) };
     if (item.kind !== "series") return item;
+    const tagged = this.#parts.protocol < 4 ? withoutDeviceTags(item) : item;
     // Targets up to 0.4.0 cannot decode these fields, and never widen a series.
     const series =
-      this.#parts.protocol < 3 ? { ...item, isInferred: undefined, widenedFrom: undefined } : withSentWidening(item);
+      this.#parts.protocol < 3
+        ? { ...tagged, isInferred: undefined, widenedFrom: undefined }
+        : withSentWidening(tagged);
     if (this.#parts.protocol < 2) return this.#seriesForRelease3(series);
     // The target merges each change with the previous properties, so only the main feed sends them, in order.
     return this.#parts.isAhead ? { ...series, ...NO_PROPERTIES, change: { before: {} } } : series;
@@ -67,6 +77,13 @@ function withSentWidening(item: SeriesItem): SeriesItem {
   const { widenedFrom, type } = item;
   if (widenedFrom === undefined || typeChangeFor(widenedFrom, type) === "integerToDouble") return item;
   return { ...item, widenedFrom: undefined };
+}
+
+/** In a target with nodes of 0.5.0, only some replicas would pass them on to new series. */
+function withoutDeviceTags(item: SeriesItem): SeriesItem {
+  const { change } = item;
+  const before = change?.before && withoutDevicePairs(change.before);
+  return { ...withoutDevicePairs(item), change: change && { ...change, before } };
 }
 
 const NO_PROPERTIES = { alias: undefined, tags: undefined, attributes: undefined, settings: undefined } as const;

@@ -55,6 +55,17 @@ it("sends the tags that ALTER DEVICE changes and drops", async () => {
   for (const path of ["root.p.m.s", "root.p.m.t"]) expect((await centre.properties(path)).tags).toEqual({ line: "b" });
 });
 
+it("gives later series the tags that their device has in either cluster", async () => {
+  await edge.run(create("n.s"), "ALTER DEVICE root.p.n UPSERT TAGS(line=a, old=1)");
+  await edge.send(centre);
+  await centre.run("ALTER DEVICE root.p.n UPSERT TAGS(hall=7)");
+  await edge.run("ALTER DEVICE root.p.n UPSERT TAGS(line=b)", "ALTER DEVICE root.p.n DROP TAGS(old)", create("n.sent"));
+  expect((await edge.send(centre)).conflicts).toBeUndefined();
+  await centre.run(create("n.local"));
+  for (const name of ["s", "sent", "local"])
+    expect((await centre.properties(`root.p.n.${name}`)).tags).toEqual({ hall: "7", line: "b" });
+});
+
 it("sends a deletion by tag for the series that have the tag at the source", async () => {
   const series = ["a", "b", "c"].map((host) => `root.p.fleet.host:${host}.s`);
   for (const path of series) await edge.write(path, [1, 2]);

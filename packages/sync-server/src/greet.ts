@@ -56,6 +56,8 @@ export async function greet(
 
 /** Members of 0.3.0 cannot apply the log entries of protocol 2, nor those of 0.4.0 the long paths of protocol 3. */
 function protocolOfAllNodes({ metaState }: ClusterFront): number {
+  // Members of 0.5.0 would store the device tags of protocol 4, but not pass them on to new series.
+  if (knows(metaState, "deviceTags")) return 4;
   if (knows(metaState, "longPaths")) return 3;
   return knows(metaState, "syncedChanges") ? 2 : 1;
 }

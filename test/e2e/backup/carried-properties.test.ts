@@ -118,6 +118,18 @@ it("a partial restore keeps the properties, even if inserts have recreated the s
   expect(await everything(session, top)).toMatch(/\.pump\.old \| {2}\| .*"hall":"7"/);
 });
 
+it("a partial restore keeps the tags of a device for its later series", async () => {
+  await session.execute(`ALTER DEVICE ${top}.pump UPSERT TAGS(line=a)`);
+  await session.execute(`ALTER TIMESERIES ${top}.pump.plain SET line=own`);
+  await session.execute(`CREATE TIMESERIES ${top}.pump.motor.untagged INT32`);
+  const into = state.nodes[0]?.rpc ?? "";
+  await succeeded(runScript("restore.sh", ["--from", await backUp(), "--into", into, "-sg", top, "--as", "root.heir"]));
+  for (const path of [top, "root.heir"]) await session.execute(`INSERT INTO ${path}.pump(time, later) VALUES (1, 1)`);
+  const restored = await everything(session, "root.heir");
+  expect(restored).toMatch(/\.pump\.later .*\{"line":"a"\}[ |]*$/m);
+  expect(restored).toBe(await everything(session, top));
+});
+
 it("a partial restore keeps the properties, except those from IoTDB clients that SQL cannot express", async () => {
   const client = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", "V_0_13");
   onTestFinished(() => client.close());

@@ -16,7 +16,7 @@ import {
 } from "@ringtide/common";
 import { blockBatch, type Column, type ColumnBatch, sliceBatch } from "@ringtide/tsfile";
 import { ttlsOf } from "../ttls.ts";
-import { hasProperties, upsertProperties } from "../writing/properties.ts";
+import { hasProperties, type Properties, pairsClause, upsertProperties } from "../writing/properties.ts";
 import { batchOf, inPrecision, type Rows, withColumns } from "../writing/rows.ts";
 import { Writer } from "../writing/writer.ts";
 import { createSeries, lostSettings, type RestoredSeries } from "./create-series.ts";
@@ -47,6 +47,7 @@ export class PartWriter {
   readonly #leftOut = new Set<string>();
   /** The series that have not been created yet. */
   readonly #waiting: RestoredSeries[] = [];
+  readonly #waitingDevices = new Map<string, Properties>();
   #series = 0;
 
   constructor(options: PartWriterOptions) {
@@ -73,6 +74,8 @@ export class PartWriter {
           path: this.#renamed(`${one.device}.${one.measurement}`),
           isAligned: piece.isAligned,
         });
+    if (piece.kind === "series" && piece.series[0] !== undefined && piece.ofDevice !== undefined)
+      this.#waitingDevices.set(this.#renamed(piece.series[0].device), piece.ofDevice);
     if (piece.kind === "rows" || this.#waiting.length >= MAX_WAITING_SERIES) await this.#createWaiting();
     if (piece.kind === "rows") await this.#write(piece);
   }
@@ -133,6 +136,22 @@ export class PartWriter {
   async #createWaiting(): Promise<void> {
     this.#series += this.#waiting.length;
     await inLanes(this.#waiting.splice(0), CREATIONS_AT_ONCE, (series) => this.#create(series));
+    await inLanes(this.#waitingDevices, CREATIONS_AT_ONCE, ([device, tags]) => this.#tagDevice(device, tags));
+    this.#waitingDevices.clear();
+  }
+
+  /** The restored series have their tags already, and some may differ from those of the device. */
+  async #tagDevice(device: string, properties: Properties): Promise<void> {
+    const { text, parameters } = pairsClause(properties);
+    try {
+      await this.#options.session.execute(`ALTER DEVICE ? UPSERT ${text} WITHOUT TIMESERIES`, {
+        parameters: [sql.path(device), ...parameters],
+      });
+    } catch (error) {
+      const { code, message, spec } = asRingtideError(error);
+      if (spec.judges === undefined && code !== "NO_PERMISSION" && code !== "UNSUPPORTED") throw error;
+      this.#leaveOut(`the tags of ${device} for its later series`, `${code}: ${message}`);
+    }
   }
 
   /** Creates a series explicitly, so that it keeps its encoding and properties, and exists even without rows. */

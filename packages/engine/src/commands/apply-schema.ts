@@ -1,8 +1,15 @@
 import { assert, RingtideError, splitSeries } from "@ringtide/common";
-import type { AlterSeriesCommand, EnsureSeriesCommand, SeriesDefinition, SeriesProperties } from "../api.ts";
+import type {
+  AlterSeriesCommand,
+  DeviceAlteration,
+  EnsureSeriesCommand,
+  SeriesDefinition,
+  SeriesProperties,
+} from "../api.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { aliasExists, Creations, type NamingRules } from "../schema/creations.ts";
-import { altered } from "./properties.ts";
+import { withInherited } from "../schema/device-pairs.ts";
+import { altered, alteredByDevice, checkSize } from "./properties.ts";
 
 export function createSeries(
   state: ReplicaState,
@@ -13,6 +20,8 @@ export function createSeries(
   for (const definition of definitions) {
     const { device, measurement } = splitSeries(definition.path);
     creations.plan(device, measurement, definition);
+    const pairs = state.schema.device(device)?.pairs;
+    if (pairs !== undefined) checkSize(definition.path, withInherited(definition, pairs));
   }
   return state.create(creations);
 }
@@ -66,6 +75,7 @@ export function areSame(a: SeriesProperties, b: SeriesProperties): boolean {
 /** Throws PATH_NOT_FOUND, ALIAS_EXISTS or PROPERTY_INVALID before any change. `isTracked`: see `changeSeries`. */
 export function alterSeries(state: ReplicaState, { path, alteration }: AlterSeriesCommand, isTracked: boolean): number {
   const names = splitSeries(path);
+  if (alteration.kind === "device") return alterDevice(state, names.device, alteration, isTracked);
   const device = state.schema.device(names.device);
   const series = device?.find(names.measurement);
   if (device === undefined || series === undefined)
@@ -80,4 +90,18 @@ export function alterSeries(state: ReplicaState, { path, alteration }: AlterSeri
     throw aliasExists(path, alias);
   state.changeSeries(device, series, properties, isTracked);
   return 1;
+}
+
+/** One entry changes the device and all its series, so that a series created at the same time misses nothing. */
+function alterDevice(state: ReplicaState, path: string, alteration: DeviceAlteration, isTracked: boolean): number {
+  const device = state.schema.device(path);
+  if (device === undefined)
+    throw new RingtideError("PATH_NOT_FOUND", `device ${path} does not exist`, { details: { path } });
+  const changes = device
+    .series()
+    .map((series) => ({ series, properties: alteredByDevice(series, alteration) }))
+    .filter(({ series, properties }) => !areSame(series, properties));
+  for (const { series, properties } of changes) checkSize(`${path}.${series.measurement}`, properties);
+  for (const { series, properties } of changes) state.changeSeries(device, series, properties, isTracked);
+  return changes.length;
 }

@@ -13,6 +13,7 @@ import type {
 } from "../api.ts";
 import { type DeletedTimes, rangeFinder } from "../deleted-times.ts";
 import { keptRecords } from "../feeds/kept-deletions.ts";
+import { isAheadNumber } from "../feeds/origins.ts";
 import type { VisibleRows } from "../feeds/visible-rows.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { type Match, matchByDevice } from "../schema/matched-series.ts";
@@ -171,13 +172,15 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
     const entry = { index, visible };
     affected += item.dropsSeries ? deleteSeries(state, entry, matched) : deleteData(state, entry, matched, item);
   }
+  // An ahead feed sends no properties. Inherited ones would conflict with those that the main feed sends later.
+  const inherits = !isAheadNumber(command.origin.group);
   // A series may already exist, for example from another source. A type conflict surfaces when its rows arrive.
   const series = missing.filter((item) => item.kind === "series");
   affected += series.every(({ change }) => change === undefined)
     ? ensureSeries(state, { series, existing: "replace" }, pathsNest)
-    : mergeSeries(state, series, { pathsNest, isTracked: visible !== undefined });
+    : mergeSeries(state, series, { pathsNest, inherits, isTracked: visible !== undefined });
   const blocks = missing.flatMap((item) => (item.kind === "rows" ? [item] : []));
-  affected += insertBlocks(state, index, blocks, { autoCreate: true, pathsNest, takesAliases: true });
+  affected += insertBlocks(state, index, blocks, { autoCreate: true, pathsNest, inherits, takesAliases: true });
   const { origin, border, cut, splits } = command;
   state.origins.noteSplits(origin.feed, splits);
   state.origins.note(origin, { border, cut, place: last.place });
@@ -203,7 +206,7 @@ function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplat
 
 /** Drops series. A deletion over all time hides their data from reads, and compaction later removes it. */
 function deleteSeries(state: ReplicaState, entry: Deleter, matched: Matched): number {
-  if (entry.mark !== undefined) state.marked.add(entry.mark, entry.index, matched, true);
+  if (entry.mark !== undefined) state.marked.add(entry.mark, entry.index, matched, true, state.schema.nextSeriesId);
   keepForFeeds(state, entry, matched, { from: MIN_TIME, to: MAX_TIME, dropsSeries: true });
   return removeSeries(state, entry.index, matched);
 }
@@ -232,7 +235,7 @@ function removeSeries(state: ReplicaState, index: number, matched: Matched): num
 /** Returns the number of series that the deletion applies to. */
 function deleteData(state: ReplicaState, entry: Deleter, matched: Matched, { from, to }: TimeRange): number {
   if (from > to) return 0;
-  if (entry.mark !== undefined) state.marked.add(entry.mark, entry.index, matched, false);
+  if (entry.mark !== undefined) state.marked.add(entry.mark, entry.index, matched, false, state.schema.nextSeriesId);
   keepForFeeds(state, entry, matched, { from, to, dropsSeries: false });
   return deletePoints(state, entry.index, matched, from, to);
 }
@@ -241,7 +244,7 @@ function deleteData(state: ReplicaState, entry: Deleter, matched: Matched, { fro
 function deleteTimes(state: ReplicaState, { mark, ...entry }: Deleter, matched: Matched, times: DeletedTimes): number {
   const rangesOf = rangeFinder(times);
   const affected = matched.filter(({ device }) => rangesOf(device.path).length > 0);
-  if (mark !== undefined) state.marked.add(mark, entry.index, affected, false);
+  if (mark !== undefined) state.marked.add(mark, entry.index, affected, false, state.schema.nextSeriesId);
   let count = 0;
   for (const match of affected) {
     const ranges = rangesOf(match.device.path);

@@ -1,6 +1,6 @@
 import { type ByteReader, type ByteWriter, RingtideError, splitSeries } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
-import type { Alteration, SeriesDefinition } from "../api.ts";
+import type { Alteration, DeviceAlteration, SeriesDefinition } from "../api.ts";
 import { hasExtras, readExtras, readPairs, writeExtras, writePairs } from "../store/extras.ts";
 import { checkMeaning } from "./meanings.ts";
 import { checkAlias, checkSize } from "./properties.ts";
@@ -38,7 +38,16 @@ export function checkDefinition(definition: SeriesDefinition): void {
 }
 
 /** An alteration's position in this list is its stored code. */
-const ALTERATIONS: readonly Alteration["kind"][] = ["rename", "set", "drop", "addTags", "addAttributes", "upsert"];
+const ALTERATIONS: readonly Alteration["kind"][] = [
+  "rename",
+  "set",
+  "drop",
+  "addTags",
+  "addAttributes",
+  "upsert",
+  "device",
+];
+const DEVICE_MODES: readonly DeviceAlteration["mode"][] = ["replace", "addMissing", "deviceOnly"];
 
 export function writeAlteration(writer: ByteWriter, alteration: Alteration): void {
   writer.u8(ALTERATIONS.indexOf(alteration.kind));
@@ -49,6 +58,11 @@ export function writeAlteration(writer: ByteWriter, alteration: Alteration): voi
     case "drop":
       writer.u32(alteration.keys.length);
       for (const key of alteration.keys) writer.text(key);
+      break;
+    case "device":
+      writePairs(writer.u8(DEVICE_MODES.indexOf(alteration.mode)), alteration.pairs);
+      writer.u32(alteration.dropped.length);
+      for (const key of alteration.dropped) writer.text(key);
       break;
     case "upsert":
       writeExtras(writer, alteration);
@@ -68,6 +82,11 @@ export function readAlteration(reader: ByteReader): Alteration {
       return { kind, from: reader.text(), to: reader.text() };
     case "drop":
       return { kind, keys: Array.from({ length: reader.count(4) }, () => reader.text()) };
+    case "device": {
+      const mode = DEVICE_MODES[reader.u8()] ?? reader.fail("unknown mode of a device alteration");
+      const pairs = readPairs(reader);
+      return { kind, mode, pairs, dropped: Array.from({ length: reader.count(4) }, () => reader.text()) };
+    }
     case "upsert": {
       const { alias, tags, attributes } = readExtras(reader);
       return { kind, alias, tags, attributes };

@@ -1,9 +1,10 @@
 import { assert } from "@ringtide/common";
 import type { Pairs, SchemaView, SeriesItem, SeriesProperties } from "../api.ts";
 import type { ReplicaState } from "../memory/state.ts";
-import { Creations } from "../schema/creations.ts";
+import { Creations, type NamingRules } from "../schema/creations.ts";
+import { hasDevicePairs, isDeviceKey, MAX_PROPERTY_BYTES, sizeOf } from "../schema/device-pairs.ts";
 import { areSame } from "./apply-schema.ts";
-import { MAX_PROPERTY_BYTES, shown, sizeOf } from "./properties.ts";
+import { shown } from "./properties.ts";
 
 /*
  * Merges the series properties that a sync source sends with this cluster's, key by key. A key that the source has not
@@ -20,10 +21,11 @@ const KINDS = { tags: "tag", attributes: "attribute", settings: "setting" } as c
 export function mergeSeries(
   state: ReplicaState,
   items: readonly SeriesItem[],
-  { pathsNest, isTracked }: { readonly pathsNest: boolean; readonly isTracked: boolean },
+  { pathsNest, inherits, isTracked }: NamingRules & { readonly isTracked: boolean },
 ): number {
   const { schema } = state;
-  const creations = new Creations(schema, { pathsNest, takesAliases: true });
+  // A new series inherits only in its turn below, because earlier items may change the tags of its device.
+  const creations = new Creations(schema, { pathsNest, takesAliases: true, inherits: false });
   const whole = items.map((item) => {
     if (creations.typeOf(item.device, nameOf(item)) !== undefined) return item;
     creations.plan(item.device, nameOf(item), { ...item, alias: undefined, template: undefined });
@@ -34,7 +36,8 @@ export function mergeSeries(
     const device = schema.device(item.device);
     const series = device?.find(nameOf(item));
     assert(device !== undefined && series !== undefined, `series ${item.path} of an import exists`);
-    const properties = merged(schema, item, []);
+    const own = merged(schema, item, []);
+    const properties = inherits === false || hasDevicePairs(item.change?.before) ? own : device.passOn(own);
     const holder = properties.alias === undefined ? undefined : device.findByAlias(properties.alias);
     if (holder !== undefined && holder.id !== series.id)
       state.changeSeries(device, holder, { ...holder, alias: undefined }, isTracked);
@@ -68,7 +71,7 @@ function asNew(item: SeriesItem): SeriesItem {
 function merged(schema: Names, item: SeriesItem, conflicts: string[]): SeriesProperties {
   const own: SeriesProperties = schema.find(item.device, nameOf(item)) ?? {};
   const before = item.change?.before;
-  const choose = (what: string, here: Value, old: Value, sent: Value): Value => {
+  const choose = (what: string | undefined, here: Value, old: Value, sent: Value): Value => {
     if (sent === old || sent === here) return here;
     if (here === old || here === undefined) return sent;
     const atEdge = sent === undefined ? "removed it" : `set ${shown(sent)}`;
@@ -77,13 +80,15 @@ function merged(schema: Names, item: SeriesItem, conflicts: string[]): SeriesPro
       before === undefined
         ? `was ${shown(here)} in the target cluster and is replaced:`
         : `stays ${shown(here)} in the target cluster, but`;
-    conflicts.push(`${what} ${outcome} the source cluster has ${atEdge}`);
+    if (what !== undefined) conflicts.push(`${what} ${outcome} the source cluster has ${atEdge}`);
     return before === undefined ? sent : here;
   };
   const pairsOf = (kind: keyof typeof KINDS): Pairs => {
     const [old, sent, pairs] = [before?.[kind], item[kind], new Map(own[kind])];
     for (const key of new Set([...(sent?.keys() ?? []), ...(old?.keys() ?? [])])) {
-      const value = choose(`${KINDS[kind]} ${shown(key).slice(1, -1)}`, pairs.get(key), old?.get(key), sent?.get(key));
+      // The conflict over a tag of the device is reported once, as that over the series' tag.
+      const what = kind === "settings" && isDeviceKey(key) ? undefined : `${KINDS[kind]} ${shown(key).slice(1, -1)}`;
+      const value = choose(what, pairs.get(key), old?.get(key), sent?.get(key));
       if (value === undefined) pairs.delete(key);
       else pairs.set(key, value);
     }

@@ -1,15 +1,6 @@
-import { isNode, RingtideError, splitSeries, utf8Bytes } from "@ringtide/common";
-import type { Alteration, Pairs, SeriesProperties } from "../api.ts";
-
-/** Limits the UTF-8 size of a series' keys and values together. `apply` depends on it, so it must never change. */
-export const MAX_PROPERTY_BYTES = 64 * 1024;
-
-export function sizeOf({ tags, attributes, settings }: SeriesProperties): number {
-  let bytes = 0;
-  for (const pairs of [tags, attributes, settings])
-    for (const [key, value] of pairs ?? []) bytes += utf8Bytes(key).length + utf8Bytes(value).length;
-  return bytes;
-}
+import { isNode, RingtideError, splitSeries } from "@ringtide/common";
+import type { Alteration, DeviceAlteration, Pairs, SeriesProperties } from "../api.ts";
+import { MAX_PROPERTY_BYTES, sizeOf, withInherited, withoutKeys } from "../schema/device-pairs.ts";
 
 /** Throws PROPERTY_INVALID if the properties are too large. */
 export function checkSize(path: string, properties: SeriesProperties): void {
@@ -42,7 +33,11 @@ export function shown(key: string): string {
  * Do not reword the errors, or change how `invalid` and `shown` format them: the IoTDB port of other nodes, including
  * older releases, matches them (iotdb/src/apply-errors.ts).
  */
-export function altered(path: string, old: SeriesProperties, alteration: Alteration): SeriesProperties {
+export function altered(
+  path: string,
+  old: SeriesProperties,
+  alteration: Exclude<Alteration, DeviceAlteration>,
+): SeriesProperties {
   const [tags, attributes] = [new Map(old.tags), new Map(old.attributes)];
   const holderOf = (key: string) => {
     if (!tags.has(key) && !attributes.has(key)) throw invalid(path, `has no tag or attribute ${shown(key)}`);
@@ -84,4 +79,16 @@ export function altered(path: string, old: SeriesProperties, alteration: Alterat
   const properties = { alias, tags, attributes, settings: old.settings };
   checkSize(path, properties);
   return properties;
+}
+
+/** Returns the properties of a series after a change to its device. */
+export function alteredByDevice(old: SeriesProperties, { pairs, dropped, mode }: DeviceAlteration): SeriesProperties {
+  switch (mode) {
+    case "replace":
+      return withInherited(withoutKeys(old, [...dropped, ...pairs.keys()]), pairs);
+    case "addMissing":
+      return withInherited(old, new Map(pairs.entries().filter(([key]) => old.settings?.has(key) !== true)));
+    case "deviceOnly":
+      return { ...old, settings: new Map([...(old.settings ?? []), ...pairs]) };
+  }
 }

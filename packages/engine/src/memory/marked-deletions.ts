@@ -24,8 +24,14 @@ export class MarkedDeletions {
   readonly newestByPath = new Map<string, MarkedDevice>();
 
   /** Call it before the deletion changes the schema. */
-  add({ number, name }: DeletionMark, index: number, matched: readonly Match[], dropsSeries: boolean): void {
-    this.marks.push({ number, name, index, dropsSeries, devices: matched.length });
+  add(
+    { number, name }: DeletionMark,
+    index: number,
+    matched: readonly Match[],
+    dropsSeries: boolean,
+    nextSeriesId: number,
+  ): void {
+    this.marks.push({ number, name, index, dropsSeries, devices: matched.length, nextSeriesId });
     for (const { device } of matched) {
       const { id, slot, path, isAligned, seriesIds } = device;
       const known = this.devices.get(id);

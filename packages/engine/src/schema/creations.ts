@@ -33,6 +33,8 @@ export interface NamingRules {
   readonly pathsNest: boolean;
   /** Set for imports: a new series may take a name that another series uses as its alias, which is then removed. */
   readonly takesAliases?: boolean;
+  /** False if new series do not get the tags and attributes of their device yet. */
+  readonly inherits?: boolean;
   /** Marks new INT64 series as inferred; see `TypeOrigin`. */
   readonly isInferred?: boolean;
 }
@@ -211,7 +213,8 @@ export class Creations {
   #add(series: NewSeries & Wanted): Device {
     const schema = this.#schema;
     const namesake = schema.hasAliases ? schema.findByAlias(series.device, series.measurement) : undefined;
-    const device = schema.add(series, series.isAligned);
+    const owner = this.#rules.inherits === false ? undefined : schema.device(series.device);
+    const device = schema.add(owner?.passOn(series) ?? series, series.isAligned);
     if (namesake !== undefined) schema.change(device, namesake, { ...namesake, alias: undefined });
     return device;
   }

@@ -1,8 +1,9 @@
 import { splitPath } from "@ringtide/common";
-import type { DeviceFacts, Series, SeriesProperties } from "../api.ts";
+import type { DeviceFacts, Pairs, Series, SeriesProperties } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
 import { IdRange, seriesIdsOf } from "../sources/series-ids.ts";
 import type { SeriesIds } from "../sources/source.ts";
+import { devicePairsOf, hasDevicePairs, MAX_PROPERTY_BYTES, sizeOf, withInherited } from "./device-pairs.ts";
 import { type Format, type Layout, type Layouts, NO_SERIES, type SharedFormat } from "./layouts.ts";
 import { nameBytes } from "./name-sizes.ts";
 
@@ -27,6 +28,8 @@ interface Properties {
   aliases: Map<string, number> | undefined;
   /** The number of series that have properties. */
   count: number;
+  /** The number of series that have the device's pairs. */
+  heirs: number;
   sizeBytes: number;
 }
 
@@ -88,6 +91,20 @@ export class Device implements DeviceFacts {
   /** True if a series has an alias, tags, attributes or settings. */
   get hasProperties(): boolean {
     return this.#properties !== undefined;
+  }
+
+  /** The tags and attributes of the device. In a sync target the copies can differ, and the oldest series decides. */
+  get pairs(): Pairs | undefined {
+    const oldest = this.#properties?.heirs ? this.#properties.list.find(hasDevicePairs) : undefined;
+    return oldest && devicePairsOf(oldest);
+  }
+
+  /** Adds the device's pairs to a new series, unless they do not fit. CREATE then fails, but sync and UNDO must go on. */
+  passOn<T extends SeriesProperties>(series: T): T {
+    const { pairs } = this;
+    if (pairs === undefined) return series;
+    const heir = withInherited(series, pairs);
+    return sizeOf(heir) <= MAX_PROPERTY_BYTES ? heir : series;
   }
 
   get aliasCount(): number {
@@ -188,13 +205,14 @@ export class Device implements DeviceFacts {
   }
 
   setProperties(position: number, given: SeriesProperties | undefined): void {
-    const all = this.#properties ?? { list: [], aliases: undefined, count: 0, sizeBytes: 0 };
+    const all = this.#properties ?? { list: [], aliases: undefined, count: 0, heirs: 0, sizeBytes: 0 };
     while (all.list.length <= position) all.list.push(undefined);
     const old = all.list[position];
     all.list[position] = given;
     if (old?.alias !== undefined) all.aliases?.delete(old.alias);
     if (given?.alias !== undefined) all.aliases = (all.aliases ?? new Map<string, number>()).set(given.alias, position);
     all.count += Number(given !== undefined) - Number(old !== undefined);
+    all.heirs += Number(hasDevicePairs(given)) - Number(hasDevicePairs(old));
     all.sizeBytes += bytesOf(given) - bytesOf(old);
     this.#properties = all.count === 0 ? undefined : all;
   }

@@ -1,4 +1,5 @@
 import { findPrefix, knows, PathPattern, splitPath } from "@ringtide/common";
+import { isDeviceKey } from "@ringtide/engine";
 import { type ExplainDeletionStatement, type SummaryStatement, seriesIn } from "@ringtide/sql";
 import {
   type Column,
@@ -169,8 +170,9 @@ async function showTimeseries(
   const inPlace = order === undefined ? listed : inOrder(listed, order);
   const found = isLatestFirst === true ? inLatestOrder(run, path?.text ?? "root", listed) : inPlace;
   const groupOf = storageGroupsOf(run);
-  const batches = eachOf(limitRows(found, offset, limit), (batch) => seriesRows(batch, groupOf, isDetailed));
-  return textResult(run, isDetailed ? [...SERIES_COLUMNS, ...SERIES_DETAILS] : SERIES_COLUMNS, batches);
+  const extra = run.options.listsSettings ? STORED_SETTINGS : isDetailed ? DETAILS : undefined;
+  const batches = eachOf(limitRows(found, offset, limit), (batch) => seriesRows(batch, groupOf, extra));
+  return textResult(run, [...SERIES_COLUMNS, ...(extra?.names ?? [])], batches);
 }
 
 /** The most columns in a replica's list of series. */
@@ -391,17 +393,26 @@ const SERIES_COLUMNS = [
 const SERIES_DETAILS = ["deadband", "deadband parameters", "max point number"];
 const DEVICE_DETAILS = ["isAligned", "template"];
 
+/** Further columns of SHOW TIMESERIES, which are derived from the settings of the series. */
+interface SettingColumns {
+  readonly names: readonly string[];
+  readonly from: (settings: Column) => readonly Column[];
+}
+
+const DETAILS: SettingColumns = { names: SERIES_DETAILS, from: detailColumns };
+const STORED_SETTINGS: SettingColumns = { names: ["settings"], from: (settings) => [settings] };
+
 /** Converts a replica's rows to those of SHOW TIMESERIES. Replicas of earlier releases send no properties. */
 function seriesRows(
   { rows, columns: listed }: ColumnBatch,
   storageGroupOf: (path: string) => string | null,
-  isDetailed: boolean,
+  extra: SettingColumns | undefined,
 ): ColumnBatch {
   const none = emptyColumn(DataType.TEXT, rows);
   const [paths = none, types, encodings, compressions, , aliases, tags, attributes, settings = none] = listed;
   const groups = textColumn(valuesIn(paths).map((path) => storageGroupOf(String(path)) ?? undefined));
   const columns = [paths, aliases, groups, types, encodings, compressions, tags, attributes].map((one) => one ?? none);
-  return { rows, times: undefined, columns: isDetailed ? [...columns, ...detailColumns(settings)] : columns };
+  return { rows, times: undefined, columns: [...columns, ...(extra?.from(settings) ?? [])] };
 }
 
 function detailColumns(settings: Column): Column[] {
@@ -411,7 +422,9 @@ function detailColumns(settings: Column): Column[] {
 
 function detailsOf(settings: string): readonly (string | undefined)[] {
   const { LOSS, MAX_POINT_NUMBER, ...others } = JSON.parse(settings) as Readonly<Record<string, string>>;
-  const parameters = Object.entries(others).map(([key, value]) => [key.toLowerCase(), value]);
+  const parameters = Object.entries(others)
+    .filter(([key]) => !isDeviceKey(key))
+    .map(([key, value]) => [key.toLowerCase(), value]);
   const text = parameters.length === 0 ? undefined : JSON.stringify(Object.fromEntries(parameters));
   return [LOSS?.toUpperCase(), text, MAX_POINT_NUMBER];
 }

@@ -1,9 +1,21 @@
-import { RingtideError } from "@ringtide/common";
-import type { Alteration, Pairs } from "@ringtide/engine";
+import { RingtideError, splitSeries } from "@ringtide/common";
+import {
+  type Alteration,
+  alteredByDevice,
+  areSame,
+  deviceKey,
+  type DeviceAlteration as LoggedAlteration,
+  type Pairs,
+  toDevicePairs,
+} from "@ringtide/engine";
 import type { AlterDeviceStatement, DeviceAlteration, PairList } from "@ringtide/sql";
 import { needsOf } from "../access/needs.ts";
 import type { StatementResult } from "../requests.ts";
 import type { ListedSeries, SeriesChange, TagChanges, TagRequest } from "./tag-changes.ts";
+
+const INHERITED = "later series of these devices inherit the tags and attributes, but new devices do not";
+const NOT_INHERITED =
+  "series that are created later do not inherit tags or attributes: run the statement again once all nodes are upgraded";
 
 /** Executes ALTER DEVICE. `affected` includes series that needed no change, so that a retry returns the same count. */
 export function alterDevice(
@@ -14,9 +26,13 @@ export function alterDevice(
   const { path, alteration: wanted } = statement;
   const { principal, dialect } = context.session;
   return tags.run(context, needsOf(statement, principal.name), async (editor) => {
+    const ofDevice = (await editor.supportsDevices()) ? deviceAlterationOf(wanted) : undefined;
+    const isDeviceOnly = wanted.kind === "upsert" && wanted.isDeviceOnly === true;
+    if (isDeviceOnly && ofDevice === undefined)
+      throw new RingtideError("UNSUPPORTED", "devices can have tags and attributes once all nodes are upgraded");
     const unseenKeys = new Set(wanted.kind === "drop" ? wanted.keys : []);
     let affected = 0;
-    for await (const listed of editor.list(dialect.answers.fixesDepth ? `${path}.*!` : `${path}.**`)) {
+    for await (const listed of editor.list(dialect.answers.fixesDepth || isDeviceOnly ? `${path}.*!` : `${path}.**`)) {
       const changes: SeriesChange[] = [];
       for (const series of listed) {
         const alteration = alterationFor(series, wanted);
@@ -24,19 +40,39 @@ export function alterDevice(
         changes.push({ path: series.path, alteration });
         if (alteration.kind === "drop") for (const key of alteration.keys) unseenKeys.delete(key);
       }
-      await editor.apply(changes);
+      await editor.apply(ofDevice === undefined ? changes : changesByDevice(listed, ofDevice));
       affected += listed.length;
     }
     if (affected === 0) {
       const message = `no device matches ${path}. A device exists once it has a series; to change one series, use ALTER TIMESERIES`;
       throw new RingtideError("PATH_NOT_FOUND", message, { details: { path } });
     }
-    const notes = [`changed ${editor.changed} of ${affected} series`];
-    if (wanted.kind === "upsert") notes.push("series that are created later do not inherit tags or attributes");
+    const notes = isDeviceOnly ? [] : [`changed ${editor.changed} of ${affected} series`];
+    if (wanted.kind === "upsert") notes.push(ofDevice === undefined ? NOT_INHERITED : INHERITED);
     else if (unseenKeys.size > 0)
       notes.push(`none of the series has these stored ${wanted.of}: ${[...unseenKeys].join(", ")}`);
     return { kind: "done", affected, redirect: undefined, notes };
   });
+}
+
+function deviceAlterationOf(wanted: DeviceAlteration): LoggedAlteration {
+  if (wanted.kind === "drop") {
+    const dropped = wanted.keys.map((key) => deviceKey(wanted.of, key));
+    return { kind: "device", mode: "replace", pairs: new Map(), dropped };
+  }
+  const pairs = toDevicePairs({ tags: new Map(wanted.tags), attributes: new Map(wanted.attributes) });
+  return { kind: "device", mode: wanted.isDeviceOnly ? "deviceOnly" : "replace", pairs, dropped: [] };
+}
+
+/** Returns one change for each device that needs it. */
+function changesByDevice(listed: readonly ListedSeries[], alteration: LoggedAlteration): readonly SeriesChange[] {
+  const changes = new Map<string, SeriesChange>();
+  for (const series of listed) {
+    const { device } = splitSeries(series.path);
+    if (!changes.has(device) && !areSame(series, alteredByDevice(series, alteration)))
+      changes.set(device, { path: series.path, alteration });
+  }
+  return Array.from(changes.values());
 }
 
 /** Returns undefined if the series needs no change. A repeated statement therefore continues where it stopped. */

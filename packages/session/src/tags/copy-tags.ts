@@ -1,4 +1,5 @@
 import { asRingtideError, counted, inLanes, RingtideError, splitSeries } from "@ringtide/common";
+import { hasDevicePairs } from "@ringtide/engine";
 import type { SelectIntoStatement } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import type { Need } from "../access/needs.ts";
@@ -48,17 +49,19 @@ async function copyTags(
     guard.rights.missing(session.principal.name, [{ privilege: "READ_TIMESERIES", path }]) === undefined;
   let aliases = 0;
   let empty = 0;
+  let hasDeviceTags = false;
   for (const batch of batchesOf(targets)) {
     const bySource = Map.groupBy(batch, sourceOf);
     const devices = new Set(bySource.keys().map((path) => splitSeries(path).device));
     const changes: SeriesChange[] = [];
     await inLanes(devices, CONCURRENT_LISTINGS, async (device) => {
       for await (const listed of editor.list(`${device}.*!`))
-        for (const { path, alias, tags, attributes } of listed) {
+        for (const { path, alias, tags, attributes, settings } of listed) {
           const names = alias !== undefined && mayRead(device) ? [path, `${device}.${alias}`] : [path];
           const copies = names.flatMap((name) => bySource.get(name) ?? []);
           if (copies.length === 0 || !mayRead(path)) continue;
           if (alias !== undefined) aliases++;
+          hasDeviceTags ||= hasDevicePairs({ settings });
           for (const target of copies)
             if (target.written === 0) empty++;
             else if (tags.size + attributes.size > 0)
@@ -73,6 +76,7 @@ async function copyTags(
   const notes = [`copied tags and attributes to ${editor.changed} series`];
   if (empty > 0) notes.push(`${counted(empty, "target")} received no points, and therefore no tags`);
   if (aliases > 0) notes.push(`the aliases of ${aliases} series were not copied: use ALTER TIMESERIES … UPSERT ALIAS`);
+  if (hasDeviceTags) notes.push("later series of the target devices do not inherit these tags: use ALTER DEVICE");
   return notes;
 }
 

@@ -1,5 +1,5 @@
 import { type ClusterFront, requireFeature, requireWritable } from "@ringtide/cluster";
-import { asRingtideError, hasCode, inLanes, Pacer, RingtideError, randomId } from "@ringtide/common";
+import { asRingtideError, hasCode, inLanes, knows, Pacer, RingtideError, randomId } from "@ringtide/common";
 import type { Alteration, Pairs } from "@ringtide/engine";
 import { executeQuery, OWN_ANSWERS, type QueryStatement } from "@ringtide/query";
 import { valuesIn } from "@ringtide/tsfile";
@@ -26,6 +26,7 @@ export interface ListedSeries {
   readonly alias: string | undefined;
   readonly tags: Pairs;
   readonly attributes: Pairs;
+  readonly settings: Pairs;
 }
 
 export interface SeriesChange {
@@ -88,7 +89,7 @@ export class TagChanges {
  * and is tracked for sync. A batch of `ensureSeries` would overwrite concurrent changes and recreate deleted series.
  */
 export class TagEditor {
-  /** The number of acknowledged changes. */
+  /** The number of series whose change was acknowledged. */
   changed = 0;
   readonly #cluster: ClusterFront;
   readonly #query: WorkingQuery;
@@ -102,20 +103,29 @@ export class TagEditor {
     this.#pacer = pacer;
   }
 
+  /** True if devices can have tags and attributes. */
+  async supportsDevices(): Promise<boolean> {
+    const { metaState, coordinator } = this.#cluster;
+    // After a restart, this node may not know the cluster's version yet.
+    if (!knows(metaState, "deviceTags")) await coordinator.catchUpMetaForWrite();
+    return knows(metaState, "deviceTags");
+  }
+
   /** Streams the series that match the pattern, regardless of the user's privileges and dialect. */
   async *list(pattern: string): AsyncGenerator<readonly ListedSeries[]> {
-    const options = { ...this.#query.options, answers: OWN_ANSWERS };
+    const options = { ...this.#query.options, answers: OWN_ANSWERS, listsSettings: true };
     const { batches } = await this.#query.askLeaders((cluster) => executeQuery(showSeries(pattern), cluster, options));
     for await (const { columns } of batches) {
       if (this.#pacer.isDue) await this.#pacer.pace();
-      const [paths = [], aliases, _group, _type, _encoding, _compression, tags, attributes] = columns.map((column) =>
-        valuesIn(column),
+      const [paths = [], aliases, _group, _type, _encoding, _compression, tags, attributes, settings] = columns.map(
+        (column) => valuesIn(column),
       );
       yield paths.map((path, row) => ({
         path: String(path),
         alias: aliases?.[row]?.toString(),
         tags: parsePairs(tags?.[row]),
         attributes: parsePairs(attributes?.[row]),
+        settings: parsePairs(settings?.[row]),
       }));
     }
   }
@@ -131,8 +141,10 @@ export class TagEditor {
 
   async #write(change: SeriesChange): Promise<void> {
     try {
-      await this.#numbers.write((id) => this.#cluster.data.write({ kind: "alterSeries", ...change }, id));
-      this.changed++;
+      const { affected } = await this.#numbers.write((id) =>
+        this.#cluster.data.write({ kind: "alterSeries", ...change }, id),
+      );
+      this.changed += affected;
     } catch (error) {
       // A series that was deleted after it was listed needs no change.
       if (!hasCode(error, "PATH_NOT_FOUND")) throw error;
