@@ -1,6 +1,7 @@
 import type { Session } from "@ringtide/client";
+import { assert } from "@ringtide/common";
 import { beforeAll, describe, expect, it } from "vitest";
-import { backingUp, refusal } from "../../../test/support/backing-up.ts";
+import { backingUp, DEVICES, refusal } from "../../../test/support/backing-up.ts";
 
 let at: Awaited<ReturnType<typeof backingUp>>;
 let session: Session;
@@ -56,7 +57,7 @@ describe("ALTER DEVICE", () => {
     expect(await properties("root.k")).toEqual(["d.s {unit:C} {line:x}"]);
   });
 
-  it("tags the series of a template, and later series only when it is repeated", async () => {
+  it("tags the series of a template, and later series", async () => {
     const alter = "ALTER DEVICE root.t.d UPSERT TAGS(line=a)";
     await at.sql(
       "CREATE DATABASE root.t",
@@ -66,8 +67,8 @@ describe("ALTER DEVICE", () => {
       alter,
     );
     await insert("root.t.d");
-    expect(await properties("root.t.d")).toEqual(["s0 - -", "v {line:a} -"]);
-    expect(await run(alter)).toEqual({ affected: 2, notes: expect.stringContaining("changed 1 of 2") });
+    expect(await properties("root.t.d")).toEqual(["s0 {line:a} -", "v {line:a} -"]);
+    expect(await run(alter)).toEqual({ affected: 2, notes: expect.stringContaining("changed 0 of 2") });
     expect(await at.rows("SHOW DEVICES WHERE TEMPLATE = 't'")).toEqual(["root.t.d"]);
   });
 
@@ -78,7 +79,13 @@ describe("ALTER DEVICE", () => {
   });
 
   it("reports its progress after a timeout, and continues from there", async () => {
-    await insert("root.w.d", 2000);
+    const devices = Array.from({ length: 2000 }, (_, i) => `root.w.d${i}`);
+    for (let from = 0; from < devices.length; from += 100) {
+      const some = devices.slice(from, from + 100);
+      await at.during(
+        Promise.all(some.map((device) => session.execute(`INSERT INTO ${device}(time, s) VALUES (1, 1)`))),
+      );
+    }
     const alter = "ALTER DEVICE root.w UPSERT TAGS(k=1)";
     const error = await refusal(run(alter, 30));
     const changed = Number(await at.rows("COUNT TIMESERIES root.w WHERE k = 1"));
@@ -91,6 +98,105 @@ describe("ALTER DEVICE", () => {
     const error = await refusal(at.sql("ALTER DEVICE root.a UPSERT TAGS(k=1)"));
     await at.sql("SET SYSTEM TO WRITABLE");
     expect(error).toMatch(/^READ_ONLY/);
+  });
+});
+
+describe("a later series of a tagged device", () => {
+  let devices = 0;
+
+  /** Runs the statements on a new device `$`, whose series `a` has a tag of its own. */
+  async function after(...statements: string[]): Promise<string[]> {
+    const device = `root.later.d${devices++}`;
+    const setup = [
+      "CREATE TIMESERIES $.a DOUBLE TAGS(unit=C)",
+      "INSERT INTO $(time, a) VALUES (1, 1)",
+      "ALTER DEVICE $ UPSERT TAGS(line=keep)",
+    ];
+    let undo = "";
+    for (const sql of [...setup, ...statements]) {
+      const { notes } = await run(sql === "UNDO" ? undo : sql.replaceAll("$", device));
+      undo = /UNDO DELETION \d+/.exec(notes)?.[0] ?? undo;
+    }
+    return properties(device);
+  }
+
+  const A = "a {line:keep,unit:C} -";
+  const INSERT = "INSERT INTO $(time, b) VALUES (1, 1)";
+
+  it.each([
+    INSERT,
+    "INSERT INTO $(b) VALUES ('x')",
+    "CREATE TIMESERIES $.b INT32",
+    "CREATE ALIGNED TIMESERIES $(b INT32)",
+    "SELECT a INTO $(b) FROM $",
+  ])("inherits only the tags of the device: %s", async (sql) => {
+    expect(await after(sql, "DELETE TIMESERIES $ WHERE TAGS(line) != 'keep'")).toEqual([A, "b {line:keep} -"]);
+  });
+
+  it.each([
+    [["CREATE TIMESERIES $.b INT32 TAGS(line=own)"], [A, "b {line:own} -"]],
+    [
+      ["ALTER TIMESERIES $.a SET line=own", INSERT],
+      ["a {line:own,unit:C} -", "b {line:keep} -"],
+    ],
+    [
+      ["ALTER TIMESERIES $.a DROP line", "ALTER DEVICE $ DROP TAGS(line)", INSERT],
+      ["a {unit:C} -", "b - -"],
+    ],
+    [
+      ["ALTER DEVICE $ UPSERT TAGS(unit=C)", INSERT],
+      [A, "b {line:keep,unit:C} -"],
+    ],
+    [
+      ["ALTER DEVICE $ UPSERT TAGS(line=x) ATTRIBUTES(n=1) WITHOUT TIMESERIES", INSERT],
+      [A, "b {line:x} {n:1}"],
+    ],
+    [["DELETE TIMESERIES $.a", INSERT], ["b - -"]],
+    [
+      ["DELETE TIMESERIES $.a", "UNDO", INSERT],
+      [A, "b {line:keep} -"],
+    ],
+    [
+      [INSERT, "DELETE TIMESERIES $.a", "ALTER DEVICE $ UPSERT TAGS(line=x)", "UNDO"],
+      ["a {line:x,unit:C} -", "b {line:x} -"],
+    ],
+    [
+      ["DELETE TIMESERIES $.a", INSERT, "UNDO"],
+      [A, "b {line:keep} -"],
+    ],
+    [
+      ["DELETE TIMESERIES $.a", "INSERT INTO $(time, a) VALUES (2, 2)", "UNDO", INSERT],
+      [A, "b {line:keep} -"],
+    ],
+    [
+      [INSERT, "DELETE TIMESERIES $.a", "ALTER DEVICE $ DROP TAGS(line)", "UNDO"],
+      ["a {unit:C} -", "b - -"],
+    ],
+  ])("follows %j", async (statements, expected) => {
+    expect(await after(...statements)).toEqual(expected);
+  });
+
+  it("inherits while the device is being tagged", async () => {
+    await insert("root.race.d");
+    const alter = session.execute("ALTER DEVICE root.race.d UPSERT TAGS(raced=1)");
+    for (let i = 0; i < 10; i++) await at.sql(`CREATE TIMESERIES root.race.d.t${i} INT32`);
+    await at.during(alter);
+    expect(await at.rows("COUNT TIMESERIES root.race WHERE raced = 1")).toEqual(["11"]);
+  });
+
+  it("inherits after a split, and in a restored cluster", async () => {
+    const node = await backingUp({ nodes: 1 });
+    await node.sql("ALTER DEVICE root.a UPSERT TAGS(k=1)");
+    const running = node.cluster.node(0).node?.cluster;
+    assert(running !== undefined, "the node runs");
+    const groups = running.metaState.table.groups.length;
+    await node.during(running.coordinator.writeMeta(undefined, { kind: "splitGroups", parts: 2 }));
+    await node.cluster.runUntil(() => running.metaState.table.groups.length === 2 * groups, 60_000, "groups split");
+    await node.backUp();
+    for (const client of [node, await node.connect(await node.restored(1))]) {
+      await client.sql(...DEVICES.map((device) => `INSERT INTO ${device}(time, later) VALUES (1, 1)`));
+      expect(await client.rows("COUNT TIMESERIES root.a WHERE k = 1")).toEqual(["24"]);
+    }
   });
 });
 

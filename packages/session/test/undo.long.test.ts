@@ -48,6 +48,20 @@ describe("UNDO DELETION", () => {
     expect((await run("SHOW DELETIONS")).rows.at(-1)).toContain("undone");
   });
 
+  it("hides the deletions of a dropped user from a new user with that name", async () => {
+    const grant = "DELETE_TIMESERIES ON root.reused";
+    await fill("root.reused.secret");
+    const undo = await undoOf("DELETE FROM root.reused.secret", await newUser("reused", grant));
+    await at.sql("DROP USER reused");
+    const namesake = await newUser("reused", grant);
+    expect((await run("SHOW DELETIONS", namesake)).rows).toEqual([]);
+    expect(await refusal(run(undo, namesake))).toMatch(/^NO_PERMISSION(?!.*secret)/);
+    expect((await run("SHOW DELETIONS")).rows.at(-1)).toContain("reused (dropped)");
+    await fill("root.reused.other");
+    await run("DELETE FROM root.reused.other", namesake);
+    expect((await run("SHOW DELETIONS", namesake)).rows).toEqual([expect.stringContaining("other")]);
+  });
+
   it("undoes a deactivation, even if a repetition of it has failed", async () => {
     await at.sql("CREATE DATABASE root.t", "CREATE DEVICE TEMPLATE t (s INT32)", "SET DEVICE TEMPLATE t TO root.t");
     await fill("root.t.d");

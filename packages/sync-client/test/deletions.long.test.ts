@@ -64,7 +64,7 @@ it.each([
   await edge.send(centre);
   await centre.write(series, [2]);
   await edge.run(`DELETE FROM ${series} WHERE ${where}`);
-  expect((await edge.send(centre)).heldBack).toBe(0);
+  expect((await edge.send(centre)).heldBack).toBeUndefined();
   expect(await centre.times(series)).toEqual([2, 3]);
 });
 
@@ -214,4 +214,25 @@ describe("when reading the series takes longer than the write timeout", () => {
     expect(edge.said).toContainEqual(expect.stringContaining("could not check in time"));
     expect(await centre.times("root.long.d.s")).toEqual([]);
   });
+});
+
+it.each([
+  ["DELETE FROM root.u.d.s WHERE time = 11", true, [1, 10, 12]],
+  ["DELETE FROM root.u.d.s", true, [1]],
+  ["DELETE TIMESERIES root.u.d.s", true, [1]],
+  ["DELETE TIMESERIES root.u.d.s", "all", undefined],
+] as const)("UNDO in the target respects the synced %s (sync_deletes=%s)", async (sql, sendsDeletions, expected) => {
+  const { source, target } = await Site.start("source", "target");
+  await source.write("root.u.d.s", [10, 11, 12]);
+  await source.send(target);
+  await target.write("root.u.d.s", [1]);
+  await target.run("DELETE FROM root.u.d.s");
+  await source.run(sql);
+  await source.send(target, { sendsDeletions });
+  await target.run("UNDO DELETION 1");
+  expect(await target.times("root.u.d.s")).toEqual(expected);
+  await expect(target.run("UNDO DELETION 2")).rejects.toThrow("undo it in its source cluster");
+  await source.run("UNDO DELETION 1");
+  await source.send(target);
+  expect((await target.times("root.u.d.s"))?.slice(-3)).toEqual([10, 11, 12]);
 });

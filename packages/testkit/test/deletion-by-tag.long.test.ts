@@ -198,12 +198,42 @@ it.each([
     ["a 3", "b 1", "b 2"],
   ],
   ["survived", ["DELETE TIMESERIES $ WHERE TAGS(k) = 'a'", "ALTER TIMESERIES $.b SET k=a"], ["b 1", "b 2"]],
+  [
+    "swapped",
+    ["DELETE FROM $ WHERE TAGS(k) = 'a'", "ALTER TIMESERIES $.a SET k=b", "ALTER TIMESERIES $.b SET k=a"],
+    ["b 1", "b 2"],
+  ],
+  [
+    "twice",
+    ["ALTER TIMESERIES $.a SET k=c", "DELETE FROM $ WHERE TAGS(k) = 'c'", "ALTER TIMESERIES $.a SET k=a"],
+    ["b 1", "b 2"],
+  ],
+  [
+    "spared",
+    ["ALTER TIMESERIES $.b SET k=c", "DELETE FROM $ WHERE TAGS(k) != 'c'", "ALTER DEVICE $ DROP TAGS(k)"],
+    ["b 1", "b 2"],
+  ],
 ])("UNDO respects a later deletion by tag: %s", async (name, later, expected) => {
   const device = `root.later.${name}`;
   await run(`INSERT INTO ${device}(time, a, b) VALUES (1, 1, 1), (2, 2, 2)`);
   await run(`ALTER TIMESERIES ${device}.a ADD TAGS k=a`, `ALTER TIMESERIES ${device}.b ADD TAGS k=b`);
   const undo = undoOf(await execute(`DELETE FROM ${device}`));
   await run("FLUSH", ...later.map((sql) => sql.replace("$", device)), undo);
+  expect(await pointsOf(device)).toEqual(expected.map((point) => `${device}.${point}`));
+});
+
+it.each([
+  ["absent", ["DELETE FROM $ WHERE TAGS(k) = 'a'"], []],
+  ["kept", ["INSERT INTO $(time, a) VALUES (3, 3)", "DELETE FROM $ WHERE TAGS(k) != 'a'"], ["a 1"]],
+  ["untagged", ["INSERT INTO $(time, a) VALUES (3, 3)", "DELETE FROM $ WHERE TAGS(k) = 'a'"], ["a 3"]],
+  ["changed", ["CREATE TIMESERIES $.a DOUBLE TAGS(k=b)", "DELETE FROM $ WHERE TAGS(k) = 'a'"], ["a 1"]],
+  ["moved", ["ALTER DEVICE $ UPSERT TAGS(line=x)", "DELETE FROM $ WHERE TAGS(line) = 'x'"], []],
+])("UNDO judges a dropped series by the tags that it would have had: %s", async (name, later, expected) => {
+  const device = `root.dropped.${name}`;
+  await run(...["a", "b"].map((key) => `CREATE TIMESERIES ${device}.${key} DOUBLE TAGS(k=${key})`));
+  await run(`INSERT INTO ${device}(time, a) VALUES (1, 1)`);
+  const undo = undoOf(await execute(`DELETE TIMESERIES ${device}.a`));
+  await run(...later.map((sql) => sql.replace("$", device)), undo);
   expect(await pointsOf(device)).toEqual(expected.map((point) => `${device}.${point}`));
 });
 

@@ -1,4 +1,4 @@
-import type { Ttl } from "@ringtide/common";
+import { findPrefix, PathPattern, splitPath, type Ttl } from "@ringtide/common";
 import type { DeletedTimes, SeriesFilter } from "@ringtide/engine";
 
 /** Who deleted, when and how. The coordinator adds it to the meta command that lists a deletion. */
@@ -10,6 +10,8 @@ export interface DeletionStamp {
   readonly atMs: number;
   /** How long the deletion stays listed. 0 if it cannot be undone, and is listed only so that UNDO respects it. */
   readonly keepMs: number;
+  /** True if it was received from a sync source. Requires the feature `deletionOwners`. */
+  readonly isSynced?: true;
   /** Absent until the nodes agree on the time. */
   readonly untilMs?: number;
 }
@@ -78,6 +80,37 @@ export interface DeletionRecord extends DeletionStamp {
   readonly isUndone?: true;
   /** For a TTL change: set before expiry may delete points that the former TTLs would have kept. */
   readonly shortage?: Shortage;
+  /** True once its user was dropped. A new user with the same name does not own it. */
+  readonly isOrphan?: true;
+  readonly archives?: AwaitingArchives;
+}
+
+/** The archives that may lack expired rows of a deletion. They get those rows from the trash. */
+export interface AwaitingArchives {
+  readonly feeds: readonly number[];
+  /** The TTLs of the deleted paths at that time. */
+  readonly ttls: readonly Ttl[];
+}
+
+/** Returns paths at or above all series whose points a deletion removes. */
+export function prefixesOfTarget(target: DeletionTarget): readonly string[] {
+  if (target.kind === "ttl") return [];
+  if (target.kind === "database") return [target.path];
+  return target.patterns.map((text) => {
+    const { exactPrefix, isExact } = PathPattern.fromLog(text);
+    // The last name may be the alias of another series.
+    const mayBeAlias = isExact && target.aliasesCount && exactPrefix.length > 2;
+    return (mayBeAlias ? exactPrefix.slice(0, -1) : exactPrefix).join(".") || "root";
+  });
+}
+
+/** Returns a test of whether a path is at, above or below one of these. */
+export function overlapTest(paths: readonly string[]): (path: string) => boolean {
+  const own = new Set(paths);
+  const above = new Set<string>();
+  for (const nodes of own.values().map(splitPath))
+    for (let length = 1; length <= nodes.length; length++) above.add(nodes.slice(0, length).join("."));
+  return (path) => own.has("root") || above.has(path) || findPrefix(path, (prefix) => own.has(prefix)) !== undefined;
 }
 
 /** Says why undoing a TTL change may not bring all points back, if so. */

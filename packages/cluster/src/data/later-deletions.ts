@@ -1,18 +1,11 @@
 import { PathPattern, splitPath } from "@ringtide/common";
-import type {
-  DeletedPart,
-  ReplicaStorage,
-  SchemaView,
-  Series,
-  SeriesFilter,
-  TagTest,
-  TimeRange,
-} from "@ringtide/engine";
+import type { DeletedPart, ReplicaStorage, SchemaView, Series, SeriesFilter, TimeRange } from "@ringtide/engine";
 import { rangeFinder, timeRangeOf } from "@ringtide/engine";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { DeletionRecord, ListedDeletions } from "../base/deletion-record.ts";
 import { type FilterOptions, scopeTestOf } from "./filtered-deletions.ts";
-import type { RestoreRules } from "./restore-request.ts";
+import type { RestoreRequest } from "./restore-request.ts";
+import { TagCovers } from "./tag-covers.ts";
 
 /** One pattern of a listed deletion. */
 export interface Cover extends TimeRange {
@@ -83,12 +76,14 @@ export class LaterDeletions {
   readonly #schema: SchemaView;
   readonly #host: CoverHost;
   readonly #ignored: ReadonlySet<number>;
-  readonly #tests = new Map<string, TagTest>();
+  readonly #tags: TagCovers;
 
-  constructor(host: CoverHost, { ignored, indexes }: RestoreRules) {
+  constructor(host: CoverHost, request: RestoreRequest) {
+    const { ignored, indexes } = request;
     this.#indexes = new Map(indexes);
     this.#schema = host.storage().schema;
     this.#host = host;
+    this.#tags = new TagCovers(this.#schema, host.agreed.deletions, host.options, request);
     this.#ignored = new Set(ignored === "all" ? [] : ignored);
     if (ignored === "all") return;
     for (const record of host.agreed.deletions.list) {
@@ -111,42 +106,44 @@ export class LaterDeletions {
     for (let length = 0; length <= device.length; length++)
       for (const cover of this.#byPrefix.get(device.slice(0, length).join(".")) ?? [])
         if (this.#isLater(cover.record, part)) near.push(cover);
-    const tagged = part.series.map((series) => this.#withCurrentTags(series));
-    const passing = new Map<SeriesFilter, ReadonlySet<Series>>();
-    for (const { filter } of near)
-      if (filter !== undefined && !passing.has(filter)) passing.set(filter, await this.#testOf(filter)(tagged));
     const rangesOf = rangeSplitter(part);
-    return tagged.map((series) => {
-      // A series that still has its id has survived every drop by tag, whatever its tags are now.
-      const hasSurvived = this.#schema.find(series.device, series.measurement)?.id === series.id;
-      const possible = near
-        .filter((cover) => this.#matches(cover, device, series) && cover.isInScope(series))
-        .filter(({ filter, dropsSeries }) => !(hasSurvived && dropsSeries && filter !== undefined));
-      const covers = possible.filter(({ filter }) => filter === undefined || passing.get(filter)?.has(series));
-      // If nothing else explains that the series was dropped, it had other tags at the time of a drop by tag.
-      if (!covers.some(({ dropsSeries }) => dropsSeries) && this.#needsLaterDrop(part, series))
-        covers.push(...possible.filter(({ dropsSeries }) => dropsSeries));
-      return covers.filter(({ record }) => !this.#ignored.has(record.number)).flatMap(rangesOf);
-    });
+    const all: (readonly Cover[])[] = [];
+    for (const series of part.series) {
+      const possible = near.filter((cover) => this.#matches(cover, device, series) && cover.isInScope(series));
+      all.push(possible.length === 0 ? [] : (await this.#select(possible, part, series)).flatMap(rangesOf));
+    }
+    return all;
   }
 
-  #testOf({ condition }: SeriesFilter): TagTest {
-    const test = this.#tests.get(condition) ?? this.#host.options.compileTagTest(condition);
-    this.#tests.set(condition, test);
-    return test;
+  /** Says which of the deletions so far may have been judged wrongly. */
+  get problems(): readonly string[] {
+    return Array.from(this.#tags.guessed)
+      .filter((number) => !this.#ignored.has(number))
+      .map(
+        (number) =>
+          `the series that deletion ${number} matched are not known, so their former and current tags were tested`,
+      );
   }
 
-  /** Writers create a dropped series again without its stored tags, so the former ones then count too. */
-  #withCurrentTags(series: Series): Series {
-    const current = this.#schema.find(series.device, series.measurement);
-    if (current === undefined || current.tags === series.tags) return series;
-    const former = current.id === series.id ? undefined : series.tags;
-    return { ...series, tags: new Map([...(former ?? []), ...(current.tags ?? [])]) };
+  /** Returns those of the possible covers that apply to the series. */
+  async #select(possible: readonly Cover[], part: DeletedPart, series: Series): Promise<readonly Cover[]> {
+    const deleted = { number: part.number, series };
+    const covers: Cover[] = [];
+    for (const cover of possible)
+      if (cover.filter === undefined || (await this.#tags.covers(deleted, cover.record.number, cover.filter)))
+        covers.push(cover);
+    // If nothing else explains that the series was dropped, it had other tags at the time of a drop by tag.
+    if (!covers.some(({ dropsSeries }) => dropsSeries) && this.#needsLaterDrop(part, series))
+      covers.push(
+        ...possible.filter(({ dropsSeries, record }) => dropsSeries && !this.#tags.isResolved(record.number)),
+      );
+    return covers.filter(({ record }) => !this.#ignored.has(record.number));
   }
 
-  /** True if neither the part's own deletion nor expiry can have removed the series. */
-  #needsLaterDrop({ number }: DeletedPart, { device, tags }: Series): boolean {
+  /** True if the series is gone, and neither the part's own deletion nor expiry can have removed it. */
+  #needsLaterDrop({ number }: DeletedPart, { id, device, measurement, tags }: Series): boolean {
     const { agreed } = this.#host;
+    if (this.#schema.find(device, measurement)?.id === id) return false;
     if (agreed.deletions.find(number)?.target.kind !== "points") return false;
     return (tags?.size ?? 0) > 0 || !agreed.expiresSeries(device);
   }

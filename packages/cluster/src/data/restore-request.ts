@@ -7,12 +7,18 @@ export interface RestoreRules {
   readonly ignored: readonly number[] | "all";
   /** Log indexes by number, for concurrent deletions that the group may have applied out of the list's order. */
   readonly indexes: readonly (readonly [number: number, index: number])[];
+  /** The deletions whose matched series the requests list completely. */
+  readonly resolved?: readonly number[];
+  /** By number: series with lower ids are older than the deletion. */
+  readonly nextSeriesIds?: readonly (readonly [number: number, id: number])[];
 }
 
 /** Asks a leader to write those points that have no value and that no later deletion covers. Parts must not overlap. */
 export interface RestoreRequest extends RestoreRules {
   readonly epoch: number;
   readonly parts: readonly DeletedPart[];
+  /** The series of the same devices that other deletions have matched. Requires the feature `matchedSeries`. */
+  readonly matches: readonly DeletedPart[];
 }
 
 /** What became of deleted points. Each point counts once. */
@@ -63,12 +69,17 @@ function union<T>(known: readonly T[], more: readonly T[] = []): readonly T[] {
   return added.length === 0 ? known : known.concat(added);
 }
 
-export function encodeRestore({ parts, ...head }: RestoreRequest): Uint8Array {
-  return concatBytes([new ByteWriter().text(JSON.stringify(head)).view(), ...parts.map(encodePart)]);
+export function encodeRestore({ parts, matches, ...rules }: RestoreRequest): Uint8Array {
+  const head = JSON.stringify({ ...rules, matchCount: matches.length });
+  return concatBytes([new ByteWriter().text(head).view(), ...matches.map(encodePart), ...parts.map(encodePart)]);
 }
 
 export function decodeRestore(payload: Uint8Array): RestoreRequest {
   const reader = new ByteReader(payload, "request to restore rows");
-  const head = JSON.parse(reader.text()) as Omit<RestoreRequest, "parts">;
-  return { ...head, parts: decodeParts(reader.raw(reader.remaining)) };
+  const { matchCount = 0, ...rules } = JSON.parse(reader.text()) as RestoreRules & {
+    epoch: number;
+    matchCount?: number;
+  };
+  const all = decodeParts(reader.raw(reader.remaining));
+  return { ...rules, matches: all.slice(0, matchCount), parts: all.slice(matchCount) };
 }

@@ -1,4 +1,14 @@
-import type { AlterSeriesCommand, DeletedPart, Pairs, SchemaView, Series, SeriesDefinition } from "@ringtide/engine";
+import {
+  type AlterSeriesCommand,
+  type DeletedPart,
+  devicePairsOf,
+  hasDevicePairs,
+  type Pairs,
+  type SchemaView,
+  type Series,
+  type SeriesDefinition,
+  withoutInherited,
+} from "@ringtide/engine";
 import { commonType, seriesTypeOf } from "@ringtide/tsfile";
 import type { KnownTemplates } from "./first-use.ts";
 
@@ -12,29 +22,56 @@ export class RestoredSeries {
   readonly #templates: KnownTemplates;
   /** The paths of the planned series and aliases. */
   readonly #planned = new Set<string>();
+  readonly #nextSeriesIds: ReadonlyMap<number, number>;
+  /** The id of the oldest series and the pairs of each examined device that exists. */
+  readonly #devices = new Map<string, { readonly oldestId: number; readonly pairs: Map<string, string> }>();
 
-  constructor(schema: SchemaView, templates: KnownTemplates) {
+  constructor(schema: SchemaView, templates: KnownTemplates, nextSeriesIds: ReadonlyMap<number, number>) {
+    this.#nextSeriesIds = nextSeriesIds;
     this.#schema = schema;
     this.#templates = templates;
   }
 
-  add({ device, isAligned, block }: DeletedPart, series: Series): void {
+  add({ number, device, isAligned, block }: DeletedPart, series: Series): void {
     const path = `${device}.${series.measurement}`;
     const existing = this.#schema.find(device, series.measurement);
     // A deletion of points removes no properties.
     if (this.#planned.has(path) || (existing !== undefined && block !== undefined)) return;
     if (this.#schema.findByAlias(device, series.measurement) !== undefined) return;
     this.#planned.add(path);
+    const restored = hasDevicePairs(series) ? this.#rejoinDevice(series, number) : series;
     if (existing === undefined)
       this.created.push({
-        ...series,
+        ...restored,
         path,
         isAligned,
         alias: this.#aliasOf(series),
         template: this.#templateOf(series),
       });
     else if (commonType(seriesTypeOf(existing), seriesTypeOf(series)) !== undefined)
-      this.#merge(path, series, existing);
+      this.#merge(path, withoutInherited(restored), withoutInherited(existing));
+  }
+
+  /** A device that has outlived the series keeps its current tags. One that writers have created again gets its former ones. */
+  #rejoinDevice(series: Series, number: number): Series {
+    let device = this.#devices.get(series.device);
+    if (device === undefined) {
+      const all = this.#schema.ofDevice(series.device);
+      if (all[0] === undefined) return series;
+      device = { oldestId: all[0].id, pairs: new Map(devicePairsOf(all.find(hasDevicePairs) ?? {})) };
+      this.#devices.set(series.device, device);
+    }
+    if (device.oldestId < (this.#nextSeriesIds.get(number) ?? 0)) return withoutInherited(series, device.pairs);
+    const pairs = missingPairs(devicePairsOf(series), device.pairs);
+    if (pairs === undefined) return series;
+    for (const [key, value] of pairs) device.pairs.set(key, value);
+    const path = `${series.device}.${series.measurement}`;
+    this.altered.push({
+      kind: "alterSeries",
+      path,
+      alteration: { kind: "device", mode: "addMissing", pairs, dropped: [] },
+    });
+    return series;
   }
 
   #merge(path: string, series: Series, existing: Series): void {

@@ -129,6 +129,7 @@ export class RestoringWrite {
       candidate.covers = await later.of(candidate.part);
       if (this.#pacer.isDue) await this.#pacer.pace();
     }
+    addReport(this.#report, { problems: later.problems });
   }
 
   /** A writer may have created a FLOAT or DOUBLE series again with an integer. Widening it makes the candidates stale. */
@@ -148,7 +149,7 @@ export class RestoringWrite {
   /** Returns false if a concurrent change has invalidated the plan. */
   async #restoreSeries(candidates: readonly Candidate[]): Promise<boolean> {
     const { agreed, storage, log, check } = this.#host;
-    const plan = new RestoredSeries(storage().schema, agreed.templates);
+    const plan = new RestoredSeries(storage().schema, agreed.templates, new Map(this.#request.nextSeriesIds));
     const planned: Candidate[] = [];
     for (const candidate of candidates) {
       const { part, covers, isStale } = candidate;

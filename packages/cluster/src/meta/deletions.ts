@@ -1,6 +1,7 @@
 import { FOREVER_MS, isPrefixPath, PathPattern, ttlFinder, ttlTopOf, utf8Bytes } from "@ringtide/common";
 import { type ApplyOutcome, isDeletedTimes, type SeriesFilter } from "@ringtide/engine";
 import type {
+  AwaitingArchives,
   DatabaseTarget,
   DeletionRecord,
   DeletionStamp,
@@ -72,10 +73,26 @@ function isInteger(value: unknown): value is number {
   return Number.isSafeInteger(value);
 }
 
-function readStamp({ name, user, statement, atMs, keepMs, untilMs }: CommandFields): DeletionStamp | undefined {
+function readStamp({
+  name,
+  user,
+  statement,
+  atMs,
+  keepMs,
+  untilMs,
+  isSynced,
+}: CommandFields): DeletionStamp | undefined {
   if (!isInteger(name) || !isInteger(atMs) || !isInteger(keepMs)) return undefined;
   if (typeof user !== "string" || typeof statement !== "string") return undefined;
-  return { name, user, statement, atMs, keepMs, ...(isInteger(untilMs) && { untilMs }) };
+  return {
+    name,
+    user,
+    statement,
+    atMs,
+    keepMs,
+    ...(isInteger(untilMs) && { untilMs }),
+    ...(isSynced === true && { isSynced }),
+  };
 }
 
 function isFilter(value: unknown): value is SeriesFilter {
@@ -123,9 +140,16 @@ interface Usage {
 const NO_USAGE: Usage = { records: 0, bytes: 0 };
 
 /** Omits the fields that change while a record is listed. */
-function sizeOf({ user, statement, target }: DeletionRecord): number {
-  return 100 + utf8Bytes(JSON.stringify([user, statement, target])).length;
+function sizeOf({ user, statement, target, archives }: DeletionRecord): number {
+  return 100 + utf8Bytes(JSON.stringify([user, statement, target, ...(archives ? [archives] : [])])).length;
 }
+
+/** The user whose share of the list a record takes. Dropped users have one share together. */
+function ownerOf({ user, isOrphan }: DeletionRecord): string {
+  return isOrphan ? "" : user;
+}
+
+type ArchiveFinder = (stamp: DeletionStamp, target: DeletionTarget) => AwaitingArchives | undefined;
 
 /**
  * The recent deletions. Records leave only from the oldest end: undoing a deletion needs all later ones, and a node can
@@ -134,15 +158,17 @@ function sizeOf({ user, statement, target }: DeletionRecord): number {
 export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, ListedDeletions {
   readonly #storageGroups: StorageGroups;
   readonly #templates: Templates;
+  readonly #archivesOf: ArchiveFinder;
   #list: DeletionRecord[] = [];
   #firstNumber = 1;
   #evictedUntilMs: number | undefined;
   #sizeBytes = 0;
   readonly #usageByUser = new Map<string, Usage>();
 
-  constructor(storageGroups: StorageGroups, templates: Templates) {
+  constructor(storageGroups: StorageGroups, templates: Templates, archivesOf: ArchiveFinder) {
     this.#storageGroups = storageGroups;
     this.#templates = templates;
+    this.#archivesOf = archivesOf;
   }
 
   /** Later commands change the array. */
@@ -189,9 +215,20 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
     }
   }
 
+  userDropped(user: string): void {
+    for (const [at, record] of this.#list.entries()) {
+      if (ownerOf(record) !== user) continue;
+      const orphan = { ...record, isOrphan: true } as const;
+      this.#count(record, -1);
+      this.#count(orphan, 1);
+      this.#list[at] = orphan;
+    }
+  }
+
   /** Returns the record's number, or 0 if there is no room for it. */
   #add(stamp: DeletionStamp, target: DeletionTarget): number {
-    const record = { ...stamp, number: this.#firstNumber + this.#list.length, target };
+    const archives = this.#archivesOf(stamp, target);
+    const record = { ...stamp, number: this.#firstNumber + this.#list.length, target, ...(archives && { archives }) };
     const evictions = this.#evictionsFor(record);
     const lost = evictions === undefined ? record : this.#list[evictions - 1];
     if (lost !== undefined) this.#evictedUntilMs = Math.max(this.#evictedUntilMs ?? 0, lost.atMs + lost.keepMs);
@@ -211,18 +248,19 @@ export class Deletions implements MetaPart<DeletionCommand, StoredDeletions>, Li
     let count = 0;
     while (count < excessRecords || excessBytes > 0) {
       const oldest = this.#list[count++];
-      if (oldest?.user !== record.user) return undefined;
+      if (oldest === undefined || ownerOf(oldest) !== record.user) return undefined;
       excessBytes -= sizeOf(oldest);
     }
     return count;
   }
 
   #count(record: DeletionRecord, sign: 1 | -1): void {
-    const { records, bytes } = this.#usageByUser.get(record.user) ?? NO_USAGE;
+    const owner = ownerOf(record);
+    const { records, bytes } = this.#usageByUser.get(owner) ?? NO_USAGE;
     const addedBytes = sign * sizeOf(record);
     this.#sizeBytes += addedBytes;
-    if (records + sign === 0) this.#usageByUser.delete(record.user);
-    else this.#usageByUser.set(record.user, { records: records + sign, bytes: bytes + addedBytes });
+    if (records + sign === 0) this.#usageByUser.delete(owner);
+    else this.#usageByUser.set(owner, { records: records + sign, bytes: bytes + addedBytes });
   }
 
   #update(number: number, change: (record: DeletionRecord) => Partial<DeletionRecord>): void {

@@ -20,6 +20,7 @@ import type { FormationRecord, NodeRecord } from "../base/members.ts";
 import type { ClusterVersion } from "../base/version.ts";
 import { Access } from "./access.ts";
 import type { StoredAlert } from "./alerts.ts";
+import { awaitingArchives } from "./awaiting-archives.ts";
 import { Backups } from "./backups.ts";
 import { ClusterPlan } from "./cluster-plan.ts";
 import {
@@ -58,6 +59,11 @@ function makeParts(formation: FormationRecord) {
   const versions = new Versions();
   const storageGroups = new StorageGroups(() => versions.cluster);
   const templates = new Templates(storageGroups);
+  const exports = new Exports(feeds);
+  const deletions = new Deletions(storageGroups, templates, (stamp, target) => {
+    if (!knows({ clusterVersion: versions.cluster }, "deletionOwners")) return undefined;
+    return awaitingArchives(stamp, target, { exports: exports.lists, ttls: storageGroups.ttls }, formation.precision);
+  });
   return {
     storageGroups,
     versions,
@@ -66,13 +72,13 @@ function makeParts(formation: FormationRecord) {
     access,
     feeds,
     sources: new Sources(),
-    exports: new Exports(feeds),
+    exports,
     backups: new Backups(),
     mode: new Mode(),
     continuousQueries: new ContinuousQueries(access),
     templates,
     mqttRules: new MqttRules(),
-    deletions: new Deletions(storageGroups, templates),
+    deletions,
     widenings: new Widenings(),
     dashboards: new Dashboards(access),
   } satisfies AnyParts;
@@ -338,6 +344,9 @@ export class MetaState {
     }
     if (command.kind === "markUndone" || command.kind === "expireDeletions" || command.kind === "purgeDeletions")
       continuousQueries.deletionsChanged(hasDatabase, deletions);
+    // A former user with the name of a new one may have been dropped before the upgrade.
+    if ((command.kind === "dropUser" || command.kind === "createUser") && knows(this, "deletionOwners"))
+      deletions.userDropped(command.user);
     if (command.kind === "dropUser") {
       continuousQueries.userDropped(command.user);
       this.#parts.dashboards.userDropped(command.user);

@@ -2,19 +2,22 @@ import {
   asRingtideError,
   Deadline,
   knows,
+  murmur3,
   type NodeId,
   type RequestId,
   RingtideError,
   utf8Bytes,
 } from "@ringtide/common";
-import type { DeletionMark } from "@ringtide/engine";
+import type { DeletionMark, ImportCommand } from "@ringtide/engine";
 import { type DeletionRecord, type DeletionStamp, earlyExpiryOf, type PatternTarget } from "../base/deletion-record.ts";
 import type { DataRouter } from "../coordinator/data-router.ts";
 import type { PatternDeletion } from "../coordinator/device-write.ts";
+import { activeArchives } from "../meta/awaiting-archives.ts";
 import type { StorageGroupCommand } from "../meta/storage-groups.ts";
 import { countSlots, Inventory } from "./inventory.ts";
 import { type LowSpaceParts, lowSpaceNotes, requireMetaRoom } from "./low-space.ts";
 import { purgeDeletions } from "./purge.ts";
+import { syncedTargets } from "./synced-deletions.ts";
 import { TrashCalls, type TrashCallsParts } from "./trash-calls.ts";
 import { type UndoRequest, type UndoResult, UndoRun, type UndoRunParts } from "./undo-run.ts";
 
@@ -103,6 +106,24 @@ export class ClusterDeletions {
     }
   }
 
+  /** Lists the deletions of a sync source before they apply, if undoing an earlier deletion could restore their points. */
+  async listSynced({ origin, border, items }: ImportCommand, user: string): Promise<void> {
+    const { coordinator, metaState, options, time } = this.#parts;
+    await coordinator.catchUpMetaForWrite();
+    const source = metaState.sources.get(origin.feed);
+    if (source === undefined || !knows(metaState, "deletionOwners")) return;
+    const statement = `synced from ${source.clusterName}`;
+    for (const target of syncedTargets(items, metaState.deletions.list)) {
+      const name = murmur3(JSON.stringify([origin, border, target]), 0) >>> 0;
+      // A retry needs no second record, unless a local deletion has come in between.
+      const newest = metaState.deletions.list.findLast((record) => !record.isSynced || record.name === name);
+      if (newest?.isSynced) continue;
+      const stamp = { name, user, statement, atMs: Math.floor(time.nowMs), keepMs: 0, isSynced: true } as const;
+      const { affected } = await coordinator.writeMeta(undefined, { kind: "listDeletion", stamp, target });
+      if (affected === 0) options.ports.logger.warn("failed to list a synced deletion", { reason: SHARE_IS_FULL });
+    }
+  }
+
   /**
    * Returns the error for a deletion that failed after it was listed. One without effect is marked as undone, so that it
    * does not cover the points of earlier deletions. Otherwise the error names its number.
@@ -148,7 +169,9 @@ export class ClusterDeletions {
 
   #withSpaceNotes(deleted: Deleted): Deleted {
     const isUndoable = deleted.obstacle === undefined && deleted.numbers.length > 0;
-    return isUndoable ? { ...deleted, ...lowSpaceNotes(this.#parts) } : deleted;
+    const noted = isUndoable ? { ...deleted, ...lowSpaceNotes(this.#parts) } : deleted;
+    if (noted.obstacle === undefined || activeArchives(this.#parts.metaState.exports).length === 0) return noted;
+    return { ...noted, obstacle: `${noted.obstacle}. Archives do not get the deleted rows that they still lack` };
   }
 
   get #obstacle(): string | undefined {
@@ -188,6 +211,7 @@ export class ClusterDeletions {
       const earlyExpiry = earlyExpiryOf(record);
       if (record.isUndone) return { record, state: "undone", reason: earlyExpiry };
       if (earlyExpiry !== undefined) return { record, state: "partial", reason: earlyExpiry };
+      if (record.isSynced) return { record, state: "gone", reason: "only its source cluster can undo it" };
       if (record.keepMs === 0) return { record, state: "gone", reason: "undo_hours was 0" };
       const missing = record.target.kind === "ttl" ? 0 : countSlots(inventory.missingSlots(record.number, () => true));
       if (missing === 0) return { record, state: "available", reason: undefined };

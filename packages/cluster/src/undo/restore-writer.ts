@@ -3,10 +3,12 @@ import { type DeletedPart, loggedBytes, partsWithin, type TimeRange, timeRangeOf
 import { openBlock } from "@ringtide/tsfile";
 import { RequestKind } from "../base/request.ts";
 import { encodeRestore, type RestoreReport, type RestoreRules } from "../data/restore-request.ts";
+import type { MatchedSeries } from "./matched-series.ts";
 import type { TrashCallsParts } from "./trash-calls.ts";
 
 export interface RestoreWriterOptions extends Pick<TrashCallsParts, "options" | "metaState" | "coordinator"> {
   readonly rules: RestoreRules;
+  readonly matched: MatchedSeries;
   readonly signal: AbortSignal;
   /** May reject to prevent the write. */
   readonly beforeWrite: (bytes: number) => Promise<void>;
@@ -40,6 +42,7 @@ export class RestoreWriter {
         const bytes = loggedBytes(part);
         const isFull = this.#parts.length >= MAX_PARTS || this.#decodedBytes >= MAX_DECODED_BYTES;
         if (isFull || this.#bytes + bytes > this.#maxBytes || this.#overlapsBatch(part)) await this.flush();
+        if (this.#parts.at(-1)?.device !== part.device) this.#bytes += this.#options.matched.bytesOf(part.device);
         this.#parts.push(part);
         this.#bytes += bytes;
         if (part.block === undefined) continue;
@@ -68,11 +71,13 @@ export class RestoreWriter {
   }
 
   async #send(all: readonly DeletedPart[], deadline: Deadline): Promise<void> {
-    const { metaState, coordinator, rules, signal, onReport } = this.#options;
+    const { metaState, coordinator, rules, matched, signal, onReport } = this.#options;
     const { table, formation } = metaState;
     const byGroup = Map.groupBy(all, ({ device }) => table.groupOfSlot(slotOf(device, formation.slotStrategy)));
     const writes = Array.from(byGroup, async ([group, parts]) => {
-      const payload = encodeRestore({ ...rules, epoch: table.plan(group)?.epoch ?? 0, parts });
+      const devices = new Set(parts.map(({ device }) => device));
+      const matches = Array.from(devices).flatMap((device) => matched.of(device));
+      const payload = encodeRestore({ ...rules, epoch: table.plan(group)?.epoch ?? 0, parts, matches });
       try {
         const how = { kind: RequestKind.RESTORE, isOnce: true, waitsForRoom: true, deadline };
         const { report = "" } = await coordinator.write(group, undefined, () => payload, how);

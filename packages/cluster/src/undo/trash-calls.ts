@@ -15,6 +15,8 @@ export interface FolderRead {
   /** The log indexes of the deletions. */
   readonly indexes: readonly number[];
   readonly skippedDevices: number;
+  /** See `TrashRead`. Requires the feature `matchedSeries`. */
+  readonly onlySeries?: boolean;
 }
 
 type Question =
@@ -124,7 +126,7 @@ export class TrashCalls {
   }
 
   async *#readOwn(
-    { folder: name, indexes, skippedDevices }: FolderRead,
+    { folder: name, indexes, skippedDevices, onlySeries = false }: FolderRead,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
     const { self, trash, options, metaState } = this.#parts;
@@ -137,7 +139,8 @@ export class TrashCalls {
     const { encoderVersion } = metaState;
     const waiting: Uint8Array[] = [];
     let waitingBytes = 0;
-    for await (const whole of readTrash({ disk, clock, directory, files, marks, skippedDevices, encoderVersion }))
+    const read = { disk, clock, directory, files, marks, skippedDevices, encoderVersion, onlySeries };
+    for await (const whole of readTrash(read))
       for (const part of partsWithin(whole, MAX_PART_BYTES)) {
         signal.throwIfAborted();
         const bytes = encodePart(part);

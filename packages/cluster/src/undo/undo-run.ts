@@ -4,6 +4,7 @@ import type { DeletionRecord } from "../base/deletion-record.ts";
 import { addReport, emptyReport, type RestoreReport, type RestoreRules } from "../data/restore-request.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import { countSlots, Inventory, type KnownFolder, shareSlots } from "./inventory.ts";
+import { MatchedSeries } from "./matched-series.ts";
 import { RestoreWriter } from "./restore-writer.ts";
 import type { TrashCalls, TrashCallsParts } from "./trash-calls.ts";
 
@@ -46,6 +47,7 @@ export class UndoRun {
   readonly #undone: readonly number[];
   /** What could not be restored, by deletion. */
   readonly #gaps = new Map<number, { readonly slots: readonly SlotRun[]; readonly reason: string }>();
+  readonly #matched: MatchedSeries;
   #holders: readonly NodeId[] = [];
   #roomBytes = 0;
   #share = 0;
@@ -54,6 +56,7 @@ export class UndoRun {
     const records = request.records.toSorted((a, b) => b.number - a.number);
     this.#parts = parts;
     this.#calls = calls;
+    this.#matched = new MatchedSeries(parts, request.into === undefined ? records : []);
     this.#undone = parts.metaState.deletions.list.flatMap(({ number, isUndone }) => (isUndone ? [number] : []));
     this.#request = { ...request, records };
     this.#numbers = new Set(records.flatMap(({ number, target }) => (target.kind === "ttl" ? [] : [number])));
@@ -110,7 +113,10 @@ export class UndoRun {
     for (let pauseMs = SAVE_POLL_MS; ; pauseMs *= 1.5) {
       const inventory = await Inventory.collect(metaState, this.#calls, signal);
       const missing = new Map(
-        Array.from(this.#numbers, (number) => [number, inventory.missingSlots(number, ({ isPending }) => !isPending)]),
+        [...this.#numbers, ...this.#matched.numbers].map((number) => [
+          number,
+          inventory.missingSlots(number, ({ isPending }) => !isPending),
+        ]),
       );
       const lacking = Array.from(missing.values()).flat();
       // This includes groups that know nothing of a deletion: after a restart, they may still be replaying their logs.
@@ -123,7 +129,8 @@ export class UndoRun {
       );
       if (deadline.isOver || (groups.length === 0 && !isSaving && !this.#awaitsEarlier(inventory))) {
         const reason = isSaving ? "a group could not flush in time" : inventory.reason;
-        for (const [number, slots] of missing) if (slots.length > 0) this.#addGap(number, slots, reason);
+        const named = missing.entries().filter(([number]) => this.#numbers.has(number));
+        for (const [number, slots] of named) if (slots.length > 0) this.#addGap(number, slots, reason);
         return inventory;
       }
       const flushes = groups.map(async ({ group }) => {
@@ -161,6 +168,7 @@ export class UndoRun {
   }
 
   async #restorePoints(inventory: Inventory): Promise<void> {
+    await this.#matched.read(inventory, this.#calls, this.#request.signal);
     const work = inventory.folders
       .map((folder) => {
         const marks = folder.marks.filter(({ number, devices }) => devices > 0 && this.#numbers.has(number));
@@ -202,10 +210,23 @@ export class UndoRun {
     const last = { number: Math.max(...numbers), index: (marks.at(-1) as AppliedMark).index };
     const mayBeReordered = ({ number, index }: AppliedMark): boolean =>
       (number < last.number && index > first.index) || (number > first.number && index < last.index);
-    const others = inventory.folders
+    const near = inventory.folders
       .filter(({ slots }) => shareSlots(slots, folder.slots))
-      .flatMap((other) => other.marks.filter((mark) => !ignored.has(mark.number) && mayBeReordered(mark)));
-    return { ignored: Array.from(ignored), indexes: others.map(({ number, index }) => [number, index]) };
+      .flatMap((other) => other.marks);
+    const others = near.filter((mark) => !ignored.has(mark.number) && mayBeReordered(mark));
+    const nextSeriesIds = new Map<number, number>();
+    // After a split, each part counts its series ids separately. The lowest count holds for all.
+    for (const { number, nextSeriesId = 0 } of [
+      ...marks,
+      ...near.filter((mark) => this.#matched.numbers.has(mark.number)),
+    ])
+      nextSeriesIds.set(number, Math.min(nextSeriesId, nextSeriesIds.get(number) ?? nextSeriesId));
+    return {
+      ignored: Array.from(ignored),
+      indexes: others.map(({ number, index }) => [number, index]),
+      resolved: this.#matched.resolvedIn(folder.slots, inventory),
+      nextSeriesIds: Array.from(nextSeriesIds),
+    };
   }
 
   /** Returns the reason if no copy of the folder could be read to its end. */
@@ -222,6 +243,7 @@ export class UndoRun {
       metaState,
       coordinator,
       rules,
+      matched: this.#matched,
       signal,
       beforeWrite: (bytes) => this.#beforeWrite(bytes),
       onReport: (report) => addReport(this.#report, report),

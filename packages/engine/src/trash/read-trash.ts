@@ -19,21 +19,28 @@ export interface TrashRead {
   /** The number of devices to skip. All copies of a folder have the same devices in the same order. */
   readonly skippedDevices: number;
   readonly encoderVersion: EncoderVersion;
+  /** Yields only the series that each deletion matched, without their rows. */
+  readonly onlySeries?: boolean;
+  /** Selects the devices (default: all). */
+  readonly takes?: (device: string) => boolean;
+  /** Follows the names of all files, if they are linked into another directory. */
+  readonly suffix?: string;
 }
 
 /** Yields what the deletions removed, device by device, with the newest deletion of each device first. */
 export async function* readTrash(read: TrashRead): AsyncGenerator<DeletedPart> {
-  const { disk, clock, directory, encoderVersion } = read;
+  const { disk, clock, directory, encoderVersion, onlySeries = false, suffix = "" } = read;
   const pacer = new Pacer(clock);
   const marks = new Map(read.marks.map((mark) => [mark.index, mark]));
   const files = new StoredFiles(disk);
   try {
-    for (const { index, name } of read.files) await files.open(index, `${directory}/${name}`);
+    for (const { index, name } of onlySeries ? [] : read.files)
+      await files.open(index, `${directory}/${name}${suffix}`);
     let position = -1;
-    for await (const { device, deletions, blocks } of readRecords(disk, `${directory}/${STATE_FILE}`, pacer)) {
+    for await (const { device, deletions, blocks } of readRecords(disk, `${directory}/${STATE_FILE}${suffix}`, pacer)) {
       position++;
       const wanted = deletions.filter(({ index }) => marks.has(index));
-      if (position < read.skippedDevices || wanted.length === 0) continue;
+      if (position < read.skippedDevices || wanted.length === 0 || read.takes?.(device.path) === false) continue;
       const sources = [...(await files.blocksOf(device.id)), ...blocks];
       const byId = new Map(device.series.map((one) => [one.id, one]));
       for (const ranges of Array.from(Map.groupBy(wanted, ({ index }) => index).values()).reverse()) {
@@ -43,7 +50,8 @@ export async function* readTrash(read: TrashRead): AsyncGenerator<DeletedPart> {
           const series = Array.from(ids, (id) => byId.get(id) as Series);
           return { number, index, position, device: device.path, isAligned: device.isAligned, series, block };
         };
-        if (dropsSeries) yield partOf(deletion.seriesIds, undefined);
+        if (dropsSeries || onlySeries) yield partOf(deletion.seriesIds, undefined);
+        if (onlySeries) continue;
         const input = {
           ...removedBy(ranges, sources, deletions),
           blockRows: DEFAULT_BLOCK_ROWS,

@@ -19,7 +19,11 @@ export function summaryOf({ restored, series, superseded, covered, expired, reje
   return `restored ${counted(restored, "point")} and ${series} series (${superseded} superseded, ${covered} covered, ${expired} expired, ${rejected} rejected)`;
 }
 
-export function notesOnPoints(records: readonly DeletionRecord[], report: UndoResult): readonly string[] {
+export function notesOnPoints(
+  records: readonly DeletionRecord[],
+  report: UndoResult,
+  metaState: MetaState,
+): readonly string[] {
   const notes = [...report.problems];
   const found = report.restored + report.superseded + report.covered + report.expired + report.rejected + report.series;
   if (found === 0 && report.incomplete.length === 0 && records.every(({ target }) => "patterns" in target))
@@ -30,8 +34,11 @@ export function notesOnPoints(records: readonly DeletionRecord[], report: UndoRe
     const number = report.unfinished.length === 1 ? report.unfinished[0] : "<number>";
     notes.push(`to restore the rejected points under an unused path, run UNDO DELETION ${number} INTO root.<name>`);
   }
-  if (report.coveredBy.length > 0) {
-    const all = [...records.map(({ number }) => number), ...report.coveredBy];
+  const undoable = report.coveredBy.filter((number) => !metaState.deletions.find(number)?.isSynced);
+  if (undoable.length < report.coveredBy.length)
+    notes.push("later deletions of a sync source still apply. To get those points back, undo them in that cluster");
+  if (undoable.length > 0) {
+    const all = [...records.map(({ number }) => number), ...undoable];
     notes.push(`later deletions still apply. To undo them too, run ${undoStatement(all)}`);
   }
   if (report.expired > 0)

@@ -87,7 +87,7 @@ export class UndoStatements {
       ["Number", INT64, records.map(({ number }) => BigInt(number))],
       // IoTDB clients take a column named Time for the timestamps of the rows.
       column(session.dialect.name === "ringtide" ? "Time" : "DeletedAt", ({ atMs }) => time(atMs)),
-      column("User", ({ user }) => user),
+      column("User", ({ user, isOrphan }) => (isOrphan ? `${user} (dropped)` : user)),
       column("Statement", shownStatement),
       column("KeptUntil", ({ untilMs }) => time(untilMs)),
       column("State", (_, row) => states[row]?.state),
@@ -95,8 +95,8 @@ export class UndoStatements {
     );
   }
 
-  #maySee({ principal: { name } }: Session, { user }: DeletionRecord): boolean {
-    return user === name || this.#guard.rights.missing(name, [{ privilege: "MONITOR" }]) === undefined;
+  #maySee({ principal: { name } }: Session, { user, isOrphan }: DeletionRecord): boolean {
+    return (user === name && !isOrphan) || this.#guard.rights.missing(name, [{ privilege: "MONITOR" }]) === undefined;
   }
 
   async undo(statement: UndoStatement, context: UndoContext): Promise<ResultSet> {
@@ -113,7 +113,7 @@ export class UndoStatements {
     if (into !== undefined) await this.#createDatabase(into, context);
     const result = await this.#run(records, into, context);
     const notes = [
-      ...notesOnPoints(records, result),
+      ...notesOnPoints(records, result, cluster.metaState),
       ...(into === undefined ? notesOnCluster(records, cluster.metaState) : []),
     ];
     // A deletion that failed or was undone before has nothing left to restore in place.
@@ -171,7 +171,13 @@ export class UndoStatements {
         }
         records.push(record);
       }
-    return records;
+    // A range of numbers may include synced deletions, which go on covering their points.
+    if (records.every(({ isSynced }) => isSynced))
+      throw new RingtideError(
+        "DELETION_NOT_FOUND",
+        `deletion ${records[0]?.number} was synced: undo it in its source cluster`,
+      );
+    return records.filter(({ isSynced }) => !isSynced);
   }
 
   /** Omits the path if the user may not see the deletion. */
