@@ -87,6 +87,7 @@ export {
   partsWithin,
   timeRangeOf,
 } from "./trash/deleted-parts.ts";
+export { type ArchivedTrash, linkTrash, readExpiredRows } from "./trash/expired-rows.ts";
 export { readTrash } from "./trash/read-trash.ts";
 export { CleaningTurns } from "./writing/cleaning-turns.ts";
 export { COMPACT_FILES, compactFiles } from "./writing/compact-task.ts";

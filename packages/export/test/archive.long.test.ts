@@ -9,10 +9,10 @@ const TTL_MS = 30_000;
 const EXPIRY_MS = TTL_MS + 15_000;
 
 /** A cluster whose database root.a has a TTL, and an archive with the value 1. */
-async function archiving({ nodes = 1, path = "root.a.**", ttlPath = "root.a" } = {}) {
+async function archiving({ nodes = 1, path = "root.a.**", ttlPath = "root.a", flags = {} } = {}) {
   const all = await exporting({
     nodes,
-    flags: { expiry_interval_ms: "2000", ...(ttlPath !== "root.a" && { undo_hours: "0" }) },
+    flags: { expiry_interval_ms: "2000", ...(ttlPath !== "root.a" && { undo_hours: "0" }), ...flags },
   });
   const { site, cluster, session, during, sql, table, until } = all;
   const write = (value: number, device = "root.a.d") =>
@@ -161,6 +161,54 @@ describe("deletions", () => {
       expect(await archived(3)).toEqual([1, 2, 3]);
     },
   );
+
+  it.each(["DELETE FROM root.a.d.s", "DELETE TIMESERIES root.a.d.s", "DROP DATABASE root.a"])(
+    "cost no expired row that a stopped exporter lacks: %s",
+    async (statement) => {
+      const { cluster, sql, write, archived, stopTool, resumeTool } = await archiving();
+      stopTool();
+      await write(2);
+      await cluster.run(EXPIRY_MS);
+      await write(3);
+      await sql(statement, "FLUSH", "FULL MERGE");
+      await cluster.run(5000);
+      resumeTool();
+      expect(await archived(2)).toEqual([1, 2]);
+    },
+  );
+
+  it("leave the newest value of each expired point in the table", async () => {
+    const { cluster, sql, archived, stopTool, resumeTool } = await archiving({ nodes: 3 });
+    const writeOld = (value: number, ...offsets: number[]) =>
+      sql(...offsets.map((offset) => insert("root.a.d", EPOCH_MS - 100_000 + offset, value)));
+    stopTool();
+    await writeOld(2, 1, 2, 3, 4);
+    await sql("DELETE FROM root.a.d.s WHERE time < now() - 1m", "FLUSH");
+    await writeOld(3, 2, 3, 4);
+    await sql("DELETE TIMESERIES root.a.d.s");
+    await writeOld(4, 3, 4);
+    await sql("DELETE FROM root.a.d.s");
+    await writeOld(5, 3);
+    await cluster.run(5000);
+    resumeTool();
+    expect(await archived(5)).toEqual([2, 3, 5, 4, 1]);
+  });
+
+  it("stay in the trash beyond undo_hours until the archive has their expired rows", async () => {
+    const { cluster, ask, create, sql, write, archived } = await archiving({
+      flags: { undo_hours: "1", expiry_interval_ms: "60000" },
+    });
+    const listed = () => cluster.node(0).node?.cluster.metaState.deletions.list.length;
+    await ask({ do: "deleteExport", path: "root.a", isPaused: true });
+    await write(2);
+    await cluster.run(EXPIRY_MS);
+    await sql("DELETE FROM root.a.d.s", "FLUSH");
+    await cluster.run(3_700_000);
+    await create({ isArchive: true });
+    expect(await archived(2)).toEqual([1, 2]);
+    await cluster.run(600_000);
+    expect(listed()).toBe(0);
+  });
 
   it("by tag remove only the visible rows of the chosen devices", async () => {
     const { cluster, sql, write, archived } = await archiving();

@@ -100,6 +100,8 @@ export interface CopySource {
   /** The encoder version for blocks that the program encodes itself. */
   readonly encoderVersion: number;
   readonly storageGroups: readonly string[];
+  /** The recently dropped ones, of which an archive may still lack rows. Releases up to 0.5.0 omit them. */
+  readonly droppedStorageGroups?: readonly string[];
   /** The entries of the `PolicyMap`. Absent if the node runs release 0.5.0 or earlier. */
   readonly policies?: readonly (readonly [database: string, paths: PolicyPaths])[];
   readonly feeds: readonly CopyFeed[];

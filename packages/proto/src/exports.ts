@@ -255,4 +255,6 @@ export interface RowsCall extends CollectorCall {
   readonly has: readonly (readonly [storageGroup: string, slots: Slots])[];
   /** The newest encoder version whose blocks the caller reads. Release 0.3.0 omits it, and reads version 2. */
   readonly encoderVersion?: number;
+  /** True if the caller takes several values for one point, of which the first wins. Releases up to 0.5.0 do not. */
+  readonly takesOverlaps?: boolean;
 }

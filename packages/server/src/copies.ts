@@ -74,10 +74,12 @@ async function greet({ cluster }: Serving): Promise<CopySource> {
   const { record, self, metaState } = cluster;
   const { clusterUuid, clusterName, precision, slotStrategy } = record;
   const { encoderVersion, storageGroups, feeds } = metaState;
+  const dropped = metaState.deletions.list.flatMap(({ target }) => (target.kind === "database" ? [target.path] : []));
   return {
     ...{ clusterUuid, clusterName, precision, slotStrategy, encoderVersion, storageGroups, feeds },
     isCurrent,
     policies: [...metaState.policies.map],
+    ...(dropped.length > 0 && { droppedStorageGroups: Array.from(new Set(dropped)) }),
     node: self,
     version: VERSION,
     groups: cluster

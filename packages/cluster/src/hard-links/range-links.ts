@@ -1,5 +1,5 @@
 import { Deadline, type GroupNumber, groupName, hasCode, RingtideError, sleep } from "@ringtide/common";
-import { type Border, isSameBorder, type ReplicaStorage } from "@ringtide/engine";
+import { type ArchivedTrash, type Border, isSameBorder, linkTrash, type ReplicaStorage } from "@ringtide/engine";
 import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
 import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
@@ -19,6 +19,13 @@ export interface LinkedRange {
   /** Total size of the data files. */
   readonly bytes: number;
 }
+
+/** Returns the trash in a data directory that belongs to the change range of a feed. Only archives get any. */
+export type TrashFinder = (
+  feed: number,
+  storage: ReplicaStorage,
+  dataDirectory: string,
+) => Promise<readonly ArchivedTrash[]>;
 
 interface Held extends RangeRequest, LinkedRange, LinkDirectory {
   /** File sizes by name. */
@@ -45,11 +52,13 @@ const COPY_NAME = /^(?!\.+$)[\w.-]{1,200}$/;
  */
 export class RangeLinks {
   readonly #options: LinksOptions;
+  readonly #trashFor: TrashFinder;
   readonly #held: HeldLinks<Held>;
   readonly #closed = new AbortController();
 
-  constructor(options: LinksOptions) {
+  constructor(options: LinksOptions, trashFor: TrashFinder) {
     this.#options = options;
+    this.#trashFor = trashFor;
     const { disk, clock, logger } = options;
     const onRemovalFailure = ({ directory }: Held, error: unknown) =>
       logger.warn("failed to remove the hard links of a change range", { directory, reason: String(error) });
@@ -132,6 +141,12 @@ export class RangeLinks {
     await this.#held.remove(directory);
     const { epoch } = storage;
     await storage.exportRange(feed, end, directory);
+    try {
+      await linkTrash(disk, await this.#trashFor(feed, storage, this.#options.disks.directoryOf(group)), directory);
+    } catch (error) {
+      await disk.removeDir(directory);
+      throw error;
+    }
     const names = (await disk.list(directory)).filter((name) => name.endsWith(".tsfile"));
     const sizeOf = async (name: string) => (await disk.stat(`${directory}/${name}`))?.sizeBytes ?? 0;
     const files = new Map(await Promise.all(names.map(async (name) => [name, await sizeOf(name)] as const)));

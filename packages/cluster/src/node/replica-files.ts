@@ -3,7 +3,7 @@ import type { GroupDisks } from "../base/group-disks.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Replicas } from "../group/replicas.ts";
 import { BackupLinks } from "../hard-links/backup-links.ts";
-import { RangeLinks } from "../hard-links/range-links.ts";
+import { RangeLinks, type TrashFinder } from "../hard-links/range-links.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Fitness } from "../health/fitness.ts";
@@ -21,6 +21,7 @@ import type { Transport } from "../transport/transport.ts";
 export interface StateGuard {
   /** See `Trash.makeRoom`. */
   readonly makeRoom: (directory: string, wantedBytes: number) => Promise<number>;
+  readonly trashFor: TrashFinder;
   /** Called before a backup, sync or export gets the files of a replica; see `StateWatch.confirm`. */
   readonly confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean>;
   /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
@@ -80,7 +81,7 @@ export class ReplicaFiles {
     const onRotten = (group: GroupNumber, name: string) => this.#verify(group, name);
     const leastRoomBytes = () => diskWatch.freeBytes - diskReserveBytes;
     const links = { disk, disks, clock, logger, replicas, fitness, confirmState, diskLevel, roomBytes: leastRoomBytes };
-    this.rangeLinks = new RangeLinks(links);
+    this.rangeLinks = new RangeLinks(links, guard.trashFor);
     this.backupLinks = new BackupLinks({ ...links, snapshotBytesPerSecond, onRotten });
     this.aside = new SetAside({ disk, disks, clock, logger, diskLevel, dataDirectory, time: parts.time });
     this.repairRate = new RepairRate(clock);

@@ -44,6 +44,7 @@ import { type LeaderTask, leaderTasks } from "../tasks/leader-tasks.ts";
 import { MembersTask } from "../tasks/members-task.ts";
 import { ProgressNotes } from "../tasks/progress-notes.ts";
 import type { Transport } from "../transport/transport.ts";
+import { trashForArchive } from "../undo/archived-trash.ts";
 import { ClusterDeletions } from "../undo/cluster-deletions.ts";
 import { AddressBook } from "./address-book.ts";
 import { Fence } from "./fence.ts";
@@ -296,6 +297,10 @@ export class RunningCluster implements ClusterFront {
       beforeGiving: (group) => cluster.#beforeGiving(group),
       withoutDiffering: (group, nodes) => cluster.#states.withoutDiffering(group, nodes),
       makeRoom: (directory, wantedBytes) => cluster.trash.makeRoom(directory, wantedBytes),
+      trashFor: (feed, storage, directory) => {
+        const { metaState, coordinator, trash } = cluster;
+        return trashForArchive({ metaState, coordinator, trash, options: start.options }, feed, storage, directory);
+      },
       allowsDamaged: (group) => cluster.jobs.allowsDamaged(group),
     });
     await start.diskWatch.start();

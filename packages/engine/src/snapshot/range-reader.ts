@@ -153,6 +153,11 @@ export class RangeReader {
     return this.#records.digest;
   }
 
+  /** False for a device that a split has given to another group. */
+  owns(device: string): boolean {
+    return this.#slots === undefined || ownsSlot(this.#slots, slotOf(device, this.#options.slotStrategy));
+  }
+
   /** How much of `totalBytes` the most recent iteration has passed. */
   get doneBytes(): number {
     return Math.min(this.#passed.bytes, this.totalBytes);

@@ -1,6 +1,7 @@
 import { abortWith, asRingtideError, groupName, hasCode, RingtideError, sleep } from "@ringtide/common";
-import { RangeReader } from "@ringtide/engine";
+import { RangeReader, readExpiredRows } from "@ringtide/engine";
 import type { ExportTask, RowsCall } from "@ringtide/proto";
+import { knownEncoderVersion } from "@ringtide/tsfile";
 import type { Entry } from "../packs.ts";
 import { type CollectorPorts, type LocalNode, linksIn } from "./local-node.ts";
 import { linkAll } from "./own-links.ts";
@@ -41,9 +42,12 @@ export class RangeStream {
       }
       watching = this.#watch(directory, ownLinks);
       const source = await calls.greetSurely();
-      const reader = await RangeReader.open({ ...source, disk, clock, group, directory: ownLinks ?? directory });
+      const range = { ...source, disk, clock, group, directory: ownLinks ?? directory };
+      const reader = await RangeReader.open(range);
+      const expiredRows = (takes: (device: string) => boolean) =>
+        readExpiredRows({ ...range, encoderVersion: knownEncoderVersion(source.encoderVersion), takes });
       if (reader.epoch !== epoch) throw new RingtideError("SOURCE_SPLIT", `${groupName(group)} has split`);
-      for await (const entry of slotBatchOf(reader, this.#call, task, source)) {
+      for await (const entry of slotBatchOf(reader, this.#call, task, source, expiredRows)) {
         this.#ending.signal.throwIfAborted();
         if (entry.kind === "end" && entry.isLast) await calls.unlink(group, this.#copy);
         yield entry;

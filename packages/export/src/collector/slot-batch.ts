@@ -1,5 +1,5 @@
 import { findPrefix, PathPattern, slotOf, splitPath } from "@ringtide/common";
-import { ownsSlot, type RangeReader, selectionOf } from "@ringtide/engine";
+import { type ImportItem, ownsSlot, type RangeReader, selectionOf } from "@ringtide/engine";
 import type { CopySource, ExportTask, RowsCall } from "@ringtide/proto";
 import { blockBatch, blockOf, commonEncoderVersion, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Entry } from "../packs.ts";
@@ -16,6 +16,7 @@ export async function* slotBatchOf(
   call: RowsCall,
   task: ExportTask,
   source: CopySource,
+  expiredRows: (takes: (device: string) => boolean) => AsyncIterable<ImportItem>,
 ): AsyncGenerator<Entry> {
   const { slotStrategy } = source;
   const readable = commonEncoderVersion(call.encoderVersion ?? 2);
@@ -23,15 +24,25 @@ export async function* slotBatchOf(
   const pattern = new PathPattern(task.path, task.ignoresQuotes === true);
   const times = { from: task.from === undefined ? MIN_TIME : BigInt(task.from), to: MAX_TIME };
   const selection = selectionOf(pattern, times, encoderVersion);
-  const [has, storageGroups] = [new Map(call.has), new Set(source.storageGroups)];
+  const has = new Map(call.has);
   const lacks = (table: string, device: string) => !ownsSlot(has.get(table) ?? [], slotOf(device, slotStrategy));
-  /** Returns the table that needs a device's changes. There is none if its storage group has since been dropped. */
+  const storageGroupOf = storageGroupFinder(source, task);
+  /** Returns the table that needs a device's changes, if any. */
   const tableFor = (device: string, named = (storageGroup: string) => storageGroup) => {
-    const group = selection.takes(device) ? findPrefix(device, (path) => storageGroups.has(path)) : undefined;
+    const group = selection.takes(device) ? storageGroupOf(device) : undefined;
     const table = group && named(group);
     return table !== undefined && lacks(table, device) ? table : undefined;
   };
   let [entries, bytes, lastSlot] = [0, 0, call.fromSlot];
+  function* entriesOf(item: ImportItem): Generator<Entry> {
+    const [rows, table] = [selection.partOf(item), tableFor(item.device)];
+    if (rows?.kind !== "rows" || table === undefined) return;
+    const { device, measurements, meanings } = rows;
+    const block = blockOf(blockBatch(rows.block), readable);
+    yield { kind: "rows", table, device, measurements, block, meanings };
+    entries++;
+    bytes += block.length;
+  }
   let untilSlot = slotStrategy.slotCount;
   for await (const item of reader.rowsFrom(call.fromSlot, (device) => tableFor(device) !== undefined)) {
     const slot = slotOf(item.device, slotStrategy);
@@ -40,18 +51,11 @@ export async function* slotBatchOf(
       break;
     }
     lastSlot = slot;
-    const [rows, table] = [selection.partOf(item), tableFor(item.device)];
-    if (rows?.kind !== "rows" || table === undefined) continue;
-    const { device, measurements, meanings } = rows;
-    const block = blockOf(blockBatch(rows.block), readable);
-    yield { kind: "rows", table, device, measurements, block, meanings };
-    entries++;
-    bytes += block.length;
+    yield* entriesOf(item);
   }
-  const isWithin = (device: string) => {
-    const slot = slotOf(device, slotStrategy);
-    return slot >= call.fromSlot && slot < untilSlot;
-  };
+  const isWithin = (device: string) => ownsSlot([[call.fromSlot, untilSlot]], slotOf(device, slotStrategy));
+  if (call.takesOverlaps === true)
+    for await (const item of expiredRows((device) => isWithin(device) && reader.owns(device))) yield* entriesOf(item);
   for await (const entry of seriesEntries(reader.newSeries(), {
     tableFor: (series) =>
       isWithin(series.device) && selection.partOf(series) ? tableFor(series.device, seriesTableOf) : undefined,
@@ -62,7 +66,7 @@ export async function* slotBatchOf(
     entries++;
   }
   // The table of a dropped storage group still receives the deletions from before the drop.
-  const tables = new Set([...has.keys(), ...storageGroups]);
+  const tables = new Set([...has.keys(), ...source.storageGroups]);
   const deletions = task.isArchive ? reader.visibleDeletions() : reader.deletions();
   if (!call.isFirst)
     for await (const { device, measurements: all, dropsSeries, from, to } of deletions) {
@@ -74,11 +78,21 @@ export async function* slotBatchOf(
         entries++;
       }
     }
-  const isLast = untilSlot === slotStrategy.slotCount;
+  yield endOf(reader, untilSlot, untilSlot === slotStrategy.slotCount, entries);
+}
+
+function endOf(reader: RangeReader, untilSlot: number, isLast: boolean, entries: number): Entry {
   const { totalBytes } = reader;
   // The reader's count omits the index at the end of each file.
   const doneBytes = isLast ? totalBytes : Math.min(reader.doneBytes, totalBytes);
-  yield { kind: "end", untilSlot, isLast, entries, totalBytes, doneBytes };
+  return { kind: "end", untilSlot, isLast, entries, totalBytes, doneBytes };
+}
+
+/** Only an archive gets the rows of a storage group that has been dropped since. */
+function storageGroupFinder(source: CopySource, { isArchive }: ExportTask): (device: string) => string | undefined {
+  const current = new Set(source.storageGroups);
+  const dropped = new Set(isArchive ? source.droppedStorageGroups : []);
+  return (device) => findPrefix(device, (path) => current.has(path)) ?? findPrefix(device, (path) => dropped.has(path));
 }
 
 /** Returns the path and its ancestors. */

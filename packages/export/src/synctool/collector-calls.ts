@@ -52,7 +52,12 @@ export class CollectorCalls {
 
   /** Streams a slot batch. The last entry is its end marker. */
   async *slotBatch(wanted: Omit<RowsCall, keyof CollectorCall>, signal: AbortSignal): AsyncGenerator<Entry> {
-    const request = jsonRequest({ ...this.#call, ...wanted, encoderVersion: NEWEST_ENCODER_VERSION });
+    const request = jsonRequest({
+      ...this.#call,
+      ...wanted,
+      encoderVersion: NEWEST_ENCODER_VERSION,
+      takesOverlaps: true,
+    });
     const open = (signal: AbortSignal) =>
       this.#connection.serverStream("Rows", request, { timeoutMs: STREAM_LIMIT_MS, signal });
     const waiting = { clock: this.#ports.clock, timeoutMs: () => SILENCE_MS, what: "no rows arrived", signal };

@@ -15,6 +15,15 @@ interface SpooledBlock {
   readonly columns: readonly number[];
 }
 
+/** Blocks of one device with the same columns and disjoint times. */
+interface Strand {
+  readonly key: string;
+  readonly columns: ReadonlySet<number>;
+  readonly blocks: SpooledBlock[];
+  first: bigint;
+  last: bigint;
+}
+
 /**
  * Buffers a commit's new rows in a file, in arrival order. Only an index is in memory, through which the rows can be
  * read by month and device.
@@ -110,24 +119,35 @@ export class Spool {
   }
 
   /**
-   * Returns one time-sorted source per set of columns. A device's blocks may overlap in time only if they have
-   * different series.
+   * Returns time-sorted sources for `mergeSources`, usually one per set of columns. Of two values for one point, the one
+   * that was added first wins.
    */
   sourcesOf(device: string, span: Pick<Month, "from" | "to">): readonly AsyncGenerator<Rows, undefined>[] {
-    const strands = new Map<string, SpooledBlock[]>();
+    const strands: Strand[] = [];
     for (const block of this.#devices.get(device) ?? []) {
       if (block.first >= span.to || block.last < span.from) continue;
       const key = block.columns.join();
-      const strand = strands.get(key) ?? [];
-      strand.push(block);
-      strands.set(key, strand);
+      const strand = strands.findLast((other) => other.key === key || this.#overlaps(other, block));
+      if (strand === undefined || this.#overlaps(strand, block)) {
+        strands.push({ key, columns: new Set(block.columns), blocks: [block], first: block.first, last: block.last });
+        continue;
+      }
+      strand.blocks.push(block);
+      if (block.first < strand.first) strand.first = block.first;
+      if (block.last > strand.last) strand.last = block.last;
     }
-    return Array.from(strands.values(), (blocks) =>
+    return strands.reverse().map(({ blocks }) =>
       this.#rowsOf(
         blocks.sort((a, b) => (a.first < b.first ? -1 : 1)),
         span,
       ),
     );
+  }
+
+  #overlaps(strand: Strand, { first, last, columns }: SpooledBlock): boolean {
+    if (first > strand.last || last < strand.first) return false;
+    const isShared = (column: number): boolean => strand.columns.has(column);
+    return columns.some((column) => isShared(column) || this.#columns.siblings.get(column)?.some(isShared));
   }
 
   async *#rowsOf(
