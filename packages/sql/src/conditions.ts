@@ -1,6 +1,6 @@
 import { assert } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
-import type { Call, Expression, Literal, ParseOptions, Place } from "./ast.ts";
+import type { Call, Expression, Literal, ParseOptions, Place, TimeExpression } from "./ast.ts";
 import { callWith, type Input, inputOf, operandOf } from "./calls.ts";
 import { sortOf } from "./data-types.ts";
 import { callOf } from "./expressions.ts";
@@ -33,6 +33,12 @@ const SIGNS: Readonly<Record<string, Comparison>> = {
 };
 
 const INT64_MIN = -(2 ** 63);
+
+const EXCESS_DIGITS: Readonly<Record<ParseOptions["precision"], RegExp>> = {
+  ms: /(?<=:\d\d\.\d{3})\d+/,
+  us: /(?<=:\d\d\.\d{6})\d+/,
+  ns: /(?<=:\d\d\.\d{9})\d+/,
+};
 
 /**
  * Builds a comparison. In a simple one (`s1 > 5`, `5 < s1`, `time >= now() - 1d`), the time or a series is compared
@@ -92,16 +98,28 @@ function conditionOf(call: Call, place: Place, inputs: readonly { readonly depth
 function simpleTest(name: FunctionName, subject: Operand, objects: readonly Operand[], options: ParseOptions): Call {
   const isTime = subject.kind === "series" && subject.isTime;
   const inputs: Expression[] = [isTime ? { kind: "time" } : { kind: "series", path: seriesOf(subject) }];
-  const constantOf = isTime ? timeOf : subject.kind === "series" && subject.path.isTag ? tagValueOf : comparableOf;
+  const constantOf = isTime
+    ? storedTimeOf
+    : subject.kind === "series" && subject.path.isTag
+      ? tagValueOf
+      : comparableOf;
   for (const object of objects) inputs.push({ kind: "constant", value: constantOf(object, options) });
   return callOf(name, inputs);
+}
+
+/** Truncates a date to the precision, as line protocol, MQTT and CSV imports do, so that it finds the point written with it. */
+function storedTimeOf(operand: Operand, options: ParseOptions): TimeExpression {
+  if (operand.kind !== "date" && operand.kind !== "string") return timeOf(operand, options);
+  const { token } = operand;
+  const image = token.image.replace(EXCESS_DIGITS[options.precision], (digits) => "0".repeat(digits.length));
+  return timeOf({ ...operand, token: { ...token, image } }, options);
 }
 
 /** Builds an arithmetic call such as `a + b`, or shifts a time by a duration: `now() - 1d`. */
 export function arithmeticOf(left: Operand, sign: IToken, right: Operand, options: ParseOptions): Operand {
   const isTime = left.kind === "time" || left.kind === "date";
   if (isTime && right.kind === "series" && isSpan(right) && tokenMatcher(sign, Prefix)) {
-    const start = left.kind === "time" ? left.time : timeAt(left.token, options);
+    const start = left.kind === "time" ? left.time : storedTimeOf(left, options);
     return { kind: "time", time: movedTime(start, sign, right.path, options), place: placeOver(left, right) };
   }
   const name = sign.image as "+" | "-" | "*" | "/" | "%";

@@ -23,7 +23,8 @@ async function sql(statement: string): Promise<void> {
 /** Returns the statements that undo the deletion. */
 async function remove(q: string, db = client.database): Promise<readonly string[]> {
   const { text, headers } = await send(`${urlOf(state)}/query?${new URLSearchParams({ db, q })}`, "");
-  expect(text).toBe('{"results":[{"statement_id":0}]}\n');
+  if (q.includes("absent")) expect(text).toMatch(/"warning","text":"no series has the tag absent.*UNDO DELETION \d+/);
+  else expect(text).toBe('{"results":[{"statement_id":0}]}\n');
   return headers.get("ringtide-notes")?.match(/UNDO DELETION [^"]+/g) ?? [];
 }
 
@@ -42,6 +43,7 @@ it.each([
   ["DROP SERIES FROM m, n WHERE h =~ /a|c/", "m,h=b n"],
   ["DROP SERIES WHERE _name != 'm' OR h = 'b'", "m,h=a m,h=c"],
   ["DROP SERIES FROM m WHERE absent != 'a'", "n n,h=a"],
+  ["DELETE FROM m WHERE absent !~ /a/", "n n,h=a"],
   ["DROP MEASUREMENT m", "n n,h=a"],
 ])("%s leaves %s, and can be undone", async (statement, left) => {
   const before = await points();
@@ -116,4 +118,37 @@ it("loses no point that is written while DELETE removes the series that it has e
     await Promise.all([write(), write(), write(), remove(`DELETE FROM m${round} WHERE time = 1ms`, own.database)]);
     expect(await own.rows(`SELECT count(v) FROM m${round}`)).toEqual([[0, 600]]);
   }
+});
+
+it.each([
+  ["time = 1700000000000000500", [2]],
+  ["'2023-11-14T22:13:20.0000005Z' = time", [2]],
+  ["time = 1700000000000500u", [2]],
+  ["time = 1700000000000000001", [2]],
+  ["time >= 1700000000000000500", [2, 3]],
+  ["time > 1700000000000000500", [3]],
+  ["time < 1700000000000000500", [1]],
+  ["time <= 1700000000000000500", [1, 2]],
+  ["time >= 1700000000000000500 AND time < 1700000000000000500 + 1ns", [2]],
+  ["time = -1500", [1]],
+  ["time >= 1700000000000000001", [3]],
+  ["time >= 1700000000s + 1u", [3]],
+])("%s finds and deletes the truncated points %j", async (where, expected) => {
+  const own = clientOf("truncated");
+  await own.write(["m v=1 -1500", "m v=2 1700000000000000500", "m v=3 1700000000001000500"], { precision: "ns" });
+  const values = async (query: string) => (await own.rows(query)).map(([, value]) => value);
+  expect(await values(`SELECT v FROM m WHERE ${where}`)).toEqual(expected);
+  await remove(`DELETE FROM m WHERE ${where}`, own.database);
+  expect(await values("SELECT v FROM m")).toEqual([1, 2, 3].filter((value) => !expected.includes(value)));
+});
+
+it.each([
+  "= 2023-11-14T22:13:20.0000005Z",
+  "IN ('2023-11-14T22:13:20.0009Z', 5)",
+  "= 2023-11-14T22:13:19.0000005Z + 1s",
+])("SQL's time %s finds a truncated point", async (condition) => {
+  const own = clientOf("truncated_sql");
+  await own.write(["m v=1 1000000", "m v=2 1700000000000000500"], { precision: "ns" });
+  await sql(`DELETE FROM root.truncated_sql WHERE time ${condition}`);
+  expect(await own.rows("SELECT v FROM m")).toEqual([[1, 1]]);
 });

@@ -1,7 +1,7 @@
 /* DELETE, DROP SERIES, DROP MEASUREMENT and DROP DATABASE. Each covers all retention policies of its database. */
 
 import { databasePath, listedName, MAX_PATH_LENGTH, RingtideError, splitPath } from "@ringtide/common";
-import { nodesListedAs } from "@ringtide/query";
+import { closestName, nodesListedAs } from "@ringtide/query";
 import type { DeletionStatement } from "@ringtide/sql";
 import type { Deletion, Expression, StatementOf } from "../ast.ts";
 import type { StatementContext } from "../context.ts";
@@ -46,7 +46,8 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   const times = { from: { kind: "ticks", value: from }, to: { kind: "ticks", value: to } } as const;
   // SHOW DELETIONS and the audit log have no column for the database.
   const shown = `${context.text} /* database ${JSON.stringify(context.database)} */`;
-  for (const { patterns, where } of await targetsOf({ ...deletion, where: rest }, policies, context)) {
+  const knownTags = new Set<string>();
+  for (const { patterns, where } of await targetsOf({ ...deletion, where: rest }, policies, knownTags, context)) {
     const condition = conditionOf(where, ({ name }) => ({ sql: tag(name), type: "tag" }));
     if (condition === false || patterns.length === 0) continue;
     const series = {
@@ -58,8 +59,21 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
         ? { kind: "deleteData", ...series, ...times, removesEmpty: true }
         : { kind: "deleteTimeseries", ...series };
     const result = await context.perform(statement, shown);
-    if (result.kind === "done") for (const note of result.notes ?? []) context.note(note);
+    if (result.kind !== "done") continue;
+    for (const note of result.notes ?? []) context.note(note);
+    const unknown = testedKeys(rest).find((key) => key !== NAME && !knownTags.has(key));
+    if (unknown !== undefined && result.affected > 0)
+      context.warn(unknownTagWarning(unknown, knownTags, result.undoNotes ?? []));
   }
+}
+
+/** InfluxDB runs such a statement, so it cannot be refused. The `influx` shell shows warnings, but no headers. */
+function unknownTagWarning(key: string, knownTags: ReadonlySet<string>, undoNotes: readonly string[]): string {
+  const meant = closestName(key, knownTags);
+  const guess = meant === undefined ? "" : ` (did you mean ${meant}?)`;
+  const undo = undoNotes.map((note) => note.replace(/UNDO DELETION .+/, 'in SQL: ringtide sql -e "$&"'));
+  const problem = `no series has the tag ${key}${guess}. A missing tag equals the empty string, so this may have deleted more than intended`;
+  return [problem, ...undo].join("; ");
 }
 
 /** Only a user who could delete in a database learns that it does not exist. */
@@ -85,6 +99,7 @@ interface Target {
 async function targetsOf(
   deletion: Deletion,
   policies: readonly string[],
+  knownTags: Set<string>,
   context: StatementContext,
 ): Promise<readonly Target[]> {
   const { sources, where } = deletion;
@@ -93,7 +108,9 @@ async function targetsOf(
   const hasPatterns = named.length < sources.length;
   // Without a condition on tags or a pattern, the user needs no privilege to read.
   const found =
-    keys.size > 0 || hasPatterns ? await measurementsOf(deletion, keys, policies, context) : new Map<string, never>();
+    keys.size > 0 || hasPatterns
+      ? await measurementsOf(deletion, keys, policies, knownTags, context)
+      : new Map<string, never>();
   if (hasPatterns || keys.has(NAME)) {
     const groups = await byNameTests(where, Array.from(found.keys()), context);
     return groups.map(({ names, where }) => ({ patterns: names.flatMap((name) => found.get(name) ?? []), where }));
@@ -103,11 +120,12 @@ async function targetsOf(
   return [{ patterns: policies.flatMap((path) => named.flatMap((name) => patternsOf(path, name, context))), where }];
 }
 
-/** Returns the patterns of each measurement in FROM. Throws if one of `keys` is a field there. */
+/** Returns the patterns of each measurement in FROM, and adds its tags to `knownTags`. Throws if one of `keys` is a field there. */
 async function measurementsOf(
   { sources }: Deletion,
   keys: ReadonlySet<string>,
   databases: readonly string[],
+  knownTags: Set<string>,
   context: StatementContext,
 ): Promise<ReadonlyMap<string, readonly string[]>> {
   const named = sources.map(({ name }) => name).filter((name) => typeof name === "string");
@@ -122,6 +140,7 @@ async function measurementsOf(
     for (const [name, rows] of some.filter(([name]) => chosen.has(name))) {
       const { tags, fields } = reader.shapeOf(rows);
       if (keys.values().some((key) => fields.has(key) && !tags.has(key))) throw fieldsNotSupported();
+      for (const key of tags.keys()) knownTags.add(key);
       found.set(name, Array.from(new Set(rows.map(({ parts }) => parts[1] as string)), seriesPattern));
     }
   }

@@ -2,7 +2,7 @@ import { earlier, later } from "@ringtide/query";
 import { callOf, FLIPPED, type Expression as Sql } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Binary, Expression } from "../ast.ts";
-import { type Clock, folded, isComparison, tickAt, timeOf } from "./constants.ts";
+import { type Clock, folded, isComparison, nanosPerTick, tickAt, timeOf } from "./constants.ts";
 import { invalid, nodeTypeOf, shownExpression, unsupported } from "./errors.ts";
 
 /** Inclusive bounds in nanoseconds. Undefined means unbounded. */
@@ -27,7 +27,33 @@ export interface SplitWhere {
 }
 
 export function splitWhere(where: Expression | undefined, clock: Clock): SplitWhere {
-  return where === undefined ? { range: ALL, rest: undefined } : split(folded(where, clock), clock);
+  return where === undefined
+    ? { range: ALL, rest: undefined }
+    : split(folded(withStoredTimes(where, clock), clock), clock);
+}
+
+/** Truncates the timestamps of a condition as a write does, so that the time of a line finds its point. */
+function withStoredTimes(condition: Expression, clock: Clock): Expression {
+  if (condition.kind !== "binary") return condition;
+  const { operator, left, right } = condition;
+  if (operator === "and" || operator === "or")
+    return { ...condition, left: withStoredTimes(left, clock), right: withStoredTimes(right, clock) };
+  if (!isComparison(operator)) return condition;
+  if (isTime(left)) return { ...condition, right: storedTime(right, operator, clock) };
+  return isTime(right) ? { ...condition, left: storedTime(left, FLIPPED[operator], clock) } : condition;
+}
+
+/** A duration that is added to the timestamp stays exact. */
+function storedTime(time: Expression, comparison: string, clock: Clock): Expression {
+  if (time.kind === "binary" && (time.operator === "+" || time.operator === "-"))
+    return { ...time, left: storedTime(time.left, comparison, clock) };
+  const nanos = timeOf(folded(time, clock), clock);
+  if (nanos === undefined) return time;
+  const value = tickAt(nanos, clock) * nanosPerTick(clock);
+  // Clients page through results with their last time plus 1 ns. Truncating that would repeat the last point forever.
+  const meansAfter = nanos === value + 1n && (comparison === ">=" || comparison === "<");
+  if (value === nanos || meansAfter) return time;
+  return { kind: time.kind === "integer" ? "integer" : "duration", value, place: time.place };
 }
 
 /** As in InfluxDB, the range of `host = 'a' OR host = 'b' AND time > x` holds for both hosts. Dashboards rely on it. */
