@@ -1,6 +1,6 @@
-import { DataType, MAX_TIME, MIN_TIME, type TypeChange } from "@ringtide/tsfile";
+import { DataType, MAX_TIME, MIN_TIME, openBlock, type TypeChange } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { encodeCommand } from "../src/index.ts";
+import { encodeCommand, partsWithin } from "../src/index.ts";
 import { ANY_STATISTICS, lastOf, scanned } from "./scan-results.ts";
 import { block, range } from "./support/blocks.ts";
 import { useHosts } from "./support/fixtures.ts";
@@ -113,4 +113,13 @@ it("a log of 0.5.0 with several types in one series gives the file that 0.5.0 wr
   expect(write(host, 200, 40, 0.5, FLOAT)).toMatchObject({ code: "TYPE_MISMATCH" });
   await host.flushMemtable();
   expect(host.engine.files()[0]?.digest).toBe("349d575e12d5187b");
+});
+
+it("the parts of an undo leave room for widening their numbers", () => {
+  const times = range(0, 4096).map(BigInt);
+  const ones = times.map(() => 1);
+  const rows = block("root.a.d1", times, ...range(0, 200).map((i) => [`s${i}`, INT32, ones] as const));
+  const part = { ...rows, number: 1, index: 1, position: 0, isAligned: false, series: [] };
+  const sizes = Array.from(partsWithin(part, 2 ** 20), (one) => openBlock(one.block as Uint8Array).rows);
+  expect(sizes).toEqual([2048, 2048]);
 });

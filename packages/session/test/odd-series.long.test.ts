@@ -229,7 +229,6 @@ describe("a continuous query", () => {
   it.each([
     ["v INTO root.results.m(v) FROM root.raw.m.** ALIGN BY TAGS(host)", "several values"],
     [`sum(v) INTO root.results.m.\${3}(v) ${HOSTS}`, "twice"],
-    [`max_value(v) INTO root.results.m(v) ${HOSTS} ALIGN BY TAGS(host)`, "has the value 1.5"],
   ])("skips only the host that gets a second device: %s", async (select, reason) => {
     const at = await running();
     await at.sql("CREATE TIMESERIES root.raw.m.host:a.v INT64", create(select));
@@ -237,6 +236,23 @@ describe("a continuous query", () => {
     await at.send({ "host:a.v": 1, "host:a.x:1.v": 1.5, "host:b.v": 2 });
     expect(await at.written(), await at.status()).toEqual(["m.host:a.v 0", "m.host:b.v 2"]);
     expect(await at.doctor()).toEqual(skips(reason));
+  });
+
+  it("without ALTER_TIMESERIES widens the targets that it has created, and skips fractions for declared ones", async () => {
+    const at = await running();
+    await at.sql(
+      ...["raw.m.host:a", "raw.m.host:b", "results.m.host:a"].map(
+        (device) => `CREATE TIMESERIES root.${device}.v INT64`,
+      ),
+      "CREATE USER ann 'secret'",
+      "GRANT USER ann PRIVILEGES READ_TIMESERIES, INSERT_TIMESERIES, CREATE_CONTINUOUS_QUERY ON root.**",
+    );
+    const { session } = await at.during(at.cluster.connect({ user: "ann", password: "secret" }));
+    await at.during(session.execute(create(`max_value(v) INTO root.results.m(v) ${HOSTS} ALIGN BY TAGS(host)`)));
+    await at.send({ "host:a.v": 0, "host:b.v": 0 });
+    await at.send({ "host:a.v": 1, "host:a.x:1.v": 1.5, "host:b.x:1.v": 2.5 });
+    expect(await at.written(), await at.status()).toEqual(["m.host:a.v 0", "m.host:b.v 2.5"]);
+    expect(await at.doctor()).toEqual(skips("has the value 1.5"));
   });
 
   it("skips a target that its group rejects, or that its creator may not write", async () => {

@@ -177,6 +177,31 @@ it("a widened series is restored from backups before and after the change, and s
   expect(await values()).toEqual([1]);
 });
 
+it("a partial restore widens series again, and converts the numbers that stay equal", async () => {
+  const device = `${top}.numbers`;
+  await session.execute(`CREATE ALIGNED TIMESERIES ${device}(i INT32, f FLOAT, n INT64)`);
+  await session.execute(`INSERT INTO ${device}(time, i, f, n) VALUES (1, -1, 0.5, 4)`);
+  await session.execute(`ALTER TIMESERIES ${device}.i SET DATA TYPE INT64`);
+  await session.execute(`ALTER TIMESERIES ${device}.f SET DATA TYPE DOUBLE`);
+  await session.execute(`INSERT INTO ${device}(time, i, f, n) VALUES (2, 9007199254740993, 0.1, 9007199254740993)`);
+  const store = await backUp();
+  await session.execute(`DELETE TIMESERIES ${device}.*`);
+  await session.execute(`CREATE ALIGNED TIMESERIES ${device}(i INT32, n DOUBLE)`);
+  const { code, out, err } = await runScript("restore.sh", [
+    "--from",
+    store,
+    "--into",
+    state.nodes[0]?.rpc ?? "",
+    "-sg",
+    device,
+  ]);
+  expect(code).not.toBe(0);
+  expect(out + err).toContain(`${device}.n: TYPE_MISMATCH`);
+  const rows = await (await session.execute(`SELECT i, f, n FROM ${device}`)).toArray();
+  expect(rows.flatMap(({ values }) => values)).toEqual([-1n, 0.5, 4, 2n ** 53n + 1n, 0.1, null]);
+  await session.execute(`DELETE TIMESERIES ${device}.*`);
+});
+
 it("a partial restore below a template activates the template again", async () => {
   const fleet = `${top}.fleet`;
   for (const statement of [

@@ -1,5 +1,13 @@
 import { ByteReader, ByteWriter } from "@ringtide/common";
-import { blockBatch, encodeBlock, knownEncoderVersion, openBlock, selectColumns, sliceBatch } from "@ringtide/tsfile";
+import {
+  blockBatch,
+  encodeBlock,
+  knownEncoderVersion,
+  MAX_INSERT_DECODED_BYTES,
+  openBlock,
+  selectColumns,
+  sliceBatch,
+} from "@ringtide/tsfile";
 import type { Series, TimeRange } from "../api.ts";
 import { decodeDevice, encodeDevice } from "../store/records.ts";
 
@@ -52,15 +60,21 @@ export function loggedBytes({ device, series, block }: DeletedPart): number {
 
 /** Divides a part until its pieces have at most `maxBytes`, or only one point. */
 export function* partsWithin(part: DeletedPart, maxBytes: number): Generator<DeletedPart> {
-  const halves = loggedBytes(part) > maxBytes ? halvesOf(part, maxBytes) : undefined;
+  const halves = loggedBytes(part) > maxBytes || needsRoomToWiden(part) ? halvesOf(part, maxBytes) : undefined;
   if (halves === undefined) yield part;
   else for (const half of halves) yield* partsWithin(half, maxBytes);
+}
+
+/** The leader may convert the numbers to types of twice their size, and the block must then still be valid. */
+function needsRoomToWiden({ block }: DeletedPart): boolean {
+  const view = block && openBlock(block);
+  return view !== undefined && view.rows > 1 && 2 * view.decodedBytes > MAX_INSERT_DECODED_BYTES;
 }
 
 /** Prefers to divide by rows, so that queries see each restored row whole. */
 function halvesOf(part: DeletedPart, maxBytes: number): readonly DeletedPart[] | undefined {
   const { series, block } = part;
-  if (block !== undefined && block.length > maxBytes / 2 && openBlock(block).rows > 1) {
+  if (block !== undefined && (block.length > maxBytes / 2 || needsRoomToWiden(part)) && openBlock(block).rows > 1) {
     const { rows, encoderVersion } = openBlock(block);
     const batch = blockBatch(block);
     return [sliceBatch(batch, 0, rows >> 1), sliceBatch(batch, rows >> 1, rows)].map((half) => ({

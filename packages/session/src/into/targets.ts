@@ -25,7 +25,7 @@ export interface Target {
   /** Taken from the path, and replaced if that turns out to be an alias. */
   measurement: string;
   readonly isAligned: boolean;
-  /** The column's type, replaced if the series turns out to have a wider one. */
+  /** The column's type, replaced if the series turns out to have another one, or is widened. */
   type: ResultColumn["type"];
   /** Points whose writes were acknowledged. */
   written: number;
