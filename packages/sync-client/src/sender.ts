@@ -3,6 +3,7 @@ import {
   asRingtideError,
   omissionText,
   omittedDefaults,
+  omittedPolicies,
   type PathPattern,
   RingtideError,
   randomBelow,
@@ -199,6 +200,8 @@ export class Sender {
    */
   async verify(path: string, { sends, waits: periods = 2, expires, signal }: VerifyOptions): Promise<Verdict> {
     const { periodMs, storageGroups, sendsDeletions } = this.#settings;
+    for (const omission of omittedPolicies([path], policiesOf(await this.#node.greet())))
+      this.#ports.logger.warn(`${omissionText(omission)}: only the named path is compared`);
     let waits = periods;
     const advance = async () => {
       if (waits === 0) return false;

@@ -83,6 +83,7 @@ function alertOn(name: string, paths: string): string {
 it("statements name the policies that they omit, and do not reach them", async () => {
   const client = await threePolicies("s");
   const reader = await userOf("s", "narrow", "root.s");
+  await session.execute("CREATE SCHEMA TEMPLATE pump (v DOUBLE)");
   expect(await notesOf("SELECT v FROM root.s.**, root.s/month.**")).toBe("");
   expect(await notesOf("SELECT v FROM root.s/year.**")).toBe("");
   for (const sql of [
@@ -94,6 +95,7 @@ it("statements name the policies that they omit, and do not reach them", async (
     "EXPLAIN DELETE FROM root.s.** WHERE TAGS(host) = 'a'",
     "DELETE FROM root.s.** WHERE TAGS(host) = 'a'",
     "DELETE TIMESERIES root.s.m.**",
+    "SET SCHEMA TEMPLATE pump TO root.s.pumps",
     "SET TTL TO root.s 1d",
     "DROP DATABASE root.s",
   ])
@@ -196,6 +198,8 @@ it("sync carries the default until the target chooses its own, and names the pol
   await client.series("ALTER RETENTION POLICY autogen ON y DEFAULT");
   await sync();
   expect(await valuesOf(copy)).toEqual([1]);
+  const verified = await runScript("start-sync-client.sh", [...flags, "root.y,root.y/month", "--verify", "root.y"]);
+  expect(verified.err).toContain("root.y/month, root.y/year: only the named path is compared");
   await copy.series("ALTER RETENTION POLICY month ON y DEFAULT");
   expect(await sync()).toContain("root.y was not copied");
   expect(await valuesOf(copy)).toEqual([2]);
@@ -228,6 +232,10 @@ describe("after CREATE DATABASE x WITH NAME raw", () => {
       "stands for the retention policy root.x/raw",
     );
     expect(await valuesOf(client, "raw.m")).toEqual([2]);
+    await client.write("m v=-127 3");
+    await session.execute("DELETE FROM root.x.m WHERE v = -127");
+    expect(await valuesOf(client)).toEqual([2]);
+    await session.execute("FLUSH root.x");
     await session.execute("SET TTL TO root.x 5200w");
     expect(await client.rows("SHOW RETENTION POLICIES")).toEqual([["raw", "873600h0m0s", "168h0m0s", 1, true]]);
 

@@ -51,6 +51,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "test/e2e/export/{programs,to-directory}.test.ts", packages: ["export", "delta", "parquet"] },
   { files: "test/e2e/http/live.test.ts", packages: ["http", "server"] },
   { files: "test/e2e/influxql/{deletions,limits,moving}.test.ts", packages: ["influxql", "ingest"] },
+  { files: "test/e2e/influxql/policy-coverage.test.ts", packages: ["influxql", "session", "sync-client", "cli"] },
   { files: "test/e2e/import-influxdb/{access,interrupted,losses,versions}.test.ts", packages: ["bulk"] },
   {
     files: "test/e2e/iotdb/{iotdb-door,iotdb-manuals,iotdb-upkeep,moving-from-iotdb,undo}.test.ts",

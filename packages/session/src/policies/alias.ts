@@ -38,6 +38,8 @@ function withPaths<Tree>(tree: Tree, change: (path: PathText) => PathText): Tree
 }
 
 export function aliasedStatement(statement: Statement, { path, target }: Alias): Statement {
+  if (statement.kind === "flush")
+    return { ...statement, storageGroups: statement.storageGroups.map((group) => moved(group, path, target)) };
   if ("path" in statement && typeof statement.path === "string")
     return { ...statement, path: moved(statement.path, path, target) } as Statement;
   return withPaths(statement, (one) => ({ ...one, text: moved(one.text, path, target) }));

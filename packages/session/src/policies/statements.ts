@@ -30,9 +30,10 @@ interface PolicyContext {
 /**
  * What a statement does with its paths. Statements that write or create series are absent: they mean one policy.
  * - `reads` and `stores` get a note only if they omit the default policy, as other policies usually have derived data.
- * - `drops` follow an alias only if the database has no `autogen`, as they do not depend on the series that exist.
+ * - `drops`, and others that take storage groups, follow an alias only if the database has no `autogen`.
+ * - `templates` follow no alias, because inserts do not.
  */
-const EFFECTS: Partial<Record<Statement["kind"], "reads" | "stores" | "changes" | "drops" | "grants">> = {
+const EFFECTS: Partial<Record<Statement["kind"], "reads" | "stores" | "changes" | "drops" | "templates" | "grants">> = {
   select: "reads",
   selectInto: "reads",
   explain: "reads",
@@ -57,6 +58,10 @@ const EFFECTS: Partial<Record<Statement["kind"], "reads" | "stores" | "changes" 
   deleteStorageGroup: "drops",
   alterStorageGroup: "drops",
   setTtl: "drops",
+  flush: "drops",
+  setTemplate: "templates",
+  unsetTemplate: "templates",
+  deactivateTemplate: "templates",
   grantPrivileges: "grants",
   revokePrivileges: "grants",
 };
@@ -66,6 +71,7 @@ function effectOf(statement: Statement): (typeof EFFECTS)[Statement["kind"]] {
 }
 
 function patternsOf(statement: Statement, user: string): readonly string[] {
+  if (statement.kind === "flush") return statement.storageGroups;
   if (statement.kind === "showUsage") return statement.path === undefined ? [] : [statement.path.text];
   if (statement.kind === "grantPrivileges" || statement.kind === "revokePrivileges")
     return statement.privileges.some(isPathPrivilege) ? statement.paths : [];
@@ -93,7 +99,9 @@ export async function executeWithPolicies(
     const alias = await aliasFor(written, patterns, omission, context);
     const rest = namedPart(omission, alias, context);
     const isNamed = namesAll ? rest.omitted.length > 0 : rest.omittedDefault !== undefined;
-    if (isNamed) notes.push(`${omissionText(rest)}: name each policy that the statement should cover`);
+    // FLUSH only checks its paths, and then flushes everything.
+    if (isNamed && written.kind !== "flush")
+      notes.push(`${omissionText(rest)}: name each policy that the statement should cover`);
     if (alias === undefined) continue;
     if (effect !== "reads") notes.push(`${alias.path} stands for the retention policy ${alias.target}`);
     if (effect === "grants") continue;
@@ -140,6 +148,7 @@ async function aliasFor(
   const alias = { path, target };
   const effect = effectOf(statement);
   if (effect === "grants") return alias;
+  if (effect === "templates") return undefined;
   // A result could not tell the two spellings apart.
   if (patterns.some((pattern) => isWithin(target, pattern))) return undefined;
   // Another node may just have created `autogen`.
