@@ -1,4 +1,5 @@
 import { EPOCH_MS, SMALL_SIZES } from "@ringtide/testkit";
+import { amount } from "@ringtide/testkit/testing";
 import { beforeAll, describe, expect, it } from "vitest";
 import { Site } from "./support/sites.ts";
 
@@ -66,6 +67,16 @@ it.each([
   await edge.run(`DELETE FROM ${series} WHERE ${where}`);
   expect((await edge.send(centre)).heldBack).toBeUndefined();
   expect(await centre.times(series)).toEqual([2, 3]);
+});
+
+it("sends a deletion of many rows in one round", async () => {
+  const times = Array.from({ length: 2 * amount(200, 10_000) }, (_, time) => time);
+  for (let at = 0; at < times.length; at += 1000) await edge.write("root.many.d.s", times.slice(at, at + 1000));
+  await edge.send(centre);
+  await centre.run("FLUSH");
+  await edge.run("DELETE FROM root.many.d.s WHERE time % 2 = 1");
+  expect((await edge.send(centre)).heldBack).toBeUndefined();
+  expect(await centre.times("root.many.d.s")).toEqual(times.filter((time) => time % 2 === 0));
 });
 
 it("keeps the rows that expired on the source, also after its TTL was removed", async () => {

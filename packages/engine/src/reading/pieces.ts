@@ -1,6 +1,6 @@
 import type { Pacer } from "@ringtide/common";
 import type { PieceRequest, SeriesPiece } from "../api.ts";
-import type { Deletion, Source, Wanted } from "../sources/source.ts";
+import { type Deletion, deletionsOver, type Source, type Wanted } from "../sources/source.ts";
 import { EraPieces } from "./era-pieces.ts";
 import { countInRange, type DeviceSnapshot, erasOf, type ReadLimits, sourcesOf } from "./eras.ts";
 import { planSpans } from "./spans.ts";
@@ -15,9 +15,14 @@ export async function* seriesPieces(
 ): AsyncGenerator<SeriesPiece> {
   const { range, signal, blocks } = request;
   signal.throwIfAborted();
-  const sources = await sourcesOf(snapshot, range);
+  // A sync target checks each range of a deletion by value, so a read must not pay for the thousands of others.
+  const deletions = deletionsOver(snapshot.deletions, 0, range.from, range.to);
+  const cover = deletions.findLast(
+    ({ from, to, seriesIds }) => from <= range.from && to >= range.to && seriesIds.has(series.id),
+  );
+  const sources = (await sourcesOf(snapshot, range)).filter(({ index }) => index >= (cover?.index ?? 0));
   countInRange(blocks, sources, [series], range);
-  for (const era of piecesByEra({ sources, deletions: snapshot.deletions }, series, request, limits, pacer)) {
+  for (const era of piecesByEra({ sources, deletions }, series, request, limits, pacer)) {
     for await (const pieces of era.groups()) {
       for (const piece of pieces) {
         signal.throwIfAborted();
