@@ -1,5 +1,5 @@
 import type { TimeRange } from "@ringtide/engine";
-import { type Expression, seriesIn } from "@ringtide/sql";
+import type { Expression } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Predicate } from "../model.ts";
 import { hullOf, isEmptyRange } from "../ranges.ts";
@@ -10,7 +10,6 @@ type Ranges = readonly TimeRange[];
 
 /** Returns the times at which a condition holds, or undefined unless it only compares the time with constants. */
 export function timeRangesOf(condition: Expression, now: bigint): Ranges | undefined {
-  if (seriesIn(condition).length > 0) return undefined;
   return rangesOf(predicateOf(condition, { now, expand: (name) => [name] }));
 }
 

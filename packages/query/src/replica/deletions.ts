@@ -3,10 +3,20 @@
 import { ByteReader, ByteWriter, type Clock, hexBytes, hexText, PathPattern } from "@ringtide/common";
 import { matchAliases, type ScannedSeries, type Series, type TagTest, type TimeRange } from "@ringtide/engine";
 import type { Expression } from "@ringtide/sql";
-import { columnFromValues, DataType, isPresent, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import {
+  columnFromValues,
+  DataType,
+  isPresent,
+  lowerBound,
+  seriesTypeOf,
+  type TimeVector,
+  timeAt,
+  typeName,
+} from "@ringtide/tsfile";
 import { QueryPacer } from "../budget.ts";
 import { textColumn } from "../columns.ts";
 import { tagPredicateOf } from "../plan/select.ts";
+import { hullOf } from "../ranges.ts";
 import { readPredicate, writePredicate } from "../wire/predicate.ts";
 import { encodeRows } from "../wire/rows.ts";
 import { ANY_STATISTICS } from "./activity.ts";
@@ -55,10 +65,7 @@ export async function* countDeleted(
     budget.reserve((devices.size - known) * ENTRY_BYTES);
     const counted = chosen.filter(({ device }) => devices.has(device));
     series += counted.length;
-    for (const range of counted.length > 0 ? ranges : []) {
-      points += await countPoints(context, counted, range);
-      if (pacer.isDue) await pacer.pace();
-    }
+    if (counted.length > 0 && ranges.length > 0) points += await countPoints(context, counted, ranges);
     hasMore = counted.length < chosen.length;
     if (hasMore) break;
     await pacer.pace();
@@ -108,7 +115,7 @@ function* matchedSeries({ fragment, reader: { schema }, budget }: ReplicaContext
 async function countPoints(
   { reader, signal, pacer }: ReplicaContext,
   series: readonly Series[],
-  range: TimeRange,
+  ranges: readonly TimeRange[],
 ): Promise<number> {
   const byDevice = Map.groupBy(series, ({ device }) => device);
   // Devices that share a list of series also share batches.
@@ -119,7 +126,14 @@ async function countPoints(
     if (!shared.has(key)) shared.set(key, list);
     return shared.get(key);
   });
-  const request = { devices: Array.from(byDevice.keys()), range, statistics: ANY_STATISTICS, signal };
+  const range = ranges.reduce(hullOf);
+  const isOneRange = ranges.length === 1;
+  const request = {
+    devices: Array.from(byDevice.keys()),
+    range,
+    ...(isOneRange && { statistics: ANY_STATISTICS }),
+    signal,
+  };
   let points = 0;
   for await (const batch of reader.scan({ ...request, seriesOf: (at) => lists[at] ?? [] })) {
     if (pacer.isDue) await pacer.pace();
@@ -128,9 +142,28 @@ async function countPoints(
       continue;
     }
     const { count, from, to } = batch.runs;
-    for (const column of batch.columns)
-      for (let run = 0; run < count; run++)
-        for (let row = from[run] as number; row < (to[run] as number); row++) if (isPresent(column, row)) points++;
+    for (let run = 0; run < count; run++)
+      for (const [first, end] of rowsInRanges(batch.times, from[run] as number, to[run] as number, ranges))
+        for (const column of batch.columns)
+          for (let row = first; row < end; row++) if (isPresent(column, row)) points++;
   }
   return points;
+}
+
+/** Yields the first row and the end of each part of the rows [first, end) that lies in one of the ranges. */
+function* rowsInRanges(
+  times: TimeVector,
+  first: number,
+  end: number,
+  ranges: readonly TimeRange[],
+): Generator<readonly [number, number]> {
+  if (first === end) return;
+  const firstTime = timeAt(times, first);
+  const lastTime = timeAt(times, end - 1);
+  const offsets = times.offsets.subarray(first, end);
+  const rowAt = (time: bigint): number => first + lowerBound(offsets, Number(time - times.base));
+  for (const { from, to } of ranges) {
+    if (from > lastTime) return;
+    if (to >= firstTime) yield [rowAt(from), rowAt(to + 1n)];
+  }
 }

@@ -14,6 +14,7 @@ import {
   omissionText,
   omittedDefaults,
   Pacer,
+  type PathPattern,
   type RequestId,
   RingtideError,
   requireKnownNames,
@@ -23,6 +24,7 @@ import type { ResultSet } from "@ringtide/query";
 import { fixedTargets, hasKeyedTargets, hasPlainSets, levelsOf, type ParsedStatement } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { lists, on } from "../access/needs.ts";
+import { PatternIndex } from "../into/pattern-index.ts";
 import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { newerPartOf } from "../queries.ts";
@@ -208,6 +210,26 @@ export class ContinuousQueries {
     const more = notes.size - MAX_TTL_NOTES;
     const rest = more > 0 ? [`${more} more such notes on continuous queries are omitted`] : [];
     return [...notes.values().take(MAX_TTL_NOTES), ...rest];
+  }
+
+  /** Names the queries whose results may include points that were deleted at or below these paths. */
+  async notesOnDeletion(session: Session, paths: readonly PathPattern[]): Promise<readonly string[]> {
+    const { cluster, clock } = this.#options;
+    const pacer = new Pacer(clock);
+    const deleted = new PatternIndex<true>();
+    for (const { nodes } of paths)
+      for (const below of [[], ["*"], ["**", "*"]]) deleted.add([...nodes, ...below], true);
+    const names = new Set<string>();
+    for (const query of cluster.metaState.continuousQueries) {
+      if (pacer.isDue) await pacer.pace();
+      const definition = this.#parts.definitions.of(query.order);
+      if (definition instanceof RingtideError || deleted.overlapping(definition.reads).size === 0) continue;
+      names.add(maySee(this.#options, session, query) ? query.order.name : "those of other users");
+    }
+    if (names.size === 0) return [];
+    return [
+      `past results of continuous queries may include the deleted points (${listed(Array.from(names), MAX_LISTED)}). To correct them, delete those windows and run the query's SELECT INTO for their time range`,
+    ];
   }
 
   async drop(request: RequestId | undefined, name: string): Promise<number> {

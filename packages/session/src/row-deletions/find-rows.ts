@@ -68,13 +68,14 @@ export class RowFinder {
       for (let at = 0; at < kind.devices.length && this.isComplete; at += DEVICES_PER_QUERY) {
         const devices = kind.devices.slice(at, at + DEVICES_PER_QUERY);
         const names = Array.from(new Set([...kind.deleted, ...kind.tested]));
-        const result = await this.#query.open(this.#selectOf(devices, names), {}).catch((error: unknown) => {
-          if (!hasCode(error, "SQL_SEMANTIC", "TYPE_MISMATCH")) throw error;
+        const rowsBefore = this.rows.length;
+        try {
+          await this.#read(await this.#query.open(this.#selectOf(devices, names), {}), { ...kind, devices }, names);
+        } catch (error) {
+          if (!hasCode(error, "SQL_SEMANTIC", "TYPE_MISMATCH") || this.rows.length > rowsBefore) throw error;
           failures.push(error);
           skipped += devices.length;
-          return undefined;
-        });
-        if (result !== undefined) await this.#read(result, { ...kind, devices }, names);
+        }
       }
     const [failure] = failures;
     if (failure === undefined) return;

@@ -46,12 +46,15 @@ export async function deleteRows(
   deleter: Deleter,
   context: RowContext,
 ): Promise<Outcome> {
-  const { cluster, now } = context;
+  const { cluster, continuous, session, now } = context;
   await requireFeature(cluster, "deletedRows", NEW_SYNTAX);
   const ranges = timeRangesOf(statement.rowCondition, now);
-  return await (ranges === undefined
+  const outcome = await (ranges === undefined
     ? deleteByValue(statement, deleter, context)
     : deleteRanges(statement, ranges, deleter, context));
+  if (outcome.affected === 0) return outcome;
+  const derived = await continuous.notesOnDeletion(session, patternsOf(statement.paths, session.dialect));
+  return { ...outcome, notes: [...outcome.notes, ...derived] };
 }
 
 /** Like the deletion of one range, this needs no privilege to read. */

@@ -1,8 +1,17 @@
 import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
-import { asRingtideError, hasCode, isPrefixPath, knows, PathPattern, RingtideError, splitPath } from "@ringtide/common";
-import type { SeriesFilter } from "@ringtide/engine";
+import {
+  asRingtideError,
+  hasCode,
+  isPrefixPath,
+  knows,
+  PathPattern,
+  type Precision,
+  RingtideError,
+  splitPath,
+} from "@ringtide/common";
+import { LAST_TICKS, type SeriesFilter } from "@ringtide/engine";
 import { encodeTagCondition, requiredTagKeys } from "@ringtide/query";
-import { type Expression, notesOnTagNodes } from "@ringtide/sql";
+import { callsIn, type Expression, notesOnTagNodes } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { on, type StatementOf } from "../access/needs.ts";
 import type { View } from "../access/view.ts";
@@ -27,6 +36,9 @@ const KEY_CHECK_MS = 3000;
 /** The list of deletions stores the encoded condition, and has room for 4 MiB. */
 const MAX_CONDITION_LENGTH = 1024 * 1024;
 
+/** Programs pass a time near the maximum to mean no limit. */
+const OPEN_END = 2n ** 62n;
+
 const MISSES_QUOTED =
   'until the upgrade is complete, a deletion with a wildcard such as Fan* misses names in quotes such as "Fan 2": delete those by name';
 
@@ -43,7 +55,7 @@ export async function withReach(
   const mayDeleteDevices = guard.rights.aliasesCount(name, "DELETE_TIMESERIES", devices);
   const missesQuoted =
     !knows(cluster.metaState, "quotedNames") && patterns.some(({ hasPartialNames }) => hasPartialNames);
-  const notes = missesQuoted ? [MISSES_QUOTED] : [];
+  const notes = [...(missesQuoted ? [MISSES_QUOTED] : []), ...notesOnUnit(statement, cluster.record.precision)];
   if (statement.tagCondition === undefined) {
     const written = await run({ aliasesCount: mayDeleteDevices });
     return { ...written, notes: [...(written.notes ?? []), ...notesOnTagNodes(statement), ...notes] };
@@ -61,6 +73,19 @@ export async function withReach(
   else if (written.affected === 0) notes.unshift("nothing matches the path and the condition, so nothing was deleted");
   if (isPart) notes.push(`the deletion is limited to what user ${name} may read; there may be more`);
   return { ...written, notes };
+}
+
+/** SQL cannot truncate the nanoseconds of a line, because an integer always counts ticks. */
+function notesOnUnit(deletion: Deletion, precision: Precision): readonly string[] {
+  if (deletion.kind !== "deleteData") return [];
+  const { from, to, rowCondition } = deletion;
+  const inputs = rowCondition === undefined ? [] : callsIn(rowCondition).flatMap((call) => call.inputs);
+  const times = [from, to, ...inputs.map((input) => (input.kind === "constant" ? input.value : undefined))];
+  if (!times.some((time) => time?.kind === "ticks" && time.value > LAST_TICKS[precision] && time.value < OPEN_END))
+    return [];
+  return [
+    `warning: a time in the condition is after the year 9999, because integers count ${precision}: convert it, or write a date`,
+  ];
 }
 
 /** The user must be allowed to delete all that they can read in the paths, or a SELECT would still show some of it. */

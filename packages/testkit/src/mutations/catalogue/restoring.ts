@@ -28,8 +28,8 @@ const ALL: readonly Mutation[] = [
   {
     name: "undo-takes-oldest-deletion-first",
     file: `${ENGINE}/trash/read-trash.ts`,
-    pattern: "wanted.reverse()",
-    replacement: "wanted",
+    pattern: ".values()).reverse()",
+    replacement: ".values())",
     what: "UNDO restores the oldest deletion of a trash folder first, so an older value wins",
   },
   {
@@ -73,7 +73,7 @@ const ALL: readonly Mutation[] = [
   {
     name: "trash-includes-later-blocks",
     file: `${ENGINE}/trash/read-trash.ts`,
-    pattern: "    if (deletionsOf(block, [deletion]).length === 0) return [];\n",
+    pattern: "    if (deletionsOf(block, ranges).length === 0) return [];\n",
     replacement: "",
     what: "rows that were written after a deletion count as removed by it",
   },

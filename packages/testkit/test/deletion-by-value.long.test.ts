@@ -1,0 +1,205 @@
+import { SessionService, type SessionServiceOptions } from "@ringtide/session";
+import { amount, SEED } from "@ringtide/testkit/testing";
+import { timeAt, valueAt } from "@ringtide/tsfile";
+import { beforeAll, expect, it } from "vitest";
+import { SeededRandom, SimCluster } from "../src/index.ts";
+import { untilNewestVersion } from "../src/sim/plain-cluster.ts";
+
+const cluster = new SimCluster({ seed: SEED, nodes: 3 });
+let sessions: SessionService;
+let sessionId = 0;
+
+function open(name = "root") {
+  const credential = cluster.node(0).node?.cluster.metaState.access.credentialOf(name);
+  const principal = { ...sessions.ownSession().principal, name, ...(credential !== undefined && { credential }) };
+  return sessions.open({ session: ++sessionId, principal, zone: "UTC", dialect: "ringtide" });
+}
+
+/** `points` has the column, time and value of each point. */
+async function start(sql: string, session = open(), retry = false) {
+  const { signal } = new AbortController();
+  const numbering = { sequence: 1, acknowledged: 0, retry };
+  const result = await sessions.execute(session, {
+    sql,
+    statementId: 1,
+    numbering,
+    timeoutMs: 0,
+    consistency: undefined,
+    signal,
+  });
+  const points: string[] = [];
+  if (result.kind === "done") return { affected: result.affected, notes: String(result.notes), points };
+  for await (const { rows, times, columns } of result.rows.batches)
+    for (const [at, column] of columns.entries())
+      for (let row = 0; row < rows; row++) {
+        const value = valueAt(column, row) ?? null;
+        if (value !== null)
+          points.push(`${result.rows.columns[at]?.name}${times ? ` ${timeAt(times, row)}` : ""}=${value}`);
+      }
+  return { notes: String(result.rows.notes), points: points.sort() };
+}
+
+const execute = (...statement: Parameters<typeof start>) => cluster.runFor(start(...statement), 60_000);
+const pointsOf = async (path: string) => (await execute(`SELECT ** FROM ${path}`)).points;
+const undoOf = ({ notes }: { readonly notes: string }) => /UNDO DELETION \d+/.exec(notes)?.[0] ?? notes;
+
+beforeAll(async () => {
+  await cluster.form();
+  await untilNewestVersion(cluster, 60_000);
+  const { node, machine, config } = cluster.node(0);
+  // The client library cannot repeat a request at will.
+  sessions = new SessionService({
+    ...config,
+    ...machine.process,
+    cluster: node?.cluster,
+    precision: "ms",
+    defaultZone: "UTC",
+    defaultConsistency: "strong",
+    allQueriesMemoryBytes: 4 * config.queryMemoryBytes,
+    writesInFlightBytes: 2 ** 28,
+    maxSessions: 10_000,
+    perUser: { sessions: 0, statements: 0, bytes: 0 },
+    passwords: { credentialOf: async (password: string) => password },
+    audit: () => undefined,
+  } as unknown as SessionServiceOptions);
+  for (const sql of [
+    "INSERT INTO root.v.a(time, bar, rpm) VALUES (1, 2.5, 10), (2, -127, 20), (3, null, 30), (4, -127, null)",
+    "ALTER TIMESERIES root.v.a.bar UPSERT ALIAS=pressure TAGS(unit=bar)",
+    "FLUSH",
+    "CREATE TIMESERIES root.v.b.bar WITH DATATYPE=INT32",
+    "INSERT INTO root.v.b(time, bar, state) VALUES (1, -127, 'off'), (2, 3, 'on')",
+    "INSERT INTO root.v.c(time, rpm) VALUES (2, 5)",
+    "CREATE USER part 'secret'",
+    "GRANT USER part PRIVILEGES DELETE_TIMESERIES ON root.v",
+    "GRANT USER part PRIVILEGES READ_TIMESERIES ON root.v.a.rpm",
+  ])
+    await execute(sql);
+});
+
+it.each([
+  ["root.v.a WHERE bar = -127", "a.bar 2, a.bar 4, a.rpm 2"],
+  ["root.v.a.bar WHERE root.v.a.bar = -127", "a.bar 2, a.bar 4"],
+  ["root.v.a.rpm WHERE bar = -127", "a.rpm 2"],
+  ['root.v.a.rpm WHERE "bar" = -127', "a.rpm 2"],
+  ["root.v.a WHERE pressure < 0 AND time > 2", "a.bar 4"],
+  ["root.v.a.pressure WHERE rpm = 10", "a.bar 1"],
+  ["root.v.*.bar WHERE bar NOT BETWEEN 0 AND 10", "a.bar 2, a.bar 4, b.bar 1"],
+  ["root.v WHERE bar IS NULL", "a.rpm 3"],
+  ["root.v WHERE rpm = 5 OR state LIKE 'of%'", "b.bar 1, b.state 1, c.rpm 2"],
+  ["root.v WHERE TAGS(unit) = 'bar' AND abs(bar) > rpm", "a.bar 2"],
+  ["root.v.a.rpm WHERE locf(bar) = -127", "a.rpm 2, a.rpm 3"],
+  ["root.v.a WHERE time % 2 = 1", "a.bar 1, a.rpm 1, a.rpm 3"],
+  ["root.v.*.bar WHERE time IN (4, 1, 4, 9)", "a.bar 1, a.bar 4, b.bar 1"],
+  ["root.v.a WHERE time < 2 OR time > 3", "a.bar 1, a.bar 4, a.rpm 1"],
+  ["root.v WHERE time NOT IN (2, 3) AND time != 4 AND TAGS(unit) = 'bar'", "a.bar 1"],
+])("DELETE FROM %s removes %s, as previewed, and has one undo", async (rest, expected) => {
+  const before = await pointsOf("root.v");
+  const preview = await execute(`EXPLAIN DELETE FROM ${rest}`);
+  const deleted = await execute(`DELETE FROM ${rest}`);
+  const after = await pointsOf("root.v");
+  await execute(undoOf(deleted));
+  const gone = before.filter((point) => !after.includes(point));
+  expect(gone.map((point) => point.replace(/root\.v\.|=.*/g, "")).join(", ")).toBe(expected);
+  expect(preview.points).toContain(`Points=${gone.length}`);
+  expect(await pointsOf("root.v")).toEqual(before);
+});
+
+it.each([
+  ["root", "root.v WHERE stat IS NULL", "did you mean state?"],
+  ["root", "root.v WHERE unit != 'bar'", "TAGS(unit)"],
+  ["root", "root.v.a WHERE bar > avg(bar)", "WHERE"],
+  ["root", "root.v.none WHERE bar = 1", "no series root.v.none"],
+  ["root", "root.v WHERE time IN (1, 2) AND time > 2", "is empty"],
+  ["part", "root.v.a WHERE rpm = 10", "READ_TIMESERIES"],
+  ["part", "root.v.a.rpm WHERE rpm > 0 AND bar IS NULL", "READ_TIMESERIES"],
+])("refuses %s's DELETE FROM %s", async (user, rest, message) => {
+  const before = await pointsOf("root.v");
+  await expect(execute(`DELETE FROM ${rest}`, open(user))).rejects.toThrow(message);
+  expect(await pointsOf("root.v")).toEqual(before);
+});
+
+it("needs the privilege to read only for values", async () => {
+  await expect(execute("EXPLAIN DELETE FROM root.v.a.rpm WHERE bar < 0", open("part"))).rejects.toThrow(
+    "READ_TIMESERIES",
+  );
+  for (const rest of ["root.v.a.rpm WHERE rpm = 10", "root.v.c WHERE time IN (2, 4)"]) {
+    const deleted = await execute(`DELETE FROM ${rest}`, open("part"));
+    expect((await execute(undoOf(deleted))).points).toContain("Restored=1");
+  }
+});
+
+it("reports what it deleted and skipped, and the continuous queries that read it", async () => {
+  for (const [device, value] of [
+    ["a(time, v)", "-1"],
+    ["b(time, v)", "'n/a'"],
+    ["c(time, w)", "-1"],
+  ])
+    await execute(`INSERT INTO root.odd.${device} VALUES (1, ${value})`);
+  await execute("CREATE CQ hourly BEGIN SELECT avg(v) INTO root.hours.a(v) FROM root.odd.a GROUP BY time(1h) END");
+  const { notes } = await execute("DELETE FROM root.odd WHERE v < 0");
+  expect(notes).toMatch(/deleted 1 row with 1 point of v.*such as root\.odd\.c.*1 device with unsuitable.*\(hourly\)/);
+  expect((await execute("DELETE FROM root.odd.a WHERE v < 0")).notes).toBe(
+    "no row matches the condition, so nothing was deleted",
+  );
+  await execute("DROP CQ hourly");
+});
+
+it.each(["v < 0", "time IN (1, 3)"])("%s covers exactly its rows when an earlier deletion is undone", async (where) => {
+  await execute("INSERT INTO root.cover.d(time, v) VALUES (1, 1), (2, 2), (3, 3)");
+  const earlier = await execute("DELETE FROM root.cover.d");
+  await execute("INSERT INTO root.cover.d(time, v) VALUES (1, -1), (3, -1)");
+  await execute(`DELETE FROM root.cover.d WHERE ${where}`);
+  await execute(undoOf(earlier));
+  expect(await pointsOf("root.cover")).toEqual(["root.cover.d.v 2=2"]);
+});
+
+it.each(["v = 100", "time IN (2, 4)"])("a retry of %s deletes no more, and returns the same number", async (where) => {
+  await execute("INSERT INTO root.retry.d(time, v) VALUES (1, 1), (2, 100), (3, 101)");
+  const session = open();
+  const first = await execute(`DELETE FROM root.retry.d WHERE ${where}`, session);
+  await execute("INSERT INTO root.retry.d(time, v) VALUES (2, 7)");
+  const second = await execute(`DELETE FROM root.retry.d WHERE ${where}`, session, true);
+  expect([second.affected, undoOf(second)]).toEqual([1, undoOf(first)]);
+  expect(await pointsOf("root.retry")).toEqual(["root.retry.d.v 1=1", "root.retry.d.v 2=7", "root.retry.d.v 3=101"]);
+});
+
+it("never deletes a value that a concurrent write has corrected", async () => {
+  const times = Array.from({ length: 60 }, (_, time) => time);
+  let notes = "";
+  for (let round = 0; round < amount(4, 30); round++) {
+    const insert = `INSERT INTO root.race.d${round}(time, v) VALUES`;
+    await execute(`${insert} ${times.map((time) => `(${time}, -127)`).join()}`);
+    const deleting = start(`DELETE FROM root.race.d${round} WHERE v = -127`);
+    const writes = [];
+    for (const time of times) {
+      writes.push(start(`${insert} (${time}, 1)`));
+      await cluster.run(1);
+    }
+    notes += (await cluster.runFor(Promise.all([deleting, ...writes]), 60_000))[0].notes;
+    expect(await pointsOf(`root.race.d${round}`)).toHaveLength(times.length);
+  }
+  expect(notes).toContain("may have changed meanwhile");
+});
+
+it("finds rows that are blocks apart, and refuses more than 10,000", async () => {
+  const random = new SeededRandom(SEED);
+  for (let block = 0; block < 12; block++) {
+    const outlier = block % 5 === 0 ? random.below(1000) : -1;
+    const rows = Array.from({ length: 1000 }, (_, at) => `(${block * 1000 + at}, ${at === outlier ? -127 : 1})`);
+    await execute(`INSERT INTO root.long.d(time, v) VALUES ${rows.join()}`);
+    await execute("FLUSH");
+  }
+  const times = Array.from({ length: 10_001 }, (_, at) => 2 * at);
+  for (const where of ["v = 1", `time IN (${times.join()})`])
+    await expect(execute(`DELETE FROM root.long WHERE ${where}`)).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
+  expect((await execute("EXPLAIN DELETE FROM root.long WHERE v = 1")).points).toContain("Complete=false");
+  expect((await execute("DELETE FROM root.long WHERE v = -127")).affected).toBe(3);
+  expect((await execute("SELECT sum(v) AS total FROM root.long.d")).points).toEqual(["total=11997"]);
+});
+
+it.each(["= 1700000000000000500", "IN (0, 1700000000000000500)"])(
+  "warns that time %s is not in ticks",
+  async (test) => {
+    expect((await execute(`DELETE FROM root.v WHERE time ${test}`)).notes).toContain("integers count ms");
+  },
+);
