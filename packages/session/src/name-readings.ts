@@ -1,8 +1,8 @@
-import { hasCode, RingtideError } from "@ringtide/common";
+import { hasCode, hasWildcard, isPrefixPath, PathPattern, RingtideError, ttlTopOf } from "@ringtide/common";
 import type { ParsedStatement, Statement } from "@ringtide/sql";
 import type { SessionServiceOptions } from "./options.ts";
 import type { StatementResult } from "./requests.ts";
-import { firstFound } from "./templates/search.ts";
+import { existingSeries, firstFound } from "./templates/search.ts";
 
 type Run = (statement: Statement) => Promise<StatementResult>;
 
@@ -15,6 +15,7 @@ export async function nameOrComment(
   options: SessionServiceOptions,
   mayKnow: (path: string) => boolean,
 ): Promise<ParsedStatement> {
+  if (statement.ambiguity?.dashed !== undefined) return await removalReading(statement, options, mayKnow);
   const asComment = statement.ambiguity?.asComment;
   if (asComment === undefined) return statement;
   for (const lookup of asComment.lookups) {
@@ -25,6 +26,89 @@ export async function nameOrComment(
     if ((isDatabase && mayKnow(path)) || (await firstFound(options, lookup, mayKnow)) !== undefined) return statement;
   }
   return asComment.statement;
+}
+
+/** A statement that removes or grants something has a comment only if the longer path cannot be what it means. */
+async function removalReading(
+  statement: ParsedStatement,
+  options: SessionServiceOptions,
+  mayKnow: (path: string) => boolean,
+): Promise<ParsedStatement> {
+  const { paths = [], asComment } = statement.ambiguity?.dashed ?? {};
+  await options.cluster.coordinator.catchUpMetaForWrite();
+  if (asComment === undefined) {
+    for (const path of paths)
+      if (
+        !path.includes("**--") &&
+        mayKnow(new PathPattern(path).exactPrefix.join(".")) &&
+        (await isKnown(path, options))
+      )
+        throw new RingtideError(
+          "SQL_SYNTAX",
+          `it is unclear whether ${path} is one path: put a space before a comment, or put the name in backquotes`,
+        );
+    return statement;
+  }
+  for (const path of paths)
+    if (hasWildcard(path) || !mayKnow(path) || isGranted(statement, path, options) || (await isKnown(path, options)))
+      return statement;
+  if (!paths.some((path) => mayNameMissing(statement, path, options))) return asComment;
+  return { ...statement, ambiguity: { ...statement.ambiguity, note: statement.ambiguity?.hint } };
+}
+
+/** True if the path exists, has a TTL, or was named by a listed deletion. */
+async function isKnown(path: string, options: SessionServiceOptions): Promise<boolean> {
+  const { storageGroups, ttls, deletions } = options.cluster.metaState;
+  if ([...storageGroups, ...ttls.map((ttl) => ttlTopOf(ttl.path))].some((one) => isPrefixPath(path, one))) return true;
+  const { isExact, nodes } = new PathPattern(path);
+  const deleted = deletions.list.flatMap(({ target, isUndone }) => {
+    if (isUndone) return [];
+    return "patterns" in target ? target.patterns : target.path;
+  });
+  if (deleted.some((pattern) => spellsOut(pattern, nodes))) return true;
+  const below = { text: path, place: { offset: 0, length: 0 } };
+  if ((await firstFound(options, { kind: "showTimeseries", path: below, limit: 1, offset: 0 })) !== undefined)
+    return true;
+  // It may end in an alias.
+  return isExact && nodes.length > 2 && (await existingSeries(options, [path])).size > 0;
+}
+
+/** True if a logged pattern reaches the path, or something below it, through a name with dashes. */
+function spellsOut(pattern: string, path: readonly string[]): boolean {
+  if (!pattern.includes("--")) return false;
+  const { nodes } = PathPattern.fromLog(pattern);
+  return nodes.some(
+    (node, at) => node.includes("--") && new PathPattern(nodes.slice(0, at + 1).join(".")).matches(path),
+  );
+}
+
+function isGranted(statement: Statement, path: string, { cluster }: SessionServiceOptions): boolean {
+  if (statement.kind !== "revokePrivileges") return false;
+  const { access } = cluster.metaState;
+  const { grantee, name } = statement;
+  const exists = grantee === "user" ? access.hasUser(name) : access.hasRole(name);
+  return exists && access.grantsTo(grantee, name).some((grant) => isPrefixPath(path, grant.path));
+}
+
+/** Grants and TTLs may precede their devices, and scripts drop a database such as `root.a--tmp` in case it exists. */
+function mayNameMissing(statement: Statement, path: string, options: SessionServiceOptions): boolean {
+  const { cluster } = options;
+  switch (statement.kind) {
+    case "explainDeletion":
+      return mayNameMissing(statement.deletion, path, options);
+    case "deleteData":
+    case "deleteTimeseries":
+    case "deactivateTemplate":
+      // Only the list of deletions tells that such a statement is being repeated.
+      return !cluster.deletions.canUndo;
+    case "grantPrivileges":
+    case "deleteStorageGroup":
+      return true;
+    case "setTtl":
+      return statement.ttlMs !== undefined && cluster.metaState.storageGroupOf(path) !== undefined;
+    default:
+      return false;
+  }
 }
 
 /** Runs a statement in which the end of a name is ambiguous, and tells the user how it was read where that matters. */

@@ -251,7 +251,9 @@ export class SessionService {
     const statement: ParsedStatement = await parseInTurns(sql, options, this.#options);
     if (statement.ambiguity === undefined) return statement;
     const mayKnow = (path: string): boolean =>
-      this.#guard.rights.may(principal.name, "READ_TIMESERIES", path) || this.mayInsert(principal, path);
+      this.#guard.rights.may(principal.name, "READ_TIMESERIES", path) ||
+      this.#guard.rights.may(principal.name, "DELETE_TIMESERIES", path) ||
+      this.mayInsert(principal, path);
     return nameOrComment(statement, this.#options, mayKnow);
   }
 

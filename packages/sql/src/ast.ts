@@ -589,6 +589,11 @@ interface Ambiguity {
   readonly alternative?: Statement;
   /** Set if lines end like `root.a--word`. It applies unless one of the `lookups` finds that path. */
   readonly asComment?: { readonly statement: ParsedStatement; readonly lookups: readonly Statement[] };
+  /**
+   * Set if a statement that removes or grants something has `--word` right after a name. Without `asComment`, the statement
+   * itself reads it as a comment, because no other reading is valid.
+   */
+  readonly dashed?: { readonly paths: readonly string[]; readonly asComment?: ParsedStatement };
 }
 
 export interface Completion {

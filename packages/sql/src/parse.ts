@@ -5,7 +5,16 @@ import { candidatesAfter, nearestKeyword, wordsFor } from "./expected.ts";
 import { grammar } from "./grammar.ts";
 import { placeOf } from "./operand.ts";
 import { withoutPasswordsIn } from "./passwords.ts";
-import { checkComments, checkJoined, commentNote, hintOn, mayEndInComment, removes } from "./readings.ts";
+import {
+  checkComments,
+  checkJoined,
+  commentNote,
+  endsInTag,
+  hintOn,
+  mayEndInComment,
+  namesWithComments,
+  removes,
+} from "./readings.ts";
 import { refusalOf } from "./refused.ts";
 import { type ScanOptions, scan } from "./scan.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
@@ -64,8 +73,20 @@ function parseAnyReading(sql: string, options: ParseOptions & ScanOptions): Pars
   if (!(long instanceof Fault)) return long.statement;
   const short = orFault(() => parseReading(sql, { ...options, reading: "short" }));
   if (!(short instanceof Fault)) return short.statement;
+  const commented = orFault(() => parseWithComments(sql, options));
+  if (commented !== undefined && !(commented instanceof Fault)) return commented;
   const isFurther = long.code !== "SQL_SYNTAX" || long.place.offset > usual.place.offset;
   throw usual.code === "SQL_SYNTAX" && isFurther ? long : usual;
+}
+
+/** The last resort for `DELETE FROM root.a--old rows`. The session still refuses it if `root.a--old` exists. */
+function parseWithComments(sql: string, options: ParseOptions): ParsedStatement | undefined {
+  const { tokens } = scan(sql, { ...options, reading: "short" });
+  const names = removes(tokens) ? namesWithComments(sql, tokens) : undefined;
+  if (names?.[0] === undefined) return undefined;
+  const note = commentNote(names[0].slice(0, names[0].indexOf("--")));
+  const paths = names.filter((name) => name.startsWith("root."));
+  return { ...parseTokens(tokens, options), ambiguity: { note, dashed: { paths } } };
 }
 
 interface Parsed {
@@ -75,24 +96,31 @@ interface Parsed {
 }
 
 /**
- * Up to 0.4.0, `root.a--word` at the end of a line was a path and a comment. The schema decides between the readings,
- * except in statements that remove something: repeating the deletion of `root.a--b` must not delete `root.a`.
+ * Up to 0.4.0, `root.a--word` at the end of a line was a path and a comment. The schema decides between the readings.
+ * Statements that remove something have stricter rules: repeating the deletion of `root.a--b` must not delete `root.a`.
  */
 function withCommentReading(sql: string, usual: Parsed, options: ParseOptions): ParsedStatement | undefined {
   const { statement, tokens, joined } = usual;
   const [first] = joined;
   // The text of an alert is parsed again later, without the schema.
-  if (first === undefined || removes(tokens) || statement.kind === "createAlert") return undefined;
+  if (first === undefined || statement.kind === "createAlert") return undefined;
   if (!joined.every((token) => mayEndInComment(sql, token))) return undefined;
   const short = orFault(() => parseAnyReading(sql, { ...options, reading: "short" }));
   if (short instanceof Fault) return undefined;
+  const note = commentNote(first.image.slice(0, first.image.indexOf("--")));
+  if (removes(tokens)) {
+    const chosen = compareWithLong(sql, usual, options);
+    const arePaths = joined.every(({ tokenType, image }) => tokenType === RootPath && !endsInTag(image));
+    if (chosen !== statement || !arePaths) return chosen;
+    const dashed = { paths: joined.map(({ image }) => image), asComment: { ...short, ambiguity: { note } } };
+    return { ...statement, ambiguity: { ...statement.ambiguity, dashed } };
+  }
   const path = joined.find(({ tokenType }) => tokenType === RootPath)?.image;
   const lookups = (path === undefined ? [] : [path, `${path}.**`]).flatMap((pattern) => {
     // The limit is not in the text, where it would turn the dashes of `root.a--` into a comment.
     const lookup = orFault(() => parseAnyReading(`SHOW TIMESERIES ${pattern}`, { ...options, reading: "usual" }));
     return lookup instanceof Fault ? [] : [{ ...lookup, limit: LOOKUP_SERIES }];
   });
-  const note = commentNote(first.image.slice(0, first.image.indexOf("--")));
   const ambiguity = statement.kind === "select" ? { note, alternative: statement } : { note };
   const asComment = { statement: { ...short, ambiguity }, lookups };
   return { ...statement, ambiguity: { ...statement.ambiguity, asComment } };

@@ -47,11 +47,33 @@ export function checkComments(sql: string, tokens: readonly IToken[]): string | 
       LIKE_SQL.test(comment) || (comment.startsWith("--") && mayFollowPath(comment.replace(/^-+/, ""), 0));
     if (removes(tokens) && (!hasSpace || mayBeSql)) throw ambiguous(token);
     if ((hasSpace && !mayBeSql) || comment.startsWith("/*") || token.image.endsWith("*")) continue;
-    const mayBePath = LIKE_SQL.test(comment) || /^\S*\.\S/.test(comment) || /:[^.]*$/.test(token.image);
+    const mayBePath = LIKE_SQL.test(comment) || /^\S*\.\S/.test(comment) || endsInTag(token.image);
     if (token.tokenType === RootPath && !hasSpace && mayBePath) throw ambiguous(token);
     note ??= commentNote(token.image);
   }
   return note;
+}
+
+/**
+ * For a statement that `checkComments` rejects: returns the names with the first word of their comments, such as `root.a--old`
+ * for `root.a--old rows`. Returns undefined if a comment could be the rest of a mistyped statement.
+ */
+export function namesWithComments(sql: string, tokens: readonly IToken[]): readonly string[] | undefined {
+  const names: string[] = [];
+  for (const token of tokens) {
+    ATTACHED_COMMENT.lastIndex = endOf(token);
+    const comment = ATTACHED_COMMENT.exec(sql)?.[1];
+    if (comment === undefined || !isUnquotedName(sql, token)) continue;
+    const word = /^--[\p{L}\w-]+(?=[,.:;!]?(?:\s|$))/u.exec(comment)?.[0];
+    if (word === undefined || LIKE_SQL.test(comment) || endsInTag(token.image)) return undefined;
+    names.push(token.image + word);
+  }
+  return names;
+}
+
+/** Dashes are common in tag values, which come and go. */
+export function endsInTag(path: string): boolean {
+  return /:[^.]*$/.test(path);
 }
 
 export function commentNote(name: string): string {

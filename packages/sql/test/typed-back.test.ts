@@ -118,7 +118,7 @@ it.each([
   "DELETE FROM root.x.a--b WHER time < 5",
   "DELETE FROM root.x.a-- WHER time < 5",
   "DELETE FROM root.x.*--b WHERE time < 5",
-  "DELETE FROM root.x.a--old rows",
+  "DELETE FROM root.x.d:a--old rows",
   "DELETE FROM root.x.a--, root.x.b",
   "DELETE FROM root.x.path:/*log*/ WHERE time < 5",
   "DELETE FROM root.x.a-- WHERE time < 5",
@@ -127,8 +127,7 @@ it.each([
   "DELETE FROM root.x.a-- -- old rows",
   "DELETE FROM root.x.a-- ;",
   "DELETE FROM root.x.d:a-- without a doubt",
-  "DROP DATABASE root.a--b c",
-  "SET TTL TO root.a--b c\n1000",
+  "DROP DATABASE root.a--b.c d",
   "SELECT v FROM root.x.d:a--b LIMT 5",
 ])("%j is rejected, and does not run on another path", (sql) => {
   expect(errorOf(() => parse(sql, MS)).code).toBe("SQL_SYNTAX");

@@ -102,6 +102,46 @@ it("--word at the end of a line is a comment, as in 0.4.0, unless that path exis
   expect(await rows("SELECT count(v) FROM root.dashes.a")).toEqual([["2"]]);
 });
 
+it.each([
+  "DELETE FROM root.remarks.m.v--comment",
+  "DELETE FROM root.remarks.m.v--comment\nWHERE time < 5",
+  "DELETE FROM root.remarks.m.v--old rows",
+  "DELETE TIMESERIES root.remarks.m.v--comment",
+])("%j has a comment, because no other reading is possible", async (statement) => {
+  await write("remarks", ["m v=1,w=2 1"]);
+  expect(await rows(`EXPLAIN ${statement}`)).toEqual([["1", "1", "1", "true"]]);
+  expect((await session.execute(statement)).notes.join()).toMatch(/was read as a comment.*UNDO/);
+  expect(await rows("SELECT LAST * FROM root.remarks.m")).toHaveLength(1);
+});
+
+it("ALTER, grants and TTLs have a comment only if the longer path cannot be meant", async () => {
+  await write("noted", ["m v=1,v--b=2 1"]);
+  await write("noted--b", ["m v=1 1"]);
+  await session.execute("CREATE ROLE noted");
+  const notesOf = async (text: string) => (await session.execute(text)).notes.join();
+  for (const statement of [
+    "ALTER TIMESERIES root.noted.m.v--unit\nADD TAGS unit=bar",
+    "SET TTL TO root.noted--long\n90000d",
+    "UNSET TTL TO root.noted--again",
+    "GRANT ROLE noted PRIVILEGES READ_TIMESERIES ON root.noted--night shift",
+    "REVOKE ROLE noted PRIVILEGES READ_TIMESERIES ON root.noted--left",
+    "EXPLAIN DELETE FROM root.noted.**--everything",
+  ])
+    expect(await notesOf(statement), statement).toContain("was read as a comment");
+  const future = "ROLE noted PRIVILEGES READ_TIMESERIES ON root.noted--future";
+  expect(await notesOf(`GRANT ${future}`)).toContain("was read as one path");
+  expect(await notesOf(`REVOKE ${future}`)).toBe("");
+  await session.execute("DROP ROLE noted--no longer needed");
+  for (const statement of [
+    "DELETE FROM root.noted.m.v--b c",
+    "DROP DATABASE root.noted--b c",
+    "SET TTL TO root.noted--b c\n1000",
+  ])
+    await expect(session.execute(statement)).rejects.toMatchObject({ code: "SQL_SYNTAX" });
+  await expect(session.execute("DROP DATABASE root.noted--tmp")).rejects.toThrow("root.noted--tmp");
+  expect(await rows("SELECT * FROM root.noted.m")).toEqual([["1", "2"]]);
+});
+
 it("long tags are stored, queried, exported and imported", async () => {
   const labels = Array.from({ length: 22 }, (_, n) => `com.docker.compose.label${n}=${"x".repeat(25)}`).join();
   const values = [

@@ -174,6 +174,10 @@ export class ClusterDeletions {
     return { ...noted, obstacle: `${noted.obstacle}. Archives do not get the deleted rows that they still lack` };
   }
 
+  get canUndo(): boolean {
+    return this.#obstacle === undefined;
+  }
+
   get #obstacle(): string | undefined {
     const { metaState, options } = this.#parts;
     if (!knows(metaState, "deletions")) return "not all nodes have been upgraded";
