@@ -88,18 +88,35 @@ export class ExportPrograms {
   }
 }
 
-/** Returns the values of a column of a local table, in unspecified order. */
-export async function columnOf(lake: string, folder: string, column: string): Promise<readonly unknown[]> {
+async function* filesOf(lake: string, folder: string): AsyncGenerator<RowReader> {
   const store = await openStore(lake, { ...STORE_PORTS, environment: {} });
   const { state } = await DeltaTable.open({ store, folder, clock: holdingClock });
-  const values: unknown[] = [];
   for (const { path } of state.files.values()) {
     const bytes = readFileSync(join(lake, folder, path));
     const read = async (offset: number, length: number) => bytes.subarray(offset, offset + length);
-    const reader = await RowReader.open({ sizeBytes: bytes.length, read }, path);
+    yield await RowReader.open({ sizeBytes: bytes.length, read }, path);
+  }
+}
+
+/** Returns the values of a column of a local table, in unspecified order. */
+export async function columnOf(lake: string, folder: string, column: string): Promise<readonly unknown[]> {
+  const values: unknown[] = [];
+  for await (const reader of filesOf(lake, folder))
     if (reader.columns.has(column))
       for (const { from, to } of reader.groups)
         for (const value of await reader.read(column, from, to)) values.push(value);
-  }
   return values;
+}
+
+/** Returns the rows of a small local table, in unspecified order. */
+export async function rowsOf(lake: string, folder: string): Promise<readonly Record<string, unknown>[]> {
+  const rows: Record<string, unknown>[] = [];
+  for await (const reader of filesOf(lake, folder))
+    for (const { from, to } of reader.groups) {
+      const first = rows.length;
+      for (const column of reader.columns.keys())
+        for (const [at, value] of Array.from(await reader.read(column, from, to)).entries())
+          rows[first + at] = { ...rows[first + at], [column]: value };
+    }
+  return rows;
 }
