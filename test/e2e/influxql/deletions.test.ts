@@ -63,6 +63,21 @@ it("undoes a deletion although a later one has emptied the series", async () => 
   await sql(second);
 });
 
+it.each([
+  ["DROP RETENTION POLICY year ON covering", "DELETE WHERE time = 1ms"],
+  ["DROP RETENTION POLICY year ON covering", "DELETE FROM m WHERE h = 'a'"],
+  ["DROP RETENTION POLICY year ON covering", "DROP SERIES FROM /^m/ WHERE h = 'a'"],
+  ["DROP SERIES WHERE site = 'old'", "DELETE FROM /^m/ WHERE time = 1ms"],
+])("undoing %s does not restore what a later %s covers", async (first, second) => {
+  const covering = clientOf("covering");
+  await covering.write("m,h=a v=0 1");
+  await covering.write(["m,h=a,site=old v=1 1", "m,h=b,site=old v=2 2"], { rp: "year" });
+  const [undo = ""] = await remove(first, "covering");
+  await remove(second, "covering");
+  await sql(undo);
+  expect(await covering.rows("SELECT v FROM year.m")).toEqual([[2, 2]]);
+});
+
 it("DROP DATABASE drops all policies, and can be repeated and undone", async () => {
   const before = await points();
   const [undo = ""] = await remove("DROP DATABASE deleting");

@@ -1,6 +1,6 @@
 /* DELETE, DROP SERIES, DROP MEASUREMENT and DROP DATABASE. Each covers all retention policies of its database. */
 
-import { databasePath, listedName, MAX_PATH_LENGTH, RingtideError, splitPath } from "@ringtide/common";
+import { databasePath, listedName, MAX_PATH_LENGTH, policyOfPath, RingtideError, splitPath } from "@ringtide/common";
 import { closestName, nodesListedAs } from "@ringtide/query";
 import type { DeletionStatement } from "@ringtide/sql";
 import type { Deletion, Expression, StatementOf } from "../ast.ts";
@@ -89,6 +89,15 @@ async function policyPaths({
   throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `database not found: ${database}`);
 }
 
+/** The policies that UNDO can bring back, as far as the user may delete in them. */
+function droppedPolicyPaths({ caller: { principal, node }, database }: StatementContext): readonly string[] {
+  return node.cluster.metaState.deletions.list
+    .flatMap(({ target, isUndone }) => (target.kind === "database" && !isUndone ? [target.path] : []))
+    .filter((path) => policyOfPath(path).database === database)
+    .map((path) => splitPath(path).slice(0, 2).join("."))
+    .filter((path) => node.sessions.may(principal, [{ privilege: "DELETE_TIMESERIES", path }]));
+}
+
 /** The series of one deletion in SQL. */
 interface Target {
   readonly patterns: readonly string[];
@@ -111,13 +120,26 @@ async function targetsOf(
     keys.size > 0 || hasPatterns
       ? await measurementsOf(deletion, keys, policies, knownTags, context)
       : new Map<string, never>();
+  // Policies and measurements that do not exist count too: undoing an earlier deletion must not restore what this one covers.
+  const covered = Array.from(new Set([...policies, ...droppedPolicyPaths(context)]));
   if (hasPatterns || keys.has(NAME)) {
+    const accessible = covered.filter((path) => mayReadAndDelete(path, context));
+    const patternsFor = (name: string): string[] => {
+      const written = accessible.flatMap((path) => patternsOf(path, name, context).slice(0, 1));
+      return Array.from(new Set([...(found.get(name) ?? []), ...written]));
+    };
     const groups = await byNameTests(where, Array.from(found.keys()), context);
-    return groups.map(({ names, where }) => ({ patterns: names.flatMap((name) => found.get(name) ?? []), where }));
+    return groups.map(({ names, where }) => ({ patterns: names.flatMap(patternsFor), where }));
   }
-  if (sources.length === 0) return [{ patterns: policies.map((path) => `${path}.**`), where }];
-  // Measurements that do not exist count too: undoing an earlier deletion must not restore what this one covers.
-  return [{ patterns: policies.flatMap((path) => named.flatMap((name) => patternsOf(path, name, context))), where }];
+  if (sources.length === 0) return [{ patterns: covered.map((path) => `${path}.**`), where }];
+  return [{ patterns: covered.flatMap((path) => named.flatMap((name) => patternsOf(path, name, context))), where }];
+}
+
+function mayReadAndDelete(path: string, { caller: { principal, node } }: StatementContext): boolean {
+  return node.sessions.may(principal, [
+    { privilege: "READ_TIMESERIES", path },
+    { privilege: "DELETE_TIMESERIES", path },
+  ]);
 }
 
 /** Returns the patterns of each measurement in FROM, and adds its tags to `knownTags`. Throws if one of `keys` is a field there. */
