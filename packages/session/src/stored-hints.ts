@@ -3,7 +3,7 @@ import type { AnswerStyle } from "@ringtide/query";
 import type { SelectStatement } from "@ringtide/sql";
 import type { WorkingQuery } from "./queries.ts";
 
-export function isHint(note: string): boolean {
+function isHint(note: string): boolean {
   return note.startsWith("hint: ");
 }
 
