@@ -12,7 +12,7 @@ import { countErrorOf } from "./targets.ts";
 
 const MAX_EXAMPLES = 3;
 const ADVICE =
-  "INTO lists its targets by position, and has none for the quoted names that a wildcard matches. To include them, write the statement anew after the upgrade, with a target such as root.results.::(a)";
+  "INTO lists its targets by position, and has none for the quoted names that a wildcard matches. To include them, use a target such as root.results.::(a)";
 
 /** Opens the query of a statement, without the quoted matches of its wildcards if it has no targets for them. */
 export async function openForListedTargets(
