@@ -11,6 +11,7 @@ import { mixedTypes } from "./mixed-types.ts";
 import { mqttDelivery } from "./mqtt-delivery.ts";
 import { mqttRules } from "./mqtt-rules.ts";
 import { quotedNames } from "./quoted-names.ts";
+import { storedQuotes } from "./stored-quotes.ts";
 
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
   archives,
@@ -25,4 +26,5 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   mqttDelivery,
   mqttRules,
   quotedNames,
+  storedQuotes,
 ];
