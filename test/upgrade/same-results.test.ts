@@ -3,7 +3,7 @@ import { amount, seeds } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { Client, type Outcome, type Query } from "./same-results/client.ts";
 import { Clusters, dataFilesOf } from "./same-results/clusters.ts";
-import { exceptionFor, firstDifference, isAnalyzed } from "./same-results/compare.ts";
+import { type Difference, exceptionFor, firstDifference, isAnalyzed } from "./same-results/compare.ts";
 import { DATA_SETS, type DataSet } from "./same-results/data-sets.ts";
 
 const QUERIES = Number(process.env["QUERIES"] ?? amount(100, 4000));
@@ -12,6 +12,7 @@ const SEED_COUNT = Number(process.env["DATA_SETS"] ?? Math.max(DATA_SETS.length,
 const QUERIES_PER_SEED = Math.ceil(QUERIES / SEED_COUNT);
 /** Only the queries that match are sent. */
 const ONLY = new RegExp(process.env["ONLY"] ?? "");
+const PRINTS_EXCEPTIONS = process.env["EXCEPTIONS"] === "print";
 const CONCURRENT_QUERIES = 3;
 
 const COORDINATORS = ["released", "mixed", "current"] as const;
@@ -41,6 +42,13 @@ class Report {
     for (const clause of new Set(text.match(CLAUSES))) this.count(`clause ${clause}: rows`);
   }
 
+  addDifferences(replay: string, { dialect, text }: Query, differences: readonly Difference[]): void {
+    if (differences.length === 0) return;
+    this.differences++;
+    const lines = differences.map((difference) => `    ${difference.text}\n`);
+    process.stdout.write(`DIFFERENT (${replay}, ${dialect}) ${text}\n${lines.join("")}`);
+  }
+
   toString(): string {
     const lines = Array.from(this.#counts, ([name, count]) => `${name} ${count}`).sort();
     return [...lines, `${this.differences} of ${this.queries} queries differ`].join("\n");
@@ -53,7 +61,7 @@ async function compare(
   clusters: Clusters,
   clients: readonly Client[],
   report: Report,
-): Promise<readonly string[]> {
+): Promise<readonly Difference[]> {
   const runAll = async () => (await Promise.all(clients.map((client) => client.run(query)))) as [Outcome, ...Outcome[]];
   const second = (): number => Math.floor(Date.now() / 1000);
   const started = second();
@@ -68,16 +76,20 @@ async function compare(
   const hasEqualFiles = hadEqualFiles && clusters.haveEqualFiles();
   if (hasEqualFiles) report.count("EXPLAIN ANALYZE over equal files");
   const [expected, ...others] = outcomes;
+  const upgraded = others.at(-1) as Outcome;
   report.addQuery(query, expected);
   const exceptions = new Set<string>();
-  const differences: string[] = [];
+  const differences: Difference[] = [];
   for (const [at, coordinator] of COORDINATORS.entries()) {
     const actual = others[at] as Outcome;
     const difference = firstDifference(query, expected, actual);
     if (difference === undefined) continue;
-    const exception = exceptionFor({ query, expected, actual, difference, coordinator, hasEqualFiles });
-    if (exception === undefined) differences.push(`    ${TITLES[coordinator]}: ${difference.text}`);
+    const exception = exceptionFor({ query, expected, actual, upgraded, difference, coordinator, hasEqualFiles });
+    if (exception === undefined)
+      differences.push({ ...difference, text: `${TITLES[coordinator]}: ${difference.text}` });
     else exceptions.add(exception);
+    if (exception !== undefined && PRINTS_EXCEPTIONS)
+      process.stdout.write(`PERMITTED (${exception}) ${query.text}\n    ${TITLES[coordinator]}: ${difference.text}\n`);
   }
   for (const exception of exceptions) report.count(`exception: ${exception}`);
   // Other block counts are acceptable only if the query itself has the same result.
@@ -91,23 +103,33 @@ async function compare(
 async function compareAll(clusters: Clusters, data: DataSet, seed: number, report: Report): Promise<void> {
   const { released, mixed, current } = clusters;
   const nodes = [released.nodes[0], ...mixed.nodes, current.nodes[0]];
-  let drawn = 0;
-  const work = async (): Promise<void> => {
+  const withClients = async (use: (clients: readonly Client[]) => Promise<void>): Promise<void> => {
     const clients = await Promise.all(nodes.map((node) => Client.connect(node, data.zone)));
     try {
-      while (drawn < QUERIES_PER_SEED) {
-        const replay = `SEED=${seed} DATA_SETS=1 QUERIES=${++drawn}`;
-        const query = data.nextQuery();
-        const differences = ONLY.test(query.text) ? await compare(query, clusters, clients, report) : [];
-        if (differences.length === 0) continue;
-        report.differences++;
-        process.stdout.write(`DIFFERENT (${replay}, ${query.dialect}) ${query.text}\n${differences.join("\n")}\n`);
-      }
+      await use(clients);
     } finally {
       await Promise.all(clients.map((client) => client.close()));
     }
   };
-  await Promise.all(Array.from({ length: CONCURRENT_QUERIES }, work));
+  // The search for some notes has a time limit, which a node of either release can miss beside a large query.
+  const withOtherNotes = new Map<string, Query>();
+  let drawn = 0;
+  const work = async (clients: readonly Client[]): Promise<void> => {
+    while (drawn < QUERIES_PER_SEED) {
+      const replay = `SEED=${seed} DATA_SETS=1 QUERIES=${++drawn}`;
+      const query = data.nextQuery();
+      const differences = ONLY.test(query.text) ? await compare(query, clusters, clients, report) : [];
+      if (differences.length > 0 && differences.every(({ part }) => part === "notes"))
+        withOtherNotes.set(replay, query);
+      else report.addDifferences(replay, query, differences);
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_QUERIES }, () => withClients(work)));
+  for (const [replay, query] of withOtherNotes)
+    await withClients(async (clients) => {
+      report.count("repeated alone because of notes");
+      report.addDifferences(replay, query, await compare(query, clusters, clients, new Report()));
+    });
 }
 
 /** The global limit is too short for a long run. */

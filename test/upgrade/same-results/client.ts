@@ -29,7 +29,9 @@ export interface Outcome {
   readonly columns: readonly string[];
   /** The rest of the result's header. */
   readonly properties: string;
+  /** Without hints. */
   readonly notes: readonly string[];
+  readonly hasHint?: boolean;
   readonly rows: readonly (readonly Cell[])[];
 }
 
@@ -92,7 +94,8 @@ async function runSql(session: Session, sql: string): Promise<Outcome> {
     // Hints depend on a time limit, and change between releases.
     const notes = result.notes.filter((note) => !note.startsWith("hint: "));
     const properties = JSON.stringify({ hasTime, descending, operation });
-    return { columns: columns.map(({ name, type }) => `${name} ${type}`), properties, notes, rows };
+    const hasHint = notes.length < result.notes.length;
+    return { columns: columns.map(({ name, type }) => `${name} ${type}`), properties, notes, hasHint, rows };
   } catch (error) {
     return failure(asRingtideError(error));
   }

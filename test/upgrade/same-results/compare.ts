@@ -12,6 +12,8 @@ interface Comparison {
   readonly query: Query;
   readonly expected: Outcome;
   readonly actual: Outcome;
+  /** The outcome in the current cluster. */
+  readonly upgraded: Outcome;
   readonly difference: Difference;
   readonly coordinator: "released" | "mixed" | "current";
   readonly hasEqualFiles: boolean;
@@ -101,47 +103,61 @@ function differsOnlyInPresent({ query, expected, actual }: Comparison): boolean 
   return firstDifference(query, withoutPresent(expected), withoutPresent(actual)) === undefined;
 }
 
-const OVER_TIME = /\b(?:max_value|integral)\(+locf\(/;
+/** True for a maximum or an integral whose series are all inside `locf`. */
+function isOverTime(column = ""): boolean {
+  return /^(?:max_value|integral)\([^a-z]*\) [A-Z]/.test(column.replaceAll(/locf\([^)]*\)/g, ""));
+}
 
-/** The other columns of such a query must be equal. The first cell of a row is its time. */
+/** The other columns of such a query must be equal, and a maximum cannot fall. The first cell of a row is its time. */
 function differsOnlyInLocfOverTime({ query, expected, actual, coordinator }: Comparison): boolean {
-  if (coordinator === "released" || !OVER_TIME.test(query.text)) return false;
-  // A tag set whose points all precede the range now has rows.
-  const setOf = (row: readonly Cell[]): Cell | undefined => (query.text.endsWith("TAGS()") ? "" : row[1]);
-  const sets = query.text.includes("ALIGN BY TAGS") ? new Set(expected.rows.map(setOf)) : undefined;
-  const withoutCorrected = (outcome: Outcome): Outcome => ({
-    ...outcome,
-    rows: outcome.rows
-      .filter((row) => sets?.has(setOf(row)) ?? true)
-      .map((row) => row.filter((_, at) => !OVER_TIME.test(outcome.columns[at - 1] ?? ""))),
-  });
-  return firstDifference(query, withoutCorrected(expected), withoutCorrected(actual)) === undefined;
+  const columns = ["", ...expected.columns];
+  if (coordinator === "released" || !columns.some(isOverTime)) return false;
+  const otherCells = (row: readonly Cell[]): readonly Cell[] => row.filter((_, at) => !isOverTime(columns[at]));
+  // A tag set whose points all precede the range now has rows, in which the other columns are empty.
+  const keyCount = query.text.endsWith("TAGS()") ? 0 : 1;
+  const setOf = (row: readonly Cell[]): string => row.slice(1, 1 + keyCount).join();
+  const sets = new Set(expected.rows.map(setOf));
+  const isEmpty = (cell: Cell, at: number): boolean =>
+    at <= keyCount || isOverTime(columns[at]) || columns[at]?.startsWith("__endTime") === true || Number(cell) === 0;
+  const rows = actual.rows.filter(
+    (row) => !query.text.includes("ALIGN BY TAGS") || sets.has(setOf(row)) || !row.every(isEmpty),
+  );
+  const lowersMaximum = expected.rows.some((cells, row) =>
+    cells.some(
+      (cell, at) =>
+        cell !== null && columns[at]?.startsWith("max_value") && Number(rows[row]?.[at] ?? -Infinity) < Number(cell),
+    ),
+  );
+  if (lowersMaximum) return false;
+  const reference = { ...expected, rows: expected.rows.map(otherCells) };
+  return firstDifference(query, reference, { ...actual, rows: rows.map(otherCells) }) === undefined;
 }
 
-/** The check for a hint finds unknown names under a time limit, and the release omits the other note beside a hint. */
-function differsOnlyByHintChecks({ query, expected, actual }: Comparison): boolean {
-  if (query.dialect !== "ringtide") return false;
-  const isProbed = / WHERE .*(?:ALIGN BY DEVICE|locf)/s.test(query.text);
-  const isOptional = (note: string): boolean =>
-    (isProbed && note.startsWith("no series match ")) ||
-    (query.text.includes("ALIGN BY TAGS") && note.includes("has no tags in its path"));
-  const stripped = (outcome: Outcome): Outcome => ({
-    ...outcome,
-    notes: outcome.notes.filter((note) => !isOptional(note)),
-  });
-  return firstDifference(query, stripped(expected), stripped(actual)) === undefined;
+/** The release omits this note if the result has a hint. */
+function addsNoteBesideHint({ query, expected, actual, coordinator }: Comparison): boolean {
+  if (coordinator === "released" || expected.hasHint !== true) return false;
+  const notes = actual.notes.filter((note) => !note.includes("has no tags in its path"));
+  return firstDifference(query, expected, { ...actual, notes }) === undefined;
 }
 
-/** The permitted differences. The first two are changes that CHANGELOG.md lists. */
+/** The codes of a statement that is not accepted, unlike those of a missing series or a timeout. */
+const REFUSALS = ["SQL_SYNTAX", "SQL_SEMANTIC", "UNSUPPORTED"];
+
+/** A mixed cluster may refuse it with another code, provided that it works after the upgrade. */
+function isNewlyAccepted({ query, coordinator, expected, actual, upgraded }: Comparison): boolean {
+  if (coordinator === "released" || !REFUSALS.includes(expected.error?.code ?? "")) return false;
+  if (upgraded.error !== undefined) return false;
+  if (actual.error === undefined) return firstDifference(query, upgraded, actual) === undefined;
+  return actual.error.code === "UNSUPPORTED" && actual.error.message.includes("all nodes have");
+}
+
+/** The permitted differences. The first three are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
-  "the release refuses the statement": ({ coordinator, expected, actual }) =>
-    coordinator !== "released" &&
-    expected.error !== undefined &&
-    (actual.error === undefined || (coordinator === "mixed" && actual.error.message.includes("all nodes have"))),
+  "the release refuses the statement": isNewlyAccepted,
+  "a hint no longer hides a note": addsNoteBesideHint,
   "extremes and integrals of locf cover the whole window": differsOnlyInLocfOverTime,
   "the block counts are of different files": ({ difference, hasEqualFiles }) =>
     difference.part === "blocks" && !hasEqualFiles,
-  "a note depends on the check for a hint": differsOnlyByHintChecks,
   "the last window ends at the present": differsOnlyInPresent,
   "the rounding of a sum decides the result": dependsOnRounding,
 };

@@ -32,7 +32,9 @@ function composedQuery(dice: Dice, plant: Plant): string {
   ]);
   const source = `FROM ${from} WHERE ${range}${dice.pick(["", "", " AND power > 0", " AND locf(state) != 'idle'"])}`;
   const aggregate = `${dice.pick(AGGREGATES)}(${dice.pick(["power", "kwh"])})`;
-  const windows = `time(${span(10n)})`;
+  // Across a clock change, `time_shift` moves days onto each other, but not windows of 10 hours.
+  const interval = plant.zone !== "UTC" && dice.chance(0.8) ? "1d" : span(10n);
+  const windows = `time(${interval})`;
   const fill = dice.pick(["", "", "FILL(previous)", "FILL(0)"]);
   if (dice.chance(0.2)) {
     const groups = dice.pick(["state", `${windows}, state`, "EPISODE(state)"]);
@@ -43,7 +45,7 @@ function composedQuery(dice: Dice, plant: Plant): string {
     aggregate,
     `${aggregate} * 2`,
     `lag(${aggregate}, 1)`,
-    `time_shift(${aggregate}, ${span(10n)})`,
+    `time_shift(${aggregate}, ${interval})`,
     "avg(power * 2)",
   ]);
   const inner =
