@@ -52,6 +52,7 @@ export type { ExpiredRows, PatternDeletion, Written } from "./coordinator/device
 export type { Consistency, OnServed, Served } from "./coordinator/group-reader.ts";
 export type { ListedQuery, OwnQueries, QueriesQuestion } from "./coordinator/node-queries.ts";
 export type { VisiblePart } from "./coordinator/read-view.ts";
+export { widenTargets } from "./coordinator/widening.ts";
 export type { RestoreReport } from "./data/restore-request.ts";
 export type { NewSeries } from "./data/series-limit.ts";
 export { DataFileDescriptors } from "./disks/open-files.ts";
@@ -114,4 +115,3 @@ export { Forwarder, serveForward } from "./transport/forwarder.ts";
 export { Transport } from "./transport/transport.ts";
 export type { Deleted, DeletionOrigin } from "./undo/cluster-deletions.ts";
 export type { UndoResult } from "./undo/undo-run.ts";
-export { widenTargets } from "./widen-targets.ts";

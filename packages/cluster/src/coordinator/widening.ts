@@ -6,12 +6,14 @@ import {
   type GroupNumber,
   hasCode,
   isTransient,
+  knows,
   slotOf,
   splitSeries,
   utf8Bytes,
 } from "@ringtide/common";
+import type { TypeChange } from "@ringtide/tsfile";
 import { RequestKind } from "../base/request.ts";
-import { MAX_WIDENING_PATHS, type Widening, type WideningReport } from "../base/widening.ts";
+import { featureOf, MAX_WIDENING_PATHS, type Widening, type WideningReport } from "../base/widening.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Coordinator } from "./coordinator.ts";
 
@@ -81,4 +83,27 @@ async function send({ coordinator }: WideningParts, group: GroupNumber, payload:
     const report = JSON.parse(applied.report) as WideningReport;
     if (report.isUnfinished !== true) return report;
   }
+}
+
+interface WideningCluster {
+  readonly metaState: Pick<MetaState, "clusterVersion">;
+  readonly data: { widen(what: Widening): Promise<WideningReport> };
+}
+
+/** Widens the targets of a copy, given by path. Returns the paths that were refused, or that need a newer cluster version. */
+export async function widenTargets(
+  { metaState, data }: WideningCluster,
+  changes: ReadonlyMap<string, TypeChange>,
+  { onlyInferred }: { readonly onlyInferred: boolean },
+): Promise<ReadonlySet<string>> {
+  const refused = new Set<string>();
+  for (const [change, paths] of Map.groupBy(changes.keys(), (path) => changes.get(path) as TypeChange)) {
+    if (!knows(metaState, featureOf(change))) {
+      for (const path of paths) refused.add(path);
+      continue;
+    }
+    const { refusals } = await data.widen({ paths, onlyInferred, change });
+    for (const { path } of refusals) refused.add(path);
+  }
+  return refused;
 }
