@@ -79,6 +79,8 @@ class Scanner {
   /** In a SELECT, expressions are allowed everywhere except in the paths after FROM and INTO. */
   #isSelect = false;
   #isComputed = false;
+  /** True after the WHERE of a DELETE. Signs do not end names there, because released deletions have them in tag keys. */
+  #isDeletionCondition = false;
   /** True after the keyword ALERT or FIRING. */
   #isAlert = false;
   /** True between INSERT and VALUES, where quoted text is always a name. */
@@ -118,6 +120,8 @@ class Scanner {
   /** Tracks which part of the statement the scanner is in. */
   #follow(type: TokenType): void {
     if (type === INSERT || type === VALUES) this.#isInColumns = type === INSERT && this.#tokens.length === 1;
+    if (type === K.WHERE)
+      this.#isDeletionCondition = this.#tokens.slice(0, 3).some(({ tokenType }) => tokenType === K.DELETE);
     if (this.#isSelect) this.#followTargets(type);
     if (this.#isAlert) {
       // The conditions begin with WHEN, and end with the duration of OVER.
@@ -219,7 +223,8 @@ class Scanner {
     // Quotes inside backquotes are not part of a series name, but they are part of a user or role name.
     if (this.#namesKeepQuotes && QUOTES_IN_BACK_QUOTES.test(written))
       token.payload = written.slice(1, -1).replaceAll("``", "`");
-    if (type === DoubleQuoted && this.#isComputed && this.#resolvesQuotedNames) token.payload = BACKQUOTED;
+    const isInExpression = this.#isComputed || this.#isDeletionCondition;
+    if (type === DoubleQuoted && isInExpression && this.#resolvesQuotedNames) token.payload = BACKQUOTED;
     return token;
   }
 

@@ -69,6 +69,8 @@ beforeAll(async () => {
     "CREATE TIMESERIES root.v.b.bar WITH DATATYPE=INT32",
     "INSERT INTO root.v.b(time, bar, state) VALUES (1, -127, 'off'), (2, 3, 'on')",
     "INSERT INTO root.v.c(time, rpm) VALUES (2, 5)",
+    "INSERT INTO root.v.q(time, mode, `set mode`) VALUES (2, 'a', 'a'), (3, 'a', 'b')",
+    "ALTER TIMESERIES root.v.q.mode ADD TAGS 'made by'='a b'",
     "CREATE USER part 'secret'",
     "GRANT USER part PRIVILEGES DELETE_TIMESERIES ON root.v",
     "GRANT USER part PRIVILEGES READ_TIMESERIES ON root.v.a.rpm",
@@ -88,6 +90,10 @@ it.each([
   ["root.v WHERE rpm = 5 OR state LIKE 'of%'", "b.bar 1, b.state 1, c.rpm 2"],
   ["root.v WHERE TAGS(unit) = 'bar' AND abs(bar) > rpm", "a.bar 2"],
   ["root.v.a.rpm WHERE locf(bar) = -127", "a.rpm 2, a.rpm 3"],
+  ["root.v.q.mode WHERE mode != `set mode`", "q.mode 3"],
+  ["root.v.q.mode WHERE `set mode` = mode", "q.mode 2"],
+  ["root.v.q.mode WHERE `set mode` != 'a'", "q.mode 3"],
+  ["root.v.q WHERE TAGS(`made by`) = `a b`", "q.mode 2, q.mode 3"],
   ["root.v.a WHERE time % 2 = 1", "a.bar 1, a.rpm 1, a.rpm 3"],
   ["root.v.*.bar WHERE time IN (4, 1, 4, 9)", "a.bar 1, a.bar 4, b.bar 1"],
   ["root.v.a WHERE time < 2 OR time > 3", "a.bar 1, a.bar 4, a.rpm 1"],
@@ -106,10 +112,12 @@ it.each([
 
 it.each([
   ["root", "root.v WHERE stat IS NULL", "did you mean state?"],
+  ["root", "root.v.q WHERE mode != `set mdoe`", 'did you mean "set mode"?'],
   ["root", "root.v WHERE unit != 'bar'", "TAGS(unit)"],
   ["root", "root.v.a WHERE bar > avg(bar)", "WHERE"],
   ["root", "root.v.none WHERE bar = 1", "no series root.v.none"],
   ["root", "root.v WHERE time IN (1, 2) AND time > 2", "is empty"],
+  ["part", "root.v.a.rpm WHERE rpm != `set rpm`", "READ_TIMESERIES"],
   ["part", "root.v.a WHERE rpm = 10", "READ_TIMESERIES"],
   ["part", "root.v.a.rpm WHERE rpm > 0 AND bar IS NULL", "READ_TIMESERIES"],
 ])("refuses %s's DELETE FROM %s", async (user, rest, message) => {
