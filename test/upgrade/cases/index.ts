@@ -1,6 +1,7 @@
 import type { UpgradeCase } from "../rolling/upgrade-case.ts";
 import { archives } from "./archives.ts";
 import { composedClauses } from "./composed-clauses.ts";
+import { deviceTags } from "./device-tags.ts";
 import { fleetComparisons } from "./fleet-comparisons.ts";
 import { heldGaps } from "./held-gaps.ts";
 import { intoWildcards } from "./into-wildcards.ts";
@@ -16,6 +17,7 @@ import { storedQuotes } from "./stored-quotes.ts";
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
   archives,
   composedClauses,
+  deviceTags,
   fleetComparisons,
   heldGaps,
   intoWildcards,
