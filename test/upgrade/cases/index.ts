@@ -1,6 +1,7 @@
 import type { UpgradeCase } from "../rolling/upgrade-case.ts";
 import { archives } from "./archives.ts";
 import { composedClauses } from "./composed-clauses.ts";
+import { deletedRows } from "./deleted-rows.ts";
 import { deviceTags } from "./device-tags.ts";
 import { fleetComparisons } from "./fleet-comparisons.ts";
 import { heldGaps } from "./held-gaps.ts";
@@ -18,6 +19,7 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   archives,
   composedClauses,
   deviceTags,
+  deletedRows,
   fleetComparisons,
   heldGaps,
   intoWildcards,
