@@ -68,6 +68,14 @@ it("a declared series needs ALTER TIMESERIES, which takes effect at once", async
   expect(await valuesOf("root.declared")).toEqual(HOSTS.map(() => [1, 1.5]));
 });
 
+it("a FLOAT series that has become DOUBLE stores the next values unrounded", async () => {
+  for (const host of HOSTS) await node.sql(`CREATE TIMESERIES root.floats.${host}.w FLOAT`);
+  expect(await write("floats", ...HOSTS.map((host) => `${host} w=0.5 1`))).toEqual([]);
+  await widen("root.floats.*.w");
+  expect(await write("floats", ...HOSTS.map((host) => `${host} w=0.1 2`))).toEqual([]);
+  expect(await valuesOf("root.floats")).toEqual(HOSTS.map(() => [0.5, 0.1]));
+});
+
 it("an integer beyond 2^53 prevents the widening until it is deleted, and UNDO does not round it", async () => {
   await write("large", "m w=1i 1");
   const named = [expect.stringMatching(`root.large.m.w .*${LARGE}`)];

@@ -56,6 +56,8 @@ export interface LearnedTypes {
   /** Why series could not be widened. Asking again would read their history for each batch. */
   readonly unwidened: Map<string, string>;
   readonly untilMs: number;
+  /** The cluster's count of widenings when `types` was last checked. */
+  widenings: number;
 }
 
 export interface BatchOutcome {
@@ -135,11 +137,20 @@ export class BatchWrite {
   }
 
   #learnedOf(device: string): LearnedTypes | undefined {
-    const { host, learned } = this.#parts;
+    const { host, caller, learned } = this.#parts;
     const entry = learned.get(device);
-    if (entry === undefined || entry.untilMs > host.clock.monotonicMs()) return entry;
-    learned.delete(device);
-    return undefined;
+    if (entry === undefined) return undefined;
+    if (entry.untilMs <= host.clock.monotonicMs()) {
+      learned.delete(device);
+      return undefined;
+    }
+    const { widenings } = caller.node.cluster.metaState;
+    if (entry.widenings !== widenings) {
+      // A series that has become DOUBLE still accepts FLOAT, so no error would stop the rounding of its values.
+      for (const [name, type] of entry.types) if (type === DataType.FLOAT) entry.types.delete(name);
+      entry.widenings = widenings;
+    }
+    return entry;
   }
 
   /**
@@ -345,11 +356,12 @@ export class BatchWrite {
     device: string,
     series?: { readonly measurement: string; readonly type?: SeriesType; readonly refusal?: string },
   ): void {
-    const { host, learned } = this.#parts;
+    const { host, caller, learned } = this.#parts;
     const entry = this.#learnedOf(device) ?? {
       types: new Map(),
       unwidened: new Map(),
       untilMs: host.clock.monotonicMs() + LEARNED_MS,
+      widenings: caller.node.cluster.metaState.widenings,
     };
     if (series?.type !== undefined) entry.types.set(series.measurement, series.type);
     if (series?.refusal !== undefined) entry.unwidened.set(series.measurement, series.refusal);
