@@ -1,3 +1,4 @@
+import { assert, saltOf } from "@ringtide/common";
 import { EPOCH_MS } from "@ringtide/testkit";
 import { beforeAll, describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
@@ -150,4 +151,21 @@ describe.each([
     expect(values.map(String)).toEqual(["1", "2", String(value), "3"]);
     expect(types).toEqual([to, from]);
   });
+});
+
+it("a continuous query in IoTDB's dialect looks back although one device has a large integer", async () => {
+  const one = await running(1);
+  const front = one.cluster.node(0).node?.cluster;
+  assert(front !== undefined, "the node runs");
+  const now = Math.floor(EPOCH_MS + one.cluster.world.nowMs);
+  await one.create("root.raw.a", "INT64", [LARGE, LARGE], now + 2000);
+  await one.create("root.raw.b", "DOUBLE", [1, 2.5], now + 2000);
+  const sql =
+    "CREATE CQ q RESAMPLE EVERY 1s BEGIN SELECT diff(v) INTO root.results.::(v) FROM root.raw.* ALIGN BY DEVICE END";
+  // The client library cannot choose a dialect.
+  const order = { name: "q", sql, dialect: "iotdb-1", zone: "UTC", user: "root", created: String(now) };
+  const salt = saltOf(front.metaState.access.credentialOf("root") ?? "");
+  await one.during(front.coordinator.writeMeta(undefined, { kind: "createContinuousQuery", order, salt }));
+  await one.cluster.run(6000);
+  expect(await one.valuesOf("root.results.b"), (await one.rows("SHOW CQS")).join()).toEqual([1.5]);
 });

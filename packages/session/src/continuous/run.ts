@@ -1,5 +1,5 @@
 import { hasCode, knows, listed, TICKS_PER_MS } from "@ringtide/common";
-import { earlier, later, MISSING_CONSUMPTION, usesHeldValues } from "@ringtide/query";
+import { type AnswerStyle, earlier, later, MISSING_CONSUMPTION, usesHeldValues } from "@ringtide/query";
 import {
   formatTimestamp,
   hasKeyedTargets,
@@ -125,10 +125,14 @@ export async function actAsCreator(
   await guard.requireFor(session, statement.body, request.sql);
   const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers, options.cluster.metaState).statement
     .select;
+  // These reads need only the times of values, so one device's large integer must not fail them for all devices.
+  const answers: AnswerStyle = { ...dialect.answers, mixedNumbers: "rounded" };
   const ask: Ask = (given, read) => {
     const select = { ...keepingMissing(given), ...(wildcardTypes && { wildcardTypes }) };
     const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };
-    return queries.use(asked, (query) => read(query, select));
+    return queries.use(asked, (query) =>
+      read({ ...query, open: (one, forms, within) => query.open(one, { answers, ...forms }, within) }, select),
+    );
   };
   return { session, request, ask, wildcardTypes };
 }
