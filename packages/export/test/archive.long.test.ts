@@ -194,6 +194,17 @@ describe("deletions", () => {
     expect(await archived(5)).toEqual([2, 3, 5, 4, 1]);
   });
 
+  it("of a visible point also apply to its expired value in the trash", async () => {
+    const { cluster, sql, archived, stopTool, resumeTool } = await archiving();
+    const time = EPOCH_MS - 100_000;
+    stopTool();
+    await sql(insert("root.a.e", time, 2), insert("root.a.e", time + 1, 3), "DELETE TIMESERIES root.a.e.s");
+    await sql("UNSET TTL FROM root.a", insert("root.a.e", time, 4), "DELETE FROM root.a.e.s");
+    await cluster.run(5000);
+    resumeTool();
+    expect(await archived(3)).toEqual([1, 3]);
+  });
+
   it("stay in the trash beyond undo_hours until the archive has their expired rows", async () => {
     const { cluster, ask, create, sql, write, archived } = await archiving({
       flags: { undo_hours: "1", expiry_interval_ms: "60000" },

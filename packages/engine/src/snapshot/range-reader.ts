@@ -214,8 +214,8 @@ export class RangeReader {
   }
 
   /** Yields the deletions for an archive: the spans of visible rows that were deleted without their series. */
-  async *visibleDeletions(): AsyncGenerator<DeletionItem> {
-    for await (const [, item] of this.#keptDeletions(() => 0, decodeVisibleDeletions)) yield item;
+  async *visibleDeletions(): AsyncGenerator<DeletionItem & { readonly index: number }> {
+    for await (const [, item, index] of this.#keptDeletions(() => 0, decodeVisibleDeletions)) yield { ...item, index };
   }
 
   /**
@@ -241,7 +241,7 @@ export class RangeReader {
   async *#keptDeletions(
     sentUpTo: Filter["sentUpTo"],
     decode = decodeKeptDeletions,
-  ): AsyncGenerator<readonly [KeptDeletion["role"], DeletionItem]> {
+  ): AsyncGenerator<readonly [role: KeptDeletion["role"], item: DeletionItem, index: number]> {
     const { slotStrategy } = this.#options;
     let minor = 0;
     for await (const [index, value] of this.#records.all(KeyTag.keptDeletion))
@@ -251,7 +251,7 @@ export class RangeReader {
           if (index <= sentUpTo(device)) continue;
           if (this.#slots !== undefined && !ownsSlot(this.#slots, slotOf(device, slotStrategy))) continue;
           const place = { major: DELETIONS, minor };
-          yield [role, { kind: "deletion", place, device, measurements, dropsSeries, from, to }];
+          yield [role, { kind: "deletion", place, device, measurements, dropsSeries, from, to }, index];
         }
   }
 

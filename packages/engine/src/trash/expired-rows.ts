@@ -9,7 +9,7 @@ import {
   ttlFinder,
 } from "@ringtide/common";
 import { type EncoderVersion, MAX_TIME } from "@ringtide/tsfile";
-import type { AppliedMark, ImportItem, Series, TrashFile } from "../api.ts";
+import type { AppliedMark, DeletionItem, ImportItem, Series, TrashFile } from "../api.ts";
 import { STATE_FILE } from "../snapshot/manifest.ts";
 import { BlockSieve } from "./block-sieve.ts";
 import { readTrash } from "./read-trash.ts";
@@ -47,6 +47,9 @@ export async function linkTrash(disk: Disk, folders: readonly ArchivedTrash[], r
   await disk.replaceFile(`${range}/${LIST_FILE}`, sealedJson({ folders }));
 }
 
+/** A span of visible rows that the log entry at `index` has deleted. */
+type VisibleDeletion = DeletionItem & { readonly index: number };
+
 interface ExpiredRowsRead {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -55,12 +58,22 @@ interface ExpiredRowsRead {
   readonly precision: Precision;
   readonly encoderVersion: EncoderVersion;
   readonly takes: (device: string) => boolean;
+  /** Those of the change range. A table applies them only to the rows that it had before. */
+  readonly deletions: AsyncIterable<VisibleDeletion>;
+}
+
+async function deletionsByDevice({ deletions, takes }: ExpiredRowsRead): Promise<Map<string, VisibleDeletion[]>> {
+  const taken: VisibleDeletion[] = [];
+  for await (const deletion of deletions) if (!deletion.dropsSeries && takes(deletion.device)) taken.push(deletion);
+  return Map.groupBy(taken, ({ device }) => device);
 }
 
 /** Yields the rows that had expired when they were deleted. Of two values for one point, the newer comes first. */
 export async function* readExpiredRows(read: ExpiredRowsRead): AsyncGenerator<ImportItem> {
   const listed = await readSealedJson(read.disk, `${read.directory}/${LIST_FILE}`);
   const folders = (listed?.["folders"] ?? []) as readonly ArchivedTrash[];
+  if (folders.length === 0) return;
+  const deletions = await deletionsByDevice(read);
   for (const [position, { files, marks }] of folders.entries()) {
     const expiries = new Map(marks.map(({ index, atMs, ttls }) => [index, { atMs, ttlMsOf: ttlFinder(ttls) }]));
     const parts = readTrash({ ...read, files, marks, skippedDevices: 0, suffix: suffixOf(position) });
@@ -70,7 +83,11 @@ export async function* readExpiredRows(read: ExpiredRowsRead): AsyncGenerator<Im
       if (block === undefined || expiry === undefined || ttlMs === undefined) continue;
       const visible = { from: ticksOf(expiry.atMs - ttlMs, read.precision), to: MAX_TIME };
       const sieve = new BlockSieve(block);
-      for (const column of series.keys()) sieve.remove(column, visible);
+      const later = deletions.get(device)?.filter((deletion) => deletion.index > index) ?? [];
+      for (const [column, { measurement }] of series.entries()) {
+        sieve.remove(column, visible);
+        for (const deletion of later) if (deletion.measurements.includes(measurement)) sieve.remove(column, deletion);
+      }
       const kept = sieve.columns.map((column) => series[column] as Series);
       if (kept.length === 0) continue;
       const measurements = kept.map(({ measurement }) => measurement);

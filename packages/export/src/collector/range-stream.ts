@@ -45,7 +45,12 @@ export class RangeStream {
       const range = { ...source, disk, clock, group, directory: ownLinks ?? directory };
       const reader = await RangeReader.open(range);
       const expiredRows = (takes: (device: string) => boolean) =>
-        readExpiredRows({ ...range, encoderVersion: knownEncoderVersion(source.encoderVersion), takes });
+        readExpiredRows({
+          ...range,
+          encoderVersion: knownEncoderVersion(source.encoderVersion),
+          takes,
+          deletions: reader.visibleDeletions(),
+        });
       if (reader.epoch !== epoch) throw new RingtideError("SOURCE_SPLIT", `${groupName(group)} has split`);
       for await (const entry of slotBatchOf(reader, this.#call, task, source, expiredRows)) {
         this.#ending.signal.throwIfAborted();
