@@ -56,6 +56,14 @@ it("keeps the rows that a TTL hides on the source, and reports them", async () =
   expect(edge.said).toContainEqual(expect.stringMatching(/root\.ttl3\.d\.s: the series is kept with 3 rows/));
 });
 
+it("says that a kept series keeps its tags", async () => {
+  await edge.run("CREATE TIMESERIES root.labeled.d.s DOUBLE TAGS(line='a')");
+  await keepADay("root.labeled");
+  await edge.run("DELETE TIMESERIES root.labeled.d.s");
+  await edge.send(centre);
+  expect(edge.said).toContainEqual(expect.stringMatching(/labeled\.d\.s: the series is kept with 3 rows and its tags/));
+});
+
 it.each([
   ["listed", "time IN (1, 5)"],
   ["valued", "s IS NOT NULL AND time != 3"],

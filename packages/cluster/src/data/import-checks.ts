@@ -92,8 +92,9 @@ async function rowsLeft(
     const { rows, isExact } = await countRows(storage, series, range, isEnough, signal);
     if (rows === 0) return "";
     const count = `${isExact ? "" : "at least "}${rows.toLocaleString("en")} ${rows === 1 ? "row" : "rows"}`;
+    const tags = series.tags?.size ? " and its tags, which stay even if the source recreates it without them" : "";
     return dropsSeries
-      ? `the series is kept with ${count}`
+      ? `the series is kept with ${count}${tags}`
       : `the target cluster keeps ${count} in the deleted time range`;
   } catch (error) {
     if (hasCode(error, "DISK_CORRUPT"))
