@@ -90,7 +90,7 @@ function isGranted(statement: Statement, path: string, { cluster }: SessionServi
   return exists && access.grantsTo(grantee, name).some((grant) => isPrefixPath(path, grant.path));
 }
 
-/** Grants and TTLs may precede their devices, and scripts drop a database such as `root.a--tmp` in case it exists. */
+/** Grants and TTLs may precede their devices, and scripts clear a database such as `root.a--tmp` in case it exists. */
 function mayNameMissing(statement: Statement, path: string, options: SessionServiceOptions): boolean {
   const { cluster } = options;
   switch (statement.kind) {
@@ -100,7 +100,7 @@ function mayNameMissing(statement: Statement, path: string, options: SessionServ
     case "deleteTimeseries":
     case "deactivateTemplate":
       // Only the list of deletions tells that such a statement is being repeated.
-      return !cluster.deletions.canUndo;
+      return !cluster.deletions.canUndo || cluster.metaState.storageGroupOf(path) === undefined;
     case "grantPrivileges":
     case "deleteStorageGroup":
       return true;
