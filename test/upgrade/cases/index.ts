@@ -1,6 +1,7 @@
 import type { UpgradeCase } from "../rolling/upgrade-case.ts";
 import { archives } from "./archives.ts";
 import { composedClauses } from "./composed-clauses.ts";
+import { defaultPolicies } from "./default-policies.ts";
 import { deletedRows } from "./deleted-rows.ts";
 import { deviceTags } from "./device-tags.ts";
 import { fleetComparisons } from "./fleet-comparisons.ts";
@@ -12,14 +13,16 @@ import { meters } from "./meters.ts";
 import { mixedTypes } from "./mixed-types.ts";
 import { mqttDelivery } from "./mqtt-delivery.ts";
 import { mqttRules } from "./mqtt-rules.ts";
+import { numberTypes } from "./number-types.ts";
 import { quotedNames } from "./quoted-names.ts";
 import { storedQuotes } from "./stored-quotes.ts";
 
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
   archives,
   composedClauses,
-  deviceTags,
+  defaultPolicies,
   deletedRows,
+  deviceTags,
   fleetComparisons,
   heldGaps,
   intoWildcards,
@@ -29,6 +32,7 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   mixedTypes,
   mqttDelivery,
   mqttRules,
+  numberTypes,
   quotedNames,
   storedQuotes,
 ];
