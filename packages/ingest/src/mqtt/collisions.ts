@@ -43,12 +43,11 @@ export class Collisions {
 
   /** Counts what the rows from `fromRow` on overwrite. In line protocol and IoTDB's JSON, that is how to correct a value. */
   count(fromRow: number, reading: Reading): void {
-    const { batch } = reading.into;
+    const { batch, undecided } = reading.into;
     for (let row = fromRow; row < batch.rows; row++) {
-      const rows = { batch, fromRow: row, toRow: row + 1 };
+      const rows = { batch, fromRow: row, toRow: row + 1, undecided };
       const time = batch.timeOf(row);
-      if (this.#recent.recordIfLatest(rows, time)) continue;
-      if (this.#recent.record(rows, time) === "different") this.#reportOverwritten(row, undefined, reading);
+      if (!this.#recent.recordIfLatest(rows, time)) this.#record(rows, time, undefined, reading);
     }
   }
 
@@ -80,7 +79,16 @@ export class Collisions {
       time += BigInt(this.#shiftOf(added, time, reading));
       for (let row = fromRow; row < toRow; row++) batch.setTime(row, time);
     }
-    if (recent.record(added, time) === "different") this.#reportOverwritten(fromRow, added.json, reading);
+    this.#record(added, time, added.json, reading);
+  }
+
+  /** An undecided row overwrites a value only once it is kept. Otherwise it is counted as skipped. */
+  #record(rows: Rows, time: bigint, json: JsonObject | undefined, reading: Reading): void {
+    if (this.#recent.record(rows, time) === "different") this.#reportOverwritten(rows.fromRow, json, reading);
+    for (let row = rows.fromRow; row < rows.toRow; row++) {
+      const draft = reading.into.undecided.get(row);
+      draft?.effects.push(() => this.#record({ ...rows, fromRow: row, toRow: row + 1 }, time, json, reading));
+    }
   }
 
   /** Call after `compare`. Rules out the other reasons for which a topic returns to an earlier second. */
@@ -131,12 +139,13 @@ export class Collisions {
     const { into, state } = reading;
     const paths = this.#differingSeries(into.batch, fromRow);
     const example = `${paths[0]} got a second value for the time ${into.batch.timeOf(fromRow)}, which replaced the first`;
+    const origin = into.batch.origins[fromRow];
     if (state.rule.overwrites) {
-      into.adjusted("skippedByRule", paths.length, example);
+      into.adjusted("skippedByRule", paths.length, example, undefined, origin);
       return;
     }
     const settings = json === undefined ? ["overwrite"] : separatingSettings(json, paths, reading);
-    into.adjusted("valueOverwritten", paths.length, example, settings ?? ["time=arrival"]);
+    into.adjusted("valueOverwritten", paths.length, example, settings ?? ["time=arrival"], origin);
   }
 
   #differingSeries(batch: ParsedRows, fromRow: number): readonly string[] {

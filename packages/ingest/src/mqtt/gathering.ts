@@ -52,7 +52,7 @@ export function refuseElement(reading: Reading, thrown: unknown): void {
 export interface Draft {
   readonly fromRow: number;
   readonly toRow: number;
-  readonly effects: readonly (() => void)[];
+  readonly effects: (() => void)[];
 }
 
 /** Two readings of a text. The first applies if its series is TEXT. */
@@ -73,6 +73,8 @@ export class Gathering implements Messages {
   batch: ParsedRows = new ParsedRows(this);
   /** The batch can be written only once these are settled. */
   readonly choices: TextChoice[] = [];
+  /** By row: the drafts of placeholders, which are stored only if their series turns out to be TEXT. */
+  readonly undecided: Map<number, Draft> = new Map();
   /** A row's origin is the position of its message here. */
   readonly receipts: Receipt[] = [];
   payloadBytes = 0;
@@ -130,9 +132,15 @@ export class Gathering implements Messages {
   }
 
   /** `settings` are those of a rule that would avoid the adjustment. */
-  adjusted(how: Adjustment, count: number, example: string, settings?: readonly string[]): void {
+  adjusted(
+    how: Adjustment,
+    count: number,
+    example: string,
+    settings?: readonly string[],
+    origin: number = this.origin,
+  ): void {
     if (count === 0) return;
-    const topic = this.topicOf(this.origin);
+    const topic = this.topicOf(origin);
     this.ifKept(() => this.adjustments.add(how, count, example, topic, settings));
   }
 
@@ -161,6 +169,7 @@ export class Gathering implements Messages {
   /** Ends all choices, and replaces the batch with one that lacks the discarded rows. */
   settle(kept: readonly Draft[], discarded: readonly Draft[]): void {
     this.choices.length = 0;
+    this.undecided.clear();
     for (const { effects } of kept) for (const effect of effects) effect();
     const { batch } = this;
     const spellings = this.#spellings;

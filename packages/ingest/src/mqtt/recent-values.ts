@@ -32,6 +32,8 @@ export interface Rows {
   readonly batch: ParsedRows;
   readonly fromRow: number;
   readonly toRow: number;
+  /** The rows that may still be discarded. `compare` finds their values, but they neither replace others nor are replaced. */
+  readonly undecided: ReadonlyMap<number, unknown>;
 }
 
 /**
@@ -53,11 +55,11 @@ export class RecentValues {
   readonly #rowDevices: Device[] = [];
 
   /** Remembers rows if each is the latest of its device. Otherwise it returns false, and they need `record`. */
-  recordIfLatest({ batch, fromRow, toRow }: Rows, time: bigint): boolean {
+  recordIfLatest({ batch, fromRow, toRow, undecided }: Rows, time: bigint): boolean {
     const ticks = Number(time);
     for (let row = fromRow; row < toRow; row++) {
       const device = this.#deviceOf(batch, row);
-      if (ticks <= device.latestTime) return false;
+      if (ticks <= device.latestTime || (undecided.size > 0 && undecided.has(row))) return false;
       device.latestTime = ticks;
       this.#rowDevices[row - fromRow] = device;
     }
@@ -120,7 +122,7 @@ export class RecentValues {
     }
   }
 
-  #visit({ batch, fromRow, toRow }: Rows, time: bigint, records: boolean): Comparison {
+  #visit({ batch, fromRow, toRow, undecided }: Rows, time: bigint, records: boolean): Comparison {
     this.differing.length = 0;
     let isKnown = false;
     let position = 0;
@@ -131,8 +133,17 @@ export class RecentValues {
       this.#time[0] = time;
       const names = hashesOf(batch.layouts[row] as Layout);
       const start = batch.starts[row] as number;
+      const isUndecided = undecided.has(row);
       for (let i = 0; i < names.length; i++, position++) {
-        const comparison = this.#lookUp(device, names[i] as number, batch.hashAt(start + i), records);
+        const name = names[i] as number;
+        const value = batch.hashAt(start + i);
+        // Undecided values are kept apart, under the complement of their name's hash.
+        if (records && isUndecided) {
+          this.#lookUp(device, ~name, value, true);
+          continue;
+        }
+        let comparison = this.#lookUp(device, name, value, records);
+        if (comparison === "unknown" && !records) comparison = this.#lookUp(device, ~name, value, false);
         isKnown ||= comparison !== "unknown";
         if (comparison === "different") this.differing.push(position);
       }

@@ -73,13 +73,11 @@ export class TextSeries {
     if (isText === false) skip();
     else if (isText === true || state.rule.isLegacy) store();
     else if (into.choices.length >= MAX_CHOICES) skip();
-    else
-      into.choices.push({
-        device,
-        measurement,
-        asText: into.draft(reading, store),
-        otherwise: into.draft(reading, skip),
-      });
+    else {
+      const asText = into.draft(reading, store);
+      if (asText.toRow > asText.fromRow) into.undecided.set(asText.fromRow, asText);
+      into.choices.push({ device, measurement, asText, otherwise: into.draft(reading, skip) });
+    }
   }
 
   /** Decides the choices of a gathering. After a transient error, it can be called again. */

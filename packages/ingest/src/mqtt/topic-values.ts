@@ -139,8 +139,9 @@ export class TopicValues {
     this.#members.add(path, json, time, reading);
     if (into.batch.rows === fromRow && value === undefined && hasOnlyTaken(json))
       into.adjusted("valueSkipped", 1, `${path} has no values`);
+    const { batch, undecided } = into;
     this.#collisions.resolve(
-      { json, path, batch: into.batch, fromRow, toRow: into.batch.rows, isArrival: ownTime === undefined },
+      { json, path, batch, fromRow, toRow: batch.rows, undecided, isArrival: ownTime === undefined },
       reading,
     );
   }

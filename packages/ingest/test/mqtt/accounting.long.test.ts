@@ -14,7 +14,7 @@ const TIMES = [T, T, T / 1000, T + 250, '"2025-10-26T02:10:00"', '"2025-10-26T02
 class Device {
   /** How many values it has sent, of both kinds. */
   sent = 0;
-  blanks = 0;
+  #blanks = 0;
   readonly #random: SeededRandom;
   readonly #topic: string;
   readonly #hasIds: boolean;
@@ -51,7 +51,7 @@ class Device {
   #scalar(): string {
     const number = this.#number();
     const value = this.#random.pick([number, number, number, `"${number}"`, `"#${number}"`, "nan", "null", '""']);
-    return value === '""' ? `"${" ".repeat(this.blanks++)}"` : value;
+    return value === '""' ? `"${" ".repeat(this.#blanks++)}"` : value;
   }
 
   #row(): string {
@@ -94,11 +94,21 @@ it.each([
       const input = [rule, ...payloads, JSON.stringify(counts)].join("\n");
       expect(new Set(readable).size, input).toBe(readable.length);
       expect(readable.length + lost, input).toBeGreaterThanOrEqual(device.sent);
-      // A blank or a value of the wrong type may also count as overwriting, because its series refuses it only later.
-      const refusedLater = (counts["TYPE_MISMATCH"] ?? 0) + device.blanks - blanks.length;
-      expect(readable.length + lost - refusedLater, input).toBeLessThanOrEqual(device.sent);
+      // A value of the wrong type may also count as overwriting, because its series refuses it only later.
+      expect(readable.length + lost - (counts["TYPE_MISMATCH"] ?? 0), input).toBeLessThanOrEqual(device.sent);
       for (const reason of Object.keys(plant.said())) reasons.add(reason);
     }
     expect([...reasons]).toEqual(expect.arrayContaining(["valueOverwritten", "timeShifted", "TYPE_MISMATCH"]));
   },
 );
+
+it("a blank for a new series counts as overwriting only if it is stored", async () => {
+  const plant = await Plant.start(1);
+  const rows = (...values: unknown[]) => values.map((a) => ({ time: T + 250, a }));
+  await plant.send("number", rows("", 1, "", 2));
+  expect(await plant.values("number")).toEqual({ a: [2] });
+  expect(plant.said()).toMatchObject({ valueSkipped: 2, valueOverwritten: 1 });
+  await plant.send("text", rows("", "A7", ""));
+  expect(await plant.values("text")).toEqual({ a: [""] });
+  expect(plant.said()).toMatchObject({ valueSkipped: 1, valueOverwritten: 1 });
+});
