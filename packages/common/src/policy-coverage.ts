@@ -17,6 +17,8 @@ export interface PolicyPaths {
   readonly formerDefaults: readonly string[];
   /** The policy for which the database's own path is an alias; see `PolicyChange.isAliased`. */
   readonly aliased?: string | undefined;
+  /** Set if `autogen` has existed beside `aliased`, and was dropped. */
+  readonly hadAutogen?: true | undefined;
 }
 
 /** By the name of the database. Databases that have only ever had `autogen` are left out. */
@@ -115,6 +117,11 @@ export function omissionText({ path, omitted, omittedDefault }: PolicyOmission):
   const others = omitted.filter((one) => one !== omittedDefault);
   const names = omittedDefault === undefined ? others : [`${omittedDefault} (the default)`, ...others];
   return `${path} does not include the retention ${names.length === 1 ? "policy" : "policies"} ${listed(names, MAX_LISTED)}`;
+}
+
+/** Returns the `path` of each `omissionText` in a list with semicolons. Sync clients report only such text. */
+export function omittingPathsIn(text: string): readonly string[] {
+  return text.match(/(?<=^|; )root\..+?(?= does not include the retention polic)/g) ?? [];
 }
 
 /** Says why a copy did not make the policy at `path` the default of its target. */

@@ -48,6 +48,8 @@ export interface DatabaseRecord {
   readonly formerDefaults?: readonly string[];
   /** Set if the default was copied: identifies the source, which may change it again. */
   readonly defaultSource?: string;
+  /** Set if `autogen` was dropped while another policy had `isAliased`. */
+  readonly hadAutogen?: true;
   readonly policies: readonly {
     readonly name: string;
     readonly number: number;

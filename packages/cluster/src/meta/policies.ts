@@ -109,7 +109,12 @@ export class Policies {
   #buildMap(): PolicyMap {
     const map = new Map<string, PolicyPaths>();
     for (const [database, groups] of this.#groups) {
-      const { defaultPolicy = AUTOGEN, formerDefaults = [], policies = [] } = this.#records.get(database) ?? {};
+      const {
+        defaultPolicy = AUTOGEN,
+        formerDefaults = [],
+        policies = [],
+        hadAutogen,
+      } = this.#records.get(database) ?? {};
       if ([defaultPolicy, ...formerDefaults, ...groups.values()].every((name) => name === AUTOGEN)) continue;
       const paths = policyPathsOf([...groups.keys()]);
       const pathOf = (policy: string): string => policyPathAmong(paths, database, policy);
@@ -119,6 +124,7 @@ export class Policies {
         defaultPath: pathOf(defaultPolicy),
         formerDefaults: formerDefaults.map(pathOf),
         aliased: aliased && pathOf(aliased.name),
+        hadAutogen,
       });
     }
     return map;
@@ -278,7 +284,9 @@ export class Policies {
       const record = this.#records.get(database);
       if (record === undefined) continue;
       const ended = affected.difference(new Set(groups.values()));
-      this.#put({ ...record, policies: record.policies.filter(({ name }) => !ended.has(name)) });
+      const policies = record.policies.filter(({ name }) => !ended.has(name));
+      const hadAutogen = dropped.length > 0 && ended.has(AUTOGEN) && policies.some(({ isAliased }) => isAliased);
+      this.#put({ ...record, policies, ...(hadAutogen && { hadAutogen }) });
       if (groups.size === 0 && !keepsDatabase) this.#records.delete(database);
     }
   }

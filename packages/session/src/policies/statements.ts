@@ -29,8 +29,9 @@ interface PolicyContext {
 
 /**
  * What a statement does with its paths. Statements that write or create series are absent: they mean one policy.
- * - `reads` and `stores` get a note only if they omit the default policy, as other policies usually have derived data.
- * - `drops`, and others that take storage groups, follow an alias only if the database has no `autogen`.
+ * - `reads` and `stores` get a note only if they omit the default or the aliased policy, as others usually have derived data.
+ * - `drops` can remove points. They follow an alias only if the database has never had `autogen`, so that a repeated
+ *   statement cannot move on to another policy.
  * - `templates` follow no alias, because inserts do not.
  */
 const EFFECTS: Partial<Record<Statement["kind"], "reads" | "stores" | "changes" | "drops" | "templates" | "grants">> = {
@@ -53,12 +54,12 @@ const EFFECTS: Partial<Record<Statement["kind"], "reads" | "stores" | "changes" 
   alterTimeseries: "changes",
   widenTimeseries: "changes",
   alterDevice: "changes",
-  deleteData: "changes",
+  deleteData: "drops",
   deleteTimeseries: "drops",
   deleteStorageGroup: "drops",
   alterStorageGroup: "drops",
   setTtl: "drops",
-  flush: "drops",
+  flush: "changes",
   setTemplate: "templates",
   unsetTemplate: "templates",
   deactivateTemplate: "templates",
@@ -98,7 +99,8 @@ export async function executeWithPolicies(
   for (const omission of omittedPolicies(patterns, map)) {
     const alias = await aliasFor(written, patterns, omission, context);
     const rest = namedPart(omission, alias, context);
-    const isNamed = namesAll ? rest.omitted.length > 0 : rest.omittedDefault !== undefined;
+    const aliased = map.get(policyOfPath(omission.path).database)?.aliased;
+    const isNamed = rest.omitted.some((path) => namesAll || path === rest.omittedDefault || path === aliased);
     // FLUSH only checks its paths, and then flushes everything.
     if (isNamed && written.kind !== "flush")
       notes.push(`${omissionText(rest)}: name each policy that the statement should cover`);
@@ -153,9 +155,12 @@ async function aliasFor(
   if (patterns.some((pattern) => isWithin(target, pattern))) return undefined;
   // Another node may just have created `autogen`.
   if (effect !== "reads" || metaFreshness.hearsMajority) await coordinator.catchUpMetaForWrite();
-  const hasAutogen = metaState.policies.map.get(policyOfPath(path).database)?.paths.includes(path) === true;
+  const database = metaState.policies.map.get(policyOfPath(path).database);
+  if (database?.aliased !== target) return undefined;
+  const hasAutogen = database.paths.includes(path);
+  if (effect === "drops") return hasAutogen || database.hadAutogen ? undefined : alias;
   if (!hasAutogen && !(effect === "stores" && defaults.isContinuousTarget(path))) return alias;
-  if (effect === "drops" || !metaFreshness.hearsMajority) return undefined;
+  if (!metaFreshness.hearsMajority) return undefined;
   const own = patterns
     .filter((pattern) => isWithin(path, pattern))
     .flatMap((pattern) => [pattern, `${pattern.replace(/!$/, "")}.**`]);
