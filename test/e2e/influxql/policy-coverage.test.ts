@@ -140,6 +140,23 @@ it("a change of the default names what it affects, and doctor does until that is
   for (const path of ["root.c", "root.c/month"]) await operate(addressOf(address), { do: "deleteExport", path });
 });
 
+it("doctor says how to accept a rule that reads a former default on purpose", async () => {
+  const client = new InfluxClient(source, "f");
+  await client.write("m v=1 1");
+  await session.execute(alertOn("intended", "root.f.**"));
+  await newDefault(client, "month");
+  const report = async (...flags: string[]): Promise<DoctorReport> =>
+    JSON.parse((await runScript("nodetool.sh", ["-h", address, "doctor", "--json", ...flags])).out);
+  const finding = expect.objectContaining({
+    text: expect.stringContaining("alert intended"),
+    advice: expect.stringContaining("--former-default root.f"),
+  });
+  expect((await report("--former-default", "root.other")).problems).toContainEqual(finding);
+  const { problems, remarks } = await report("--former-default", "root.other", "root.f");
+  expect(problems).not.toContainEqual(finding);
+  expect(remarks).toContainEqual(finding);
+});
+
 it("exports name the policies that they omit", async () => {
   const client = await threePolicies("e");
   const parquet = await runScript("export-parquet.sh", [
@@ -208,6 +225,8 @@ it("sync carries the default until the target chooses its own, and names the pol
   const running = new Script("start-sync-client.sh", [...flags, "root.y"]);
   onTestFinished(() => running.end());
   await expect.poll(doctor).toMatch(/sync client.*root.y\/year \(the default\)/);
+  const { out } = await runScript("nodetool.sh", ["-h", address, "doctor", "--former-default", "root.y"]);
+  expect(out).toContain("note: the sync client");
 });
 
 describe("after CREATE DATABASE x WITH NAME raw", () => {
@@ -243,6 +262,33 @@ describe("after CREATE DATABASE x WITH NAME raw", () => {
     expect([await cellsOf("SELECT v FROM root.x.own"), await cellsOf("SELECT v FROM root.x.m")]).toEqual([[7], [2]]);
     expect(await notesOf("DROP DATABASE root.x")).toContain("does not include the retention policy root.x/raw");
     expect(await valuesOf(client)).toEqual([2]);
+  });
+
+  it.each([
+    ["d1", "DROP DATABASE root.d1"],
+    ["d2", "DELETE TIMESERIES root.d2.**"],
+    ["d3", "DELETE FROM root.d3.m.v WHERE time < 9"],
+    ["d4", "SET TTL TO root.d4 1h"],
+  ])("once %s has had autogen, %s never reaches raw", async (database, sql) => {
+    const client = new InfluxClient(source, database);
+    await client.series(`CREATE DATABASE ${database} WITH NAME raw`);
+    await client.write("m v=1 1");
+    await session.execute(`INSERT INTO root.${database}.own(time, v) VALUES (1, 7)`);
+    for (const each of [sql, `DROP DATABASE root.${database}`, sql])
+      expect(await notesOf(each).catch(String)).toContain(`does not include the retention policy root.${database}/raw`);
+    expect(await cellsOf(`SELECT v FROM root.${database}.m`)).toEqual([1]);
+  });
+
+  it("queries and doctor name raw if an insert hides it, even under another default", async () => {
+    const client = new InfluxClient(source, "h");
+    await client.series("CREATE DATABASE h WITH NAME raw");
+    await client.write("m v=1 1");
+    await session.execute("INSERT INTO root.h.m(time, v) VALUES (2, 7)");
+    for (const policy of ["raw", "autogen"]) {
+      await client.series(`ALTER RETENTION POLICY ${policy} ON h DEFAULT`);
+      expect.soft(await notesOf("SELECT v FROM root.h.m"), policy).toContain("root.h/raw");
+    }
+    expect(await doctor()).toContain("hide those of the retention policy root.h/raw");
   });
 
   it("a grant on root.x covers that policy, but no later default", async () => {
