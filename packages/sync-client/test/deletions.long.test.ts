@@ -229,7 +229,11 @@ describe("when reading the series takes longer than the write timeout", () => {
     await edge.write("root.long.d.s", TODAY);
     await edge.send(centre);
     await edge.run("DELETE TIMESERIES root.long.d.s");
+    // The check reads the files in parallel, so a single read must exceed its time limit.
+    const { device } = centre.cluster.node(0).machine.disk;
+    device.slow(15);
     await expect(edge.send(centre, { maxFailures: 1 })).resolves.toMatchObject({ heldBack: 1 });
+    device.slow(1);
     expect(edge.said).toContainEqual(expect.stringContaining("could not check in time"));
     expect(await centre.times("root.long.d.s")).toEqual([]);
   });
