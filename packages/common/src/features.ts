@@ -188,7 +188,7 @@ export const FEATURES = {
   mqttEvents: 6,
   /** Continuous queries with GROUP BY TAGS, value groups, sorted tag sets or a subquery. */
   keyedTargets: 6,
-  /** `d*` matches `"d 1"` in deletions and exports. Stored queries can compare backquoted series, and quote aliases. */
+  /** `d*` matches `"d 1"`. Stored queries can compare backquoted series, and quote aliases. */
   quotedNames: 6,
   /** Replicas group devices by level as they do by tag, and nodes accept the combinations of `newerCombinationOf`. */
   composedClauses: 6,

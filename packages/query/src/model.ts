@@ -163,6 +163,8 @@ export interface Fragment extends AskedProperties {
   readonly numbersSeries: boolean;
   /** Asks the replica to count the blocks that it reads. Supported from cluster version 3. */
   readonly countsBlocks: boolean;
+  /** See `PathPattern.ignoresQuotes`. The coordinator decides, so that all replicas match the same series. */
+  readonly ignoresQuotes?: boolean;
   readonly takesPoints?: TakesPoints | undefined;
   /**
    * With `byDevice`, whether the replica sends `DevicesMessage`s. It then names only one device of each kind. For SELECT

@@ -89,3 +89,20 @@ describe("CONTAINS ALL", () => {
     await expect(found(`SHOW ${where("a")}`)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   });
 });
+
+describe("a wildcard within a name", () => {
+  it.each([
+    "SELECT count(c) FROM root.f.a.x*, root.f.a.b",
+    "SELECT count(c) FROM root.f.a.x*, root.f.a.b ALIGN BY DEVICE",
+    "SHOW TIMESERIES root.f.a.x*.c",
+    "SHOW DEVICES root.f.a.x*",
+    "SHOW CHILD PATHS root.f.a.x*",
+  ])("matches quoted names only from cluster version 6: %s", async (sql) => {
+    for (const version of [5, 6]) {
+      cluster.clusterVersion = version;
+      const { names, rows } = await cluster.rows(sql);
+      const text = [...names, ...rows.flatMap(({ values }) => values)].join();
+      expect(text.includes('"x.y"'), `version ${version}`).toBe(version === 6);
+    }
+  });
+});

@@ -182,7 +182,9 @@ export class StorageGroupStatements {
         : ttls.map(({ path, ttlMs }) => [path, ttlMs === FOREVER_MS ? undefined : ttlMs] as const)),
       ...storageGroups.map((name) => [name, ttlMsOf(`${name}.*`)] as const),
     ];
-    const patterns = paths?.map(({ text }) => new PathPattern(text.replace(/\.\*\*$/, "")));
+    const patterns = paths?.map(({ text }) =>
+      new PathPattern(text.replace(/\.\*\*$/, "")).forCluster(this.#cluster.metaState),
+    );
     const isShown = (top: string) =>
       (view?.hasStorageGroup(top) ?? true) && (patterns?.some((one) => one.matchesPrefixOf(splitPath(top))) ?? true);
     const shown = new Map(all.filter(([path]) => isShown(ttlTopOf(path))).map(([path, ms]) => [spelled(path), ms]));
@@ -209,7 +211,7 @@ export class StorageGroupStatements {
     const patterns = patternsOf(paths, dialect);
     await coordinator.catchUpMetaForWrite(); // or a group just created through another node would be missed
     const matched = new Set<string>();
-    for (const pattern of patterns) {
+    for (const pattern of patterns.map((one) => one.forCluster(metaState))) {
       const found = metaState.storageGroups.filter((name) => pattern.matches(splitPath(name)));
       if (found.length === 0 && !deleter.origin.request.retry)
         throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${pattern.path} is not a storage group`);

@@ -184,6 +184,18 @@ describe("INTO with targets by position, and none for a quoted name", () => {
     ];
     for (const [n, [body]] of queries.entries()) await old.sql(`CREATE CQ q${n} BEGIN SELECT ${body} END`);
     await writeAndRun(FANS);
+    expect(await old.rows("SELECT max(*) FROM root.q5.*, root.q6.*")).toEqual(["4 1 3"]);
+    await old.sql('CREATE DATABASE root."Site 2"');
+    expect(await old.rows("SHOW DATABASES root.Site*")).toEqual([]);
+    for (const sql of ["EXPLAIN DROP DATABASE root.Site*", "DROP DATABASE root.Site*"])
+      expect(await refusal(old.sql(sql))).toMatch(/^STORAGE_GROUP_NOT_FOUND/);
+
+    const node = old.cluster.node(0);
+    node.kill();
+    Object.assign(node.config, { holdUpgradeAt: "none" });
+    await old.cluster.form();
+    await old.cluster.run(15_000);
+    await writeAndRun(FANS);
     for (const [n, [body, values]] of queries.entries())
       expect.soft(await old.rows(`SELECT max(*) FROM root.q${n}.*`), body).toEqual([values]);
     expect((await old.rows("SHOW CONTINUOUS QUERIES"))[0]).toContain('root.hall."Fan 2".rpm');

@@ -22,7 +22,9 @@ async function valuesOf(session: Session, sql: string): Promise<readonly number[
 const countsOf = (session: Session) =>
   valuesOf(session, "SELECT count(a), count(b), count(c) FROM root.quoted.* ALIGN BY TAGS()");
 
-/** A deletion of `Fan*` reaches `"Fan 2"` only if it was logged after the last upgrade, whichever node applies it. */
+const matchesOf = (session: Session) => valuesOf(session, "SELECT count(c) FROM root.quoted.Fan* ALIGN BY TAGS()");
+
+/** `Fan*` matches `"Fan 2"` only in queries and deletions that begin after the last upgrade, whichever node runs them. */
 export const quotedNames: UpgradeCase = {
   name: "quoted-names",
   release: "0.5.0",
@@ -34,6 +36,7 @@ export const quotedNames: UpgradeCase = {
     await session.execute('INSERT INTO root.quoted.none(time, "set a") VALUES (1, 1)');
   },
   async whileMixed({ session }) {
+    expect(await matchesOf(session)).toEqual([DEVICES]);
     expect((await valuesOf(session, "EXPLAIN DELETE FROM root.quoted.Fan*.b"))[0]).toBe(DEVICES);
     const { notes } = await session.execute("DELETE FROM root.quoted.Fan*.b");
     expect(notes.join()).toContain("names in quotes");
@@ -44,6 +47,7 @@ export const quotedNames: UpgradeCase = {
   async after({ session }) {
     const preview = async () => (await valuesOf(session, "EXPLAIN DELETE FROM root.quoted.Fan*.c"))[0];
     await expect.poll(preview).toBe(2 * DEVICES);
+    await expect.poll(() => matchesOf(session)).toEqual([2 * DEVICES]);
     await session.execute("DELETE FROM root.quoted.Fan*.c");
     expect(await countsOf(session)).toEqual([DEVICES, DEVICES, 0]);
     for (const text of STORED) {

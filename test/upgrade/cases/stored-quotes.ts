@@ -25,7 +25,6 @@ async function expectReleasedMeaning(session: Session, phase: number): Promise<v
   expect(await rowsOf(session, sorted)).toEqual(["2", "1"]);
 }
 
-/** Not while mixed: on a node of the release, the query stalls once an upgraded replica returns `"Fan 2"`. */
 async function expectPositions(session: Session, phase: number): Promise<void> {
   for (const [at, fan] of ["Fan1", '"Fan 2"', "Fan3"].entries())
     await session.execute(`INSERT INTO ${FANS}.${fan}(rpm) VALUES (${phase}${at + 1})`);
@@ -47,7 +46,10 @@ export const storedQuotes: UpgradeCase = {
     await expectReleasedMeaning(session, 1);
     await expectPositions(session, 1);
   },
-  whileMixed: ({ session }) => expectReleasedMeaning(session, 2),
+  async whileMixed({ session }) {
+    await expectReleasedMeaning(session, 2);
+    await expectPositions(session, 2);
+  },
   async after({ session }) {
     await expectReleasedMeaning(session, 3);
     await expectPositions(session, 3);

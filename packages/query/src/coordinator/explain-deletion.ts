@@ -150,10 +150,10 @@ async function countsOf(run: QueryRun, deletion: DeletionStatement): Promise<Val
 
 function patternsOf({ cluster, answers }: QueryRun, { kind, paths }: DeletionStatement): readonly string[] {
   return paths.flatMap(({ text }) => {
-    const pattern = new PathPattern(answers.fixesDepth ? `${text}!` : text);
+    const pattern = new PathPattern(answers.fixesDepth ? `${text}!` : text).forCluster(cluster);
     if (answers.partialNamesInSelectOnly && pattern.hasPartialNames)
       throw new RingtideError("PATH_NOT_FOUND", `${text} does not exist`, { details: { path: text } });
-    if (kind !== "deleteStorageGroup") return pattern.forCluster(cluster).loggedText;
+    if (kind !== "deleteStorageGroup") return pattern.loggedText;
     const databases = cluster.storageGroups().filter((name) => pattern.matches(splitPath(name)));
     if (databases.length === 0) throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${text} is not a storage group`);
     return databases;

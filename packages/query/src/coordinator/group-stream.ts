@@ -208,7 +208,8 @@ export class GroupStream {
   #ask(continuation: Continuation, resumes?: Resumption): Request {
     const { cluster, options, signal } = this.#run;
     const how = { deadline: options.deadline, signal, damage: this.#damage(), resumes };
-    const messages = cluster.run(this.#group, encodeFragment(continuation.fragment), how)[Symbol.asyncIterator]();
+    const fragment = { ...continuation.fragment, ignoresQuotes: knows(cluster, "quotedNames") };
+    const messages = cluster.run(this.#group, encodeFragment(fragment), how)[Symbol.asyncIterator]();
     return { ...continuation, messages, hasBegun: false, named: 0 };
   }
 

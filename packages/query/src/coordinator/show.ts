@@ -71,7 +71,10 @@ async function showOwn(run: QueryRun, statement: ShowStatement): Promise<ResultS
     case "countDevices":
       return oneNumber(run, rowsIn(await browse(run, statement, ALL_DEVICES)));
     case "countNodes":
-      return oneNumber(run, countNodes(run, new PathPattern(statement.path?.text ?? "root"), statement.level));
+      return oneNumber(
+        run,
+        countNodes(run, new PathPattern(statement.path?.text ?? "root").forCluster(run.cluster), statement.level),
+      );
     case "countTimeseries":
       return await countTimeseries(run, statement);
   }
@@ -128,7 +131,7 @@ function textResult(run: QueryRun, names: readonly string[], batches: AsyncGener
 
 async function* storageGroups(run: QueryRun, path: string | undefined): AsyncGenerator<KeyedRow[]> {
   const { order, partialNamesInSelectOnly } = run.answers;
-  const pattern = new PathPattern(path ?? "root");
+  const pattern = new PathPattern(path ?? "root").forCluster(run.cluster);
   if (partialNamesInSelectOnly && pattern.hasPartialNames) return;
   const groups = run.cluster.storageGroups().filter((group) => pattern.matchesPrefixOf(splitPath(group)));
   const sorted = groups.sort(comparePaths).map((group) => ({ path: group }));
@@ -223,7 +226,7 @@ async function showChildren(
   run: QueryRun,
   { kind, path, offset = 0, limit }: Extract<ShowStatement, { kind: "showChildPaths" | "showChildNodes" }>,
 ): Promise<ResultSet> {
-  const pattern = new PathPattern(path?.text ?? "root");
+  const pattern = new PathPattern(path?.text ?? "root").forCluster(run.cluster);
   if (pattern.nodes.includes("**")) throw semantic("SHOW CHILD PATHS and NODES support * but not **");
   const paths = childPaths(run, pattern, await browse(run, { path }, { kind: "listChildren" }));
   const children = limitKeys(kind === "showChildNodes" ? lastNodes(run, paths) : paths, { offset, limit });

@@ -4,7 +4,7 @@ import { type Column, columnFromValues, DataType, emptyColumn, seriesTypeOf, typ
 import { textColumn } from "../columns.ts";
 import { comparePaths, pathOf } from "../series.ts";
 import { encodeRows } from "../wire/rows.ts";
-import { nodesOf } from "./device-paths.ts";
+import { nodesOf, patternIn } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { foundDevices, foundRuns, foundSeries } from "./search.ts";
 import type { Run } from "./series-runs.ts";
@@ -100,7 +100,7 @@ function columnOf(texts: readonly (string | undefined)[]): Column {
 
 /** Runs SHOW CHILD PATHS. */
 export async function* listChildren(context: ReplicaContext): AsyncGenerator<Uint8Array> {
-  const pattern = new PathPattern(context.fragment.patterns[0] ?? "root");
+  const pattern = patternIn(context.fragment, context.fragment.patterns[0] ?? "root");
   const level = pattern.nodes.length;
   const runs = foundRuns(context, [pattern.exactPrefix.join(".") || "root"], { level, skipsDevices: true });
   const isParent = (nodes: readonly string[]) => pattern.nodes.every((_, at) => pattern.matchesNode(at, nodes[at]));

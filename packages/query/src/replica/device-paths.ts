@@ -1,6 +1,12 @@
 import { findPrefix, isWildcard, PathPattern } from "@ringtide/common";
 import type { SchemaView } from "@ringtide/engine";
+import type { Fragment } from "../model.ts";
 import { comparePaths } from "../series.ts";
+
+/** Parses a pattern with the fragment's rule for quoted names. */
+export function patternIn(fragment: Fragment, text: string): PathPattern {
+  return new PathPattern(text, fragment.ignoresQuotes === true);
+}
 
 /** A series pattern, split into a test of the device and a test of the measurement. */
 export class SeriesPattern {
@@ -13,10 +19,10 @@ export class SeriesPattern {
   /** A name that the last node matches. */
   readonly #example: string;
 
-  constructor(text: string, at: number) {
+  constructor(pattern: PathPattern, at: number) {
     this.at = at;
-    this.text = text;
-    this.pattern = new PathPattern(text);
+    this.text = pattern.text;
+    this.pattern = pattern;
     const last = this.pattern.nodes.at(-1) ?? "";
     this.measurement = isWildcard(last) ? undefined : last;
     this.#example = this.measurement ?? last.replaceAll("*", "");
@@ -70,8 +76,8 @@ export class DevicePaths {
   /** The other patterns, by the shortest path that one of them begins with. */
   readonly #byPrefix = new Map<string, SeriesPattern[]>();
 
-  constructor(texts: readonly string[]) {
-    const patterns = texts.map((text, at) => new SeriesPattern(text, at));
+  constructor(fragment: Fragment, texts: readonly string[]) {
+    const patterns = texts.map((text, at) => new SeriesPattern(patternIn(fragment, text), at));
     const prefixOf = ({ pattern }: SeriesPattern) =>
       pattern.exactPrefix.slice(0, pattern.nodes.length - 1).join(".") || "root";
     const prefixes = new Set(patterns.filter(({ pattern }) => !namesDevice(pattern)).map(prefixOf));

@@ -11,6 +11,7 @@ import { leafSeries } from "../plan/range.ts";
 import { columnBytes, isSkipped, seriesBytes } from "../series.ts";
 import { encodeSeries } from "../wire/message.ts";
 import type { NamedSeries } from "./alias-schema.ts";
+import { patternIn } from "./device-paths.ts";
 import { tagGroupOf } from "./series-tags.ts";
 
 /** What reads of points need. A task in a worker thread has this too. */
@@ -70,7 +71,7 @@ async function matchesOf(context: ReplicaContext, text: string, at: number): Pro
   const { fragment, reader, budget, pacer } = context;
   const found: Matched[] = [];
   const isWildcard = at < fragment.patterns.length && hasWildcard(new PathPattern(text).nodes.at(-1) ?? "");
-  for (const series of matching(text, reader)) {
+  for (const series of matching(patternIn(fragment, text), reader)) {
     if (pacer.isDue) await pacer.pace();
     if (isWildcard && !isForWildcards(series, fragment)) continue;
     const resolved = resolvedAs(series, [at], fragment);
@@ -126,11 +127,10 @@ export function resolvedAs(series: NamedSeries, patterns: number[], fragment: Fr
   };
 }
 
-function matching(text: string, reader: ReplicaContext["reader"]): Iterable<Series> {
-  const pattern = new PathPattern(text);
+function matching(pattern: PathPattern, reader: ReplicaContext["reader"]): Iterable<Series> {
   if (!pattern.isExact) return reader.schema.match(pattern, { prefix: false });
   if (pattern.nodes.length < 3) return [];
-  const { device, measurement } = splitSeries(text);
+  const { device, measurement } = splitSeries(pattern.text);
   const series = reader.schema.find(device, measurement);
   return series === undefined ? [] : [series];
 }

@@ -1,9 +1,10 @@
-import { PathPattern } from "@ringtide/common";
+import type { PathPattern } from "@ringtide/common";
 import { matchAliases, type Series, type TagFilter } from "@ringtide/engine";
 import type { SchemaSearch } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { ACTIVITY_BYTES, Activity } from "./activity.ts";
 import { withOthers } from "./alias-schema.ts";
+import { patternIn } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { termsFilter, wordFilter } from "./search-terms.ts";
 import { type Run, type RunFilter, seriesRuns, type Walk } from "./series-runs.ts";
@@ -79,7 +80,7 @@ export async function* foundRuns(
 
 function runsBelow(context: ReplicaContext, text: string, walk: Walk): Omit<Search<Run, never>, "select"> {
   const { search } = context.fragment;
-  const pattern = new PathPattern(text);
+  const pattern = patternIn(context.fragment, text);
   const candidates =
     search?.kind === "tag"
       ? taggedRuns(context, pattern, search)
@@ -118,7 +119,7 @@ export async function* foundDevices(context: ReplicaContext, wanted?: number): A
   const { schema } = context.reader;
   const fits = (device: string) => search === undefined || deviceFits(context, device, search);
   for (const text of patterns) {
-    const candidates = schema.matchDevices(new PathPattern(text));
+    const candidates = schema.matchDevices(patternIn(context.fragment, text));
     if (needsPoint !== true) {
       yield* found(context, { candidates, fits, select: (devices) => devices }, wanted);
       continue;

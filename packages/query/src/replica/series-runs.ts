@@ -85,7 +85,7 @@ function* candidatesOf({ reader }: ReplicaContext, pattern: PathPattern, walk: W
 
 /** Keeps the series that the pattern matches by their path, by an ancestor, or by their alias. */
 function patternFilter({ fragment, reader: { schema } }: ReplicaContext, pattern: PathPattern): RunFilter {
-  const own = new SeriesPattern(pattern.text, 0);
+  const own = new SeriesPattern(pattern, 0);
   const { measurement } = own;
   const allFromLength = pattern.takesAllBelow ? pattern.exactPrefix.join(".").length : Number.POSITIVE_INFINITY;
   return (run, device) => {

@@ -87,6 +87,10 @@ const FILTERS = ["here", "mark", "later"] as const;
 /** `linear` and `untilLast` require cluster version 3. Before that, FILL(linear) is sent as `weighted`. */
 const METHODS = ["previous", "weighted", "linear", "untilLast"] as const satisfies readonly FillRule["method"][];
 
+const BY_DEVICE = 1;
+/** Requires cluster version 6. */
+const IGNORES_QUOTES = 2;
+
 export function encodeFragment(fragment: Fragment): Uint8Array {
   const out = new ByteWriter();
   const { visible, takesPoints } = fragment;
@@ -105,7 +109,7 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
   out.i64(fragment.range.from).i64(fragment.range.to);
   writeOptional(out, fragment.predicate, (predicate) => writePredicate(out, predicate));
   out
-    .u8(fragment.byDevice ? 1 : 0)
+    .u8((fragment.byDevice ? BY_DEVICE : 0) + (fragment.ignoresQuotes === true ? IGNORES_QUOTES : 0))
     .u8(fragment.descending ? 1 : 0)
     .u8(fragment.compact ?? 0);
   out.u53(fragment.maxMemoryBytes);
@@ -116,6 +120,11 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
   if (takesPoints !== undefined)
     writeOptional(out.u32(takesPoints.roomBytes), takesPoints.digest, (digest) => out.i64(digest));
   return out.view();
+}
+
+function readSelectionFlags(input: ByteReader): Pick<Fragment, "byDevice" | "ignoresQuotes"> {
+  const flags = input.u8();
+  return { byDevice: (flags & BY_DEVICE) !== 0, ignoresQuotes: (flags & IGNORES_QUOTES) !== 0 };
 }
 
 function encoderIn(input: ByteReader): EncoderVersion | undefined {
@@ -147,7 +156,7 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
     filterPatterns: readList(input, 4, () => input.text()),
     range: { from: input.i64(), to: input.i64() },
     predicate: readOptional(input, () => readPredicate(input)),
-    byDevice: input.u8() === 1,
+    ...readSelectionFlags(input),
     descending: input.u8() === 1,
     compact: encoderIn(input),
     namesColumns: ((version - PLAIN) & NAMES_COLUMNS) !== 0,

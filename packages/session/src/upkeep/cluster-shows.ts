@@ -146,7 +146,7 @@ export async function showRegions(asked: Asked<"showRegions">, cluster: ClusterF
   const members = (await membersOf(cluster)).filter(({ id }) => nodes.length === 0 || nodes.includes(id));
   if (paths.length > 0) await cluster.coordinator.catchUpMetaForWrite();
   const { table: partitions, storageGroups } = cluster.metaState;
-  const patterns = paths.map(({ text }) => new PathPattern(text));
+  const patterns = paths.map(({ text }) => new PathPattern(text).forCluster(cluster.metaState));
   const isMeant = (name: string) => patterns.some((pattern) => pattern.matchesPrefixOf(splitPath(name)));
   const groups = paths.length === 0 || storageGroups.some(isMeant) ? partitions.groups : [];
   const replicas = groups.flatMap(({ group, members: holders }) =>

@@ -23,7 +23,7 @@ export async function showUsage(
   { cluster, guard, session }: { readonly cluster: ClusterFront; readonly guard: Guard; readonly session: Session },
 ): Promise<ResultSet> {
   const user = session.principal.name;
-  const pattern = new PathPattern(path?.text ?? "root");
+  const pattern = new PathPattern(path?.text ?? "root").forCluster(cluster.metaState);
   const mayMonitor = guard.rights.missing(user, [{ privilege: "MONITOR" }]) === undefined;
   const maySee = (name: string) => mayMonitor || guard.rights.may(user, "READ_TIMESERIES", name);
   const report = await usageOf(cluster, (name) => pattern.matchesPrefixOf(splitPath(name)) && maySee(name));
