@@ -25,7 +25,7 @@ import type {
   SetsOperation,
 } from "../model.ts";
 import { checkAlias, typeOfMissing } from "../operators/columns.ts";
-import { reportRounding } from "../operators/common-type.ts";
+import { mayHaveLargeIntegers, recordLargeIntegers, reportRounding } from "../operators/common-type.ts";
 import { joinRuns, rowsPerBatch } from "../operators/merge.ts";
 import { SetLayout, type SetMeasurement } from "../operators/set-layout.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
@@ -71,14 +71,19 @@ export function readSets(
     return [{ column, parts: [layout.columns.length + tags.indexOf(key)] }];
   });
   const hasPartials = items[0]?.name !== undefined;
-  const plan = { descending, reversesSets, mostRows, hasPartials, types: typesOf(layout) };
+  const beforeConversion = (values: Column, at: number): void =>
+    recordLargeIntegers(values, layout.columns[at], run.findings);
+  const plan = { descending, reversesSets, mostRows, hasPartials, types: typesOf(layout), beforeConversion };
   const integers = new Set(named.flatMap(({ type, measurement }) => (type === DataType.INT64 ? measurement : [])));
   const widened = [...outputs.entries()].filter(([, { column }]) => integers.has(column.key) && widensInt64(column));
   const batches = mergeSets(run, groups, plan, (merged) => {
     const batch = resultBatch(merged, layout, outputs);
-    // Replicas have converted the integers already, so only their magnitude is left to examine.
+    // A limit or an aggregate may have dropped the large integers, so the result is examined too.
     for (const [at, { column }] of widened)
-      if ((columnAt(batch, at).values as Float64Array).some(mayBeRounded))
+      if (
+        mayHaveLargeIntegers(column.key, run.findings) &&
+        (columnAt(batch, at).values as Float64Array).some(mayBeRounded)
+      )
         reportRounding(column.key, source.answers, run.findings);
     return batch;
   });
@@ -172,6 +177,7 @@ interface MergePlan extends Pick<SetsOperation, "mostRows" | "reversesSets"> {
   readonly types: readonly SeriesType[];
   /** True if the rows are partial aggregates, so that those of one set and time become one row. */
   readonly hasPartials: boolean;
+  readonly beforeConversion: (values: Column, column: number) => void;
 }
 
 interface MergedRows extends PartitionedBatch {
@@ -255,7 +261,10 @@ class Cursor implements Place {
     const blanks = new Map<SeriesType, Column>();
     const merged = this.#plan.types.map((type, at): Column => {
       const column = columns[this.#group.places[at] as number];
-      if (column !== undefined) return castColumn(column, typeName(type)) ?? column;
+      if (column !== undefined) {
+        this.#plan.beforeConversion(column, at);
+        return castColumn(column, typeName(type)) ?? column;
+      }
       blanks.set(type, blanks.get(type) ?? emptyColumn(type, rows));
       return blanks.get(type) as Column;
     });

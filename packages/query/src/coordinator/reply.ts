@@ -172,7 +172,8 @@ export class QueryRun {
         numbersSeries,
         countsBlocks,
         hasProperties,
-        reportsFindings: fragment.held !== undefined && knows(this.cluster, "queryFindings"),
+        reportsFindings:
+          (fragment.held !== undefined || fragment.operation.kind === "sets") && knows(this.cluster, "queryFindings"),
       };
       return new GroupReply(group, run, asked);
     });

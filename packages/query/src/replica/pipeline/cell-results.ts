@@ -216,7 +216,10 @@ class BatchBuilder {
       for (const { shape, aggregation, cells, targets: listed } of own) {
         const finished = aggregation.accumulators.finish(new Uint32Array(cells));
         const targets = listed.length === rows ? undefined : new Uint32Array(listed);
-        for (const { column, source: at } of shape.outputs) sources[column]?.push({ shape, finished, at, targets });
+        for (const { column, source: at } of shape.outputs) {
+          shape.beforeConversion?.(finished[at] as Column, column);
+          sources[column]?.push({ shape, finished, at, targets });
+        }
       }
       const columns = layout.map((type, at) => combine(sources[at] ?? [], type, rows));
       parts.set(layout, { rows, times: { base: this.#labels.base, offsets }, columns });

@@ -1,5 +1,5 @@
 /* The plan that a replica runs for any SELECT of rows or aggregates, and the batches between its stages. */
-import type { ColumnBatch, SeriesType } from "@ringtide/tsfile";
+import type { Column, ColumnBatch, SeriesType } from "@ringtide/tsfile";
 import type { AggregateColumn } from "../../model.ts";
 import type { WindowGrid } from "../../operators/window-grid.ts";
 import type { DeviceKind } from "../device-kinds.ts";
@@ -24,6 +24,8 @@ export interface PlannedShape extends Shape {
   readonly layout: Layout;
   /** The columns of the layout that the shape has, in order, each with the position of its series or aggregate. */
   readonly outputs: readonly { readonly column: number; readonly source: number }[];
+  /** Gets the values of an output before they take the type of their column. */
+  readonly beforeConversion?: (values: Column, column: number) => void;
 }
 
 export interface ReplicaPlan {

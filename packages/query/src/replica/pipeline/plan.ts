@@ -5,6 +5,7 @@ import { commonType, DataType, rowNumbers } from "@ringtide/tsfile";
 import { needsAllPoints } from "../../functions/aggregates.ts";
 import type { AggregateColumn, AggregateItem, Fragment, ResolvedSeries, SetsOperation } from "../../model.ts";
 import { aggregateColumns, columnKey, keyedColumns, levelOfDevice } from "../../operators/aggregate-columns.ts";
+import { recordLargeIntegers } from "../../operators/common-type.ts";
 import { levelColumns } from "../../operators/level.ts";
 import { SetLayout } from "../../operators/set-layout.ts";
 import { measurementKey } from "../../resumed.ts";
@@ -367,6 +368,7 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
       aggregates: aggregates ?? [],
       layout,
       outputs,
+      beforeConversion: (values, at) => recordLargeIntegers(values, columns.columns[at], context.findings),
       held: heldInputsOf(fragment, kind.series, aggregates),
     };
   });

@@ -298,12 +298,13 @@ export function withLayout(batch: ColumnBatch, shape: PlannedShape): ColumnBatch
 }
 
 /** Returns a column for each of the shape's outputs, with the type that it has in the result. */
-function outputColumns(batch: ColumnBatch, { layout, outputs }: PlannedShape): ColumnBatch {
+function outputColumns(batch: ColumnBatch, { layout, outputs, beforeConversion }: PlannedShape): ColumnBatch {
   const sources = outputs.map(({ source }) => source);
   if (outputs.every(({ column, source }) => typeAt(batch, source) === storedType(layout[column] as SeriesType)))
     return projectColumns(batch, sources);
   const columns = outputs.map(({ column, source }) => {
     const values = columnAt(batch, source);
+    beforeConversion?.(values, column);
     return castColumn(values, typeName(layout[column] as SeriesType)) ?? values;
   });
   return { rows: batch.rows, times: batch.times, columns };
