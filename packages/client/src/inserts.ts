@@ -60,6 +60,8 @@ export class Inserts {
   readonly #cluster: OpenSessionResponse;
   readonly #hints = new LeaderHints(MAX_HINTS);
   readonly #window: Window;
+  /** The highest count of widenings that a node has reported. */
+  widenings = 0;
 
   constructor(session: number, sequences: Sequences, cluster: OpenSessionResponse) {
     this.#session = session;
@@ -104,9 +106,10 @@ export class Inserts {
     const stream = link.insertStream();
     const response = stream
       .send(sequence, request, sizeBytes, signal)
-      .then(({ redirect, error, affected, expired }) => {
+      .then(({ redirect, error, affected, expired, widenings }) => {
         if (redirect !== null && redirect.address !== link.address) this.#hints.set(device, redirect.address);
         if (error !== null) throw errorFromWire(error);
+        this.widenings = Math.max(this.widenings, widenings);
         return expired > 0 ? { affected, expired } : { affected };
       });
     return { response, cancel: (reason) => stream.cancel(sequence, reason) };

@@ -313,6 +313,7 @@ export class Session {
     this.#policy(undefined);
     const writer = new RowWriter(options, {
       insert: (tablets) => this.insert(tablets),
+      widenings: () => this.#inserts?.widenings ?? 0,
       clock: this.#settings.clock,
       precision: this.#precision,
       maxWriteBytes: this.cluster.maxWriteBytes,

@@ -1,5 +1,5 @@
 import { asRingtideError, type Deferred, deferred, pathWeight, RingtideError, splitPath } from "@ringtide/common";
-import { SeriesType, type SeriesTypeName } from "@ringtide/tsfile";
+import { SeriesType, type SeriesTypeName, widensTo } from "@ringtide/tsfile";
 import type { Tablet } from "../tablet.ts";
 import { dateOf, type Precision } from "../time.ts";
 import { addRow, type DeviceFacts, type DeviceRows, type Values } from "./device-rows.ts";
@@ -147,6 +147,7 @@ interface QueueSettings {
   readonly precision: Precision;
   /** Memory limit for the rows of one request. */
   readonly maxBytes: number;
+  readonly widenings: () => number;
 }
 
 /**
@@ -156,8 +157,9 @@ interface QueueSettings {
 class DeviceQueue implements DeviceFacts {
   readonly device: string;
   readonly #settings: QueueSettings;
-  /** Types learned from the cluster. */
-  readonly #known = new Map<string, SeriesType>();
+  /** Types learned from the cluster. Undefined for a series that may have been widened since. */
+  readonly #known = new Map<string, SeriesType | undefined>();
+  #widenings: number;
   readonly #waiting: DeviceRows[] = [];
   /** True while some of its rows are being sent. */
   isBusy = false;
@@ -166,6 +168,7 @@ class DeviceQueue implements DeviceFacts {
   constructor(device: string, settings: QueueSettings) {
     this.device = device;
     this.#settings = settings;
+    this.#widenings = settings.widenings();
   }
 
   get maxTextBytes(): number {
@@ -194,9 +197,36 @@ class DeviceQueue implements DeviceFacts {
     this.#known.set(name, type);
   }
 
+  /** A widened series still accepts its former type, so an acknowledgment must not bring a forgotten type back. */
+  noteAccepted(name: string, type: SeriesType): void {
+    if (!this.#known.has(name) || !widensTo(type, SeriesType.DOUBLE)) this.learn(name, type);
+  }
+
   /** Adds a row. Returns its batch, an error if the row can never be written, or undefined if it has no values. */
   add(time: number | bigint, values: Values): DeviceRows | RingtideError | undefined {
-    return addRow(this.#waiting, this, this.#settings.maxBytes, time, values);
+    this.#forgetFloatsAfterWidening();
+    for (;;) {
+      const added = addRow(this.#waiting, this, this.#settings.maxBytes, time, values);
+      if (!(added instanceof RingtideError && this.#forgetNarrowType(added))) return added;
+    }
+  }
+
+  /** FLOAT rounds a fraction instead of rejecting it, so no error reveals that the type is outdated. */
+  #forgetFloatsAfterWidening(): void {
+    const widenings = this.#settings.widenings();
+    if (widenings === this.#widenings) return;
+    this.#widenings = widenings;
+    for (const [name, type] of this.#known) if (type === SeriesType.FLOAT) this.#known.set(name, undefined);
+  }
+
+  /** Lets the cluster decide on a number that a learned type cannot hold. Returns true if it forgot a type. */
+  #forgetNarrowType({ code, details }: RingtideError): boolean {
+    if (code !== "VALUE_OUT_OF_RANGE") return false;
+    const name = String(details["path"]).slice(this.device.length + 1);
+    const type = this.#known.get(name);
+    if (type === undefined || !widensTo(type, SeriesType.DOUBLE)) return false;
+    this.#known.set(name, undefined);
+    return true;
   }
 
   /** Removes and returns the next batch to send, if any. */
@@ -249,7 +279,7 @@ async function deliver(
     return;
   }
   for (const { queue, rows } of shipments) {
-    for (const { name, type } of rows.columns) queue.learn(name, type);
+    for (const { name, type } of rows.columns) queue.noteAccepted(name, type);
     ports.acknowledged(rows.rows);
   }
 }

@@ -67,6 +67,8 @@ export interface WriterCounts {
 /** What a writer needs from its session. */
 export interface WriterPorts {
   readonly insert: (tablets: readonly Tablet[]) => Promise<Inserted>;
+  /** Returns a count that grows when the session hears of a widened series. */
+  readonly widenings: () => number;
   readonly clock: Clock;
   readonly precision: Precision;
   readonly maxWriteBytes: number;
@@ -108,6 +110,7 @@ export class RowWriter {
       maxTextBytes: Math.floor(ports.maxWriteBytes / 3),
       maxBytes: Math.min(flushBytes, ports.maxWriteBytes / 4),
       precision: ports.precision,
+      widenings: ports.widenings,
       delivery: {
         insert: async (tablets) => {
           const { expired = 0 } = await ports.insert(tablets);

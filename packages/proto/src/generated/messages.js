@@ -2422,6 +2422,7 @@ export const ringtide = $root.ringtide = (() => {
             InsertResponse.prototype.affected = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             InsertResponse.prototype.redirect = null;
             InsertResponse.prototype.expired = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            InsertResponse.prototype.widenings = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
             InsertResponse.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -2440,6 +2441,8 @@ export const ringtide = $root.ringtide = (() => {
                     $root.ringtide.v1.NodeAddress.encode(message.redirect, writer.uint32(34).fork(), _depth + 1).ldelim();
                 if (message.expired != null && $Object.hasOwnProperty.call(message, "expired") && (typeof message.expired === "object" ? message.expired.low || message.expired.high : message.expired !== 0))
                     writer.uint32(40).uint64(message.expired);
+                if (message.widenings != null && $Object.hasOwnProperty.call(message, "widenings") && (typeof message.widenings === "object" ? message.widenings.low || message.widenings.high : message.widenings !== 0))
+                    writer.uint32(48).uint64(message.widenings);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -2510,6 +2513,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.expired = value;
                             else
                                 delete message.expired;
+                            continue;
+                        }
+                    case 6: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.widenings = value;
+                            else
+                                delete message.widenings;
                             continue;
                         }
                     }

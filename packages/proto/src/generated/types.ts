@@ -235,6 +235,8 @@ export interface InsertResponse {
   readonly redirect: NodeAddress | null;
   /** How many of the `affected` rows were already past their TTL. Queries do not return them. */
   readonly expired: number;
+  /** On success, a count that grows when any series is widened. Cached types may then be outdated. */
+  readonly widenings: number;
 }
 export const InsertResponse: MessageType<InsertResponse> = messageType("InsertResponse", ringtide.v1["InsertResponse"] as never);
 

@@ -110,8 +110,9 @@ export class InsertStream {
     try {
       const { affected, expired, redirect } = await this.#insert(request);
       calls.inserted(sinceMs, affected);
+      const { widenings } = cluster.metaState;
       this.#answer(
-        { sequence, affected, expired: expired?.rows, redirect: redirectTo(cluster, redirect) },
+        { sequence, affected, expired: expired?.rows, redirect: redirectTo(cluster, redirect), widenings },
         sizeOf(request),
       );
     } catch (error) {
