@@ -65,7 +65,9 @@ export async function widenSeries(
   let change: TypeChange = written ?? "integerToDouble";
   let report = await cluster.data.widen({ pattern, change });
   // Scripts for earlier releases rely on a pattern that matches integers leaving FLOAT series unchanged.
-  if (written === undefined && report.doubles + report.refused === 0 && report.others > 0) {
+  // Former FLOAT series do not count, because an interrupted run of this statement may have widened them.
+  const otherNumbers = report.doubles - (report.formerFloats ?? 0) + report.refused;
+  if (written === undefined && otherNumbers === 0 && report.others > 0) {
     change = "floatToDouble";
     report = await cluster.data.widen({ pattern, change });
   }

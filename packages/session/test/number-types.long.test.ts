@@ -169,3 +169,56 @@ it("a continuous query in IoTDB's dialect looks back although one device has a l
   await one.cluster.run(6000);
   expect(await one.valuesOf("root.results.b"), (await one.rows("SHOW CQS")).join()).toEqual([1.5]);
 });
+
+describe.each(["v", "max_value(v)"])("a copy of %s by tags, among large DOUBLE values", (item) => {
+  // With many devices a replica converts the integer, and with few the coordinator may.
+  it.each([1, 12])("fails only for a large integer, beside %i devices", async (devices) => {
+    const top = `root.large_${item.length}_${devices}`;
+    await at.create(`${top}.m.host:a`, "INT64", [4]);
+    for (let host = 0; host < devices; host++) await at.create(`${top}.m.host:h${host}`, "DOUBLE", ["1e17"]);
+    const copy = () => at.answer(`SELECT ${item} INTO ${top}_copy.m(v) FROM ${top}.m.* ALIGN BY TAGS(host)`);
+    await copy();
+    expect(await at.valuesOf(`${top}_copy.m.*`)).toEqual([4, ...new Array(devices).fill(1e17)]);
+    await at.sql(`INSERT INTO ${top}.m.host:a(time, v) VALUES (2, ${LARGE})`);
+    await expect(copy()).rejects.toThrow("rounded integers");
+  });
+});
+
+it.each([
+  ["INT32", "INT64", [3e9, 4], [1n, 3_000_000_000n, 4n]],
+  ["INT64", "DOUBLE", [2.5, 4], [1, 2.5, 4]],
+  ["FLOAT", "DOUBLE", [0.5, 0.1], [1, 0.5, 0.1]],
+])("an open writer follows a series from %s to %s", async (from, to, values, expected) => {
+  const device = `root.written.from_${from}`;
+  await at.create(device, from, []);
+  const { session } = await at.during(at.cluster.connect({}));
+  const errors: string[] = [];
+  const writer = session.writer({ onFailure: ({ error }) => errors.push(error.message) });
+  const write = (time: number, v: number) => {
+    void writer.write(device, time, { v });
+    return at.during(writer.flush());
+  };
+  await write(1, 1);
+  await at.sql(`ALTER TIMESERIES ${device}.v SET DATA TYPE ${to}`);
+  await at.cluster.run(500);
+  for (const [i, value] of values.entries()) await write(2 + i, value);
+  expect(errors).toEqual([]);
+  expect(await at.valuesOf(device)).toEqual(expected);
+});
+
+it("SET DATA TYPE DOUBLE completes a partly widened pattern of FLOAT series", async () => {
+  for (const device of ["a", "b"]) await at.create(`root.partly.${device}`, "FLOAT", []);
+  for (const device of ["a", "*"]) await at.sql(`ALTER TIMESERIES root.partly.${device}.v SET DATA TYPE DOUBLE`);
+  expect((await at.answer("SELECT v FROM root.partly.*")).types).toEqual(["DOUBLE", "DOUBLE"]);
+});
+
+it("look-back rows do not widen the target of a continuous query", async () => {
+  const one = await running(1);
+  const now = Math.floor(EPOCH_MS + one.cluster.world.nowMs);
+  await one.create("root.raw.a", "DOUBLE", [0.25, 0.5], now - 1800);
+  await one.sql(`INSERT INTO root.raw.a(time, v) VALUES (${now + 2000}, 3)`);
+  await one.create("root.results.a", "INT64", []);
+  await one.sql("CREATE CQ q RESAMPLE EVERY 1s BEGIN SELECT v, diff(v) INTO root.results.a(v, d) FROM root.raw.a END");
+  await one.cluster.run(6000);
+  expect(await one.valuesOf("root.results.a")).toEqual([3n]);
+});

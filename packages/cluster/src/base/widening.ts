@@ -24,6 +24,8 @@ export const MAX_WIDENING_PATHS = 512;
 export interface WideningReport {
   /** The series that have the new type now, even if it is INT64, including those that already had it. */
   doubles: number;
+  /** How many of `doubles` were created as FLOAT. Earlier releases omit it. */
+  formerFloats?: number;
   /** The series to whose type the change does not apply. */
   others: number;
   /** The integer series that keep their type. For a pattern, `refusals` may list only some of them. */

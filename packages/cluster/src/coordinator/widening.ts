@@ -35,6 +35,7 @@ export async function widenInGroups(parts: WideningParts, what: Widening): Promi
         const payload = utf8Bytes(JSON.stringify({ ...request, epoch: table.plan(group)?.epoch ?? 0 }));
         const report = await send(parts, group, payload);
         total.doubles += report.doubles;
+        total.formerFloats = (total.formerFloats ?? 0) + (report.formerFloats ?? 0);
         total.others += report.others;
         total.refused += report.refused;
         total.refusals.push(...report.refusals);

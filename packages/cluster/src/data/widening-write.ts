@@ -4,6 +4,7 @@ import {
   alwaysFits,
   columnAt,
   computeStatistics,
+  DataType,
   largeIntegerOf,
   seriesTypeOf,
   type TypeChange,
@@ -80,7 +81,7 @@ export class WideningWrite {
         if (this.#deadline.isOver)
           throw new RingtideError("OVERLOADED", "the series to widen could not be examined in time");
         const current = storage().schema.find(device, measurement);
-        if (current !== undefined && seriesTypeOf(current) === typeAfter(this.#change)) this.#report.doubles++;
+        if (current !== undefined && seriesTypeOf(current) === typeAfter(this.#change)) this.#countWide(current);
         else if (current !== undefined && (await this.#mayWiden(current))) series.push(current);
         if (this.#pacer.isDue) await this.#pacer.pace();
       }
@@ -94,6 +95,12 @@ export class WideningWrite {
       }
       left = series;
     }
+  }
+
+  #countWide({ widenedFrom }: Series): void {
+    const report = this.#report;
+    report.doubles++;
+    if (widenedFrom === DataType.FLOAT) report.formerFloats = (report.formerFloats ?? 0) + 1;
   }
 
   /** Adds the series to the report unless it may be widened. */

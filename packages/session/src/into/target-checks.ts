@@ -3,6 +3,8 @@ import { type BrokenRule, hasCode, knows, maxPathLengthOf, pathTooLongError, Rin
 import { findMeasurements, findNamedSeries, type NamedSeries } from "@ringtide/query";
 import type { SelectIntoStatement } from "@ringtide/sql";
 import {
+  type Column,
+  type ColumnBatch,
   columnAt,
   convertExactly,
   DataType,
@@ -11,6 +13,7 @@ import {
   seriesTypeOf,
   type TypeChange,
   type Typed,
+  takeColumn,
   typeAfter,
   typeChangeFor,
   typedAs,
@@ -126,9 +129,9 @@ export class TargetChecks {
 
   #isTooNarrow(target: Target, partition: Partition): boolean {
     const { statement, skipped } = this.#run;
-    const { type, column, place, sourceDevice } = target;
+    const { type, column, place, sourceDevice, range } = target;
     if (typeChangeFor(type, column.type) === undefined || skipped.has(target)) return false;
-    const { unfit } = convertExactly(columnAt(rowsOfPartition(partition), place), type);
+    const { unfit } = convertExactly(writtenValues(rowsOfPartition(partition), place, range), type);
     // In a column that devices share, such a value may come from a source that is still INT64.
     if (mayBeRounded(unfit) && type === DataType.INT64 && sourceDevice !== undefined)
       return statement.asLines !== undefined;
@@ -222,6 +225,21 @@ export function namesOf(targets: readonly Target[]): readonly { device: string; 
     else names.push({ device, measurements: [measurement] });
   }
   return names;
+}
+
+/** Leaves out the rows that a continuous query reads only to look back. The rows may be in any order. */
+function writtenValues(batch: ColumnBatch, place: number, range: Target["range"]): Column {
+  const { rows, times } = batch;
+  const column = columnAt(batch, place);
+  if (range === undefined || times === undefined) return column;
+  const start = Number(range.start - times.base);
+  const end = Number(range.end - times.base);
+  const written: number[] = [];
+  for (let row = 0; row < rows; row++) {
+    const offset = times.offsets[row] as number;
+    if (offset >= start && offset < end) written.push(row);
+  }
+  return written.length === rows ? column : takeColumn(column, new Uint32Array(written));
 }
 
 function namedByAlias(path: string): RingtideError {
