@@ -29,7 +29,9 @@ async function clusterWith(paths: readonly string[]): Promise<{ cluster: TestClu
       expect(String(error)).toContain("SERIES_EXISTS");
     }
   }
-  return { cluster: new TestCluster(engines.engines, ["root.f"]), all };
+  const cluster = new TestCluster(engines.engines, ["root.f"]);
+  cluster.clusterVersion = 6;
+  return { cluster, all };
 }
 
 /** Returns each node at the level with the number of paths at or below it, in order. */
