@@ -88,6 +88,8 @@ it("sends a deletion of many rows in one round", async () => {
 });
 
 it("keeps the rows that expired on the source, also after its TTL was removed", async () => {
+  // In a shared source, these few rows could join a file of live rows, which expiry does not rewrite.
+  const { edge, centre } = await Site.start("edge", "centre");
   await edge.write("root.gone.d.s", YEARS);
   await edge.send(centre);
   await edge.run(`SET TTL TO root.gone ${DAY}`, "FLUSH", "PURGE DELETIONS");
