@@ -95,10 +95,10 @@ export class Database {
     );
   }
 
+  /** A series that has changed its type continues in a column such as `w_double`. */
   async readExport(lake: string): Promise<Point[]> {
     const points: Point[] = [];
     for (const folder of readdirSync(lake).filter((name) => name.startsWith(`root.${this.name}`)))
-      // A series that has changed its type continues in a column such as `w_double`.
       for (const { device, time, ...values } of await rowsOf(lake, folder))
         for (const [column, value] of Object.entries(values))
           points.push(...pointsOf(deviceOf(device), column.split("_")[0], Number(time) / 1000, value));
