@@ -76,7 +76,7 @@ it("rejects incompatible source clusters, and says why", async () => {
   const { clusterUuid } = await greet(connection);
   const below = { passesOn: [{ clusterUuid, path: "root.centre" }] };
   const refused = [
-    [{ protocolMin: 4, protocolMax: 5 }, "UNSUPPORTED", "protocol 4 to 5"],
+    [{ protocolMin: 5, protocolMax: 6 }, "UNSUPPORTED", "protocol 5 to 6"],
     [{ precision: "ns" }, "CONFIG_MISMATCH", "timestamp_precision is ns in cluster edge"],
     [{ clusterUuid }, "CONFIG_CONFLICT", "to itself"],
     [{ ...below, storageGroups: ["root.a", "root.centre.x"] }, "CONFIG_CONFLICT", "root.centre.x"],
