@@ -139,7 +139,7 @@ it("ALTER, grants and TTLs have a comment only if the longer path cannot be mean
   ])
     await expect(session.execute(statement)).rejects.toMatchObject({ code: "SQL_SYNTAX" });
   await expect(session.execute("DROP DATABASE root.noted--tmp")).rejects.toThrow("root.noted--tmp");
-  expect(await notesOf("DELETE FROM root.noted--tmp")).toContain("was read as one path");
+  await expect(session.execute("DELETE FROM root.noted--tmp")).rejects.toThrow("was read as one path");
   expect(await rows("SELECT * FROM root.noted.m")).toEqual([["1", "2"]]);
 });
 
