@@ -34,9 +34,14 @@ export interface PolicyOmission {
 
 /** For programs that know only the storage groups. It takes `autogen` for the default. */
 export function policyMapOf(storageGroups: readonly string[]): PolicyMap {
-  const databaseOf = (path: string): string => policyOfPath(path).database;
+  // The client library includes this package, and Node 20 has no Map.groupBy.
+  const byDatabase = new Map<string, readonly string[]>();
+  for (const path of policyPathsOf(storageGroups)) {
+    const { database } = policyOfPath(path);
+    byDatabase.set(database, [...(byDatabase.get(database) ?? []), path]);
+  }
   const map = new Map<string, PolicyPaths>();
-  for (const [database, paths] of Map.groupBy(policyPathsOf(storageGroups), databaseOf)) {
+  for (const [database, paths] of byDatabase) {
     if (paths.every(isAutogen)) continue;
     const defaultPath = policyPathAmong(paths, database, AUTOGEN);
     map.set(database, { paths, defaultPath, formerDefaults: [] });
