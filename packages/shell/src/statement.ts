@@ -1,3 +1,4 @@
+import type { ResultRows } from "@ringtide/bulk";
 import type { Result, Session } from "@ringtide/client";
 import { firstWordOf, printable, printableMessage, type RingtideError } from "@ringtide/common";
 import type { Answer } from "./answer.ts";
@@ -40,7 +41,12 @@ export interface Position {
 }
 
 /** Turns a result into text. Returns the number of rows. */
-export type Print = (result: Result, style: RowStyle, write: Write, signal: AbortSignal) => Promise<number>;
+export type Print = (
+  result: ResultRows & Pick<Result, "notes">,
+  style: RowStyle,
+  write: Write,
+  signal: AbortSignal,
+) => Promise<number>;
 
 /** Settings for a single statement. */
 export interface StatementOptions {
