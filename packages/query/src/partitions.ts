@@ -176,6 +176,14 @@ export async function* mapBatches(
   }
 }
 
+/** Like `mapBatches`, but passes on batches without rows. An aggregate needs them, because they name the empty devices. */
+export async function* mapKeepingEmpty(
+  batches: AsyncIterable<ColumnBatch>,
+  map: (batch: ColumnBatch) => ColumnBatch,
+): AsyncGenerator<ColumnBatch> {
+  for await (const batch of batches) yield batch.rows === 0 ? batch : map(batch);
+}
+
 /**
  * Runs an operator that is written for one stream of rows once for each partition. This costs several promises for each
  * partition, so it is meant for rare steps.

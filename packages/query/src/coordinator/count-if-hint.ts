@@ -4,7 +4,7 @@ import { type Call, callsIn, expressionsOf, type SelectStatement } from "@ringti
 import { type ColumnBatch, columnAt, DataType, isPresent, timeAt } from "@ringtide/tsfile";
 import type { Findings } from "../findings.ts";
 import type { AggregateStep, Rows } from "../model.ts";
-import { mapBatches, partitioned, startOf } from "../partitions.ts";
+import { mapKeepingEmpty, partitioned, startOf } from "../partitions.ts";
 import { type CheckedSelect, type Edit, suggest, textAt } from "./hint-probes.ts";
 import type { QueryRun } from "./reply.ts";
 
@@ -20,8 +20,8 @@ export function observeRuns(rows: Rows, { items }: AggregateStep, { options, fin
   if (inputs.length === 0) return rows;
   const finders = rows.columns.flatMap(({ item, key }, at) => (inputs.includes(item) ? new RunFinder(at, key) : []));
   let isFound = false;
-  const batches = mapBatches(rows.batches, (batch) => {
-    if (!isFound && batch.rows > 0) isFound = finders.some((finder) => finder.search(batch, findings));
+  const batches = mapKeepingEmpty(rows.batches, (batch) => {
+    if (!isFound) isFound = finders.some((finder) => finder.search(batch, findings));
     return batch;
   });
   return { ...rows, batches };

@@ -5,7 +5,7 @@ import type { QueryPacer } from "../../budget.ts";
 import { splitLastNode } from "../../expressions/held.ts";
 import { isMeter, LENGTH_ITEM, POINT_ITEM } from "../../held-model.ts";
 import type { HoldStep, RowColumn, Rows } from "../../model.ts";
-import { mapBatches, type PartitionedBatch, PartitionList, partitioned, startOf } from "../../partitions.ts";
+import { mapKeepingEmpty, type PartitionedBatch, PartitionList, partitioned, startOf } from "../../partitions.ts";
 import { valuesOfSet } from "../../set-batch.ts";
 import type { StepContext } from "../context.ts";
 import { MeterColumns, type ReadLaterPoints } from "../meters/meter-columns.ts";
@@ -63,9 +63,7 @@ export function holdValues(
     batches:
       meters === undefined
         ? batches
-        : mapBatches(batches, (batch) =>
-            batch.rows === 0 ? batch : meters.fill(partitioned(batch), columnAt(batch, columns.length)),
-          ),
+        : mapKeepingEmpty(batches, (batch) => meters.fill(partitioned(batch), columnAt(batch, columns.length))),
   };
 }
 
