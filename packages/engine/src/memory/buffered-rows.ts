@@ -37,6 +37,8 @@ import {
 export const MAX_BUFFERED_ROWS = 1024;
 /** Series are searched one by one in a run with up to this many. */
 const FEW_SERIES = 32;
+/** An insertion sort moves a row by at most this many places. */
+const FEW_PLACES = 16;
 /** The maximum number of rows in the buffers that are decoded together. */
 export const MAX_DECODED_ROWS = 8 * MAX_BUFFERED_ROWS;
 
@@ -244,6 +246,7 @@ function readTimes({ pages, formats }: StoredRows, rows: number): void {
 
 /** Sorts the rows of one buffer by time, which is cheaper than sorting its columns. False if two have the same time. */
 function sortAddresses(from: number, to: number): boolean {
+  if (sortNearlySorted(from, to)) return true;
   const times = rowTimes.subarray(from, to);
   const order = timeOrder(times);
   if (order === undefined) return true;
@@ -251,6 +254,25 @@ function sortAddresses(from: number, to: number): boolean {
   // The times are no longer needed, so their memory can hold the unsorted addresses.
   times.set(addresses.subarray(from, to));
   for (let i = 0; i < order.length; i++) addresses[from + i] = times[order[i] as number] as number;
+  return true;
+}
+
+/**
+ * Concurrent requests overtake each other, which leaves rows a few places late. An insertion sort corrects that without
+ * allocating. It gives up, with all rows intact, at two equal times or at a row that is further from its place.
+ */
+function sortNearlySorted(from: number, to: number): boolean {
+  for (let row = from + 1; row < to; row++) {
+    const time = rowTimes[row] as number;
+    const address = addresses[row] as number;
+    for (let at = row; at > from && (rowTimes[at - 1] as number) >= time; at--) {
+      if (rowTimes[at - 1] === time || row - at === FEW_PLACES) return false;
+      rowTimes[at] = rowTimes[at - 1] as number;
+      addresses[at] = addresses[at - 1] as number;
+      rowTimes[at - 1] = time;
+      addresses[at - 1] = address;
+    }
+  }
   return true;
 }
 
