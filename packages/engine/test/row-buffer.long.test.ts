@@ -2,6 +2,7 @@ import { crc32c } from "@ringtide/common";
 import { seeds } from "@ringtide/testkit/testing";
 import { anyLayoutOf, DataType, ERA_SPAN, MIN_TIME, RowBuilder, type Value, valueAt, valuesIn } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { BufferedRows } from "../src/memory/buffered-rows.ts";
 import { Memtable } from "../src/memory/memtable.ts";
 import { rowIdsOf } from "../src/memory/row-pages.ts";
 import { decodeInMemory, type Source, type Wanted } from "../src/sources/source.ts";
@@ -150,6 +151,21 @@ it.each(seeds(2))("a copy has the same rows, and a last value is the one in the 
     }
     expect(rows.seriesIds.some((_, i) => rows.valueAtLast?.(i) !== undefined)).toBe(true);
   }
+});
+
+it.each([0, 1, 16, 17, 59])("buffers that are decoded together sort a row that is %i places late", (places) => {
+  const memtable = new Memtable(VERSION);
+  const times = range(59, 1).toSpliced(places, 0, 0);
+  const withRepeatedTime = range(60).toSpliced(places + 1, 0, 0);
+  const buffers = [times, withRepeatedTime, times].map((own, id) => {
+    for (const [i, time] of own.entries())
+      addRow(memtable, deviceOf(id), 100 * id + i + 1, counting(time, doubles([id])));
+    return memtable.sourcesOf(id).at(-1) as BufferedRows;
+  });
+  const decoded = BufferedRows.decodeTogether(buffers).map((rows) =>
+    rows?.batch.columns.flatMap((column) => valuesIn(column).slice(rows.from, rows.to)),
+  );
+  expect(decoded).toEqual([range(60), undefined, range(60, 2)]);
 });
 
 it("a read keeps its rows after they were encoded and their pages were dropped", () => {
