@@ -148,12 +148,25 @@ it.each([
   ["time = -1500", [1]],
   ["time >= 1700000000000000001", [3]],
   ["time >= 1700000000s + 1u", [3]],
+  ["time >= '2023-11-14T22:13:20.000001Z'", [3]],
+  ["time >= '2023-11-14T22:13:20.0000001Z'", [3]],
+  ["time >= 1700000000000000501", [3]],
+  ["time < 1700000000000000501", [1, 2]],
+  ["time < 1700000000000000001", [1, 2]],
+  ["time < '2023-11-14T22:13:20.000999999Z'", [1, 2]],
+  ["time >= '2023-11-14T22:13:20.000999Z'", [3]],
+  ["time >= 1700000000000ms AND time <= 1700000000001ms", [2, 3]],
+  ["time > 1700000000000ms AND time < 1700000000001ms", []],
+  ["time >= 1700000000000000500 AND time < 1700000000000000900", [2]],
+  ["time >= 1700000000000001000 AND time <= 1700000000000001000", [2]],
+  ["time > 1700000000000500u + 500u", []],
+  ["time = 1700000000s + 500ns", [2]],
 ])("%s finds and deletes the truncated points %j", async (where, expected) => {
   const own = clientOf("truncated");
   await own.write(["m v=1 -1500", "m v=2 1700000000000000500", "m v=3 1700000000001000500"], { precision: "ns" });
   const values = async (query: string) => (await own.rows(query)).map(([, value]) => value);
   expect(await values(`SELECT v FROM m WHERE ${where}`)).toEqual(expected);
-  await remove(`DELETE FROM m WHERE ${where}`, own.database);
+  await own.series(`DELETE FROM m WHERE ${where}`);
   expect(await values("SELECT v FROM m")).toEqual([1, 2, 3].filter((value) => !expected.includes(value)));
 });
 
@@ -165,5 +178,14 @@ it.each([
   const own = clientOf("truncated_sql");
   await own.write(["m v=1 1000000", "m v=2 1700000000000000500"], { precision: "ns" });
   await sql(`DELETE FROM root.truncated_sql WHERE time ${condition}`);
+  expect(await own.rows("SELECT v FROM m")).toEqual([[1, 1]]);
+});
+
+it("warns if truncation extends a deletion to an earlier time", async () => {
+  const own = clientOf("extended");
+  await own.write(["m v=1 1", "m v=2 2", "m v=3 3"]);
+  await remove("DELETE FROM m WHERE time > 2000500", own.database);
+  const { text } = await own.ask("DELETE FROM m WHERE time >= 2000500");
+  expect(text).toMatch(/"warning".*includes the time 2 ms.*UNDO DELETION \d+/);
   expect(await own.rows("SELECT v FROM m")).toEqual([[1, 1]]);
 });

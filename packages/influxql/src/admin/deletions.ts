@@ -7,7 +7,7 @@ import type { Deletion, Expression, StatementOf } from "../ast.ts";
 import type { StatementContext } from "../context.ts";
 import { byMeasurement, MeasurementReader, summaryRows } from "../names/summary.ts";
 import { conditionOf } from "../select/condition.ts";
-import { splitWhere, ticksIn } from "../select/time-range.ts";
+import { exactRange, splitWhere, ticksIn } from "../select/time-range.ts";
 import { tag } from "../select/values.ts";
 import { byNameTests, fieldsNotSupported, NAME, testedKeys } from "./deletion-condition.ts";
 
@@ -43,6 +43,7 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
   if (kind === "dropSeries" && (range.from ?? range.to) !== undefined)
     throw new RingtideError("SQL_SEMANTIC", "DROP SERIES doesn't support time in WHERE clause");
   const { from, to } = ticksIn(range, context);
+  const startsEarlier = from <= to && from < ticksIn(exactRange(deletion.where, context), context).from;
   const times = { from: { kind: "ticks", value: from }, to: { kind: "ticks", value: to } } as const;
   // SHOW DELETIONS and the audit log have no column for the database.
   const shown = `${context.text} /* database ${JSON.stringify(context.database)} */`;
@@ -63,17 +64,24 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
     for (const note of result.notes ?? []) context.note(note);
     const unknown = testedKeys(rest).find((key) => key !== NAME && !knownTags.has(key));
     if (unknown !== undefined && result.affected > 0)
-      context.warn(unknownTagWarning(unknown, knownTags, result.undoNotes ?? []));
+      context.warn(withUndo(unknownTagWarning(unknown, knownTags), result.undoNotes));
+    if (startsEarlier && result.affected > 0) {
+      const warning = `the time in the condition was truncated to the cluster's precision, so the deletion includes the time ${from} ${context.precision}`;
+      context.warn(withUndo(warning, result.undoNotes));
+    }
   }
 }
 
 /** InfluxDB runs such a statement, so it cannot be refused. The `influx` shell shows warnings, but no headers. */
-function unknownTagWarning(key: string, knownTags: ReadonlySet<string>, undoNotes: readonly string[]): string {
+function unknownTagWarning(key: string, knownTags: ReadonlySet<string>): string {
   const meant = closestName(key, knownTags);
   const guess = meant === undefined ? "" : ` (did you mean ${meant}?)`;
+  return `no series has the tag ${key}${guess}. A missing tag equals the empty string, so this may have deleted more than intended`;
+}
+
+function withUndo(warning: string, undoNotes: readonly string[] = []): string {
   const undo = undoNotes.map((note) => note.replace(/UNDO DELETION .+/, 'in SQL: ringtide sql -e "$&"'));
-  const problem = `no series has the tag ${key}${guess}. A missing tag equals the empty string, so this may have deleted more than intended`;
-  return [problem, ...undo].join("; ");
+  return [warning, ...undo].join("; ");
 }
 
 /** Only a user who could delete in a database learns that it does not exist. */

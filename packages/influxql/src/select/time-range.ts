@@ -27,9 +27,23 @@ export interface SplitWhere {
 }
 
 export function splitWhere(where: Expression | undefined, clock: Clock): SplitWhere {
-  return where === undefined
-    ? { range: ALL, rest: undefined }
-    : split(folded(withStoredTimes(where, clock), clock), clock);
+  if (where === undefined) return { range: ALL, rest: undefined };
+  const { range, rest } = split(folded(withStoredTimes(where, clock), clock), clock);
+  const { from, to } = exactRange(where, clock);
+  if (from === undefined || to === undefined || from > to) return { range, rest };
+  // A range within one tick, such as `time >= t AND time < t + 100`, must not become empty.
+  const start = truncated(from, clock);
+  const namesPoint = range.from === start || (from === to && from > start + 1n);
+  return { range: namesPoint && truncated(to, clock) === start ? { from: start, to } : range, rest };
+}
+
+/** Returns the range of a condition without truncating its timestamps. */
+export function exactRange(where: Expression | undefined, clock: Clock): Range {
+  return where === undefined ? ALL : split(folded(where, clock), clock).range;
+}
+
+function truncated(nanos: bigint, clock: Clock): bigint {
+  return tickAt(nanos, clock) * nanosPerTick(clock);
 }
 
 /** Truncates the timestamps of a condition as a write does, so that the time of a line finds its point. */
@@ -43,17 +57,34 @@ function withStoredTimes(condition: Expression, clock: Clock): Expression {
   return isTime(right) ? { ...condition, left: storedTime(left, FLIPPED[operator], clock) } : condition;
 }
 
-/** A duration that is added to the timestamp stays exact. */
 function storedTime(time: Expression, comparison: string, clock: Clock): Expression {
-  if (time.kind === "binary" && (time.operator === "+" || time.operator === "-"))
-    return { ...time, left: storedTime(time.left, comparison, clock) };
+  // These select the same ticks with and without truncation.
+  if (comparison === ">" || comparison === "<=") return time;
   const nanos = timeOf(folded(time, clock), clock);
   if (nanos === undefined) return time;
-  const value = tickAt(nanos, clock) * nanosPerTick(clock);
-  // Clients page through results with their last time plus 1 ns. Truncating that would repeat the last point forever.
-  const meansAfter = nanos === value + 1n && (comparison === ">=" || comparison === "<");
-  if (value === nanos || meansAfter) return time;
+  const value = truncated(nanos, clock);
+  if (value === nanos) return time;
+  if (comparison !== "=") {
+    // A duration that is added to the timestamp stays exact.
+    if (time.kind === "binary" && (time.operator === "+" || time.operator === "-"))
+      return { ...time, left: storedTime(time.left, comparison, clock) };
+    if (isSteppedBound(nanos - value, clock)) return time;
+  }
   return { kind: time.kind === "integer" ? "integer" : "duration", value, place: time.place };
+}
+
+/** The resolutions of clients' time types in nanoseconds, as in Go, .NET and Python. */
+const CLIENT_STEPS = [1n, 100n, 1000n];
+
+/**
+ * Clients page from their last time plus one step, and end a day one step before midnight. Truncating such a bound would
+ * repeat the last point forever, or lose the last tick. A bound ending in 01 is taken as 1 ns after a written time.
+ */
+function isSteppedBound(nanosAfterTick: bigint, clock: Clock): boolean {
+  const nanosToNextTick = nanosPerTick(clock) - nanosAfterTick;
+  return (
+    CLIENT_STEPS.includes(nanosAfterTick) || CLIENT_STEPS.includes(nanosToNextTick) || nanosAfterTick % 100n === 1n
+  );
 }
 
 /** As in InfluxDB, the range of `host = 'a' OR host = 'b' AND time > x` holds for both hosts. Dashboards rely on it. */
