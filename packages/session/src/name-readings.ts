@@ -2,7 +2,7 @@ import { hasCode, hasWildcard, isPrefixPath, PathPattern, RingtideError, ttlTopO
 import type { ParsedStatement, Statement } from "@ringtide/sql";
 import type { SessionServiceOptions } from "./options.ts";
 import type { StatementResult } from "./requests.ts";
-import { existingSeries, firstFound } from "./templates/search.ts";
+import { existingSeries, firstFound, seriesBelow } from "./templates/search.ts";
 
 type Run = (statement: Statement) => Promise<StatementResult>;
 
@@ -52,8 +52,10 @@ async function removalReading(
   for (const path of paths)
     if (hasWildcard(path) || !mayKnow(path) || isGranted(statement, path, options) || (await isKnown(path, options)))
       return statement;
-  if (!paths.some((path) => mayNameMissing(statement, path, options))) return asComment;
-  return { ...statement, ambiguity: { ...statement.ambiguity, note: statement.ambiguity?.hint } };
+  for (const path of paths)
+    if (await mayNameMissing(statement, path, options, mayKnow))
+      return { ...statement, ambiguity: { ...statement.ambiguity, note: statement.ambiguity?.hint } };
+  return asComment;
 }
 
 /** True if the path exists, has a TTL, or was named by a listed deletion. */
@@ -90,17 +92,24 @@ function isGranted(statement: Statement, path: string, { cluster }: SessionServi
   return exists && access.grantsTo(grantee, name).some((grant) => isPrefixPath(path, grant.path));
 }
 
-/** Grants and TTLs may precede their devices, and scripts clear a database such as `root.a--tmp` in case it exists. */
-function mayNameMissing(statement: Statement, path: string, options: SessionServiceOptions): boolean {
+/** Grants and TTLs may precede their devices, and scripts clear a device or database such as `root.a--tmp` in case it exists. */
+async function mayNameMissing(
+  statement: Statement,
+  path: string,
+  options: SessionServiceOptions,
+  mayKnow: (path: string) => boolean,
+): Promise<boolean> {
   const { cluster } = options;
   switch (statement.kind) {
     case "explainDeletion":
-      return mayNameMissing(statement.deletion, path, options);
+      return mayNameMissing(statement.deletion, path, options, mayKnow);
     case "deleteData":
-    case "deleteTimeseries":
-    case "deactivateTemplate":
+    case "deleteTimeseries": {
+      const shorter = path.slice(0, path.indexOf("--"));
       // Only the list of deletions tells that such a statement is being repeated.
-      return !cluster.deletions.canUndo || cluster.metaState.storageGroupOf(path) === undefined;
+      return !cluster.deletions.canUndo || !mayKnow(shorter) || !(await isSingleSeries(shorter, options));
+    }
+    case "deactivateTemplate":
     case "grantPrivileges":
     case "deleteStorageGroup":
       return true;
@@ -109,6 +118,11 @@ function mayNameMissing(statement: Statement, path: string, options: SessionServ
     default:
       return false;
   }
+}
+
+async function isSingleSeries(path: string, options: SessionServiceOptions): Promise<boolean> {
+  if (new PathPattern(path).nodes.length <= 2 || (await existingSeries(options, [path])).size === 0) return false;
+  return (await firstFound(options, seriesBelow(path), (found) => found !== path)) === undefined;
 }
 
 /** Runs a statement in which the end of a name is ambiguous, and tells the user how it was read where that matters. */

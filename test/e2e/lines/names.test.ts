@@ -114,6 +114,13 @@ it.each([
   expect(await rows("SELECT LAST * FROM root.remarks.m")).toHaveLength(1);
 });
 
+it("the deletion of a missing device with dashes leaves the device with the shorter name", async () => {
+  await write("spare", ["pump v=1,w=2 1"]);
+  await expect(session.execute("DELETE FROM root.spare.pump--old")).rejects.toThrow("was read as one path");
+  await expect(session.execute("DELETE TIMESERIES root.spare.pump--new")).rejects.toThrow("was read as one path");
+  expect(await rows("SELECT * FROM root.spare.pump")).toEqual([["1", "2"]]);
+});
+
 it("ALTER, grants and TTLs have a comment only if the longer path cannot be meant", async () => {
   await write("noted", ["m v=1,v--b=2 1"]);
   await write("noted--b", ["m v=1 1"]);
