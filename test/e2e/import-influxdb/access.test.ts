@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { createCertificate } from "@ringtide/certs";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { runScript } from "../../support/scripts.ts";
 import { authority, CertificateDirectory, DAY_MS, LOCAL } from "../../support/tls.ts";
-import { hasInflux, SCRIPT, startPair } from "./support.ts";
+import { hasInflux, runImport, SCRIPT, startPair } from "./support.ts";
 
 describe.skipIf(!hasInflux)("import-influxdb", () => {
   it("logs in to InfluxDB over TLS, and names the flag that is missing", async () => {
@@ -35,6 +35,21 @@ describe.skipIf(!hasInflux)("import-influxdb", () => {
     expect(out).toContain('CREATE USER "boss" WITH PASSWORD <password> WITH ALL PRIVILEGES');
     expect(out + err).not.toContain("cret");
     expect(await ringtide.rows("SELECT * FROM m")).toEqual([[0, 1]]);
+  });
+
+  it("warns that existing grants cover a named default policy", async () => {
+    const pair = await startPair("granted");
+    await pair.influx.series("CREATE DATABASE granted WITH NAME raw");
+    const sql = async (body: string): Promise<void> => {
+      const response = await fetch(`${pair.ringtide.url}/sql`, { method: "POST", body });
+      expect(response.status, await response.text()).toBe(200);
+    };
+    await sql("CREATE ROLE early");
+    onTestFinished(() => sql("DROP ROLE early"));
+    await sql("GRANT READ_TIMESERIES ON root.granted TO ROLE early");
+    expect((await runImport(pair)).warnings).toEqual([
+      "the existing grants on root.granted also apply to the retention policy raw",
+    ]);
   });
 
   it("refuses swapped addresses and invalid flags", async () => {

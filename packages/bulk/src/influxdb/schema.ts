@@ -81,7 +81,7 @@ export class Schema {
 
   async create(statement: string): Promise<void> {
     const { target, isDryRun, say } = this.#options;
-    if (!isDryRun) await target.series(statement);
+    if (!isDryRun) await target.execute(statement, (warning) => this.#report.warn(warning));
     this.#report.statements.push(statement);
     say(`${isDryRun ? "would run" : "ran"}: ${statement}`);
   }

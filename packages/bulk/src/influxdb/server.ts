@@ -18,7 +18,11 @@ type Row<Column extends string> = Readonly<Record<Column | "seriesName", string>
 
 interface Chunk {
   readonly error?: string;
-  readonly results?: readonly { readonly series?: readonly Series[]; readonly error?: string }[];
+  readonly results?: readonly {
+    readonly series?: readonly Series[];
+    readonly error?: string;
+    readonly messages?: readonly { readonly text: string }[];
+  }[];
 }
 
 interface ServerOptions {
@@ -70,7 +74,12 @@ export class Server {
   }
 
   /** Streams a result, without retries. Chunked results are also exempt from InfluxDB's max-row-limit. */
-  async *stream(statement: string, database: string, chunkRows = 1000): AsyncGenerator<Series> {
+  async *stream(
+    statement: string,
+    database: string,
+    chunkRows = 1000,
+    warn?: (text: string) => void,
+  ): AsyncGenerator<Series> {
     const parameters = new URLSearchParams({ db: database, epoch: "ns", chunked: "true", chunk_size: `${chunkRows}` });
     let isEmpty = true;
     for await (const line of this.#post(`/query?${parameters}`, new URLSearchParams({ q: statement }))) {
@@ -82,6 +91,7 @@ export class Server {
         throw this.#error("REQUEST_INVALID", `the response is not an InfluxQL result: ${line}`);
       if (line.includes("\\ufffd") && REPLACED_BYTE.test(line)) this.chunksWithInvalidText++;
       isEmpty = false;
+      for (const { text } of results[0]?.messages ?? []) warn?.(text);
       yield* results[0]?.series ?? [];
     }
     if (isEmpty) throw this.#error("REQUEST_INVALID", "the response is empty");
@@ -89,6 +99,11 @@ export class Server {
 
   series(statement: string, database = ""): Promise<readonly Series[]> {
     return this.withRetries(() => Array.fromAsync(this.stream(statement, database)));
+  }
+
+  /** Runs a statement that returns no rows, and passes on its warnings. */
+  async execute(statement: string, warn: (text: string) => void): Promise<void> {
+    await this.withRetries(() => Array.fromAsync(this.stream(statement, "", undefined, warn)));
   }
 
   /** Returns the named columns of all series. Their positions differ between versions of InfluxDB. */
