@@ -13,6 +13,8 @@ const SHORT_PATH = 1024;
 const MAX_PATH_BYTES = 16 * 1024 * 1024;
 /** With the setting `availability`, a BOOLEAN series of this name says whether each message had a reading. */
 const AVAILABLE_SUFFIX = "_available";
+/** Shelly lists the current errors under this key, and sends null once there are none. */
+const ERROR_LIST = "errors";
 
 /** Converts the members of JSON objects and arrays to rows. */
 export class Members {
@@ -26,7 +28,7 @@ export class Members {
   /** The scalars of an object or array are one row, and each nested one is a device below it. */
   add(device: string, members: object, time: number | bigint, reading: Reading, depth = 0): void {
     const { into } = reading;
-    const { storesAvailability } = reading.state.rule;
+    const { storesAvailability, keepsEvents, isLegacy } = reading.state.rule;
     countPath(device, reading);
     const keys = Object.keys(members);
     if (!reading.isInLongArray) countNames(reading, keys.length);
@@ -54,6 +56,11 @@ export class Members {
           if (!isAvailable) continue;
         }
       }
+      if (keepsEvents && !isLegacy && key === ERROR_LIST && (value === null || Array.isArray(value))) {
+        const length = value?.length ?? 0;
+        this.#clearFrom(`${device}.${ERROR_LIST}`, length, time, reading);
+        if (length === 0) continue;
+      }
       if (isScalar(value)) {
         names.push(key);
         values.push(value);
@@ -76,6 +83,15 @@ export class Members {
     const names = hasFlag ? [name, name + AVAILABLE_SUFFIX] : [name];
     const values = hasFlag ? [text, true] : [text];
     reading.into.addRow(device, this.#layouts.of(names, values), values, time, values);
+  }
+
+  /** Stores "" in the TEXT series beyond the end of a list, whose values would otherwise hold forever. */
+  #clearFrom(device: string, length: number, time: number | bigint, reading: Reading): void {
+    for (let position = length; position < SHORT_ARRAY; position++) {
+      // Only the first position is worth asking a leader about.
+      if (position > 0 && this.#texts.isText(device, String(position)) !== true) return;
+      this.#addPlaceholder(device, String(position), "", time, reading);
+    }
   }
 
   #addPlaceholder(

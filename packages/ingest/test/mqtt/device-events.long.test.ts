@@ -151,6 +151,50 @@ const SEQUENCES: readonly Sequence[] = [
     path: "telegraf.disk",
     stored: { "host:a.error": ["full", ""] },
   },
+  {
+    name: "Tasmota: the last will between two connections",
+    topic: "tele/heater/LWT",
+    payloads: ["Online", "Offline", "Online"],
+    path: "tele.heater",
+    stored: { LWT: ["Online", "Offline", "Online"] },
+  },
+  {
+    name: "Zigbee2MQTT: a group, which has no last_seen",
+    topic: "zigbee2mqtt/lights",
+    payloads: SWITCHED.map((state) => ({ state })),
+    path: "zigbee2mqtt.lights",
+    stored: { state: SWITCHED },
+  },
+  {
+    name: "Shelly: errors that end",
+    topic: "saw/events/rpc",
+    payloads: [["overpower", "overtemp"], ["overtemp"], null].map((errors, i) => ({
+      params: { ts: TS + i, "switch:0": { errors } },
+    })),
+    path: "saw.events.rpc.switch%3A0",
+    stored: { "errors.0": ["overpower", "overtemp", ""], "errors.1": ["overtemp", "", ""] },
+  },
+  {
+    name: "ESPHome: a sensor that fails and recovers",
+    topic: "gate/sensor/humidity/state",
+    payloads: ["40", "nan", "None", "41"],
+    path: "gate.sensor.humidity",
+    stored: { state: [40, 41] },
+  },
+  {
+    name: "Kepware: several changes of one tag in a message",
+    topic: "iotgateway/line",
+    payloads: [{ values: [true, false, true].map((v, i) => ({ id: "Run", v, q: true, t: T + 120 + (i >> 1) })) }],
+    path: "iotgateway.line",
+    stored: { Run: [true, false, true], "Run.q": [true, true, true] },
+  },
+  {
+    name: "Telegraf: fields with the names of its own keys",
+    topic: "telegraf",
+    payloads: [{ fields: { name: "sda", timestamp: 5 }, name: "smart", tags: {}, timestamp: T / 1000 }],
+    path: "telegraf.smart",
+    stored: { name: ["sda"], timestamp: [5] },
+  },
 ];
 
 let plant: Plant;
