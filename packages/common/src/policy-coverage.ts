@@ -9,6 +9,9 @@ import { plainNode } from "./path-tags.ts";
 
 const MAX_LISTED = 10;
 
+/** A sync client reports this in place of an error code if it works, but does not send a default policy. */
+export const DEFAULT_POLICY_OMITTED = "DEFAULT_POLICY_OMITTED";
+
 /** The retention policies of one database, as paths. */
 export interface PolicyPaths {
   /** The policies that have storage groups. */
@@ -124,9 +127,10 @@ export function omissionText({ path, omitted, omittedDefault }: PolicyOmission):
   return `${path} does not include the retention ${names.length === 1 ? "policy" : "policies"} ${listed(names, MAX_LISTED)}`;
 }
 
-/** Returns the `path` of each `omissionText` in a list with semicolons. Sync clients report only such text. */
-export function omittingPathsIn(text: string): readonly string[] {
-  return text.match(/(?<=^|; )root\..+?(?= does not include the retention polic)/g) ?? [];
+/** A copy creates no alias, because that would extend the target's grants and deletions to the policy at `path`. */
+export function uncopiedAliasText(path: string): string {
+  const database = policyPathAmong([], policyOfPath(path).database, AUTOGEN);
+  return `the alias ${database} of the retention policy ${path} is not copied: use ${path} in the target's SQL and grants, unless CREATE DATABASE WITH NAME has created the database there`;
 }
 
 /** Says why a copy did not make the policy at `path` the default of its target. */

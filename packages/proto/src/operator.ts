@@ -493,8 +493,6 @@ export interface Problem {
   readonly commands?: readonly string[];
   /** A command line that completes the advice. */
   readonly fix?: string;
-  /** The former default retention policies whose use is the problem. `doctor --former-default` accepts them. */
-  readonly formerDefaults?: readonly string[];
 }
 
 /** Something that an operator may want to know, and that is not a problem. */

@@ -28,6 +28,7 @@ export { IMPORT, needsOfImport, type SentImport } from "./imports.ts";
 export type { ReloadedKey, SessionServiceOptions } from "./options.ts";
 export { expiredIn, partlyRefused, type RefusedSeries, refusedIn, refusedSeries } from "./partial-writes.ts";
 export { type AffectedObject, OMISSION_ADVICE } from "./policies/defaults.ts";
+export { markStarved } from "./policies/starved.ts";
 export type { ListedStatement, StatementResult, Told } from "./requests.ts";
 export { SessionService } from "./service.ts";
 export type { OpenRequest, Session } from "./session.ts";

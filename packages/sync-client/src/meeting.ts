@@ -6,6 +6,7 @@ import {
   omittedPolicies,
   policyOfPath,
   RingtideError,
+  uncopiedAliasText,
   uncopiedDefaultText,
 } from "@ringtide/common";
 import {
@@ -66,10 +67,12 @@ export class Meeting {
   /** Names the retention policies that are not sent, and passes on a changed default even if there are no new rows. */
   async followPolicies(source: CopySource, { id, settings }: CopyFeed, signal: AbortSignal): Promise<void> {
     const omissions = omittedPolicies(this.#settings.storageGroups, policiesOf(source));
-    this.#log(
-      "source",
-      omissions.map((omission) => `${omissionText(omission)}: only the named paths are sent`),
-    );
+    const aliased = Array.from(policiesOf(source).values()).flatMap((database) => database.aliased ?? []);
+    const sentAliased = this.#settings.targetPath === "root" ? storageGroupsThere(aliased, this.#settings) : [];
+    this.#log("source", [
+      ...omissions.map((omission) => `${omissionText(omission)}: only the named paths are sent`),
+      ...sentAliased.map(uncopiedAliasText),
+    ]);
     if (this.#chosenDefaults(source).join() !== this.#defaults)
       await this.#greet(source, id, signal, settings.clusterUuid);
   }

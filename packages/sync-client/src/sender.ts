@@ -1,11 +1,12 @@
 import { OwnNode } from "@ringtide/client/internal";
 import {
   asRingtideError,
+  DEFAULT_POLICY_OMITTED,
   omissionText,
   omittedDefaults,
   omittedPolicies,
   type PathPattern,
-  RingtideError,
+  type RingtideError,
   randomBelow,
   sleep,
 } from "@ringtide/common";
@@ -52,7 +53,7 @@ export class Sender {
   /** True if the node may still be showing an error from this client or an earlier one. */
   #isShown = true;
   /** Set if the last round did not send a default retention policy. */
-  #omission: RingtideError | undefined;
+  #omission: string | undefined;
 
   private constructor(ports: SenderPorts, settings: SenderSettings, events: SenderEvents, log: SyncLog) {
     this.#ports = ports;
@@ -79,8 +80,7 @@ export class Sender {
       try {
         const report = await this.round(signal);
         if (!report.isPaused) this.#condition.sends(() => logger.info("sync resumed"));
-        if (this.#omission !== undefined)
-          await this.#tellNode({ code: this.#omission.code, text: this.#omission.message });
+        if (this.#omission !== undefined) await this.#tellNode({ code: DEFAULT_POLICY_OMITTED, text: this.#omission });
         else if (this.#isShown) await this.#tellNode(undefined);
         this.#events.onRound?.(report);
       } catch (error) {
@@ -151,8 +151,8 @@ export class Sender {
   #checkDefaults(source: CopySource, { storageGroups }: SenderSettings): void {
     const omissions = omittedDefaults(storageGroups, policiesOf(source)).map(omissionText);
     const message = `${omissions.join("; ")}: add it to sync_storage_groups, and send its earlier rows with --resend`;
-    if (omissions.length > 0 && message !== this.#omission?.message) this.#ports.logger.warn(message);
-    this.#omission = omissions.length === 0 ? undefined : new RingtideError("CONFIG_CONFLICT", message);
+    if (omissions.length > 0 && message !== this.#omission) this.#ports.logger.warn(message);
+    this.#omission = omissions.length === 0 ? undefined : message;
   }
 
   async #attempt(

@@ -76,6 +76,19 @@ async function doctor(): Promise<string> {
     .join("\n");
 }
 
+/** The paths must follow. */
+function syncFlags(): readonly string[] {
+  return [
+    "--data_dirs",
+    source.nodes[0]?.dataDirectory ?? "",
+    "--home",
+    source.directory,
+    "--server_port",
+    String(addressOf(target.nodes[0]?.sync ?? "").port),
+    "--sync_storage_groups",
+  ];
+}
+
 function alertOn(name: string, paths: string): string {
   return `CREATE ALERT ${name} ON ${paths} WHEN last_value(v) > 90 OVER 5m EVERY 1m NOTIFY ops`;
 }
@@ -140,21 +153,26 @@ it("a change of the default names what it affects, and doctor does until that is
   for (const path of ["root.c", "root.c/month"]) await operate(addressOf(address), { do: "deleteExport", path });
 });
 
-it("doctor says how to accept a rule that reads a former default on purpose", async () => {
+it("doctor fails for rules on a former default only if their input has moved", async () => {
   const client = new InfluxClient(source, "f");
-  await client.write("m v=1 1");
-  await session.execute(alertOn("intended", "root.f.**"));
+  await client.write(["m v=1 1", "rare v=1 1"]);
+  await session.execute(alertOn("watching", "root.f.**"));
+  await session.execute(alertOn("unmoved", "root.f.rare"));
+  await session.execute("CREATE CQ rollup BEGIN SELECT avg(v) INTO root.rollup.m(v) FROM root.f.m GROUP BY (1h) END");
   await newDefault(client, "month");
-  const report = async (...flags: string[]): Promise<DoctorReport> =>
-    JSON.parse((await runScript("nodetool.sh", ["-h", address, "doctor", "--json", ...flags])).out);
-  const finding = expect.objectContaining({
-    text: expect.stringContaining("alert intended"),
-    advice: expect.stringContaining("--former-default root.f"),
-  });
-  expect((await report("--former-default", "root.other")).problems).toContainEqual(finding);
-  const { problems, remarks } = await report("--former-default", "root.other", "root.f");
-  expect(problems).not.toContainEqual(finding);
-  expect(remarks).toContainEqual(finding);
+  const problems = async (): Promise<string> => {
+    const report = await operate<DoctorReport>(addressOf(address), { do: "doctor" });
+    expect(JSON.stringify(report)).toContain("alert watching");
+    expect(JSON.stringify(report.remarks)).toContain("alert unmoved");
+    expect(JSON.stringify(report)).not.toContain("not checked");
+    return report.problems.flatMap(({ text }) => (text.startsWith("root.f ") ? text : [])).join();
+  };
+  expect(await problems()).toBe("");
+  await client.write("m v=2 2");
+  expect(await problems()).toMatch(/alert watching.*continuous query rollup/);
+  await client.write("m v=3 3", { rp: "autogen" });
+  await client.write("m v=4 4");
+  expect(await problems()).toBe("");
 });
 
 it("exports name the policies that they omit", async () => {
@@ -196,15 +214,7 @@ it("restore --into restores all policies and the default, but keeps a default th
 it("sync carries the default until the target chooses its own, and names the policies that it omits", async () => {
   const client = await threePolicies("y");
   const copy = new InfluxClient(target, "y");
-  const flags = [
-    "--data_dirs",
-    source.nodes[0]?.dataDirectory ?? "",
-    "--home",
-    source.directory,
-    "--server_port",
-    String(addressOf(target.nodes[0]?.sync ?? "").port),
-    "--sync_storage_groups",
-  ];
+  const flags = syncFlags();
   const sync = async (): Promise<string> => {
     const { code, out, err } = await runScript("start-sync-client.sh", [...flags, "root.y,root.y/month", "--once"]);
     expect(code, err).toBe(0);
@@ -225,8 +235,9 @@ it("sync carries the default until the target chooses its own, and names the pol
   const running = new Script("start-sync-client.sh", [...flags, "root.y"]);
   onTestFinished(() => running.end());
   await expect.poll(doctor).toMatch(/sync client.*root.y\/year \(the default\)/);
-  const { out } = await runScript("nodetool.sh", ["-h", address, "doctor", "--former-default", "root.y"]);
+  const { out } = await runScript("nodetool.sh", ["-h", address, "doctor"]);
   expect(out).toContain("note: the sync client");
+  expect((await runScript("nodetool.sh", ["-h", address, "sync"])).out).not.toContain("cannot send");
 });
 
 describe("after CREATE DATABASE x WITH NAME raw", () => {
@@ -289,6 +300,37 @@ describe("after CREATE DATABASE x WITH NAME raw", () => {
       expect.soft(await notesOf("SELECT v FROM root.h.m"), policy).toContain("root.h/raw");
     }
     expect(await doctor()).toContain("hide those of the retention policy root.h/raw");
+  });
+
+  it("an insert into root.x says that InfluxQL reads another policy", async () => {
+    const client = new InfluxClient(source, "i");
+    await client.series("CREATE DATABASE i WITH NAME raw");
+    expect(await notesOf("INSERT INTO root.i.m(time, v) VALUES (1, 1)")).toContain("insert into root.i/raw.m");
+    expect(await notesOf("INSERT INTO root.i/raw.m(time, v) VALUES (2, 2)")).toBe("");
+    expect([await valuesOf(client, "autogen.m"), await valuesOf(client)]).toEqual([[1], [2]]);
+  });
+
+  it("restore --into and sync say that they do not copy the alias", async () => {
+    const client = new InfluxClient(source, "a");
+    await client.series("CREATE DATABASE a WITH NAME raw");
+    await client.write("m v=1 1");
+    const store = join(directory, "aliased");
+    expect(await runScript("backup.sh", ["--to", store, "-h", address])).toMatchObject({ code: 0 });
+    const into = rpcAddresses(target).join();
+    const restored = await runScript("restore.sh", [
+      "--from",
+      store,
+      "--into",
+      into,
+      "-sg",
+      "root.a",
+      "--as",
+      "root.b",
+    ]);
+    expect.soft(restored.err).toContain("the alias root.b of the retention policy root.b/raw is not copied");
+    const synced = await runScript("start-sync-client.sh", [...syncFlags(), "root.a/raw", "--once"]);
+    expect(synced.err).toContain("the alias root.a of the retention policy root.a/raw is not copied");
+    for (const copy of ["a", "b"]) expect(await valuesOf(new InfluxClient(target, copy))).toEqual([1]);
   });
 
   it("a grant on root.x covers that policy, but no later default", async () => {

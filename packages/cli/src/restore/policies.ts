@@ -8,6 +8,7 @@ import {
   omittedPolicies,
   policyOfPath,
   splitPath,
+  uncopiedAliasText,
 } from "@ringtide/common";
 
 /** The backup's data under `path` is written under `as`. */
@@ -31,7 +32,8 @@ export function planRestore(asked: Part, backup: Backup): RestorePlan {
     storageGroups.some((group) => isPrefixPath(group, part.path) || isPrefixPath(part.path, group));
   if (path === "root") {
     const defaults = as === "root" ? Array.from(policies.values(), ({ defaultPath }) => defaultPath) : [];
-    return { parts: [asked], defaults, notes: [] };
+    const aliased = as === "root" ? Array.from(policies.values()).flatMap((database) => database.aliased ?? []) : [];
+    return { parts: [asked], defaults, notes: aliased.map(uncopiedAliasText) };
   }
   if (!exists(asked) && withoutAutogen(path) !== path)
     return { parts: [{ path: withoutAutogen(path), as: withoutAutogen(as) }], defaults: [], notes: [] };
@@ -47,10 +49,11 @@ export function planRestore(asked: Part, backup: Backup): RestorePlan {
   const inTarget = (policyPath: string): string => databasePath(target.database, policyOfPath(policyPath).policy);
   const others = omission.omitted.map((other) => ({ path: inPolicy(path, other), as: inPolicy(as, inTarget(other)) }));
   const parts = [asked, ...others].filter(exists);
+  const aliased = policies.get(policyOfPath(path).database)?.aliased;
   return {
     parts: parts.length === 0 ? [asked] : parts,
     defaults: path === omission.path ? [inTarget(omission.omittedDefault ?? path)] : [],
-    notes: [],
+    notes: aliased === undefined ? [] : [uncopiedAliasText(inTarget(aliased))],
   };
 }
 

@@ -364,6 +364,8 @@ export interface NodeStatus extends DoorsStatus, DisksStatus, TrashStatus {
   readonly missingDisks?: readonly { readonly node: NodeId; readonly directory: string }[];
   /** The errors that keep this node's sync clients from sending, if there are any. */
   readonly senderTroubles?: readonly SenderTrouble[];
+  /** The default retention policies that they omit. Release 0.5.0 ignores this field, so its `doctor` does not fail. */
+  readonly senderOmissions?: readonly SenderTrouble[];
   /** The status of the collector and the SyncTools. Absent until one of them has contacted the node. */
   readonly exportPrograms?: ExportProgramsStatus;
   /** The progress of the node's continuous queries that the meta group has not stored yet. Absent if there is none. */

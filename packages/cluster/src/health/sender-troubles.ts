@@ -1,3 +1,4 @@
+import { DEFAULT_POLICY_OMITTED } from "@ringtide/common";
 import type { SenderTrouble } from "../base/status.ts";
 
 /** Far more than any deployment has. */
@@ -17,6 +18,10 @@ export class SenderTroubles {
   }
 
   get list(): readonly SenderTrouble[] {
-    return Array.from(this.#byCentre.values());
+    return Array.from(this.#byCentre.values()).filter(({ code }) => code !== DEFAULT_POLICY_OMITTED);
+  }
+
+  get omissions(): readonly SenderTrouble[] {
+    return Array.from(this.#byCentre.values()).filter(({ code }) => code === DEFAULT_POLICY_OMITTED);
   }
 }

@@ -79,6 +79,7 @@ export class NodeStatuses {
       alertReceivers: options.alertReceivers?.(),
       ...(sources.length > 0 && { sources }),
       ...(senderTroubles.list.length > 0 && { senderTroubles: senderTroubles.list }),
+      ...(senderTroubles.omissions.length > 0 && { senderOmissions: senderTroubles.omissions }),
       ...(exportPrograms !== undefined && { exportPrograms }),
       scrubBehindMs: this.#scrub.behindMs,
       ...(files.aside.count > 0 && { statesAside: files.aside.count }),

@@ -1,5 +1,6 @@
 import { sleep } from "@ringtide/common";
 import type { DoctorReport, Problem, Remark } from "@ringtide/proto";
+import { markStarved } from "@ringtide/session";
 import { toleranceOf } from "../health/sites.ts";
 import type { Serving, Statuses } from "../readiness.ts";
 import { alertProblems } from "./alert-problems.ts";
@@ -35,7 +36,16 @@ export const PAUSE_MS = 1000;
 /** Implements `nodetool doctor`: samples the cluster twice and reports its problems. */
 export async function examine(serving: Serving): Promise<DoctorReport> {
   const { facts, earlier } = await sampleTwice(serving);
-  const evidence = await evidenceOf(serving, facts, earlier);
+  const { cluster, clock, config } = serving;
+  const sampled = await evidenceOf(serving, facts, earlier);
+  // This runs queries, so the console, which polls `evidenceOf`, shows such rules only as notes.
+  const affectedByDefaults = await markStarved(sampled.affectedByDefaults ?? [], {
+    cluster,
+    clock,
+    precision: cluster.record.precision,
+    queryMemoryBytes: config.queryMemoryBytes,
+  });
+  const evidence = { ...sampled, affectedByDefaults };
   const problems = problemsOf(evidence);
   const remarks = remarksOf(evidence);
   const { protocols } = protocolsReport(facts);

@@ -1,40 +1,34 @@
 import { databasePath, listed, omissionText, omittedPolicies, type PolicyMap } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
 import type { Problem, Remark } from "@ringtide/proto";
 import { type AffectedObject, OMISSION_ADVICE } from "@ringtide/session";
 import type { Evidence } from "./facts.ts";
 
 const MAX_NAMED = 10;
 
-type Finding = Required<Pick<Problem, "text" | "advice" | "formerDefaults">>;
+type Finding = Pick<Problem, "text" | "advice">;
 
-/** Finds the alerts, continuous queries and exports that miss the points of a default retention policy. */
+/** Finds the alerts and continuous queries whose input has moved to another default retention policy. */
 export function policyProblems({ affectedByDefaults = [] }: Evidence): readonly Problem[] {
-  return findingsOn(affectedByDefaults.filter(({ kind }) => kind !== "grant")).map(omittedDefaultProblem);
-}
-
-export function omittedDefaultProblem({ text, advice, formerDefaults }: Finding): Problem {
-  const flag = `--former-default ${formerDefaults.map((path) => quoted(path)).join(" ")}`;
-  return {
+  return findingsOn(affectedByDefaults.filter(({ isStarved }) => isStarved)).map(({ text, advice }) => ({
     problem: "default-policy-omitted",
-    text,
-    advice: `${advice}. If the omission is intended, run doctor with ${flag}`,
-    formerDefaults,
-  };
+    text: `${text}; only the default policy has newer points`,
+    advice,
+  }));
 }
 
-/** A narrow grant, or an export without a policy that is not the default, may be intended. */
+/** Every other omission may be intended, and so must not change the exit code. */
 export function policyRemarks({
   affectedByDefaults = [],
   policies = new Map(),
+  statuses,
   exports,
   pausedArchives = [],
 }: Evidence): readonly Remark[] {
-  const grants = findingsOn(affectedByDefaults.filter(({ kind }) => kind === "grant"));
+  const findings = [...findingsOn(affectedByDefaults.filter(({ isStarved }) => !isStarved)), ...syncFindings(statuses)];
   const exported = [...exports, ...pausedArchives].map(({ path }) => path);
   const omissions = omittedPolicies(exported, policies).filter(({ omittedDefault }) => omittedDefault === undefined);
   return [
-    ...grants.map(({ text, advice }) => ({ remark: "default-policy-omitted", text, advice })),
+    ...findings.map(({ text, advice }) => ({ remark: "default-policy-omitted", text, advice })),
     ...omissions.map((omission) => ({
       remark: "policy-not-exported",
       text: `the export of ${omissionText(omission)}`,
@@ -42,6 +36,15 @@ export function policyRemarks({
     })),
     ...hiddenPolicies(policies),
   ];
+}
+
+function* syncFindings(statuses: Evidence["statuses"]): Generator<Finding> {
+  for (const [node, status] of statuses)
+    for (const { centre, text } of status?.senderOmissions ?? [])
+      yield {
+        text: `the sync client on node ${node} does not send all new points to ${centre}: ${text}`,
+        advice: "unless that is intended, change the setting and restart the sync client",
+      };
 }
 
 /** Inserts follow no alias, and not every protocol can show the notes of a query. */
@@ -63,12 +66,12 @@ function findingsOn(objects: readonly AffectedObject[]): readonly Finding[] {
     Array.from(
       Map.groupBy(ofKind, ({ omission }) => omissionText(omission)),
       ([cause, affected]) => {
-        const names = [...new Set(affected.map(({ name }) => name))];
-        const formerDefaults = [...new Set(affected.map(({ omission }) => omission.path))];
+        const names = affected.map(({ name, checkError }) =>
+          checkError === undefined ? name : `${name} (not checked for new points: ${checkError})`,
+        );
         return {
-          text: `${cause}, which affects ${listed(names, MAX_NAMED)}`,
+          text: `${cause}, which affects ${listed([...new Set(names)], MAX_NAMED)}`,
           advice: OMISSION_ADVICE[kind],
-          formerDefaults,
         };
       },
     ),

@@ -1,9 +1,7 @@
-import { omittingPathsIn } from "@ringtide/common";
 import { quoted } from "@ringtide/program";
 import type { CopyReport, Problem, SourceReport } from "@ringtide/proto";
 import { nodetool } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
-import { omittedDefaultProblem } from "./policy-problems.ts";
 import { syncReport } from "./sync.ts";
 
 const DAY_SECONDS = 86_400;
@@ -13,21 +11,12 @@ const STILL_DAYS = 7;
 export function syncProblems(evidence: Evidence): readonly Problem[] {
   const { copies, troubles, sources } = syncReport(evidence);
   return [
-    ...troubles.map(({ node, centre, code, text }) => {
-      const formerDefaults = code === "CONFIG_CONFLICT" ? omittingPathsIn(text) : [];
-      if (formerDefaults.length > 0)
-        return omittedDefaultProblem({
-          text: `the sync client on node ${node} does not send all new points to ${centre}: ${text}`,
-          advice: "change the setting, and restart the sync client",
-          formerDefaults,
-        });
-      return {
-        problem: "sender-fails",
-        text: `the sync client on node ${node} cannot send to ${centre}: ${code}: ${text}`,
-        advice: "fix the cause; the sync client retries automatically",
-        commands: [nodetool(evidence, "sync")],
-      };
-    }),
+    ...troubles.map(({ node, centre, code, text }) => ({
+      problem: "sender-fails",
+      text: `the sync client on node ${node} cannot send to ${centre}: ${code}: ${text}`,
+      advice: "fix the cause; the sync client retries automatically",
+      commands: [nodetool(evidence, "sync")],
+    })),
     ...copies.flatMap((copy) => [...stillProblems(copy, evidence), ...lossProblems(copy, evidence)]),
     ...sources.flatMap((source) => silentSource(source, evidence)),
   ];

@@ -36,6 +36,11 @@ export interface AffectedObject {
   readonly name: string;
   readonly owner: string | undefined;
   readonly omission: PolicyOmission;
+  /** The patterns of an alert or a continuous query. */
+  readonly reads?: readonly string[];
+  /** Set by `markStarved`: its result, or the code of the error that prevented one. */
+  readonly isStarved?: boolean;
+  readonly checkError?: string;
 }
 
 interface StoredPaths {
@@ -171,6 +176,7 @@ function affectedQueries(
       name: `${kind} ${order.name}`,
       owner: isOrphan === true ? undefined : order.user,
       omission,
+      reads,
     })),
   );
 }

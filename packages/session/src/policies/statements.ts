@@ -1,5 +1,6 @@
 /* Runs a statement whose paths may omit retention policies: it follows an alias, or names the omitted policies. */
 import {
+  AUTOGEN,
   hasCode,
   inPolicy,
   isPathPrivilege,
@@ -88,13 +89,15 @@ export async function executeWithPolicies(
   context: PolicyContext,
 ): Promise<StatementResult> {
   const effect = effectOf(written);
+  if (written.kind === "insert")
+    return withNotes(await context.execute(written, writtenRequest), notesOnInsert(written.device, context));
   if (effect === undefined) return context.execute(written, writtenRequest);
   const { map } = context.options.cluster.metaState.policies;
   const patterns = patternsOf(written, context.user);
   const namesAll = writtenRequest.namesOmittedPolicies === true || (effect !== "reads" && effect !== "stores");
   const aliases: Alias[] = [];
   const notes: string[] = [];
-  let statement = written;
+  let statement: Statement = written;
   let request = writtenRequest;
   for (const omission of omittedPolicies(patterns, map)) {
     const alias = await aliasFor(written, patterns, omission, context);
@@ -108,7 +111,7 @@ export async function executeWithPolicies(
     if (effect !== "reads") notes.push(`${alias.path} stands for the retention policy ${alias.target}`);
     if (effect === "grants") continue;
     aliases.push(alias);
-    const sql = effect === "stores" ? aliasedText(statement, request.sql, alias) : request.sql;
+    const sql: string = effect === "stores" ? aliasedText(statement, request.sql, alias) : request.sql;
     statement = effect === "stores" ? await context.parse(sql) : aliasedStatement(statement, alias);
     // The compact form of SELECT LAST has no column in which paths could be replaced.
     request = { ...request, sql, takesPoints: false };
@@ -121,6 +124,16 @@ export async function executeWithPolicies(
     if (notes.length === 0 || !hasCode(cause, "PATH_NOT_FOUND", "STORAGE_GROUP_NOT_FOUND", "SQL_SEMANTIC")) throw cause;
     throw new RingtideError(cause.code, [cause.message, ...notes].join("; "), { details: cause.details, cause });
   }
+}
+
+/** Inserts follow no alias, because programs of release 0.5.0 expect their rows in `autogen`. */
+function notesOnInsert(device: string, { options }: PolicyContext): readonly string[] {
+  const { database, policy } = policyOfPath(device);
+  const paths = options.cluster.metaState.policies.map.get(database);
+  if (policy !== AUTOGEN || paths === undefined || paths.aliased !== paths.defaultPath) return [];
+  return [
+    `the rows were written to the retention policy autogen, but InfluxQL reads ${paths.defaultPath} by default: to write there, insert into ${inPolicy(device, paths.defaultPath)}`,
+  ];
 }
 
 /** As in InfluxQL, a user learns only of the default policy and of those in which they have privileges. */
