@@ -64,6 +64,7 @@ export {
   deviceKey,
   devicePairsOf,
   hasDevicePairs,
+  inheritanceProblem,
   inheritedFrom,
   isDeviceKey,
   toDevicePairs,

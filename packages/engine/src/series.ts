@@ -43,6 +43,8 @@ export interface Series extends SeriesExtras {
 }
 
 export interface DeviceFacts {
+  /** The tags and attributes that new series inherit, by `deviceKey`. */
+  readonly pairs?: Pairs | undefined;
   /** Only a label: aligned and unaligned devices are stored the same way. */
   readonly isAligned: boolean;
   /** The template that created series of this device. There is at most one. */

@@ -3,6 +3,7 @@ import {
   type DeletedPart,
   devicePairsOf,
   hasDevicePairs,
+  inheritanceProblem,
   type Pairs,
   type SchemaView,
   type Series,
@@ -40,7 +41,9 @@ export class RestoredSeries {
     if (this.#schema.findByAlias(device, series.measurement) !== undefined) return;
     this.#planned.add(path);
     const restored = hasDevicePairs(series) ? this.#rejoinDevice(series, number) : series;
-    if (existing === undefined)
+    if (existing === undefined) {
+      const problem = inheritanceProblem(restored, (this.#devices.get(device) ?? this.#schema.factsOf(device))?.pairs);
+      if (problem !== undefined) this.problems.push(`${path} ${problem}`);
       this.created.push({
         ...restored,
         path,
@@ -48,7 +51,7 @@ export class RestoredSeries {
         alias: this.#aliasOf(series),
         template: this.#templateOf(series),
       });
-    else if (commonType(seriesTypeOf(existing), seriesTypeOf(series)) !== undefined)
+    } else if (commonType(seriesTypeOf(existing), seriesTypeOf(series)) !== undefined)
       this.#merge(path, withoutInherited(restored), withoutInherited(existing));
   }
 

@@ -2,7 +2,13 @@ import { assert } from "@ringtide/common";
 import type { Pairs, SchemaView, SeriesItem, SeriesProperties } from "../api.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { Creations, type NamingRules } from "../schema/creations.ts";
-import { hasDevicePairs, isDeviceKey, MAX_PROPERTY_BYTES, sizeOf } from "../schema/device-pairs.ts";
+import {
+  fitsLimit,
+  hasDevicePairs,
+  inheritanceProblem,
+  isDeviceKey,
+  MAX_PROPERTY_BYTES,
+} from "../schema/device-pairs.ts";
 import { areSame } from "./apply-schema.ts";
 import { shown } from "./properties.ts";
 
@@ -12,7 +18,7 @@ import { shown } from "./properties.ts";
  * conflict, and the local value wins.
  */
 
-type Names = Pick<SchemaView, "find" | "findByAlias">;
+type Names = Pick<SchemaView, "find" | "findByAlias" | "factsOf">;
 type Value = string | undefined;
 
 const KINDS = { tags: "tag", attributes: "attribute", settings: "setting" } as const;
@@ -55,7 +61,11 @@ export function conflictsOf(schema: Names, item: SeriesItem): readonly string[] 
   const namesake = schema.findByAlias(item.device, nameOf(item));
   if (namesake !== undefined && item.change?.isNameFreed !== true)
     conflicts.push(`its name was the alias of ${namesake.measurement} in the target cluster; that alias is removed`);
-  merged(schema, schema.find(item.device, nameOf(item)) === undefined ? asNew(item) : item, conflicts);
+  const whole = schema.find(item.device, nameOf(item)) === undefined ? asNew(item) : item;
+  const own = merged(schema, whole, conflicts);
+  const inherited = hasDevicePairs(whole.change?.before) ? undefined : schema.factsOf(item.device)?.pairs;
+  const problem = inheritanceProblem(own, inherited);
+  if (problem !== undefined) conflicts.push(`in the target cluster, it ${problem}`);
   return conflicts;
 }
 
@@ -98,7 +108,7 @@ function merged(schema: Names, item: SeriesItem, conflicts: string[]): SeriesPro
   const alias =
     wanted === undefined || wanted === own.alias || isFree(schema, item, wanted, conflicts) ? wanted : own.alias;
   const properties = { alias, tags: pairsOf("tags"), attributes: pairsOf("attributes"), settings: pairsOf("settings") };
-  if (sizeOf(properties) <= MAX_PROPERTY_BYTES) return properties;
+  if (fitsLimit(properties)) return properties;
   conflicts.push(
     `tags and attributes are not changed: those of both clusters exceed ${MAX_PROPERTY_BYTES} bytes together`,
   );

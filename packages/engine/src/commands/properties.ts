@@ -1,12 +1,12 @@
 import { isNode, RingtideError, splitSeries } from "@ringtide/common";
 import type { Alteration, DeviceAlteration, Pairs, SeriesProperties } from "../api.ts";
-import { MAX_PROPERTY_BYTES, sizeOf, withInherited, withoutKeys } from "../schema/device-pairs.ts";
+import { fitsLimit, MAX_PROPERTY_BYTES, sizeOf, withInherited, withoutKeys } from "../schema/device-pairs.ts";
 
 /** Throws PROPERTY_INVALID if the properties are too large. */
 export function checkSize(path: string, properties: SeriesProperties): void {
+  if (fitsLimit(properties)) return;
   const bytes = sizeOf(properties);
-  if (bytes > MAX_PROPERTY_BYTES)
-    throw invalid(path, `would have ${bytes} bytes of tags and attributes; the limit is ${MAX_PROPERTY_BYTES}`);
+  throw invalid(path, `would have ${bytes} bytes of tags and attributes; the limit is ${MAX_PROPERTY_BYTES}`);
 }
 
 /** Throws PATH_INVALID unless the alias is a valid measurement name for the device. */

@@ -19,7 +19,7 @@ const KINDS: readonly PairKind[] = ["tags", "attributes"];
 export const MAX_PROPERTY_BYTES = 64 * 1024;
 
 /** The device's pairs count separately, so that an inherited tag does not count twice. */
-export function sizeOf({ tags, attributes, settings }: SeriesProperties): number {
+export function sizeOf({ tags, attributes, settings }: SeriesProperties, bytesOf = exactBytesOf): number {
   let ownBytes = 0;
   let deviceBytes = 0;
   for (const pairs of [tags, attributes]) for (const [key, value] of pairs ?? []) ownBytes += bytesOf(key, value);
@@ -30,7 +30,23 @@ export function sizeOf({ tags, attributes, settings }: SeriesProperties): number
   return Math.max(ownBytes, deviceBytes);
 }
 
-function bytesOf(key: string, value: string): number {
+/** Encodes the texts only if they are long enough to exceed the limit. */
+export function fitsLimit(properties: SeriesProperties): boolean {
+  return sizeOf(properties, maxBytesOf) <= MAX_PROPERTY_BYTES || sizeOf(properties) <= MAX_PROPERTY_BYTES;
+}
+
+/** Says why a series cannot get the pairs of its device, if so. */
+export function inheritanceProblem(series: SeriesProperties, pairs: Pairs | undefined): string | undefined {
+  if (pairs === undefined || fitsLimit(withInherited(series, pairs))) return undefined;
+  return `does not get the tags and attributes of its device, because they exceed ${MAX_PROPERTY_BYTES} bytes together with its own: drop some, and repeat ALTER DEVICE`;
+}
+
+/** A UTF-16 unit takes at most three bytes in UTF-8. */
+function maxBytesOf(key: string, value: string): number {
+  return 3 * (key.length + value.length);
+}
+
+function exactBytesOf(key: string, value: string): number {
   return utf8Bytes(key).length + utf8Bytes(value).length;
 }
 

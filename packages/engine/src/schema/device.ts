@@ -3,7 +3,7 @@ import type { DeviceFacts, Pairs, Series, SeriesProperties } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
 import { IdRange, seriesIdsOf } from "../sources/series-ids.ts";
 import type { SeriesIds } from "../sources/source.ts";
-import { devicePairsOf, hasDevicePairs, MAX_PROPERTY_BYTES, sizeOf, withInherited } from "./device-pairs.ts";
+import { devicePairsOf, fitsLimit, hasDevicePairs, withInherited } from "./device-pairs.ts";
 import { type Format, type Layout, type Layouts, NO_SERIES, type SharedFormat } from "./layouts.ts";
 import { nameBytes } from "./name-sizes.ts";
 
@@ -99,12 +99,12 @@ export class Device implements DeviceFacts {
     return oldest && devicePairsOf(oldest);
   }
 
-  /** Adds the device's pairs to a new series, unless they do not fit. CREATE then fails, but sync and UNDO must go on. */
+  /** Adds the device's pairs to a new series, unless they do not fit. CREATE then fails, and sync and UNDO report it. */
   passOn<T extends SeriesProperties>(series: T): T {
     const { pairs } = this;
     if (pairs === undefined) return series;
     const heir = withInherited(series, pairs);
-    return sizeOf(heir) <= MAX_PROPERTY_BYTES ? heir : series;
+    return fitsLimit(heir) ? heir : series;
   }
 
   get aliasCount(): number {

@@ -100,7 +100,7 @@ export class Schema implements OwnSchema {
 
   factsOf(device: string): DeviceFacts | undefined {
     const found = this.#devices.get(device);
-    return found && { isAligned: found.isAligned, template: found.template };
+    return found && { isAligned: found.isAligned, template: found.template, pairs: found.pairs };
   }
 
   ofDevice(device: string): readonly Series[] {
