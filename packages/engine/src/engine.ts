@@ -382,9 +382,9 @@ export class Engine implements ReplicaStorage {
     return this.#activities.run(() => exportSnapshot({ ...this.#exportSource(), allowsDamaged }, directory));
   }
 
-  exportRange(id: number, end: Border, directory: string): Promise<void> {
+  exportRange(id: number, end: Border, directory: string, { omitsDeviceTags = false } = {}): Promise<void> {
     const feed = () => this.feeds().find((one) => one.id === id);
-    return this.#activities.run(() => exportRange(this.#exportSource(), feed, end, directory));
+    return this.#activities.run(() => exportRange(this.#exportSource(), feed, end, directory, omitsDeviceTags));
   }
 
   #exportSource(): ExportSource {

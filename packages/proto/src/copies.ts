@@ -42,6 +42,11 @@ export type CopyCommand =
       readonly centre: string;
       /** The name of a file that could not be read. The node fetches an intact copy from another node. */
       readonly damaged?: string;
+      /**
+       * Without it, the range has no device tags. A sync client of 0.5.0 would send them to any target, and in one that
+       * is being upgraded, only some replicas would pass them on to new series.
+       */
+      readonly supportsDeviceTags?: boolean;
     }
   /**
    * Reports, for operators, the error that keeps the program from sending. A request without `code` clears it. The node

@@ -162,6 +162,7 @@ async function link({ cluster }: Serving, fields: Fields): Promise<CopyLinks> {
   const request = {
     ...{ feed, group, end: borderOf(fields, "end"), copy: textOf(fields, "centre") },
     ...(damaged !== undefined && { damaged }),
+    omitsDeviceTags: fields["supportsDeviceTags"] !== true,
   };
   const { directory, bytes } = await cluster.rangeLinks.link(request, LINK_TIMEOUT_MS);
   const otherDirectory = otherDirectoriesOf(cluster).find((other) => directory.startsWith(`${other}/`));

@@ -1,4 +1,7 @@
-import { PathPattern } from "@ringtide/common";
+import { OwnNode } from "@ringtide/client/internal";
+import { assert, PathPattern } from "@ringtide/common";
+import { STATE_FILE } from "@ringtide/engine";
+import { writeOwnerFiles } from "@ringtide/testkit";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { beforeAll, expect, it } from "vitest";
 import { Site } from "./support/sites.ts";
@@ -64,6 +67,41 @@ it("gives later series the tags that their device has in either cluster", async 
   await centre.run(create("n.local"));
   for (const name of ["s", "sent", "local"])
     expect((await centre.properties(`root.p.n.${name}`)).tags).toEqual({ hall: "7", line: "b" });
+});
+
+it("reports the device tags of the target that do not fit a series", async () => {
+  const text = "x".repeat(1000);
+  await centre.run(create("full.local"), `ALTER DEVICE root.p.full UPSERT TAGS(hall='${text.repeat(65)}')`);
+  await edge.run(create("full.sent", `TAGS(own='${text}')`));
+  expect((await edge.send(centre)).conflicts).toBe(1);
+  expect(edge.said.join()).toMatch(/root.p.full.sent.*does not get the tags/);
+  expect((await centre.properties("root.p.full.sent")).tags).toEqual({ own: text });
+});
+
+it("gives no device tags to a sync client that does not know them", async () => {
+  await edge.run(create("old.s"), "ALTER DEVICE root.p.old UPSERT TAGS(line=former)");
+  await edge.send(centre);
+  await edge.run("ALTER DEVICE root.p.old UPSERT TAGS(line=current)");
+  const node = edge.cluster.node(0);
+  const process = node.machine.startBeside();
+  const calls = new OwnNode("/data", { ...process, netToNode: () => process.net });
+  const readState = async (supportsDeviceTags: boolean): Promise<string> => {
+    await writeOwnerFiles(process, node);
+    const feed = (await calls.greet()).feeds[0]?.id;
+    const group = node.node?.cluster.data.placeOf("root.p.old").group;
+    assert(feed !== undefined && group !== undefined, "the device is synced");
+    const { end } = await calls.next({ feed, group, everyMs: 1000 });
+    assert(end !== undefined, "the group has changes");
+    const { directory } = await calls.link({ feed, group, end, centre: "centre", supportsDeviceTags });
+    return new TextDecoder().decode(await process.disk.readFile(`${directory}/${STATE_FILE}`));
+  };
+  for (const supportsDeviceTags of [true, false]) {
+    const state = await edge.cluster.runFor(readState(supportsDeviceTags), 60_000);
+    expect(state).toMatch(/current.*former/s);
+    expect(state.includes("device tag line")).toBe(supportsDeviceTags);
+  }
+  node.machine.killBeside();
+  expect((await edge.send(centre)).conflicts).toBeUndefined();
 });
 
 it("sends a deletion by tag for the series that have the tag at the source", async () => {

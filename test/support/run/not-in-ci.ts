@@ -21,7 +21,10 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     files: "test/upgrade/{addresses,disks,fence,placement,replica-marks,series,size-splits}.test.ts",
     packages: ["cluster", "raft"],
   },
-  { files: "test/upgrade/{compression,sync-changes}.test.ts", packages: ["rpc", "sync-client", "sync-server"] },
+  {
+    files: "test/upgrade/{compression,sync-changes,synced-target}.test.ts",
+    packages: ["rpc", "sync-client", "sync-server"],
+  },
   { files: "test/upgrade/senders.test.ts", packages: ["ingest", "influxql"] },
   { files: "test/upgrade/encodings.test.ts", packages: ["tsfile"] },
   { files: "test/upgrade/console.test.ts", packages: ["server"] },

@@ -90,7 +90,7 @@ export class OwnNode {
   }
 
   link(request: LinkRequest): Promise<CopyLinks> {
-    return this.#ask({ do: "link", ...request });
+    return this.#ask({ do: "link", supportsDeviceTags: true, ...request });
   }
 
   /** Reports the error that keeps this program from sending, so that operators see it. Undefined clears it. */

@@ -12,6 +12,7 @@ export interface RangeRequest {
   readonly copy: string;
   /** A file of the previous links that the reader found damaged. */
   readonly damaged?: string;
+  readonly omitsDeviceTags?: boolean;
 }
 
 export interface LinkedRange {
@@ -134,13 +135,14 @@ export class RangeLinks {
     const { feed, group, end } = request;
     const known = this.#held.get(directory);
     const isSameState = known?.storage === storage && known.epoch === storage.epoch;
-    if (isSameState && known.feed === feed && isSameBorder(known.end, end)) {
+    const isSameFormat = known?.omitsDeviceTags === request.omitsDeviceTags;
+    if (isSameState && isSameFormat && known.feed === feed && isSameBorder(known.end, end)) {
       this.#held.touch(known);
       return known;
     }
     await this.#held.remove(directory);
     const { epoch } = storage;
-    await storage.exportRange(feed, end, directory);
+    await storage.exportRange(feed, end, directory, request);
     try {
       await linkTrash(disk, await this.#trashFor(feed, storage, this.#options.disks.directoryOf(group)), directory);
     } catch (error) {

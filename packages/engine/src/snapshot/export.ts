@@ -46,6 +46,7 @@ interface LinkedCheckpoint {
 interface Selection {
   readonly files: readonly DataFile[];
   readonly takesEntry: (entry: StoreEntry) => boolean;
+  readonly rewrite?: ((entry: StoreEntry) => StoreEntry) | undefined;
 }
 
 /** Chooses what to export of a checkpoint with these files. */
@@ -92,8 +93,11 @@ export async function exportSnapshot(
   }
 }
 
-async function* chosen(entries: AsyncIterable<StoreEntry>, takes: Selection["takesEntry"]): AsyncGenerator<StoreEntry> {
-  for await (const entry of entries) if (takes(entry)) yield entry;
+async function* chosen(
+  entries: AsyncIterable<StoreEntry>,
+  { takesEntry, rewrite }: Selection,
+): AsyncGenerator<StoreEntry> {
+  for await (const entry of entries) if (takesEntry(entry)) yield rewrite?.(entry) ?? entry;
 }
 
 async function linkCheckpoint(
@@ -107,7 +111,8 @@ async function linkCheckpoint(
   const { index, groupState, files: all } = checkpoint();
   if (index === 0)
     throw new RingtideError("NO_CHECKPOINT", `group ${group} has no checkpoint yet; a snapshot requires a flush first`);
-  const { files, takesEntry } = select(all);
+  const selection = select(all);
+  const { files } = selection;
   for (const file of files) {
     if (file.isDamaged && source.allowsDamaged !== true)
       throw new RingtideError(
@@ -129,7 +134,7 @@ async function linkCheckpoint(
     groupState: hexText(groupState),
     files: identities,
     damaged,
-    entries: chosen(store.entries(), takesEntry),
+    entries: chosen(store.entries(), selection),
   };
 }
 

@@ -1,0 +1,93 @@
+import { addressOf } from "@ringtide/cli";
+import { connect, operate, parseAddress } from "@ringtide/client";
+import { expect, it, onTestFinished } from "vitest";
+import type { NodeProcess } from "../robustness/support/node-process.ts";
+import { succeeded } from "../support/backups.ts";
+import { caughtUp, endTestCluster, startTestCluster } from "../support/cluster.ts";
+import { runScript } from "../support/scripts.ts";
+import { comparedFrom } from "./support/asking.ts";
+import { releasedNodes } from "./support/released-nodes.ts";
+import { at } from "./support/tags.ts";
+
+/* A current cluster syncs to one of 0.5.0, which holds its upgrade, returns, and then completes the upgrade. */
+
+const HOLD = ["--hold_upgrade_at", "0.5.0"];
+
+/** Returns the rows of the last statement. */
+function run({ rpc }: { readonly rpc: string }, ...statements: readonly string[]): Promise<readonly string[]> {
+  return at(rpc, async (session) => {
+    for (const sql of statements.slice(0, -1)) await session.execute(sql);
+    const result = await session.execute(statements.at(-1) ?? "", { consistency: "strong" });
+    return (await result.toArray()).map(({ values }) => values.join(" "));
+  });
+}
+
+async function startSites() {
+  const { nodes, home } = await releasedNodes("f7d665ff");
+  await Promise.all(nodes.map((node) => node.startAs("released")));
+  const state = await startTestCluster({ nodes: 1, flags: { cluster_name: "source" } });
+  onTestFinished(() => endTestCluster(state));
+  const { rpc = "", dataDirectory = "" } = state.nodes[0] ?? {};
+  const send = async ({ sync }: NodeProcess): Promise<void> => {
+    const flags = ["--home", home, "--data_dirs", dataDirectory, "--server_port", `${addressOf(sync).port}`];
+    await succeeded(runScript("start-sync-client.sh", [...flags, "--target_path", "root", "--once"]));
+  };
+  const restart = async (some: readonly NodeProcess[], version: "released" | "today", flags: string[] = []) => {
+    await Promise.all(some.map((node) => node.stop()));
+    await Promise.all(some.map((node) => node.startAs(version, flags)));
+    await caughtUp(nodes.map((node) => node.rpc));
+  };
+  return { nodes, home, source: { rpc }, send, restart };
+}
+
+/** Syncs a tagged device, and causes each field that cluster version 6 adds to the list of deletions. */
+async function work(sites: Awaited<ReturnType<typeof startSites>>, target: NodeProcess, name: string) {
+  const { source, send } = sites;
+  const device = `root.plant.${name}`;
+  const now = Date.now();
+  await run(source, `INSERT INTO ${device}(time, a) VALUES (${now}, 1)`, `ALTER DEVICE ${device} UPSERT TAGS(line=x)`);
+  await send(target);
+  await run(target, `INSERT INTO ${device}(time, b) VALUES (${now}, 1)`);
+  // Polling would hide a difference that is repaired meanwhile. This throws if replicas differ.
+  await comparedFrom(target);
+  await run(target, `CREATE USER ${name} 'secret'`, `GRANT USER ${name} PRIVILEGES DELETE_TIMESERIES ON root.plant`);
+  const user = await connect({ addresses: [target.rpc], user: name, password: "secret" });
+  const { notes } = await user.execute(`DELETE FROM ${device}.b`).finally(() => user.close());
+  await run(source, `DELETE FROM ${device}.a`);
+  await send(target);
+  const list = (await run(target, `DROP USER ${name}`, "FLUSH", "SHOW DELETIONS")).join("\n");
+  return {
+    tagged: Number(await run(target, `COUNT TIMESERIES ${device} WHERE line = x`)),
+    isOrphan: list.includes(`${name} (dropped)`),
+    isSynced: list.includes("synced from source"),
+    undo: String(/UNDO DELETION \d+/.exec(notes.join())),
+  };
+}
+
+it("a sync target of version f7d665ff stores device tags and new deletion records only after its upgrade", async () => {
+  const sites = await startSites();
+  const { nodes, home, restart } = sites;
+  const [first, ...others] = nodes as [NodeProcess, ...NodeProcess[]];
+  await run(first, "CREATE DATABASE root.plant WITH TTL=86400000");
+  const archive = { path: "root.plant", mode: "FULL_AND_CONTINUOUS", destination: `file://${home}/archive` } as const;
+  await operate(parseAddress(first.rpc), { do: "createExport", ...archive, isArchive: true });
+
+  await restart([first], "today", HOLD);
+  const mixed = await work(sites, first, "mixed");
+  await restart(others, "today", HOLD);
+  const held = await work(sites, first, "held");
+  const list = await run(first, "SHOW DELETIONS");
+  await restart(nodes, "released");
+  for (const node of nodes) await expect.poll(() => run(node, "SHOW DELETIONS")).toEqual(list);
+  for (const { undo, ...outcome } of [mixed, held]) {
+    expect(outcome).toEqual({ tagged: 1, isOrphan: false, isSynced: false });
+    expect(await run(first, undo)).toEqual(["1 0 0 0 0 0"]);
+  }
+  await expect.poll(() => comparedFrom(first)).toBe("agrees");
+
+  await restart(nodes, "today");
+  const tag = "ALTER DEVICE root.plant.held UPSERT TAGS(k=1) WITHOUT TIMESERIES";
+  for (const node of nodes) await expect.poll(() => run(node, tag)).toEqual([]);
+  expect(await work(sites, first, "upgraded")).toMatchObject({ tagged: 2, isOrphan: true, isSynced: true });
+  for (const node of nodes) expect(node.log).not.toMatch(/replicas differ|FORMAT_UNKNOWN/);
+});
