@@ -177,6 +177,32 @@ describe("deletions", () => {
     },
   );
 
+  it.each([true, false])("are reported as a loss only if their trash is gone: %s", async (isGone) => {
+    const { site, cluster, during, ask, sql, write, archived, stopTool, resumeTool, problems } = await archiving();
+    stopTool();
+    await write(2);
+    await cluster.run(EXPIRY_MS);
+    await sql("DELETE FROM root.a.d.s", "FLUSH", "FULL MERGE");
+    const node = cluster.node(0);
+    const { disk } = node.machine.process ?? {};
+    const trash = node.node?.cluster.trash;
+    assert(disk !== undefined && trash !== undefined, "the node runs");
+    if (isGone) for (const { directory } of trash.folders) await during(disk.removeDir(directory));
+    node.kill();
+    node.start();
+    await cluster.run(15_000);
+    site.startCollectors();
+    await write(3);
+    resumeTool();
+    expect(await archived(3)).toEqual(isGone ? [1, 3] : [1, 2, 3]);
+    await cluster.run(15_000);
+    expect(await problems()).toMatchObject(isGone ? [{ problem: "export-lost" }] : []);
+    await ask({ do: "retryExport", path: "root.a.**" });
+    await write(4);
+    await archived(4);
+    expect(await problems()).toEqual([]);
+  });
+
   it("leave the newest value of each expired point in the table", async () => {
     const { cluster, sql, archived, stopTool, resumeTool } = await archiving({ nodes: 3 });
     const writeOld = (value: number, ...offsets: number[]) =>

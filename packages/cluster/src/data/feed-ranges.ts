@@ -77,7 +77,7 @@ export class FeedRanges {
    */
   async next(payload: Uint8Array, timeoutMs: number): Promise<Applied> {
     const { node, everyMs, border, news } = decodeFeedQuestion(payload);
-    if (news.acknowledgesLosses === true) return this.#acknowledgeLosses(news, timeoutMs);
+    if (news.acknowledgesLosses === true || news.lost !== undefined) return this.#changeLosses(news, timeoutMs);
     const storage = this.#parts.storage();
     // A new leader must first apply the feed updates of earlier leaders.
     if (!this.#parts.requireLeader().leaderReady)
@@ -118,11 +118,11 @@ export class FeedRanges {
     return answerOf(state, (await this.#parts.files.flushFor(update, timeoutMs)).index);
   }
 
-  async #acknowledgeLosses(news: FeedNews, timeoutMs: number): Promise<Applied> {
+  async #changeLosses(news: FeedNews, timeoutMs: number): Promise<Applied> {
     this.#parts.requireLeader();
     const storage = this.#parts.storage();
     const feed = storage.feeds().find(({ id }) => id === news.id);
-    if (feed === undefined || (feed.lost === undefined && feed.missedDeletions === 0))
+    if (feed === undefined || (news.lost === undefined && feed.lost === undefined && feed.missedDeletions === 0))
       return answerOf("idle", storage.appliedIndex);
     const update = { border: 0, flushedMs: 0, news: [news], gone: [] };
     return answerOf("idle", (await this.#parts.files.flushFor(update, timeoutMs)).index);

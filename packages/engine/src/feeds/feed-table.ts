@@ -64,12 +64,13 @@ export class FeedTable {
   /** Applies the feed update of the FLUSH at `index`. `nextSeriesId` is the id of the next new series. */
   flush(index: number, { border, flushedMs, news, gone }: FeedUpdate, nextSeriesId: number): void {
     for (const id of gone) if (this.#feeds.delete(id)) this.#changedFeeds.set(id, undefined);
-    for (const { id, has, note, acknowledgesLosses } of news) {
+    for (const { id, has, note, lost, acknowledgesLosses } of news) {
       const known = this.#feeds.get(id) ?? newFeed(id, knownBorder(this.list, has));
       const isThere = known.end !== undefined && isSameBorder(has, known.end);
       const place = isThere ? { done: known.end, end: undefined } : {};
       const losses = acknowledgesLosses === true ? { missedDeletions: 0, lost: undefined } : {};
       this.#put({ ...known, ...place, ...losses, note: note ?? known.note });
+      if (lost !== undefined) this.lose([id], lost);
     }
     const end: KnownBorder = { index, name: border, nextSeriesId, flushedMs };
     if (border !== 0) for (const feed of this.list) if (feed.end === undefined) this.#put({ ...feed, end });

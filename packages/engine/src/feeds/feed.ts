@@ -49,6 +49,8 @@ export interface FeedNews {
   readonly note: Uint8Array | undefined;
   /** Clears `missedDeletions` and `lost`, because an operator has acknowledged them. */
   readonly acknowledgesLosses?: boolean;
+  /** Adds to `lost`. Requires the feature `deletionOwners`. */
+  readonly lost?: LostTimes;
 }
 
 /** The feed updates that a FLUSH carries. */
@@ -67,16 +69,20 @@ const VERSION = 1;
 const MAX_NOTE_BYTES = 64 * 1024;
 const HAS_NOTE = 1;
 const ACKNOWLEDGES_LOSSES = 2;
+const REPORTS_LOSS = 4;
 const HAS_LOST = 1;
 
 export function encodeFeedUpdate({ border, flushedMs, news, gone }: FeedUpdate): Uint8Array {
   const writer = new ByteWriter(64 + news.length * 64);
   writer.u8(VERSION).u53(border).u53(flushedMs).u32(news.length);
-  for (const { id, has, note, acknowledgesLosses = false } of news) {
+  for (const { id, has, note, lost, acknowledgesLosses = false } of news) {
     writeBorder(writer.u53(id), has).u8(
-      (note === undefined ? 0 : HAS_NOTE) | (acknowledgesLosses ? ACKNOWLEDGES_LOSSES : 0),
+      (note === undefined ? 0 : HAS_NOTE) |
+        (acknowledgesLosses ? ACKNOWLEDGES_LOSSES : 0) |
+        (lost === undefined ? 0 : REPORTS_LOSS),
     );
     if (note !== undefined) writer.bytes(note);
+    if (lost !== undefined) writer.i64(lost.from).i64(lost.to);
   }
   writer.u32(gone.length);
   for (const id of gone) writer.u53(id);
@@ -92,7 +98,8 @@ export function decodeFeedUpdate(bytes: Uint8Array): FeedUpdate {
     const flags = reader.u8();
     const note = (flags & HAS_NOTE) > 0 ? reader.bytes().slice() : undefined;
     if (note !== undefined && note.length > MAX_NOTE_BYTES) reader.fail(`a note of ${note.length} bytes is too large`);
-    return { id, has, note, ...((flags & ACKNOWLEDGES_LOSSES) > 0 && { acknowledgesLosses: true }) };
+    const loss = (flags & REPORTS_LOSS) > 0 && { lost: { from: reader.i64(), to: reader.i64() } };
+    return { id, has, note, ...loss, ...((flags & ACKNOWLEDGES_LOSSES) > 0 && { acknowledgesLosses: true }) };
   });
   const gone = Array.from({ length: reader.count(8) }, () => reader.u53());
   reader.end();
