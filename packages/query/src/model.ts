@@ -221,6 +221,8 @@ export type Operation =
   | { readonly kind: "countDeletedRanges"; readonly maxDevices: number; readonly ranges: string }
   /** Lists the series that a deletion matches. */
   | { readonly kind: "listDeleted" }
+  /** Counts those that match only because they lack a tag of older series. Requires the feature `deviceTags`. */
+  | { readonly kind: "countUntagged" }
   /** Lists the values of a tag, or without `key` the keys. */
   | { readonly kind: "listTags"; readonly key: string | undefined; readonly limit: number | undefined }
   /** See `SummaryStatement`. */

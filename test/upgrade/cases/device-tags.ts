@@ -44,6 +44,9 @@ export const deviceTags: UpgradeCase = {
     expect(await valuesOf(session, undo)).toEqual([DEVICES, 0, 0, 0, 0, 0]);
   },
   async after({ session }) {
+    const preview = await session.execute("EXPLAIN DELETE FROM root.heirs WHERE TAGS(line) != 'keep'");
+    await preview.toArray();
+    expect(preview.notes.join()).toContain(`warning: the condition matches ${DEVICES} series`);
     await session.execute(TAG);
     await insert(session, "c");
     expect(await countTagged(session)).toEqual([3 * DEVICES]);

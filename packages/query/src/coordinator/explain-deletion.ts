@@ -1,4 +1,4 @@
-import { PathPattern, RingtideError, splitPath } from "@ringtide/common";
+import { knows, PathPattern, RingtideError, splitPath } from "@ringtide/common";
 import { encodeRanges, type TimeRange } from "@ringtide/engine";
 import {
   type DeletionStatement,
@@ -37,6 +37,7 @@ export async function explainDeletion(
 ): Promise<ResultSet> {
   run.notes.push(...notesOnTagNodes(deletion));
   await checkTagKeys(run, deletion);
+  run.notes.push(...(await run.followUp((own) => notesOnUntagged(own, deletion))));
   const rows = onlyNotes ? [] : [await countsOf(run, deletion)];
   const all = async function* (): AsyncGenerator<readonly Value[][]> {
     yield rows;
@@ -70,6 +71,22 @@ async function checkTagKeys(run: QueryRun, deletion: DeletionStatement): Promise
     run.notes.push(
       `a missing tag equals the empty string. Of the series in the path, ${known.size === 0 ? "none has tags" : hint}`,
     );
+}
+
+async function notesOnUntagged(run: QueryRun, deletion: DeletionStatement): Promise<readonly string[]> {
+  if (!knows(run.cluster, "deviceTags") || tagKeysIn(tagConditionOf(deletion)).length === 0) return [];
+  let example: string | undefined;
+  let count = 0;
+  for (const reply of openDeletion(run, deletion, () => ({ kind: "countUntagged" })))
+    for await (const { columns } of reply.batches()) {
+      const [path, series] = columns.flatMap((column) => valuesIn(column));
+      example ??= String(path);
+      count += Number(series);
+    }
+  if (example === undefined) return [];
+  return [
+    `warning: the condition matches ${count} series, such as ${example}, only for lack of a tag that older series of the same device have. Tags from ALTER TIMESERIES, or from releases up to 0.5.0, are not inherited. To keep such series, run ALTER DEVICE … UPSERT TAGS first; if they are already deleted, run UNDO DELETION before that`,
+  ];
 }
 
 function hasTag(run: QueryRun, { paths }: DeletionStatement, key: string): Promise<boolean> {

@@ -1,8 +1,15 @@
 /* The replica's part of deletion by tag, and of EXPLAIN DELETE. */
 
 import { ByteReader, ByteWriter, type Clock, hexBytes, hexText, PathPattern } from "@ringtide/common";
-import { matchAliases, type ScannedSeries, type Series, type TagTest, type TimeRange } from "@ringtide/engine";
-import type { Expression } from "@ringtide/sql";
+import {
+  deviceKey,
+  matchAliases,
+  type ScannedSeries,
+  type Series,
+  type TagTest,
+  type TimeRange,
+} from "@ringtide/engine";
+import { DEVICE_TAG, type Expression } from "@ringtide/sql";
 import {
   columnFromValues,
   DataType,
@@ -15,6 +22,7 @@ import {
 } from "@ringtide/tsfile";
 import { QueryPacer } from "../budget.ts";
 import { textColumn } from "../columns.ts";
+import { leafSeries } from "../plan/range.ts";
 import { tagPredicateOf } from "../plan/select.ts";
 import { hullOf } from "../ranges.ts";
 import { readPredicate, writePredicate } from "../wire/predicate.ts";
@@ -91,6 +99,52 @@ export async function* listDeleted(context: ReplicaContext): AsyncGenerator<Uint
     if (chosen.length > 0) yield* encodeRows(0, { rows: chosen.length, times: undefined, columns });
     await pacer.pace();
   }
+}
+
+/**
+ * Finds the series that match only because they lack a tag that an older series of their device has. Releases up to 0.5.0
+ * did not pass tags on. Sends at most one row: the path of such a series, and their number.
+ */
+export async function* countUntagged(context: ReplicaContext): AsyncGenerator<Uint8Array> {
+  const { fragment, pacer, reader } = context;
+  const condition = fragment.pathTags?.condition;
+  if (condition === undefined || !reader.schema.hasStoredTags) return;
+  const choice = new TagChoice(condition, pacer);
+  const tested = leafSeries(condition).flat();
+  const keys = Array.from(new Set(tested), (key) => (key === DEVICE_TAG ? "device" : key));
+  let example: Series | undefined;
+  let count = 0;
+  for (const candidates of matchedSeries(context)) {
+    const chosen = Map.groupBy(await choice.passing(candidates), ({ device }) => device);
+    const tagged = Array.from(chosen).flatMap(([device, own]) =>
+      withOlderTags(own, reader.schema.ofDevice(device), keys),
+    );
+    const passing = await choice.passing(tagged);
+    example ??= tagged.find((series) => !passing.has(series));
+    count += tagged.length - passing.size;
+    await pacer.pace();
+  }
+  if (example === undefined) return;
+  const columns = [textColumn([`${example.device}.${example.measurement}`]), columnFromValues(DataType.INT64, [count])];
+  yield* encodeRows(0, { rows: 1, times: undefined, columns });
+}
+
+/** Returns the chosen series that lack some of these tags, with the values of the oldest series that have them. */
+function withOlderTags(chosen: readonly Series[], ofDevice: readonly Series[], keys: readonly string[]): Series[] {
+  const oldest = keys.flatMap((key) => {
+    const holder = ofDevice.find(({ tags }) => tags?.has(key));
+    return holder === undefined ? [] : [{ id: holder.id, key, value: holder.tags?.get(key) as string }];
+  });
+  return chosen.flatMap((series) => {
+    // A series that has the device's pair but not the tag was left without it on purpose.
+    const lacked = oldest.filter(
+      ({ id, key }) => id < series.id && !series.tags?.has(key) && !series.settings?.has(deviceKey("tags", key)),
+    );
+    if (lacked.length === 0) return [];
+    const tags = new Map(series.tags);
+    for (const { key, value } of lacked) tags.set(key, value);
+    return [{ ...series, tags }];
+  });
 }
 
 /** Yields each series once that is at or below a match of a pattern, or whose alias matches. */

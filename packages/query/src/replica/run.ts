@@ -8,7 +8,7 @@ import { decodeFragment } from "../wire/fragment.ts";
 import { encodeCounts, encodeFindings } from "../wire/message.ts";
 import { AliasSchema } from "./alias-schema.ts";
 import { countSeries, listChildren, listDevices, listSeries } from "./browse.ts";
-import { countDeleted, listDeleted } from "./deletions.ts";
+import { countDeleted, countUntagged, listDeleted } from "./deletions.ts";
 import { runLast } from "./last.ts";
 import { runFill } from "./nearest-point.ts";
 import { runSelect } from "./pipeline/run-select.ts";
@@ -164,6 +164,8 @@ function messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> {
       return countDeleted(context, operation.maxDevices, [context.fragment.range]);
     case "countDeletedRanges":
       return countDeleted(context, operation.maxDevices, decodeRanges(operation.ranges));
+    case "countUntagged":
+      return countUntagged(context);
     case "listDeleted":
       return listDeleted(context);
     case "countTypes":

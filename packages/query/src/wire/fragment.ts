@@ -81,6 +81,7 @@ const KINDS = [
   "countDeleted",
   "countDeletedRanges",
   "listDeleted",
+  "countUntagged",
 ] as const;
 const SUMMARIES = ["names", "tag values", "series", "columns"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
@@ -236,6 +237,7 @@ function writeOperation(out: ByteWriter, operation: Operation): void {
       writeOptional(out, operation.limit, (limit) => out.u53(limit));
       return;
     case "listDeleted":
+    case "countUntagged":
       return;
     case "countDeletedRanges":
       out.text(operation.ranges).u32(operation.maxDevices);
@@ -291,6 +293,7 @@ function readOperation(input: ByteReader): Operation {
         limit: readOptional(input, () => input.u53()),
       };
     case "listDeleted":
+    case "countUntagged":
       return { kind };
     case "countDeletedRanges": {
       const ranges = input.text();
