@@ -237,6 +237,58 @@ it.each([
   expect(await pointsOf(device)).toEqual(expected.map((point) => `${device}.${point}`));
 });
 
+const RETAG = "ALTER DEVICE $ UPSERT TAGS(line=keep)";
+const DELETE_OTHERS = "DELETE FROM $ WHERE TAGS(line) != 'keep'";
+
+it.each([
+  ["spared", [RETAG, DELETE_OTHERS], 1],
+  ["late", [DELETE_OTHERS, RETAG], 0],
+  ["unmatched", ["DELETE FROM $ WHERE TAGS(line) = 'keep'", RETAG], 1],
+  ["cleared", ["ALTER DEVICE $ DROP TAGS(line)", "DELETE FROM $ WHERE TAGS(line) = 'old'"], 1],
+  ["missing", ["ALTER DEVICE $ DROP TAGS(line)", "DELETE FROM $ WHERE TAGS(k) = 'x' AND TAGS(line) != 'old'"], 0],
+  ["unknown", [RETAG, "DELETE FROM $.a WHERE TAGS(line) = 'keep'"], 0],
+])("UNDO lets a dropped series follow the tags of its device: %s", async (name, later, points) => {
+  const device = `root.following.${name}`;
+  await run(`INSERT INTO ${device}(time, a, b) VALUES (1, 1, 1)`, `ALTER DEVICE ${device} UPSERT TAGS(line=old, k=x)`);
+  // A tag in a path keeps the key known after DROP TAGS.
+  await run(`CREATE TIMESERIES ${device}.line:other.s DOUBLE`);
+  const undo = undoOf(await execute(`DELETE TIMESERIES ${device}.a`));
+  await run(...later.map((sql) => sql.replace("$", device)));
+  const { values, notes } = await execute(undo);
+  expect(values[0]).toBe(points);
+  expect(notes.includes("former and current tags")).toBe(name === "unknown");
+});
+
+it.each([
+  ["points", "DELETE FROM $ WHERE TAGS(line) != 'keep'"],
+  ["series", "DELETE TIMESERIES $.*.b WHERE TAGS(line) NOT IN ('keep')"],
+  ["rows", "DELETE FROM $ WHERE TAGS(line) != 'keep' AND b = 1"],
+])("warns of a later series that lacks the tag of a kept device: %s", async (name, statement) => {
+  const path = `root.untagged.${name}`;
+  const sql = statement.replace("$", path);
+  await run(`CREATE TIMESERIES ${path}.whole.b DOUBLE TAGS(line=keep)`);
+  for (const line of ["keep", "other"])
+    await run(
+      `CREATE TIMESERIES ${path}.${line}.a DOUBLE TAGS(line=${line})`,
+      `INSERT INTO ${path}.${line}(time, b) VALUES (1, 1)`,
+    );
+  const warning = new RegExp(`matches 1 series, such as ${path}.keep.b, .*ALTER DEVICE.*UNDO DELETION`);
+  expect((await execute(`EXPLAIN ${sql}`)).notes).toMatch(warning);
+  const deleted = await execute(sql);
+  expect(deleted.notes).toMatch(warning);
+  await run(undoOf(deleted), `ALTER DEVICE ${path}.keep UPSERT TAGS(line=keep)`);
+  expect((await execute(sql)).notes).not.toContain("warning");
+  expect(await pointsOf(path)).toEqual([`${path}.keep.b 1`]);
+});
+
+it("UNDO reports the device tags that do not fit a series", async () => {
+  const text = "€".repeat(12_000);
+  await run(`CREATE TIMESERIES root.full.d.a DOUBLE TAGS(own='${text}')`, "CREATE TIMESERIES root.full.d.b DOUBLE");
+  const undo = undoOf(await execute("DELETE TIMESERIES root.full.d.a"));
+  await run(`ALTER DEVICE root.full.d UPSERT TAGS(line='${text}')`);
+  expect((await execute(undo)).notes).toContain("root.full.d.a does not get the tags and attributes of its device");
+});
+
 it("is refused until all nodes are upgraded", async () => {
   const mixed = new SimCluster({ seed: 1 });
   mixed.node(2).release = "0.3.0";

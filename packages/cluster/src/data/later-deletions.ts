@@ -110,7 +110,7 @@ export class LaterDeletions {
     const all: (readonly Cover[])[] = [];
     for (const series of part.series) {
       const possible = near.filter((cover) => this.#matches(cover, device, series) && cover.isInScope(series));
-      all.push(possible.length === 0 ? [] : (await this.#select(possible, part, series)).flatMap(rangesOf));
+      all.push(possible.length === 0 ? [] : (await this.#select(possible, part, device, series)).flatMap(rangesOf));
     }
     return all;
   }
@@ -121,17 +121,25 @@ export class LaterDeletions {
       .filter((number) => !this.#ignored.has(number))
       .map(
         (number) =>
-          `the series that deletion ${number} matched are not known, so their former and current tags were tested`,
+          `the tags that some series had at deletion ${number} are not known, so their former and current tags were tested`,
       );
   }
 
   /** Returns those of the possible covers that apply to the series. */
-  async #select(possible: readonly Cover[], part: DeletedPart, series: Series): Promise<readonly Cover[]> {
+  async #select(
+    possible: readonly Cover[],
+    part: DeletedPart,
+    device: readonly string[],
+    series: Series,
+  ): Promise<readonly Cover[]> {
     const deleted = { number: part.number, series };
     const covers: Cover[] = [];
-    for (const cover of possible)
-      if (cover.filter === undefined || (await this.#tags.covers(deleted, cover.record.number, cover.filter)))
+    for (const cover of possible) {
+      const { filter, record } = cover;
+      const reaches = (other: Series): boolean => this.#matches(cover, device, other) && cover.isInScope(other);
+      if (filter === undefined || (await this.#tags.covers(deleted, { number: record.number, filter, reaches })))
         covers.push(cover);
+    }
     // If nothing else explains that the series was dropped, it had other tags at the time of a drop by tag.
     if (!covers.some(({ dropsSeries }) => dropsSeries) && this.#needsLaterDrop(part, series))
       covers.push(

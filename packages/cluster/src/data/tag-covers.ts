@@ -1,11 +1,14 @@
 import {
   type DeletedPart,
   devicePairsOf,
+  hasDevicePairs,
+  type Pairs,
   type SchemaView,
   type Series,
   type SeriesFilter,
   type TagTest,
   withInherited,
+  withoutInherited,
 } from "@ringtide/engine";
 import type { ListedDeletions } from "../base/deletion-record.ts";
 import type { FilterOptions } from "./filtered-deletions.ts";
@@ -17,9 +20,16 @@ interface Match {
   readonly series: Series;
 }
 
+interface TagDeletion {
+  readonly number: number;
+  readonly filter: SeriesFilter;
+  /** Tests whether its path includes a series of the examined device. */
+  readonly reaches: (series: Series) => boolean;
+}
+
 /** Decides whether a later deletion by tag would have matched a series if the undone deletions had never run. */
 export class TagCovers {
-  /** The deletions that had to be judged by stored tags, because their matches are unknown. */
+  /** The deletions that had to be judged by stored tags, because their matches are unknown or do not decide. */
   readonly guessed = new Set<number>();
   readonly #schema: SchemaView;
   readonly #deletions: ListedDeletions;
@@ -30,6 +40,7 @@ export class TagCovers {
   /** By the series' path, in log order. */
   readonly #matches: ReadonlyMap<string, readonly Match[]>;
   readonly #tests = new Map<string, TagTest>();
+  readonly #currentSeries = new Map<string, readonly Series[]>();
 
   constructor(schema: SchemaView, deletions: ListedDeletions, options: FilterOptions, request: RestoreRequest) {
     const matches = request.matches
@@ -49,7 +60,8 @@ export class TagCovers {
   }
 
   /** `deleted` is the series as the undone deletion has found it. */
-  async covers(deleted: Match, number: number, filter: SeriesFilter): Promise<boolean> {
+  async covers(deleted: Match, deletion: TagDeletion): Promise<boolean> {
+    const { number, filter } = deletion;
     const { series } = deleted;
     const current = this.#schema.find(series.device, series.measurement);
     if (!this.isResolved(number)) return this.#guess(series, current, number, filter);
@@ -60,10 +72,9 @@ export class TagCovers {
     const hit = history.find((one) => one.number === number)?.series;
     const drop = history.findLast((one) => one.number < number && this.#dropsSeries(one.number));
     const successor = history.find((one) => one.number > number)?.series ?? current;
-    const hasExisted =
-      successor !== undefined && (successor.id === series.id || successor.id < (this.#nextSeriesIds.get(number) ?? 0));
+    const hasExisted = successor !== undefined && (successor.id === series.id || this.#isOlder(successor, number));
     const found = hit ?? (hasExisted ? successor : undefined);
-    if (found === undefined) return this.#passes(filter, this.#withDeviceTags((drop ?? deleted).series, number));
+    if (found === undefined) return this.#coversDropped(drop ?? deleted, deletion);
     const wasHit = hit !== undefined;
     if (drop === undefined || this.#deletions.find(drop.number)?.isUndone) return wasHit;
     // A writer has created the series again without its stored tags. They decide, unless it was retagged since.
@@ -82,9 +93,43 @@ export class TagCovers {
   }
 
   /** A dropped series would have followed its device, whose other series show the tags at that deletion. */
-  #withDeviceTags(series: Series, number: number): Series {
-    const sibling = this.#byDevice.get(series.device)?.find((part) => part.number === number)?.series[0];
-    return sibling === undefined ? series : withInherited(series, devicePairsOf(sibling));
+  async #coversDropped(drop: Match, { number, filter, reaches }: TagDeletion): Promise<boolean> {
+    const { series } = drop;
+    const current = this.#seriesOf(series.device);
+    const hit = this.#byDevice.get(series.device)?.find((part) => part.number === number)?.series[0];
+    const sibling = hit ?? current.find((one) => this.#isOlder(one, number));
+    if (sibling === undefined || ![series, sibling].some(hasDevicePairs)) return this.#passes(filter, series);
+    const former = devicePairsOf(series);
+    // A device that writers have created again would have kept its former tags.
+    const hasOutlived = [sibling, ...current.slice(0, 1)].some((one) => this.#isOlder(one, drop.number));
+    const later = new Map([...(hasOutlived ? [] : former), ...devicePairsOf(sibling)]);
+    const passesWith = (one: Series, pairs: Pairs): Promise<boolean> =>
+      this.#passes(filter, withInherited(withoutInherited(one, pairs), pairs));
+    if (hit !== undefined) return passesWith(series, later);
+
+    // The device may have been retagged before or after the deletion. A spared series rules out the tags that it passes with.
+    const spared = hasOutlived ? current.find((one) => this.#isOlder(one, number) && reaches(one)) : undefined;
+    const all = new Set<boolean>();
+    const possible = new Set<boolean>();
+    for (const pairs of [former, later]) {
+      const passes = await passesWith(series, pairs);
+      all.add(passes);
+      if (spared === undefined || !(await passesWith(spared, pairs))) possible.add(passes);
+    }
+    if (possible.size === 1) return possible.has(true);
+    this.guessed.add(number);
+    return all.has(true);
+  }
+
+  #seriesOf(device: string): readonly Series[] {
+    const series = this.#currentSeries.get(device) ?? this.#schema.ofDevice(device);
+    this.#currentSeries.set(device, series);
+    return series;
+  }
+
+  /** True if the series was created before that deletion. */
+  #isOlder({ id }: Series, number: number): boolean {
+    return id < (this.#nextSeriesIds.get(number) ?? 0);
   }
 
   #dropsSeries(number: number): boolean {
