@@ -257,6 +257,7 @@ export const SCENARIOS = [
       "deletion: points": 300,
       "deletion: series": 100,
       "deletion: points by tag": 100,
+      "deletion: points by value": 50,
       "deletion: series by tag": 40,
       "deletion: database": 40,
       "deletion: template": 60,

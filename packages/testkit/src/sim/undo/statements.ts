@@ -1,6 +1,6 @@
 import type { Session } from "@ringtide/client";
 import type { SeededRandom } from "../../random/seeded-random.ts";
-import type { Points } from "./undo-model.ts";
+import type { Expected, Points } from "./undo-model.ts";
 
 type DeletionKind = "points" | "points by tag" | "series" | "series by tag" | "database" | "template" | "TTL";
 
@@ -12,7 +12,7 @@ export interface Database {
 }
 
 export interface DeletionStatement {
-  readonly kind: DeletionKind;
+  readonly kind: DeletionKind | "points by value";
   readonly sql: string;
   /** The points that it covers. */
   readonly keys: readonly string[];
@@ -76,6 +76,22 @@ export function drawDeletion(random: SeededRandom, { path, devices, kinds }: Dat
     case "TTL":
       return { kind, sql: `SET TTL TO ${path} 1h`, keys: keysOf(devices) };
   }
+}
+
+/** Each value is written once, so it identifies its point. Only points whose value is certain are chosen. */
+export function drawDeletionByValue(
+  random: SeededRandom,
+  { path, devices }: Database,
+  expected: Expected,
+): DeletionStatement | undefined {
+  const name = random.pick(MEASUREMENTS);
+  const points = keysOf(devices, [name]).flatMap((key) => {
+    const [value, ...others] = expected.get(key) ?? [];
+    return value !== undefined && others.length === 0 && random.chance(0.5) ? [{ key, value }] : [];
+  });
+  if (points.length === 0) return undefined;
+  const sql = `DELETE FROM ${path}.m.*.${name} WHERE ${name} IN (${points.map(({ value }) => value).join(", ")})`;
+  return { kind: "points by value", sql, keys: points.map(({ key }) => key) };
 }
 
 /** Reads all points. `root` is the path that takes the place of `root` in a copy. */

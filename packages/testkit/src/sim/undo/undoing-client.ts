@@ -9,6 +9,7 @@ import {
   type Database,
   type DeletionStatement,
   drawDeletion,
+  drawDeletionByValue,
   drawTimes,
   keysOf,
   MEASUREMENTS,
@@ -94,6 +95,8 @@ export class UndoingClient {
     if (kind < 0.45) {
       if (random.chance(0.7) && (await this.#ensureDatabase()))
         await Promise.all(database.devices.map((device) => this.#writeSome(device)));
+      const byValue = random.chance(0.35) ? drawDeletionByValue(random, database, this.#model.expected()) : undefined;
+      if (byValue !== undefined) await this.#delete(database, byValue, true);
       await this.#delete(database, drawDeletion(random, database), true);
       if (random.chance(0.3) && (await this.#ensureDatabase())) await this.#writeSome(random.pick(database.devices));
     } else if (kind < 0.55) await this.#execute(random.pick(["FLUSH", "FLUSH", "FULL MERGE"]));
