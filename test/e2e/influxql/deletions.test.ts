@@ -54,6 +54,16 @@ it.each([
   expect(await points()).toEqual(before);
 });
 
+it("warns if a field matches only for lack of a tag that older fields have", async () => {
+  const untagged = clientOf("untagged");
+  await untagged.write("m a=1 1");
+  await sql("ALTER TIMESERIES root.untagged.m.a ADD TAGS line=keep");
+  await untagged.write("m b=1 1");
+  const query = new URLSearchParams({ db: "untagged", q: "DELETE FROM m WHERE line != 'keep'" });
+  const { text } = await send(`${urlOf(state)}/query?${query}`, "");
+  expect(text).toMatch(/"warning","text":"the condition matches 1 series.*UNDO DELETION \d+/);
+});
+
 it("undoes a deletion although a later one has emptied the series", async () => {
   const [first = ""] = await remove("DELETE FROM m WHERE time = 1ms");
   const [second = ""] = await remove("DELETE FROM m WHERE time = 2ms");

@@ -36,6 +36,9 @@ export function dropMeasurement(
   return runDeletion({ kind: "dropSeries", sources: [source], where: undefined, place }, context);
 }
 
+/** Marks the notes of SQL that a user must see. */
+const WARNING = "warning: ";
+
 export async function runDeletion(deletion: Deletion, context: StatementContext): Promise<void> {
   const { kind, place } = deletion;
   const policies = await policyPaths(context);
@@ -61,7 +64,10 @@ export async function runDeletion(deletion: Deletion, context: StatementContext)
         : { kind: "deleteTimeseries", ...series };
     const result = await context.perform(statement, shown);
     if (result.kind !== "done") continue;
-    for (const note of result.notes ?? []) context.note(note);
+    for (const note of result.notes ?? []) {
+      if (note.startsWith(WARNING)) context.warn(withUndo(note.slice(WARNING.length), result.undoNotes));
+      else context.note(note);
+    }
     const unknown = testedKeys(rest).find((key) => key !== NAME && !knownTags.has(key));
     if (unknown !== undefined && result.affected > 0)
       context.warn(withUndo(unknownTagWarning(unknown, knownTags), result.undoNotes));
