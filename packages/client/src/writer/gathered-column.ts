@@ -124,6 +124,7 @@ export class GatheredColumn {
   readonly type: SeriesType;
   /** Number of rows that have a value. */
   count = 0;
+  /** FLOAT values are rounded only when they are sent, because their series may have been widened to DOUBLE. */
   #fixed: Fixed | undefined;
   readonly #texts: (string | undefined)[] = [];
   /** One bit per row. Undefined while exactly the first `count` rows have a value. */
@@ -132,7 +133,7 @@ export class GatheredColumn {
   constructor(name: string, type: SeriesType, capacity: number) {
     this.name = name;
     this.type = type;
-    const stored = storedType(type);
+    const stored = bufferedType(type);
     if (!isBytesType(stored)) this.#fixed = allocate(stored, capacity);
   }
 
@@ -148,7 +149,8 @@ export class GatheredColumn {
   /** Sets the value of the newest row. Returns false and changes nothing if the column's type cannot hold it. */
   set(row: number, value: unknown, capacity: number): boolean {
     const fixed = this.#fixed;
-    if (fixed?.type === DataType.DOUBLE && typeof value === "number") fixed.values[row] = value;
+    if (this.type === DataType.DOUBLE && fixed?.type === DataType.DOUBLE && typeof value === "number")
+      fixed.values[row] = value;
     else if (!this.#setFitting(row, value)) return false;
     if (this.#present !== undefined || this.count !== row) this.#note(row, capacity);
     this.count++;
@@ -160,7 +162,7 @@ export class GatheredColumn {
     if (value === undefined) return false;
     if (this.#fixed === undefined) this.#texts[row] = value as string;
     else if (this.#fixed.type === DataType.INT64) this.#fixed.values[row] = value as bigint;
-    else this.#fixed.values[row] = Number(value);
+    else this.#fixed.values[row] = Number(this.type === DataType.FLOAT ? given : value);
     return true;
   }
 
@@ -191,6 +193,12 @@ export class GatheredColumn {
     return this.type === DataType.BOOLEAN ? this.#fixed.values[row] === 1 : this.#fixed.values[row];
   }
 
+  /** True if `column` changes one of the values. */
+  get isRounded(): boolean {
+    if (this.type !== DataType.FLOAT || this.#fixed?.type !== DataType.DOUBLE) return false;
+    return this.#fixed.values.some((value) => !Object.is(Math.fround(value), value));
+  }
+
   column(rows: number): Column {
     if (this.#fixed === undefined)
       return columnFromValues(
@@ -199,13 +207,20 @@ export class GatheredColumn {
       );
     const present =
       this.count === rows ? undefined : (this.#present ?? firstBits(this.count, rows)).slice(0, (rows + 7) >>> 3);
-    return { ...this.#fixed, values: this.#fixed.values.subarray(0, rows), present } as Column;
+    const values = this.#fixed.values.subarray(0, rows);
+    if (this.type === DataType.FLOAT)
+      return { type: this.type, values: new Float32Array(values as Float64Array), present };
+    return { ...this.#fixed, values, present } as Column;
   }
+}
+
+function bufferedType(type: SeriesType): DataType {
+  return type === DataType.FLOAT ? DataType.DOUBLE : storedType(type);
 }
 
 /** Returns the bytes needed for `capacity` values. Strings are counted separately, as they are added. */
 export function fixedBytes(seriesType: SeriesType, capacity: number): number {
-  const type = storedType(seriesType);
+  const type = bufferedType(seriesType);
   return isBytesType(type) ? 0 : capacity * widthOf(type);
 }
 

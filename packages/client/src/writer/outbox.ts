@@ -2,7 +2,7 @@ import { asRingtideError, type Deferred, deferred, pathWeight, RingtideError, sp
 import { SeriesType, type SeriesTypeName, widensTo } from "@ringtide/tsfile";
 import type { Tablet } from "../tablet.ts";
 import { dateOf, type Precision } from "../time.ts";
-import { addRow, type DeviceFacts, type DeviceRows, type Values } from "./device-rows.ts";
+import { addRow, type DeviceFacts, DeviceRows, type Values } from "./device-rows.ts";
 
 /*
  * Sends a writer's rows to the cluster. From the top down:
@@ -211,6 +211,15 @@ class DeviceQueue implements DeviceFacts {
     }
   }
 
+  /** Returns the measurements whose values the rows round to FLOAT, although the series may be DOUBLE by now. */
+  wronglyRounded({ columns }: DeviceRows): readonly string[] {
+    this.#forgetFloatsAfterWidening();
+    const mayBeDouble = (name: string): boolean => (this.typeOf(name) ?? SeriesType.DOUBLE) === SeriesType.DOUBLE;
+    return columns
+      .filter((column) => column.type === SeriesType.FLOAT && mayBeDouble(column.name) && column.isRounded)
+      .map(({ name }) => name);
+  }
+
   /** FLOAT rounds a fraction instead of rejecting it, so no error reveals that the type is outdated. */
   #forgetFloatsAfterWidening(): void {
     const widenings = this.#settings.widenings();
@@ -246,6 +255,8 @@ interface Shipment {
 
 interface DeliveryPorts {
   readonly insert: (tablets: readonly Tablet[]) => Promise<unknown>;
+  /** Like `insert`, for rows that have been counted already. */
+  readonly overwrite: (tablets: readonly Tablet[]) => Promise<unknown>;
   readonly acknowledged: (count: number) => void;
   /** Called for rows that were not written, or may not have been. The error says which. */
   readonly failed: (rows: DeviceRows, numbers: readonly number[], error: RingtideError) => void;
@@ -278,10 +289,44 @@ async function deliver(
     else for (const { rows } of shipments) ports.failed(rows, allOf(rows), mayBeThere ? withOpenOutcome(error) : error);
     return;
   }
+  const corrections: Promise<void>[] = [];
   for (const { queue, rows } of shipments) {
     for (const { name, type } of rows.columns) queue.noteAccepted(name, type);
-    ports.acknowledged(rows.rows);
+    if (queue.wronglyRounded(rows).length === 0) ports.acknowledged(rows.rows);
+    else corrections.push(correctRounding({ queue, rows }, ports));
   }
+  if (corrections.length > 0) await Promise.all(corrections);
+}
+
+/**
+ * Overwrites values that were written as FLOAT with the original numbers, and settles the rows. A series that is still
+ * FLOAT rejects the request, so it is not written twice.
+ */
+async function correctRounding({ queue, rows }: Shipment, ports: DeliveryPorts): Promise<void> {
+  let names = queue.wronglyRounded(rows);
+  while (names.length > 0) {
+    const exact = withColumns({ queue, rows }, names);
+    try {
+      await ports.overwrite([exact.tablet()]);
+      break;
+    } catch (thrown) {
+      const error = asRingtideError(thrown);
+      if (!learn(queue, exact, error)) return ports.failed(rows, allOf(rows), withOpenOutcome(error));
+      names = names.filter((name) => error.details["path"] !== `${queue.device}.${name}`);
+    }
+  }
+  ports.acknowledged(rows.rows);
+}
+
+/** Copies some numeric columns, with the types that the queue knows now. */
+function withColumns({ queue, rows }: Shipment, names: readonly string[]): DeviceRows {
+  const columns = rows.columns.filter(({ name }) => names.includes(name));
+  const copy = new DeviceRows(queue);
+  for (let row = 0; row < rows.rows; row++) {
+    const values = Object.fromEntries(columns.map((column) => [column.name, column.valueAt(row)]));
+    copy.add(rows.timeAt(row), values);
+  }
+  return copy;
 }
 
 /**

@@ -116,6 +116,7 @@ export class RowWriter {
           const { expired = 0 } = await ports.insert(tablets);
           this.#expired += expired;
         },
+        overwrite: ports.insert,
         acknowledged: (count) => {
           this.#counts.acknowledged += count;
         },
