@@ -96,6 +96,7 @@ export class Result implements AsyncIterable<Row> {
   /** Notes and hints for the user. Those about the points that a query reads are added at the end of the result. */
   notes: readonly string[] = [];
   readonly #firstNotes: readonly string[];
+  readonly #firstLosses: readonly string[];
   #reader: ResultReader;
   readonly #statement: RunningStatement;
   readonly #asked: Asked;
@@ -113,6 +114,7 @@ export class Result implements AsyncIterable<Row> {
     this.descending = header.descending;
     this.operation = header.operation;
     this.#firstNotes = header.notes;
+    this.#firstLosses = header.losses?.notes ?? header.notes.filter(isLossOfOlderNode);
     this.#first = first;
     this.#lastNames = lastNames;
     this.#reader = reader;
@@ -124,6 +126,11 @@ export class Result implements AsyncIterable<Row> {
   /** `notes` is no getter, because programs spread and serialize results. */
   #updateNotes(): void {
     this.notes = [...this.#firstNotes, ...(this.#reader.done?.notes ?? [])];
+  }
+
+  /** The notes that report series or digits which the result lacks because of mixed types. Complete after the last row. */
+  get losses(): readonly string[] {
+    return this.#reader.done?.losses?.notes ?? this.#firstLosses;
   }
 
   /** The number of rows written, for statements that write. */
@@ -465,4 +472,9 @@ function shortened(name: string, prefix: string): string {
   if (name.startsWith(prefix)) return name.slice(prefix.length);
   const [, call = "", path = ""] = FUNCTION_OF.exec(name) ?? [];
   return path.startsWith(prefix) ? call + path.slice(prefix.length) : name;
+}
+
+/** Nodes of release 0.5.0 send no `losses`, and always use this text. */
+function isLossOfOlderNode(note: string): boolean {
+  return note.endsWith("other devices have this measurement with another type. Query them separately");
 }

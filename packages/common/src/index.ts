@@ -8,7 +8,7 @@ export { databaseScope, pathOfScope, policyAround } from "./database-grants.ts";
 export { AUTOGEN, databasePath, policyOfPath, splitBucket } from "./database-path.ts";
 export * from "./errors.ts";
 export { renderErrorDocs } from "./errors-doc.ts";
-export { OTHER_TYPE_REASON, requireExactCopy } from "./exact-copy.ts";
+export { requireExactCopy } from "./exact-copy.ts";
 export { FEATURES, knows } from "./features.ts";
 export { createInlineCompute } from "./inline-compute.ts";
 export { inLanes } from "./lanes.ts";

@@ -132,6 +132,8 @@ export interface ResultSet {
   readonly notes?: readonly string[];
   /** Further notes, about the points that the query has read. Call it after the last batch that is needed. */
   readonly finalNotes?: () => readonly string[];
+  /** The notes so far that report series or digits which are missing because devices share a column. */
+  readonly losses?: () => readonly string[];
   /** After the last row: times before the range from which `consumption` depends on readings within it. */
   readonly revisedFrom?: () => readonly bigint[];
   readonly operation: "QUERY" | "AGGREGATION" | "GROUPBYTIME" | "GROUP_BY_FILL" | "FILL" | "LAST" | "SHOW";
@@ -255,7 +257,7 @@ export interface AnswerStyle {
   /** Series of unsuitable types are skipped with a note. */
   readonly mixesTypes: boolean;
   /**
-   * Numbers of all types share a column of ALIGN BY DEVICE, unless that is `refused`. If the column rounds an integer,
+   * Numbers of all types share a column of ALIGN BY DEVICE, unless that is `refused`. If rounding changes a result,
    * `noted` adds a note, `exact` fails the query, and `rounded` does neither.
    */
   readonly mixedNumbers: "noted" | "exact" | "rounded" | "refused";

@@ -22,6 +22,10 @@ export class Findings {
   readonly all: Finding[] = [];
   #keysByKind: Map<string, Set<string>> | undefined;
 
+  has(kind: string): boolean {
+    return this.#keysByKind?.has(kind) === true;
+  }
+
   /** A loop over points checks this first, so that it does not create an object for each of them. */
   hasRoomFor(kind: string): boolean {
     return (this.#keysByKind?.get(kind)?.size ?? 0) < MAX_FINDINGS;

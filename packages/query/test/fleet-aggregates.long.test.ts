@@ -4,7 +4,7 @@ import type { QueryCluster } from "@ringtide/query";
 import type { DialectName } from "@ringtide/session";
 import { amount } from "@ringtide/testkit/testing";
 import { DataType } from "@ringtide/tsfile";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { alter, clusterOf, devicesOfGroup, write } from "./fleet-support.ts";
 import { Engines } from "./support/engines.ts";
 import { FailingCluster, onceAfter } from "./support/failing-cluster.ts";
@@ -154,6 +154,24 @@ it.each([BY_HOST, BY_LEVEL])("%s releases its fragments if only some groups have
 it("an aggregate of an expression is not added to the group without the tag if its tag is empty", async () => {
   const result = resultOf(`SELECT sum(f0), sum(f0 * 2) ${FROM} GROUP BY TAGS(rack)`, 64 << 20);
   await expect(result).rejects.toThrow("the tag rack is empty");
+});
+
+it.each([
+  ["max_value(v)", "TAGS(host)", true],
+  ["max_value(abs(v))", "LEVEL = 2", true],
+  ["min_value(v)", "TAGS(dc)", false],
+  ["count(abs(v))", "LEVEL = 2", false],
+])("streaming %s by %s has a note on rounding: %s", async (item, groups, hasNote) => {
+  const own = await Engines.open();
+  onTestFinished(() => own.close());
+  // These are more integers than a query can list, and the largest comes last.
+  const large = Array.from({ length: 1500 }, (_, i) => 2n ** 53n + BigInt(4 * i + 1));
+  write(own, "root.g.large.host:a", 0n, ["v", INT64, large]);
+  write(own, "root.g.large.host:b", 0n, ["v", DOUBLE, [1.5]]);
+  const cluster = clusterOf(own, { clusterVersion: 6, maxFleetColumns: 0 });
+  const result = await cluster.query(`SELECT ${item} FROM root.g.large.* GROUP BY ${groups}`);
+  await collect(result);
+  expect(result.finalNotes?.().join().includes("rounded integers")).toBe(hasNote);
 });
 
 const IN_PASSES = `SELECT count(a), sum(f0) ${FROM} GROUP BY ([0, 64), 2ms), TAGS(host)`;

@@ -12,7 +12,7 @@ async function running(nodes: number) {
   const answer = async (sql: string) => {
     const result = await at.during(session.execute(sql));
     const values = (await at.during(result.toArray())).flatMap((row) => row.values);
-    return { values, types: result.columns.map(({ type }) => type), notes: result.notes };
+    return { values, types: result.columns.map(({ type }) => type), notes: result.notes, losses: result.losses };
   };
   /** Creates the series `v` of a device, with points from the time `from` on. */
   const create = async (device: string, type: string, values: readonly unknown[], from = 1) => {
@@ -46,7 +46,12 @@ describe("ALTER TIMESERIES", () => {
     await at.sql(`DELETE TIMESERIES ${device}.v`);
     await undoLast();
     await at.sql("FLUSH", "FULL MERGE");
-    expect(await at.answer(`SELECT v FROM ${device}`)).toEqual({ values: expected, types: [to], notes: [] });
+    expect(await at.answer(`SELECT v FROM ${device}`)).toEqual({
+      values: expected,
+      types: [to],
+      notes: [],
+      losses: [],
+    });
   });
 
   it("leaves a FLOAT among integers until FROM FLOAT names it, and narrows nothing", async () => {
@@ -187,7 +192,7 @@ describe.each(["v", "max_value(v)"])("a copy of %s by tags, among large DOUBLE v
 it.each([
   ["INT32", "INT64", [3e9, 4], [1n, 3_000_000_000n, 4n]],
   ["INT64", "DOUBLE", [2.5, 4], [1, 2.5, 4]],
-  ["FLOAT", "DOUBLE", [0.5, 0.1], [1, 0.5, 0.1]],
+  ["FLOAT", "DOUBLE", [0.3, 0.1], [1, 0.3, 0.1]],
 ])("an open writer follows a series from %s to %s", async (from, to, values, expected) => {
   const device = `root.written.from_${from}`;
   await at.create(device, from, []);
@@ -198,6 +203,8 @@ it.each([
     void writer.write(device, time, { v });
     return at.during(writer.flush());
   };
+  // The first response reports earlier widenings, so the writer keeps a learned FLOAT only after the second.
+  await write(1, 1);
   await write(1, 1);
   await at.sql(`ALTER TIMESERIES ${device}.v SET DATA TYPE ${to}`);
   await at.cluster.run(500);
@@ -221,4 +228,109 @@ it("look-back rows do not widen the target of a continuous query", async () => {
   await one.sql("CREATE CQ q RESAMPLE EVERY 1s BEGIN SELECT v, diff(v) INTO root.results.a(v, d) FROM root.raw.a END");
   await one.cluster.run(6000);
   expect(await one.valuesOf("root.results.a")).toEqual([3n]);
+});
+
+it("a writer keeps the digits of rows that it had buffered before a widening, beside a series that stays FLOAT", async () => {
+  const device = "root.written.buffered";
+  await at.sql(`CREATE ALIGNED TIMESERIES ${device}(v FLOAT, f FLOAT)`);
+  const { session } = await at.during(at.cluster.connect({}));
+  const writer = session.writer({ onFailure: ({ error }) => expect.fail(error.message), flushIntervalMs: 60_000 });
+  // The first response reports earlier widenings, so the writer keeps a learned FLOAT only after the second.
+  for (let batch = 0; batch < 2; batch++) {
+    void writer.write(device, 1, { v: 1, f: 1 });
+    await at.during(writer.flush());
+  }
+  void writer.write(device, 2, { v: 0.1, f: 0.1 });
+  void writer.write(device, 3, { f: 2 });
+  await at.sql(`ALTER TIMESERIES ${device}.v SET DATA TYPE DOUBLE`);
+  void writer.write(device, 4, { v: 0.2 });
+  void writer.write(device, 4, { v: 0.3 });
+  await at.during(writer.close());
+  const { values } = await at.answer(`SELECT v, f FROM ${device}`);
+  expect(values).toEqual([1, 1, 0.1, Math.fround(0.1), null, 2, 0.3, null]);
+  expect(writer.counts).toEqual({ acknowledged: 6, failed: 0, unknown: 0, pending: 0 });
+});
+
+// With many devices a replica converts the integers, and with few the coordinator may.
+describe.each([1, 12])("large integers beside %i DOUBLE series", (devices) => {
+  const from = `root.inputs${devices}.m.*`;
+  let copies = 0;
+  beforeAll(async () => {
+    const device = from.replace("*", "host:a");
+    await at.create(device, "INT64", [LARGE, LARGE + 4n, 7]);
+    await at.sql(`CREATE TIMESERIES ${device}.even INT64`);
+    await at.sql(`INSERT INTO ${device}(time, w, near, even) VALUES (1, 2.5, 9007199254740992.0, 1000000000000000000)`);
+    for (let host = 0; host < devices; host++)
+      await at.sql(`INSERT INTO ${from.replace("*", `host:h${host}`)}(time, v, even) VALUES (1, 1.5, 1.5)`);
+  });
+
+  describe.each([
+    ["ALIGN BY DEVICE", "::(x)"],
+    ["ALIGN BY TAGS(host)", "m(x)"],
+  ])("INTO with %s", (align, target) => {
+    const copy = async (item: string, clause = "") => {
+      const top = `root.outputs${devices}_${copies++}`;
+      await at.answer(`SELECT ${item} INTO ${top}.${target} FROM ${from} ${clause} ${align}`);
+      return (await at.answer(`SELECT x FROM ${top}.m.host:a`)).values;
+    };
+
+    it.each([
+      ["v > 10", "", [true, true, false]],
+      ["v > 1e18", "", [false, false, false]],
+      ["v > w", "", [true]],
+      ["v > w * 2", "", [true]],
+      ["coalesce(v, 0) > 2 * 5", "", [true, true, false]],
+      ["v IS NULL", "", [false, false, false]],
+      ["count(abs(v))", "", [3n]],
+      ["count_distinct(abs(v))", "", [3n]],
+      ["max_value(v) > 10", "", [true]],
+      ["min_value(abs(v))", "", [7]],
+      ["count(v)", "HAVING max_value(v) > 10", [3n]],
+      ["CASE WHEN v < 10 THEN v ELSE 0 END", "", [0, 0, 7]],
+      ["CAST(v AS DOUBLE)", "", [2 ** 53, 2 ** 53 + 4, 7]],
+      ["even", "", [1e18]],
+    ])("copies %s %s, which the rounding does not change", async (item, clause, expected) => {
+      expect(await copy(item, clause)).toEqual(expected);
+    });
+
+    it.each(["-v", `v = ${LARGE}`, "v > near", "v > near * 1", "difference(v)", "CAST(v AS TEXT)", "spread(abs(v))"])(
+      "refuses %s, which needs the last digits",
+      async (item) => {
+        await expect(copy(item)).rejects.toThrow("rounded integers");
+      },
+    );
+  });
+
+  describe.each(["GROUP BY LEVEL = 1", "GROUP BY TAGS(host)", "GROUP BY TAGS(site)"])("%s", (clause) => {
+    it.each(["max_value(v)", "spread(v)"])("reports the rounding of %s", async (item) => {
+      const { notes, losses } = await at.answer(`SELECT ${item} FROM ${from} WHERE time > 1 ${clause}`);
+      const isExact = item === "spread(v)" && clause.includes("host");
+      expect(notes.join().includes("rounded integers")).toBe(!isExact);
+      expect(losses).toHaveLength(isExact ? 0 : 1);
+    });
+
+    it("has no note if the result has no rounded integer", async () => {
+      const { notes } = await at.answer(
+        `SELECT min_value(v), count(v), avg(v), max_value(even) FROM ${from} ${clause}`,
+      );
+      expect(notes.join()).not.toContain("rounded");
+    });
+  });
+
+  it.each(["v", "abs(v)"])("INTO by level fails only if the aggregate of %s is rounded", async (input) => {
+    const target = `root.levels.copy${devices}_${copies++}`;
+    const copy = (name: string) =>
+      at.answer(`SELECT ${name}(${input}) INTO ${target}(v) FROM ${from} WHERE time < 3 GROUP BY LEVEL = 1`);
+    await expect(copy("max_value")).rejects.toThrow("rounded integers");
+    await copy("min_value");
+    expect(await at.valuesOf(target)).toEqual([1.5]);
+  });
+
+  it.each([
+    ["count(x)", 0],
+    ["max_value(x)", 1],
+  ])("%s of a subquery has %i losses", async (item, count) => {
+    const { losses } = await at.answer(`SELECT ${item} FROM (SELECT v AS x FROM ${from} ALIGN BY DEVICE)`);
+    expect(losses).toHaveLength(count);
+  });
 });

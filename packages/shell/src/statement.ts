@@ -42,7 +42,7 @@ export interface Position {
 
 /** Turns a result into text. Returns the number of rows. */
 export type Print = (
-  result: ResultRows & Pick<Result, "notes">,
+  result: ResultRows & Pick<Result, "losses">,
   style: RowStyle,
   write: Write,
   signal: AbortSignal,
@@ -96,6 +96,8 @@ export async function runStatement(
 /** Prints the notes on a result, and its row count and duration. */
 function sayAbout(result: Result, { say, chatty, consistency }: ShellOptions, facts: readonly string[]): void {
   for (const note of result.notes) say(`note: ${printable(note)}\n`);
+  if (result.losses.length > 0)
+    say("warning: the result is not exact: it omits series or rounds values, as noted above\n");
   const served = SERVED[result.served];
   if (chatty) say(`${[...facts, ...(served === undefined ? [] : [served])].join(", ")}\n`);
   // Warn in every output format, unless the user asked for weak consistency.

@@ -45,7 +45,7 @@ async function drawn(
     zone,
     width,
   } as const;
-  const count = await plotPrinter(rows, signs)({ ...result, notes: [] }, style, write, new AbortController().signal);
+  const count = await plotPrinter(rows, signs)({ ...result, losses: [] }, style, write, new AbortController().signal);
   expect(count).toBe(times.length);
   const lines = text.trimEnd().split("\n");
   expect(lines.length).toBeLessThanOrEqual(rows - 2); // leaves room for the row count and the prompt

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { addressOf, killNode, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { type Finished, runScript, temporaryDirectory } from "../../support/scripts.ts";
 
@@ -13,7 +13,13 @@ beforeAll(async () => {
   cwd = temporaryDirectory();
   cluster = await startTestCluster({ nodes: 2 });
   const session = await connect({ addresses: rpcAddresses(cluster) });
-  await session.execute("INSERT INTO root.a.d(time, t, n) VALUES (1, '=1+1', -2)").finally(() => session.close());
+  await session.execute("INSERT INTO root.a.d(time, t, n) VALUES (1, '=1+1', -2)");
+  for (const [type, literal] of Object.entries({ TEXT: "'n/a'", INT64: "9007199254740993" })) {
+    await session.execute(`CREATE TIMESERIES root.with_${type}.d2.v ${type}`);
+    for (const [i, value] of [1.5, 2.5, literal].entries())
+      await session.execute(`INSERT INTO root.with_${type}.d${i}(time, v) VALUES (1, ${value})`);
+  }
+  await session.close();
 });
 afterAll(async () => {
   await endTestCluster(cluster);
@@ -36,20 +42,29 @@ it.each([
 });
 
 it.each([
-  ["TEXT", "'n/a'", "n/a"],
-  ["INT64", "9007199254740993", "9007199254740993"],
-])("writes no file if ALIGN BY DEVICE would lose a value of %s", async (type, literal, text) => {
+  ["TEXT", "n/a"],
+  ["INT64", "9007199254740993"],
+])("writes no file if ALIGN BY DEVICE would lose a value of %s", async (type, text) => {
   const top = `root.with_${type}`;
-  const session = await connect({ addresses: rpcAddresses(cluster) });
-  onTestFinished(() => session.close());
-  await session.execute(`CREATE TIMESERIES ${top}.d2.v ${type}`);
-  for (const [i, value] of [1.5, 2.5, literal].entries())
-    await session.execute(`INSERT INTO ${top}.d${i}(time, v) VALUES (1, ${value})`);
   const exported = (align: string) => run("export-csv.sh", "-td", type, "-q", `SELECT v FROM ${top}.* ${align}`);
   expect(await exported("ALIGN BY DEVICE")).toMatchObject({ code: 1, err: expect.stringContaining("not exact") });
   expect(readdirSync(`${cwd}/${type}`)).toEqual([]);
   expect(await exported("")).toMatchObject({ code: 0 });
   expect(readFileSync(`${cwd}/${type}/dump0.csv`, "utf8")).toContain(text);
+});
+
+it.each([
+  ["v FROM root.with_TEXT.* ALIGN BY DEVICE", false],
+  ["max_value(v) FROM root.with_INT64.* GROUP BY LEVEL = 1", false],
+  ["v > 2 FROM root.with_INT64.* ALIGN BY DEVICE", true],
+])("the export, the shell and HTTP agree on whether SELECT %s is exact", async (rest, isExact) => {
+  const sql = `SELECT ${rest}`;
+  expect.soft(await run("export-csv.sh", "-td", "agree", "-q", sql)).toMatchObject({ code: isExact ? 0 : 1 });
+  const { code, err } = await run("start-cli.sh", "--format", "csv", "--output", "agree.csv", "-e", sql);
+  expect.soft([code, err.includes("warning: the result is not exact")]).toEqual([0, !isExact]);
+  const response = await fetch(`http://${cluster.nodes[0]?.http}/sql`, { method: "POST", body: sql });
+  expect(response.status, await response.text()).toBe(200);
+  expect(response.headers.has("ringtide-inexact")).toBe(!isExact);
 });
 
 it("writes no file from a replica that may be behind, unless the user asks for that level", async () => {

@@ -140,6 +140,16 @@ function addsNoteBesideHint({ query, expected, actual, coordinator }: Comparison
   return firstDifference(query, expected, { ...actual, notes }) === undefined;
 }
 
+const ROUNDING = "rounded integers beyond ±2^53";
+
+/** The release rounds silently. IoTDB clients cannot receive the note, so they get an error. */
+function reportsRounding({ query, expected, actual, coordinator }: Comparison): boolean {
+  if (coordinator === "released" || expected.error !== undefined) return false;
+  if (actual.error !== undefined) return actual.error.message?.includes(ROUNDING) === true;
+  const notes = actual.notes.filter((note) => !note.startsWith(ROUNDING));
+  return notes.length < actual.notes.length && firstDifference(query, expected, { ...actual, notes }) === undefined;
+}
+
 /** The codes of a statement that is not accepted, unlike those of a missing series or a timeout. */
 const REFUSALS = ["SQL_SYNTAX", "SQL_SEMANTIC", "UNSUPPORTED"];
 
@@ -151,10 +161,11 @@ function isNewlyAccepted({ query, coordinator, expected, actual, upgraded }: Com
   return actual.error.code === "UNSUPPORTED" && actual.error.message.includes("all nodes have");
 }
 
-/** The permitted differences. The first three are changes that CHANGELOG.md lists. */
+/** The permitted differences. The first four are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "the release refuses the statement": isNewlyAccepted,
   "a hint no longer hides a note": addsNoteBesideHint,
+  "a rounded integer is reported": reportsRounding,
   "extremes and integrals of locf cover the whole window": differsOnlyInLocfOverTime,
   "the block counts are of different files": ({ difference, hasEqualFiles }) =>
     difference.part === "blocks" && !hasEqualFiles,

@@ -42,7 +42,7 @@ export function requireQuery(sql: string): void {
 
 /** Writes a result so that an import reads it back without loss. Each file starts with the header. */
 export async function exportRows(
-  result: ResultRows & Pick<Result, "notes">,
+  result: ResultRows & Pick<Result, "losses">,
   parts: ExportParts,
 ): Promise<{ rows: number; files: number }> {
   const { pathOf, rowsPerFile, progress, signal } = parts;
@@ -57,7 +57,7 @@ export async function exportRows(
     while (batch === undefined || row === batch.rows) {
       const next = await batches.next();
       // The note on rounded values comes with the end of the result, which is before the last file is complete.
-      requireExactCopy(result.notes);
+      requireExactCopy(result.losses);
       if (next.done === true) return false;
       [batch, row] = [next.value, 0];
     }

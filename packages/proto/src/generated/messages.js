@@ -1090,6 +1090,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteHeader.prototype.notes = $util.emptyArray;
             ExecuteHeader.prototype.lastNames = null;
             ExecuteHeader.prototype.fallback = null;
+            ExecuteHeader.prototype.losses = null;
 
             ExecuteHeader.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1114,6 +1115,8 @@ export const ringtide = $root.ringtide = (() => {
                     $root.ringtide.v1.LastNames.encode(message.lastNames, writer.uint32(50).fork(), _depth + 1).ldelim();
                 if (message.fallback != null && $Object.hasOwnProperty.call(message, "fallback"))
                     $root.ringtide.v1.Fallback.encode(message.fallback, writer.uint32(58).fork(), _depth + 1).ldelim();
+                if (message.losses != null && $Object.hasOwnProperty.call(message, "losses"))
+                    $root.ringtide.v1.Losses.encode(message.losses, writer.uint32(66).fork(), _depth + 1).ldelim();
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1202,6 +1205,12 @@ export const ringtide = $root.ringtide = (() => {
                             message.fallback = $root.ringtide.v1.Fallback.decode(reader, reader.size(), $undefined, _depth + 1, message.fallback);
                             continue;
                         }
+                    case 8: {
+                            if (wireType !== 2)
+                                break;
+                            message.losses = $root.ringtide.v1.Losses.decode(reader, reader.size(), $undefined, _depth + 1, message.losses);
+                            continue;
+                        }
                     }
                     reader.skipType(wireType, _depth, tag);
                     if (!reader.discardUnknown) {
@@ -1220,6 +1229,89 @@ export const ringtide = $root.ringtide = (() => {
             };
 
             return ExecuteHeader;
+        })();
+
+        v1.Losses = (function() {
+
+            const Losses = function (properties) {
+                this.notes = [];
+                if (properties)
+                    for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                        if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                            this[keys[i]] = properties[keys[i]];
+            };
+
+            Losses.prototype.notes = $util.emptyArray;
+
+            Losses.encode = function (message, writer, _depth) {
+                if (!writer)
+                    writer = $Writer.create();
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $util.recursionLimit)
+                    throw $Error("max depth exceeded");
+                if (message.notes != null && message.notes.length)
+                    for (let i = 0; i < message.notes.length; ++i)
+                        writer.uint32(10).string(message.notes[i]);
+                if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                    for (let i = 0; i < message.$unknowns.length; ++i)
+                        writer.raw(message.$unknowns[i]);
+                return writer;
+            };
+
+            Losses.decode = function (reader, length, _end, _depth, _target) {
+                if (!(reader instanceof $Reader))
+                    reader = $Reader.create(reader);
+                if (_depth === $undefined)
+                    _depth = 0;
+                if (_depth > $Reader.recursionLimit)
+                    throw $Error("max depth exceeded");
+                let end, message;
+                if (length === $undefined)
+                    end = reader.len;
+                else {
+                    end = reader.pos + length;
+                    if (end > reader.len)
+                        throw $RangeError("index out of range");
+                    length = reader.len;
+                    reader.len = end;
+                }
+                message = _target || new $root.ringtide.v1.Losses();
+                while (reader.pos < end) {
+                    let start = reader.pos;
+                    let tag = reader.tag();
+                    if (tag === _end) {
+                        _end = $undefined;
+                        break;
+                    }
+                    let wireType = tag & 7;
+                    switch (tag >>>= 3) {
+                    case 1: {
+                            if (wireType !== 2)
+                                break;
+                            if (!(message.notes && message.notes.length))
+                                message.notes = [];
+                            message.notes.push(reader.stringVerify());
+                            continue;
+                        }
+                    }
+                    reader.skipType(wireType, _depth, tag);
+                    if (!reader.discardUnknown) {
+                        $util.makeProp(message, "$unknowns", false);
+                        (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                    }
+                }
+                if (length !== $undefined) {
+                    if (reader.pos !== end)
+                        throw $RangeError("index out of range");
+                    reader.len = length;
+                }
+                if (_end !== $undefined)
+                    throw $Error("missing end group");
+                return message;
+            };
+
+            return Losses;
         })();
 
         v1.Fallback = (function() {
@@ -1426,6 +1518,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteDone.prototype.redirect = null;
             ExecuteDone.prototype.expired = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             ExecuteDone.prototype.notes = $util.emptyArray;
+            ExecuteDone.prototype.losses = null;
 
             ExecuteDone.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1447,6 +1540,8 @@ export const ringtide = $root.ringtide = (() => {
                 if (message.notes != null && message.notes.length)
                     for (let i = 0; i < message.notes.length; ++i)
                         writer.uint32(50).string(message.notes[i]);
+                if (message.losses != null && $Object.hasOwnProperty.call(message, "losses"))
+                    $root.ringtide.v1.Losses.encode(message.losses, writer.uint32(58).fork(), _depth + 1).ldelim();
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1528,6 +1623,12 @@ export const ringtide = $root.ringtide = (() => {
                             if (!(message.notes && message.notes.length))
                                 message.notes = [];
                             message.notes.push(reader.stringVerify());
+                            continue;
+                        }
+                    case 7: {
+                            if (wireType !== 2)
+                                break;
+                            message.losses = $root.ringtide.v1.Losses.decode(reader, reader.size(), $undefined, _depth + 1, message.losses);
                             continue;
                         }
                     }

@@ -114,8 +114,17 @@ export interface ExecuteHeader {
   readonly lastNames: LastNames | null;
   /** Set in every result with rows, except by releases up to 0.3.0. */
   readonly fallback: Fallback | null;
+  /** The losses that are known before the first row. Set in every result with rows, except by releases up to 0.5.0. */
+  readonly losses: Losses | null;
 }
 export const ExecuteHeader: MessageType<ExecuteHeader> = messageType("ExecuteHeader", ringtide.v1["ExecuteHeader"] as never);
+
+/** Reports series or digits that a result lacks because devices with different types share a column. */
+export interface Losses {
+  /** Each is also among the notes of the result. */
+  readonly notes: readonly string[];
+}
+export const Losses: MessageType<Losses> = messageType("Losses", ringtide.v1["Losses"] as never);
 
 /** How far a read at `mid` fell back to replicas that no leader confirmed. Of two nodes' results for one statement, the one with fewer groups is newer. If the counts are equal, the one with the greater `applied` is. */
 export interface Fallback {
@@ -146,6 +155,8 @@ export interface ExecuteDone {
   readonly expired: number;
   /** Further notes, about the points that the query has read. */
   readonly notes: readonly string[];
+  /** All losses, including those of the header. */
+  readonly losses: Losses | null;
 }
 export const ExecuteDone: MessageType<ExecuteDone> = messageType("ExecuteDone", ringtide.v1["ExecuteDone"] as never);
 

@@ -17,6 +17,7 @@ import {
   rowsWithoutNull,
   sortKeys,
 } from "../operators/columns.ts";
+import { notesOnRounding } from "../operators/common-type.ts";
 import { computeColumns } from "../operators/compute.ts";
 import type { StepContext } from "../operators/context.ts";
 import { withEmptyWindows } from "../operators/empty-windows.ts";
@@ -33,6 +34,7 @@ import { addKeyColumns, withRowTimes } from "../operators/partition-columns.ts";
 import { pickRows } from "../operators/picks.ts";
 import { readResults } from "../operators/results.ts";
 import { reverseRows } from "../operators/reverse.ts";
+import { watchResult, watchStepInput } from "../operators/rounded-inputs.ts";
 import { sortRows } from "../operators/sort.ts";
 import { regroupRows } from "../operators/subqueries.ts";
 import { rowsOfTags } from "../operators/tag-rows.ts";
@@ -143,7 +145,9 @@ async function runSelect(
   const { partitionKey, answer } = plan;
   const hasSets = hasTagSets(statement, plan);
   const returnsPartitions = hasSets ? takesSets === true : partitionKey === "device" && takesDevices === true;
-  let rows = addWindowEnds(planned, statement, plan.source);
+  const context = { source: plan.source, findings: run.findings };
+  const checked = sharesColumns(plan) ? watchResult(planned, statement, context) : planned;
+  let rows = addWindowEnds(checked, statement, plan.source);
   // Front ends that take sets have resolved the names themselves. SELECT INTO, which also lists devices, has not.
   if (hasSets && run.answers.hasNotes && (!returnsPartitions || listsDevices === true))
     rows = { ...rows, batches: await notedBatches(run, statement, rows) };
@@ -156,6 +160,7 @@ async function runSelect(
     ...(last !== undefined && { lastNames: last.names }),
     batches: closingBatches(run, answer.hasTime || returnsPartitions ? batches : mapBatches(batches, withoutTimes)),
     finalNotes: () => notesOnFindings(run, query),
+    losses: () => notesOnRounding(run.findings),
     sources: () => sourcesOf(statement, rows, planned.found),
   };
 }
@@ -165,6 +170,12 @@ function hasTagSets({ alignByTags }: SelectStatement, { merge, partitionKey }: P
   return (
     alignByTags !== undefined && (merge.by !== "results" || merge.names.of === "fields") && partitionKey !== undefined
   );
+}
+
+/** True if a column may have the values of several series, whose types can differ. */
+function sharesColumns({ merge, steps }: RowsPlan): boolean {
+  if (merge.by === "device" || merge.by === "tag set" || merge.by === "results") return true;
+  return steps.some((step) => step.kind === "level" || (step.kind === "aggregate" && "levels" in step));
 }
 
 function withoutTimes({ rows, columns }: ColumnBatch): ColumnBatch {
@@ -279,6 +290,7 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
   let aligned: Rows["aligned"] = [];
   for (const step of steps) {
     if (rows.foundNothing === true && step.kind !== "notes") continue;
+    if (sharesColumns(plan)) rows = watchStepInput(rows, step, run);
     const output: Rows | Promise<Rows> = (OPERATORS[step.kind] as Operator)(rows, step, run);
     rows = output instanceof Promise ? await output : output;
     if (watched !== undefined) rows = watched.watch(rows, step);

@@ -39,6 +39,7 @@ import { aggregateLevels, asSeries, type Output } from "../operators/aggregate.t
 import { aggregateTypeOf, columnKey, levelOfDevice } from "../operators/aggregate-columns.ts";
 import { Aggregation } from "../operators/aggregation.ts";
 import { arrangeColumns, noBatches, noRows } from "../operators/columns.ts";
+import { copyRounding } from "../operators/common-type.ts";
 import { computeColumns } from "../operators/compute.ts";
 import { convertToSeconds } from "../operators/held/seconds.ts";
 import { rowsPerBatch } from "../operators/merge.ts";
@@ -148,7 +149,7 @@ async function readLevels(
   const { source } = plan;
   const devices = await runPlan({
     ...plan,
-    source: { ...source, byDevice: true, answers: { ...source.answers, mixedNumbers: "rounded" } },
+    source: { ...source, byDevice: true },
     merge: { by: "device", alwaysStreams: true },
     steps: [{ kind: "measurements", items: [], listsSeries: true, ordersByFrom: false }, compute],
   });
@@ -538,6 +539,7 @@ class TagPasses {
       buffered.push(projected);
       bufferedRows += batch.rows;
     }
+    copyRounding(run.findings, this.#query.findings);
     const joined = concatBatches(buffered);
     return { columns: joined.columns, rows, sizeBytes: rows.byteLength + batchBytes(joined) };
   }

@@ -4,10 +4,8 @@ import {
   type Column,
   type ColumnBatch,
   castColumn,
-  columnAt,
   DataType,
   emptyColumn,
-  mayBeRounded,
   SeriesType,
   storedType,
   typeName,
@@ -25,7 +23,7 @@ import type {
   SetsOperation,
 } from "../model.ts";
 import { checkAlias, typeOfMissing } from "../operators/columns.ts";
-import { mayHaveLargeIntegers, recordLargeIntegers, reportRounding } from "../operators/common-type.ts";
+import { checkParts, type RoundingContext, recordLargeIntegers } from "../operators/common-type.ts";
 import { joinRuns, rowsPerBatch } from "../operators/merge.ts";
 import { SetLayout, type SetMeasurement } from "../operators/set-layout.ts";
 import { type PartitionedBatch, partitioned } from "../partitions.ts";
@@ -74,25 +72,9 @@ export function readSets(
   const beforeConversion = (values: Column, at: number): void =>
     recordLargeIntegers(values, layout.columns[at], run.findings);
   const plan = { descending, reversesSets, mostRows, hasPartials, types: typesOf(layout), beforeConversion };
-  const integers = new Set(named.flatMap(({ type, measurement }) => (type === DataType.INT64 ? measurement : [])));
-  const widened = [...outputs.entries()].filter(([, { column }]) => integers.has(column.key) && widensInt64(column));
-  const batches = mergeSets(run, groups, plan, (merged) => {
-    const batch = resultBatch(merged, layout, outputs);
-    // A limit or an aggregate may have dropped the large integers, so the result is examined too.
-    for (const [at, { column }] of widened)
-      if (
-        mayHaveLargeIntegers(column.key, run.findings) &&
-        (columnAt(batch, at).values as Float64Array).some(mayBeRounded)
-      )
-        reportRounding(column.key, source.answers, run.findings);
-    return batch;
-  });
+  const context = { source, findings: run.findings };
+  const batches = mergeSets(run, groups, plan, (merged) => resultBatch(merged, layout, outputs, context));
   return { columns: outputs.map(({ column }) => column), batches };
-}
-
-/** True for a DOUBLE column that would be INT64 if all its series were. */
-function widensInt64({ type, aggregate }: RowColumn): boolean {
-  return type === DataType.DOUBLE && (aggregate === undefined || aggregateResultType(aggregate, "INT64") === "INT64");
 }
 
 /** A statement that was translated for integers would cut off the fractions. */
@@ -131,10 +113,15 @@ function outputsOf(
   });
 }
 
-function resultBatch(batch: MergedRows, layout: SetLayout, outputs: readonly Output[]): PartitionedBatch {
+function resultBatch(
+  batch: MergedRows,
+  layout: SetLayout,
+  outputs: readonly Output[],
+  run: RoundingContext,
+): PartitionedBatch {
   const { partitions, ends, runEnds } = batch;
   const { rows, times, columns } = runEnds === undefined ? batch : mergeTiedRows(batch, runEnds, layout);
-  return { rows, times, partitions, ends, columns: outputs.map((output) => resultColumn(output, columns, rows)) };
+  return { rows, times, partitions, ends, columns: outputs.map((output) => resultColumn(output, columns, rows, run)) };
 }
 
 /** Merges the partial aggregates that several groups have sent for the same set and window. */
@@ -157,10 +144,17 @@ function mergeTiedRows(
   return { rows: ends.length, times: { base: batch.times.base, offsets }, columns: merged };
 }
 
-function resultColumn({ column: { aggregate, type }, parts }: Output, merged: readonly Column[], rows: number): Column {
+function resultColumn(
+  { column: { aggregate, type }, parts }: Output,
+  merged: readonly Column[],
+  rows: number,
+  run: RoundingContext,
+): Column {
   const columns = parts.map((at) => merged[at] as Column);
   if (columns[0] === undefined) return emptyColumn(type, rows);
-  return aggregate === undefined ? columns[0] : finishPartials(aggregate, type, columns);
+  if (aggregate === undefined) return columns[0];
+  checkParts(aggregate, columns, run);
+  return finishPartials(aggregate, type, columns);
 }
 
 /** The response of one group, and where it has the merged columns. */

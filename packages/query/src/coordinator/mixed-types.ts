@@ -1,10 +1,11 @@
-import { hasCode, knows, OTHER_TYPE_REASON } from "@ringtide/common";
+import { hasCode, knows } from "@ringtide/common";
 import { callsIn, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type SeriesType, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
 import { QueryPacer } from "../budget.ts";
 import { isHeldAggregate, splitLastNode } from "../expressions/held.ts";
 import type { ResolvedSeries } from "../model.ts";
+import { OTHER_TYPE_REASON } from "../operators/common-type.ts";
 import { choiceByTags, devicesOf, groupsOf, pathTagsOf, patternsOfPath, readPaths } from "../plan/select.ts";
 import {
   countOf,
@@ -38,11 +39,11 @@ interface CountedPath extends PathUse {
 interface Skip {
   readonly series: ResolvedSeries;
   readonly keys: readonly string[];
-  readonly reason: string;
+  readonly reason: keyof typeof REASONS;
 }
 
 const MAX_EXAMPLES = 3;
-const UNSUITABLE = "the statement needs another type";
+const REASONS = { unsuitable: "the statement needs another type", outnumbered: OTHER_TYPE_REASON };
 
 /** Runs a SELECT, if necessary without the series whose types would make it fail for all others. */
 export async function withMixedTypes(
@@ -100,7 +101,7 @@ async function excludedSeries(
       const read = new Set(keys.keys().flatMap((series) => (unsuitable.has(series) ? [] : [series.measurement])));
       return [...unsuitable]
         .filter(({ measurement }) => read.has(measurement))
-        .map((series) => ({ series, keys: [], reason: UNSUITABLE }));
+        .map((series): Skip => ({ series, keys: [], reason: "unsuitable" }));
     });
 }
 
@@ -240,11 +241,13 @@ function skipsOf(select: SelectStatement, paths: readonly CountedPath[], rule: T
     const outnumbered = Map.groupBy(competing, ({ measurement }) => measurement)
       .values()
       .flatMap((series) => minorityOf(series, rule, (one) => unwanted.has(one)));
-    return [...unsuitable, ...outnumbered].map((series) => ({
-      series,
-      keys: keys.get(series) ?? [],
-      reason: unsuitable.has(series) ? UNSUITABLE : OTHER_TYPE_REASON,
-    }));
+    return [...unsuitable, ...outnumbered].map(
+      (series): Skip => ({
+        series,
+        keys: keys.get(series) ?? [],
+        reason: unsuitable.has(series) ? "unsuitable" : "outnumbered",
+      }),
+    );
   });
 }
 
@@ -257,7 +260,7 @@ function needsSeveralTypes({ text, expressions, keys }: CountedPath): boolean {
 function withNotes(result: QueryResult, skips: readonly Skip[]): QueryResult {
   const distinct = new Map(skips.map((skip) => [skip.series.path, skip]));
   const groups = Map.groupBy(distinct.values(), ({ series, reason }) => `${series.type} ${reason}`);
-  const skipNotes = Array.from(groups.values(), (group) => {
+  const described = Array.from(groups.values(), (group) => {
     const { series: first, reason } = group[0] as Skip;
     const count = countOf(group.map(({ series }) => series));
     const examples = group
@@ -265,14 +268,18 @@ function withNotes(result: QueryResult, skips: readonly Skip[]): QueryResult {
       .sort()
       .slice(0, MAX_EXAMPLES);
     const more = count > examples.length ? ` and ${count - examples.length} more` : "";
-    return `skipped ${count} ${typeName(first.type)} series (${examples.join(", ")}${more}): ${reason}`;
-  }).sort();
+    const note = `skipped ${count} ${typeName(first.type)} series (${examples.join(", ")}${more}): ${REASONS[reason]}`;
+    return { note, reason };
+  });
+  const skipNotes = described.map(({ note }) => note).sort();
+  const losses = described.flatMap(({ note, reason }) => (reason === "outnumbered" ? note : [])).sort();
   const misleading = new Set(Array.from(distinct.keys(), (path) => `${NO_SERIES} ${path}`));
   const others = result.notes?.filter((note) => !misleading.has(note)) ?? [];
   return {
     ...result,
     notes: [...skipNotes, ...others],
     skipNotes,
+    losses: () => [...losses, ...(result.losses?.() ?? [])],
     skipped: new Set(skips.flatMap(({ keys }) => keys)),
   };
 }

@@ -172,8 +172,7 @@ export class QueryRun {
         numbersSeries,
         countsBlocks,
         hasProperties,
-        reportsFindings:
-          (fragment.held !== undefined || fragment.operation.kind === "sets") && knows(this.cluster, "queryFindings"),
+        reportsFindings: mayHaveFindings(fragment) && knows(this.cluster, "queryFindings"),
       };
       return new GroupReply(group, run, asked);
     });
@@ -364,4 +363,10 @@ export class GroupReply {
   close(): Promise<void> {
     return this.#stream.close();
   }
+}
+
+/** Replicas report on meters, and on the integers that they round when they merge series. */
+function mayHaveFindings({ held, operation }: FragmentRequest): boolean {
+  const mergesSeries = operation.kind === "sets" || (operation.kind === "aggregate" && operation.levels !== undefined);
+  return held !== undefined || mergesSeries;
 }

@@ -5,7 +5,7 @@
 
 import { formatTimestamp, type SelectStatement } from "@ringtide/sql";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
-import { noteOnRounding, ROUNDED_INTEGERS } from "../operators/common-type.ts";
+import { notesOnRounding } from "../operators/common-type.ts";
 import { DOUBTFUL_RESET, DOUBTFUL_STEP, METER_DEFECT, OLDEST_READING } from "../operators/meters/reports.ts";
 import { checkStoredCountIf, hintOnRuns, LONG_RUN } from "./count-if-hint.ts";
 import { hintOnEndedHistory, hintOnLocfOfRows, hintOnSubqueryColumns } from "./held-hints.ts";
@@ -46,7 +46,6 @@ export async function checkStatement(checked: CheckedSelect): Promise<readonly s
 
 /** The note for each kind of finding. One that starts with "hint: " goes only to callers that accept hints. */
 const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string | undefined>> = {
-  [ROUNDED_INTEGERS]: ({ findings }) => noteOnRounding(findings.map(({ measurement }) => measurement).sort()),
   [DOUBTFUL_STEP]: warningOnSteps,
   [OLDEST_READING]: noteOnOldestReadings,
   [METER_DEFECT]: noteOnDefects,
@@ -60,7 +59,7 @@ const FINDING_NOTES: Readonly<Record<string, (summary: FindingSummary) => string
 export function notesOnFindings(run: QueryRun, select: SelectStatement): readonly string[] {
   if (run.findings.all.length === 0) return [];
   const { precision, zone, sql, isStored = false } = run.options;
-  const notes: string[] = [];
+  const notes = [...notesOnRounding(run.findings)];
   for (const [kind, noteOn] of Object.entries(FINDING_NOTES)) {
     const reported = run.findings.all.filter((finding) => finding.kind === kind);
     const findings = kind === OLDEST_READING ? readingsAfterExpiry(run, select, reported) : reported;

@@ -397,7 +397,7 @@ export function aggregateLevels(
   const { columns, batches } = mergeAggregates(
     partials,
     items.map(({ name }) => name),
-    answers,
+    run,
   );
   const withName = (column: RowColumn): RowColumn => {
     const { item, key } = column;

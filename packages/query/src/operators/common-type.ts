@@ -1,41 +1,109 @@
-import { OTHER_TYPE_REASON, RingtideError } from "@ringtide/common";
+import { listed, RingtideError } from "@ringtide/common";
 import type { FunctionName } from "@ringtide/sql";
-import { type Column, computeStatistics, DataType, largeIntegerOf, type SeriesType } from "@ringtide/tsfile";
-import type { AnswerStyle } from "../api.ts";
+import {
+  type Column,
+  computeStatistics,
+  DataType,
+  exactValue,
+  isPresent,
+  largeIntegerOf,
+  mayBeRounded,
+  type SeriesType,
+} from "@ringtide/tsfile";
 import type { Findings } from "../findings.ts";
+import type { Source } from "../model.ts";
 
-/** The kind of finding for a measurement whose large integers share a DOUBLE column. */
-export const ROUNDED_INTEGERS = "roundedIntegers";
+export const OTHER_TYPE_REASON = "other devices have this measurement with another type. Query them separately";
 
-/** The kind of finding for large integers that were converted on the way to a result. It has no note. */
+/** The kind of finding for a column whose rounded integers change the result. */
+const ROUNDED_INTEGERS = "roundedIntegers";
+
+/** The kind of finding for an integer that was rounded on the way to a result. Its `time` is that integer. */
 const CONVERTED_INTEGERS = "convertedIntegers";
 
+const MAX_LISTED = 10;
+/** The tag values before the measurement in a `seriesKey`. */
+const TAG_VALUES = /^\[.*\]\./s;
+
+export interface RoundingContext {
+  readonly source: Pick<Source, "answers">;
+  readonly findings: Findings;
+}
+
+type SharedColumn = { readonly type: SeriesType } & ({ readonly key: string } | { readonly measurement: string });
+
 /** Call it before values are converted for a shared column. Afterward, a rounded integer looks like a stored DOUBLE. */
-export function recordLargeIntegers(
-  values: Column,
-  column: { readonly measurement: string; readonly type: SeriesType } | undefined,
-  findings: Findings,
-): void {
+export function recordLargeIntegers(values: Column, column: SharedColumn | undefined, findings: Findings): void {
   if (values.type !== DataType.INT64 || column?.type !== DataType.DOUBLE) return;
-  if (largeIntegerOf(computeStatistics(values, undefined)) !== undefined)
-    findings.add({ kind: CONVERTED_INTEGERS, device: "", measurement: column.measurement, time: 0n, values: [] });
+  if (largeIntegerOf(computeStatistics(values, undefined)) === undefined) return;
+  const measurement = "key" in column ? column.key.replace(TAG_VALUES, "") : column.measurement;
+  let previous: bigint | undefined;
+  for (let row = 0; row < values.values.length && findings.hasRoomFor(CONVERTED_INTEGERS); row++) {
+    const integer = values.values[row] as bigint;
+    if (integer === previous || !isPresent(values, row)) continue;
+    previous = integer;
+    if (exactValue(integer, DataType.DOUBLE) === undefined)
+      findings.add({ kind: CONVERTED_INTEGERS, device: "", measurement, time: integer, values: [] });
+  }
 }
 
-export function mayHaveLargeIntegers(measurement: string, findings: Findings): boolean {
-  if (!findings.hasRoomFor(CONVERTED_INTEGERS)) return true;
-  return findings.all.some((finding) => finding.kind === CONVERTED_INTEGERS && finding.measurement === measurement);
+export function hasRounded(findings: Findings): boolean {
+  return findings.has(CONVERTED_INTEGERS);
 }
 
-export function noteOnRounding(measurements: readonly string[]): string {
-  return `rounded integers beyond ±2^53 in ${measurements.join(", ")}: ${OTHER_TYPE_REASON}`;
+/** For rows that another run has read. */
+export function copyRounding(from: Findings, to: Findings): void {
+  for (const finding of from.all)
+    if (finding.kind === CONVERTED_INTEGERS || finding.kind === ROUNDED_INTEGERS) to.add(finding);
 }
 
-/** Reports that a shared column rounds integers of a measurement, with a note or an error. */
-export function reportRounding(measurement: string, { mixedNumbers }: AnswerStyle, findings: Findings): void {
+/** Reports the first rounded integer of a column that `matters`, with a note or an error. */
+export function checkRounding(
+  column: Column,
+  run: RoundingContext,
+  matters: (value: number, row: number) => boolean = () => true,
+): void {
+  const { findings } = run;
+  if (column.type !== DataType.DOUBLE || !hasRounded(findings) || !column.values.some(mayBeRounded)) return;
+  const converted = findings.all.filter(({ kind }) => kind === CONVERTED_INTEGERS);
+  const byMagnitude = Map.groupBy(converted, ({ time }) => Math.abs(Number(time)));
+  // If the findings are incomplete, any large value may be a rounded integer.
+  const unlisted = findings.hasRoomFor(CONVERTED_INTEGERS) ? undefined : converted;
+  for (let row = 0; row < column.values.length; row++) {
+    const value = column.values[row] as number;
+    if (!mayBeRounded(value) || !isPresent(column, row)) continue;
+    const causes = byMagnitude.get(Math.abs(value)) ?? unlisted;
+    if (causes === undefined || !matters(value, row)) continue;
+    reportRounding([...new Set(causes.map(({ measurement }) => measurement))], run);
+    return;
+  }
+}
+
+/** Call it for the merged parts of an aggregate. The difference of two rounded integers no longer looks rounded. */
+export function checkParts(aggregate: FunctionName, parts: readonly Column[], run: RoundingContext): void {
+  if (aggregate === "spread") for (const part of parts) checkRounding(part, run);
+}
+
+function reportRounding(measurements: readonly string[], { source, findings }: RoundingContext): void {
+  const { mixedNumbers } = source.answers;
   // TYPE_MISMATCH would make the query run again without some series.
   if (mixedNumbers === "exact")
-    throw new RingtideError("VALUE_OUT_OF_RANGE", `the result would have ${noteOnRounding([measurement])}`);
-  if (mixedNumbers === "noted") findings.add({ kind: ROUNDED_INTEGERS, device: "", measurement, time: 0n, values: [] });
+    throw new RingtideError("VALUE_OUT_OF_RANGE", `the result would have ${noteOnRounding(measurements)}`);
+  if (mixedNumbers !== "noted") return;
+  for (const measurement of measurements)
+    findings.add({ kind: ROUNDED_INTEGERS, device: "", measurement, time: 0n, values: [] });
+}
+
+function noteOnRounding(measurements: readonly string[]): string {
+  return `rounded integers beyond ±2^53 in ${listed(measurements.toSorted(), MAX_LISTED)}: ${OTHER_TYPE_REASON}`;
+}
+
+/** Returns one note if rounding has changed the rows so far. */
+export function notesOnRounding(findings: Findings): readonly string[] {
+  if (!findings.has(ROUNDED_INTEGERS)) return [];
+  return [
+    noteOnRounding(findings.all.flatMap(({ kind, measurement }) => (kind === ROUNDED_INTEGERS ? measurement : []))),
+  ];
 }
 
 /** True for the aggregates that use only the timestamps of points, and can therefore combine series of any types. */

@@ -6,6 +6,7 @@ import { finishPartials, mergePartials, partsOf, usedPartsOf } from "../function
 import type { KeyedColumn, PlannedItem, RowColumn, Rows, Source } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { columnKey } from "./aggregate-columns.ts";
+import { checkParts, type RoundingContext, recordLargeIntegers } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 
 /** A column that is merged from partial results of several series, or of several groups. */
@@ -47,11 +48,13 @@ export function levelColumns(columns: readonly KeyedColumn[]): LevelColumn[] {
   });
 }
 
-function mergedColumn(batch: ColumnBatch, { aggregate, type, sources, used }: LevelColumn): Column {
+function mergedColumn(batch: ColumnBatch, column: LevelColumn, { findings }: RoundingContext): Column {
+  const { aggregate, type, sources, used } = column;
   const partials = sources.map((source, i) => ({
     values: columnAt(batch, source),
     using: used.map((columns) => columnAt(batch, columns[i] as number)),
   }));
+  for (const { values } of partials) recordLargeIntegers(values, column, findings);
   return mergePartials(aggregate, type, batch.rows, partials);
 }
 
@@ -80,17 +83,18 @@ interface LevelFunction extends RowColumn {
 }
 
 /** Merges the partial aggregates of all groups, and computes the final aggregates from them. */
-export function mergeLevels(rows: Rows, { source }: StepContext): Rows {
+export function mergeLevels(rows: Rows, run: StepContext): Rows {
+  const { source } = run;
   const columns = rows.columns.map((column) => ({ ...column, key: nameAtLevel(source, column.item, column.key) }));
   return mergeAggregates(
     { ...rows, columns },
     source.items.map(({ aggregate }) => aggregate),
-    source.answers,
+    run,
   );
 }
 
 /** Merges columns that have the same key, and computes the items' aggregates from them. */
-export function mergeAggregates(rows: Rows, items: readonly (AggregateName | undefined)[], answers: AnswerStyle): Rows {
+export function mergeAggregates(rows: Rows, items: readonly (AggregateName | undefined)[], run: RoundingContext): Rows {
   const merged = levelColumns(rows.columns);
   const places = new Map(merged.map(({ item, aggregate, key }, at) => [columnKey(item, aggregate, key), at]));
   const ofItems = Map.groupBy(merged, ({ item }) => item);
@@ -98,26 +102,28 @@ export function mergeAggregates(rows: Rows, items: readonly (AggregateName | und
     if (aggregate === undefined) return [];
     const isOwnPart = partsOf(aggregate)[0] === aggregate;
     const keys = new Set(ofItems.get(item)?.map(({ key }) => key));
-    return orderedLevels(keys, answers).map((key) => {
+    return orderedLevels(keys, run.source.answers).map((key) => {
       const parts = partsOf(aggregate).map((part) => places.get(columnKey(item, part, key)) ?? -1);
       const { type: ofPart = DataType.DOUBLE } = merged[parts[0] ?? -1] ?? {};
       const type = isOwnPart ? ofPart : SeriesType[aggregateResultType(aggregate, typeName(ofPart))];
       return { name: key, aggregate, item, key, type, parts };
     });
   });
-  return { columns: functions, batches: mergedBatches(rows.batches, merged, functions) };
+  return { columns: functions, batches: mergedBatches(rows.batches, merged, functions, run) };
 }
 
 async function* mergedBatches(
   batches: AsyncIterable<ColumnBatch>,
   merged: readonly LevelColumn[],
   functions: readonly LevelFunction[],
+  run: RoundingContext,
 ): AsyncGenerator<ColumnBatch> {
   for await (const batch of batches) {
     const { rows, times } = batch;
-    const all = merged.map((column) => mergedColumn(batch, column));
+    const all = merged.map((column) => mergedColumn(batch, column, run));
     const columns = functions.map(({ aggregate, parts, type }) => {
       const own = parts.map((at) => all[at] as Column);
+      checkParts(aggregate, own, run);
       return finishPartials(aggregate, type, own);
     });
     yield { rows, times, columns };

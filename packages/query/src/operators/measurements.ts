@@ -1,16 +1,13 @@
 import { nameOfNode, RingtideError } from "@ringtide/common";
 import { aggregateResultType } from "@ringtide/sql";
 import {
-  alwaysFits,
   type Column,
   type ColumnBatch,
   castColumn,
   columnAt,
   commonType,
-  computeStatistics,
   DataType,
   emptyColumn,
-  largeIntegerOf,
   SeriesType,
   typeName,
 } from "@ringtide/tsfile";
@@ -31,7 +28,7 @@ import { type PartitionedBatch, PartitionList } from "../partitions.ts";
 import { isExact } from "../series.ts";
 import { aggregateColumns, ownerOf, SentColumns } from "./aggregate-columns.ts";
 import { checkAlias, noRows, typeOfMissing } from "./columns.ts";
-import { reportRounding } from "./common-type.ts";
+import { recordLargeIntegers } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 import { joinRuns, MAX_ROWS } from "./merge.ts";
 
@@ -181,7 +178,7 @@ async function* listedRuns(
 
 /** Returns a slice of a run's part with the columns of the result. A column that the part lacks is null. */
 function projectPart(
-  { source: { items, answers }, findings }: StepContext,
+  { source: { items }, findings }: StepContext,
   { group, part }: MergedRun,
   batch: ColumnBatch,
   columns: readonly MeasurementColumn[],
@@ -216,8 +213,7 @@ function projectPart(
         ? at
         : sent.placeOf({ ...column, type, item: ownerOf(column.item, column.aggregate) }, likely);
     const own = columnAt(batch, place);
-    if (!alwaysFits(type, column.type) && largeIntegerOf(computeStatistics(own, undefined)) !== undefined)
-      reportRounding(column.key, answers, findings);
+    recordLargeIntegers(own, column, findings);
     return castColumn(own, typeName(column.type)) ?? own;
   });
   return { rows: batch.rows, times: batch.times, columns: values };

@@ -17,6 +17,7 @@ import { type PlannedItem, type RowColumn, type Rows, type Step, WHOLE } from ".
 import { comparePaths } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
 import { checkAlias } from "./columns.ts";
+import { recordLargeIntegers } from "./common-type.ts";
 import type { StepContext } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
 
@@ -122,10 +123,13 @@ interface Shape {
 async function* pivoted(
   batches: AsyncIterable<ColumnBatch>,
   shape: Shape,
-  { pacer }: StepContext,
+  { pacer, findings }: StepContext,
 ): AsyncGenerator<ColumnBatch> {
   const maxRows = rowsPerBatch(shape.keys.length + shape.results.length);
   for await (const batch of batches) {
+    for (const { places } of shape.groups)
+      for (const [at, place] of places.entries())
+        if (place !== undefined) recordLargeIntegers(columnAt(batch, place), shape.results[at], findings);
     const all = batch.rows * shape.groups.length;
     for (let from = 0; from < all; from += maxRows) {
       if (pacer.isDue) await pacer.pace();

@@ -37,6 +37,7 @@ export async function* sendRows(
         descending: rows.descending,
         operation: rows.operation,
         notes: [...(rows.notes ?? [])],
+        losses: { notes: [...(rows.losses?.() ?? [])] },
         fallback: result.fallback ?? {},
         lastNames: rows.lastNames === undefined ? null : sentNames(rows.lastNames, request, newestEncoder),
       },
@@ -60,6 +61,7 @@ export async function* sendRows(
         affected: 0,
         expired: expired?.rows,
         served: served(),
+        losses: { notes: [...(rows.losses?.() ?? [])] },
         notes: [...(rows.finalNotes?.() ?? [])],
       },
     });

@@ -40,6 +40,7 @@ const SQL_RESPONSES: Part = {
       "The result. JSON lines are an object with the columns, an array per row, and an object with the summary or an error. CSV or a workbook that fails later ends with a broken connection.",
     headers: {
       "Ringtide-Notes": { description: "A JSON array of notes. Later notes are in a trailer.", schema: TEXT },
+      "Ringtide-Inexact": { description: "Set if mixed types cost series or digits. May be a trailer.", schema: TEXT },
       "Ringtide-Affected": { description: "Set for a statement without a result set.", schema: { type: "integer" } },
     },
     content: { ...content("text/csv"), ...content("application/x-ndjson"), [WORKBOOK_TYPE]: {} },

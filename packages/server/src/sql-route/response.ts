@@ -32,6 +32,11 @@ export function fallbackNotes({ served }: RowsResult): readonly string[] {
   return served() === "local" || served() === "replica" ? [FALLBACK_NOTE] : [];
 }
 
+/** Says whether the result omits series, or has rounded values in the rows that were read so far. */
+export function inexactHeader({ rows }: RowsResult): Readonly<Record<string, string>> {
+  return (rows.losses?.() ?? []).length > 0 ? { "ringtide-inexact": "true" } : {};
+}
+
 /** Throws the errors that happen within the first piece of the result. */
 export async function responseOf(result: StatementResult, parts: ResponseParts): Promise<HttpResponse> {
   if (result.kind === "done") {
@@ -50,11 +55,14 @@ export async function responseOf(result: StatementResult, parts: ResponseParts):
   const allNotes = () => [...notes(), ...(rows.finalNotes?.() ?? [])];
   const pieces = piecesOf(rows.batches, format, allNotes, new Pacer(parts.clock));
   const first = await pieces.next();
-  const sent = first.done === true ? allNotes() : notes();
-  const headers = { "content-type": format.contentType, ...notesHeader(sent) };
+  const sent = first.done === true ? allNotes() : [...new Set([...notes(), ...(rows.losses?.() ?? [])])];
+  const headers = { "content-type": format.contentType, ...notesHeader(sent), ...inexactHeader(result) };
   if (first.done === true) return { status: 200, headers, body: first.value };
   const body = bodyOf(first.value, pieces, format, parts);
-  const trailers = () => notesHeader(allNotes().filter((note) => !sent.includes(note)));
+  const trailers = () => ({
+    ...notesHeader(allNotes().filter((note) => !sent.includes(note))),
+    ...inexactHeader(result),
+  });
   return { status: 200, headers, body, trailers };
 }
 

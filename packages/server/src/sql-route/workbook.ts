@@ -6,7 +6,7 @@ import { type HttpResponse, notesHeader } from "@ringtide/http";
 import { formatTimestamp, isFixedOffset } from "@ringtide/sql";
 import { type ColumnBatch, lastValueOf, type Value } from "@ringtide/tsfile";
 import type { ResultShape, ResultStyle } from "./formats.ts";
-import { fallbackNotes, type ResponseParts, type RowsResult, shapeOf } from "./response.ts";
+import { fallbackNotes, inexactHeader, type ResponseParts, type RowsResult, shapeOf } from "./response.ts";
 
 export const WORKBOOK_TYPE = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 
@@ -94,12 +94,14 @@ export async function workbookResponse(result: RowsResult, parts: ResponseParts)
   const sent = [...fallback(), ...(result.rows.notes ?? [])];
   return {
     status: 200,
-    headers: { "content-type": WORKBOOK_TYPE, ...notesHeader(sent) },
+    headers: { "content-type": WORKBOOK_TYPE, ...notesHeader(sent), ...inexactHeader(result) },
     body: body(),
-    trailers: () =>
-      notesHeader(
+    trailers: () => ({
+      ...inexactHeader(result),
+      ...notesHeader(
         [...fallback(), ...sheet.notes, ...(result.rows.finalNotes?.() ?? [])].filter((note) => !sent.includes(note)),
       ),
+    }),
   };
 }
 

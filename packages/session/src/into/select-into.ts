@@ -299,7 +299,7 @@ export class SelectInto {
   async #write(run: Run, output: Output): Promise<IntoOutcome> {
     const { targets, summary, isRead, lines } = output;
     const { statement, request, writer, query, rows, sources, skipped, pacer, isContinuous } = run;
-    if (!isContinuous && statement.asLines === undefined) requireExactCopy(rows.skipNotes ?? []);
+    if (!isContinuous && statement.asLines === undefined) requireExactCopy(rows.losses?.() ?? []);
     const droppedByChecks = skipped.droppedCount;
     if (isRead) requireFirstAttempt(request);
     const blocks = this.#blocksOf(run, output);

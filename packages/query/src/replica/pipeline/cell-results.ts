@@ -61,7 +61,7 @@ function combine(sources: readonly ColumnSource[], type: SeriesType, rows: numbe
 /** Yields a row for each window of the pass. `kinds` maps each kind of device to the partition of its cells. */
 export function* pivotedResults(
   buffer: CellBuffer,
-  { layout, columnsOf }: Pivot,
+  { layout, columnsOf, beforeConversion }: Pivot,
   kinds: ReadonlyMap<DeviceKind, number>,
   shapeOf: ReplicaPlan["shapeOf"],
   { descending, maxTextBytes }: { readonly descending: boolean; readonly maxTextBytes: number },
@@ -90,8 +90,10 @@ export function* pivotedResults(
       const all = { rows: cells.length, times: undefined, columns: aggregation.accumulators.finish(cells) };
       own.forEach((kind, i) => {
         const finished = sliceBatch(all, i * rows, (i + 1) * rows).columns;
-        for (const [at, column] of columnsOfKinds.get(kind)?.entries() ?? [])
+        for (const [at, column] of columnsOfKinds.get(kind)?.entries() ?? []) {
+          beforeConversion?.(finished[at] as Column, column);
           sources[column]?.push({ shape, finished, at, targets: undefined });
+        }
       });
     }
     const offsets = new Float64Array(rows).map((_, row) => labels.offsetOf(first + step * row));

@@ -51,7 +51,7 @@ export interface PlannedAggregation {
 }
 
 /** For a result that is one partition, in which each kind of device contributes to columns of its own. */
-export interface Pivot {
+export interface Pivot extends Pick<PlannedShape, "beforeConversion"> {
   readonly layout: Layout;
   /** For each aggregate of the kind's shape, its column in the layout, or −1. */
   readonly columnsOf: (kind: DeviceKind) => readonly number[];

@@ -333,7 +333,11 @@ function levelsPlan(
   const columns = merged.map(({ sources, type }) => ({ ...(parts[sources[0] as number] as AggregateColumn), type }));
   const list = "kinds" in read ? read.first : alignedList(context.fragment, read);
   const allLists = "kinds" in read && read.hasMore ? () => deviceLists(context, read) : undefined;
-  return pivotedPlan(context, plan, list, columns, { columnsOf, allLists });
+  return pivotedPlan(context, plan, list, columns, {
+    columnsOf,
+    allLists,
+    beforeConversion: (values, at) => recordLargeIntegers(values, merged[at], context.findings),
+  });
 }
 
 /** ALIGN BY TAGS: all devices have the same columns, and only windows with points have a row. */
