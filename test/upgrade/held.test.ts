@@ -13,12 +13,14 @@ import { linesAreWritten } from "./support/line-protocol.ts";
 import { nodesOfRelease, releasedNodes } from "./support/released-nodes.ts";
 import { at, createUntagged, tagsAreFound, tagsWork } from "./support/tags.ts";
 import { setTemplate, templateWorks } from "./support/templates.ts";
+import { widenUnderWriters } from "./support/widening.ts";
 
 const holdAt = (release: string): string[] => ["--hold_upgrade_at", release];
 const QUERIES = [
   "SELECT * FROM root.week.*",
   "SELECT count(*) FROM root.week.*",
   "SELECT LAST * FROM root.week.*",
+  "SELECT * FROM root.week.widened.*",
   "SHOW TIMESERIES root.week.**",
   "SHOW ALL TTL",
   "LIST USER",
@@ -64,6 +66,11 @@ it.each(isFull ? ["24583581", "f7d665ff"] : ["f7d665ff"])(
     for (const node of cluster.nodes) await cluster.replace(node, "today", node === second ? hold : []);
     await work(first);
     await linesAreWritten(first, cluster);
+    if (cluster.release.clusterVersion >= FEATURES.widening) {
+      await widenUnderWriters(cluster, first.rpc, "root.week.widened");
+      const widenFloats = run(first, "ALTER TIMESERIES root.week.widened.*.f SET DATA TYPE DOUBLE");
+      await expect(widenFloats).rejects.toMatchObject({ code: "UNSUPPORTED" });
+    }
     await createUntagged(first.rpc);
     await tagsWork(cluster.addresses);
     await setTemplate(third.rpc);

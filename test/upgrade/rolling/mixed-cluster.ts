@@ -17,7 +17,7 @@ import { Load } from "../support/load.ts";
 import { compareNodes } from "../support/mixed-state.ts";
 import { Pace } from "../support/pace.ts";
 import { nodesOfRelease, SEEDS } from "../support/released-nodes.ts";
-import { ReleasedPrograms } from "../support/released-programs.ts";
+import { type Client, ReleasedPrograms } from "../support/released-programs.ts";
 import type { Release } from "../support/releases.ts";
 import { Sensors } from "../support/sensors.ts";
 
@@ -44,6 +44,10 @@ export class MixedCluster {
     this.hasSensors = hasSensors;
     this.#programs = new ReleasedPrograms(version);
     this.release = this.#programs.release;
+  }
+
+  releasedClient(): Promise<Client> {
+    return this.#programs.client();
   }
 
   async end(): Promise<void> {
