@@ -258,9 +258,10 @@ export interface AnswerStyle {
   readonly mixesTypes: boolean;
   /**
    * Numbers of all types share a column of ALIGN BY DEVICE, unless that is `refused`. If rounding changes a result,
-   * `noted` adds a note, `exact` fails the query, and `rounded` does neither.
+   * `noted` adds a note, `exact` fails the query, and `rounded` does neither. `exactByDevice` is `exact` for ALIGN BY
+   * DEVICE, and `rounded` for levels and tags, whose results programs of earlier releases rely on.
    */
-  readonly mixedNumbers: "noted" | "exact" | "rounded" | "refused";
+  readonly mixedNumbers: "noted" | "exact" | "exactByDevice" | "rounded" | "refused";
   /** A result keeps its columns even if no series matched them. */
   readonly keepsColumns: boolean;
   /** Column names spell function names as the statement does. */

@@ -186,6 +186,10 @@ describe("an IoTDB client", () => {
         expect([values.readDoubleBE(0), values.readDoubleBE(8)]).toEqual([1.5, 4]);
         await client.execute(`INSERT INTO ${top}.b(time, v) VALUES (2, 9007199254740993)`);
         expect((await select()).status.message).toContain("rounded integers");
+        // Programs of earlier releases rely on these results, which are DOUBLE.
+        const levels = `SELECT max_value(v) FROM ${top}.* GROUP BY LEVEL = 1`;
+        for (const sql of [levels, `SELECT v FROM ${top}.* ALIGN BY TAGS()`])
+          expect((await client.execute(sql)).status, sql).toMatchObject({ code: 200 });
       });
     },
   );

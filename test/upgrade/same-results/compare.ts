@@ -142,10 +142,9 @@ function addsNoteBesideHint({ query, expected, actual, coordinator }: Comparison
 
 const ROUNDING = "rounded integers beyond ±2^53";
 
-/** The release rounds silently. IoTDB clients cannot receive the note, so they get an error. */
+/** The release rounds silently. */
 function reportsRounding({ query, expected, actual, coordinator }: Comparison): boolean {
   if (coordinator === "released" || expected.error !== undefined) return false;
-  if (actual.error !== undefined) return actual.error.message?.includes(ROUNDING) === true;
   const notes = actual.notes.filter((note) => !note.startsWith(ROUNDING));
   return notes.length < actual.notes.length && firstDifference(query, expected, { ...actual, notes }) === undefined;
 }

@@ -78,7 +78,7 @@ export async function executeQuery(
 ): Promise<QueryResult> {
   const run = new QueryRun(
     cluster,
-    options,
+    withRoundingOf(statement, options),
     options.traces === true || (statement.kind === "explain" && statement.analyze),
   );
   const steps = new WatchedSteps(options.deadline.clock);
@@ -98,6 +98,14 @@ export async function executeQuery(
     throwIfAborted(options.signal);
     throw asRingtideError(error);
   }
+}
+
+/** The statement decides, because the plans of levels and tags read by device too. */
+function withRoundingOf(statement: QueryStatement, options: QueryOptions): QueryOptions {
+  const { answers } = options;
+  if (answers?.mixedNumbers !== "exactByDevice") return options;
+  const isByDevice = statement.kind === "select" && statement.alignByDevice && statement.alignByTags === undefined;
+  return { ...options, answers: { ...answers, mixedNumbers: isByDevice ? "exact" : "rounded" } };
 }
 
 /** The memory of an entry of `findTagSets`, excluding its characters. */

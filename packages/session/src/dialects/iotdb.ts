@@ -35,7 +35,7 @@ export const IOTDB_ANSWERS: AnswerStyle = {
   hasNotes: false,
   ignoresNeedlessQuotes: false,
   mixesTypes: false,
-  mixedNumbers: "exact",
+  mixedNumbers: "exactByDevice",
   keepsColumns: true,
   namesAsTyped: true,
   countsMeasurementsTogether: true,
