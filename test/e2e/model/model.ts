@@ -75,6 +75,8 @@ export class Model {
   }
 
   tag(device: Device, line: string): void {
+    // Dropping a missing tag reports that it changed nothing, so UNDO still restores the tag of a deleted device.
+    if (line === "" && this.lineOf(device) === "") return;
     this.#tags.set(deviceKey(device), deletable({ ...device, line }));
   }
 
