@@ -296,9 +296,10 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
   const run: PlanRun = { steps, query, readsSubquery, source, found, inOrder, budget, pacer, notes, findings };
   let rows: Rows = watched?.watch(merged, lastStreamed ?? merge) ?? merged;
   let aligned: Rows["aligned"] = [];
+  const mayRound = sharesColumns(plan);
   for (const step of steps) {
     if (rows.foundNothing === true && step.kind !== "notes") continue;
-    if (sharesColumns(plan)) rows = watchStepInput(rows, step, run);
+    if (mayRound) rows = watchStepInput(rows, step, run);
     const output: Rows | Promise<Rows> = (OPERATORS[step.kind] as Operator)(rows, step, run);
     rows = output instanceof Promise ? await output : output;
     if (watched !== undefined) rows = watched.watch(rows, step);

@@ -89,10 +89,10 @@ export async function executeWithPolicies(
   context: PolicyContext,
 ): Promise<StatementResult> {
   const effect = effectOf(written);
-  if (written.kind === "insert")
+  const { map } = context.options.cluster.metaState.policies;
+  if (written.kind === "insert" && map.size > 0)
     return withNotes(await context.execute(written, writtenRequest), notesOnInsert(written.device, context));
   if (effect === undefined) return context.execute(written, writtenRequest);
-  const { map } = context.options.cluster.metaState.policies;
   const patterns = patternsOf(written, context.user);
   const namesAll = writtenRequest.namesOmittedPolicies === true || (effect !== "reads" && effect !== "stores");
   const aliases: Alias[] = [];
