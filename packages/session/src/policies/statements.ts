@@ -89,10 +89,11 @@ export async function executeWithPolicies(
   context: PolicyContext,
 ): Promise<StatementResult> {
   const effect = effectOf(written);
-  const { map } = context.options.cluster.metaState.policies;
-  if (written.kind === "insert" && map.size > 0)
+  const { policies } = context.options.cluster.metaState;
+  if (written.kind === "insert" && policies.map.size > 0)
     return withNotes(await context.execute(written, writtenRequest), notesOnInsert(written.device, context));
   if (effect === undefined) return context.execute(written, writtenRequest);
+  const { map } = policies;
   const patterns = patternsOf(written, context.user);
   const namesAll = writtenRequest.namesOmittedPolicies === true || (effect !== "reads" && effect !== "stores");
   const aliases: Alias[] = [];
