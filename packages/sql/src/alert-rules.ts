@@ -2,10 +2,15 @@ import type { ParserMethod } from "chevrotain";
 import { nameOf } from "./access.ts";
 import { buildAlert, checkedCondition, type WrittenLabel } from "./alerts.ts";
 import type { Expression, Statement } from "./ast.ts";
+import type { WrittenSpan } from "./continuous.ts";
 import { ContinuousRules } from "./continuous-rules.ts";
 import { placeBetween, placeOf } from "./operand.ts";
+import { splitByTags } from "./tag-conditions.ts";
 import { checkTagKeys } from "./tag-groups.ts";
 import { CloseRound, Comma, Equal, K, OpenRound, refuse } from "./tokens.ts";
+
+const WHERE_USAGE =
+  "the WHERE of an alert tests only tags, as in TAGS(kind) != 'spare': put conditions on values or hour(now()) after WHEN";
 
 /** Grammar rules for alerts. */
 export class AlertRules extends ContinuousRules {
@@ -14,19 +19,29 @@ export class AlertRules extends ContinuousRules {
     const name = this.SUBRULE(this.accessName);
     this.CONSUME(K.ON);
     const paths = this.SUBRULE(this.pathsFromRoot);
+    const tagCondition = this.OPTION6(() => this.SUBRULE(this.alertWhere));
     const tagKeys = this.OPTION(() => this.SUBRULE(this.alertTags));
     this.CONSUME(K.WHEN);
     const when = this.SUBRULE(this.alertCondition);
+    const forAfterWhen = this.OPTION7(() => this.SUBRULE(this.alertFor));
     const until = this.OPTION1(() => {
       this.CONSUME(K.UNTIL);
       return this.SUBRULE1(this.alertCondition);
     });
+    this.ACTION(() => {
+      // The general syntax error would suggest OR.
+      if (until !== undefined && this.LA(1).tokenType === K.FOR)
+        refuse(placeOf(this.LA(1)), "FOR applies to WHEN, not to UNTIL: write it before UNTIL or after OVER");
+    });
     this.CONSUME(K.OVER);
     const over = this.SUBRULE(this.span);
+    const forAfterOver = this.OPTION8(() => this.SUBRULE1(this.alertFor));
     const every = this.OPTION2(() => {
       this.CONSUME(K.EVERY);
       return this.SUBRULE1(this.span);
     });
+    const forAfterEvery = this.OPTION9(() => this.SUBRULE2(this.alertFor));
+    const forSpans = [forAfterWhen, forAfterOver, forAfterEvery].filter((span) => span !== undefined);
     const labels: WrittenLabel[] = [];
     this.OPTION3(() => {
       this.CONSUME(K.LABELS);
@@ -37,8 +52,23 @@ export class AlertRules extends ContinuousRules {
     this.CONSUME(K.NOTIFY);
     const receiver = this.SUBRULE1(this.accessName);
     return this.ACTION(() =>
-      buildAlert({ name, paths, tagKeys, when, until, over, every, labels, receiver }, this.options),
+      buildAlert({ name, paths, tagCondition, tagKeys, when, until, over, forSpans, every, labels, receiver }, this.options),
     );
+  });
+
+  private readonly alertWhere: ParserMethod<[], Expression> = this.RULE("alertWhere", () => {
+    const first = this.CONSUME(K.WHERE);
+    const written = this.SUBRULE(this.conditionWithTags);
+    return this.ACTION(() => {
+      const { where, tagCondition } = splitByTags(written, WHERE_USAGE);
+      if (where === undefined && tagCondition !== undefined) return tagCondition;
+      return refuse(placeBetween(first, this.LA(0)), WHERE_USAGE);
+    });
+  });
+
+  private readonly alertFor: ParserMethod<[], WrittenSpan> = this.RULE("alertFor", () => {
+    this.CONSUME(K.FOR);
+    return this.SUBRULE(this.span);
   });
 
   private readonly alertTags: ParserMethod<[], readonly string[]> = this.RULE("alertTags", () => {
@@ -58,15 +88,7 @@ export class AlertRules extends ContinuousRules {
   private readonly alertCondition: ParserMethod<[], Expression> = this.RULE("alertCondition", () => {
     const first = this.LA(1);
     const condition = this.SUBRULE(this.condition);
-    return this.ACTION(() => {
-      // Users of Prometheus write FOR, and the general syntax error would suggest OR.
-      if (this.LA(1).tokenType === K.FOR)
-        refuse(
-          placeOf(this.LA(1)),
-          `expected UNTIL or OVER but found 'FOR': write "above 90 for 5 minutes" as min_value(x) > 90 OVER 5m`,
-        );
-      return checkedCondition(condition, placeBetween(first, this.LA(0)));
-    });
+    return this.ACTION(() => checkedCondition(condition, placeBetween(first, this.LA(0))));
   });
 
   private readonly alertLabel: ParserMethod<[], WrittenLabel> = this.RULE("alertLabel", () => {

@@ -24,9 +24,11 @@ export interface WrittenLabel {
   readonly place: Place;
 }
 
-interface WrittenAlert extends Pick<CreateAlertStatement, "paths" | "tagKeys" | "when" | "until"> {
+interface WrittenAlert extends Pick<CreateAlertStatement, "paths" | "tagCondition" | "tagKeys" | "when" | "until"> {
   readonly name: IToken;
   readonly over: WrittenSpan;
+  /** FOR is accepted in several places. */
+  readonly forSpans: readonly WrittenSpan[];
   readonly every: WrittenSpan | undefined;
   readonly labels: readonly WrittenLabel[];
   readonly receiver: IToken;
@@ -38,6 +40,8 @@ const MAX_LABELS = 16;
 const MAX_LABEL_LENGTH = 256;
 const MAX_OVER_DAYS = 366n;
 const SILENT_USAGE = "SILENT takes one measurement or *, and OVER sets the time: SILENT(temperature) OVER 10m";
+const TIME_USAGE =
+  "an alert cannot test the time of a row: OVER sets its time range, and hour(now()) or day_of_week(now()) tests the time of a run";
 
 export const RECEIVER_NAME: RegExp = /^[\p{L}\p{M}\p{N}_. -]{1,64}$/u;
 
@@ -46,7 +50,9 @@ export function buildAlert(written: WrittenAlert, { precision }: ParseOptions): 
   const when = resolveCondition(written.when, tagKeys);
   const until = written.until && resolveCondition(written.until, tagKeys);
   const series = seriesIn(when);
-  if (series[0] !== undefined && series.every(isFullPath))
+  if (series[0] === undefined)
+    refuse(placeOf(written.name), "WHEN needs an aggregate, as in max_value(power) > 5 AND hour(now()) < 6");
+  if (series.every(isFullPath))
     refuse(series[0].place, `WHEN needs a measurement name besides ${quote(series[0].text)}: put the devices after ON`);
   const second = 1000n * TICKS_PER_MS[precision];
   const overTicks = fixedTicks(over);
@@ -62,14 +68,24 @@ export function buildAlert(written: WrittenAlert, { precision }: ParseOptions): 
     kind: "createAlert",
     name: newName(written.name),
     paths,
+    tagCondition: written.tagCondition,
     tagKeys,
     when,
     until,
     overTicks,
+    forTicks: forTicksOf(written, second),
     everyTicks,
     labels: checkedLabels(written),
     receiver: receiverName(written.receiver),
   };
+}
+
+function forTicksOf({ forSpans: [span, repeated] }: WrittenAlert, second: bigint): bigint | undefined {
+  if (span === undefined) return undefined;
+  if (repeated !== undefined) refuse(repeated.place, "an alert can have only one FOR");
+  const ticks = fixedTicks(span);
+  if (ticks > MAX_OVER_DAYS * 86_400n * second) refuse(span.place, `FOR must be at most ${MAX_OVER_DAYS}d`);
+  return ticks;
 }
 
 function resolveCondition(condition: Expression, tagKeys: readonly string[] | undefined): Expression {
@@ -146,10 +162,17 @@ export function checkedCondition(condition: Expression, place: Place): Expressio
     const series = seriesIn(condition);
     for (const path of series) if (!isFullPath(path)) checkMeasurement(path);
     checkOperands(condition, place);
-    if (series.length === 0) refuse(place, "each comparison needs an aggregate, as in max_value(temperature) > 90");
-    checkRows([{ expression: condition }]);
+    if (series.length > 0) checkRows([{ expression: condition }]);
+    else if (!readsNow(condition))
+      refuse(place, "each comparison needs an aggregate, as in max_value(temperature) > 90");
   }
   return condition;
+}
+
+/** True if the expression depends on `now()`, outside any aggregate. */
+function readsNow(expression: Expression): boolean {
+  if (expression.kind === "constant") return expression.value.kind === "now";
+  return expression.kind === "call" && !isAggregate(expression.function) && expression.inputs.some(readsNow);
 }
 
 function checkMeasurement({ text, place }: PathText): void {
@@ -161,7 +184,7 @@ function checkMeasurement({ text, place }: PathText): void {
 /** Throws unless the expression consists of aggregates, constants and scalar functions. */
 function checkOperands(expression: Expression, whole: Place): void {
   if (expression.kind === "constant") return;
-  if (expression.kind === "time") refuse(whole, "an alert cannot test the time of a row: OVER sets its time range");
+  if (expression.kind === "time") refuse(whole, TIME_USAGE);
   if (expression.kind === "series") {
     const { text, place } = expression.path;
     if (text.toUpperCase() === "SILENT") refuse(place, SILENT_USAGE);

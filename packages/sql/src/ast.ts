@@ -395,12 +395,16 @@ export interface CreateAlertStatement {
   readonly name: string;
   /** Patterns of devices. */
   readonly paths: readonly PathText[];
+  /** The condition of WHERE, which chooses series by their tags. */
+  readonly tagCondition: Expression | undefined;
   /** The keys of BY TAGS. If undefined, each device is an instance. */
   readonly tagKeys: readonly string[] | undefined;
   /** A condition on aggregates of measurements. `SILENT(x)` is `count(x) = 0`. */
   readonly when: Expression;
   readonly until: Expression | undefined;
   readonly overTicks: bigint;
+  /** How long WHEN must hold before an instance fires. */
+  readonly forTicks: bigint | undefined;
   readonly everyTicks: bigint;
   readonly labels: Readonly<Record<string, string>>;
   readonly receiver: string;

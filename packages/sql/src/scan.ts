@@ -83,6 +83,8 @@ class Scanner {
   #isDeletionCondition = false;
   /** True after the keyword ALERT or FIRING. */
   #isAlert = false;
+  /** True between the WHERE and the WHEN of an alert. */
+  #isInAlertWhere = false;
   /** True between INSERT and VALUES, where quoted text is always a name. */
   #isInColumns = false;
   /** Set between INTO and FROM: "list" inside a list of measurements, and "path" outside. */
@@ -126,8 +128,11 @@ class Scanner {
     if (this.#isAlert) {
       // The conditions begin with WHEN, and end with the duration of OVER.
       const previous = this.#tokens.at(-2)?.tokenType;
-      if (type === K.WHEN && (previous === RootPath || previous === CloseRound)) this.#isComputed = true;
-      else if (type === DurationText && previous === K.OVER) this.#isComputed = false;
+      if (type === K.WHERE && previous === RootPath) this.#isInAlertWhere = true;
+      else if (type === K.WHEN && (previous === RootPath || previous === CloseRound || this.#isInAlertWhere)) {
+        this.#isComputed = true;
+        this.#isInAlertWhere = false;
+      } else if (type === DurationText && previous === K.OVER) this.#isComputed = false;
     } else if (type === K.ALERT || type === K.FIRING) this.#isAlert = true;
     else if (!this.#isSelect) {
       this.#isSelect = this.#isComputed =

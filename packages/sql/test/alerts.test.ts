@@ -21,6 +21,21 @@ it("parses every clause of CREATE ALERT", () => {
   });
 });
 
+it.each(["FOR 5m OVER 1m", "FOR 5m UNTIL SILENT(t) OVER 1m", "OVER 1m FOR 5m EVERY 5s", "OVER 1m EVERY 5s FOR 5m"])(
+  "parses %s",
+  (clauses) => {
+    expect(tree(rule(`last(t) > 90 ${clauses}`))).toMatchObject({ forTicks: 300_000n, overTicks: 60_000n });
+  },
+);
+
+it("takes only conditions on tags in WHERE", () => {
+  const where = (condition: string): string => rule("max(t)*2-1 > 1 OVER 1m").replace("WHEN", `WHERE ${condition} WHEN`);
+  for (const condition of ["TAGS(kind) != 'spare'", "TAGS(a) IS NULL", "TAGS(a) = 7", "TAGS(a) IN ('b') BY TAGS(c-d)"])
+    expect(tree(where(condition))["tagCondition"], condition).toBeDefined();
+  for (const condition of ["kind != 'spare'", "TAGS(a) = 'b' AND t > 1", "TAGS(a) = 'b' OR t > 1", "hour(now()) < 6"])
+    expect(errorOf(() => parse(where(condition), MS)).message).toContain("tests only tags");
+});
+
 it("runs a rule twice per window by default, and at least every minute", () => {
   const every = ["2s", "45s", "1d"].map((over) => tree(rule(`SILENT(*) OVER ${over}`))["everyTicks"]);
   expect(every).toEqual([1000n, 22_000n, 60_000n]);
@@ -58,7 +73,13 @@ it.each([
   ["difference(avg(t)) > 1 OVER 1m", "needs several rows"],
   ["avg(t) > 1 AND time > 5 OVER 1m", "OVER sets its time range"],
   ["SILENT(t, 5m) OVER 1m", "OVER sets the time"],
-  ["SILENT(t) FOR 1m", "UNTIL or OVER but found 'FOR': write"],
+  ["SILENT(t) FOR 1m", "UNTIL or OVER"],
+  ["SILENT(t) FOR 1m OVER 1m FOR 2m", "only one FOR"],
+  ["max(t) > 2 UNTIL max(t) < 1 FOR 1m OVER 1m", "FOR applies to WHEN"],
+  ["SILENT(t) OVER 1m FOR 367d", "at most 366d"],
+  ["hour(now()) < 6 OVER 1m", "WHEN needs an aggregate"],
+  ["SILENT(t) AND hour(time) < 6 OVER 1m", "hour(now())"],
+  ["SILENT(t) AND hour() < 6 OVER 1m", "hour(now())"],
   ["silent OVER 1m", "SILENT(temperature) OVER 10m"],
   ["last(state) = fault OVER 1m", "put it in single quotes"],
   ["SILENT(t) OVER 1s", "between 2s and 366d"],
@@ -74,5 +95,5 @@ it.each([
 it("completes the statements", () => {
   expect(complete("SHOW FIRING ").keywords).toEqual(["ALERTS"]);
   expect(complete("CREATE ALERT a ON root.a WHEN sil").keywords).toEqual(["SILENT("]);
-  expect(complete("CREATE ALERT a ON root.a WHEN SILENT(*) OVER 1m ").keywords).toEqual(["EVERY", "LABELS", "NOTIFY"]);
+  expect(complete("CREATE ALERT a ON root.a WHEN SILENT(*) OVER 1m ").keywords).toEqual(["EVERY", "FOR", "LABELS", "NOTIFY"]);
 });
