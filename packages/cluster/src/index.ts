@@ -81,6 +81,7 @@ export {
   OVERFLOW_INSTANCE,
   type StoredAlert,
 } from "./meta/alerts.ts";
+export type { PendingChanges, PendingInstance } from "./meta/pending-alerts.ts";
 export { decodeMetaCommand, type MetaCommand } from "./meta/command.ts";
 export {
   type ContinuousOrder,

@@ -1,5 +1,6 @@
 import { utf8Bytes } from "@ringtide/common";
 import { type CommandFields, isTicks, readEach } from "./part.ts";
+import { changedPending, type PendingChanges, type PendingInstance } from "./pending-alerts.ts";
 
 /** The keys of the two instances with which a rule reports on itself. No device or tag set has such a key. */
 export const FAILING_INSTANCE = "\u0001!failing";
@@ -41,6 +42,8 @@ export interface StoredAlert {
   readonly labels: Texts;
   /** An instance has at most one that has ended and, later in the list, one that is firing. */
   readonly episodes: readonly Episode[];
+  /** The instances that wait for FOR. Absent if there are none. */
+  readonly pending?: readonly PendingInstance[];
   /** Counts the changes by runs, so that a delayed command cannot apply after a later one. */
   readonly revision: number;
   /** The time of the last run that changed an instance. */
@@ -55,6 +58,7 @@ export interface InstanceChanges {
   /** An instance that is already firing only gets the new values. */
   readonly fired: readonly Episode[];
   readonly resolved: readonly (EpisodeEnd & { readonly key: string })[];
+  readonly pending?: PendingChanges;
 }
 
 export type AlertChange =
@@ -88,14 +92,15 @@ interface Usage {
   readonly bytes: number;
 }
 
-const USAGES = new WeakMap<StoredAlert, Usage>();
+const NO_INSTANCES: readonly Episode[] = [];
+const USAGES = new WeakMap<readonly Episode[], Usage>();
 
-function usageOf(alert: StoredAlert): Usage {
-  let usage = USAGES.get(alert);
+function usageOf(instances: readonly Episode[] = NO_INSTANCES): Usage {
+  let usage = USAGES.get(instances);
   if (usage === undefined) {
-    const counted = alert.episodes.filter(({ key }) => !isOwnInstance(key));
+    const counted = instances.filter(({ key }) => !isOwnInstance(key));
     usage = { keys: new Set(counted.map(({ key }) => key)), bytes: bytesOf(counted) };
-    USAGES.set(alert, usage);
+    USAGES.set(instances, usage);
   }
   return usage;
 }
@@ -109,22 +114,27 @@ interface OwnedAlert {
   readonly alert: StoredAlert;
 }
 
+/** The limits apply to each list separately, so that pending instances cannot keep others from firing. */
+type InstanceList = "episodes" | "pending";
+
 /** How many more instances, and bytes of them, one rule may store. */
 export class InstanceBudget {
+  readonly #list: InstanceList;
   readonly #stored: ReadonlySet<string>;
   #instances = MAX_INSTANCES;
   #bytes = MAX_BYTES;
 
-  constructor(alert: StoredAlert, user: string, rules: readonly OwnedAlert[]) {
+  constructor(alert: StoredAlert, user: string, rules: readonly OwnedAlert[], list: InstanceList = "episodes") {
     const ofUser = rules.filter(({ order }) => order.user === user);
-    this.#stored = usageOf(alert).keys;
+    this.#list = list;
+    this.#stored = usageOf(alert[list]).keys;
     this.#limit([{ alert }], MAX_RULE_INSTANCES, MAX_RULE_BYTES);
     this.#limit(ofUser, MAX_USER_INSTANCES, MAX_USER_BYTES);
     this.#limit(rules, MAX_INSTANCES, MAX_BYTES);
   }
 
   #limit(rules: readonly Pick<OwnedAlert, "alert">[], maxInstances: number, maxBytes: number): void {
-    const usages = rules.map(({ alert }) => usageOf(alert));
+    const usages = rules.map(({ alert }) => usageOf(alert[this.#list]));
     this.#instances = Math.min(this.#instances, maxInstances - usages.reduce((sum, { keys }) => sum + keys.size, 0));
     this.#bytes = Math.min(this.#bytes, maxBytes - usages.reduce((sum, { bytes }) => sum + bytes, 0));
   }
@@ -159,7 +169,10 @@ export function changedAlert(
       const budget = new InstanceBudget(alert, user, rules);
       if (!change.fired.every((episode) => budget.take(episode))) return undefined;
       if (!change.resolved.every(({ values }) => values === undefined || budget.takeBytes(values))) return undefined;
-      return { ...withChanges(alert, change), ...(change.at !== undefined && { changedAt: change.at }) };
+      const pendingBudget = new InstanceBudget(alert, user, rules, "pending");
+      if (change.pending?.added.some((instance) => !pendingBudget.take(instance))) return undefined;
+      const pending = changedPending(alert.pending ?? [], change.fired, change.pending);
+      return { ...withChanges(withPending(alert, pending), change), ...(change.at !== undefined && { changedAt: change.at }) };
     }
     case "delivered":
       return withDelivered(alert, change.messages);
@@ -170,7 +183,12 @@ export function changedAlert(
 
 export function droppedAlert(alert: StoredAlert, at: string): StoredAlert {
   const resolved = Array.from(firingOf(alert).keys(), (key) => ({ key, at, isRemoved: true as const }));
-  return { ...withChanges(alert, { fired: [], resolved }), droppedAt: at };
+  return { ...withChanges(withPending(alert, []), { fired: [], resolved }), droppedAt: at };
+}
+
+/** Omits an empty list, so that a rule without FOR has the same state on nodes of all releases. */
+function withPending({ pending: _, ...alert }: StoredAlert, pending: readonly PendingInstance[]): StoredAlert {
+  return pending.length === 0 ? alert : { ...alert, pending };
 }
 
 function withChanges(alert: StoredAlert, { fired, resolved }: InstanceChanges): StoredAlert {
@@ -224,7 +242,24 @@ export function readAlertChange(fields: CommandFields): AlertChange | undefined 
   if (kind !== "evaluated" || typeof revision !== "number") return undefined;
   const fired = readEach(fields["fired"], readFired, maxLength);
   const resolved = readEach(fields["resolved"], readResolved, maxLength);
-  return fired && resolved && { kind, revision, fired, resolved, ...(isTicks(at) && { at }) };
+  const change: AlertChange | undefined = fired && resolved && { kind, revision, fired, resolved, ...(isTicks(at) && { at }) };
+  if (change === undefined || fields["pending"] === undefined) return change;
+  const [pending] = readEach([fields["pending"]], readPendingChanges, 1) ?? [];
+  return pending && { ...change, pending };
+}
+
+function readPendingChanges(fields: CommandFields): PendingChanges | undefined {
+  const { delay } = fields;
+  const maxLength = MAX_RULE_INSTANCES + 1;
+  const added = readEach(fields["added"], readPending, maxLength);
+  const ended = readEach(fields["ended"], ({ key }) => (typeof key === "string" ? { key } : undefined), maxLength);
+  return added && ended && isTicks(delay) ? { added, ended, delay } : undefined;
+}
+
+function readPending(fields: CommandFields): PendingInstance | undefined {
+  const { dueAt } = fields;
+  const instance = readFired(fields);
+  return instance && isTicks(dueAt) ? { ...instance, dueAt } : undefined;
 }
 
 function readFired({ key, labels, values, startsAt }: CommandFields): Episode | undefined {

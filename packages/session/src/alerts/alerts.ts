@@ -73,6 +73,8 @@ export class Alerts {
     // Every node parses the stored text, and any of them may run it.
     const [what, feature] = newerPartOf(rule.selectAt(0n, rule.columns)) ?? [];
     if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
+    if (statement.forTicks !== undefined || statement.tagCondition !== undefined || rule.timeTests.length > 0)
+      await requireFeature(cluster, "alertConditions", "an alert can use FOR, WHERE or a condition on now()");
     const ofLocf = newerLocfAggregateOf(statement);
     if (ofLocf !== undefined) await requireFeature(cluster, "heldGaps", `an alert can use ${ofLocf} of locf`);
     const resolvesQuotedNames =

@@ -2,6 +2,7 @@
  * Translates CREATE ALERT into a SELECT, which computes the comparisons and their aggregates. AND, OR and NOT stay
  * outside of it, because they must tell a measurement that a device lacks from one that has no points.
  */
+import { columnOfConstant } from "@ringtide/query";
 import {
   aggregatesLocf,
   type Call,
@@ -15,6 +16,7 @@ import {
   seriesIn,
   silentMeasurement,
 } from "@ringtide/sql";
+import { valueAt } from "@ringtide/tsfile";
 
 export interface Aggregate {
   /** As the statement spells it. */
@@ -34,8 +36,19 @@ export interface Comparison {
   readonly measurementMask: number;
 }
 
+/** A test of the time of the run, such as `hour(now()) < 6`. It is the same for all instances. */
+export interface TimeTest {
+  readonly kind: "time";
+  readonly isNegated: boolean;
+  readonly expression: Expression;
+}
+
+export function holdsAt({ expression, isNegated }: TimeTest, now: bigint): boolean {
+  return valueAt(columnOfConstant(expression, now), 0) === !isNegated;
+}
+
 /** NOT is pushed down to the comparisons. */
-export type Condition = Comparison | { readonly kind: "and" | "or"; readonly operands: readonly Condition[] };
+export type Condition = Comparison | TimeTest | { readonly kind: "and" | "or"; readonly operands: readonly Condition[] };
 
 export class Rule {
   readonly statement: CreateAlertStatement;
@@ -50,6 +63,7 @@ export class Rule {
   /** True if WHEN cannot hold without a SILENT. */
   readonly isOnlySilence: boolean;
   readonly aggregates: Aggregate[] = [];
+  readonly timeTests: TimeTest[] = [];
   /** The columns of the SELECT. SILENT(*) has none, but a query of its own. */
   readonly columns: Expression[] = [];
   /** For each measurement, a column that is null if a device lacks it. Undefined where no device can lack it. */
@@ -79,7 +93,7 @@ export class Rule {
 
   /** Returns a query over the window of the run at this time. */
   selectAt(at: bigint, columns: readonly Expression[]): SelectStatement {
-    const { paths, tagKeys, overTicks } = this.statement;
+    const { paths, tagCondition, tagKeys, overTicks } = this.statement;
     const bound = (comparison: ">" | "<=", value: bigint): Expression =>
       callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
     return {
@@ -88,6 +102,7 @@ export class Rule {
       items: columns.map((expression) => ({ expression, alias: undefined })),
       from: paths,
       where: callOf("and", [bound(">", at - overTicks), bound("<=", at)]),
+      ...(tagCondition && { tagCondition }),
       keepsMissing: true,
       groupBy: undefined,
       groupByLevels: undefined,
@@ -106,6 +121,11 @@ export class Rule {
     if (name === "and" || name === "or") {
       const kind = (name === "and") === isNegated ? "or" : "and";
       return { kind, operands: inputs.map((input) => this.#addCondition(input, isNegated)) };
+    }
+    if (seriesIn(expression).length === 0) {
+      const test: TimeTest = { kind: "time", isNegated, expression };
+      this.timeTests.push(test);
+      return test;
     }
     const measurementMask = this.#maskOf(expression);
     if (silentMeasurement(expression) === "*")

@@ -1,20 +1,20 @@
 /* Checks a rule against the schema and the data before CREATE ALERT stores it. */
 import { asRingtideError, hasCode, RingtideError, ticksOf, ttlText, ttlTopOf } from "@ringtide/common";
-import { closestName, findMeasurements, hintOnKeys, type NamedSeries, OWN_ANSWERS } from "@ringtide/query";
+import { closestName, findMeasurements, type NamedSeries, OWN_ANSWERS } from "@ringtide/query";
 import { nodesOfTarget } from "@ringtide/sql";
-import { type Column, valueAt } from "@ringtide/tsfile";
 import { shortestTtl } from "../continuous/source-ttl.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { hintsOnStoredQuery } from "../stored-hints.ts";
+import { conditionNotes } from "./condition-notes.ts";
 import type { Rule } from "./definition.ts";
 import { type Evaluation, type EvaluationParts, evaluate, NO_INSTANCES, withRuleQuery } from "./evaluate.ts";
+import { tagWarnings } from "./tag-warnings.ts";
 
 const TIMEOUT_MS = 3000;
 const MAX_EXAMPLES = 3;
-const MAX_TAG_KEYS = 1000;
 
 /**
  * Returns the notes of CREATE ALERT, or throws if the rule cannot work. Unknown names are only warnings, because a rule
@@ -44,7 +44,7 @@ export async function checkNewRule(
     const warnings = await withRuleQuery(parts, rule, run, async (query) => [
       ...trial.warnings.filter((warning) => warning !== NO_INSTANCES),
       ...(await checkMeasurements(rule, query)),
-      ...(trial.matched > 0 ? await checkTagKeys(rule, query) : []),
+      ...(await tagWarnings(rule.statement, trial.matched > 0, query)),
     ]);
     notes.push(...warnings.map((warning) => `warning: ${warning}`));
     if (rule.columns.length > 0)
@@ -58,7 +58,7 @@ export async function checkNewRule(
       throw error;
     notes.push(`warning: the dry run of the alert failed: ${asRingtideError(error).message}`);
   }
-  return notes;
+  return [...notes, ...conditionNotes(rule, at, options.precision)];
 }
 
 function checkTtl({ statement }: Rule, { cluster, precision }: SessionServiceOptions): void {
@@ -73,7 +73,8 @@ function checkTtl({ statement }: Rule, { cluster, precision }: SessionServiceOpt
 
 function summaryOf({ statement }: Rule, { matched, fired, overflow }: Evaluation): string {
   const instances = `${matched} ${statement.tagKeys === undefined ? "device" : "tag set"}${matched === 1 ? "" : "s"}`;
-  const summary = `the alert matches ${instances}, and ${fired.length + overflow} would fire now`;
+  const outcome = (statement.forTicks ?? 0n) > 0n ? "be pending" : "fire";
+  const summary = `the alert matches ${instances}, and ${fired.length + overflow} would ${outcome} now`;
   const examples = fired.map(({ name }) => name).join("; ");
   return fired.length === 0 ? summary : `${summary}: ${examples}${overflow > 0 ? ` and ${overflow} more` : ""}`;
 }
@@ -117,20 +118,4 @@ async function checkMeasurements({ statement, measurements }: Rule, query: Worki
 
 function parentOf(path: string): string {
   return nodesOfTarget(path).slice(0, -1).join(".");
-}
-
-/** With a misspelled key, all devices form one tag set, which is silent only if all of them are. */
-async function checkTagKeys({ statement: { paths, tagKeys = [] } }: Rule, query: WorkingQuery): Promise<string[]> {
-  if (tagKeys.length === 0) return [];
-  const known = new Set<string>();
-  for (const path of paths) {
-    const { batches } = await query.open(
-      { kind: "showTags", path, key: undefined, limit: MAX_TAG_KEYS, offset: 0 },
-      {},
-    );
-    for await (const { rows, columns } of batches)
-      for (let row = 0; row < rows; row++) known.add(String(valueAt(columns[0] as Column, row)));
-  }
-  const hint = hintOnKeys(known, tagKeys);
-  return hint === undefined ? [] : [`BY TAGS cannot tell the devices apart: ${hint}`];
 }

@@ -1,7 +1,7 @@
 /* Decides from the rows of a rule's query which instances fire and which resolve. */
 import { valuesOfSet } from "@ringtide/query";
 import { type Column, DataType, hasBit, valueAt } from "@ringtide/tsfile";
-import type { Aggregate, Comparison, Condition, Rule } from "./definition.ts";
+import { type Aggregate, type Comparison, type Condition, holdsAt, type Rule, type TimeTest } from "./definition.ts";
 
 /** A device or tag set whose state changes. */
 export interface Instance {
@@ -16,20 +16,29 @@ export interface Instance {
 }
 
 export interface VerdictOptions {
+  /** The scheduled time of the run. */
+  readonly at: bigint;
   /** The keys of the instances that fire before the run. */
   readonly firing: ReadonlySet<string>;
+  /** The keys of the instances that wait for FOR. */
+  readonly pending?: ReadonlySet<string>;
   readonly maxFired: number;
   /** If true, no instance begins to fire because points are missing. */
   readonly ignoresSilence: boolean;
 }
 
+/** The instance if WHEN still holds, or else why the run cannot tell. */
+type PendingVerdict = Instance | "null" | "ignored silence";
+
 export interface Verdicts {
   /** The number of instances. */
   readonly matched: number;
-  /** The instances that begin to fire. */
+  /** The instances that begin to fire, or with FOR, to be pending. */
   readonly fired: readonly Instance[];
   /** How many more would begin to fire without `maxFired`. */
   readonly overflow: number;
+  /** The pending instances whose condition has not ended, by key. */
+  readonly pending: ReadonlyMap<string, PendingVerdict>;
   readonly resolved: readonly Instance[];
   /** The keys in `firing` that are no longer in the schema. */
   readonly removed: readonly string[];
@@ -49,13 +58,15 @@ export const HAS_POINTS = 1 << 24;
 
 const MAX_VALUE_LENGTH = 100;
 
-/** Collects the verdicts of one run. It creates objects only for the instances that change. */
+/** Collects the verdicts of one run. It creates objects only for the instances that change or are pending. */
 export class VerdictBuilder {
   readonly #rule: Rule;
   readonly #options: VerdictOptions;
   readonly #unseen: Set<string>;
   readonly #fired: Instance[] = [];
   readonly #resolved: Instance[] = [];
+  readonly #pending = new Map<string, PendingVerdict>();
+  readonly #trueTimeTests: ReadonlySet<TimeTest>;
   #matched = 0;
   #overflow = 0;
   /** The arguments of the current `add`. */
@@ -67,6 +78,7 @@ export class VerdictBuilder {
     this.#rule = rule;
     this.#options = options;
     this.#unseen = new Set(options.firing);
+    this.#trueTimeTests = new Set(rule.timeTests.filter((test) => holdsAt(test, options.at)));
   }
 
   /** `measurementMask` has a bit for each of the rule's measurements that the device or tag set has. */
@@ -82,11 +94,18 @@ export class VerdictBuilder {
       const untilTruth = until === undefined ? ABSENT : this.#truthOf(until, "until");
       const ends = untilTruth === ABSENT ? truth === FALSE : truth !== TRUE && untilTruth === TRUE;
       if (ends) this.#resolved.push(this.#instance(key));
+    } else if (truth !== FALSE && this.#options.pending?.has(key) === true) {
+      if (truth === TRUE) this.#pending.set(key, this.#isIgnoredSilence() ? "ignored silence" : this.#instance(key));
+      else if (until === undefined || this.#truthOf(until, "until") !== TRUE) this.#pending.set(key, "null");
     } else if (truth === TRUE) {
-      if (this.#options.ignoresSilence && this.#truthOf(when, "when without silence") !== TRUE) return;
+      if (this.#isIgnoredSilence()) return;
       if (this.#fired.length < this.#options.maxFired) this.#fired.push(this.#instance(key));
       else this.#overflow++;
     }
+  }
+
+  #isIgnoredSilence(): boolean {
+    return this.#options.ignoresSilence && this.#truthOf(this.#rule.when, "when without silence") !== TRUE;
   }
 
   finish(): Verdicts {
@@ -94,6 +113,7 @@ export class VerdictBuilder {
       matched: this.#matched,
       fired: this.#fired,
       overflow: this.#overflow,
+      pending: this.#pending,
       resolved: this.#resolved,
       removed: [...this.#unseen],
     };
@@ -101,6 +121,7 @@ export class VerdictBuilder {
 
   #truthOf(condition: Condition, clause: Clause): number {
     if (condition.kind === "comparison") return this.#truthOfComparison(condition, clause);
+    if (condition.kind === "time") return this.#trueTimeTests.has(condition) ? TRUE : FALSE;
     let result = ABSENT;
     for (const operand of condition.operands) {
       const truth = this.#truthOf(operand, clause);

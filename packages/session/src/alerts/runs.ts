@@ -17,10 +17,11 @@ import type { RunTimes } from "../continuous/schedule.ts";
 import { expiredBefore, shortestTtl } from "../continuous/source-ttl.ts";
 import { DIALECTS } from "../dialects/index.ts";
 import type { SessionServiceOptions } from "../options.ts";
-import { changesOfFailure, changesOfRun } from "./changes.ts";
+import { changesOfFailure, changesOfRun, overflowOf } from "./changes.ts";
 import type { Rule } from "./definition.ts";
 import { RuleDelivery } from "./delivery.ts";
 import { type Evaluation, type EvaluationParts, evaluate } from "./evaluate.ts";
+import { applyFor, type PendingOutcome } from "./pending.ts";
 import type { ParsedRule, StoredRules } from "./stored-rules.ts";
 
 export interface AlertParts extends EvaluationParts {
@@ -168,19 +169,26 @@ export class RuleRuns implements Job {
     const assignment = this.#assignment;
     const firing = firingOf(alert);
     const keys = new Set(firing.keys().filter((key) => !isOwnInstance(key)));
+    const pending = new Set(alert.pending?.map(({ key }) => key).filter((key) => !isOwnInstance(key)));
     const ignoresSilence = at < this.#catchUpEnd || at < this.#silentFrom;
     const verdicts = await evaluate(this.#parts, rule, {
       ...creatorOf(this.#options, assignment, { dialect: DIALECTS.ringtide }),
       at,
       firing: keys,
-      maxFired: MAX_RULE_INSTANCES - keys.size,
+      pending,
+      maxFired: MAX_RULE_INSTANCES - keys.size - pending.size,
       ignoresSilence,
     });
     // Deliveries may have freed space meanwhile.
     const current = metaState.alertOf(assignment.query) ?? alert;
     const budget = new InstanceBudget(current, assignment.query.order.user, metaState.alertRules);
     const canBeSilent = rule.measurements.includes("*") || rule.aggregates.some(({ isCount }) => isCount);
-    const changes = changesOfRun(verdicts, { at, now, firing, budget, omitsSilent: ignoresSilence && canBeSilent });
+    const omitsSilent = ignoresSilence && canBeSilent;
+    const afterFor = this.#applyFor(rule, current, verdicts, { at, omitsSilent });
+    const changes = {
+      ...changesOfRun(afterFor.verdicts, { at, now, firing, budget, omitsSilent }),
+      ...(afterFor.changes && { pending: afterFor.changes }),
+    };
     if (!(await this.#commit(alert, changes, at))) {
       assignment.notBeforeMs = this.#options.clock.monotonicMs() + LOOK_EVERY_MS;
       return;
@@ -189,19 +197,38 @@ export class RuleRuns implements Job {
     this.#failedRuns = 0;
     assignment.done(at, this.schedule, {
       output: { points: 0, targets: verdicts.matched },
-      omission: this.#omissionOf(verdicts, at),
+      omission: this.#omissionOf(verdicts, afterFor.notes, at),
     });
   }
 
-  #omissionOf({ warnings, meterNotes }: Evaluation, at: bigint): RunOutcome["omission"] {
-    const text = [...warnings, ...meterNotes].join("; ");
+  #applyFor(
+    { statement: { forTicks = 0n, everyTicks } }: Rule,
+    alert: StoredAlert,
+    verdicts: Evaluation,
+    { at, omitsSilent }: { readonly at: bigint; readonly omitsSilent: boolean },
+  ): PendingOutcome {
+    if (forTicks === 0n && alert.pending === undefined) return { verdicts, notes: [] };
+    const { last = at, query } = this.#assignment;
+    return applyFor(verdicts, {
+      at,
+      forTicks,
+      skippedTicks: later(0n, at - last - everyTicks),
+      pending: alert.pending ?? [],
+      budget: new InstanceBudget(alert, query.order.user, this.#options.cluster.metaState.alertRules, "pending"),
+      isOverflowFiring: overflowOf(firingOf(alert)) > 0,
+      omitsSilent,
+    });
+  }
+
+  #omissionOf({ warnings, meterNotes }: Evaluation, pendingNotes: readonly string[], at: bigint): RunOutcome["omission"] {
+    const text = [...warnings, ...pendingNotes, ...meterNotes].join("; ");
     if (warnings.length > 0) return { text, until: String(at) };
     return text === "" ? undefined : { text, until: String(at + this.#ticks(METER_NOTE_MS)), isRemark: true };
   }
 
   /** Returns false if the meta group refused the changes because they are outdated. */
   async #commit({ revision }: StoredAlert, changes: InstanceChanges, at?: bigint): Promise<boolean> {
-    if (changes.fired.length + changes.resolved.length === 0) return true;
+    if (changes.fired.length + changes.resolved.length === 0 && changes.pending === undefined) return true;
     const { coordinator } = this.#options.cluster;
     const { place, attempt } = this.#assignment.query;
     const change = { kind: "evaluated", revision, ...changes, ...(at !== undefined && { at: String(at) }) } as const;
