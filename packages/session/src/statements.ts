@@ -397,6 +397,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   },
   showAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.show(execution.session)),
   showFiringAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.showFiring(execution.session)),
+  showPendingAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.showPending(execution.session)),
 
   createUser: access,
   dropUser: access,

@@ -112,8 +112,11 @@ export class AlertRules extends ContinuousRules {
   });
 
   protected readonly showAlerts: ParserMethod<[], Statement> = this.RULE("showAlerts", (): Statement => {
-    const firing = this.OPTION(() => this.CONSUME(K.FIRING));
+    const state = this.OPTION(() =>
+      this.OR([{ ALT: () => this.CONSUME(K.FIRING) }, { ALT: () => this.CONSUME(K.PENDING) }]),
+    );
     this.CONSUME(K.ALERTS);
-    return { kind: firing === undefined ? "showAlerts" : "showFiringAlerts" };
+    if (state === undefined) return { kind: "showAlerts" };
+    return { kind: state.tokenType === K.FIRING ? "showFiringAlerts" : "showPendingAlerts" };
   });
 }

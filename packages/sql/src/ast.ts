@@ -432,7 +432,7 @@ export type Statement =
   | { readonly kind: "showContinuousQueries" }
   | CreateAlertStatement
   | { readonly kind: "dropAlert" | "testAlert"; readonly name: string }
-  | { readonly kind: "showAlerts" | "showFiringAlerts" }
+  | { readonly kind: "showAlerts" | "showFiringAlerts" | "showPendingAlerts" }
   /** Series of one device. They are created atomically, and stored like any other series. */
   | { readonly kind: "createAlignedTimeseries"; readonly series: readonly CreateTimeseriesStatement[] }
   | {

@@ -81,7 +81,7 @@ class Scanner {
   #isComputed = false;
   /** True after the WHERE of a DELETE. Signs do not end names there, because released deletions have them in tag keys. */
   #isDeletionCondition = false;
-  /** True after the keyword ALERT or FIRING. */
+  /** True after the keyword ALERT, FIRING or PENDING. */
   #isAlert = false;
   /** True between the WHERE and the WHEN of an alert. */
   #isInAlertWhere = false;
@@ -133,7 +133,7 @@ class Scanner {
         this.#isComputed = true;
         this.#isInAlertWhere = false;
       } else if (type === DurationText && previous === K.OVER) this.#isComputed = false;
-    } else if (type === K.ALERT || type === K.FIRING) this.#isAlert = true;
+    } else if (type === K.ALERT || type === K.FIRING || type === K.PENDING) this.#isAlert = true;
     else if (!this.#isSelect) {
       this.#isSelect = this.#isComputed =
         type === SELECT && (this.#tokens.length <= 4 || this.#tokens.at(-2)?.tokenType === K.BEGIN);

@@ -44,6 +44,7 @@ it("runs a rule twice per window by default, and at least every minute", () => {
 it.each([
   ["show alerts", "showAlerts"],
   ["SHOW FIRING ALERTS", "showFiringAlerts"],
+  ["SHOW PENDING ALERTS", "showPendingAlerts"],
   ["TEST ALERT test", "testAlert"],
   ["DROP ALERT alert", "dropAlert"],
   [rule("SILENT(*) OVER 1m"), "createAlert"],
@@ -55,7 +56,7 @@ it.each([
 });
 
 it("keeps the new keywords usable as names", () => {
-  for (const word of ["alert", "alerts", "firing", "test", "silent", "until", "over", "labels", "notify"]) {
+  for (const word of ["alert", "alerts", "firing", "pending", "test", "silent", "until", "over", "labels", "notify"]) {
     const sql = "CREATE ALERT @ ON root.@ BY TAGS(@) WHEN SILENT(@) UNTIL avg(@ * 2) > 1 OVER 1m NOTIFY @";
     expect(tree(sql.replaceAll("@", word))).toMatchObject({ name: word, tagKeys: [word], receiver: word });
     expect(parse(`SELECT ${word} FROM (SELECT ${word} FROM root.a) ${word}`, MS).kind).toBe("select");

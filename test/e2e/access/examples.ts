@@ -76,6 +76,7 @@ export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "createPolic
   testAlert: "TEST ALERT made",
   showAlerts: "SHOW ALERTS",
   showFiringAlerts: "SHOW FIRING ALERTS",
+  showPendingAlerts: "SHOW PENDING ALERTS",
   dropAlert: "DROP ALERT made",
   createUser: "CREATE USER made 'secret'",
   setPassword: "ALTER USER other SET PASSWORD 'secret'",

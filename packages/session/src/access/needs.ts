@@ -187,6 +187,7 @@ export const NEEDS: Needs = {
   dropAlert: needs("DROP_CONTINUOUS_QUERY"),
   showAlerts: () => [],
   showFiringAlerts: () => [],
+  showPendingAlerts: () => [],
 
   createUser: needs("CREATE_USER"),
   dropUser: needs("DELETE_USER"),

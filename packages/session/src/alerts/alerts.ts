@@ -33,7 +33,7 @@ import { Rule } from "./definition.ts";
 import { receiversOf } from "./delivery.ts";
 import { checkNewRule } from "./evaluate-new.ts";
 import { type AlertParts, RuleRuns } from "./runs.ts";
-import { type AlertState, type FiringInstance, showAlerts, showFiring, stateOf } from "./states.ts";
+import { type AlertState, type FiringInstance, showAlerts, showFiring, showPending, stateOf } from "./states.ts";
 import { StoredRules } from "./stored-rules.ts";
 
 const MAX_LISTED = 10;
@@ -208,6 +208,15 @@ export class Alerts {
     if (!cluster.metaFreshness.hearsMajority)
       notes.push(`warning: node ${cluster.self} cannot reach a majority of the nodes, so this list may be outdated`);
     return { ...rows, notes };
+  }
+
+  async showPending(session: Session): Promise<ResultSet> {
+    const pending = this.#visibleTo(session)
+      .filter((rule) => rule.alert.pending !== undefined && this.#mayRead(session, rule))
+      .flatMap(({ order: { name }, alert: { pending = [] } }) =>
+        pending.toSorted((a, b) => (a.key < b.key ? -1 : 1)).map((instance) => ({ name, instance })),
+      );
+    return showPending(pending, (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone));
   }
 
   /** Instances reveal devices and their values, which MONITOR alone does not allow. */

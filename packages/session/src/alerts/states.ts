@@ -7,6 +7,7 @@ import {
   isOwnInstance,
   isUndelivered,
   OVERFLOW_INSTANCE,
+  type PendingInstance,
   type StoredRule,
 } from "@ringtide/cluster";
 import { msOfTicks, type NodeId } from "@ringtide/common";
@@ -34,6 +35,8 @@ export interface AlertState {
   readonly lagMs: number;
   /** The devices or tag sets that are firing, including `overflow`. */
   readonly firing: number;
+  /** The rows of SHOW PENDING ALERTS. */
+  readonly pending: number;
   /** The instances that are only counted, because they exceed the limits. */
   readonly overflow: number;
   /** The number of episodes with an undelivered message, and the age of the oldest such message. */
@@ -79,6 +82,7 @@ export function stateOf(
     lastRun: progress.last === undefined ? undefined : BigInt(progress.last),
     lagMs,
     firing: [...firing.keys()].filter((key) => !isOwnInstance(key)).length + overflowOf(firing),
+    pending: alert.pending?.length ?? 0,
     overflow: overflowOf(firing),
     undelivered: undelivered.length,
     undeliveredMs: msSince(changeTimes.reduce(earlier, now)),
@@ -108,6 +112,7 @@ export function showAlerts(states: readonly AlertState[], time: FormatTime): Res
     column("last error", TEXT, ({ error, deliveryError, warning }) => error ?? deliveryError ?? warning),
     column("receiver", TEXT, ({ receiver }) => receiver),
     column("skipped episodes", INT64, ({ skippedEpisodes }) => BigInt(skippedEpisodes)),
+    column("pending", INT32, ({ pending }) => pending),
   );
   const notes = states
     .filter(({ isDropped, deliveryError }) => isDropped && deliveryError !== undefined)
@@ -126,6 +131,19 @@ export function showFiring(firing: readonly FiringInstance[], time: FormatTime):
     ["instance", TEXT, firing.map(({ episode }) => instanceText(episode))],
     ["since", TEXT, firing.map(({ episode }) => time(BigInt(episode.startsAt)))],
     ["values", TEXT, firing.map(({ episode }) => pairsText(episode.values, " = "))],
+  );
+}
+
+export function showPending(
+  pending: readonly { readonly name: string; readonly instance: PendingInstance }[],
+  time: FormatTime,
+): ResultSet {
+  return showRows(
+    ["name", TEXT, pending.map(({ name }) => name)],
+    ["instance", TEXT, pending.map(({ instance }) => instanceText(instance))],
+    ["since", TEXT, pending.map(({ instance }) => time(BigInt(instance.startsAt)))],
+    ["values", TEXT, pending.map(({ instance }) => pairsText(instance.values, " = "))],
+    ["due", TEXT, pending.map(({ instance }) => time(BigInt(instance.dueAt)))],
   );
 }
 
