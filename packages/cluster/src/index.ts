@@ -68,6 +68,8 @@ export { NEAR_MAX_SERIES } from "./health/node-series.ts";
 export { Peers } from "./health/peers.ts";
 export { Access, type GrantedPath, ROOT_USER } from "./meta/access.ts";
 export type { AccessCommand, PrivilegeChange } from "./meta/access-command.ts";
+export type { AlertPause } from "./meta/alert-pauses.ts";
+export { hasSameDestination, type ReplacedPart } from "./meta/alert-replacement.ts";
 export {
   type AlertChange,
   type Episode,
@@ -79,6 +81,7 @@ export {
   isUndelivered,
   MAX_RULE_INSTANCES,
   OVERFLOW_INSTANCE,
+  pausesOfEpisode,
   type StoredAlert,
 } from "./meta/alerts.ts";
 export type { PendingChanges, PendingInstance } from "./meta/pending-alerts.ts";

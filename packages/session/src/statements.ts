@@ -391,6 +391,8 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     IN_ANY_MODE,
   ),
   dropAlert: numbered(async ({ name }, id, { alerts }) => ({ affected: await alerts.drop(id, name) }), IN_ANY_MODE),
+  pauseAlert: numbered((statement, id, { session, request, alerts }) => alerts.changePause(session, id, statement, request), IN_ANY_MODE),
+  resumeAlert: numbered((statement, id, { session, request, alerts }) => alerts.changePause(session, id, statement, request), IN_ANY_MODE),
   testAlert: async (statement, { session, request, guard, alerts }) => {
     const run = () => alerts.test(session, statement.name, request);
     return shown(await guard.limited(session, 0, () => guard.audited(session, statement, request.sql, run)));

@@ -1,7 +1,7 @@
 import type { ParserMethod } from "chevrotain";
 import { nameOf } from "./access.ts";
-import { buildAlert, checkedCondition, type WrittenLabel } from "./alerts.ts";
-import type { Expression, Statement } from "./ast.ts";
+import { buildAlert, checkedCondition, fixedTicks, type WrittenLabel } from "./alerts.ts";
+import type { Expression, Statement, TimeExpression } from "./ast.ts";
 import type { WrittenSpan } from "./continuous.ts";
 import { ContinuousRules } from "./continuous-rules.ts";
 import { placeBetween, placeOf } from "./operand.ts";
@@ -15,6 +15,10 @@ const WHERE_USAGE =
 /** Grammar rules for alerts. */
 export class AlertRules extends ContinuousRules {
   protected readonly createAlert: ParserMethod<[], Statement> = this.RULE("createAlert", () => {
+    const replace = this.OPTION8(() => {
+      this.CONSUME(K.OR);
+      return this.CONSUME(K.REPLACE);
+    });
     this.CONSUME(K.ALERT);
     const name = this.SUBRULE(this.accessName);
     this.CONSUME(K.ON);
@@ -49,10 +53,12 @@ export class AlertRules extends ContinuousRules {
       this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => labels.push(this.SUBRULE(this.alertLabel)) });
       this.CONSUME(CloseRound);
     });
-    this.CONSUME(K.NOTIFY);
-    const receiver = this.SUBRULE1(this.accessName);
+    const receiver = this.OPTION9(() => {
+      this.CONSUME(K.NOTIFY);
+      return this.SUBRULE1(this.accessName);
+    });
     return this.ACTION(() =>
-      buildAlert({ name, paths, tagCondition, tagKeys, when, until, over, forSpans, every, labels, receiver }, this.options),
+      buildAlert({ name, paths, tagCondition, tagKeys, when, until, over, forSpans, every, labels, receiver, orReplace: replace !== undefined }, this.options),
     );
   });
 
@@ -102,6 +108,42 @@ export class AlertRules extends ContinuousRules {
     this.CONSUME(K.ALERT);
     const name = this.SUBRULE(this.accessName);
     return this.ACTION((): Statement => ({ kind: "dropAlert", name: nameOf(name) }));
+  });
+
+  protected readonly pauseAlert: ParserMethod<[], Statement> = this.RULE("pauseAlert", () => {
+    this.CONSUME(K.PAUSE);
+    this.CONSUME(K.ALERT);
+    const name = this.SUBRULE(this.accessName);
+    const instance = this.OPTION(() => this.SUBRULE(this.alertInstance));
+    const until = this.OR<TimeExpression>([
+      {
+        ALT: () => {
+          this.CONSUME(K.UNTIL);
+          return this.SUBRULE(this.time);
+        },
+      },
+      {
+        ALT: () => {
+          this.CONSUME(K.FOR);
+          const span = this.SUBRULE(this.span);
+          return this.ACTION(() => ({ kind: "now", offset: fixedTicks(span) }));
+        },
+      },
+    ]);
+    return this.ACTION((): Statement => ({ kind: "pauseAlert", name: nameOf(name), instance, until }));
+  });
+
+  protected readonly resumeAlert: ParserMethod<[], Statement> = this.RULE("resumeAlert", () => {
+    this.CONSUME(K.RESUME);
+    this.CONSUME(K.ALERT);
+    const name = this.SUBRULE(this.accessName);
+    const instance = this.OPTION(() => this.SUBRULE(this.alertInstance));
+    return this.ACTION((): Statement => ({ kind: "resumeAlert", name: nameOf(name), instance }));
+  });
+
+  private readonly alertInstance: ParserMethod<[], string> = this.RULE("alertInstance", () => {
+    this.CONSUME(K.INSTANCE);
+    return this.SUBRULE(this.tagText);
   });
 
   protected readonly testAlert: ParserMethod<[], Statement> = this.RULE("testAlert", () => {

@@ -31,7 +31,8 @@ interface WrittenAlert extends Pick<CreateAlertStatement, "paths" | "tagConditio
   readonly forSpans: readonly WrittenSpan[];
   readonly every: WrittenSpan | undefined;
   readonly labels: readonly WrittenLabel[];
-  readonly receiver: IToken;
+  readonly receiver: IToken | undefined;
+  readonly orReplace: boolean;
 }
 
 /** A run keeps the measurements of an instance in a bit mask, so this must not exceed 24. */
@@ -66,6 +67,7 @@ export function buildAlert(written: WrittenAlert, { precision }: ParseOptions): 
     refuse(placeOf(written.name), `an alert can read at most ${MAX_MEASUREMENTS} measurements: create several alerts`);
   return {
     kind: "createAlert",
+    ...(written.orReplace && { orReplace: true }),
     name: newName(written.name),
     paths,
     tagCondition: written.tagCondition,
@@ -76,7 +78,7 @@ export function buildAlert(written: WrittenAlert, { precision }: ParseOptions): 
     forTicks: forTicksOf(written, second),
     everyTicks,
     labels: checkedLabels(written),
-    receiver: receiverName(written.receiver),
+    receiver: written.receiver && receiverName(written.receiver),
   };
 }
 
@@ -103,7 +105,7 @@ function receiverName(token: IToken): string {
   );
 }
 
-function fixedTicks({ duration, place }: WrittenSpan): bigint {
+export function fixedTicks({ duration, place }: WrittenSpan): bigint {
   return duration.months === 0 ? duration.ticks : refuse(place, "months and years vary in length: use days, as in 30d");
 }
 

@@ -392,6 +392,7 @@ export interface CreateContinuousQueryStatement {
 
 export interface CreateAlertStatement {
   readonly kind: "createAlert";
+  readonly orReplace?: true;
   readonly name: string;
   /** Patterns of devices. */
   readonly paths: readonly PathText[];
@@ -407,7 +408,7 @@ export interface CreateAlertStatement {
   readonly forTicks: bigint | undefined;
   readonly everyTicks: bigint;
   readonly labels: Readonly<Record<string, string>>;
-  readonly receiver: string;
+  readonly receiver: string | undefined;
 }
 
 export type SummaryStatement = Summary<Expression>;
@@ -431,6 +432,9 @@ export type Statement =
   | { readonly kind: "dropContinuousQuery"; readonly name: string }
   | { readonly kind: "showContinuousQueries" }
   | CreateAlertStatement
+  /** `instance` is a device or tag set, as SHOW FIRING ALERTS prints it. */
+  | { readonly kind: "pauseAlert"; readonly name: string; readonly instance: string | undefined; readonly until: TimeExpression }
+  | { readonly kind: "resumeAlert"; readonly name: string; readonly instance: string | undefined }
   | { readonly kind: "dropAlert" | "testAlert"; readonly name: string }
   | { readonly kind: "showAlerts" | "showFiringAlerts" | "showPendingAlerts" }
   /** Series of one device. They are created atomically, and stored like any other series. */

@@ -140,7 +140,7 @@ export function candidatesAfter(tokens: readonly IToken[], syntax: Syntax = OWN_
   if (short.length > MAX_TOKENS) return [];
   const hasInto = short.some(({ tokenType }) => tokenType === K.INTO);
   return follow(short, syntax)
-    .filter(({ type }) => syntax.hasAlerts || !ALERT_KEYWORDS.has(type.name))
+    .filter(({ type, rules }) => syntax.hasAlerts || !(ALERT_KEYWORDS.has(type.name) || rules.includes("createAlert")))
     .filter(({ rules }) => hasInto || !rules.includes("withTags"))
     .flatMap((candidate) => [candidate, ...keywordsOf(candidate)]);
 }

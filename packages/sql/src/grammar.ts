@@ -72,6 +72,8 @@ export class Grammar extends TemplateRules {
       { ALT: () => this.SUBRULE(this.undoDeletion) },
       { ALT: () => this.SUBRULE(this.purgeDeletions) },
       { ALT: () => this.SUBRULE(this.testAlert) },
+      { ALT: () => this.SUBRULE(this.pauseAlert) },
+      { ALT: () => this.SUBRULE(this.resumeAlert) },
     ]);
     this.OPTION(() => this.CONSUME(Semicolon));
     return statement;

@@ -237,7 +237,7 @@ function syntaxFault(tokens: readonly IToken[], index: number, { syntax }: Parse
   const habit = isWord ? adviceOnHabit(found.image, candidates, nearest) : undefined;
   const advice =
     adviceOnJoin(tokens) ??
-    (tokens[1]?.tokenType === K.ALERT
+    (tokens.some(({ tokenType }) => tokenType === K.ALERT)
       ? undefined
       : adviceOnStandardSql(`${before?.image} ${found?.image}`.toUpperCase())) ??
     habit ??

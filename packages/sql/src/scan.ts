@@ -56,7 +56,7 @@ const BEFORE_VALUE: ReadonlySet<TokenType> = new Set([K.BY, K.HAVING, K.CASE, K.
 /** Keywords of SHOW only. Elsewhere they stay names, which released statements may use for properties. */
 const OF_SHOW: ReadonlySet<TokenType> = new Set([K.TAG, K.KEY, K.KEYS, K.USAGE, K.MEASUREMENT, K.COLUMNS]);
 
-const BEFORE_ALERT: ReadonlySet<TokenType> = new Set([K.CREATE, K.DROP, K.SHOW, K.TEST]);
+const BEFORE_ALERT: ReadonlySet<TokenType> = new Set([K.CREATE, K.DROP, K.SHOW, K.TEST, K.PAUSE, K.RESUME]);
 
 const { SELECT, FROM, INTO, LAST, INSERT, VALUES } = K;
 
@@ -214,8 +214,11 @@ class Scanner {
   }
 
   #alertKeyword(word: string): TokenType | undefined {
-    const first = this.#tokens[0];
-    const beginsStatement = first === undefined || (this.#tokens.length === 1 && BEFORE_ALERT.has(first.tokenType));
+    const [first, second] = this.#tokens;
+    const beginsStatement =
+      first === undefined ||
+      (this.#tokens.length === 1 && BEFORE_ALERT.has(first.tokenType)) ||
+      (this.#tokens.length <= 3 && first.tokenType === K.CREATE && second?.tokenType === K.OR);
     return this.#hasAlerts && (beginsStatement || this.#isAlert) ? ALERT_KEYWORDS.get(word.toUpperCase()) : undefined;
   }
 

@@ -74,6 +74,8 @@ export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "createPolic
   dropContinuousQuery: "DROP CQ made",
   createAlert: "CREATE ALERT made ON root.a.d WHEN max_value(s) > 90 OVER 1h NOTIFY ops",
   testAlert: "TEST ALERT made",
+  pauseAlert: "PAUSE ALERT missing FOR 1h",
+  resumeAlert: "RESUME ALERT missing",
   showAlerts: "SHOW ALERTS",
   showFiringAlerts: "SHOW FIRING ALERTS",
   showPendingAlerts: "SHOW PENDING ALERTS",

@@ -1,4 +1,5 @@
 import { utf8Bytes } from "@ringtide/common";
+import { type AlertPause, isDuring, isSamePause, pausesOf, readPause } from "./alert-pauses.ts";
 import { type CommandFields, isTicks, readEach } from "./part.ts";
 import { changedPending, type PendingChanges, type PendingInstance } from "./pending-alerts.ts";
 
@@ -24,6 +25,10 @@ export interface Episode {
   readonly startsAt: string;
   /** The receiver has accepted the message that the instance is firing. */
   readonly isAnnounced?: true;
+  /** Nothing of the episode has been sent, because it is paused or the rule has no receiver. */
+  readonly isMuted?: true;
+  /** The start that messages have after a change of the receiver or labels, because `resolved` is final for a start. */
+  readonly restartsAt?: string;
   readonly end?: EpisodeEnd;
   /** The number of later episodes of the instance that began and ended while this one was undelivered. */
   readonly skipped?: number;
@@ -34,11 +39,13 @@ interface EpisodeEnd {
   readonly values?: Texts;
   /** The instance or its rule no longer exists. */
   readonly isRemoved?: true;
+  /** The rule now has other labels, another receiver or another BY TAGS. */
+  readonly isReplaced?: true;
 }
 
 /** What an alert rule stores in addition to the state of a continuous query. */
 export interface StoredAlert {
-  readonly receiver: string;
+  readonly receiver?: string | undefined;
   readonly labels: Texts;
   /** An instance has at most one that has ended and, later in the list, one that is firing. */
   readonly episodes: readonly Episode[];
@@ -52,6 +59,8 @@ export interface StoredAlert {
   readonly skipped: number;
   /** A dropped rule has no runs, and remains only until its episodes are delivered. */
   readonly droppedAt?: string;
+  /** At most one for the rule, and one per instance. Absent if there is none. */
+  readonly pauses?: readonly AlertPause[];
 }
 
 export interface InstanceChanges {
@@ -65,6 +74,7 @@ export type AlertChange =
   /** `at` is the time of the run. A failed run has none, because it may be repeated. */
   | ({ readonly kind: "evaluated"; readonly revision: number; readonly at?: string } & InstanceChanges)
   | { readonly kind: "delivered"; readonly messages: readonly DeliveredMessage[] }
+  | { readonly kind: "expired"; readonly pauses: readonly AlertPause[] }
   /** Discards the undelivered episodes of a dropped rule. */
   | { readonly kind: "abandoned" };
 
@@ -78,8 +88,8 @@ export function isOwnInstance(key: string): boolean {
   return key === FAILING_INSTANCE || key === OVERFLOW_INSTANCE;
 }
 
-export function isUndelivered({ isAnnounced, end }: Episode): boolean {
-  return isAnnounced !== true || end !== undefined;
+export function isUndelivered({ isAnnounced, isMuted, end }: Episode): boolean {
+  return isMuted !== true && (isAnnounced !== true || end !== undefined);
 }
 
 /** Returns the episodes that have not ended, by key. */
@@ -148,6 +158,10 @@ export class InstanceBudget {
     return true;
   }
 
+  get hasSpace(): boolean {
+    return this.#instances > 0 && this.#bytes > 0;
+  }
+
   takeBytes(value: object): boolean {
     const bytes = bytesOf(value);
     if (bytes > this.#bytes) return false;
@@ -172,10 +186,15 @@ export function changedAlert(
       const pendingBudget = new InstanceBudget(alert, user, rules, "pending");
       if (change.pending?.added.some((instance) => !pendingBudget.take(instance))) return undefined;
       const pending = changedPending(alert.pending ?? [], change.fired, change.pending);
-      return { ...withChanges(withPending(alert, pending), change), ...(change.at !== undefined && { changedAt: change.at }) };
+      const before = withoutExpiredPauses(withPending(alert, pending), change.at);
+      return { ...withChanges(before, change), ...(change.at !== undefined && { changedAt: change.at }) };
     }
     case "delivered":
       return withDelivered(alert, change.messages);
+    case "expired": {
+      const remaining = alert.pauses?.filter((pause) => !change.pauses.some((other) => isSamePause(pause, other)));
+      return withPauses(alert, remaining ?? []);
+    }
     case "abandoned":
       return alert.droppedAt === undefined ? undefined : { ...alert, episodes: [] };
   }
@@ -187,11 +206,38 @@ export function droppedAlert(alert: StoredAlert, at: string): StoredAlert {
 }
 
 /** Omits an empty list, so that a rule without FOR has the same state on nodes of all releases. */
-function withPending({ pending: _, ...alert }: StoredAlert, pending: readonly PendingInstance[]): StoredAlert {
+export function withPending({ pending: _, ...alert }: StoredAlert, pending: readonly PendingInstance[]): StoredAlert {
   return pending.length === 0 ? alert : { ...alert, pending };
 }
 
-function withChanges(alert: StoredAlert, { fired, resolved }: InstanceChanges): StoredAlert {
+/** A pause is about the plant, so it does not hide that the rule fails. */
+export function pausesOfEpisode({ pauses = [] }: Pick<StoredAlert, "pauses">, { key }: Episode): readonly AlertPause[] {
+  return key === FAILING_INSTANCE ? [] : pausesOf(pauses, key);
+}
+
+/** Sets the pauses, and makes the episodes due that no longer have a reason to be muted. */
+export function withPauses({ pauses: _, ...alert }: StoredAlert, pauses: readonly AlertPause[]): StoredAlert {
+  const episodes = alert.episodes.map((episode) => {
+    const { isMuted, ...unmuted } = episode;
+    const isDue = isMuted && alert.receiver !== undefined && pausesOfEpisode({ pauses }, episode).length === 0;
+    return isDue ? unmuted : episode;
+  });
+  return { ...alert, episodes, ...(pauses.length > 0 && { pauses }) };
+}
+
+/** What was firing at the end of a pause must be sent, even if the next run resolves it before the pause is removed. */
+function withoutExpiredPauses(alert: StoredAlert, at: string | undefined): StoredAlert {
+  if (alert.pauses === undefined || at === undefined) return alert;
+  const remaining = alert.pauses.filter(({ until }) => BigInt(until) > BigInt(at));
+  return withPauses(alert, remaining);
+}
+
+function newEpisode(alert: StoredAlert, episode: Episode): Episode {
+  const isPaused = pausesOfEpisode(alert, episode).some((pause) => isDuring(pause, episode.startsAt));
+  return isPaused || alert.receiver === undefined ? { ...episode, isMuted: true } : episode;
+}
+
+export function withChanges(alert: StoredAlert, { fired, resolved }: InstanceChanges): StoredAlert {
   const firing = firingOf(alert);
   const ended = new Map(alert.episodes.filter(({ end }) => end !== undefined).map((one) => [one.key, one]));
   let { skipped } = alert;
@@ -199,6 +245,7 @@ function withChanges(alert: StoredAlert, { fired, resolved }: InstanceChanges): 
     const episode = firing.get(key);
     if (episode === undefined) continue;
     firing.delete(key);
+    if (episode.isMuted) continue;
     const undelivered = ended.get(key);
     if (undelivered === undefined) {
       // The clocks may have been set back, and Alertmanager rejects an alert that ends before it starts.
@@ -211,7 +258,7 @@ function withChanges(alert: StoredAlert, { fired, resolved }: InstanceChanges): 
     }
   }
   for (const episode of fired)
-    firing.set(episode.key, { ...(firing.get(episode.key) ?? episode), values: episode.values });
+    firing.set(episode.key, { ...(firing.get(episode.key) ?? newEpisode(alert, episode)), values: episode.values });
   return { ...alert, episodes: [...ended.values(), ...firing.values()], revision: alert.revision + 1, skipped };
 }
 
@@ -235,6 +282,10 @@ export function readAlertChange(fields: CommandFields): AlertChange | undefined 
   // Each list names an instance at most once, including the rule's own two.
   const maxLength = MAX_RULE_INSTANCES + 2;
   if (kind === "abandoned") return { kind };
+  if (kind === "expired") {
+    const pauses = readEach(fields["pauses"], readPause, maxLength);
+    return pauses && { kind, pauses };
+  }
   if (kind === "delivered") {
     const messages = readEach(fields["messages"], readMessage, maxLength);
     return messages && { kind, messages };

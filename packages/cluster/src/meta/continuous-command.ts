@@ -1,5 +1,7 @@
 import { MAX_CONTINUOUS_QUERIES, type NodeId } from "@ringtide/common";
 import type { ProgressNote } from "../base/progress.ts";
+import { type AlertPause, readPause } from "./alert-pauses.ts";
+import type { ReplacedPart } from "./alert-replacement.ts";
 import { type AlertChange, isTexts, readAlertChange, type StoredAlert } from "./alerts.ts";
 import { type CommandFields, isTicks, readEach } from "./part.ts";
 
@@ -33,6 +35,17 @@ export interface Assignment {
   readonly node: NodeId;
 }
 
+interface AlertDefinition extends Pick<StoredAlert, "receiver" | "labels"> {
+  readonly order: ContinuousOrder;
+  readonly salt: string;
+}
+
+export interface ReplaceAlertCommand extends AlertDefinition {
+  readonly kind: "replaceAlert";
+  readonly created: string;
+  readonly part: ReplacedPart;
+}
+
 export type ContinuousCommand =
   /** `salt` comes from the creator's credential, and distinguishes the creator from a later user with the same name. */
   | { readonly kind: "createContinuousQuery"; readonly order: ContinuousOrder; readonly salt: string }
@@ -42,23 +55,25 @@ export type ContinuousCommand =
   | { readonly kind: "renewContinuousQueries"; readonly node: NodeId }
   | { readonly kind: "noteContinuousProgress"; readonly notes: readonly ProgressNote[] }
   /** This command and the next two require the feature `alerts`. */
-  | {
-      readonly kind: "createAlert";
-      readonly order: ContinuousOrder;
-      readonly salt: string;
-      readonly receiver: string;
-      readonly labels: StoredAlert["labels"];
-    }
+  | ({ readonly kind: "createAlert" } & AlertDefinition)
   | { readonly kind: "dropAlert"; readonly name: string; readonly at: string }
   /** Affects 1 rule, or 0 if the attempt or the change is outdated. */
-  | { readonly kind: "changeAlert"; readonly place: number; readonly attempt: number; readonly change: AlertChange };
+  | { readonly kind: "changeAlert"; readonly place: number; readonly attempt: number; readonly change: AlertChange }
+  /**
+   * These three, and a rule without a receiver, require the feature `alertManagement`. `created` identifies the
+   * definition for which the user's privileges were checked.
+   */
+  | ReplaceAlertCommand
+  | { readonly kind: "pauseAlert"; readonly name: string; readonly created: string; readonly pause: AlertPause }
+  /** Ends the pause of one instance, or else all pauses. Affects that many pauses. */
+  | { readonly kind: "resumeAlert"; readonly name: string; readonly created: string; readonly key?: string };
 
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
 const isText = (value: unknown, maxLength = MAX_CONTINUOUS_SQL_LENGTH): value is string =>
   typeof value === "string" && value.length <= maxLength;
 
 export function readContinuousCommand(fields: CommandFields): ContinuousCommand | undefined {
-  const { kind, name, node, salt, receiver, labels, at, place, attempt } = fields;
+  const { kind, name, node, salt, created, part, key, at, place, attempt } = fields;
   switch (kind) {
     case "createContinuousQuery": {
       const order = readOrder(Object(fields["order"]));
@@ -77,11 +92,20 @@ export function readContinuousCommand(fields: CommandFields): ContinuousCommand 
       return notes && { kind, notes };
     }
     case "createAlert": {
-      const order = readOrder(Object(fields["order"]));
-      return order && isText(salt) && isText(receiver) && isTexts(labels)
-        ? { kind, order, salt, receiver, labels }
-        : undefined;
+      const definition = readAlertDefinition(fields);
+      return definition && { kind, ...definition };
     }
+    case "replaceAlert": {
+      const definition = readAlertDefinition(fields);
+      const isPart = part === "destination" || part === "condition" || part === "grouping";
+      return definition && isTicks(created) && isPart ? { kind, ...definition, created, part } : undefined;
+    }
+    case "pauseAlert": {
+      const pause = readPause(Object(fields["pause"]));
+      return pause && isText(name) && isTicks(created) ? { kind, name, created, pause } : undefined;
+    }
+    case "resumeAlert":
+      return isText(name) && isTicks(created) ? { kind, name, created, ...(typeof key === "string" && { key }) } : undefined;
     case "dropAlert":
       return isText(name) && isTicks(at) ? { kind, name, at } : undefined;
     case "changeAlert": {
@@ -91,6 +115,14 @@ export function readContinuousCommand(fields: CommandFields): ContinuousCommand 
     default:
       return undefined;
   }
+}
+
+function readAlertDefinition(fields: CommandFields): AlertDefinition | undefined {
+  const { salt, receiver, labels } = fields;
+  const order = readOrder(Object(fields["order"]));
+  return order && isText(salt) && (receiver === undefined || isText(receiver)) && isTexts(labels)
+    ? { order, salt, receiver, labels }
+    : undefined;
 }
 
 function readOrder({

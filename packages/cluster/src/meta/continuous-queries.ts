@@ -3,8 +3,10 @@ import type { ApplyOutcome } from "@ringtide/engine";
 import type { DeletionRecord, ListedDeletions } from "../base/deletion-record.ts";
 import type { ContinuousProgress, ProgressNote } from "../base/progress.ts";
 import { type Access, ROOT_USER } from "./access.ts";
-import { type AlertChange, changedAlert, droppedAlert, type StoredAlert } from "./alerts.ts";
-import type { Assignment, ContinuousCommand, ContinuousOrder } from "./continuous-command.ts";
+import { type AlertPause, addPause, MAX_PAUSE_BYTES } from "./alert-pauses.ts";
+import { replacedAlert } from "./alert-replacement.ts";
+import { type AlertChange, InstanceBudget, withPauses, changedAlert, droppedAlert, type StoredAlert } from "./alerts.ts";
+import type { Assignment, ContinuousCommand, ContinuousOrder, ReplaceAlertCommand } from "./continuous-command.ts";
 import type { MetaPart } from "./part.ts";
 
 // The IoTDB port, also that of released nodes, matches some error messages of this file.
@@ -50,6 +52,7 @@ interface StoredQueries {
 }
 
 const NO_PROGRESS: ContinuousProgress = { skipped: 0 };
+const OUTDATED_USER: ApplyOutcome = { ok: false, code: "UNAUTHENTICATED", message: "the user was dropped or has a new password" };
 
 /** The continuous queries and alert rules, with their definitions, assignments and progress. */
 export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQueries> {
@@ -109,6 +112,12 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
       }
       case "dropAlert":
         return this.#dropRule(command.name, command.at);
+      case "replaceAlert":
+        return this.#withRule(command.order.name, command.created, (rule) => this.#replaceRule(rule, command));
+      case "pauseAlert":
+        return this.#withRule(command.name, command.created, (rule) => this.#pauseRule(rule, command.pause));
+      case "resumeAlert":
+        return this.#withRule(command.name, command.created, (rule) => this.#resumeRule(rule, command.key));
       case "changeAlert":
         return this.#changeRule(command.place, command.attempt, command.change);
     }
@@ -154,17 +163,18 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   }
 
   #create(order: ContinuousOrder, salt: string, alert?: StoredAlert): ApplyOutcome {
-    const { user } = order;
+    return this.#isCurrentUser(order.user, salt) ? this.#add(order, NO_PROGRESS, alert) : OUTDATED_USER;
+  }
+
+  #isCurrentUser(user: string, salt: string): boolean {
     const credential = this.#access.credentialOf(user);
-    if (user !== ROOT_USER && (credential === undefined || saltOf(credential) !== salt))
-      return { ok: false, code: "UNAUTHENTICATED", message: "the user was dropped or has a new password" };
-    return this.#add(order, NO_PROGRESS, alert);
+    return user === ROOT_USER || (credential !== undefined && saltOf(credential) === salt);
   }
 
   #add(order: ContinuousOrder, progress: ContinuousProgress, alert?: StoredAlert): ApplyOutcome {
     const { name } = order;
     if (alert !== undefined && this.#ruleNamed(name) !== undefined)
-      return { ok: false, code: "ALERT_EXISTS", message: `alert ${name} already exists: drop it first` };
+      return { ok: false, code: "ALERT_EXISTS", message: `alert ${name} already exists: change it with CREATE OR REPLACE ALERT, or drop it first` };
     if (alert === undefined && this.#named(name) !== undefined)
       return { ok: false, code: "CONTINUOUS_QUERY_EXISTS", message: `continuous query ${name} exists already` };
     if (this.#queries.size >= MAX_CONTINUOUS_QUERIES) {
@@ -173,10 +183,15 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
       const message = `the limit of ${MAX_CONTINUOUS_QUERIES} ${what} is reached: drop some, or combine them with wildcards`;
       return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
     }
-    let place = 0;
-    while (this.#queries.has(place)) place++;
+    const place = this.#freePlace();
     this.#set({ place, order, node: 0, attempt: ++this.#lastAttempt, serial: 0, progress, ...(alert && { alert }) });
     return { ok: true, affected: 1 };
+  }
+
+  #freePlace(): number {
+    let place = 0;
+    while (this.#queries.has(place)) place++;
+    return place;
   }
 
   #drop(name: string): ApplyOutcome {
@@ -191,6 +206,47 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     const rule = this.#ruleNamed(name);
     if (rule === undefined) return { ok: false, code: "ALERT_NOT_FOUND", message: `there is no alert ${name}` };
     return this.#setAlert(rule, droppedAlert(rule.alert, at));
+  }
+
+  #withRule(name: string, created: string, change: (rule: StoredRule) => ApplyOutcome): ApplyOutcome {
+    const rule = this.#ruleNamed(name);
+    if (rule?.order.created === created) return change(rule);
+    const message = `alert ${name} was dropped or replaced meanwhile: repeat the statement`;
+    return { ok: false, code: "ALERT_NOT_FOUND", message };
+  }
+
+  /** The new attempt stops a run or delivery of the former definition, and invalidates its changes. */
+  #replaceRule(rule: StoredRule, { order, salt, receiver, labels, part }: ReplaceAlertCommand): ApplyOutcome {
+    if (!this.#isCurrentUser(order.user, salt)) return OUTDATED_USER;
+    const { alert, predecessor } = replacedAlert(rule.alert, { receiver, labels, part, at: order.created });
+    if (predecessor !== undefined) {
+      const budget = new InstanceBudget({ ...predecessor, episodes: [] }, rule.order.user, this.rules);
+      if (this.#queries.size >= MAX_CONTINUOUS_QUERIES || !budget.hasSpace) {
+        const message = `the limit of rules or stored instances is reached, so alert ${order.name} cannot keep the messages for its former receiver: drop it, and create it again`;
+        return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
+      }
+      const place = this.#freePlace();
+      this.#set({ ...rule, place, attempt: ++this.#lastAttempt, serial: 0, progress: NO_PROGRESS, alert: predecessor });
+    }
+    // A new condition does not apply to the past, and a new EVERY has other run times.
+    const { skipped, silentFrom } = rule.progress;
+    const progress = part === "destination" ? rule.progress : { skipped, ...(silentFrom !== undefined && { silentFrom }) };
+    const { isOrphan: _, ...owned } = rule;
+    return this.#setAlert({ ...owned, order, attempt: ++this.#lastAttempt, serial: 0, progress }, alert);
+  }
+
+  #pauseRule(rule: StoredRule, pause: AlertPause): ApplyOutcome {
+    const pauses = addPause(rule.alert.pauses ?? [], pause);
+    if (pauses !== undefined) return this.#setAlert(rule, withPauses(rule.alert, pauses));
+    const message = `the paused instances of alert ${rule.order.name} exceed ${MAX_PAUSE_BYTES / 1024} KiB: resume some, pause the whole alert, or exclude devices with WHERE`;
+    return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
+  }
+
+  #resumeRule(rule: StoredRule, key: string | undefined): ApplyOutcome {
+    const { pauses = [] } = rule.alert;
+    const remaining = key === undefined ? [] : pauses.filter(({ instance }) => instance?.key !== key);
+    this.#setAlert(rule, withPauses(rule.alert, remaining));
+    return { ok: true, affected: pauses.length - remaining.length };
   }
 
   #changeRule(place: number, attempt: number, change: AlertChange): ApplyOutcome {

@@ -10,7 +10,7 @@ import { firstIndexToKeep, type LogRetention, retentionByRoom, rotateBytesOf } f
 import { LATER_PRIORITY, openCore } from "../group/open-core.ts";
 import { RaftGroup } from "../group/raft-group.ts";
 import { DiskRoom } from "../health/disk-watch.ts";
-import { decodeMetaCommand } from "./command.ts";
+import { decodeMetaCommand, type MetaCommand } from "./command.ts";
 import { MetaStore, SMALL_SNAPSHOT } from "./meta-store.ts";
 import type { MetaState } from "./state.ts";
 
@@ -27,10 +27,16 @@ const NEWER_PARTS = {
   templates: "does not support templates",
   continuousQueries: "does not support continuous queries",
   alerts: "does not support alerts",
+  alertManagement: "cannot pause or replace alerts, or store one without a receiver",
   mqttRules: "does not support MQTT rules",
   dashboards: "does not support dashboards",
   deletions: "cannot undo deletions",
 } as const;
+
+function needsAlertManagement(command: MetaCommand): boolean {
+  if (command.kind === "createAlert") return command.receiver === undefined;
+  return command.kind === "replaceAlert" || command.kind === "pauseAlert" || command.kind === "resumeAlert";
+}
 
 function isNewer(part: string): part is keyof typeof NEWER_PARTS {
   return part in NEWER_PARTS;
@@ -109,6 +115,7 @@ export class MetaGroup implements GroupReplica {
         // A command that cannot be decoded must not enter the log: applying it would stop the group.
         const { part, command } = decodeMetaCommand(payload);
         if (command.kind === "createAlert" || command.kind === "dropAlert") this.#requireKnown("alerts");
+        if (needsAlertManagement(command)) this.#requireKnown("alertManagement");
         // `dropDone` is accepted even on a full disk, so that a deletion in progress can finish.
         if (isNewer(part)) this.#requireKnown(part);
         if (command.kind !== "dropDone" && this.raft.status().role === "leader") this.#room.require(2);

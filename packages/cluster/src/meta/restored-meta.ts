@@ -52,7 +52,7 @@ export class RestoredMeta {
       this.storageGroups = state.storageGroups;
       this.policies = state.policies.map;
       this.ttls = state.ttls;
-      this.alertReceivers = [...new Set(state.alertRules.map(({ alert }) => alert.receiver))];
+      this.alertReceivers = [...new Set(state.alertRules.flatMap(({ alert }) => alert.receiver ?? []))];
       this.encoderVersion = state.encoderVersion;
       this.lastPart = plan?.lastPart;
     } catch (error) {

@@ -25,7 +25,7 @@ export class AlertMetrics {
 
   read({ cluster, sessions }: Serving): void {
     const own = sessions.alerts.states([cluster.localStatus()]).filter(({ node }) => node === cluster.self);
-    for (const state of ["active", "behind", "retrying", "failing"] as const)
+    for (const state of ["active", "behind", "retrying", "failing", "paused"] as const)
       this.#rules.set(own.filter((rule) => rule.state === state && !rule.isDropped).length, { state });
     this.#firing.set(own.reduce((sum, { firing }) => sum + firing, 0));
     this.#undelivered.set(Math.round(Math.max(0, ...own.map(({ undeliveredMs }) => undeliveredMs)) / 1000));

@@ -52,6 +52,7 @@ function ruleProblems({ alerts = [] }: Evidence): readonly Problem[] {
 function missingReceivers({ alerts = [], statuses }: Evidence): readonly Problem[] {
   const current = alerts.filter(({ isDropped }) => !isDropped);
   return [...Map.groupBy(current, ({ receiver }) => receiver)].flatMap(([receiver, rules]) => {
+    if (receiver === undefined) return [];
     const lacking = [...statuses].flatMap(([node, status]) =>
       status?.alertReceivers?.names.includes(receiver) === false ? `node ${node} (${status.alertReceivers.file})` : [],
     );

@@ -25,6 +25,8 @@ const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed" | "
   exportSchema: "order",
   createAlert: "order",
   dropAlert: "order",
+  pauseAlert: "order",
+  resumeAlert: "order",
   testAlert: "order",
   createUser: "users changed",
   setPassword: "users changed",

@@ -185,6 +185,8 @@ export const NEEDS: Needs = {
   createAlert: ({ paths }) => [{ privilege: "CREATE_CONTINUOUS_QUERY" }, ...on("READ_TIMESERIES", textsOf(paths))],
   testAlert: needs("CREATE_CONTINUOUS_QUERY"),
   dropAlert: needs("DROP_CONTINUOUS_QUERY"),
+  pauseAlert: needs("DROP_CONTINUOUS_QUERY"),
+  resumeAlert: needs("DROP_CONTINUOUS_QUERY"),
   showAlerts: () => [],
   showFiringAlerts: () => [],
   showPendingAlerts: () => [],

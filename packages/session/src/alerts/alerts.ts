@@ -2,6 +2,7 @@ import {
   firingOf,
   isOwnInstance,
   type NodeStatus,
+  pausesOfEpisode,
   type ReceiversStatus,
   requireFeature,
   type StoredRule,
@@ -32,11 +33,14 @@ import { showRows } from "../show-rows.ts";
 import { Rule } from "./definition.ts";
 import { receiversOf } from "./delivery.ts";
 import { checkNewRule } from "./evaluate-new.ts";
+import { type AlertOutcome, Pauses } from "./pauses.ts";
+import { replacementOf } from "./replacement.ts";
 import { type AlertParts, RuleRuns } from "./runs.ts";
 import { type AlertState, type FiringInstance, showAlerts, showFiring, showPending, stateOf } from "./states.ts";
 import { StoredRules } from "./stored-rules.ts";
 
 const MAX_LISTED = 10;
+const NO_RECEIVER = "the alert has no NOTIFY, so it sends nothing: SHOW FIRING ALERTS and the console list what fires";
 
 /** Creates, drops, tests and lists alert rules, and runs those assigned to this node. */
 export class Alerts {
@@ -62,13 +66,15 @@ export class Alerts {
     id: RequestId | undefined,
     statement: ParsedStatement & StatementOf<"createAlert">,
     request: StatementRequest,
-  ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
+  ): Promise<AlertOutcome> {
     const { cluster, precision } = this.#options;
     const { principal, dialect, zone } = session;
     const { name, receiver, labels } = statement;
     const { sql } = request;
     requireLength(sql, "alert");
     await requireFeature(cluster, "alerts", "alerts can be created");
+    if (receiver === undefined) await requireFeature(cluster, "alertManagement", "an alert can omit NOTIFY");
+    const former = statement.orReplace ? await this.#findReplaced(session, name, sql) : undefined;
     const rule = new Rule(statement, sql);
     // Every node parses the stored text, and any of them may run it.
     const [what, feature] = newerPartOf(rule.selectAt(0n, rule.columns)) ?? [];
@@ -82,7 +88,7 @@ export class Alerts {
     if (resolvesQuotedNames) await requireFeature(cluster, "quotedNames", "alerts can use quoted names in this way");
     await requireAgreedMs(this.#options);
     const notes = await checkNewRule(this.#options, this.#parts, rule, session, request);
-    const warnings = await this.#checkReceiver(session, receiver);
+    const warnings = receiver === undefined ? [NO_RECEIVER] : await this.#checkReceiver(session, receiver);
     const order = {
       name,
       sql,
@@ -93,15 +99,48 @@ export class Alerts {
       ...(resolvesQuotedNames && { resolvesQuotedNames }),
     };
     const salt = saltOf(principal.credential ?? "");
-    const { affected } = await cluster.coordinator.writeMeta(id, {
-      kind: "createAlert",
-      order,
-      salt,
-      receiver,
-      labels,
-    });
+    const definition = { order, salt, receiver, labels };
+    const replacement = former && replacementOf(this.#parts.rules, former, order, statement);
+    const { affected } = await cluster.coordinator.writeMeta(
+      id,
+      replacement === undefined
+        ? { kind: "createAlert", ...definition }
+        : { kind: "replaceAlert", ...definition, created: replacement.created, part: replacement.part },
+    );
     const first = formatTimestamp(this.#parts.rules.of(order).schedule.first, precision, zone);
-    return { affected, notes: [...notes, ...warnings, `its first run is at ${first}`] };
+    return { affected, notes: [...notes, ...(replacement?.notes ?? []), ...warnings, `its first run is at ${first}`] };
+  }
+
+  async #findReplaced(session: Session, name: string, sql: string): Promise<StoredRule | undefined> {
+    const { cluster } = this.#options;
+    await requireFeature(cluster, "alertManagement", "alerts can be replaced");
+    await cluster.coordinator.catchUpMetaForWrite();
+    return this.#find(name) && (await this.#requireManage(session, name, sql));
+  }
+
+  #find(name: string): StoredRule | undefined {
+    const { alertRules } = this.#options.cluster.metaState;
+    return alertRules.find(({ order, alert }) => order.name === name && alert.droppedAt === undefined);
+  }
+
+  async #requireManage({ principal }: Session, name: string, sql: string): Promise<StoredRule | undefined> {
+    await this.#options.cluster.coordinator.catchUpMetaForWrite();
+    await this.#parts.guard.require(principal, [{ privilege: "DROP_CONTINUOUS_QUERY" }], sql);
+    return this.#find(name);
+  }
+
+  async changePause(
+    session: Session,
+    id: RequestId | undefined,
+    statement: StatementOf<"pauseAlert" | "resumeAlert">,
+    request: StatementRequest,
+  ): Promise<AlertOutcome> {
+    await requireFeature(this.#options.cluster, "alertManagement", "alerts can be paused");
+    const stored = await this.#requireManage(session, statement.name, request.sql);
+    if (stored === undefined) throw new RingtideError("ALERT_NOT_FOUND", `there is no alert ${statement.name}`);
+    const pauses = new Pauses(this.#options, this.#parts);
+    const call = { session, id, request, stored };
+    return await (statement.kind === "pauseAlert" ? pauses.pause(statement, call) : pauses.resume(statement, call));
   }
 
   /** Returns a warning that names the nodes without the receiver, because a rule can move to any node. */
@@ -142,6 +181,8 @@ export class Alerts {
     );
     if (rule === undefined) throw new RingtideError("ALERT_NOT_FOUND", `there is no alert ${name}`);
     const { receiver, labels } = rule.alert;
+    if (receiver === undefined)
+      throw new RingtideError("ALERT_NOT_DELIVERED", `alert ${name} has no receiver: add NOTIFY with CREATE OR REPLACE ALERT`);
     const annotations = { reason: `TEST ALERT by ${session.principal.name}` };
     const startsAtMs = msOfTicks(cluster.time.nowTicks(), precision);
     const firing = { name, instance: { test: "true" }, labels, annotations, startsAtMs };
@@ -198,7 +239,7 @@ export class Alerts {
       const episodes = [...firingOf(rule.alert).values()].sort((a, b) => (a.key < b.key ? -1 : 1));
       const mayRead = episodes.length > 0 && this.#mayRead(session, rule);
       for (const episode of episodes) {
-        if (mayRead || isOwnInstance(episode.key)) firing.push({ name, episode });
+        if (mayRead || isOwnInstance(episode.key)) firing.push({ name, episode, pauses: pausesOfEpisode(rule.alert, episode) });
         else hidden.add(name);
       }
     }

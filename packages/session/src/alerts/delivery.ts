@@ -51,11 +51,11 @@ export class RuleDelivery {
   #mustRepeat({ receiver, episodes }: StoredAlert): boolean {
     const { receivers, clock } = this.#options;
     return (
-      episodes.length > 0 && clock.monotonicMs() >= this.#repeatAtMs && receivers?.kind(receiver) === "alertmanager"
+      receiver !== undefined && episodes.length > 0 && clock.monotonicMs() >= this.#repeatAtMs && receivers?.kind(receiver) === "alertmanager"
     );
   }
 
-  /** Users change a rule with DROP and CREATE. The labels stay the same, so a late `resolved` would end the new alert. */
+  /** A dropped rule of the same name may have the same labels, so its late `resolved` would end the new alert. */
   #waitsForPredecessor({ receiver, droppedAt }: StoredAlert): boolean {
     const { name } = this.#assignment.query.order;
     return (
@@ -96,7 +96,7 @@ export class RuleDelivery {
     const { cluster } = this.#options;
     const { query, over } = this.#assignment;
     const alert = cluster.metaState.alertOf(query);
-    if (alert === undefined) return 0;
+    if (alert?.receiver === undefined) return 0;
     const episodes = this.#dueEpisodes(alert).slice(0, this.#maxMessages);
     if (episodes.length === 0) return 0;
     const alerts = episodes.map((episode) => this.#messageOf(alert, episode));
@@ -161,16 +161,18 @@ export class RuleDelivery {
   }
 
   #messageOf({ labels }: StoredAlert, episode: Episode): AlertMessage {
-    const { key, values, startsAt, end, isAnnounced, skipped } = episode;
+    const { key, values, end, isAnnounced, skipped } = episode;
+    const startsAt = episode.restartsAt ?? episode.startsAt;
     const name = key === FAILING_INSTANCE ? "RingtideAlertFailing" : this.#assignment.query.order.name;
     const firing = { name, instance: episode.labels, labels, annotations: values, startsAtMs: this.#msOf(startsAt) };
     if (end === undefined || isAnnounced !== true) return firing;
     const annotations = {
       ...end.values,
       ...(end.isRemoved && { reason: "removed" }),
+      ...(end.isReplaced && { reason: "replaced" }),
       ...(skipped !== undefined && { skipped_episodes: String(skipped) }),
     };
-    return { ...firing, annotations, endsAtMs: this.#msOf(end.at) };
+    return { ...firing, annotations, endsAtMs: Math.max(firing.startsAtMs, this.#msOf(end.at)) };
   }
 
   #msOf(ticks: string | bigint): number {
@@ -185,7 +187,7 @@ export class RuleDelivery {
 /** A request has one message per instance, because receivers need not process its messages in order. */
 function oldestEpisodes({ episodes }: StoredAlert): ReadonlyMap<string, Episode> {
   const oldest = new Map<string, Episode>();
-  for (const episode of episodes) if (!oldest.has(episode.key)) oldest.set(episode.key, episode);
+  for (const episode of episodes) if (episode.isMuted !== true && !oldest.has(episode.key)) oldest.set(episode.key, episode);
   return oldest;
 }
 

@@ -25,6 +25,8 @@ export interface VerdictOptions {
   readonly maxFired: number;
   /** If true, no instance begins to fire because points are missing. */
   readonly ignoresSilence: boolean;
+  /** Receives the key of every instance. */
+  readonly onInstance?: (key: string) => void;
 }
 
 /** The instance if WHEN still holds, or else why the run cannot tell. */
@@ -89,6 +91,7 @@ export class VerdictBuilder {
     this.#row = row;
     this.#measurementMask = measurementMask;
     this.#matched++;
+    this.#options.onInstance?.(key);
     const truth = this.#truthOf(when, "when");
     if (this.#unseen.size > 0 && this.#unseen.delete(key)) {
       const untilTruth = until === undefined ? ABSENT : this.#truthOf(until, "until");
@@ -166,12 +169,19 @@ export class VerdictBuilder {
       if (text !== undefined) values[name] = text;
     }
     if (this.#rule.measurements.includes("*") && (this.#measurementMask & HAS_POINTS) === 0) values["count(*)"] = "0";
-    if (statement.tagKeys === undefined) return { key, name: key, labels: { device: key }, values };
+    const labels = labelsOfInstance(key, statement.tagKeys);
+    if (statement.tagKeys === undefined) return { key, name: key, labels, values };
     const tagValues = valuesOfSet(key);
-    const tags = statement.tagKeys.map((tag, at) => [tag, tagValues[at] ?? ""] as const);
-    const name = tags.map(([tag, value]) => `${tag}=${value}`).join(", ") || "all devices";
-    return { key, name, labels: Object.fromEntries(tags.filter(([, value]) => value !== "")), values };
+    const name = statement.tagKeys.map((tag, at) => `${tag}=${tagValues[at] ?? ""}`).join(", ") || "all devices";
+    return { key, name, labels, values };
   }
+}
+
+export function labelsOfInstance(key: string, tagKeys: readonly string[] | undefined): Instance["labels"] {
+  if (tagKeys === undefined) return { device: key };
+  const values = valuesOfSet(key);
+  const tags = tagKeys.map((tag, at) => [tag, values[at] ?? ""] as const);
+  return Object.fromEntries(tags.filter(([, value]) => value !== ""));
 }
 
 function isCount(aggregate: Aggregate): boolean {

@@ -22,6 +22,7 @@ import type { Rule } from "./definition.ts";
 import { RuleDelivery } from "./delivery.ts";
 import { type Evaluation, type EvaluationParts, evaluate } from "./evaluate.ts";
 import { applyFor, type PendingOutcome } from "./pending.ts";
+import { PauseExpiry } from "./pause-expiry.ts";
 import type { ParsedRule, StoredRules } from "./stored-rules.ts";
 
 export interface AlertParts extends EvaluationParts {
@@ -47,6 +48,7 @@ export class RuleRuns implements Job {
   readonly #assignment: Assignment;
   readonly #parsed: ParsedRule;
   readonly #delivery: RuleDelivery;
+  readonly #pauseExpiry: PauseExpiry;
   /** When the last successful run began. */
   #ranAt: bigint;
   /** Until when this node has seen no outage since a run began. This tells a slow or queued run from an outage. */
@@ -65,6 +67,7 @@ export class RuleRuns implements Job {
     this.#assignment = assignment;
     this.#parsed = parts.rules.of(order);
     this.#delivery = new RuleDelivery(options, parts.runner, assignment);
+    this.#pauseExpiry = new PauseExpiry(options, assignment, this.#parsed.schedule);
     this.#ranAt = assignment.last ?? BigInt(order.created);
     this.schedule = this.#parsed.schedule;
   }
@@ -73,6 +76,7 @@ export class RuleRuns implements Job {
     const { time, metaFreshness } = this.#options.cluster;
     const now = time.nowTicks();
     if (this.#hasStayedHealthy(now) && metaFreshness.hearsMajority) this.#healthyUntil = now;
+    this.#pauseExpiry.poll();
     this.#delivery.poll();
   }
 
@@ -122,7 +126,7 @@ export class RuleRuns implements Job {
     if (this.#options.cluster.metaState.alertRules.some((stored) => stored.place === place && stored.isOrphan))
       throw new RingtideError(
         "NO_PERMISSION",
-        `the creator of the alert, ${order.user}, was dropped: drop the alert, and create it again`,
+        `the creator of the alert, ${order.user}, was dropped: take it over with CREATE OR REPLACE ALERT, or drop it`,
       );
     return rule;
   }

@@ -1,5 +1,6 @@
 /* The state of alert rules, for SHOW, `nodetool doctor` and metrics. */
 import {
+  type AlertPause,
   type ContinuousProgress,
   type Episode,
   FAILING_INSTANCE,
@@ -11,7 +12,7 @@ import {
   type StoredRule,
 } from "@ringtide/cluster";
 import { msOfTicks, type NodeId } from "@ringtide/common";
-import { earlier, type ResultSet } from "@ringtide/query";
+import { earlier, later, type ResultSet } from "@ringtide/query";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { LATE_MS } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -25,11 +26,12 @@ export interface AlertState {
   readonly name: string;
   readonly user: string;
   readonly sql: string;
-  readonly receiver: string;
+  readonly receiver: string | undefined;
+  readonly pauses: readonly AlertPause[];
   /** 0 if the rule is not assigned yet. */
   readonly node: NodeId;
   /** These values are a public interface. */
-  readonly state: "active" | "behind" | "retrying" | "failing";
+  readonly state: "active" | "behind" | "retrying" | "failing" | "paused";
   readonly lastRun: bigint | undefined;
   /** How long the next run has been due. */
   readonly lagMs: number;
@@ -70,6 +72,8 @@ export function stateOf(
     BigInt(isAnnounced && end ? end.at : startsAt),
   );
   let state: AlertState["state"] = lagMs > LATE_MS ? "behind" : "active";
+  const { pauses = [] } = alert;
+  if (state === "active" && pauses.some(isOfRule)) state = "paused";
   if (trouble === "passing") state = "retrying";
   if (trouble === "lasting" || failing !== undefined) state = "failing";
   return {
@@ -77,6 +81,7 @@ export function stateOf(
     user: order.user,
     sql: order.sql,
     receiver: alert.receiver,
+    pauses,
     node,
     state,
     lastRun: progress.last === undefined ? undefined : BigInt(progress.last),
@@ -112,6 +117,8 @@ export function showAlerts(states: readonly AlertState[], time: FormatTime): Res
     column("last error", TEXT, ({ error, deliveryError, warning }) => error ?? deliveryError ?? warning),
     column("receiver", TEXT, ({ receiver }) => receiver),
     column("skipped episodes", INT64, ({ skippedEpisodes }) => BigInt(skippedEpisodes)),
+    column("paused until", TEXT, ({ pauses }) => endOfPauses(pauses.filter(isOfRule), time)),
+    column("paused instances", TEXT, ({ pauses }) => pausedInstances(pauses, time)),
     column("pending", INT32, ({ pending }) => pending),
   );
   const notes = states
@@ -120,9 +127,23 @@ export function showAlerts(states: readonly AlertState[], time: FormatTime): Res
   return { ...rows, notes };
 }
 
+function isOfRule({ instance }: AlertPause): boolean {
+  return instance === undefined;
+}
+
+function endOfPauses(pauses: readonly AlertPause[], time: FormatTime): string | undefined {
+  return pauses.length === 0 ? undefined : time(pauses.map(({ until }) => BigInt(until)).reduce(later));
+}
+
+function pausedInstances(pauses: readonly AlertPause[], time: FormatTime): string | undefined {
+  const texts = pauses.flatMap(({ instance, until }) => (instance ? `${instance.text} until ${time(BigInt(until))}` : []));
+  return texts.length === 0 ? undefined : texts.join("; ");
+}
+
 export interface FiringInstance {
   readonly name: string;
   readonly episode: Episode;
+  readonly pauses: readonly AlertPause[];
 }
 
 export function showFiring(firing: readonly FiringInstance[], time: FormatTime): ResultSet {
@@ -131,6 +152,7 @@ export function showFiring(firing: readonly FiringInstance[], time: FormatTime):
     ["instance", TEXT, firing.map(({ episode }) => instanceText(episode))],
     ["since", TEXT, firing.map(({ episode }) => time(BigInt(episode.startsAt)))],
     ["values", TEXT, firing.map(({ episode }) => pairsText(episode.values, " = "))],
+    ["paused until", TEXT, firing.map(({ pauses }) => endOfPauses(pauses, time))],
   );
 }
 
@@ -147,7 +169,7 @@ export function showPending(
   );
 }
 
-function instanceText({ key, labels }: Episode): string {
+export function instanceText({ key, labels }: Pick<Episode, "key" | "labels">): string {
   if (key === FAILING_INSTANCE) return "(rule failing)";
   if (key === OVERFLOW_INSTANCE) return "(overflow)";
   return labels["device"] === key ? key : pairsText(labels, "=") || "(no tags)";

@@ -1,0 +1,43 @@
+import { utf8Bytes } from "@ringtide/common";
+import { type CommandFields, isTicks } from "./part.ts";
+
+/** Enough for about 200 instances. Each node holds the pauses of all rules in memory. */
+export const MAX_PAUSE_BYTES = 32 * 1024;
+
+/** The episodes that begin in `[from, until)` are not sent before the pause ends. Times are ticks. */
+export interface AlertPause {
+  /** Absent if the whole rule is paused. `text` is the instance as SHOW prints it. */
+  readonly instance?: { readonly key: string; readonly text: string };
+  readonly from: string;
+  readonly until: string;
+}
+
+/** Returns the pauses that apply to an instance: its own, and that of the rule. */
+export function pausesOf(pauses: readonly AlertPause[], key: string): readonly AlertPause[] {
+  return pauses.filter(({ instance }) => instance === undefined || instance.key === key);
+}
+
+/** Replaces an earlier pause of the same rule or instance. Returns undefined if there is no space. */
+export function addPause(pauses: readonly AlertPause[], pause: AlertPause): readonly AlertPause[] | undefined {
+  const previous = pauses.find(({ instance }) => instance?.key === pause.instance?.key);
+  // A run that is due or in progress has an earlier time than the extension, and must remain paused.
+  const isExtension = previous !== undefined && isDuring(previous, pause.from);
+  const all = [...pauses.filter((other) => other !== previous), isExtension ? { ...pause, from: previous.from } : pause];
+  const ofInstances = all.filter(({ instance }) => instance !== undefined);
+  return utf8Bytes(JSON.stringify(ofInstances)).length > MAX_PAUSE_BYTES ? undefined : all;
+}
+
+export function isDuring({ from, until }: AlertPause, time: string): boolean {
+  return BigInt(from) <= BigInt(time) && BigInt(time) < BigInt(until);
+}
+
+export function isSamePause(a: AlertPause, b: AlertPause): boolean {
+  return a.instance?.key === b.instance?.key && a.from === b.from && a.until === b.until;
+}
+
+export function readPause({ instance, from, until }: CommandFields): AlertPause | undefined {
+  if (!isTicks(from) || !isTicks(until)) return undefined;
+  if (instance === undefined) return { from, until };
+  const { key, text }: CommandFields = Object(instance);
+  return typeof key === "string" && typeof text === "string" ? { instance: { key, text }, from, until } : undefined;
+}

@@ -1,0 +1,72 @@
+/* What CREATE OR REPLACE ALERT does to the stored state of a rule. */
+import { type Episode, firingOf, isOwnInstance, type StoredAlert, withChanges, withPauses, withPending } from "./alerts.ts";
+
+/** Which part of the definition differs. Each value includes the changes of those before it. */
+export type ReplacedPart = "destination" | "condition" | "grouping";
+
+interface Replacement extends Pick<StoredAlert, "receiver" | "labels"> {
+  readonly part: ReplacedPart;
+  readonly at: string;
+}
+
+interface ReplacedAlert {
+  readonly alert: StoredAlert;
+  /** A dropped rule with the former receiver and labels, which resolves the alerts that were sent with them. */
+  readonly predecessor: StoredAlert | undefined;
+}
+
+export function replacedAlert(before: StoredAlert, { receiver, labels, part, at }: Replacement): ReplacedAlert {
+  // The time for which another condition has held does not count toward FOR.
+  const state = part === "destination" ? before : withPending(before, []);
+  const { receiver: formerReceiver, ...kept } = part === "grouping" ? withoutInstances(state, at) : state;
+  const alert = { ...kept, ...(receiver !== undefined && { receiver }), labels };
+  if (part !== "grouping" && hasSameDestination(before, alert)) return { alert, predecessor: undefined };
+
+  // Even an episode that is not marked as announced may have reached the receiver, unless it is muted.
+  const sent = alert.episodes.filter(({ isMuted }) => isMuted !== true);
+  const predecessor =
+    formerReceiver === undefined || sent.length === 0
+      ? undefined
+      : {
+          receiver: formerReceiver,
+          labels: before.labels,
+          episodes: endedEpisodes(sent, at),
+          revision: 0,
+          skipped: 0,
+          droppedAt: at,
+        };
+  const hasOtherReceiver = receiver !== undefined && receiver !== formerReceiver;
+  const episodes = alert.episodes.flatMap((episode): readonly Episode[] => {
+    const { isAnnounced, ...unannounced } = episode;
+    if (episode.isMuted) return [episode];
+    if (episode.end === undefined) return [{ ...unannounced, isMuted: true, restartsAt: at }];
+    // The former receiver may be replaced because it accepts nothing.
+    return hasOtherReceiver && isAnnounced !== true ? [episode] : [];
+  });
+  return { alert: withPauses({ ...alert, episodes }, alert.pauses ?? []), predecessor };
+}
+
+type Destination = Pick<StoredAlert, "receiver" | "labels">;
+
+/** Receivers identify an alert by its labels, in any order. */
+export function hasSameDestination(a: Destination, b: Destination): boolean {
+  const names = [...Object.keys(a.labels), ...Object.keys(b.labels)];
+  return a.receiver === b.receiver && names.every((name) => a.labels[name] === b.labels[name]);
+}
+
+/** The key of a tag set has only its values, so it means another instance after a change of BY TAGS. */
+function withoutInstances(alert: StoredAlert, at: string): StoredAlert {
+  const resolved = [...firingOf(alert).keys()]
+    .filter((key) => !isOwnInstance(key))
+    .map((key) => ({ key, at, isReplaced: true as const }));
+  const ofRule = (alert.pauses ?? []).filter(({ instance }) => instance === undefined);
+  return withPauses(withChanges(alert, { fired: [], resolved }), ofRule);
+}
+
+/** Only the oldest episode of an instance can have been sent. */
+function endedEpisodes(episodes: readonly Episode[], at: string): readonly Episode[] {
+  const oldest = new Map<string, Episode>();
+  for (const episode of episodes)
+    if (!oldest.has(episode.key)) oldest.set(episode.key, { ...episode, end: episode.end ?? { at, isReplaced: true } });
+  return [...oldest.values()];
+}

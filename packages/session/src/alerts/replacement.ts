@@ -1,0 +1,62 @@
+/* Compares the rule of CREATE OR REPLACE ALERT with the one that it replaces. */
+import {
+  type ContinuousOrder,
+  firingOf,
+  hasSameDestination,
+  type ReplacedPart,
+  type StoredRule,
+} from "@ringtide/cluster";
+import { counted, RingtideError } from "@ringtide/common";
+import type { CreateAlertStatement } from "@ringtide/sql";
+import type { StoredRules } from "./stored-rules.ts";
+
+interface Replacement {
+  /** Identifies the former definition. */
+  readonly created: string;
+  readonly part: ReplacedPart;
+  readonly notes: readonly string[];
+}
+
+export function replacementOf(
+  rules: StoredRules,
+  former: StoredRule,
+  order: ContinuousOrder,
+  statement: CreateAlertStatement,
+): Replacement {
+  const { rule } = rules.of(former.order);
+  let part: ReplacedPart = "destination";
+  if (rule instanceof RingtideError || JSON.stringify(rule.statement.tagKeys) !== JSON.stringify(statement.tagKeys))
+    part = "grouping";
+  else if (former.order.zone !== order.zone || conditionOf(rule.statement) !== conditionOf(statement))
+    part = "condition";
+
+  const { alert } = former;
+  const firing = [...firingOf(alert).values()];
+  const instances = counted(firing.length, "firing instance");
+  const pauses = alert.pauses ?? [];
+  const notes: string[] = [];
+  if (part === "grouping") {
+    const ended = counted(pauses.filter(({ instance }) => instance !== undefined).length, "instance pause");
+    notes.push(`the alert was replaced with another BY TAGS, which ends ${instances} and ${ended}`);
+  } else {
+    notes.push(`the alert was replaced, and keeps ${instances} and ${counted(pauses.length, "pause")}`);
+    if (!hasSameDestination(alert, statement) && firing.some(({ isMuted }) => isMuted !== true))
+      notes.push(`LABELS or NOTIFY changed, so the former alerts resolve at ${alert.receiver} with the reason replaced`);
+  }
+  if (part !== "destination" && alert.pending !== undefined)
+    notes.push(`FOR starts again for ${counted(alert.pending.length, "pending instance")}`);
+  if (former.order.user !== order.user)
+    notes.push(`warning: the alert now belongs to ${order.user} instead of ${former.order.user}, and runs as that user`);
+  if (former.order.zone !== order.zone)
+    notes.push(`the alert now uses the time zone ${order.zone} instead of ${former.order.zone}`);
+  return { created: former.order.created, part, notes };
+}
+
+/** Returns everything that decides when instances fire, regardless of its position in the text. */
+function conditionOf(statement: CreateAlertStatement): string {
+  const { labels: _labels, receiver: _receiver, orReplace: _orReplace, ...condition } = statement;
+  return JSON.stringify(condition, (key, value: unknown) => {
+    if (key === "place") return undefined;
+    return typeof value === "bigint" ? String(value) : value;
+  });
+}
