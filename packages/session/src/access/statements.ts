@@ -54,7 +54,7 @@ export class AccessStatements {
     const { affected } = await coordinator.writeMeta(request, command);
     if (command.kind === "setCredential" && command.user === principal.name)
       session.principal = { ...principal, credential: command.credential };
-    return { affected, notes: [] };
+    return { affected, notes: command.kind === "grantPrivileges" ? notesOnIgnoredPaths(command) : [] };
   }
 
   async #revoke(request: RequestId | undefined, change: PrivilegeChange, { name }: Principal): Promise<ChangedAccess> {
@@ -135,6 +135,16 @@ function meantBy(
   const privileges = named.filter(isKnown);
   if (paths.length === 0) return { privileges, paths: ["root"] };
   return { privileges: isAll ? privileges.filter(isPathPrivilege) : privileges, paths };
+}
+
+/** IoTDB scripts grant cluster-wide privileges on paths, so this cannot be an error. */
+function notesOnIgnoredPaths({ grantee, name, privileges, paths }: PrivilegeChange): readonly string[] {
+  const clusterWide = privileges.filter((privilege) => !isPathPrivilege(privilege));
+  if (clusterWide.length === 0 || paths.includes("root")) return [];
+  const them = clusterWide.length === 1 ? "it" : "them";
+  return [
+    `warning: the path has no effect on ${clusterWide.join(", ")}: ${grantee} ${name} now has ${them} for the whole cluster. If that is not intended, revoke ${them}`,
+  ];
 }
 
 /** Only root may change root's password. Otherwise a user with MODIFY_PASSWORD could become root. */
