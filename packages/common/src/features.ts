@@ -206,6 +206,10 @@ export const FEATURES = {
   matchedSeries: 6,
   /** The list of deletions records dropped users, and the archives that still need a deletion's expired rows. */
   deletionOwners: 6,
+  /** The drop of an alert or continuous query can name the creation time of the one that its user may drop. */
+  checkedDrops: 6,
+  /** The meta group keeps the recent episodes of alerts. */
+  alertHistory: 6,
   /** Alert rules can be paused and replaced, and need no receiver. */
   alertManagement: 6,
   /** Alert rules with FOR, WHERE or conditions on the time of a run. The meta group keeps pending instances. */

@@ -381,8 +381,8 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   createContinuousQuery: numbered((statement, id, { session, request, continuous }) =>
     continuous.create(session, id, statement, request),
   ),
-  dropContinuousQuery: numbered(async ({ name }, id, { continuous }) => ({
-    affected: await continuous.drop(id, name),
+  dropContinuousQuery: numbered(async ({ name }, id, { session, request, continuous }) => ({
+    affected: await continuous.drop(session, id, name, request.sql),
   })),
   showContinuousQueries: (_, execution) => fromMeta(execution, () => execution.continuous.show(execution.session)),
 
@@ -390,7 +390,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     (statement, id, { session, request, alerts }) => alerts.create(session, id, statement, request),
     IN_ANY_MODE,
   ),
-  dropAlert: numbered(async ({ name }, id, { alerts }) => ({ affected: await alerts.drop(id, name) }), IN_ANY_MODE),
+  dropAlert: numbered(async ({ name }, id, { session, request, alerts }) => ({ affected: await alerts.drop(session, id, name, request.sql) }), IN_ANY_MODE),
   pauseAlert: numbered((statement, id, { session, request, alerts }) => alerts.changePause(session, id, statement, request), IN_ANY_MODE),
   resumeAlert: numbered((statement, id, { session, request, alerts }) => alerts.changePause(session, id, statement, request), IN_ANY_MODE),
   testAlert: async (statement, { session, request, guard, alerts }) => {

@@ -71,7 +71,8 @@ export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "createPolic
   snapshotSchema: "CREATE SNAPSHOT FOR SCHEMA",
   setTracing: "TRACING OFF",
   createContinuousQuery: "CREATE CQ made BEGIN SELECT count(s) INTO root.a.d(counted) FROM root.a.d GROUP BY (1d) END",
-  dropContinuousQuery: "DROP CQ made",
+  // An unknown name has no owner, who would need no privilege.
+  dropContinuousQuery: "DROP CQ unknown",
   createAlert: "CREATE ALERT made ON root.a.d WHEN max_value(s) > 90 OVER 1h NOTIFY ops",
   testAlert: "TEST ALERT made",
   pauseAlert: "PAUSE ALERT missing FOR 1h",
@@ -79,7 +80,7 @@ export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "createPolic
   showAlerts: "SHOW ALERTS",
   showFiringAlerts: "SHOW FIRING ALERTS",
   showPendingAlerts: "SHOW PENDING ALERTS",
-  dropAlert: "DROP ALERT made",
+  dropAlert: "DROP ALERT unknown",
   createUser: "CREATE USER made 'secret'",
   setPassword: "ALTER USER other SET PASSWORD 'secret'",
   dropUser: "DROP USER made",

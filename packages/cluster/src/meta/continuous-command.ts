@@ -49,14 +49,15 @@ export interface ReplaceAlertCommand extends AlertDefinition {
 export type ContinuousCommand =
   /** `salt` comes from the creator's credential, and distinguishes the creator from a later user with the same name. */
   | { readonly kind: "createContinuousQuery"; readonly order: ContinuousOrder; readonly salt: string }
-  | { readonly kind: "dropContinuousQuery"; readonly name: string }
+  /** With `created`, which requires `checkedDrops`, a drop applies only to the query that was created at that time. */
+  | { readonly kind: "dropContinuousQuery"; readonly name: string; readonly created?: string }
   | { readonly kind: "assignContinuousQueries"; readonly assignments: readonly Assignment[] }
   /** Gives all of the node's queries a new attempt number, which is returned as the outcome. */
   | { readonly kind: "renewContinuousQueries"; readonly node: NodeId }
   | { readonly kind: "noteContinuousProgress"; readonly notes: readonly ProgressNote[] }
   /** This command and the next two require the feature `alerts`. */
   | ({ readonly kind: "createAlert" } & AlertDefinition)
-  | { readonly kind: "dropAlert"; readonly name: string; readonly at: string }
+  | { readonly kind: "dropAlert"; readonly name: string; readonly at: string; readonly created?: string }
   /** Affects 1 rule, or 0 if the attempt or the change is outdated. */
   | { readonly kind: "changeAlert"; readonly place: number; readonly attempt: number; readonly change: AlertChange }
   /**
@@ -80,7 +81,7 @@ export function readContinuousCommand(fields: CommandFields): ContinuousCommand 
       return order && isText(salt) ? { kind, order, salt } : undefined;
     }
     case "dropContinuousQuery":
-      return isText(name) ? { kind, name } : undefined;
+      return isText(name) ? { kind, name, ...(isTicks(created) && { created }) } : undefined;
     case "assignContinuousQueries": {
       const assignments = readEach(fields["assignments"], readAssignment, MAX_CONTINUOUS_QUERIES);
       return assignments && { kind, assignments };
@@ -107,7 +108,7 @@ export function readContinuousCommand(fields: CommandFields): ContinuousCommand 
     case "resumeAlert":
       return isText(name) && isTicks(created) ? { kind, name, created, ...(typeof key === "string" && { key }) } : undefined;
     case "dropAlert":
-      return isText(name) && isTicks(at) ? { kind, name, at } : undefined;
+      return isText(name) && isTicks(at) ? { kind, name, at, ...(isTicks(created) && { created }) } : undefined;
     case "changeAlert": {
       const change = readAlertChange(Object(fields["change"]));
       return change && isCount(place) && isCount(attempt) ? { kind, place, attempt, change } : undefined;

@@ -96,7 +96,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
       case "createContinuousQuery":
         return this.#create(command.order, command.salt);
       case "dropContinuousQuery":
-        return this.#drop(command.name);
+        return this.#drop(command.name, command.created);
       case "assignContinuousQueries":
         return this.#assign(command.assignments);
       case "renewContinuousQueries": {
@@ -111,7 +111,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
         return this.#create(command.order, command.salt, alert);
       }
       case "dropAlert":
-        return this.#dropRule(command.name, command.at);
+        return this.#dropRule(command.name, command.at, command.created);
       case "replaceAlert":
         return this.#withRule(command.order.name, command.created, (rule) => this.#replaceRule(rule, command));
       case "pauseAlert":
@@ -194,17 +194,17 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     return place;
   }
 
-  #drop(name: string): ApplyOutcome {
+  #drop(name: string, created?: string): ApplyOutcome {
     const query = this.#named(name);
-    if (query === undefined)
+    if (query === undefined || (created !== undefined && created !== query.order.created))
       return { ok: false, code: "CONTINUOUS_QUERY_NOT_FOUND", message: `there is no continuous query ${name}` };
     this.#delete(query);
     return { ok: true, affected: 1 };
   }
 
-  #dropRule(name: string, at: string): ApplyOutcome {
+  #dropRule(name: string, at: string, created?: string): ApplyOutcome {
     const rule = this.#ruleNamed(name);
-    if (rule === undefined) return { ok: false, code: "ALERT_NOT_FOUND", message: `there is no alert ${name}` };
+    if (rule === undefined || (created !== undefined && created !== rule.order.created)) return { ok: false, code: "ALERT_NOT_FOUND", message: `there is no alert ${name}` };
     return this.#setAlert(rule, droppedAlert(rule.alert, at));
   }
 

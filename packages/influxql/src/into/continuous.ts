@@ -62,13 +62,11 @@ export async function dropContinuousQuery(
   { database, name }: StatementOf<"dropContinuousQuery">,
   context: StatementContext,
 ): Promise<void> {
-  const { sessions, cluster } = context.caller.node;
+  const { access } = context.caller.node.sessions.continuous;
   const stored = prefixOf(database) + name;
-  await sessions.require(context.caller.principal, [{ privilege: "DROP_CONTINUOUS_QUERY" }], context.text);
-  await cluster.coordinator.catchUpMetaForWrite();
+  const query = await access.requireManage(context.session, stored, context.text);
   // A query in SQL may have the same name.
-  if (!cluster.metaState.continuousQueries.some(({ order }) => order.name === stored && order.database === database))
-    return;
+  if (query?.order.database !== database) return;
   try {
     await context.perform({ kind: "dropContinuousQuery", name: stored });
   } catch (error) {
@@ -78,10 +76,13 @@ export async function dropContinuousQuery(
 
 export async function* showContinuousQueries(
   _: unknown,
-  { query, caller, session }: StatementContext,
+  context: StatementContext,
 ): AsyncGenerator<Table> {
+  const { query, caller, session } = context;
+  const { continuous } = caller.node.sessions;
   const databases = await listDatabases(query);
-  const orders = Map.groupBy(caller.node.sessions.continuous.visibleTo(session), ({ database }) => database);
+  for (const note of continuous.access.notesOnHidden(session)) context.note(note);
+  const orders = Map.groupBy(continuous.visibleTo(session), ({ database }) => database);
   for (const { name: database } of databases) {
     const rows = orders.get(database)?.map(({ name, sql }) => [name.slice(prefixOf(database).length), sql]) ?? [];
     yield { ...textTable(database, ["name", "query"], rows), keepsEmpty: true };

@@ -76,8 +76,8 @@ export class Guard {
     if (credential !== undefined) this.#audit({ event: "log-in", user, from, door: DOORS[door].port });
   }
 
-  note(principal: Principal, event: AuditEvent["event"], what: string): void {
-    this.#audit(eventOf(principal, event, what));
+  note(principal: Principal, event: AuditEvent["event"], what: string, reason?: string): void {
+    this.#audit(eventOf(principal, event, what, reason));
   }
 
   /** Throws UNAUTHENTICATED if the user was dropped or the password has changed since the login. */

@@ -178,15 +178,15 @@ export const NEEDS: Needs = {
   loadConfiguration: needs("MAINTAIN"),
 
   createContinuousQuery: ({ body }) => [{ privilege: "CREATE_CONTINUOUS_QUERY" }, ...copies(body)],
-  dropContinuousQuery: needs("DROP_CONTINUOUS_QUERY"),
-  // Users can always see their own queries.
+  // Access to an existing query or rule depends on its owner and paths; see `StoredQueryAccess`.
+  dropContinuousQuery: () => [],
   showContinuousQueries: () => [],
   // With only a part of its pattern, a rule would take hidden devices for removed ones.
   createAlert: ({ paths }) => [{ privilege: "CREATE_CONTINUOUS_QUERY" }, ...on("READ_TIMESERIES", textsOf(paths))],
   testAlert: needs("CREATE_CONTINUOUS_QUERY"),
-  dropAlert: needs("DROP_CONTINUOUS_QUERY"),
-  pauseAlert: needs("DROP_CONTINUOUS_QUERY"),
-  resumeAlert: needs("DROP_CONTINUOUS_QUERY"),
+  dropAlert: () => [],
+  pauseAlert: () => [],
+  resumeAlert: () => [],
   showAlerts: () => [],
   showFiringAlerts: () => [],
   showPendingAlerts: () => [],

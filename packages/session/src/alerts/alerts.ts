@@ -21,8 +21,8 @@ import {
 import type { ResultSet } from "@ringtide/query";
 import { formatTimestamp, needsQuotedNames, newerLocfAggregateOf, type ParsedStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
-import { on, type StatementOf } from "../access/needs.ts";
-import { maySee, requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
+import type { StatementOf } from "../access/needs.ts";
+import { requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { newerPartOf } from "../queries.ts";
@@ -38,6 +38,7 @@ import { replacementOf } from "./replacement.ts";
 import { type AlertParts, RuleRuns } from "./runs.ts";
 import { type AlertState, type FiringInstance, showAlerts, showFiring, showPending, stateOf } from "./states.ts";
 import { StoredRules } from "./stored-rules.ts";
+import { StoredQueryAccess } from "../access/stored-queries.ts";
 
 const MAX_LISTED = 10;
 const NO_RECEIVER = "the alert has no NOTIFY, so it sends nothing: SHOW FIRING ALERTS and the console list what fires";
@@ -46,10 +47,21 @@ const NO_RECEIVER = "the alert has no NOTIFY, so it sends nothing: SHOW FIRING A
 export class Alerts {
   readonly #options: SessionServiceOptions;
   readonly #parts: AlertParts;
+  readonly #access: StoredQueryAccess<StoredRule>;
 
   constructor(options: SessionServiceOptions, parts: Omit<AlertParts, "rules">) {
     this.#options = options;
     this.#parts = { ...parts, rules: new StoredRules(options.precision) };
+    this.#access = new StoredQueryAccess(options.cluster, parts.guard, {
+      noun: "alert",
+      plural: "alerts",
+      notFound: "ALERT_NOT_FOUND",
+      list: () => options.cluster.metaState.alertRules,
+      pathsOf: (order) => {
+        const { rule } = this.#parts.rules.of(order);
+        return rule instanceof RingtideError ? undefined : rule.readPaths;
+      },
+    });
     // Rules write no points, so they continue in read-only mode.
     parts.runner.register("alert", {
       isPaused: false,
@@ -115,18 +127,7 @@ export class Alerts {
     const { cluster } = this.#options;
     await requireFeature(cluster, "alertManagement", "alerts can be replaced");
     await cluster.coordinator.catchUpMetaForWrite();
-    return this.#find(name) && (await this.#requireManage(session, name, sql));
-  }
-
-  #find(name: string): StoredRule | undefined {
-    const { alertRules } = this.#options.cluster.metaState;
-    return alertRules.find(({ order, alert }) => order.name === name && alert.droppedAt === undefined);
-  }
-
-  async #requireManage({ principal }: Session, name: string, sql: string): Promise<StoredRule | undefined> {
-    await this.#options.cluster.coordinator.catchUpMetaForWrite();
-    await this.#parts.guard.require(principal, [{ privilege: "DROP_CONTINUOUS_QUERY" }], sql);
-    return this.#find(name);
+    return this.#access.find(name) && (await this.#access.requireManage(session, name, sql));
   }
 
   async changePause(
@@ -136,7 +137,7 @@ export class Alerts {
     request: StatementRequest,
   ): Promise<AlertOutcome> {
     await requireFeature(this.#options.cluster, "alertManagement", "alerts can be paused");
-    const stored = await this.#requireManage(session, statement.name, request.sql);
+    const stored = await this.#access.requireManage(session, statement.name, request.sql);
     if (stored === undefined) throw new RingtideError("ALERT_NOT_FOUND", `there is no alert ${statement.name}`);
     const pauses = new Pauses(this.#options, this.#parts);
     const call = { session, id, request, stored };
@@ -164,22 +165,18 @@ export class Alerts {
     ];
   }
 
-  async drop(id: RequestId | undefined, name: string): Promise<number> {
+  async drop(session: Session, id: RequestId | undefined, name: string, sql: string): Promise<number> {
     const { cluster } = this.#options;
     await requireFeature(cluster, "alerts", "alerts can be dropped");
     await requireAgreedMs(this.#options);
     const at = String(cluster.time.nowTicks());
-    return (await cluster.coordinator.writeMeta(id, { kind: "dropAlert", name, at })).affected;
+    return this.#access.drop(session, id, { kind: "dropAlert", name, at }, sql);
   }
 
   /** Sends a message from this node. It has the rule's name and labels, so that it is routed like a real one. */
-  async test(session: Session, name: string, { signal }: StatementRequest): Promise<ResultSet> {
+  async test(session: Session, name: string, { sql, signal }: StatementRequest): Promise<ResultSet> {
     const { cluster, precision } = this.#options;
-    await cluster.coordinator.catchUpMetaForWrite();
-    const rule = this.#visibleTo(session).find(
-      ({ order, alert }) => order.name === name && alert.droppedAt === undefined,
-    );
-    if (rule === undefined) throw new RingtideError("ALERT_NOT_FOUND", `there is no alert ${name}`);
+    const rule = await this.#access.requireReadable(session, name, sql);
     const { receiver, labels } = rule.alert;
     if (receiver === undefined)
       throw new RingtideError("ALERT_NOT_DELIVERED", `alert ${name} has no receiver: add NOTIFY with CREATE OR REPLACE ALERT`);
@@ -225,7 +222,8 @@ export class Alerts {
       const omissions = omittedDefaults(reads.get(state.name) ?? [], cluster.metaState.policies.map).map(omissionText);
       return omissions.length === 0 ? state : { ...state, warning: omissions.concat(state.warning ?? []).join("; ") };
     });
-    return showAlerts(states, (ticks) => formatTimestamp(ticks, precision, session.zone));
+    const rows = showAlerts(states, (ticks) => formatTimestamp(ticks, precision, session.zone));
+    return { ...rows, notes: [...(rows.notes ?? []), ...this.#access.notesOnHidden(session)] };
   }
 
   async showFiring(session: Session): Promise<ResultSet> {
@@ -237,7 +235,7 @@ export class Alerts {
       if (pacer.isDue) await pacer.pace();
       const { name } = rule.order;
       const episodes = [...firingOf(rule.alert).values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-      const mayRead = episodes.length > 0 && this.#mayRead(session, rule);
+      const mayRead = episodes.length > 0 && this.#access.mayRead(session, rule);
       for (const episode of episodes) {
         if (mayRead || isOwnInstance(episode.key)) firing.push({ name, episode, pauses: pausesOfEpisode(rule.alert, episode) });
         else hidden.add(name);
@@ -245,7 +243,7 @@ export class Alerts {
     }
     const note = `the instances of these alerts are hidden, because you lack READ_TIMESERIES on their paths: ${listed([...hidden], MAX_LISTED)}`;
     const rows = showFiring(firing, (ticks) => formatTimestamp(ticks, precision, session.zone));
-    const notes = hidden.size > 0 ? [note] : [];
+    const notes = [...(hidden.size > 0 ? [note] : []), ...this.#access.notesOnHidden(session)];
     if (!cluster.metaFreshness.hearsMajority)
       notes.push(`warning: node ${cluster.self} cannot reach a majority of the nodes, so this list may be outdated`);
     return { ...rows, notes };
@@ -253,18 +251,11 @@ export class Alerts {
 
   async showPending(session: Session): Promise<ResultSet> {
     const pending = this.#visibleTo(session)
-      .filter((rule) => rule.alert.pending !== undefined && this.#mayRead(session, rule))
+      .filter((rule) => rule.alert.pending !== undefined && this.#access.mayRead(session, rule))
       .flatMap(({ order: { name }, alert: { pending = [] } }) =>
         pending.toSorted((a, b) => (a.key < b.key ? -1 : 1)).map((instance) => ({ name, instance })),
       );
     return showPending(pending, (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone));
-  }
-
-  /** Instances reveal devices and their values, which MONITOR alone does not allow. */
-  #mayRead({ principal }: Session, { order }: StoredRule): boolean {
-    const { rule } = this.#parts.rules.of(order);
-    const paths = rule instanceof RingtideError ? ["root"] : rule.readPaths;
-    return this.#parts.guard.rights.missing(principal.name, on("READ_TIMESERIES", paths)) === undefined;
   }
 
   /** Returns the patterns that each current rule reads. */
@@ -280,7 +271,7 @@ export class Alerts {
   /** Sorted by name. */
   #visibleTo(session: Session): readonly StoredRule[] {
     return this.#options.cluster.metaState.alertRules
-      .filter((rule) => maySee(this.#options, session, rule))
+      .filter((rule) => this.#access.maySee(session, rule))
       .sort((a, b) => (a.order.name < b.order.name ? -1 : 1));
   }
 

@@ -42,6 +42,7 @@ import { type ContinuousState, statesOf } from "./states.ts";
 import { tryQuery } from "./trial.ts";
 import { lossByTtl, ttlNotesOf } from "./ttl-notes.ts";
 import { notesOnWindows } from "./window-notes.ts";
+import { StoredQueryAccess } from "../access/stored-queries.ts";
 
 /** The longest text that a node of 0.4.0 accepts. */
 const RELEASE_4_SQL_LENGTH = 8192;
@@ -53,6 +54,7 @@ const HIDDEN_TTL_NOTE =
 
 /** Creates, drops and lists continuous queries, and runs those assigned to this node. */
 export class ContinuousQueries {
+  readonly access: StoredQueryAccess<ContinuousQuery>;
   readonly #options: SessionServiceOptions;
   readonly #parts: QueryParts;
 
@@ -60,6 +62,16 @@ export class ContinuousQueries {
     this.#options = options;
     const definitions = new Definitions({ precision: options.precision, quotesKeywords }, options.translator);
     this.#parts = { ...parts, definitions, chains: new Chains(options, definitions) };
+    this.access = new StoredQueryAccess(options.cluster, parts.guard, {
+      noun: "continuous query",
+      plural: "continuous queries",
+      notFound: "CONTINUOUS_QUERY_NOT_FOUND",
+      list: () => options.cluster.metaState.continuousQueries,
+      pathsOf: (order) => {
+        const definition = definitions.of(order);
+        return definition instanceof RingtideError ? undefined : textsOf([...definition.reads, ...definition.writes]);
+      },
+    });
     runner.register("continuous query", new QueryRuns(options, this.#parts, runner));
   }
 
@@ -205,7 +217,7 @@ export class ContinuousQueries {
       const definition = this.#parts.definitions.of(query.order);
       if (definition instanceof RingtideError) continue;
       const found = ttlNotesOf(`continuous query ${query.order.name}`, definition, chains, cluster, path);
-      for (const note of found) notes.add(maySee(this.#options, session, query) ? note : HIDDEN_TTL_NOTE);
+      for (const note of found) notes.add(this.access.maySee(session, query) ? note : HIDDEN_TTL_NOTE);
     }
     const more = notes.size - MAX_TTL_NOTES;
     const rest = more > 0 ? [`${more} more such notes on continuous queries are omitted`] : [];
@@ -224,7 +236,7 @@ export class ContinuousQueries {
       if (pacer.isDue) await pacer.pace();
       const definition = this.#parts.definitions.of(query.order);
       if (definition instanceof RingtideError || deleted.overlapping(definition.reads).size === 0) continue;
-      names.add(maySee(this.#options, session, query) ? query.order.name : "those of other users");
+      names.add(this.access.maySee(session, query) ? query.order.name : "those of other users");
     }
     if (names.size === 0) return [];
     return [
@@ -232,10 +244,10 @@ export class ContinuousQueries {
     ];
   }
 
-  async drop(request: RequestId | undefined, name: string): Promise<number> {
+  async drop(session: Session, id: RequestId | undefined, name: string, sql: string): Promise<number> {
     const { cluster } = this.#options;
     await requireFeature(cluster, "continuousQueries", "continuous queries can be dropped");
-    return (await cluster.coordinator.writeMeta(request, { kind: "dropContinuousQuery", name })).affected;
+    return this.access.drop(session, id, { kind: "dropContinuousQuery", name }, sql);
   }
 
   async show(session: Session): Promise<ResultSet> {
@@ -245,13 +257,14 @@ export class ContinuousQueries {
     const states = await this.states(asksNodes ? (await cluster.clusterStatus()).values() : []);
     const seen = new Set(this.visibleTo(session).map(({ name }) => name));
     const shown = states.filter(({ name }) => seen.has(name));
-    const notes = shown.flatMap(({ name, definition }) =>
+    const omissions = shown.flatMap(({ name, definition }) =>
       omittedDefaults(textsOf(definition?.reads ?? []), metaState.policies.map).map(
         (omission) => `continuous query ${name} misses new points: ${omissionText(omission)}`,
       ),
     );
     const rows = showContinuous(shown, session, precision, (query) => this.#nameFor(session, query));
-    return notes.length === 0 ? rows : { ...rows, notes: [listed(notes, MAX_LISTED)] };
+    const notes = omissions.length === 0 ? [] : [listed(omissions, MAX_LISTED)];
+    return { ...rows, notes: [...notes, ...this.access.notesOnHidden(session)] };
   }
 
   /** Returns the patterns that each query reads and writes. */
@@ -270,11 +283,11 @@ export class ContinuousQueries {
   /** Returns the queries that the user may see, in order of creation. */
   visibleTo(session: Session): readonly ContinuousOrder[] {
     const { continuousQueries } = this.#options.cluster.metaState;
-    return continuousQueries.filter((query) => maySee(this.#options, session, query)).map(({ order }) => order);
+    return continuousQueries.filter((query) => this.access.maySee(session, query)).map(({ order }) => order);
   }
 
   #nameFor(session: Session, query: ContinuousQuery): string {
-    return maySee(this.#options, session, query) ? query.order.name : "(of another user)";
+    return this.access.maySee(session, query) ? query.order.name : "(of another user)";
   }
 
   /** Returns the state of all queries, from this node's meta state and the progress in the nodes' `statuses`. */
@@ -293,17 +306,6 @@ export async function requireAgreedMs({ cluster }: SessionServiceOptions): Promi
   if (nowMs === undefined)
     throw new RingtideError("NO_LEADER", "this node has not yet received the time from a majority of the nodes");
   return nowMs;
-}
-
-/** Queries reveal paths, so only users who manage queries or monitor the cluster see those of other users. */
-export function maySee(
-  { cluster }: SessionServiceOptions,
-  { principal: { name } }: Session,
-  { order, isOrphan }: ContinuousQuery,
-): boolean {
-  const { access } = cluster.metaState;
-  const isOwn = order.user === name && isOrphan !== true;
-  return isOwn || access.may(name, "MONITOR") || access.may(name, "DROP_CONTINUOUS_QUERY");
 }
 
 export function requireLength(sql: string, what = "continuous query"): void {
