@@ -134,6 +134,10 @@ describe.each([
     ["duration_if(open) >= 10", "door", "gate"],
     ["duration_if(t <= 80) = 0", "hot old", "cool half warm"],
     ["time_weighted_avg(t) > 98 OR SILENT(p)", "half old", "cool hot warm"],
+    ["max(t) > 90 AND hour(now()) = 0 AND day_of_week(now()) IN (4, 5)", "hot", "cool half warm"],
+    ["max(t) > 90 AND NOT hour(now()) BETWEEN 0 AND 5", "", "cool future half hot old warm"],
+    ["SILENT(*) AND hour(now(), 'zone'='Asia/Tokyo') = 9", "future old", "cool door gate half hot warm"],
+    ["max(t) > CASE WHEN hour(now()) < 6 THEN 80 ELSE 90 END", "hot warm", "cool half"],
     ["increase(t) > 60", "hot warm", "cool half old"],
   ])("WHEN %s fires for '%s' and resolves for '%s'", async (condition, fired, resolved) => {
     expect(hostsOf((await run(`${on} ${condition}`)).fired)).toBe(fired);
@@ -146,6 +150,20 @@ describe.each([
     expect(hostsOf((await run(`${rule} consumption(kwh) > 10`)).fired)).toBe("leak");
     expect(hostsOf((await run(`${rule} count(meter_defect(kwh)) > 0`)).fired)).toBe("dropout");
   });
+
+  it.each(["max(t) > 90", "SILENT(p)", "SILENT(*) OR min(locf(t)) > 90", "max(t) > avg(root.odd.m.host:a.t) - 9"])(
+    "leaves out the instances that WHERE excludes from %s",
+    async (condition) => {
+      const all = await run(`${on} ${condition}`);
+      expect(all.fired).not.toEqual([]);
+      for (const host of ["hot", "old"]) {
+        const rule = (test: string): string => `root.p.m.* WHERE TAGS(host) ${test} '${host}' ${by} WHEN ${condition}`;
+        expect((await run(rule("!="))).fired).toEqual(all.fired.filter(({ key }) => key !== prefix + host));
+        expect((await run(rule("="))).fired).toEqual(all.fired.filter(({ key }) => key === prefix + host));
+        expect((await run(rule("!="), { firing })).removed).toContain(prefix + host);
+      }
+    },
+  );
 
   it("fires only thresholds while silence is ignored", async () => {
     for (const silence of ["SILENT(t)", "SILENT(*)", "count(t) < 1"])
@@ -201,6 +219,18 @@ it("a tag set is silent only if all its devices are", async () => {
   expect((await run("root.a.* BY TAGS() WHEN SILENT(*)")).fired).toMatchObject([{ name: "all devices" }]);
 });
 
+it.each([
+  ["2026-03-29T00:59:59Z", 1, 7],
+  ["2026-03-29T01:00:00Z", 3, 7],
+  ["2026-10-25T00:30:00Z", 2, 7],
+  ["2026-10-25T01:30:00Z", 2, 7],
+  ["2026-10-25T23:00:00Z", 0, 1],
+])("a run at %s is in hour %i of day %i in Berlin", async (time, hour, day) => {
+  const now = "now(), 'zone'='Europe/Berlin'";
+  const rule = `root.p.m.host:hot WHEN SILENT(t) AND hour(${now}) = ${hour} AND day_of_week(${now}) = ${day}`;
+  expect(hostsOf((await run(rule, { at: BigInt(Date.parse(time)) })).fired)).toBe("hot");
+});
+
 describe("CREATE ALERT", () => {
   const check = (text: string) => site.during(checkNewRule(options, parts, compile(text), session, request));
 
@@ -233,6 +263,28 @@ describe("CREATE ALERT", () => {
     ["root.p.** WHEN last(state)", "TEXT"],
   ])("refuses ON %s", async (text, message) => {
     expect(await refusal(check(text))).toContain(message);
+  });
+
+  it.each([
+    ["WHEN last(t) > 90 FOR 9s", "a single reading can fire the alert"],
+    ["WHEN max(t) < 1", "only a single reading: add FOR"],
+    ["WHERE TAGS(hosts) != 'hot' WHEN SILENT(t)", "did you mean host?"],
+    ["WHERE TAGS(hosts) = 'hot' WHEN SILENT(t)", "did you mean host?"],
+    ["WHERE TAGS(host) != 'Warm' WHEN SILENT(t)", "did you mean 'warm'?"],
+    ["WHEN SILENT(t) AND hour(now()) < 6", "in the time zone UTC"],
+    ["WHEN SILENT(t) AND hour(now(), 'zone'='Asia/Tokyo') < 6", "in the time zone Asia/Tokyo"],
+    ["WHEN SILENT(t) AND hour(now()) BETWEEN 22 AND 6", "at no hour of the week"],
+    ["WHEN SILENT(t) AND day_of_week(now()) = 0", "at no hour of the week"],
+  ])("explains %s", async (clauses, note) => {
+    expect(String(await check(`root.p.m.* ${clauses}`))).toContain(note);
+  });
+
+  it.each([
+    "WHEN max(t) < 1 FOR 10s",
+    "WHERE TAGS(host) != 'hot' WHEN SILENT(t) FOR 1s",
+    "WHEN SILENT(t) AND month(now()) = 7 AND hour(now()) = 23",
+  ])("has no warning for %s", async (clauses) => {
+    expect(String(await check(`root.p.m.host:hot, root.p.m.host:cool ${clauses}`))).not.toContain("warning");
   });
 
   it("refuses a window that is longer than a TTL", async () => {
