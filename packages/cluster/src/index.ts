@@ -68,6 +68,7 @@ export { NEAR_MAX_SERIES } from "./health/node-series.ts";
 export { Peers } from "./health/peers.ts";
 export { Access, type GrantedPath, ROOT_USER } from "./meta/access.ts";
 export type { AccessCommand, PrivilegeChange } from "./meta/access-command.ts";
+export { type EpisodeRecord, type Evicted, mergeEvicted, type RuleHistory, recordOf } from "./meta/alert-history.ts";
 export type { AlertPause } from "./meta/alert-pauses.ts";
 export { hasSameDestination, type ReplacedPart } from "./meta/alert-replacement.ts";
 export {

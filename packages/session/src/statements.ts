@@ -398,6 +398,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     return shown(await guard.limited(session, 0, () => guard.audited(session, statement, request.sql, run)));
   },
   showAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.show(execution.session)),
+  showAlertHistory: (statement, execution) => fromMeta(execution, () => execution.alerts.showHistory(execution.session, statement)),
   showFiringAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.showFiring(execution.session)),
   showPendingAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.showPending(execution.session)),
 

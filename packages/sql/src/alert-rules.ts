@@ -153,6 +153,14 @@ export class AlertRules extends ContinuousRules {
     return this.ACTION((): Statement => ({ kind: "testAlert", name: nameOf(name) }));
   });
 
+  protected readonly showAlertHistory: ParserMethod<[], Statement> = this.RULE("showAlertHistory", () => {
+    this.CONSUME(K.ALERT);
+    this.CONSUME(K.HISTORY);
+    const name = this.OPTION({ GATE: () => this.LA(1).tokenType !== K.LIMIT, DEF: () => this.SUBRULE(this.accessName) });
+    const limit = this.OPTION1(() => this.SUBRULE(this.limit));
+    return this.ACTION((): Statement => ({ kind: "showAlertHistory", name: name && nameOf(name), limit: limit?.count }));
+  });
+
   protected readonly showAlerts: ParserMethod<[], Statement> = this.RULE("showAlerts", (): Statement => {
     const state = this.OPTION(() =>
       this.OR([{ ALT: () => this.CONSUME(K.FIRING) }, { ALT: () => this.CONSUME(K.PENDING) }]),

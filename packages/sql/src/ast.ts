@@ -436,6 +436,7 @@ export type Statement =
   | { readonly kind: "pauseAlert"; readonly name: string; readonly instance: string | undefined; readonly until: TimeExpression }
   | { readonly kind: "resumeAlert"; readonly name: string; readonly instance: string | undefined }
   | { readonly kind: "dropAlert" | "testAlert"; readonly name: string }
+  | { readonly kind: "showAlertHistory"; readonly name: string | undefined; readonly limit: number | undefined }
   | { readonly kind: "showAlerts" | "showFiringAlerts" | "showPendingAlerts" }
   /** Series of one device. They are created atomically, and stored like any other series. */
   | { readonly kind: "createAlignedTimeseries"; readonly series: readonly CreateTimeseriesStatement[] }

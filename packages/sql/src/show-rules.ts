@@ -20,6 +20,7 @@ export class ShowRules extends SearchRules {
       { ALT: () => this.SUBRULE(this.showChildren) },
       { ALT: () => this.SUBRULE(this.showOfCluster) },
       { ALT: () => this.SUBRULE(this.showAlerts) },
+      { ALT: () => this.SUBRULE(this.showAlertHistory) },
       {
         ALT: (): Statement => {
           this.CONSUME(K.USAGE);

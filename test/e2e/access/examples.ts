@@ -78,6 +78,7 @@ export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "createPolic
   pauseAlert: "PAUSE ALERT missing FOR 1h",
   resumeAlert: "RESUME ALERT missing",
   showAlerts: "SHOW ALERTS",
+  showAlertHistory: "SHOW ALERT HISTORY",
   showFiringAlerts: "SHOW FIRING ALERTS",
   showPendingAlerts: "SHOW PENDING ALERTS",
   dropAlert: "DROP ALERT unknown",

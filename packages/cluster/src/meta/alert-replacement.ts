@@ -1,4 +1,5 @@
 /* What CREATE OR REPLACE ALERT does to the stored state of a rule. */
+import { isAmong } from "./alert-history.ts";
 import { type Episode, firingOf, isOwnInstance, type StoredAlert, withChanges, withPauses, withPending } from "./alerts.ts";
 
 /** Which part of the definition differs. Each value includes the changes of those before it. */
@@ -43,7 +44,13 @@ export function replacedAlert(before: StoredAlert, { receiver, labels, part, at 
     // The former receiver may be replaced because it accepts nothing.
     return hasOtherReceiver && isAnnounced !== true ? [episode] : [];
   });
-  return { alert: withPauses({ ...alert, episodes }, alert.pauses ?? []), predecessor };
+  return { alert: withPauses({ ...alert, episodes }, alert.pauses ?? []), predecessor: predecessor && withCopiesMarked(predecessor, episodes) };
+}
+
+function withCopiesMarked(predecessor: StoredAlert, continued: readonly Episode[]): StoredAlert {
+  const isContinued = isAmong(continued);
+  const episodes = predecessor.episodes.map((one): Episode => (isContinued(one) ? { ...one, isCopy: true } : one));
+  return { ...predecessor, episodes };
 }
 
 type Destination = Pick<StoredAlert, "receiver" | "labels">;

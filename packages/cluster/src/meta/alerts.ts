@@ -29,12 +29,14 @@ export interface Episode {
   readonly isMuted?: true;
   /** The start that messages have after a change of the receiver or labels, because `resolved` is final for a start. */
   readonly restartsAt?: string;
+  /** The episode continues in the rule that has replaced this one, so the history takes it from there. */
+  readonly isCopy?: true;
   readonly end?: EpisodeEnd;
   /** The number of later episodes of the instance that began and ended while this one was undelivered. */
   readonly skipped?: number;
 }
 
-interface EpisodeEnd {
+export interface EpisodeEnd {
   readonly at: string;
   readonly values?: Texts;
   /** The instance or its rule no longer exists. */
@@ -115,7 +117,7 @@ function usageOf(instances: readonly Episode[] = NO_INSTANCES): Usage {
   return usage;
 }
 
-function bytesOf(value: object): number {
+export function bytesOf(value: object): number {
   return utf8Bytes(JSON.stringify(value)).length;
 }
 

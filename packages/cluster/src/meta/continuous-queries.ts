@@ -5,9 +5,10 @@ import type { ContinuousProgress, ProgressNote } from "../base/progress.ts";
 import { type Access, ROOT_USER } from "./access.ts";
 import { type AlertPause, addPause, MAX_PAUSE_BYTES } from "./alert-pauses.ts";
 import { replacedAlert } from "./alert-replacement.ts";
-import { type AlertChange, InstanceBudget, withPauses, changedAlert, droppedAlert, type StoredAlert } from "./alerts.ts";
+import { type EpisodeEnd, type AlertChange, InstanceBudget, withPauses, changedAlert, droppedAlert, type StoredAlert } from "./alerts.ts";
 import type { Assignment, ContinuousCommand, ContinuousOrder, ReplaceAlertCommand } from "./continuous-command.ts";
 import type { MetaPart } from "./part.ts";
+import { AlertHistory, type EpisodeRecord, recordOf, removedEpisodes, type StoredHistory } from "./alert-history.ts";
 
 // The IoTDB port, also that of released nodes, matches some error messages of this file.
 // Do not reword those listed in iotdb/src/apply-errors.ts.
@@ -46,6 +47,7 @@ interface DroppedQuery extends Pick<ContinuousQuery, "order" | "progress"> {
 type HasDatabase = (database: string) => boolean;
 
 interface StoredQueries {
+  readonly alertHistory?: StoredHistory;
   readonly droppedQueries?: readonly DroppedQuery[];
   /** The continuous queries. Absent until the first one is created. */
   readonly continuous?: { readonly lastAttempt: number; readonly queries: readonly ContinuousQuery[] };
@@ -57,6 +59,8 @@ const OUTDATED_USER: ApplyOutcome = { ok: false, code: "UNAUTHENTICATED", messag
 /** The continuous queries and alert rules, with their definitions, assignments and progress. */
 export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQueries> {
   readonly #access: Access;
+  readonly #keepsHistory: () => boolean;
+  #history = new AlertHistory();
   /** By place. */
   #queries = new Map<number, ContinuousQuery>();
   #dropped: readonly DroppedQuery[] = [];
@@ -65,8 +69,13 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   #withoutRules: readonly ContinuousQuery[] | undefined;
   #rules: readonly StoredRule[] | undefined;
 
-  constructor(access: Access) {
+  constructor(access: Access, keepsHistory: () => boolean = () => true) {
     this.#access = access;
+    this.#keepsHistory = keepsHistory;
+  }
+
+  get history(): StoredHistory | undefined {
+    return this.#history.store();
   }
 
   /** In order of creation. Returns the same array until something changes. */
@@ -127,6 +136,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   userDropped(user: string): void {
     for (const query of this.list) if (query.order.user === user) this.#set({ ...query, isOrphan: true });
     this.#dropped = this.#dropped.filter(({ order }) => order.user !== user);
+    this.#history.userDropped(user);
   }
 
   /** Drops the InfluxQL queries whose database is gone, and keeps them for an undo of `records`. */
@@ -205,7 +215,9 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   #dropRule(name: string, at: string, created?: string): ApplyOutcome {
     const rule = this.#ruleNamed(name);
     if (rule === undefined || (created !== undefined && created !== rule.order.created)) return { ok: false, code: "ALERT_NOT_FOUND", message: `there is no alert ${name}` };
-    return this.#setAlert(rule, droppedAlert(rule.alert, at));
+    const alert = droppedAlert(rule.alert, at);
+    this.#record(rule, alert, "skipped", () => ({ at, isRemoved: true }));
+    return this.#setAlert(rule, alert);
   }
 
   #withRule(name: string, created: string, change: (rule: StoredRule) => ApplyOutcome): ApplyOutcome {
@@ -228,6 +240,8 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
       const place = this.#freePlace();
       this.#set({ ...rule, place, attempt: ++this.#lastAttempt, serial: 0, progress: NO_PROGRESS, alert: predecessor });
     }
+    const episodes = [...alert.episodes, ...(predecessor?.episodes ?? [])];
+    this.#record(rule, { ...rule.alert, episodes }, "skipped", () => ({ at: order.created, isReplaced: true }));
     // A new condition does not apply to the past, and a new EVERY has other run times.
     const { skipped, silentFrom } = rule.progress;
     const progress = part === "destination" ? rule.progress : { skipped, ...(silentFrom !== undefined && { silentFrom }) };
@@ -253,7 +267,24 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     const rule = this.#queries.get(place);
     if (rule?.alert === undefined || rule.attempt !== attempt) return { ok: true, affected: 0 };
     const alert = changedAlert(rule.alert, rule.order.user, change, this.rules);
-    return alert === undefined ? { ok: true, affected: 0 } : this.#setAlert(rule, alert);
+    if (alert === undefined) return { ok: true, affected: 0 };
+    const ends = new Map(change.kind === "evaluated" ? change.resolved.map((end) => [end.key, end]) : []);
+    const delivery = change.kind === "delivered" || change.kind === "abandoned" ? change.kind : "skipped";
+    this.#record(rule, alert, delivery, (key) => ends.get(key));
+    return this.#setAlert(rule, alert);
+  }
+
+  /** Adds the rule's episodes that are missing from its next state to the history. */
+  #record(
+    rule: ContinuousQuery,
+    next: StoredAlert,
+    delivery: EpisodeRecord["delivery"],
+    endOf: (key: string) => EpisodeEnd | undefined,
+  ): void {
+    if (!this.#keepsHistory()) return;
+    const removed = removedEpisodes(rule.alert?.episodes ?? [], next.episodes, endOf);
+    const records = removed.map((episode) => recordOf(episode, next, delivery));
+    this.#history.add(rule, records, this.rules);
   }
 
   #setAlert(rule: ContinuousQuery, alert: StoredAlert): ApplyOutcome {
@@ -303,13 +334,16 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
 
   store(): StoredQueries {
     if (this.#lastAttempt === 0) return {};
+    const alertHistory = this.history;
     return {
       continuous: { lastAttempt: this.#lastAttempt, queries: this.list },
       ...(this.#dropped.length > 0 && { droppedQueries: this.#dropped }),
+      ...(alertHistory && { alertHistory }),
     };
   }
 
-  restore({ continuous, droppedQueries = [] }: StoredQueries): void {
+  restore({ continuous, droppedQueries = [], alertHistory }: StoredQueries): void {
+    this.#history = new AlertHistory(alertHistory);
     this.#dropped = droppedQueries;
     this.#queries = new Map(continuous?.queries.map((query) => [query.place, query]));
     this.#lastAttempt = continuous?.lastAttempt ?? 0;

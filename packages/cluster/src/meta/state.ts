@@ -19,6 +19,7 @@ import type { ListedDeletions } from "../base/deletion-record.ts";
 import type { FormationRecord, NodeRecord } from "../base/members.ts";
 import type { ClusterVersion } from "../base/version.ts";
 import { Access } from "./access.ts";
+import type { StoredHistory } from "./alert-history.ts";
 import type { StoredAlert } from "./alerts.ts";
 import { awaitingArchives } from "./awaiting-archives.ts";
 import { Backups } from "./backups.ts";
@@ -75,7 +76,7 @@ function makeParts(formation: FormationRecord) {
     exports,
     backups: new Backups(),
     mode: new Mode(),
-    continuousQueries: new ContinuousQueries(access),
+    continuousQueries: new ContinuousQueries(access, () => knows({ clusterVersion: versions.cluster }, "alertHistory")),
     templates,
     mqttRules: new MqttRules(),
     deletions,
@@ -160,6 +161,11 @@ export class MetaState {
   /** Includes dropped rules that still have undelivered messages. */
   get alertRules(): readonly StoredRule[] {
     return this.#parts.continuousQueries.rules;
+  }
+
+  /** A copy of the episodes that the rules no longer store. */
+  get alertHistory(): StoredHistory | undefined {
+    return this.#parts.continuousQueries.history;
   }
 
   /** The continuous queries and the alert rules. Returns the same array until one of them changes. */

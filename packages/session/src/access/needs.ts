@@ -188,6 +188,7 @@ export const NEEDS: Needs = {
   pauseAlert: () => [],
   resumeAlert: () => [],
   showAlerts: () => [],
+  showAlertHistory: () => [],
   showFiringAlerts: () => [],
   showPendingAlerts: () => [],
 

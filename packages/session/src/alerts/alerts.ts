@@ -39,6 +39,7 @@ import { type AlertParts, RuleRuns } from "./runs.ts";
 import { type AlertState, type FiringInstance, showAlerts, showFiring, showPending, stateOf } from "./states.ts";
 import { StoredRules } from "./stored-rules.ts";
 import { StoredQueryAccess } from "../access/stored-queries.ts";
+import { showHistory } from "./history.ts";
 
 const MAX_LISTED = 10;
 const NO_RECEIVER = "the alert has no NOTIFY, so it sends nothing: SHOW FIRING ALERTS and the console list what fires";
@@ -256,6 +257,10 @@ export class Alerts {
         pending.toSorted((a, b) => (a.key < b.key ? -1 : 1)).map((instance) => ({ name, instance })),
       );
     return showPending(pending, (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone));
+  }
+
+  showHistory(session: Session, statement: StatementOf<"showAlertHistory">): Promise<ResultSet> {
+    return showHistory(this.#options, this.#access, session, statement);
   }
 
   /** Returns the patterns that each current rule reads. */

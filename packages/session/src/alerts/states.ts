@@ -175,7 +175,7 @@ export function instanceText({ key, labels }: Pick<Episode, "key" | "labels">): 
   return labels["device"] === key ? key : pairsText(labels, "=") || "(no tags)";
 }
 
-function pairsText(pairs: Episode["labels"], separator: string): string {
+export function pairsText(pairs: Episode["labels"], separator: string): string {
   return Object.entries(pairs)
     .map((pair) => pair.join(separator))
     .join(", ");

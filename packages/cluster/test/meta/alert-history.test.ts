@@ -1,0 +1,49 @@
+import { expect, it } from "vitest";
+import { AlertHistory, type EpisodeRecord } from "../../src/meta/alert-history.ts";
+
+const rule = (name: string, created = 1, sql = "…") => ({
+  order: { name, sql, dialect: "ringtide", zone: "UTC", user: "anna", created: String(created) },
+});
+
+function episodes(count: number, key = "d"): EpisodeRecord[] {
+  return Array.from({ length: count }, (_, i) => ({
+    key,
+    labels: {},
+    values: {},
+    startsAt: String(i),
+    end: { at: String(i + 1), reason: "resolved" },
+    delivery: "delivered",
+  }));
+}
+
+it("evicts the oldest episodes of a rule, and counts them", () => {
+  const history = new AlertHistory();
+  history.add(rule("a"), episodes(1002), []);
+  expect(history.store()).toEqual({
+    rules: [{ ...rule("a"), episodes: episodes(1002).slice(2), evicted: { episodes: 2, until: "2" } }],
+  });
+});
+
+it.each([
+  { load: "many episodes", rules: 8, added: episodes(1000), ruleOf: (i: number) => rule(`r${i}`) },
+  { load: "large episodes", rules: 8, added: episodes(30, "é".repeat(10_000)), ruleOf: (i: number) => rule(`r${i}`) },
+  { load: "long rules", rules: 60, added: episodes(1), ruleOf: (i: number) => rule(`r${i}`, 1, "x".repeat(40_000)) },
+  { load: "a recreated rule", rules: 150, added: episodes(1), ruleOf: (i: number) => rule("r", i) },
+])("stays bounded with $load, keeps a quiet rule, and continues from a snapshot", ({ rules, added, ruleOf }) => {
+  const history = new AlertHistory();
+  history.add(rule("quiet"), episodes(3), []);
+  let restored: AlertHistory | undefined;
+  for (let i = 0; i < rules; i++) {
+    if (i === rules - 2) restored = new AlertHistory(JSON.parse(JSON.stringify(history.store())));
+    for (const one of [history, restored]) one?.add(ruleOf(i), added, [ruleOf(i)]);
+  }
+  const stored = history.store() ?? { rules: [] };
+  const kept = stored.rules.flatMap((one) => one.episodes).length;
+  const evicted = [stored, ...stored.rules].reduce((sum, one) => sum + (one.evicted?.episodes ?? 0), 0);
+  expect(stored.rules[0]).toEqual({ ...rule("quiet"), episodes: episodes(3) });
+  expect(kept + evicted).toBe(3 + rules * added.length);
+  expect(kept).toBeLessThanOrEqual(5000);
+  expect(stored.rules.length).toBeLessThanOrEqual(101);
+  expect(Buffer.byteLength(JSON.stringify(stored))).toBeLessThan(2.01 * 1024 * 1024);
+  expect(JSON.stringify(restored?.store())).toBe(JSON.stringify(stored));
+});
