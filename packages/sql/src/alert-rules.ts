@@ -15,7 +15,7 @@ const WHERE_USAGE =
 /** Grammar rules for alerts. */
 export class AlertRules extends ContinuousRules {
   protected readonly createAlert: ParserMethod<[], Statement> = this.RULE("createAlert", () => {
-    const replace = this.OPTION8(() => {
+    const replace = this.OPTION4(() => {
       this.CONSUME(K.OR);
       return this.CONSUME(K.REPLACE);
     });
@@ -53,7 +53,7 @@ export class AlertRules extends ContinuousRules {
       this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => labels.push(this.SUBRULE(this.alertLabel)) });
       this.CONSUME(CloseRound);
     });
-    const receiver = this.OPTION9(() => {
+    const receiver = this.OPTION5(() => {
       this.CONSUME(K.NOTIFY);
       return this.SUBRULE1(this.accessName);
     });
@@ -115,7 +115,7 @@ export class AlertRules extends ContinuousRules {
     this.CONSUME(K.ALERT);
     const name = this.SUBRULE(this.accessName);
     const instance = this.OPTION(() => this.SUBRULE(this.alertInstance));
-    const until = this.OR<TimeExpression>([
+    const until: TimeExpression = this.OR([
       {
         ALT: () => {
           this.CONSUME(K.UNTIL);
@@ -126,7 +126,7 @@ export class AlertRules extends ContinuousRules {
         ALT: () => {
           this.CONSUME(K.FOR);
           const span = this.SUBRULE(this.span);
-          return this.ACTION(() => ({ kind: "now", offset: fixedTicks(span) }));
+          return this.ACTION((): TimeExpression => ({ kind: "now", offset: fixedTicks(span) }));
         },
       },
     ]);
