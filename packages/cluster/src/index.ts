@@ -21,7 +21,13 @@ export {
 } from "./base/members.ts";
 export { requireFeature } from "./base/older-nodes.ts";
 export type { ClusterLimits, ClusterOptions, Ports, SeedWait } from "./base/options.ts";
-export type { ContinuousProgress, ProgressNote } from "./base/progress.ts";
+export {
+  type BlindDevice,
+  type BlindSpots,
+  type ContinuousProgress,
+  MAX_BLIND_EXAMPLES,
+  type ProgressNote,
+} from "./base/progress.ts";
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
 export { canImproveSpread, placeOf } from "./base/spread.ts";
 export { differenceText, type StateDifference, standingOf, stateDifference } from "./base/state-difference.ts";
@@ -85,7 +91,6 @@ export {
   pausesOfEpisode,
   type StoredAlert,
 } from "./meta/alerts.ts";
-export type { PendingChanges, PendingInstance } from "./meta/pending-alerts.ts";
 export { decodeMetaCommand, type MetaCommand } from "./meta/command.ts";
 export {
   type ContinuousOrder,
@@ -96,6 +101,7 @@ export { type ContinuousQuery, isNews, type StoredRule, withEarlierProgress } fr
 export { checkedPanel, checkedRange } from "./meta/dashboard-format.ts";
 export { type DashboardCommand, readDashboardCommand } from "./meta/dashboards.ts";
 export { MAX_MQTT_RULE_LENGTH } from "./meta/mqtt-rules.ts";
+export type { PendingChanges, PendingInstance } from "./meta/pending-alerts.ts";
 export { RestoredMeta } from "./meta/restored-meta.ts";
 export type { SourcePlan } from "./meta/sources.ts";
 export type { StorageGroupCommand } from "./meta/storage-groups.ts";

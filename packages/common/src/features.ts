@@ -206,6 +206,8 @@ export const FEATURES = {
   matchedSeries: 6,
   /** The list of deletions records dropped users, and the archives that still need a deletion's expired rows. */
   deletionOwners: 6,
+  /** Alert rules check for late and future points, and their progress has the findings. */
+  alertBlindSpots: 6,
   /** The drop of an alert or continuous query can name the creation time of the one that its user may drop. */
   checkedDrops: 6,
   /** The meta group keeps the recent episodes of alerts. */

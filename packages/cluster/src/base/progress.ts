@@ -33,6 +33,33 @@ export interface ContinuousProgress {
   readonly silentFrom?: string;
   /** For an alert rule: why the last delivery failed. */
   readonly deliveryError?: string;
+  /** For an alert rule. Requires cluster version 6. */
+  readonly blindSpots?: BlindSpots;
+}
+
+export const MAX_BLIND_EXAMPLES = 5;
+
+/** The devices whose points miss the windows of an alert rule. */
+export interface BlindSpots {
+  /** The first check on the rule's current node. Late points that arrived earlier may not have been noticed. */
+  readonly since?: string;
+  readonly devices: number;
+  /** How many of them are ahead, or had late points in the last hour that were not evaluated. */
+  readonly missed: number;
+  readonly examples: readonly BlindDevice[];
+  /** Why the last check was incomplete. */
+  readonly error?: string;
+}
+
+export interface BlindDevice {
+  readonly device: string;
+  /** `behind` if even its newest point was too old for the window, and `late` if only earlier ones were. */
+  readonly cause: "ahead" | "behind" | "late";
+  readonly offsetMs: number;
+  /** When this was last noticed. */
+  readonly at: string;
+  /** Its past windows were evaluated after the points arrived. */
+  readonly isEvaluated?: true;
 }
 
 /** A node's progress report for a query that it runs. `serial` increases with each report of an attempt. */

@@ -1,5 +1,5 @@
 import { MAX_CONTINUOUS_QUERIES, type NodeId } from "@ringtide/common";
-import type { ProgressNote } from "../base/progress.ts";
+import { type BlindDevice, type BlindSpots, MAX_BLIND_EXAMPLES, type ProgressNote } from "../base/progress.ts";
 import { type AlertPause, readPause } from "./alert-pauses.ts";
 import type { ReplacedPart } from "./alert-replacement.ts";
 import { type AlertChange, isTexts, readAlertChange, type StoredAlert } from "./alerts.ts";
@@ -106,7 +106,9 @@ export function readContinuousCommand(fields: CommandFields): ContinuousCommand 
       return pause && isText(name) && isTicks(created) ? { kind, name, created, pause } : undefined;
     }
     case "resumeAlert":
-      return isText(name) && isTicks(created) ? { kind, name, created, ...(typeof key === "string" && { key }) } : undefined;
+      return isText(name) && isTicks(created)
+        ? { kind, name, created, ...(typeof key === "string" && { key }) }
+        : undefined;
     case "dropAlert":
       return isText(name) && isTicks(at) ? { kind, name, at, ...(isTicks(created) && { created }) } : undefined;
     case "changeAlert": {
@@ -162,7 +164,8 @@ function readAssignment({ place, before, node }: CommandFields): Assignment | un
 function readNote({ place, attempt, serial, progress }: CommandFields): ProgressNote | undefined {
   const { next, last, skipped, output, error, omission, trouble, silentFrom, deliveryError }: CommandFields =
     Object(progress);
-  const { firstDoubtful, sourceTtlMs, finalBefore }: CommandFields = Object(progress);
+  const { firstDoubtful, sourceTtlMs, finalBefore, blindSpots: spots }: CommandFields = Object(progress);
+  const blindSpots = readBlindSpots(Object(spots));
   const { text, until, isRemark }: CommandFields = Object(omission);
   const { points, targets, emptyRuns }: CommandFields = Object(output);
   if (!isCount(place) || !isCount(attempt) || !isCount(serial) || !isCount(skipped)) return undefined;
@@ -182,6 +185,27 @@ function readNote({ place, attempt, serial, progress }: CommandFields): Progress
       ...(isTicks(finalBefore) && { finalBefore }),
       ...(isTicks(silentFrom) && { silentFrom }),
       ...(isText(deliveryError, MAX_CONTINUOUS_ERROR_LENGTH) && { deliveryError }),
+      ...(blindSpots && { blindSpots }),
     },
   };
+}
+
+function readBlindSpots(fields: CommandFields): BlindSpots | undefined {
+  const { since, devices, missed, error } = fields;
+  const examples = readEach(fields["examples"], readBlindDevice, MAX_BLIND_EXAMPLES);
+  if (!isCount(devices) || !isCount(missed) || examples === undefined) return undefined;
+  return {
+    ...(isTicks(since) && { since }),
+    devices,
+    missed,
+    examples,
+    ...(isText(error, MAX_CONTINUOUS_ERROR_LENGTH) && { error }),
+  };
+}
+
+function readBlindDevice({ device, cause, offsetMs, at, isEvaluated }: CommandFields): BlindDevice | undefined {
+  if (cause !== "ahead" && cause !== "behind" && cause !== "late") return undefined;
+  // With timestamps of the wrong precision, the offset is no safe integer.
+  if (!isText(device, MAX_CONTINUOUS_ERROR_LENGTH) || typeof offsetMs !== "number" || !isTicks(at)) return undefined;
+  return { device, cause, offsetMs, at, ...(isEvaluated === true && { isEvaluated }) };
 }

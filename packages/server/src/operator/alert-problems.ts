@@ -1,5 +1,5 @@
 import { counted, durationText, listed } from "@ringtide/common";
-import type { Problem } from "@ringtide/proto";
+import type { Problem, Remark } from "@ringtide/proto";
 import type { AlertState } from "@ringtide/session";
 import type { Evidence } from "./facts.ts";
 
@@ -9,7 +9,42 @@ const MAX_NAMED = 5;
 const LATE_MS = 60_000;
 
 export function alertProblems(evidence: Evidence): readonly Problem[] {
-  return [...ruleProblems(evidence), ...missingReceivers(evidence), ...receiverProblems(evidence)];
+  return [
+    ...ruleProblems(evidence),
+    ...blindProblems(evidence),
+    ...missingReceivers(evidence),
+    ...receiverProblems(evidence),
+  ];
+}
+
+/** A rule may be created before its devices, so one that matches nothing is no problem. */
+export function alertRemarks({ alerts = [] }: Evidence): readonly Remark[] {
+  const byRemark = Map.groupBy(
+    alerts.filter((state) => !isBlind(state)),
+    ({ matched }) => (matched === 0 ? "alert-no-match" : "alert-late-points"),
+  );
+  return [...byRemark].flatMap(([remark, states]) => blindReports(states).map((report) => ({ remark, ...report })));
+}
+
+function blindProblems({ alerts = [] }: Evidence): readonly Problem[] {
+  return blindReports(alerts.filter(isBlind)).map((report) => ({
+    problem: "alert-blind",
+    ...report,
+    commands: ["SHOW ALERTS"],
+  }));
+}
+
+function isBlind({ blindSpots }: AlertState): boolean {
+  return blindSpots !== undefined && blindSpots.missed > 0;
+}
+
+function blindReports(states: readonly AlertState[]): readonly Pick<Problem, "text" | "advice">[] {
+  const reports = states.flatMap(({ name, blindReport }) =>
+    blindReport === undefined ? [] : { text: `alert ${name}: ${blindReport.text}`, advice: blindReport.advice },
+  );
+  const more = reports.splice(MAX_NAMED).length;
+  if (more > 0) reports.push({ text: `the same applies to ${counted(more, "more alert")}`, advice: "see SHOW ALERTS" });
+  return reports;
 }
 
 function ruleProblems({ alerts = [] }: Evidence): readonly Problem[] {

@@ -1,9 +1,9 @@
 import { sleep } from "@ringtide/common";
 import type { DoctorReport, Problem, Remark } from "@ringtide/proto";
-import { markStarved } from "@ringtide/session";
+import { markStarved, type Principal } from "@ringtide/session";
 import { toleranceOf } from "../health/sites.ts";
 import type { Serving, Statuses } from "../readiness.ts";
-import { alertProblems } from "./alert-problems.ts";
+import { alertProblems, alertRemarks } from "./alert-problems.ts";
 import { backupProblems } from "./backup-problems.ts";
 import { certificateProblems, certificateRemarks } from "./certificate-problems.ts";
 import { installationOf } from "./commands.ts";
@@ -34,10 +34,10 @@ import { trashRemarks } from "./trash-problems.ts";
 export const PAUSE_MS = 1000;
 
 /** Implements `nodetool doctor`: samples the cluster twice and reports its problems. */
-export async function examine(serving: Serving): Promise<DoctorReport> {
+export async function examine(serving: Serving, principal: Principal): Promise<DoctorReport> {
   const { facts, earlier } = await sampleTwice(serving);
   const { cluster, clock, config } = serving;
-  const sampled = await evidenceOf(serving, facts, earlier);
+  const sampled = await evidenceOf(serving, facts, earlier, principal);
   // This runs queries, so the console, which polls `evidenceOf`, shows such rules only as notes.
   const affectedByDefaults = await markStarved(sampled.affectedByDefaults ?? [], {
     cluster,
@@ -66,7 +66,12 @@ export async function sampleTwice({
   return { facts: await collectFacts(cluster), earlier };
 }
 
-export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier: Statuses): Promise<Evidence> {
+export async function evidenceOf(
+  serving: Serving,
+  facts: ClusterFacts,
+  earlier: Statuses,
+  principal?: Principal,
+): Promise<Evidence> {
   const { cluster, config, sessions } = serving;
   return {
     ...facts,
@@ -80,7 +85,7 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
     isReadOnly: cluster.metaState.isReadOnly,
     policies: cluster.metaState.policies.map,
     affectedByDefaults: sessions.defaultPolicies.affected(),
-    alerts: sessions.alerts.states(facts.statuses.values()),
+    alerts: sessions.alerts.states(facts.statuses.values(), principal && { principal }),
     continuousQueries: await sessions.continuous.states(facts.statuses.values()),
   };
 }
@@ -124,6 +129,7 @@ export function remarksOf(evidence: Evidence): readonly Remark[] {
     diskRemarks,
     trashRemarks,
     continuousRemarks,
+    alertRemarks,
     policyRemarks,
     certificateRemarks,
     openFileRemarks,

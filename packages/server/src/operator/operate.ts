@@ -48,7 +48,7 @@ const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["logs", ({ cluster }) => logsReport(cluster)],
   ["config", (serving) => configReport(serving)],
   ["sync", async ({ cluster }) => syncReport(await collectFacts(cluster))],
-  ["doctor", examine],
+  ["doctor", (serving, _, principal) => examine(serving, principal)],
   ["pending", pendingReport],
   ["queries", (serving, fields) => queriesReport(serving, fields["slow"])],
   ["usage", usageReport],

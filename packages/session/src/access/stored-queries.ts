@@ -50,7 +50,7 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
   }
 
   /** Instances reveal devices and their values, so they need this in addition to `maySee`, even for the owner. */
-  mayRead(session: Session, { order }: Owned): boolean {
+  mayRead(session: Pick<Session, "principal">, { order }: Owned): boolean {
     // The first check saves parsing the query.
     if (this.#has(session, [READ])) return true;
     return this.#has(session, on("READ_TIMESERIES", this.#kind.pathsOf(order) ?? ["root"]));
@@ -112,7 +112,7 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
     return query === undefined || this.mayRead(session, query) ? undefined : READ;
   }
 
-  #has({ principal }: Session, needs: readonly Need[]): boolean {
+  #has({ principal }: Pick<Session, "principal">, needs: readonly Need[]): boolean {
     return this.#guard.rights.missing(principal.name, needs) === undefined;
   }
 

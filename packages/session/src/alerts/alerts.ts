@@ -22,6 +22,7 @@ import type { ResultSet } from "@ringtide/query";
 import { formatTimestamp, needsQuotedNames, newerLocfAggregateOf, type ParsedStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { StatementOf } from "../access/needs.ts";
+import { StoredQueryAccess } from "../access/stored-queries.ts";
 import { requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -33,13 +34,12 @@ import { showRows } from "../show-rows.ts";
 import { Rule } from "./definition.ts";
 import { receiversOf } from "./delivery.ts";
 import { checkNewRule } from "./evaluate-new.ts";
+import { showHistory } from "./history.ts";
 import { type AlertOutcome, Pauses } from "./pauses.ts";
 import { replacementOf } from "./replacement.ts";
 import { type AlertParts, RuleRuns } from "./runs.ts";
 import { type AlertState, type FiringInstance, showAlerts, showFiring, showPending, stateOf } from "./states.ts";
 import { StoredRules } from "./stored-rules.ts";
-import { StoredQueryAccess } from "../access/stored-queries.ts";
-import { showHistory } from "./history.ts";
 
 const MAX_LISTED = 10;
 const NO_RECEIVER = "the alert has no NOTIFY, so it sends nothing: SHOW FIRING ALERTS and the console list what fires";
@@ -50,9 +50,9 @@ export class Alerts {
   readonly #parts: AlertParts;
   readonly #access: StoredQueryAccess<StoredRule>;
 
-  constructor(options: SessionServiceOptions, parts: Omit<AlertParts, "rules">) {
+  constructor(options: SessionServiceOptions, parts: Omit<AlertParts, "rules" | "watermarks">) {
     this.#options = options;
-    this.#parts = { ...parts, rules: new StoredRules(options.precision) };
+    this.#parts = { ...parts, rules: new StoredRules(options.precision), watermarks: { series: 0 } };
     this.#access = new StoredQueryAccess(options.cluster, parts.guard, {
       noun: "alert",
       plural: "alerts",
@@ -180,7 +180,10 @@ export class Alerts {
     const rule = await this.#access.requireReadable(session, name, sql);
     const { receiver, labels } = rule.alert;
     if (receiver === undefined)
-      throw new RingtideError("ALERT_NOT_DELIVERED", `alert ${name} has no receiver: add NOTIFY with CREATE OR REPLACE ALERT`);
+      throw new RingtideError(
+        "ALERT_NOT_DELIVERED",
+        `alert ${name} has no receiver: add NOTIFY with CREATE OR REPLACE ALERT`,
+      );
     const annotations = { reason: `TEST ALERT by ${session.principal.name}` };
     const startsAtMs = msOfTicks(cluster.time.nowTicks(), precision);
     const firing = { name, instance: { test: "true" }, labels, annotations, startsAtMs };
@@ -219,7 +222,7 @@ export class Alerts {
     const { cluster, precision } = this.#options;
     const statuses = this.#visibleTo(session).length > 0 ? (await cluster.clusterStatus()).values() : [];
     const reads = new Map(this.paths().map((rule) => [rule.query.order.name, rule.reads]));
-    const states = this.#statesOf(this.#visibleTo(session), statuses).map((state) => {
+    const states = this.#statesOf(this.#visibleTo(session), statuses, session).map((state) => {
       const omissions = omittedDefaults(reads.get(state.name) ?? [], cluster.metaState.policies.map).map(omissionText);
       return omissions.length === 0 ? state : { ...state, warning: omissions.concat(state.warning ?? []).join("; ") };
     });
@@ -238,7 +241,8 @@ export class Alerts {
       const episodes = [...firingOf(rule.alert).values()].sort((a, b) => (a.key < b.key ? -1 : 1));
       const mayRead = episodes.length > 0 && this.#access.mayRead(session, rule);
       for (const episode of episodes) {
-        if (mayRead || isOwnInstance(episode.key)) firing.push({ name, episode, pauses: pausesOfEpisode(rule.alert, episode) });
+        if (mayRead || isOwnInstance(episode.key))
+          firing.push({ name, episode, pauses: pausesOfEpisode(rule.alert, episode) });
         else hidden.add(name);
       }
     }
@@ -280,13 +284,23 @@ export class Alerts {
       .sort((a, b) => (a.order.name < b.order.name ? -1 : 1));
   }
 
-  /** Returns the state of all rules, from this node's meta state and the progress in the nodes' `statuses`. */
-  states(statuses: Iterable<NodeStatus | undefined>): readonly AlertState[] {
-    return this.#statesOf(this.#options.cluster.metaState.alertRules, statuses);
+  /**
+   * Returns the state of all rules, from this node's meta state and the progress in the nodes' `statuses`.
+   * It names blind devices only if there is a `reader` who may read them.
+   */
+  states(statuses: Iterable<NodeStatus | undefined>, reader?: Pick<Session, "principal">): readonly AlertState[] {
+    return this.#statesOf(this.#options.cluster.metaState.alertRules, statuses, reader);
   }
 
-  #statesOf(rules: readonly StoredRule[], statuses: Iterable<NodeStatus | undefined>): readonly AlertState[] {
+  #statesOf(
+    rules: readonly StoredRule[],
+    statuses: Iterable<NodeStatus | undefined>,
+    reader: Pick<Session, "principal"> | undefined,
+  ): readonly AlertState[] {
     const progressOf = latestProgress(statuses);
-    return rules.map((rule) => stateOf(this.#options, this.#parts.rules, rule, progressOf(rule)));
+    return rules.map((rule) => {
+      const mayRead = reader !== undefined && this.#access.mayRead(reader, rule);
+      return stateOf(this.#options, this.#parts.rules, rule, progressOf(rule), mayRead);
+    });
   }
 }

@@ -8,6 +8,7 @@ import type { WorkingQuery } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { hintsOnStoredQuery } from "../stored-hints.ts";
+import { timestampNotes } from "./blind-texts.ts";
 import { conditionNotes } from "./condition-notes.ts";
 import type { Rule } from "./definition.ts";
 import { type Evaluation, type EvaluationParts, evaluate, NO_INSTANCES, withRuleQuery } from "./evaluate.ts";
@@ -53,6 +54,7 @@ export async function checkNewRule(
         const answers = { ...OWN_ANSWERS, fixesDepth: true };
         for await (const hint of hintsOnStoredQuery(query, select, request.sql, answers)) notes.push(hint);
       });
+    notes.push(...(await withRuleQuery(parts, rule, run, (query) => timestampNotes(options, rule, query))));
   } catch (error) {
     if (hasCode(error, "SQL_SEMANTIC", "TYPE_MISMATCH", "PATH_INVALID", "NO_PERMISSION", "QUERY_CANCELLED"))
       throw error;

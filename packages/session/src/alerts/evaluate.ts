@@ -24,7 +24,7 @@ export interface EvaluationParts {
   readonly queries: Queries;
 }
 
-interface RuleRun {
+export interface RuleRun {
   readonly session: Session;
   readonly request: StatementRequest;
   /** The inclusive end of the window. */

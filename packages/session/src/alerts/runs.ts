@@ -7,7 +7,7 @@ import {
   MAX_RULE_INSTANCES,
   type StoredAlert,
 } from "@ringtide/cluster";
-import { asRingtideError, RingtideError, ticksOf } from "@ringtide/common";
+import { asRingtideError, knows, RingtideError, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { nodesOfTarget } from "@ringtide/sql";
 import { type Assignment, isLasting, type RunOutcome } from "../continuous/assignment.ts";
@@ -17,17 +17,19 @@ import type { RunTimes } from "../continuous/schedule.ts";
 import { expiredBefore, shortestTtl } from "../continuous/source-ttl.ts";
 import { DIALECTS } from "../dialects/index.ts";
 import type { SessionServiceOptions } from "../options.ts";
+import { BlindSpotChecks, type WatermarkUsage } from "./blind-spots.ts";
 import { changesOfFailure, changesOfRun, overflowOf } from "./changes.ts";
 import type { Rule } from "./definition.ts";
 import { RuleDelivery } from "./delivery.ts";
 import { type Evaluation, type EvaluationParts, evaluate } from "./evaluate.ts";
-import { applyFor, type PendingOutcome } from "./pending.ts";
 import { PauseExpiry } from "./pause-expiry.ts";
+import { applyFor, type PendingOutcome } from "./pending.ts";
 import type { ParsedRule, StoredRules } from "./stored-rules.ts";
 
 export interface AlertParts extends EvaluationParts {
   readonly runner: Runner;
   readonly rules: StoredRules;
+  readonly watermarks: WatermarkUsage;
 }
 
 const CATCH_UP_MS = 3_600_000;
@@ -57,6 +59,7 @@ export class RuleRuns implements Job {
   #catchUpEnd = 0n;
   /** The stored `changedAt` that the progress already reflects. */
   #seenChange: string | undefined;
+  #blindSpots: BlindSpotChecks | undefined;
   #failedRuns = 0;
   #failedPeriod: bigint | undefined;
 
@@ -175,14 +178,17 @@ export class RuleRuns implements Job {
     const keys = new Set(firing.keys().filter((key) => !isOwnInstance(key)));
     const pending = new Set(alert.pending?.map(({ key }) => key).filter((key) => !isOwnInstance(key)));
     const ignoresSilence = at < this.#catchUpEnd || at < this.#silentFrom;
-    const verdicts = await evaluate(this.#parts, rule, {
-      ...creatorOf(this.#options, assignment, { dialect: DIALECTS.ringtide }),
-      at,
+    const run = { ...creatorOf(this.#options, assignment, { dialect: DIALECTS.ringtide }), at };
+    const blindSpots = this.#blindSpotChecks(rule, alert);
+    await blindSpots?.check(run);
+    const onTime = await evaluate(this.#parts, rule, {
+      ...run,
       firing: keys,
       pending,
       maxFired: MAX_RULE_INSTANCES - keys.size - pending.size,
       ignoresSilence,
     });
+    const verdicts = (await blindSpots?.withLateWindows(run, keys, onTime)) ?? onTime;
     // Deliveries may have freed space meanwhile.
     const current = metaState.alertOf(assignment.query) ?? alert;
     const budget = new InstanceBudget(current, assignment.query.order.user, metaState.alertRules);
@@ -197,12 +203,20 @@ export class RuleRuns implements Job {
       assignment.notBeforeMs = this.#options.clock.monotonicMs() + LOOK_EVERY_MS;
       return;
     }
+    blindSpots?.committed(changes.fired);
     this.#ranAt = now;
     this.#failedRuns = 0;
     assignment.done(at, this.schedule, {
       output: { points: 0, targets: verdicts.matched },
       omission: this.#omissionOf(verdicts, afterFor.notes, at),
     });
+  }
+
+  #blindSpotChecks(rule: Rule, { changedAt }: StoredAlert): BlindSpotChecks | undefined {
+    if (!knows(this.#options.cluster.metaState, "alertBlindSpots")) return undefined;
+    const watched = { rule, schedule: this.schedule, changedAt: BigInt(changedAt ?? 0) };
+    this.#blindSpots ??= new BlindSpotChecks(this.#options, this.#parts, this.#assignment, watched);
+    return this.#blindSpots;
   }
 
   #applyFor(
@@ -224,7 +238,11 @@ export class RuleRuns implements Job {
     });
   }
 
-  #omissionOf({ warnings, meterNotes }: Evaluation, pendingNotes: readonly string[], at: bigint): RunOutcome["omission"] {
+  #omissionOf(
+    { warnings, meterNotes }: Evaluation,
+    pendingNotes: readonly string[],
+    at: bigint,
+  ): RunOutcome["omission"] {
     const text = [...warnings, ...pendingNotes, ...meterNotes].join("; ");
     if (warnings.length > 0) return { text, until: String(at) };
     return text === "" ? undefined : { text, until: String(at + this.#ticks(METER_NOTE_MS)), isRemark: true };

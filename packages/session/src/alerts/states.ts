@@ -1,6 +1,7 @@
 /* The state of alert rules, for SHOW, `nodetool doctor` and metrics. */
 import {
   type AlertPause,
+  type BlindSpots,
   type ContinuousProgress,
   type Episode,
   FAILING_INSTANCE,
@@ -17,6 +18,7 @@ import { DataType, type Value } from "@ringtide/tsfile";
 import { LATE_MS } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { showRows } from "../show-rows.ts";
+import { type BlindReport, blindReportOf, NO_MATCH } from "./blind-texts.ts";
 import { overflowOf } from "./changes.ts";
 import type { StoredRules } from "./stored-rules.ts";
 
@@ -50,6 +52,11 @@ export interface AlertState {
   readonly deliveryError: string | undefined;
   /** What the last run could not watch, or what a recent run has noted about meters. */
   readonly warning: string | undefined;
+  /** The number of instances in the last run. */
+  readonly matched: number | undefined;
+  /** Names devices regardless of privileges, so show `blindReport` instead. */
+  readonly blindSpots: BlindSpots | undefined;
+  readonly blindReport: BlindReport | undefined;
   /** A dropped rule only delivers its last messages. Another rule may have its name. */
   readonly isDropped: boolean;
 }
@@ -59,6 +66,7 @@ export function stateOf(
   rules: StoredRules,
   { order, node, alert }: StoredRule,
   progress: ContinuousProgress,
+  mayRead: boolean,
 ): AlertState {
   const now = cluster.time.nowTicks();
   const msSince = (time: bigint): number => Math.max(0, msOfTicks(now - time, precision));
@@ -71,6 +79,8 @@ export function stateOf(
   const changeTimes = undelivered.map(({ isAnnounced, startsAt, end }) =>
     BigInt(isAnnounced && end ? end.at : startsAt),
   );
+  const matched = isDropped ? undefined : progress.output?.targets;
+  const blindSpots = isDropped ? undefined : progress.blindSpots;
   let state: AlertState["state"] = lagMs > LATE_MS ? "behind" : "active";
   const { pauses = [] } = alert;
   if (state === "active" && pauses.some(isOfRule)) state = "paused";
@@ -95,6 +105,9 @@ export function stateOf(
     error: trouble === undefined ? failing?.values["error"] : progress.error,
     deliveryError: progress.deliveryError,
     warning: isDropped ? undefined : progress.omission?.text,
+    matched,
+    blindSpots,
+    blindReport: (blindSpots && blindReportOf(blindSpots, mayRead, msSince)) ?? (matched === 0 ? NO_MATCH : undefined),
     isDropped,
   };
 }
@@ -120,6 +133,10 @@ export function showAlerts(states: readonly AlertState[], time: FormatTime): Res
     column("paused until", TEXT, ({ pauses }) => endOfPauses(pauses.filter(isOfRule), time)),
     column("paused instances", TEXT, ({ pauses }) => pausedInstances(pauses, time)),
     column("pending", INT32, ({ pending }) => pending),
+    column("matched", INT32, ({ matched }) => matched),
+    column("blind", INT32, ({ blindSpots }) => blindSpots?.devices),
+    column("blind spots", TEXT, ({ blindReport }) => blindReport && `${blindReport.text}; ${blindReport.advice}`),
+    column("checked since", TEXT, ({ blindSpots }) => blindSpots?.since && time(BigInt(blindSpots.since))),
   );
   const notes = states
     .filter(({ isDropped, deliveryError }) => isDropped && deliveryError !== undefined)
@@ -136,7 +153,9 @@ function endOfPauses(pauses: readonly AlertPause[], time: FormatTime): string | 
 }
 
 function pausedInstances(pauses: readonly AlertPause[], time: FormatTime): string | undefined {
-  const texts = pauses.flatMap(({ instance, until }) => (instance ? `${instance.text} until ${time(BigInt(until))}` : []));
+  const texts = pauses.flatMap(({ instance, until }) =>
+    instance ? `${instance.text} until ${time(BigInt(until))}` : [],
+  );
   return texts.length === 0 ? undefined : texts.join("; ");
 }
 

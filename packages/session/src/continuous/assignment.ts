@@ -1,4 +1,5 @@
 import {
+  type BlindSpots,
   type ClusterFront,
   type ContinuousProgress,
   type ContinuousQuery,
@@ -133,6 +134,10 @@ export class Assignment {
 
   get progress(): ContinuousProgress {
     return this.#progress;
+  }
+
+  setBlindSpots(blindSpots: BlindSpots): void {
+    this.#note({ ...this.#progress, blindSpots });
   }
 
   ignoreSilenceBefore(time: bigint): void {

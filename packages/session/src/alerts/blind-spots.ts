@@ -1,0 +1,253 @@
+/* Finds the devices whose points miss the windows of a rule, and reports them in the rule's progress. */
+import { type BlindDevice, type BlindSpots, MAX_BLIND_EXAMPLES } from "@ringtide/cluster";
+import { asRingtideError, msOfTicks, type Precision, ticksOf } from "@ringtide/common";
+import { earlier, later } from "@ringtide/query";
+import { type Assignment, shortened } from "../continuous/assignment.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import type { WorkingQuery } from "../queries.ts";
+import type { Rule } from "./definition.ts";
+import { type EvaluationParts, type RuleRun, withRuleQuery } from "./evaluate.ts";
+import type { Verdicts } from "./instances.ts";
+import { HISTORY_MS, type LateChanges, LateWindows, type WatchedRule } from "./late-windows.ts";
+import { forEachNewest, newestSelects } from "./newest-points.ts";
+import { type LatePoints, Watermarks } from "./watermarks.ts";
+
+const HOUR_MS = 3_600_000;
+/** A device that uploads once a day must stay listed. */
+const LISTED_MS = 25 * HOUR_MS;
+/** Limits the cost of checks: 40,000 series are checked once a minute. */
+const PAUSE_PER_SERIES_MS = 1.5;
+const TIMEOUT_MS = 10_000;
+const MAX_NODE_SERIES = 500_000;
+
+/** The number of watermarks that all rules of a node keep. */
+export interface WatermarkUsage {
+  series: number;
+}
+
+interface LateDevice {
+  readonly cause: BlindDevice["cause"];
+  readonly offsetMs: number;
+  readonly at: bigint;
+  /** When it last had late points that were not evaluated. */
+  missedAt: bigint | undefined;
+}
+
+/** Returns how far a clock may be ahead. Its points are evaluated with that delay. */
+export function aheadTolerance({ statement }: Rule, precision: Precision): bigint {
+  return later(ticksOf(5000, precision), earlier(statement.overTicks, ticksOf(60_000, precision)));
+}
+
+/** The checks of one rule during one attempt. Their failures are reported, and never fail a run. */
+export class BlindSpotChecks {
+  readonly #options: SessionServiceOptions;
+  readonly #parts: EvaluationParts;
+  readonly #usage: WatermarkUsage;
+  readonly #assignment: Assignment;
+  readonly #rule: Rule;
+  readonly #watermarks: readonly Watermarks[];
+  readonly #windows: LateWindows;
+  readonly #late = new Map<string, LateDevice>();
+  /** The previous attempt's report, if it counted more devices than it named. */
+  readonly #inherited: BlindSpots | undefined;
+  /** The newest timestamps of the devices that are ahead. */
+  #ahead = new Map<string, bigint>();
+  #since: bigint | undefined;
+  /** The scheduled and the actual time of the last successful check. */
+  #checked: { readonly at: bigint; readonly now: bigint } | undefined;
+  #dueAt = 0n;
+  #lastRun = 0n;
+  #reserved = 0;
+  #isOverLimit = false;
+  #error: string | undefined;
+  #hasNews = false;
+
+  constructor(
+    options: SessionServiceOptions,
+    parts: EvaluationParts & { readonly watermarks: WatermarkUsage },
+    assignment: Assignment,
+    watched: WatchedRule,
+  ) {
+    const { rule } = watched;
+    this.#options = options;
+    this.#parts = parts;
+    this.#usage = parts.watermarks;
+    this.#assignment = assignment;
+    this.#rule = rule;
+    // Late points make SILENT fire, so only a clock that is ahead can hide something from it.
+    this.#watermarks = rule.isOnlySilence ? [] : newestSelects(rule).map((select) => new Watermarks(select));
+    this.#windows = new LateWindows(options, parts, watched);
+    const saved = assignment.progress.blindSpots;
+    for (const { device, cause, offsetMs, at, isEvaluated } of saved?.examples ?? [])
+      if (cause !== "ahead")
+        this.#late.set(device, { cause, offsetMs, at: BigInt(at), missedAt: isEvaluated ? undefined : BigInt(at) });
+    this.#inherited = this.#late.size > 0 && saved && saved.devices > saved.examples.length ? saved : undefined;
+    assignment.over.signal.addEventListener("abort", () => this.#setReserved(0), { once: true });
+  }
+
+  /** Call it before the run's own query, which then sees every point up to the watermarks. */
+  async check(run: RuleRun): Promise<void> {
+    const now = this.#options.cluster.time.nowTicks();
+    const wasClockSetBack = run.at < this.#lastRun;
+    this.#lastRun = run.at;
+    if (wasClockSetBack) this.#checked = undefined;
+    else if (run.at < this.#dueAt) return;
+    this.#hasNews = true;
+    this.#error = undefined;
+    await this.#attempt(run, (limited) =>
+      withRuleQuery(this.#parts, this.#rule, limited, (query) => this.#read(query, run.at, now)),
+    );
+    const tracked = this.#watermarks.reduce((sum, { size }) => sum + size, 0);
+    this.#setReserved(this.#assignment.over.signal.aborted ? 0 : tracked);
+    const series = Math.max(tracked, this.#assignment.progress.output?.targets ?? 0);
+    this.#dueAt = later(now + 1n, run.at + this.#ticks(Math.floor(series * PAUSE_PER_SERIES_MS)));
+  }
+
+  async #read(query: WorkingQuery, at: bigint, now: bigint): Promise<void> {
+    const { cluster, precision } = this.#options;
+    const { overTicks, everyTicks, tagCondition } = this.#rule.statement;
+    const tolerance = aheadTolerance(this.#rule, precision);
+    const future = now + tolerance;
+    const ahead = new Map<string, bigint>();
+    const onNewest = (device: string, time: bigint): void => {
+      // A slow query also sees the points that are written meanwhile.
+      if (time > future && time > cluster.time.nowTicks() + tolerance && ahead.size < MAX_NODE_SERIES)
+        ahead.set(device, time);
+    };
+    // A series may also be new to the rule because it was retagged, or because there was no memory for it.
+    const mayBeOld = tagCondition !== undefined || this.#isOverLimit;
+    this.#isOverLimit = false;
+    if (this.#rule.isOnlySilence)
+      for (const select of newestSelects(this.#rule)) await forEachNewest(query, select, { after: future }, onNewest);
+    for (const watermarks of this.#watermarks)
+      await watermarks.check(query, {
+        now,
+        closedUpTo: this.#checked && this.#checked.at + everyTicks - overTicks,
+        historyUpTo: mayBeOld ? now : now - this.#ticks(HISTORY_MS),
+        backfillTicks: this.#ticks(HOUR_MS),
+        reserve: () => this.#reserve(),
+        onNewest,
+        onLate: (points) => this.#addLate(points, at, now),
+      });
+    if (this.#checked === undefined) this.#since = cluster.time.nowTicks();
+    this.#checked = { at, now };
+    this.#ahead = ahead;
+    this.#removeRecovered(now);
+  }
+
+  #addLate(points: LatePoints, at: bigint, now: bigint): void {
+    const { device, time, newest, after } = points;
+    const cause = time === newest ? "behind" : "late";
+    this.#late.set(device, {
+      cause,
+      // The oldest point of a batch follows the previous watermark.
+      offsetMs: this.#msOf(now - (cause === "late" ? (after ?? time) : time)),
+      at: now,
+      missedAt: this.#windows.add(points, at) ? this.#late.get(device)?.missedAt : now,
+    });
+  }
+
+  #removeRecovered(now: bigint): void {
+    for (const [device, late] of this.#late) {
+      const newest = this.#watermarks.flatMap((watermarks) => watermarks.newestOf(device) ?? []);
+      const isOnTime = newest.every((time) => earlier(time, now) > late.at + this.#ticks(HOUR_MS));
+      if (isOnTime || Math.abs(this.#msOf(now - late.at)) > LISTED_MS) this.#late.delete(device);
+      else if (late.missedAt !== undefined && late.at - late.missedAt > this.#ticks(HOUR_MS)) late.missedAt = undefined;
+    }
+  }
+
+  /** Returns the verdicts of a run, with those of the late windows added. */
+  async withLateWindows<T extends Verdicts>(run: RuleRun, firing: ReadonlySet<string>, verdicts: T): Promise<T> {
+    const changes: LateChanges = { fired: [], resolved: [] };
+    this.#windows.dropSuperseded((device) => this.#watermarks[0]?.newestOf(device), firing, run.at);
+    await this.#attempt(run, (limited) => this.#windows.evaluate(limited, firing, verdicts, changes));
+    for (const device of this.#windows.unfinished.keys()) {
+      const late = this.#late.get(device);
+      if (late !== undefined) late.missedAt = late.at;
+    }
+    if (this.#hasNews) this.#report();
+    return {
+      ...verdicts,
+      fired: [...verdicts.fired, ...changes.fired],
+      resolved: [...verdicts.resolved, ...changes.resolved],
+    };
+  }
+
+  /** Call it once the run's changes are stored. */
+  committed(fired: readonly { readonly key: string }[]): void {
+    this.#windows.committed(new Set(fired.map(({ key }) => key)));
+  }
+
+  async #attempt(run: RuleRun, work: (limited: RuleRun) => Promise<void>): Promise<void> {
+    try {
+      await work({ ...run, request: { ...run.request, timeoutMs: TIMEOUT_MS } });
+    } catch (error) {
+      if (run.request.signal.aborted) throw error;
+      const { code, message } = asRingtideError(error);
+      this.#error = shortened(`${code}: ${message}`);
+      this.#hasNews = true;
+    }
+  }
+
+  #report(): void {
+    this.#hasNews = false;
+    const limit = `the rules of its node watch more than ${MAX_NODE_SERIES} series: narrow their patterns`;
+    const error = this.#error ?? (this.#isOverLimit ? limit : undefined);
+    const {
+      devices = 0,
+      missed = 0,
+      examples = [],
+    } = this.#checked === undefined ? (this.#assignment.progress.blindSpots ?? {}) : this.#findings(this.#checked.now);
+    this.#assignment.setBlindSpots({
+      ...(this.#since !== undefined && { since: String(this.#since) }),
+      devices,
+      missed,
+      examples,
+      ...(error !== undefined && { error }),
+    });
+  }
+
+  #findings(now: bigint): BlindSpots {
+    const hourAgo = now - this.#ticks(HOUR_MS);
+    const late = [...this.#late].filter(([device]) => !this.#ahead.has(device));
+    const { missed = [], other = [] } = Object.groupBy(late, ([, { missedAt = hourAgo }]) =>
+      missedAt > hourAgo ? "missed" : "other",
+    );
+    // Late devices keep a place, so that the report has both kinds of advice.
+    const ahead = this.#ahead.entries().take(MAX_BLIND_EXAMPLES - Math.min(2, late.length));
+    const examples = Array.from(ahead, ([device, time]): BlindDevice => {
+      return { device: shortened(device), cause: "ahead", offsetMs: this.#msOf(time - now), at: String(now) };
+    });
+    for (const [device, { cause, offsetMs, at, missedAt }] of [...missed, ...other]) {
+      if (examples.length === MAX_BLIND_EXAMPLES) break;
+      const example = { device: shortened(device), cause, offsetMs, at: String(at) };
+      examples.push(missedAt === undefined ? { ...example, isEvaluated: true } : example);
+    }
+    // The devices that the previous node only counted are unknown here until they send again.
+    const inherited = late.length > 0 && (this.#since ?? now) > hourAgo ? this.#inherited : undefined;
+    return {
+      devices: Math.max(this.#ahead.size + late.length, inherited?.devices ?? 0),
+      missed: this.#ahead.size + missed.length,
+      examples,
+    };
+  }
+
+  #reserve(): boolean {
+    if (this.#usage.series >= MAX_NODE_SERIES) this.#isOverLimit = true;
+    else this.#setReserved(this.#reserved + 1);
+    return !this.#isOverLimit;
+  }
+
+  #setReserved(series: number): void {
+    this.#usage.series += series - this.#reserved;
+    this.#reserved = series;
+  }
+
+  #ticks(ms: number): bigint {
+    return ticksOf(ms, this.#options.precision);
+  }
+
+  #msOf(ticks: bigint): number {
+    return msOfTicks(ticks, this.#options.precision);
+  }
+}

@@ -1,0 +1,149 @@
+/*
+ * Points have no arrival time, so late ones are found by comparing two checks. The watermark of a series is its newest
+ * timestamp at the previous check. A point after it has arrived since then, and is late if its last window had already
+ * been evaluated. A dead or slow sensor has no such point.
+ */
+import { earlier } from "@ringtide/query";
+import type { SelectStatement } from "@ringtide/sql";
+import type { WorkingQuery } from "../queries.ts";
+import { forEachNewest } from "./newest-points.ts";
+
+const MAX_GAP_QUERIES = 4;
+
+export interface LatePoints {
+  readonly device: string;
+  /** The timestamp of one of them. */
+  readonly time: bigint;
+  /** The device's newest timestamp. */
+  readonly newest: bigint;
+  /** The previous watermark. Undefined for a new series, and for points that arrived out of order. */
+  readonly after: bigint | undefined;
+}
+
+export interface WatermarkCheck {
+  readonly now: bigint;
+  /** At the previous check, no further window included this time. Undefined for the first check. */
+  readonly closedUpTo: bigint | undefined;
+  /** Older points of a new series are imported history. */
+  readonly historyUpTo: bigint;
+  /** How long a gap is checked for backfill. */
+  readonly backfillTicks: bigint;
+  /** Reserves memory for one more series, or returns false. */
+  readonly reserve: () => boolean;
+  readonly onNewest: (device: string, time: bigint) => void;
+  readonly onLate: (points: LatePoints) => void;
+}
+
+interface Watermark {
+  time: bigint;
+  /** The number of the last check that found the series. */
+  check: number;
+  /** True if its last advance left a gap. Gaps are normal for such a sender, so they are checked only once. */
+  isSparse: boolean;
+}
+
+/** Time ranges that were empty when their devices resumed sending. A gateway may upload its backlog afterward. */
+interface Gaps {
+  /** The exclusive start of each device's range. */
+  readonly starts: Map<string, bigint>;
+  readonly end: bigint;
+  readonly foundAt: bigint;
+  dueAt: bigint;
+}
+
+/** The watermarks of one measurement of a rule, by device. */
+export class Watermarks {
+  readonly #select: SelectStatement;
+  readonly #marks = new Map<string, Watermark>();
+  /** Oldest first. */
+  #gaps: Gaps[] = [];
+  #checks = 0;
+
+  constructor(select: SelectStatement) {
+    this.#select = select;
+  }
+
+  get size(): number {
+    return this.#marks.size;
+  }
+
+  newestOf(device: string): bigint | undefined {
+    return this.#marks.get(device)?.time;
+  }
+
+  async check(query: WorkingQuery, check: WatermarkCheck): Promise<void> {
+    const { now, closedUpTo, onLate } = check;
+    const jumps = await this.#advance(query, check);
+    if (closedUpTo === undefined) return;
+    const starts = new Map<string, bigint>();
+    for (const [device, newest] of jumps) {
+      const after = this.newestOf(device);
+      if (newest <= closedUpTo) onLate({ device, time: newest, newest, after });
+      else starts.set(device, after ?? check.historyUpTo);
+    }
+    await this.#removeFilled(query, starts, closedUpTo, (device, time) =>
+      onLate({ device, time, newest: jumps.get(device) as bigint, after: this.newestOf(device) }),
+    );
+    // These watermarks advance last, so that the next check finds the same points if the query above fails.
+    for (const [device, time] of jumps) {
+      if (this.#marks.get(device)?.isSparse !== false) starts.delete(device);
+      this.#marks.set(device, { time, check: this.#checks, isSparse: true });
+    }
+    if (starts.size > 0) this.#gaps.push({ starts, end: closedUpTo, foundAt: now, dueAt: now });
+    await this.#checkGaps(query, check);
+  }
+
+  /** Advances the watermarks that cannot have passed a late point. Returns the newest times of the other devices. */
+  async #advance(query: WorkingQuery, check: WatermarkCheck): Promise<ReadonlyMap<string, bigint>> {
+    const { closedUpTo, historyUpTo } = check;
+    const number = ++this.#checks;
+    const jumps = new Map<string, bigint>();
+    await forEachNewest(query, this.#select, {}, (device, time) => {
+      check.onNewest(device, time);
+      const mark = this.#marks.get(device);
+      if (mark === undefined && !check.reserve()) return;
+      if (mark !== undefined) mark.check = number;
+      const before = mark?.time ?? historyUpTo;
+      if (closedUpTo !== undefined && before < closedUpTo && time > before) jumps.set(device, time);
+      else if (mark === undefined) this.#marks.set(device, { time, check: number, isSparse: false });
+      else if (time !== mark.time) {
+        mark.time = time;
+        mark.isSparse = false;
+      }
+    });
+    for (const [device, mark] of this.#marks) if (mark.check !== number) this.#marks.delete(device);
+    return jumps;
+  }
+
+  /** Checks each gap whenever its age has doubled. */
+  async #checkGaps(query: WorkingQuery, { now, backfillTicks, onLate }: WatermarkCheck): Promise<void> {
+    for (const gaps of this.#gaps.filter(({ dueAt }) => dueAt < now).slice(0, MAX_GAP_QUERIES)) {
+      await this.#removeFilled(query, gaps.starts, gaps.end, (device, time) =>
+        onLate({ device, time, newest: this.newestOf(device) ?? time, after: undefined }),
+      );
+      const age = now - gaps.foundAt;
+      gaps.dueAt = now + age;
+      if (age >= backfillTicks) gaps.starts.clear();
+    }
+    // Keep the newest gaps, at most two per series on average.
+    let count = this.#gaps.reduce((sum, { starts }) => sum + starts.size, 0);
+    while (count > 2 * this.size) count -= (this.#gaps.shift() as Gaps).starts.size;
+    this.#gaps = this.#gaps.filter(({ starts }) => starts.size > 0);
+  }
+
+  /** Visits and removes the devices that have a point between their start and `upTo`. */
+  async #removeFilled(
+    query: WorkingQuery,
+    starts: Map<string, bigint>,
+    upTo: bigint,
+    visit: (device: string, time: bigint) => void,
+  ): Promise<void> {
+    if (starts.size === 0) return;
+    const filter = { after: starts.values().reduce(earlier), upTo, devices: [...starts.keys()] };
+    await forEachNewest(query, this.#select, filter, (device, time) => {
+      if (time <= (starts.get(device) ?? upTo)) return;
+      starts.delete(device);
+      visit(device, time);
+    });
+  }
+}

@@ -1,0 +1,212 @@
+import { operate } from "@ringtide/client";
+import { parseAddress } from "@ringtide/common";
+import type { DoctorReport } from "@ringtide/proto";
+import { parseReceivers } from "@ringtide/session";
+import { describe, expect, it } from "vitest";
+import { backingUp } from "../../../test/support/backing-up.ts";
+import { clientAddress } from "../src/index.ts";
+
+interface Message {
+  readonly status: string;
+  readonly annotations: Readonly<Record<string, string>>;
+}
+
+const LOW = "WHEN last_value(level) < 5";
+
+/** A simulated cluster whose rule has run twice, and in which the device `tank` has one point. */
+async function watching(clauses = LOW, { nodes = 1, firstAgeS = 0, timing = "OVER 6s EVERY 2s" } = {}) {
+  const at = await backingUp({ nodes });
+  const { cluster, during } = at;
+  const messages: Message[] = [];
+  for (const node of cluster.nodes) node.receivers = parseReceivers('{"ops": {"webhook": "http://hook/"}}');
+  cluster.world.httpServers.set("hook", ({ body }) => {
+    messages.push(...(JSON.parse(body) as { alerts: Message[] }).alerts);
+    return 200;
+  });
+  const execute = async (sql: string) => during((await during(cluster.connect())).session.execute(sql));
+  /** Writes one batch. Each point is its age in seconds and its value. */
+  const send = (device: string, ...points: (readonly [number, number])[]) => {
+    const rows = points.map(([age, value]) => `(now() ${age < 0 ? "+" : "-"} ${Math.abs(age)}s, ${value})`);
+    return at.sql(`INSERT INTO root.p.site:a.${device}(time, level) VALUES ${rows.join(", ")}`);
+  };
+  const wait = (seconds: number) => cluster.run(seconds * 1000);
+  const show = async () => {
+    const result = await execute("SHOW ALERTS");
+    const [row] = await during(result.toArray());
+    return Object.fromEntries(result.columns.map(({ name }, i) => [name, row?.values[i]]));
+  };
+  await wait(2);
+  await send("tank", [firstAgeS, 50]);
+  const { notes } = await execute(`CREATE ALERT low ON root.p.** ${clauses} ${timing} NOTIFY ops`);
+  await wait(4);
+  return {
+    ...at,
+    messages,
+    send,
+    wait,
+    show,
+    notes: notes.join("\n"),
+    spots: async () => (await show())["blind spots"],
+    received: () => messages.map(({ status }) => status),
+    blindProblems: async () => (await at.problems()).filter(({ problem }) => problem === "alert-blind"),
+  };
+}
+
+describe("a clock that is ahead", () => {
+  it.each([LOW, `BY TAGS(site) ${LOW}`, "WHEN last_value(locf(level)) < 5", "WHEN SILENT(*)"])(
+    "is reported although the window has points: %s",
+    async (clauses) => {
+      const at = await watching(clauses, { firstAgeS: -7200 });
+      expect(at.notes).toMatch(/warning: .* root.p.site:a.tank \(2.0 h ahead\)/);
+      await at.send("tank", [0, 50], [-3, 50], [-7200, 1]);
+      await at.wait(3);
+      expect(await at.show()).toMatchObject({ state: "active", matched: 1, blind: 1 });
+      expect(await at.blindProblems()).toMatchObject([
+        { text: expect.stringMatching(/tank \(.* ahead\)/), advice: expect.stringContaining("clock") },
+      ]);
+      await at.sql("DELETE FROM root.p.site:a.tank.level WHERE time > now()");
+      await at.wait(3);
+      expect(await at.show()).toMatchObject({ blind: 0, "blind spots": null });
+    },
+  );
+
+  it("is counted for a fleet, and named only to users who may read it", async () => {
+    const at = await watching();
+    for (let i = 0; i < 7; i++) await at.send(`secret${i}`, [-7200, 1]);
+    await at.sql(
+      "INSERT INTO root.p.wrong_year(time, level) VALUES (180000000000000, 1)",
+      "CREATE USER watcher 'watcher-password'",
+      "GRANT USER watcher PRIVILEGES MONITOR ON root",
+    );
+    await at.wait(12);
+    expect(await at.spots()).toMatch(/8 devices.*secret0.* and 3 more/);
+    const as = { user: "watcher", password: "watcher-password" };
+    const address = parseAddress(clientAddress(at.cluster.node(0).name));
+    const report = await at.during(operate<DoctorReport>(address, { do: "doctor" }, { net: at.process.net, ...as }));
+    const shown = JSON.stringify([report, await (await at.connect(at.cluster, as)).rows("SHOW ALERTS")]);
+    expect(shown).toContain("8 devices");
+    expect(shown).not.toContain("secret0");
+  });
+});
+
+describe("late points", () => {
+  it.each([LOW, "WHEN min_value(level) < 5"])("of a clock that is behind fire each episode once: %s", async (when) => {
+    const at = await watching(when, { firstAgeS: 20 });
+    expect(at.notes).toContain("older than OVER for 1 device");
+    await at.wait(20);
+    for (const value of [50, 1, 2, 1, 50, 50, 50, 50, 50, 3, 50, 50, 50, 50, 50]) {
+      await at.send("tank", [20, value]);
+      await at.wait(2);
+    }
+    expect(at.received()).toEqual(["firing", "resolved", "firing", "resolved"]);
+    expect(await at.spots()).toMatch(/tank \(2\d s behind, .* evaluated late\)/);
+    expect(await at.blindProblems()).toEqual([]);
+    expect(await at.remarks()).toContainEqual(expect.objectContaining({ remark: "alert-late-points" }));
+  });
+
+  it.each([0, 3, 5, 10])("fire once for the events of a batch whose newest point is %i s old", async (age) => {
+    const at = await watching();
+    for (const value of [1, 50, 2]) {
+      await at.wait(60);
+      await at.send("tank", [50, value], [40, 50], [30, value], [20, 50], [age, 50]);
+    }
+    await at.wait(10);
+    expect(at.received()).toEqual(["firing", "resolved", "firing", "resolved"]);
+    expect(at.messages[0]?.annotations).toMatchObject({ last_value_level: "1", late_window: expect.any(String) });
+  });
+
+  it.each([false, true])("do not repeat an episode that a regular run has seen (restart: %s)", async (restarts) => {
+    const at = await watching("WHEN min_value(level) < 5");
+    await at.send("tank", [3, 1], [0, 50]);
+    await at.wait(10);
+    expect(at.received()).toEqual(["firing", "resolved"]);
+    if (restarts) {
+      at.cluster.node(0).kill();
+      await at.cluster.form();
+    }
+    await at.wait(20);
+    await at.send("tank", [20, 50], [0, 50]);
+    await at.wait(6);
+    expect(at.received()).toEqual(["firing", "resolved"]);
+    expect(await at.show()).toMatchObject({ blind: 1 });
+  });
+
+  it.each([
+    `BY TAGS(site) ${LOW}`,
+    `WHERE TAGS(site) = 'a' ${LOW} FOR 6s`,
+    "WHEN min_value(locf(level)) < 5",
+    "WHEN last_value(flow) > last_value(root.p.site:a.tank.level)",
+  ])("are reported if they cannot be evaluated: %s", async (clauses) => {
+    const at = await watching(clauses);
+    await at.wait(30);
+    await at.send("other", [0, 50]);
+    await at.send("tank", [20, 1], [15, 50], [0, 50]);
+    await at.wait(3);
+    expect(await at.spots()).toMatch(/1 device .*tank \(late batch .* not fully evaluated\).*OVER/);
+    expect(await at.blindProblems()).toHaveLength(1);
+    expect(at.received()).toEqual([]);
+  });
+
+  it("are reported if a backlog follows the live points", async () => {
+    const at = await watching();
+    await at.wait(30);
+    await at.send("tank", [0, 50]);
+    await at.wait(10);
+    expect(await at.spots()).toBeNull();
+    await at.send("tank", [30, 1]);
+    await at.wait(14);
+    expect(await at.spots()).toContain("tank (late batch");
+  });
+
+  it("fire nothing if they are imported history", async () => {
+    const at = await watching(LOW, { firstAgeS: 900_000 });
+    await at.send("tank", [800_000, 1], [60, 1]);
+    await at.send("imported", [800_000, 1]);
+    await at.wait(4);
+    expect(at.received()).toEqual([]);
+    expect(await at.spots()).toMatch(/1 device .*tank .*not fully evaluated/);
+  });
+
+  it("stay reported after a failover, which restarts the checks", async () => {
+    const at = await watching(LOW, { nodes: 3 });
+    for (let i = 0; i < 7; i++) await at.send(`"new.${i}"`, [600, 1]);
+    await at.wait(14);
+    const before = await at.show();
+    at.cluster.nodes.find(({ node }) => node?.cluster.self === before["node"])?.kill();
+    await at.wait(60);
+    const after = await at.show();
+    expect(after).toMatchObject({ blind: 7, "blind spots": expect.stringContaining('"new.0" (10 min behind') });
+    expect(Date.parse(String(after["checked since"]))).toBeGreaterThan(Date.parse(String(before["checked since"])));
+  });
+
+  it("are no longer reported after an hour on time", async () => {
+    const at = await watching(LOW, { timing: "OVER 5m" });
+    await at.wait(60);
+    await at.send("gateway", [600, 50]);
+    await at.wait(3730);
+    expect(await at.show()).toMatchObject({ blind: 1 });
+    expect(await at.blindProblems()).toEqual([]);
+    await at.send("gateway", [0, 50]);
+    await at.wait(61);
+    expect(await at.spots()).toBeNull();
+  });
+});
+
+describe("an alert rule", () => {
+  it("reports no sender that is dead, sparse, or slightly early or late", async () => {
+    const at = await watching();
+    for (const pause of [1, 7, 20, 5, 31]) {
+      await at.send("sparse", [0, 50]);
+      await at.send("early", [-4, 50]);
+      await at.send("delayed", [3, 50]);
+      await at.wait(pause);
+      expect(await at.show()).toMatchObject({ blind: 0, "blind spots": null });
+    }
+  });
+
+  it("says that it matches nothing", async () => {
+    const at = await watching("WHEN last_value(levle) < 5");
+    expect(await at.show()).toMatchObject({ matched: 0, "blind spots": expect.stringMatching(/^no device matches/) });
+    expect(await at.remarks()).toContainEqual(expect.objectContaining({ remark: "alert-no-match" }));
+  });
+});
