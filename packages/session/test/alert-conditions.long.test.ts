@@ -267,6 +267,8 @@ describe("CREATE ALERT", () => {
 
   it.each([
     ["WHEN last(t) > 90 FOR 9s", "a single reading can fire the alert"],
+    ["WHERE TAGS(host) = 'hot' WHEN last(t) > last(p)", "WHERE excludes every series p"],
+    ["WHEN SILENT(t) AND hour(now()) >= 22 OR hour(now()) < 6", "add parentheses"],
     ["WHEN max(t) < 1", "only a single reading: add FOR"],
     ["WHERE TAGS(hosts) != 'hot' WHEN SILENT(t)", "did you mean host?"],
     ["WHERE TAGS(hosts) = 'hot' WHEN SILENT(t)", "did you mean host?"],

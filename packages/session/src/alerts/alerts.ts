@@ -231,7 +231,7 @@ export class Alerts {
   }
 
   async showFiring(session: Session): Promise<ResultSet> {
-    const { cluster, clock, precision } = this.#options;
+    const { clock, precision } = this.#options;
     const pacer = new Pacer(clock);
     const firing: FiringInstance[] = [];
     const hidden = new Set<string>();
@@ -246,21 +246,29 @@ export class Alerts {
         else hidden.add(name);
       }
     }
-    const note = `the instances of these alerts are hidden, because you lack READ_TIMESERIES on their paths: ${listed([...hidden], MAX_LISTED)}`;
     const rows = showFiring(firing, (ticks) => formatTimestamp(ticks, precision, session.zone));
+    return { ...rows, notes: this.#notesOnInstances(session, hidden) };
+  }
+
+  #notesOnInstances(session: Session, hidden: ReadonlySet<string>): readonly string[] {
+    const { cluster } = this.#options;
+    const note = `the instances of these alerts are hidden, because you lack READ_TIMESERIES on their paths: ${listed([...hidden], MAX_LISTED)}`;
     const notes = [...(hidden.size > 0 ? [note] : []), ...this.#access.notesOnHidden(session)];
     if (!cluster.metaFreshness.hearsMajority)
       notes.push(`warning: node ${cluster.self} cannot reach a majority of the nodes, so this list may be outdated`);
-    return { ...rows, notes };
+    return notes;
   }
 
   async showPending(session: Session): Promise<ResultSet> {
-    const pending = this.#visibleTo(session)
-      .filter((rule) => rule.alert.pending !== undefined && this.#access.mayRead(session, rule))
+    const rules = this.#visibleTo(session).filter(({ alert }) => alert.pending !== undefined);
+    const hidden = new Set(rules.filter((rule) => !this.#access.mayRead(session, rule)).map(({ order }) => order.name));
+    const pending = rules
+      .filter(({ order }) => !hidden.has(order.name))
       .flatMap(({ order: { name }, alert: { pending = [] } }) =>
         pending.toSorted((a, b) => (a.key < b.key ? -1 : 1)).map((instance) => ({ name, instance })),
       );
-    return showPending(pending, (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone));
+    const rows = showPending(pending, (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone));
+    return { ...rows, notes: this.#notesOnInstances(session, hidden) };
   }
 
   showHistory(session: Session, statement: StatementOf<"showAlertHistory">): Promise<ResultSet> {

@@ -47,11 +47,19 @@ function zoneNotes({ statement: { when, until } }: Rule, now: bigint, precision:
 }
 
 function hourWarnings({ when }: Rule, now: bigint, precision: Precision): readonly string[] {
+  if (canHoldByTimeAlone(when))
+    return ["warning: the time alone can fire every instance, because AND binds more tightly than OR: add parentheses"];
   for (let hour = 0; hour < SAMPLED_HOURS; hour++)
     if (canHoldAt(when, now + ticksOf(hour * HOUR_MS, precision))) return [];
   return [
     "warning: WHEN holds at no hour of the week: hour is 0 to 23, day_of_week is 1 (Monday) to 7, and a night is (hour(now()) >= 22 OR hour(now()) < 6)",
   ];
+}
+
+function canHoldByTimeAlone(condition: Condition): boolean {
+  if (condition.kind === "and") return condition.operands.every(canHoldByTimeAlone);
+  if (condition.kind === "or") return condition.operands.some(canHoldByTimeAlone);
+  return condition.kind === "time";
 }
 
 function canHoldAt(condition: Condition, now: bigint): boolean {

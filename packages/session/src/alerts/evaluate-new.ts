@@ -45,7 +45,7 @@ export async function checkNewRule(
     const warnings = await withRuleQuery(parts, rule, run, async (query) => [
       ...trial.warnings.filter((warning) => warning !== NO_INSTANCES),
       ...(await checkMeasurements(rule, query)),
-      ...(await tagWarnings(rule.statement, trial.matched > 0, query)),
+      ...(await tagWarnings(rule, trial.matched > 0, query)),
     ]);
     notes.push(...warnings.map((warning) => `warning: ${warning}`));
     if (rule.columns.length > 0)
