@@ -144,8 +144,8 @@ export const ERRORS = {
   CONTINUOUS_QUERY_EXISTS: wrongData(2020, 300, "The continuous query already exists."),
   CONTINUOUS_QUERY_NOT_FOUND: wrongData(2021, 300, "The continuous query does not exist."),
   CONTINUOUS_QUERY_LIMIT: wrongData(2022, 411, "The limit of 1,000 continuous queries and alerts is reached."),
-  ALERT_EXISTS: wrongData(2023, 300, "The alert already exists. To change it, drop it and create it again."),
-  ALERT_NOT_FOUND: wrongData(2024, 300, "The alert does not exist."),
+  ALERT_EXISTS: wrongData(2023, 300, "The alert already exists. Change it with CREATE OR REPLACE ALERT."),
+  ALERT_NOT_FOUND: wrongData(2024, 300, "The alert, or the instance to pause or resume, does not exist."),
   ALERT_NOT_DELIVERED: wrongData(
     2025,
     300,

@@ -390,15 +390,27 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     (statement, id, { session, request, alerts }) => alerts.create(session, id, statement, request),
     IN_ANY_MODE,
   ),
-  dropAlert: numbered(async ({ name }, id, { session, request, alerts }) => ({ affected: await alerts.drop(session, id, name, request.sql) }), IN_ANY_MODE),
-  pauseAlert: numbered((statement, id, { session, request, alerts }) => alerts.changePause(session, id, statement, request), IN_ANY_MODE),
-  resumeAlert: numbered((statement, id, { session, request, alerts }) => alerts.changePause(session, id, statement, request), IN_ANY_MODE),
+  dropAlert: numbered(
+    async ({ name }, id, { session, request, alerts }) => ({
+      affected: await alerts.drop(session, id, name, request.sql),
+    }),
+    IN_ANY_MODE,
+  ),
+  pauseAlert: numbered(
+    (statement, id, { session, request, alerts }) => alerts.changePause(session, id, statement, request),
+    IN_ANY_MODE,
+  ),
+  resumeAlert: numbered(
+    (statement, id, { session, request, alerts }) => alerts.changePause(session, id, statement, request),
+    IN_ANY_MODE,
+  ),
   testAlert: async (statement, { session, request, guard, alerts }) => {
     const run = () => alerts.test(session, statement.name, request);
     return shown(await guard.limited(session, 0, () => guard.audited(session, statement, request.sql, run)));
   },
   showAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.show(execution.session)),
-  showAlertHistory: (statement, execution) => fromMeta(execution, () => execution.alerts.showHistory(execution.session, statement)),
+  showAlertHistory: (statement, execution) =>
+    fromMeta(execution, () => execution.alerts.showHistory(execution.session, statement)),
   showFiringAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.showFiring(execution.session)),
   showPendingAlerts: (_, execution) => fromMeta(execution, () => execution.alerts.showPending(execution.session)),
 

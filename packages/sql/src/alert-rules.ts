@@ -58,7 +58,23 @@ export class AlertRules extends ContinuousRules {
       return this.SUBRULE1(this.accessName);
     });
     return this.ACTION(() =>
-      buildAlert({ name, paths, tagCondition, tagKeys, when, until, over, forSpans, every, labels, receiver, orReplace: replace !== undefined }, this.options),
+      buildAlert(
+        {
+          name,
+          paths,
+          tagCondition,
+          tagKeys,
+          when,
+          until,
+          over,
+          forSpans,
+          every,
+          labels,
+          receiver,
+          orReplace: replace !== undefined,
+        },
+        this.options,
+      ),
     );
   });
 
@@ -156,9 +172,14 @@ export class AlertRules extends ContinuousRules {
   protected readonly showAlertHistory: ParserMethod<[], Statement> = this.RULE("showAlertHistory", () => {
     this.CONSUME(K.ALERT);
     this.CONSUME(K.HISTORY);
-    const name = this.OPTION({ GATE: () => this.LA(1).tokenType !== K.LIMIT, DEF: () => this.SUBRULE(this.accessName) });
+    const name = this.OPTION({
+      GATE: () => this.LA(1).tokenType !== K.LIMIT,
+      DEF: () => this.SUBRULE(this.accessName),
+    });
     const limit = this.OPTION1(() => this.SUBRULE(this.limit));
-    return this.ACTION((): Statement => ({ kind: "showAlertHistory", name: name && nameOf(name), limit: limit?.count }));
+    return this.ACTION(
+      (): Statement => ({ kind: "showAlertHistory", name: name && nameOf(name), limit: limit?.count }),
+    );
   });
 
   protected readonly showAlerts: ParserMethod<[], Statement> = this.RULE("showAlerts", (): Statement => {

@@ -433,7 +433,12 @@ export type Statement =
   | { readonly kind: "showContinuousQueries" }
   | CreateAlertStatement
   /** `instance` is a device or tag set, as SHOW FIRING ALERTS prints it. */
-  | { readonly kind: "pauseAlert"; readonly name: string; readonly instance: string | undefined; readonly until: TimeExpression }
+  | {
+      readonly kind: "pauseAlert";
+      readonly name: string;
+      readonly instance: string | undefined;
+      readonly until: TimeExpression;
+    }
   | { readonly kind: "resumeAlert"; readonly name: string; readonly instance: string | undefined }
   | { readonly kind: "dropAlert" | "testAlert"; readonly name: string }
   | { readonly kind: "showAlertHistory"; readonly name: string | undefined; readonly limit: number | undefined }

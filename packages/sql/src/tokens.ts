@@ -285,7 +285,23 @@ const MAINTENANCE = [
 ] as const;
 
 /** Keywords only in the statements about alerts. Elsewhere they are identifiers, as they were in earlier releases. */
-const ALERT_WORDS = ["ALERT", "ALERTS", "FIRING", "HISTORY", "PENDING", "TEST", "SILENT", "UNTIL", "OVER", "LABELS", "NOTIFY", "PAUSE", "RESUME", "REPLACE", "INSTANCE"] as const;
+const ALERT_WORDS = [
+  "ALERT",
+  "ALERTS",
+  "FIRING",
+  "HISTORY",
+  "PENDING",
+  "TEST",
+  "SILENT",
+  "UNTIL",
+  "OVER",
+  "LABELS",
+  "NOTIFY",
+  "PAUSE",
+  "RESUME",
+  "REPLACE",
+  "INSTANCE",
+] as const;
 
 type KeywordName =
   | (typeof ALERT_WORDS)[number]

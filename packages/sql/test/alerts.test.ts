@@ -29,7 +29,8 @@ it.each(["FOR 5m OVER 1m", "FOR 5m UNTIL SILENT(t) OVER 1m", "OVER 1m FOR 5m EVE
 );
 
 it("takes only conditions on tags in WHERE", () => {
-  const where = (condition: string): string => rule("max(t)*2-1 > 1 OVER 1m").replace("WHEN", `WHERE ${condition} WHEN`);
+  const where = (condition: string): string =>
+    rule("max(t)*2-1 > 1 OVER 1m").replace("WHEN", `WHERE ${condition} WHEN`);
   for (const condition of ["TAGS(kind) != 'spare'", "TAGS(a) IS NULL", "TAGS(a) = 7", "TAGS(a) IN ('b') BY TAGS(c-d)"])
     expect(tree(where(condition))["tagCondition"], condition).toBeDefined();
   for (const condition of ["kind != 'spare'", "TAGS(a) = 'b' AND t > 1", "TAGS(a) = 'b' OR t > 1", "hour(now()) < 6"])
@@ -46,6 +47,10 @@ it.each([
   ["SHOW FIRING ALERTS", "showFiringAlerts"],
   ["SHOW PENDING ALERTS", "showPendingAlerts"],
   ["TEST ALERT test", "testAlert"],
+  ["PAUSE ALERT pause INSTANCE 'a=1, b=2' UNTIL 2030-01-01T06:00:00", "pauseAlert"],
+  ["PAUSE ALERT instance FOR 2h", "pauseAlert"],
+  ["RESUME ALERT instance INSTANCE root.a.b", "resumeAlert"],
+  ["CREATE OR REPLACE ALERT replace ON root.a WHEN replace(last(s), 'a', 'b') = 'b' OVER 1m", "createAlert"],
   ["DROP ALERT alert", "dropAlert"],
   [rule("SILENT(*) OVER 1m"), "createAlert"],
 ])("%s is a statement, but not for IoTDB clients", (sql, kind) => {
@@ -56,7 +61,22 @@ it.each([
 });
 
 it("keeps the new keywords usable as names", () => {
-  for (const word of ["alert", "alerts", "firing", "pending", "test", "silent", "until", "over", "labels", "notify"]) {
+  for (const word of [
+    "alert",
+    "alerts",
+    "firing",
+    "pending",
+    "test",
+    "silent",
+    "until",
+    "over",
+    "labels",
+    "notify",
+    "pause",
+    "resume",
+    "replace",
+    "instance",
+  ]) {
     const sql = "CREATE ALERT @ ON root.@ BY TAGS(@) WHEN SILENT(@) UNTIL avg(@ * 2) > 1 OVER 1m NOTIFY @";
     expect(tree(sql.replaceAll("@", word))).toMatchObject({ name: word, tagKeys: [word], receiver: word });
     expect(parse(`SELECT ${word} FROM (SELECT ${word} FROM root.a) ${word}`, MS).kind).toBe("select");
@@ -96,5 +116,10 @@ it.each([
 it("completes the statements", () => {
   expect(complete("SHOW FIRING ").keywords).toEqual(["ALERTS"]);
   expect(complete("CREATE ALERT a ON root.a WHEN sil").keywords).toEqual(["SILENT("]);
-  expect(complete("CREATE ALERT a ON root.a WHEN SILENT(*) OVER 1m ").keywords).toEqual(["EVERY", "FOR", "LABELS", "NOTIFY"]);
+  expect(complete("CREATE ALERT a ON root.a WHEN SILENT(*) OVER 1m ").keywords).toEqual([
+    "EVERY",
+    "FOR",
+    "LABELS",
+    "NOTIFY",
+  ]);
 });

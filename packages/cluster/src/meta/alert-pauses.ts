@@ -22,7 +22,10 @@ export function addPause(pauses: readonly AlertPause[], pause: AlertPause): read
   const previous = pauses.find(({ instance }) => instance?.key === pause.instance?.key);
   // A run that is due or in progress has an earlier time than the extension, and must remain paused.
   const isExtension = previous !== undefined && isDuring(previous, pause.from);
-  const all = [...pauses.filter((other) => other !== previous), isExtension ? { ...pause, from: previous.from } : pause];
+  const all = [
+    ...pauses.filter((other) => other !== previous),
+    isExtension ? { ...pause, from: previous.from } : pause,
+  ];
   const ofInstances = all.filter(({ instance }) => instance !== undefined);
   return utf8Bytes(JSON.stringify(ofInstances)).length > MAX_PAUSE_BYTES ? undefined : all;
 }

@@ -1,6 +1,14 @@
 /* What CREATE OR REPLACE ALERT does to the stored state of a rule. */
 import { isAmong } from "./alert-history.ts";
-import { type Episode, firingOf, isOwnInstance, type StoredAlert, withChanges, withPauses, withPending } from "./alerts.ts";
+import {
+  type Episode,
+  firingOf,
+  isOwnInstance,
+  type StoredAlert,
+  withChanges,
+  withPauses,
+  withPending,
+} from "./alerts.ts";
 
 /** Which part of the definition differs. Each value includes the changes of those before it. */
 export type ReplacedPart = "destination" | "condition" | "grouping";
@@ -19,8 +27,9 @@ interface ReplacedAlert {
 export function replacedAlert(before: StoredAlert, { receiver, labels, part, at }: Replacement): ReplacedAlert {
   // The time for which another condition has held does not count toward FOR.
   const state = part === "destination" ? before : withPending(before, []);
-  const { receiver: formerReceiver, ...kept } = part === "grouping" ? withoutInstances(state, at) : state;
-  const alert = { ...kept, ...(receiver !== undefined && { receiver }), labels };
+  const kept = part === "grouping" ? withoutInstances(state, at) : state;
+  const alert = { ...kept, receiver, labels };
+  const formerReceiver = before.receiver;
   if (part !== "grouping" && hasSameDestination(before, alert)) return { alert, predecessor: undefined };
 
   // Even an episode that is not marked as announced may have reached the receiver, unless it is muted.
@@ -44,7 +53,10 @@ export function replacedAlert(before: StoredAlert, { receiver, labels, part, at 
     // The former receiver may be replaced because it accepts nothing.
     return hasOtherReceiver && isAnnounced !== true ? [episode] : [];
   });
-  return { alert: withPauses({ ...alert, episodes }, alert.pauses ?? []), predecessor: predecessor && withCopiesMarked(predecessor, episodes) };
+  return {
+    alert: withPauses({ ...alert, episodes }, alert.pauses ?? []),
+    predecessor: predecessor && withCopiesMarked(predecessor, episodes),
+  };
 }
 
 function withCopiesMarked(predecessor: StoredAlert, continued: readonly Episode[]): StoredAlert {

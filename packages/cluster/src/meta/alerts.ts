@@ -295,7 +295,8 @@ export function readAlertChange(fields: CommandFields): AlertChange | undefined 
   if (kind !== "evaluated" || typeof revision !== "number") return undefined;
   const fired = readEach(fields["fired"], readFired, maxLength);
   const resolved = readEach(fields["resolved"], readResolved, maxLength);
-  const change: AlertChange | undefined = fired && resolved && { kind, revision, fired, resolved, ...(isTicks(at) && { at }) };
+  const change: AlertChange | undefined = fired &&
+    resolved && { kind, revision, fired, resolved, ...(isTicks(at) && { at }) };
   if (change === undefined || fields["pending"] === undefined) return change;
   const [pending] = readEach([fields["pending"]], readPendingChanges, 1) ?? [];
   return pending && { ...change, pending };

@@ -3,12 +3,20 @@ import type { ApplyOutcome } from "@ringtide/engine";
 import type { DeletionRecord, ListedDeletions } from "../base/deletion-record.ts";
 import type { ContinuousProgress, ProgressNote } from "../base/progress.ts";
 import { type Access, ROOT_USER } from "./access.ts";
+import { AlertHistory, type EpisodeRecord, recordOf, removedEpisodes, type StoredHistory } from "./alert-history.ts";
 import { type AlertPause, addPause, MAX_PAUSE_BYTES } from "./alert-pauses.ts";
 import { replacedAlert } from "./alert-replacement.ts";
-import { type EpisodeEnd, type AlertChange, InstanceBudget, withPauses, changedAlert, droppedAlert, type StoredAlert } from "./alerts.ts";
+import {
+  type AlertChange,
+  changedAlert,
+  droppedAlert,
+  type EpisodeEnd,
+  InstanceBudget,
+  type StoredAlert,
+  withPauses,
+} from "./alerts.ts";
 import type { Assignment, ContinuousCommand, ContinuousOrder, ReplaceAlertCommand } from "./continuous-command.ts";
 import type { MetaPart } from "./part.ts";
-import { AlertHistory, type EpisodeRecord, recordOf, removedEpisodes, type StoredHistory } from "./alert-history.ts";
 
 // The IoTDB port, also that of released nodes, matches some error messages of this file.
 // Do not reword those listed in iotdb/src/apply-errors.ts.
@@ -54,7 +62,11 @@ interface StoredQueries {
 }
 
 const NO_PROGRESS: ContinuousProgress = { skipped: 0 };
-const OUTDATED_USER: ApplyOutcome = { ok: false, code: "UNAUTHENTICATED", message: "the user was dropped or has a new password" };
+const OUTDATED_USER: ApplyOutcome = {
+  ok: false,
+  code: "UNAUTHENTICATED",
+  message: "the user was dropped or has a new password",
+};
 
 /** The continuous queries and alert rules, with their definitions, assignments and progress. */
 export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQueries> {
@@ -184,7 +196,11 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   #add(order: ContinuousOrder, progress: ContinuousProgress, alert?: StoredAlert): ApplyOutcome {
     const { name } = order;
     if (alert !== undefined && this.#ruleNamed(name) !== undefined)
-      return { ok: false, code: "ALERT_EXISTS", message: `alert ${name} already exists: change it with CREATE OR REPLACE ALERT, or drop it first` };
+      return {
+        ok: false,
+        code: "ALERT_EXISTS",
+        message: `alert ${name} already exists: change it with CREATE OR REPLACE ALERT, or drop it first`,
+      };
     if (alert === undefined && this.#named(name) !== undefined)
       return { ok: false, code: "CONTINUOUS_QUERY_EXISTS", message: `continuous query ${name} exists already` };
     if (this.#queries.size >= MAX_CONTINUOUS_QUERIES) {
@@ -214,7 +230,8 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
 
   #dropRule(name: string, at: string, created?: string): ApplyOutcome {
     const rule = this.#ruleNamed(name);
-    if (rule === undefined || (created !== undefined && created !== rule.order.created)) return { ok: false, code: "ALERT_NOT_FOUND", message: `there is no alert ${name}` };
+    if (rule === undefined || (created !== undefined && created !== rule.order.created))
+      return { ok: false, code: "ALERT_NOT_FOUND", message: `there is no alert ${name}` };
     const alert = droppedAlert(rule.alert, at);
     this.#record(rule, alert, "skipped", () => ({ at, isRemoved: true }));
     return this.#setAlert(rule, alert);
@@ -244,7 +261,8 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     this.#record(rule, { ...rule.alert, episodes }, "skipped", () => ({ at: order.created, isReplaced: true }));
     // A new condition does not apply to the past, and a new EVERY has other run times.
     const { skipped, silentFrom } = rule.progress;
-    const progress = part === "destination" ? rule.progress : { skipped, ...(silentFrom !== undefined && { silentFrom }) };
+    const progress =
+      part === "destination" ? rule.progress : { skipped, ...(silentFrom !== undefined && { silentFrom }) };
     const { isOrphan: _, ...owned } = rule;
     return this.#setAlert({ ...owned, order, attempt: ++this.#lastAttempt, serial: 0, progress }, alert);
   }

@@ -51,7 +51,10 @@ export class RuleDelivery {
   #mustRepeat({ receiver, episodes }: StoredAlert): boolean {
     const { receivers, clock } = this.#options;
     return (
-      receiver !== undefined && episodes.length > 0 && clock.monotonicMs() >= this.#repeatAtMs && receivers?.kind(receiver) === "alertmanager"
+      receiver !== undefined &&
+      episodes.length > 0 &&
+      clock.monotonicMs() >= this.#repeatAtMs &&
+      receivers?.kind(receiver) === "alertmanager"
     );
   }
 
@@ -187,7 +190,8 @@ export class RuleDelivery {
 /** A request has one message per instance, because receivers need not process its messages in order. */
 function oldestEpisodes({ episodes }: StoredAlert): ReadonlyMap<string, Episode> {
   const oldest = new Map<string, Episode>();
-  for (const episode of episodes) if (episode.isMuted !== true && !oldest.has(episode.key)) oldest.set(episode.key, episode);
+  for (const episode of episodes)
+    if (episode.isMuted !== true && !oldest.has(episode.key)) oldest.set(episode.key, episode);
   return oldest;
 }
 

@@ -45,7 +45,10 @@ export class PauseExpiry {
       await cluster.coordinator.writeMeta(undefined, { kind: "changeAlert", place, attempt, change });
       if (wereClocksSetBack) logger.warn("alert pause ended early: the clocks were set back", { name: order.name });
     } catch (error) {
-      logger.warn("failed to end an alert pause; retrying", { name: order.name, reason: asRingtideError(error).message });
+      logger.warn("failed to end an alert pause; retrying", {
+        name: order.name,
+        reason: asRingtideError(error).message,
+      });
     }
     this.#notBeforeMs = clock.monotonicMs() + RETRY_MS;
   }

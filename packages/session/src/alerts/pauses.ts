@@ -8,7 +8,7 @@ import { requireAgreedMs } from "../continuous/continuous-queries.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { evaluate } from "./evaluate.ts";
+import { evaluate, NO_INSTANCES } from "./evaluate.ts";
 import { labelsOfInstance } from "./instances.ts";
 import type { AlertParts } from "./runs.ts";
 import { instanceText } from "./states.ts";
@@ -20,7 +20,7 @@ const MAX_COMPARED_LENGTH = 200;
 
 type PausedInstance = NonNullable<AlertPause["instance"]>;
 
-export interface PauseRequest {
+interface PauseRequest {
   readonly session: Session;
   readonly id: RequestId | undefined;
   readonly request: StatementRequest;
@@ -91,7 +91,7 @@ export class Pauses {
     if (found !== undefined) return found;
     const { rule } = this.#parts.rules.of(order);
     if (rule instanceof RingtideError) throw rule;
-    const candidates = new Set(known.map((instance) => instance.text));
+    const candidates = new Set<string>();
     await evaluate(this.#parts, rule, {
       session,
       request: { ...request, numbering: undefined },
@@ -116,7 +116,7 @@ export class Pauses {
 
 function adviceOnInstance(written: string, candidates: ReadonlySet<string>): string {
   const [example] = candidates;
-  if (example === undefined) return "no device matches the rule";
+  if (example === undefined) return NO_INSTANCES;
   const meant = closestName(written, candidates);
   return meant === undefined ? `write it like '${example}'` : `did you mean '${meant}'?`;
 }
