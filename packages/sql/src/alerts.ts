@@ -165,16 +165,15 @@ export function checkedCondition(condition: Expression, place: Place): Expressio
     for (const path of series) if (!isFullPath(path)) checkMeasurement(path);
     checkOperands(condition, place);
     if (series.length > 0) checkRows([{ expression: condition }]);
-    else if (!readsNow(condition))
+    else if (!readsNow(condition) || callsIn(condition).some((call) => !OF_ROWS.includes(call.function)))
       refuse(place, "each comparison needs an aggregate, as in max_value(temperature) > 90");
   }
   return condition;
 }
 
-/** True if the expression depends on `now()`, outside any aggregate. */
 function readsNow(expression: Expression): boolean {
   if (expression.kind === "constant") return expression.value.kind === "now";
-  return expression.kind === "call" && !isAggregate(expression.function) && expression.inputs.some(readsNow);
+  return expression.kind === "call" && expression.inputs.some(readsNow);
 }
 
 function checkMeasurement({ text, place }: PathText): void {
@@ -190,6 +189,8 @@ function checkOperands(expression: Expression, whole: Place): void {
   if (expression.kind === "series") {
     const { text, place } = expression.path;
     if (text.toUpperCase() === "SILENT") refuse(place, SILENT_USAGE);
+    if (/^(hour|weekday|day_of_week)$/i.test(text))
+      refuse(place, `write hour(now()) or day_of_week(now()) for the time, or last_value(${text}) for a measurement`);
     const name = /^\w{1,40}$/.test(text) ? text : "x";
     refuse(
       place,

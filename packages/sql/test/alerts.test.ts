@@ -98,6 +98,8 @@ it.each([
   ["SILENT(t) FOR 1m OVER 1m FOR 2m", "only one FOR"],
   ["max(t) > 2 UNTIL max(t) < 1 FOR 1m OVER 1m", "FOR applies to WHEN"],
   ["SILENT(t) OVER 1m FOR 367d", "at most 366d"],
+  ["SILENT(t) AND weekday < 6 OVER 1m", "day_of_week(now())"],
+  ["SILENT(t) AND avg(hour(now())) OVER () < 6 OVER 1m", "each comparison needs an aggregate"],
   ["hour(now()) < 6 OVER 1m", "WHEN needs an aggregate"],
   ["SILENT(t) AND hour(time) < 6 OVER 1m", "hour(now())"],
   ["SILENT(t) AND hour() < 6 OVER 1m", "hour(now())"],
