@@ -8,6 +8,15 @@ const HOT = "CREATE OR REPLACE ALERT hot ON root.p.* WHEN last_value(t) > 90 OVE
 const OPS = `${HOT} NOTIFY ops`;
 const HOT_KILN = "INSERT INTO root.p.kiln(time, t) VALUES (now(), 99)";
 
+async function createUser({ sql }: Awaited<ReturnType<typeof alerting>>, user: string, path: string) {
+  await sql(
+    `CREATE USER ${user} 'secret'`,
+    `GRANT USER ${user} PRIVILEGES 'READ_TIMESERIES' ON ${path}`,
+    `GRANT USER ${user} PRIVILEGES 'CREATE_CONTINUOUS_QUERY' ON root`,
+  );
+  return { user, password: "secret" };
+}
+
 describe("a pause", () => {
   it("survives a restart, and ends by delivering only what still fires", async () => {
     const at = await alerting();
@@ -40,7 +49,9 @@ describe("a pause", () => {
     const sent: string[] = [];
     at.cluster.world.httpServers.set("am", ({ body }) => {
       for (const { labels, endsAt } of JSON.parse(body) as (Message & { readonly endsAt: string })[])
-        sent.push(`${Date.parse(endsAt) > EPOCH_MS + at.cluster.world.nowMs ? "firing" : "resolved"} ${labels["device"]}`);
+        sent.push(
+          `${Date.parse(endsAt) > EPOCH_MS + at.cluster.world.nowMs ? "firing" : "resolved"} ${labels["device"]}`,
+        );
       return 200;
     });
     await at.sql(`${HOT} NOTIFY am`);
@@ -63,7 +74,7 @@ describe("a pause", () => {
       expect(await refusal(at.sql(sql))).toContain(`did you mean '${instance}'?`);
     await at.measure(95);
     expect(await at.show()).toMatchObject([
-      { state: "active", firing: 2, "paused instances": expect.stringContaining(`${instance} until 20`) },
+      { state: "active", firing: 2, "paused instances": expect.stringContaining(`{"${instance}":"20`) },
     ]);
     await at.sql("PAUSE ALERT hot FOR 1h");
     expect((await at.execute(`RESUME ALERT hot INSTANCE '${instance}'`)).notes).toContain("still paused");
@@ -169,6 +180,53 @@ describe("CREATE OR REPLACE ALERT", () => {
     expect(await at.show()).toMatchObject([{ undelivered: 0, "last error": null }]);
   });
 
+  it("needs the right to manage the rule, and makes the user its owner", async () => {
+    const at = await alerting();
+    const anna = await createUser(at, "anna", "root.p");
+    const ben = await createUser(at, "ben", "root.p");
+    await at.execute(OPS, anna);
+    await at.measure(95);
+    for (const sql of [OPS, "RESUME ALERT hot", "PAUSE ALERT hot FOR 1h"]) {
+      expect(await refusal(at.execute(sql, ben))).toMatch(/^NO_PERMISSION/);
+      await at.execute(sql, anna);
+    }
+    expect(await refusal(at.execute(OPS.replace("root.p", "root.q"), anna))).toMatch(/^NO_PERMISSION/);
+    await at.sql("DROP USER anna");
+    await at.cluster.run(12_000);
+    expect((await at.execute(OPS)).notes).toContain("belongs to root instead of anna");
+    await at.cluster.run(3000);
+    expect(at.received()).toEqual(["firing hot", "firing RingtideAlertFailing", "resolved RingtideAlertFailing"]);
+    expect(await at.show()).toMatchObject([{ user: "root", state: "paused", firing: 1 }]);
+  });
+
+  it("does not reveal the devices of a former ON", async () => {
+    const at = await alerting();
+    const ben = await createUser(at, "ben", "root.q");
+    await at.sql("GRANT USER ben PRIVILEGES 'MONITOR' ON root", OPS);
+    await at.measure(95);
+    const moved = OPS.replace("root.p", "root.q");
+    await at.sql("PAUSE ALERT hot INSTANCE root.p.oven FOR 1h", moved, moved);
+    const shown = async (sql: string) => (await at.execute(sql, ben)).rows;
+    expect(await shown("SHOW FIRING ALERTS")).toEqual([]);
+    await at.sql(HOT_KILN.replace("root.p", "root.q"));
+    await at.cluster.run(3000);
+    expect(await shown("SHOW ALERT HISTORY")).toMatchObject([{ instance: "root.q.kiln" }]);
+    expect(await shown("SHOW ALERTS")).toMatchObject([
+      { "paused instances": expect.stringContaining('{"(hidden 1)":') },
+    ]);
+    expect(await at.rows("SHOW ALERT HISTORY")).toHaveLength(2);
+  });
+
+  it("restarts FOR only if the condition changes", async () => {
+    const at = await alerting();
+    await at.sql(`${HOT} FOR 1m`);
+    await at.measure(95);
+    await at.sql(`${HOT} FOR 60s NOTIFY ops`);
+    expect(await at.show()).toMatchObject([{ pending: 1 }]);
+    expect((await at.execute(`${HOT.replace("90", "99")} FOR 1m`)).notes).toContain("FOR starts again for 1");
+    expect(await at.show()).toMatchObject([{ pending: 0 }]);
+  });
+
   it("does not confuse the tag sets of two BY TAGS", async () => {
     const at = await alerting();
     await at.sql("CREATE TIMESERIES root.p.oven.t DOUBLE TAGS(line = 1, hall = 1)");
@@ -184,6 +242,28 @@ describe("CREATE OR REPLACE ALERT", () => {
       { status: "firing", labels: { hall: "1" } },
     ]);
   });
+});
+
+it("restores pauses, replaced rules, their history and rules without a receiver from a backup", async () => {
+  const at = await alerting();
+  await at.sql(HOT, HOT.replace("hot", "unsent"));
+  await at.measure(95, 20, 96);
+  await at.sql("PAUSE ALERT hot INSTANCE root.p.oven FOR 1h", OPS);
+  const firing = await at.rows("SHOW FIRING ALERTS");
+  const history = await at.rows("SHOW ALERT HISTORY");
+  expect(history).toHaveLength(4);
+  await at.backUp();
+  at.cluster.node(0).kill();
+  const restored = await at.restored(1);
+  at.configure(restored);
+  await restored.run(5000);
+  const client = await at.connect(restored);
+  expect(await client.rows("SHOW FIRING ALERTS")).toEqual(firing);
+  expect(await client.rows("SHOW ALERT HISTORY")).toEqual(history);
+  expect(at.received()).toEqual([]);
+  await client.sql("RESUME ALERT hot");
+  await restored.run(1000);
+  expect(at.received()).toEqual(["firing hot"]);
 });
 
 describe("a rule without a receiver", () => {

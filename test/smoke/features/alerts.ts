@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from "vitest";
 import type { LocalCluster } from "../../support/local-cluster.ts";
 
 export function alertScenarios(cluster: LocalCluster): void {
-  it("sends an alert to a webhook, and resolves it when its rule is dropped", async () => {
+  it("sends an alert to a webhook after its pause, and resolves it when its rule is dropped", async () => {
     const received: unknown[] = [];
     const port = await freePort();
     const webhook = createServer((request, response) => {
@@ -22,12 +22,17 @@ export function alertScenarios(cluster: LocalCluster): void {
     const db = await cluster.connect();
     await db.run(
       "INSERT INTO root.alerted.oven(time, t) VALUES (now(), 95)",
-      "CREATE ALERT hot ON root.alerted.* WHEN max_value(t) > 90 OVER 1h EVERY 1s NOTIFY ops",
+      "CREATE ALERT hot ON root.alerted.* WHEN max_value(t) > 90 OVER 1h EVERY 1s",
+      "PAUSE ALERT hot INSTANCE 'root.alerted.oven' FOR 1h",
+      "CREATE OR REPLACE ALERT hot ON root.alerted.* WHEN max_value(t) > 90 OVER 1h EVERY 1s NOTIFY ops",
     );
+    await expect.poll(() => db.rows("SHOW FIRING ALERTS")).toHaveLength(1);
+    expect(received).toEqual([]);
+    await db.run("RESUME ALERT hot");
     const labels = { alertname: "hot", device: "root.alerted.oven" };
     await expect.poll(() => received[0]).toMatchObject({ alerts: [{ status: "firing", labels }] });
     expect(await db.rows("SHOW FIRING ALERTS")).toEqual([
-      ["hot", labels.device, expect.any(String), "max_value(t) = 95"],
+      ["hot", labels.device, expect.any(String), "max_value(t) = 95", null],
     ]);
     await db.run("DROP ALERT hot");
     await expect.poll(() => received.at(-1)).toMatchObject({ alerts: [{ status: "resolved", labels }] });

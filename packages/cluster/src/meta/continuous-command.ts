@@ -26,6 +26,8 @@ export interface ContinuousOrder {
   readonly ignoresQuotes?: true;
   /** Set if `sql` is InfluxQL: the database to which the query belongs. */
   readonly database?: string;
+  /** For an alert rule: the other paths of the definitions whose episodes and pauses it has inherited. */
+  readonly formerPaths?: readonly string[];
 }
 
 /** Assigns a query to a node, provided that its attempt number is still `before`. */
@@ -139,6 +141,7 @@ function readOrder({
   resolvesQuotedNames,
   ignoresQuotes,
   database,
+  formerPaths,
 }: CommandFields): ContinuousOrder | undefined {
   const isOrder = isText(name) && isText(sql) && isText(dialect) && isText(zone) && isText(user) && isTicks(created);
   return isOrder
@@ -153,6 +156,7 @@ function readOrder({
         ...(resolvesQuotedNames === true && { resolvesQuotedNames }),
         ...(ignoresQuotes === true && { ignoresQuotes }),
         ...(isText(database) && { database }),
+        ...(Array.isArray(formerPaths) && formerPaths.every((path) => isText(path)) && { formerPaths }),
       }
     : undefined;
 }

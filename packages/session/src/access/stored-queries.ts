@@ -56,6 +56,14 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
     return this.#has(session, on("READ_TIMESERIES", this.#kind.pathsOf(order) ?? ["root"]));
   }
 
+  /** Returns `mayRead` for an episode or pause by its start. An inherited one may be about the paths of a former ON. */
+  instanceFilter(session: Session, query: Owned): (start: string) => boolean {
+    if (!this.mayRead(session, query)) return () => false;
+    const { formerPaths = [], created } = query.order;
+    const mayReadFormer = this.#has(session, on("READ_TIMESERIES", formerPaths));
+    return (start) => mayReadFormer || BigInt(start) > BigInt(created);
+  }
+
   /** Returns a note with the number of queries that the user may not see, if there are any. */
   notesOnHidden(session: Session): readonly string[] {
     const { noun, plural, list } = this.#kind;

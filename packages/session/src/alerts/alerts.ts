@@ -36,7 +36,7 @@ import { receiversOf } from "./delivery.ts";
 import { checkNewRule } from "./evaluate-new.ts";
 import { showHistory } from "./history.ts";
 import { type AlertOutcome, Pauses } from "./pauses.ts";
-import { replacementOf } from "./replacement.ts";
+import { formerPathsOf, replacementOf } from "./replacement.ts";
 import { type AlertParts, RuleRuns } from "./runs.ts";
 import { type AlertState, type FiringInstance, showAlerts, showFiring, showPending, stateOf } from "./states.ts";
 import { StoredRules } from "./stored-rules.ts";
@@ -110,6 +110,7 @@ export class Alerts {
       user: principal.name,
       created: String(cluster.time.nowTicks()),
       ...(resolvesQuotedNames && { resolvesQuotedNames }),
+      ...(former && { formerPaths: formerPathsOf(this.#parts.rules, former, rule.readPaths) }),
     };
     const salt = saltOf(principal.credential ?? "");
     const definition = { order, salt, receiver, labels };
@@ -222,12 +223,24 @@ export class Alerts {
     const { cluster, precision } = this.#options;
     const statuses = this.#visibleTo(session).length > 0 ? (await cluster.clusterStatus()).values() : [];
     const reads = new Map(this.paths().map((rule) => [rule.query.order.name, rule.reads]));
-    const states = this.#statesOf(this.#visibleTo(session), statuses, session).map((state) => {
+    const visible = this.#visibleTo(session).map((rule) => this.#hidePausedInstances(session, rule));
+    const states = this.#statesOf(visible, statuses, session).map((state) => {
       const omissions = omittedDefaults(reads.get(state.name) ?? [], cluster.metaState.policies.map).map(omissionText);
       return omissions.length === 0 ? state : { ...state, warning: omissions.concat(state.warning ?? []).join("; ") };
     });
     const rows = showAlerts(states, (ticks) => formatTimestamp(ticks, precision, session.zone));
     return { ...rows, notes: [...(rows.notes ?? []), ...this.#access.notesOnHidden(session)] };
+  }
+
+  #hidePausedInstances(session: Session, rule: StoredRule): StoredRule {
+    if (rule.alert.pauses === undefined) return rule;
+    const mayRead = this.#access.instanceFilter(session, rule);
+    const pauses = rule.alert.pauses.map((pause, index) =>
+      pause.instance === undefined || mayRead(pause.from)
+        ? pause
+        : { ...pause, instance: { key: "", text: `(hidden ${index + 1})` } },
+    );
+    return { ...rule, alert: { ...rule.alert, pauses } };
   }
 
   async showFiring(session: Session): Promise<ResultSet> {
@@ -239,9 +252,10 @@ export class Alerts {
       if (pacer.isDue) await pacer.pace();
       const { name } = rule.order;
       const episodes = [...firingOf(rule.alert).values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-      const mayRead = episodes.length > 0 && this.#access.mayRead(session, rule);
+      if (episodes.length === 0) continue;
+      const mayRead = this.#access.instanceFilter(session, rule);
       for (const episode of episodes) {
-        if (mayRead || isOwnInstance(episode.key))
+        if (mayRead(episode.startsAt) || isOwnInstance(episode.key))
           firing.push({ name, episode, pauses: pausesOfEpisode(rule.alert, episode) });
         else hidden.add(name);
       }

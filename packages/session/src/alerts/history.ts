@@ -53,9 +53,9 @@ export async function showHistory(
       hidden.add(name);
       continue;
     }
-    const mayRead = access.mayRead(session, history);
+    const mayRead = access.instanceFilter(session, history);
     for (const episode of history.episodes) {
-      if (mayRead || isOwnInstance(episode.key))
+      if (mayRead(episode.startsAt) || isOwnInstance(episode.key))
         rows.push({ name, start: BigInt(episode.startsAt), episode });
       else hidden.add(name);
     }
@@ -77,7 +77,9 @@ export async function showHistory(
 /** Returns the episodes that are firing, or whose end is not delivered yet. */
 function currentEpisodes(rule: StoredRule): RuleHistory {
   const { alert } = rule;
-  const episodes = alert.episodes.filter(({ isCopy }) => isCopy !== true).map((one) => recordOf(one, alert, isUndelivered(one) ? "pending" : "delivered"));
+  const episodes = alert.episodes
+    .filter(({ isCopy }) => isCopy !== true)
+    .map((one) => recordOf(one, alert, isUndelivered(one) ? "pending" : "delivered"));
   return { ...rule, episodes };
 }
 

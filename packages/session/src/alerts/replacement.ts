@@ -10,6 +10,8 @@ import { counted, RingtideError } from "@ringtide/common";
 import type { CreateAlertStatement } from "@ringtide/sql";
 import type { StoredRules } from "./stored-rules.ts";
 
+const MAX_FORMER_PATHS_LENGTH = 4096;
+
 interface Replacement {
   /** Identifies the former definition. */
   readonly created: string;
@@ -41,15 +43,33 @@ export function replacementOf(
   } else {
     notes.push(`the alert was replaced, and keeps ${instances} and ${counted(pauses.length, "pause")}`);
     if (!hasSameDestination(alert, statement) && firing.some(({ isMuted }) => isMuted !== true))
-      notes.push(`LABELS or NOTIFY changed, so the former alerts resolve at ${alert.receiver} with the reason replaced`);
+      notes.push(
+        `LABELS or NOTIFY changed, so the former alerts resolve at ${alert.receiver} with the reason replaced`,
+      );
   }
   if (part !== "destination" && alert.pending !== undefined)
     notes.push(`FOR starts again for ${counted(alert.pending.length, "pending instance")}`);
   if (former.order.user !== order.user)
-    notes.push(`warning: the alert now belongs to ${order.user} instead of ${former.order.user}, and runs as that user`);
+    notes.push(
+      `warning: the alert now belongs to ${order.user} instead of ${former.order.user}, and runs as that user`,
+    );
   if (former.order.zone !== order.zone)
     notes.push(`the alert now uses the time zone ${order.zone} instead of ${former.order.zone}`);
   return { created: former.order.created, part, notes };
+}
+
+/** Returns the paths besides `paths` that a user must be able to read to see what a rule inherits from this one. */
+export function formerPathsOf(
+  rules: StoredRules,
+  { order, alert }: StoredRule,
+  paths: readonly string[],
+): readonly string[] {
+  const { rule } = rules.of(order);
+  if (rule instanceof RingtideError) return ["root"];
+  const starts = [...alert.episodes.map(({ startsAt }) => startsAt), ...(alert.pauses ?? []).map(({ from }) => from)];
+  const earlier = starts.some((start) => BigInt(start) <= BigInt(order.created)) ? (order.formerPaths ?? []) : [];
+  const former = [...new Set([...earlier, ...rule.readPaths])].filter((path) => !paths.includes(path));
+  return former.join().length > MAX_FORMER_PATHS_LENGTH ? ["root"] : former;
 }
 
 /** Returns everything that decides when instances fire, regardless of its position in the text. */

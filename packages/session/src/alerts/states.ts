@@ -28,6 +28,7 @@ export interface AlertState {
   readonly name: string;
   readonly user: string;
   readonly sql: string;
+  readonly zone: string;
   readonly receiver: string | undefined;
   readonly pauses: readonly AlertPause[];
   /** 0 if the rule is not assigned yet. */
@@ -90,6 +91,7 @@ export function stateOf(
     name: order.name,
     user: order.user,
     sql: order.sql,
+    zone: order.zone,
     receiver: alert.receiver,
     pauses,
     node,
@@ -137,6 +139,7 @@ export function showAlerts(states: readonly AlertState[], time: FormatTime): Res
     column("blind", INT32, ({ blindSpots }) => blindSpots?.devices),
     column("blind spots", TEXT, ({ blindReport }) => blindReport && `${blindReport.text}; ${blindReport.advice}`),
     column("checked since", TEXT, ({ blindSpots }) => blindSpots?.since && time(BigInt(blindSpots.since))),
+    column("zone", TEXT, ({ zone }) => zone),
   );
   const notes = states
     .filter(({ isDropped, deliveryError }) => isDropped && deliveryError !== undefined)
@@ -152,11 +155,10 @@ function endOfPauses(pauses: readonly AlertPause[], time: FormatTime): string | 
   return pauses.length === 0 ? undefined : time(pauses.map(({ until }) => BigInt(until)).reduce(later));
 }
 
+/** Returns JSON, because a name may contain any separator. */
 function pausedInstances(pauses: readonly AlertPause[], time: FormatTime): string | undefined {
-  const texts = pauses.flatMap(({ instance, until }) =>
-    instance ? `${instance.text} until ${time(BigInt(until))}` : [],
-  );
-  return texts.length === 0 ? undefined : texts.join("; ");
+  const ends = pauses.flatMap(({ instance, until }) => (instance ? [[instance.text, time(BigInt(until))]] : []));
+  return ends.length === 0 ? undefined : JSON.stringify(Object.fromEntries(ends));
 }
 
 export interface FiringInstance {
