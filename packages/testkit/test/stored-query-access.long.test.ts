@@ -1,4 +1,4 @@
-import { isPathPrivilege, PRIVILEGES } from "@ringtide/common";
+import { assert, isPathPrivilege, PRIVILEGES } from "@ringtide/common";
 import { beforeAll, describe, expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
 
@@ -16,7 +16,8 @@ async function createUser(user: string, ...more: string[]): Promise<void> {
   await at.sql(`CREATE USER ${user} 'secret'`, `GRANT USER ${user} PRIVILEGES ${privileges} ON root.mine`);
 }
 
-const alert = (name: string, device: string) => `CREATE ALERT ${name} ON ${device} WHEN max_value(t) > 9 OVER 1h NOTIFY ops`;
+const alert = (name: string, device: string) =>
+  `CREATE ALERT ${name} ON ${device} WHEN max_value(t) > 9 OVER 1h NOTIFY ops`;
 const query = (name: string, device: string, target = device) =>
   `CREATE CQ ${name} BEGIN SELECT count(t) INTO ${target}(n) FROM ${device} GROUP BY (1d) END`;
 
@@ -41,6 +42,24 @@ describe.each([
     await at.sql("GRANT USER anna PRIVILEGES READ ON root.mine");
   });
 
+  it("gives the retry of a drop its first outcome, even if another user has taken the name", async () => {
+    const { node } = at.cluster.node(0);
+    assert(node !== undefined, "the node is running");
+    const credential = node.cluster.metaState.access.credentialOf("anna");
+    const principal = { name: "anna", credential, from: "", door: "client" } as const;
+    const session = node.sessions.open({ session: 1_000_000 + kind.length, principal, zone: "UTC" });
+    const { signal } = new AbortController();
+    const request = { sql: `DROP ${kind} again`, statementId: 1, timeoutMs: 0, consistency: undefined, signal };
+    const drop = (sequence: number, retry: boolean) =>
+      at.during(node.sessions.execute(session, { ...request, numbering: { sequence, acknowledged: 0, retry } }));
+    await execute("anna", create("again", "root.mine.d"));
+    await drop(1, false);
+    await at.sql(create("again", "root.secret.d"));
+    expect(await drop(1, true)).toMatchObject({ affected: 1 });
+    expect(await refusal(drop(2, true))).toMatch(/^NO_PERMISSION/);
+    await at.sql(request.sql);
+  });
+
   it("does not belong to a new user with the name of its owner", async () => {
     await execute("anna", create("orphan", "root.mine.d"));
     await at.sql("DROP USER anna");
@@ -53,7 +72,10 @@ describe.each([
 
   it("on unreadable data is only counted, or listed with MONITOR, and cannot be dropped", async () => {
     await at.sql(create("near", "root.mine.d"), create("far", "root.secret.d"));
-    expect(await execute("manager", show)).toEqual({ names: ["near"], notes: expect.stringMatching(/^1 .* is hidden/) });
+    expect(await execute("manager", show)).toEqual({
+      names: ["near"],
+      notes: expect.stringMatching(/^1 .* is hidden/),
+    });
     expect(await execute("watcher", show)).toEqual({ names: ["far", "near"], notes: "" });
     for (const user of ["manager", "watcher"]) {
       const error = await refusal(execute(user, `DROP ${kind} far`));
@@ -64,12 +86,16 @@ describe.each([
   });
 });
 
-it("a rule on partly unreadable data cannot be tested", async () => {
+it("a rule on partly unreadable data cannot be tested, paused or replaced", async () => {
   await at.sql(alert("wide", "root.*.d"), alert("narrow", "root.mine.*"));
   expect(await refusal(execute("manager", "TEST ALERT wide"))).toMatch(/^ALERT_NOT_FOUND/);
   expect(await refusal(execute("watcher", "TEST ALERT wide"))).toMatch(/^NO_PERMISSION/);
   expect(await refusal(execute("manager", "TEST ALERT narrow"))).toMatch(/^ALERT_NOT_DELIVERED/);
-  expect((await execute("manager", "SHOW FIRING ALERTS")).notes).toMatch(/^1 alert of another user is hidden/);
+  const replace = alert("wide", "root.mine.d").replace("CREATE", "CREATE OR REPLACE");
+  for (const sql of ["PAUSE ALERT wide FOR 1h", "RESUME ALERT wide", replace])
+    expect(await refusal(execute("manager", sql))).toMatch(/^NO_PERMISSION/);
+  for (const sql of ["SHOW FIRING ALERTS", "SHOW PENDING ALERTS"])
+    expect((await execute("manager", sql)).notes).toMatch(/^1 alert of another user is hidden/);
 });
 
 it("a query with an unreadable target is not named in the notes of other statements", async () => {

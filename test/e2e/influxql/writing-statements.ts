@@ -6,7 +6,7 @@ export const WRITING_STATEMENTS: readonly string[] = [
   "DROP RETENTION POLICY p ON a",
   "SELECT s INTO e FROM d",
   "CREATE CONTINUOUS QUERY c ON a BEGIN SELECT max(s) INTO e FROM d GROUP BY time(1h) END",
-  "DROP CONTINUOUS QUERY c ON a",
+  "DROP CONTINUOUS QUERY unknown ON a",
   "DELETE FROM e WHERE time < 0",
   "DELETE FROM e WHERE k = 'v'",
   "DROP SERIES FROM e WHERE k = 'v'",

@@ -1,8 +1,12 @@
+import { utf8Text } from "@ringtide/common";
+import { EntryKind } from "@ringtide/raft";
 import { expect, it } from "vitest";
 import { AlertHistory, type EpisodeRecord } from "../../src/meta/alert-history.ts";
+import { encodeMetaCommand, type MetaCommand } from "../../src/meta/command.ts";
+import { MetaState } from "../../src/meta/state.ts";
 
 const rule = (name: string, created = 1, sql = "…") => ({
-  order: { name, sql, dialect: "ringtide", zone: "UTC", user: "anna", created: String(created) },
+  order: { name, sql, dialect: "ringtide", zone: "UTC", user: "root", created: String(created) },
 });
 
 function episodes(count: number, key = "d"): EpisodeRecord[] {
@@ -46,4 +50,37 @@ it.each([
   expect(stored.rules.length).toBeLessThanOrEqual(101);
   expect(Buffer.byteLength(JSON.stringify(stored))).toBeLessThan(2.01 * 1024 * 1024);
   expect(JSON.stringify(restored?.store())).toBe(JSON.stringify(stored));
+});
+
+it("adds nothing to the meta state before cluster version 6, and is part of its snapshots afterward", () => {
+  const formation = {
+    clusterUuid: "c",
+    clusterName: "test",
+    replicas: 1,
+    groupsPerHeader: 1,
+    precision: "ms",
+    members: [{ id: 1, uuid: "u", addresses: { host: "a", metaPort: 1, dataPort: 2, clientPort: 3 } }],
+    slotStrategy: { name: "device-hash", slotCount: 1, salt: 1 },
+  } as const;
+  const state = new MetaState(formation, undefined);
+  const apply = (command: MetaCommand) => {
+    const entry = { index: state.appliedIndex + 1, term: 1, kind: EntryKind.PHYSICAL_PLAN, session: 0, sequence: 0 };
+    expect(state.apply({ ...entry, payload: encodeMetaCommand(undefined, command) })).toMatchObject({ ok: true });
+  };
+  const change = { kind: "changeAlert", place: 0, attempt: 1 } as const;
+  const deliver = (key: string) =>
+    apply({ ...change, change: { kind: "delivered", messages: [{ key, startsAt: "0", isResolved: true }] } });
+  apply({ kind: "setClusterVersion", version: 5 });
+  apply({ kind: "createAlert", ...rule("a"), salt: "", receiver: "ops", labels: {} });
+  apply({
+    ...change,
+    change: { kind: "evaluated", revision: 0, fired: [...episodes(1, "early"), ...episodes(1, "late")], resolved: [] },
+  });
+  apply({ kind: "dropAlert", name: "a", at: "5" });
+  deliver("early");
+  expect(utf8Text(state.encode(new Uint8Array(0)))).not.toMatch(/alertHistory|early/);
+  apply({ kind: "setClusterVersion", version: 6 });
+  deliver("late");
+  const { alertHistory } = new MetaState(formation, state.encode(new Uint8Array(0)));
+  expect(alertHistory?.rules).toMatchObject([{ episodes: [{ key: "late", end: { at: "5", reason: "dropped" } }] }]);
 });

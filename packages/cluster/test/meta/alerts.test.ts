@@ -42,6 +42,12 @@ describe("alert rules in the meta state", () => {
     expect(queries.rules[0]?.alert.episodes).toMatchObject([{ key: "a" }]);
   });
 
+  it("refuse a drop that was permitted for another rule with the same name", () => {
+    const { accepts } = withRules(1);
+    expect(accepts({ kind: "dropAlert", name: "r0", at: "20", created: "0" })).toBe(false);
+    expect(accepts({ kind: "dropAlert", name: "r0", at: "20", created: "1" })).toBe(true);
+  });
+
   it("do not apply the delivery of one episode to the next", () => {
     const { queries, change } = withRules(1);
     change(firing(0, ["a"]));

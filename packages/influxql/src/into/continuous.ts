@@ -74,10 +74,7 @@ export async function dropContinuousQuery(
   }
 }
 
-export async function* showContinuousQueries(
-  _: unknown,
-  context: StatementContext,
-): AsyncGenerator<Table> {
+export async function* showContinuousQueries(_: unknown, context: StatementContext): AsyncGenerator<Table> {
   const { query, caller, session } = context;
   const { continuous } = caller.node.sessions;
   const databases = await listDatabases(query);

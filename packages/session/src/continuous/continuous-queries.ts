@@ -24,6 +24,7 @@ import type { ResultSet } from "@ringtide/query";
 import { fixedTargets, hasKeyedTargets, hasPlainSets, levelsOf, type ParsedStatement } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { lists, on } from "../access/needs.ts";
+import { StoredQueryAccess } from "../access/stored-queries.ts";
 import { PatternIndex } from "../into/pattern-index.ts";
 import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -42,7 +43,6 @@ import { type ContinuousState, statesOf } from "./states.ts";
 import { tryQuery } from "./trial.ts";
 import { lossByTtl, ttlNotesOf } from "./ttl-notes.ts";
 import { notesOnWindows } from "./window-notes.ts";
-import { StoredQueryAccess } from "../access/stored-queries.ts";
 
 /** The longest text that a node of 0.4.0 accepts. */
 const RELEASE_4_SQL_LENGTH = 8192;
