@@ -48,7 +48,10 @@ export function holdsAt({ expression, isNegated }: TimeTest, now: bigint): boole
 }
 
 /** NOT is pushed down to the comparisons. */
-export type Condition = Comparison | TimeTest | { readonly kind: "and" | "or"; readonly operands: readonly Condition[] };
+export type Condition =
+  | Comparison
+  | TimeTest
+  | { readonly kind: "and" | "or"; readonly operands: readonly Condition[] };
 
 export class Rule {
   readonly statement: CreateAlertStatement;
