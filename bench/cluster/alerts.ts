@@ -20,6 +20,7 @@ const POINTS = 10;
 const LINES_PER_WRITE = 2000;
 const WARM_UP_RUNS = 2;
 const MAX_RATIO = 2;
+const CHECK_MS = 5000;
 
 const { values: flags } = parseArgs({
   options: {
@@ -87,6 +88,19 @@ async function compare(cluster: WatchedCluster): Promise<void> {
   }
 }
 
+/** A fleet is checked for late points about once a minute, so the medians of `compare` exclude that work. */
+async function measureCheck({ session, pids }: WatchedCluster): Promise<void> {
+  await session.execute("CREATE ALERT a ON root.bench.** WHEN max_value(t) > 90 OVER 1h EVERY 1m NOTIFY nobody");
+  for (const run of ["first", "second"]) {
+    await sleep(60_000 - ((Date.now() + 50) % 60_000));
+    const before = cpuMsOfAll(pids);
+    await sleep(CHECK_MS);
+    console.log(`${run} run with a check for late points: ${(cpuMsOfAll(pids) - before).toFixed(0)} ms`);
+  }
+  const [status] = await (await session.execute("SHOW ALERTS")).toArray();
+  if (status?.values.join().includes("incomplete")) throw new Error(`the check fails: ${status.values.join(", ")}`);
+}
+
 printHeader();
 let running: WatchedCluster | undefined;
 await inRunDirectory(
@@ -99,6 +113,7 @@ await inRunDirectory(
     writeFileSync(join(directory, "alert-receivers.json"), JSON.stringify({ nobody }));
     await load(running);
     await compare(running);
+    await measureCheck(running);
   },
   () => running?.stop(),
 );

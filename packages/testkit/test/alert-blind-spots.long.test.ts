@@ -147,6 +147,31 @@ describe("late points", () => {
     expect(at.received()).toEqual([]);
   });
 
+  it("fire last_value if the whole batch is within the window", async () => {
+    const at = await watching(LOW, { timing: "OVER 5m EVERY 10s" });
+    for (let i = 0; i < 18; i++) {
+      await at.send("constant_delay", [68, 50], [63, 50]);
+      if (i % 8 === 0) await at.send("sparse", [0, 50]);
+      await at.wait(10);
+    }
+    expect(await at.spots()).toBeNull();
+    await at.send("tank", [150, 50], [120, 1], [90, 50], [0, 50]);
+    await at.wait(40);
+    expect(at.received()).toEqual(["firing", "resolved"]);
+    expect(await at.spots()).toMatch(/1 device .*tank \(late batch of about 3 min/);
+  });
+
+  it("of too many devices are partly evaluated, and the others are named first", async () => {
+    const at = await watching(LOW, { timing: "OVER 40s EVERY 20s" });
+    const devices = Array.from({ length: 202 }, (_, i) => `d${100 + i}`);
+    await at.sql(...devices.map((device) => `INSERT INTO root.p.site:a.${device}(time, level) VALUES (1, 50)`));
+    await at.wait(120 - ((at.cluster.world.nowMs / 1000) % 20) + 1);
+    for (const device of devices) await at.send(device, [60, 1]);
+    await at.wait(25);
+    expect(await at.show()).toMatchObject({ firing: 200, blind: 202 });
+    expect(await at.spots()).toMatch(/: root.p.site:a.d300 \([^)]*not fully evaluated/);
+  });
+
   it("are reported if a backlog follows the live points", async () => {
     const at = await watching();
     await at.wait(30);

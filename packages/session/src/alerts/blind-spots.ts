@@ -2,6 +2,7 @@
 import { type BlindDevice, type BlindSpots, MAX_BLIND_EXAMPLES } from "@ringtide/cluster";
 import { asRingtideError, msOfTicks, type Precision, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
+import { callsIn } from "@ringtide/sql";
 import { type Assignment, shortened } from "../continuous/assignment.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
@@ -10,7 +11,7 @@ import { type EvaluationParts, type RuleRun, withRuleQuery } from "./evaluate.ts
 import type { Verdicts } from "./instances.ts";
 import { HISTORY_MS, type LateChanges, LateWindows, type WatchedRule } from "./late-windows.ts";
 import { forEachNewest, newestSelects } from "./newest-points.ts";
-import { type LatePoints, Watermarks } from "./watermarks.ts";
+import { type LatePoints, type WatermarkCheck, Watermarks } from "./watermarks.ts";
 
 const HOUR_MS = 3_600_000;
 /** A device that uploads once a day must stay listed. */
@@ -18,6 +19,8 @@ const LISTED_MS = 25 * HOUR_MS;
 /** Limits the cost of checks: 40,000 series are checked once a minute. */
 const PAUSE_PER_SERIES_MS = 1.5;
 const TIMEOUT_MS = 10_000;
+/** Agents such as Telegraf buffer their points for seconds, which is no late batch. */
+const BATCH_MS = 60_000;
 const MAX_NODE_SERIES = 500_000;
 
 /** The number of watermarks that all rules of a node keep. */
@@ -93,6 +96,11 @@ export class BlindSpotChecks {
     if (wasClockSetBack) this.#checked = undefined;
     else if (run.at < this.#dueAt) return;
     this.#hasNews = true;
+    // A check would delay such a run further.
+    if (now - run.at > this.#rule.statement.everyTicks + this.#ticks(TIMEOUT_MS)) {
+      this.#error = "the rule is catching up";
+      return;
+    }
     this.#error = undefined;
     await this.#attempt(run, (limited) =>
       withRuleQuery(this.#parts, this.#rule, limited, (query) => this.#read(query, run.at, now)),
@@ -123,6 +131,7 @@ export class BlindSpotChecks {
       await watermarks.check(query, {
         now,
         closedUpTo: this.#checked && this.#checked.at + everyTicks - overTicks,
+        batches: this.#batchBounds(at),
         historyUpTo: mayBeOld ? now : now - this.#ticks(HISTORY_MS),
         backfillTicks: this.#ticks(HOUR_MS),
         reserve: () => this.#reserve(),
@@ -133,6 +142,15 @@ export class BlindSpotChecks {
     this.#checked = { at, now };
     this.#ahead = ahead;
     this.#removeRecovered(now);
+  }
+
+  #batchBounds(at: bigint): WatermarkCheck["batches"] {
+    const { when, forTicks, overTicks, everyTicks } = this.#rule.statement;
+    const delay = this.#ticks(BATCH_MS);
+    // With FOR, a short event within a batch is not meant to fire.
+    if (this.#checked === undefined || forTicks !== undefined || delay >= overTicks - everyTicks) return undefined;
+    if (!callsIn(when).some((call) => call.function === "last_value")) return undefined;
+    return { upTo: this.#checked.at - delay, minTicks: 2n * (at - this.#checked.at) };
   }
 
   #addLate(points: LatePoints, at: bigint, now: bigint): void {

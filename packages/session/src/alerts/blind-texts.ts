@@ -39,7 +39,7 @@ export function blindReportOf(
   if (devices > 0) {
     const named = examples.map((example) => exampleText(example, msSince));
     texts.push(
-      `the points of ${counted(devices, "device")} miss the window${mayRead ? `: ${listOf(named, devices)}` : ""}`,
+      `the points of ${counted(devices, "device")} are not on time${mayRead ? `: ${listOf(named, devices)}` : ""}`,
     );
   }
   if (error !== undefined) {

@@ -24,6 +24,11 @@ export interface WatermarkCheck {
   readonly now: bigint;
   /** At the previous check, no further window included this time. Undefined for the first check. */
   readonly closedUpTo: bigint | undefined;
+  /**
+   * `last_value` skips the earlier points of a batch even within the window. They are late if they are at or before
+   * `upTo`, and the watermark has advanced by more than `minTicks`, unlike that of a sender with a constant delay.
+   */
+  readonly batches: { readonly upTo: bigint; readonly minTicks: bigint } | undefined;
   /** Older points of a new series are imported history. */
   readonly historyUpTo: bigint;
   /** How long a gap is checked for backfill. */
@@ -51,6 +56,10 @@ interface Gaps {
   dueAt: bigint;
 }
 
+function mayBeBatch(before: bigint, newest: bigint, { batches }: WatermarkCheck): boolean {
+  return batches !== undefined && before < batches.upTo && newest > batches.upTo && newest - before > batches.minTicks;
+}
+
 /** The watermarks of one measurement of a rule, by device. */
 export class Watermarks {
   readonly #select: SelectStatement;
@@ -76,18 +85,24 @@ export class Watermarks {
     const jumps = await this.#advance(query, check);
     if (closedUpTo === undefined) return;
     const starts = new Map<string, bigint>();
+    const batchStarts = new Map<string, bigint>();
     for (const [device, newest] of jumps) {
       const after = this.newestOf(device);
       if (newest <= closedUpTo) onLate({ device, time: newest, newest, after });
-      else starts.set(device, after ?? check.historyUpTo);
+      else if (after === undefined || after < closedUpTo) starts.set(device, after ?? check.historyUpTo);
+      if (after !== undefined && mayBeBatch(after, newest, check)) batchStarts.set(device, after);
     }
-    await this.#removeFilled(query, starts, closedUpTo, (device, time) =>
-      onLate({ device, time, newest: jumps.get(device) as bigint, after: this.newestOf(device) }),
-    );
-    // These watermarks advance last, so that the next check finds the same points if the query above fails.
+    const report = (device: string, time: bigint): void => {
+      batchStarts.delete(device);
+      onLate({ device, time, newest: jumps.get(device) as bigint, after: this.newestOf(device) });
+    };
+    await this.#removeFilled(query, starts, closedUpTo, report);
+    if (check.batches !== undefined) await this.#removeFilled(query, batchStarts, check.batches.upTo, report);
+    // These watermarks advance last, so that the next check finds the same points if a query above fails.
     for (const [device, time] of jumps) {
+      const isSparse = (this.newestOf(device) ?? closedUpTo) < closedUpTo;
       if (this.#marks.get(device)?.isSparse !== false) starts.delete(device);
-      this.#marks.set(device, { time, check: this.#checks, isSparse: true });
+      this.#marks.set(device, { time, check: this.#checks, isSparse });
     }
     if (starts.size > 0) this.#gaps.push({ starts, end: closedUpTo, foundAt: now, dueAt: now });
     await this.#checkGaps(query, check);
@@ -106,6 +121,7 @@ export class Watermarks {
       const before = mark?.time ?? historyUpTo;
       if (closedUpTo !== undefined && before < closedUpTo && time > before) jumps.set(device, time);
       else if (mark === undefined) this.#marks.set(device, { time, check: number, isSparse: false });
+      else if (mayBeBatch(before, time, check)) jumps.set(device, time);
       else if (time !== mark.time) {
         mark.time = time;
         mark.isSparse = false;
