@@ -237,9 +237,11 @@ describe("CREATE ALERT", () => {
   it("says how many instances match and would fire", async () => {
     expect(await check("root.p.m.* BY TAGS(host) WHEN SILENT(t)")).toEqual([
       "the alert matches 6 tag sets, and 6 would fire now: host=cool; host=future; host=half and 3 more",
+      expect.stringMatching(/^warning: .* in the future for 1 device: root.p.m.host:future/),
     ]);
     expect(await check("root.p.m.host:hot WHEN max(t) > 1")).toEqual([
       "the alert matches 1 device, and 0 would fire now",
+      expect.stringContaining("older than OVER for 1 device"),
     ]);
   });
 
