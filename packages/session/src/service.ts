@@ -130,7 +130,7 @@ export class SessionService {
     return this.#options.slowQueryMs;
   }
 
-  get continuous(): Pick<ContinuousQueries, "states" | "createTranslated" | "visibleTo"> {
+  get continuous(): Pick<ContinuousQueries, "access" | "states" | "createTranslated" | "visibleTo"> {
     return this.#executors.continuous;
   }
 

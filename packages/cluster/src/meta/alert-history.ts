@@ -1,5 +1,5 @@
 /* The episodes that alert rules no longer store, because they have ended and nothing remains to be sent. */
-import { bytesOf, type Episode, type EpisodeEnd, type StoredAlert } from "./alerts.ts";
+import { bytesOf, type Episode, type EpisodeEnd, isAmong, type StoredAlert } from "./alerts.ts";
 import type { ContinuousOrder } from "./continuous-command.ts";
 
 // All nodes must evict the same episodes, so a change of these limits needs a new cluster version.
@@ -80,11 +80,6 @@ export function removedEpisodes(
     const end = episode.end ?? endOf(episode.key);
     return end === undefined ? [] : { ...episode, end };
   });
-}
-
-export function isAmong(episodes: readonly Episode[]): (episode: Episode) => boolean {
-  const byKey = Map.groupBy(episodes, ({ key }) => key);
-  return ({ key, startsAt }) => byKey.get(key)?.some((one) => one.startsAt === startsAt) === true;
 }
 
 export class AlertHistory {

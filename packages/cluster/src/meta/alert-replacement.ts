@@ -1,8 +1,8 @@
 /* What CREATE OR REPLACE ALERT does to the stored state of a rule. */
-import { isAmong } from "./alert-history.ts";
 import {
   type Episode,
   firingOf,
+  isAmong,
   isOwnInstance,
   type StoredAlert,
   withChanges,

@@ -99,6 +99,11 @@ export function firingOf({ episodes }: StoredAlert): Map<string, Episode> {
   return new Map(episodes.filter(({ end }) => end === undefined).map((episode) => [episode.key, episode]));
 }
 
+export function isAmong(episodes: readonly Episode[]): (episode: Episode) => boolean {
+  const byKey = Map.groupBy(episodes, ({ key }) => key);
+  return ({ key, startsAt }) => byKey.get(key)?.some((one) => one.startsAt === startsAt) === true;
+}
+
 interface Usage {
   readonly keys: ReadonlySet<string>;
   readonly bytes: number;

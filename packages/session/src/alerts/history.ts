@@ -2,7 +2,6 @@
 import {
   type EpisodeRecord,
   type Evicted,
-  isOwnInstance,
   isUndelivered,
   mergeEvicted,
   type RuleHistory,
@@ -55,8 +54,7 @@ export async function showHistory(
     }
     const mayRead = access.instanceFilter(session, history);
     for (const episode of history.episodes) {
-      if (mayRead(episode.startsAt) || isOwnInstance(episode.key))
-        rows.push({ name, start: BigInt(episode.startsAt), episode });
+      if (mayRead(episode.startsAt)) rows.push({ name, start: BigInt(episode.startsAt), episode });
       else hidden.add(name);
     }
     if (history.evicted !== undefined) evicted.set(name, mergeEvicted(evicted.get(name), history.evicted));
