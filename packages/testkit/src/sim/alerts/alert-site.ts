@@ -1,10 +1,11 @@
 import type { Session } from "@ringtide/client";
-import { parseReceivers } from "@ringtide/session";
+import { type Clock, RingtideError, sleep } from "@ringtide/common";
+import { type AlertState, parseReceivers } from "@ringtide/session";
 import { EPOCH_MS } from "../../ports/sim-clock.ts";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
 import type { Coverage } from "../coverage.ts";
-import { untilNewestVersion } from "../plain-cluster.ts";
+import { RECOVERY_LIMIT_MS, untilNewestVersion } from "../plain-cluster.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 import { Inbox } from "./inbox.ts";
@@ -19,6 +20,23 @@ const RECEIVERS = parseReceivers(`{
   "hanging": {"webhook": "http://hanging/"},
   "managers": {"alertmanager": ["http://down", "http://healthy"]}
 }`);
+
+/** The texts of a result row by column, without the null values. */
+type TextRow = Readonly<Record<string, string>>;
+
+/** Repeats an idempotent statement until it succeeds. Throws the error if that takes longer than any fault. */
+export async function retried(clock: Clock, statement: () => Promise<unknown>): Promise<void> {
+  const endMs = clock.monotonicMs() + RECOVERY_LIMIT_MS;
+  for (;;) {
+    try {
+      await statement();
+      return;
+    } catch (error) {
+      if (!(error instanceof RingtideError) || clock.monotonicMs() > endMs) throw error;
+      await sleep(clock, POLL_MS);
+    }
+  }
+}
 
 /** A simulated cluster with receivers of alerts. All receivers share one inbox. */
 export class AlertSite {
@@ -68,8 +86,30 @@ export class AlertSite {
   }
 
   async execute(sql: string): Promise<void> {
+    await this.query(sql);
+  }
+
+  async query(sql: string): Promise<readonly TextRow[]> {
     this.#session ??= (await this.cluster.runFor(this.cluster.connect(), LIMIT_MS)).session;
-    await this.cluster.runFor(this.#session.execute(sql), LIMIT_MS);
+    const result = await this.cluster.runFor(this.#session.execute(sql), LIMIT_MS);
+    const rows = await this.cluster.runFor(result.toArray(), LIMIT_MS);
+    return rows.map(({ values }) =>
+      Object.fromEntries(
+        result.columns.flatMap(({ name }, i) => (values[i] === null ? [] : [[name, String(values[i])]])),
+      ),
+    );
+  }
+
+  /** Returns the states of all rules without a request, or none while all nodes are down. */
+  states(): readonly AlertState[] {
+    const running = this.cluster.nodes.flatMap(({ node, state }) =>
+      state === "runs" && node !== undefined ? node : [],
+    );
+    return running[0]?.sessions.alerts.states(running.map(({ cluster }) => cluster.localStatus())) ?? [];
+  }
+
+  stateOf(rule: string): AlertState | undefined {
+    return this.states().find(({ name, isDropped }) => name === rule && !isDropped);
   }
 
   insert(device: string, value: number, timeMs = this.wallMs): Promise<void> {

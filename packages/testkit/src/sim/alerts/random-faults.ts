@@ -1,14 +1,21 @@
 import { Violation } from "../checks/violation.ts";
 import type { FaultKind } from "../faults/fault.ts";
-import { type PlainFaultsOptions, plainNemesis, settle } from "../plain-cluster.ts";
+import { type PlainFaultsOptions, plainNemesis, RECOVERY_LIMIT_MS, settle } from "../plain-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 import type { AlertSite } from "./alert-site.ts";
-import { LIMIT, PlantModel, type ThresholdRule } from "./plant-model.ts";
+import { checkDeliveries, differences, episodeText, readHistory } from "./history.ts";
+import { Operator } from "./operator.ts";
+import { checkManagedRule } from "./operator-checks.ts";
+import { definitionOf, PlantModel, type ThresholdRule } from "./plant-model.ts";
+import { checkSenders } from "./sender-checks.ts";
+import { drawSenders, FIELD_RULE, send } from "./senders.ts";
 
 const FAULTS_MS = 45_000;
 /** Longer than a node may be silent before it loses its rules. */
 const FAILOVER_MS = 9000;
-const LONGEST_OVER_MS = 4000;
+const SILENT_OVER_MS = 4000;
+/** The senders continue after the faults, so that the last runner of their rule gets late points too. */
+const EXTRA_SENDING_MS = 6000;
 const KINDS: readonly FaultKind[] = [
   "kill",
   "kill",
@@ -39,7 +46,11 @@ export async function randomFaults(
   const fromMs = Math.ceil(site.wallMs / 1000) * 1000 + 4000;
   const toMs = fromMs + FAULTS_MS;
   const model = new PlantModel(random, fromMs, toMs);
-  await createPlant(site, model);
+  const operator = new Operator(site, [...model.points.keys()]);
+  const senders = drawSenders(random, fromMs, toMs + EXTRA_SENDING_MS);
+  await createPlant(site, model, [...RULES, operator.original, FIELD_RULE]);
+  const work = Promise.all([operator.run(toMs), ...senders.map((sender) => send(site, sender))]);
+  work.catch(() => undefined); // its errors are handled below
   const checkOrder = watchChanges(site);
   const join = (node: SimNode, how: SimNode["join"]) => {
     node.renew(how);
@@ -64,17 +75,18 @@ export async function randomFaults(
   nemesis.stop();
   site.failureChance = 0;
   await settle(cluster);
-  const endMs = toMs + LONGEST_OVER_MS;
-  const states = () => {
-    const statuses = cluster.nodes.map(({ node }) => node?.cluster.localStatus());
-    return cluster.nodes[0]?.node?.sessions.alerts.states(statuses) ?? [];
-  };
-  await site.until("rules catch up", () => states().every(({ lastRun = 0n }) => lastRun >= endMs));
+  await cluster.runFor(work, RECOVERY_LIMIT_MS);
+  const endMs = site.wallMs + FIELD_RULE.overMs;
+  await site.until("rules catch up", () => site.states().every(({ lastRun = 0n }) => lastRun >= endMs));
   await cluster.run(1000);
-  await site.until("all changes are delivered", () => states().every(({ undelivered }) => undelivered === 0));
+  await site.until("all changes are delivered", () => site.states().every(({ undelivered }) => undelivered === 0));
   checkOrder();
-  for (const rule of RULES)
-    compare(site, model, rule, states().find(({ name }) => name === rule.name)?.skippedEpisodes ?? 0);
+  for (const rule of RULES) {
+    compare(site, model, rule);
+    await compareHistory(site, model, rule);
+  }
+  await checkManagedRule(site, model, operator);
+  await checkSenders(site, senders);
   await checkSilence(site, model);
   if (site.inbox.episodesOf("RingtideAlertFailing").some(({ endsAtMs }) => endsAtMs === undefined))
     throw new Violation("a rule that runs again says so", "RingtideAlertFailing is still firing");
@@ -102,34 +114,25 @@ function watchChanges({ cluster }: AlertSite): () => void {
   };
 }
 
-async function createPlant(site: AlertSite, model: PlantModel): Promise<void> {
+async function createPlant(site: AlertSite, model: PlantModel, rules: readonly ThresholdRule[]): Promise<void> {
   for (const [device, values] of model.points) {
     const rows = Array.from(values, ([time, value]) => `(${time}, ${value})`);
     await site.execute(`INSERT INTO ${device}(time, t) VALUES ${rows.join(", ")}`);
   }
-  for (const { name, aggregate, until, overMs, everyMs, receiver } of RULES) {
-    const value = `${aggregate}_value(t)`;
-    await site.execute(
-      `CREATE ALERT ${name} ON root.plant.* WHEN ${value} > ${LIMIT} ${until === undefined ? "" : `UNTIL ${value} < ${until}`}
-       OVER ${overMs}ms EVERY ${everyMs}ms NOTIFY ${receiver}`,
-    );
-  }
-  await site.execute(`CREATE ALERT quiet ON root.plant.* WHEN SILENT(t) OVER ${LONGEST_OVER_MS}ms NOTIFY flaky`);
+  for (const rule of rules) await site.execute(`CREATE ALERT ${definitionOf(rule)}`);
+  await site.execute(`CREATE ALERT quiet ON root.plant.* WHEN SILENT(t) OVER ${SILENT_OVER_MS}ms NOTIFY flaky`);
 }
 
 /** An episode may be missing only if it has ended, follows another one of its device, and the rule has counted it. */
-function compare(
-  { inbox, coverage, wallMs }: AlertSite,
-  model: PlantModel,
-  rule: ThresholdRule,
-  skipped: number,
-): void {
+function compare(site: AlertSite, model: PlantModel, rule: ThresholdRule): void {
+  const { inbox, coverage } = site;
+  const skipped = site.stateOf(rule.name)?.skippedEpisodes ?? 0;
   const violation = (text: string) => new Violation("delivered episodes equal the model's", `${rule.name}: ${text}`);
-  const delivered = new Set(inbox.episodesOf(rule.name).map((episode) => JSON.stringify(episode)));
+  const delivered = new Set(inbox.episodesOf(rule.name).map(episodeText));
   const missing: string[] = [];
-  for (const device of model.points.keys())
-    for (const [index, episode] of model.episodesOf(rule, device, wallMs).entries()) {
-      const text = JSON.stringify(episode);
+  for (const episodes of Map.groupBy(model.episodesOf(model.runsOf(rule)), ({ device }) => device).values())
+    for (const [index, episode] of episodes.entries()) {
+      const text = episodeText(episode);
       if (delivered.delete(text)) coverage.add("episode compared");
       else if (index > 0 && episode.endsAtMs !== undefined) missing.push(text);
       else throw violation(`${text} is not among ${[...delivered].join()}`);
@@ -140,12 +143,19 @@ function compare(
   coverage.add("episode only counted", skipped);
 }
 
+async function compareHistory(site: AlertSite, model: PlantModel, rule: ThresholdRule): Promise<void> {
+  const history = await readHistory(site, rule.name);
+  const found = differences(history, model.episodesOf(model.runsOf(rule)));
+  if (found.length > 0) throw new Violation("the history equals the model's episodes", `${rule.name}: ${found.join()}`);
+  checkDeliveries(site, rule.name, history);
+}
+
 /** SILENT does not catch up, so its episodes depend on the faults. Each must still be true at both ends. */
 async function checkSilence(site: AlertSite, model: PlantModel): Promise<void> {
   const firing = () => site.inbox.episodesOf("quiet").filter(({ endsAtMs }) => endsAtMs === undefined);
   await site.until("each silent device fires once", () => firing().length === model.points.size);
   for (const episode of site.inbox.episodesOf("quiet")) {
-    const isSilent = (atMs: number) => model.window(episode.device, atMs, LONGEST_OVER_MS).length === 0;
+    const isSilent = (atMs: number) => model.window(episode.device, atMs, SILENT_OVER_MS).length === 0;
     if (!isSilent(episode.startsAtMs) || (episode.endsAtMs !== undefined && isSilent(episode.endsAtMs)))
       throw new Violation("only silent devices fire", JSON.stringify(episode));
   }

@@ -1,0 +1,72 @@
+/* Checks that each hot reading of the senders has fired, or that SHOW ALERTS says why it may not have. */
+
+import { Violation } from "../checks/violation.ts";
+import type { AlertSite } from "./alert-site.ts";
+import { checkDeliveries, episodeText, type ListedEpisode, readHistory } from "./history.ts";
+import { HOT } from "./plant-model.ts";
+import { FIELD_RULE, type Reading, type Sender } from "./senders.ts";
+
+const { name: RULE, overMs: OVER_MS, everyMs: EVERY_MS } = FIELD_RULE;
+
+interface BlindReport {
+  readonly text: string;
+  readonly checkedSinceMs: number;
+}
+
+export async function checkSenders(site: AlertSite, senders: readonly Sender[]): Promise<void> {
+  const history = await readHistory(site, RULE);
+  checkDeliveries(site, RULE, history);
+  const row = (await site.query("SHOW ALERTS")).find(({ name }) => name === RULE);
+  const report = { text: row?.["blind spots"] ?? "", checkedSinceMs: Date.parse(row?.["checked since"] ?? "") };
+  for (const sender of senders) {
+    const episodes = history.filter(({ device }) => device === sender.device);
+    checkEpisodesAreTrue(site, sender, episodes);
+    for (const reading of sender.readings) {
+      if (reading.value !== HOT) continue;
+      if (episodes.some((episode) => covers(episode, reading))) site.coverage.add("hot reading fired");
+      else checkMissedReading(site, sender, reading, report);
+    }
+    if (!sender.readings.every(isOnTime)) continue;
+    if (report.text.includes(sender.device))
+      throw new Violation("a punctual device is not called blind", `${sender.device}: ${report.text}`);
+    site.coverage.add("punctual device not reported");
+  }
+}
+
+function isEarly({ timeMs, sentMs }: Reading): boolean {
+  return timeMs > sentMs + OVER_MS;
+}
+
+/** The manual promises that a run sees such a point. */
+function isOnTime(reading: Reading): boolean {
+  return !isEarly(reading) && reading.acknowledgedMs < reading.timeMs + OVER_MS - EVERY_MS;
+}
+
+function isInWindow({ timeMs }: Reading, endMs: number): boolean {
+  return timeMs > endMs - OVER_MS && timeMs <= endMs;
+}
+
+/** True if the device was firing in a window that has the reading. */
+function covers({ windowMs, endsAtMs = Number.POSITIVE_INFINITY }: ListedEpisode, reading: Reading): boolean {
+  return !isEarly(reading) && windowMs < reading.timeMs + OVER_MS && reading.timeMs <= endsAtMs - EVERY_MS;
+}
+
+function checkEpisodesAreTrue({ coverage }: AlertSite, sender: Sender, episodes: readonly ListedEpisode[]): void {
+  const unused = new Set(sender.readings.filter(({ value }) => value === HOT));
+  for (const episode of episodes) {
+    const cause = unused.values().find((reading) => isInWindow(reading, episode.windowMs));
+    if (cause === undefined) throw new Violation("each episode has a hot reading of its own", episodeText(episode));
+    unused.delete(cause);
+    if (episode.windowMs < episode.startsAtMs) coverage.add("episode from late points");
+  }
+}
+
+function checkMissedReading({ coverage }: AlertSite, { device }: Sender, reading: Reading, report: BlindReport): void {
+  const details = JSON.stringify({ device, reading, report });
+  if (isOnTime(reading)) throw new Violation("a hot reading that is on time fires", details);
+  if (report.text.includes(device)) coverage.add(isEarly(reading) ? "early reading reported" : "late reading reported");
+  // A node that takes over a rule cannot tell when the existing points arrived.
+  else if (!isEarly(reading) && reading.sentMs <= report.checkedSinceMs)
+    coverage.add("late reading before `checked since`");
+  else throw new Violation("a hot reading fires, or its device is reported", details);
+}

@@ -1,0 +1,84 @@
+/* Devices that write while the rule runs, with wrong clocks, in batches, or rarely. */
+
+import { sleep } from "@ringtide/common";
+import type { SeededRandom } from "../../random/seeded-random.ts";
+import { type AlertSite, retried } from "./alert-site.ts";
+import { COLD, HOT, type ThresholdRule } from "./plant-model.ts";
+
+export const FIELD_RULE: ThresholdRule = {
+  name: "field",
+  devices: "root.field.*",
+  aggregate: "max",
+  overMs: 6000,
+  everyMs: 2000,
+  receiver: "healthy",
+};
+
+const TWO_HOURS_MS = 7_200_000;
+const OFFLINE_MS = 12_000;
+
+export interface Reading {
+  /** The timestamp, by the device's clock. */
+  readonly timeMs: number;
+  readonly value: number;
+  /** When the device wants to upload it. */
+  readonly dueMs: number;
+  /** The point became visible between these two times. */
+  sentMs: number;
+  acknowledgedMs: number;
+}
+
+export interface Sender {
+  readonly device: string;
+  readonly readings: readonly Reading[];
+}
+
+interface Behavior {
+  readonly stepMs: number;
+  readonly clockErrorMs?: number;
+  readonly uploadAt?: (takenMs: number) => number;
+}
+
+/** Returns five senders, because SHOW ALERTS names no more. Each uploads its last reading by `toMs`. */
+export function drawSenders(random: SeededRandom, fromMs: number, toMs: number): readonly Sender[] {
+  const onlineMs = random.between(fromMs + OFFLINE_MS, toMs);
+  const batchMs = random.between(9000, 14_000);
+  const behaviors: Readonly<Record<string, Behavior>> = {
+    punctual: { stepMs: 2500, clockErrorMs: random.pick([-1000, 0, 3000]) },
+    sparse: { stepMs: 7000 + random.below(8000) },
+    early: { stepMs: 9000, clockErrorMs: TWO_HOURS_MS },
+    late: random.chance(0.5)
+      ? { stepMs: 4000, clockErrorMs: -random.pick([8000, 20_000, TWO_HOURS_MS]) }
+      : { stepMs: 2000, uploadAt: (takenMs) => toMs - Math.floor((toMs - takenMs) / batchMs) * batchMs },
+    interrupted: {
+      stepMs: 2500,
+      uploadAt: (takenMs) => (takenMs > onlineMs - OFFLINE_MS ? Math.max(takenMs, onlineMs) : takenMs),
+    },
+  };
+  return Object.entries(behaviors).map(([name, { stepMs, clockErrorMs = 0, uploadAt }]) => {
+    const readings: Reading[] = [];
+    for (let takenMs = fromMs + random.below(2000); takenMs <= toMs; takenMs += stepMs)
+      readings.push({
+        timeMs: takenMs + clockErrorMs,
+        value: random.chance(stepMs > FIELD_RULE.overMs ? 0.5 : 0.2) ? HOT : COLD,
+        dueMs: uploadAt?.(takenMs) ?? takenMs,
+        sentMs: Number.POSITIVE_INFINITY,
+        acknowledgedMs: Number.POSITIVE_INFINITY,
+      });
+    return { device: `root.field.${name}`, readings };
+  });
+}
+
+/** Buffers the readings while the cluster is unavailable, so faults make any sender late. */
+export async function send(site: AlertSite, { device, readings }: Sender): Promise<void> {
+  const { session, process } = await site.cluster.connect();
+  for (const [index, next] of readings.entries()) {
+    if (Number.isFinite(next.sentMs)) continue;
+    await sleep(process.clock, Math.max(0, next.dueMs - site.wallMs));
+    const batch = readings.slice(index).filter(({ dueMs }) => dueMs <= Math.max(next.dueMs, site.wallMs));
+    const rows = batch.map(({ timeMs, value }) => `(${timeMs}, ${value})`);
+    for (const reading of batch) reading.sentMs = site.wallMs;
+    await retried(process.clock, () => session.execute(`INSERT INTO ${device}(time, t) VALUES ${rows.join(", ")}`));
+    for (const reading of batch) reading.acknowledgedMs = site.wallMs;
+  }
+}
