@@ -48,6 +48,29 @@ describe("alert rules in the meta state", () => {
     expect(accepts({ kind: "dropAlert", name: "r0", at: "20", created: "1" })).toBe(true);
   });
 
+  it("refuse the run and the statements that were in flight when a rule was replaced", () => {
+    const { queries, accepts, change } = withRules(1);
+    const order = { name: "r0", sql: "new", dialect: "ringtide", zone: "UTC", user: "user0", created: "2" };
+    const replace = { kind: "replaceAlert", order, salt: "salt", labels: {}, created: "1", part: "condition" } as const;
+    expect(accepts(replace)).toBe(true);
+    expect(change(firing(0, ["a"]))).toBe(false);
+    expect(accepts(replace)).toBe(false);
+    expect(accepts({ kind: "pauseAlert", name: "r0", created: "1", pause: { from: "1", until: "9" } })).toBe(false);
+    expect(queries.rules).toMatchObject([{ order, alert: { episodes: [] } }]);
+  });
+
+  it("keep an episode for delivery if a late run resolves it after the end of its pause", () => {
+    const { queries, accepts, change } = withRules(1);
+    accepts({ kind: "pauseAlert", name: "r0", created: "1", pause: { from: "5", until: "20" } });
+    change(firing(0, ["a", "b"]));
+    queries.restore(JSON.parse(JSON.stringify(queries.store())));
+    change({ kind: "evaluated", revision: 1, at: "15", fired: [], resolved: [{ key: "a", at: "15" }] });
+    change({ kind: "evaluated", revision: 2, at: "25", fired: [], resolved: [{ key: "b", at: "25" }] });
+    expect(queries.rules[0]?.alert.episodes).toEqual([
+      { key: "b", labels: {}, values: {}, startsAt: "10", end: { at: "25" } },
+    ]);
+  });
+
   it("do not apply the delivery of one episode to the next", () => {
     const { queries, change } = withRules(1);
     change(firing(0, ["a"]));
