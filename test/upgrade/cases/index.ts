@@ -1,4 +1,5 @@
 import type { UpgradeCase } from "../rolling/upgrade-case.ts";
+import { alerts } from "./alerts.ts";
 import { archives } from "./archives.ts";
 import { composedClauses } from "./composed-clauses.ts";
 import { defaultPolicies } from "./default-policies.ts";
@@ -18,6 +19,7 @@ import { quotedNames } from "./quoted-names.ts";
 import { storedQuotes } from "./stored-quotes.ts";
 
 export const UPGRADE_CASES: readonly UpgradeCase[] = [
+  alerts,
   archives,
   composedClauses,
   defaultPolicies,
