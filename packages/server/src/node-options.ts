@@ -1,5 +1,5 @@
 import type { ClusterOptions, ClusterVersion, Ports } from "@ringtide/cluster";
-import type { Compression, Compute, Config, DoorName, HttpClient, Passwords } from "@ringtide/common";
+import type { Compression, Compute, Config, DoorName, HttpClient, Mailer, Passwords } from "@ringtide/common";
 import type { ScanThreads } from "@ringtide/query";
 import type { Certificates, Guests, OpenDoorPort } from "@ringtide/rpc";
 import type { Audit, ReceiversConfig } from "@ringtide/session";
@@ -30,6 +30,8 @@ export interface NodeOptions {
   /** The codec for data from other clusters. Default: native zstd. */
   readonly compression?: Compression;
   readonly http: HttpClient;
+  /** Without it, alerts to e-mail receivers fail. */
+  readonly mailer?: Mailer;
   /** Returns the current receivers of alerts. */
   readonly receivers: () => ReceiversConfig;
   readonly passwords: Passwords;

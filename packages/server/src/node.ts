@@ -4,7 +4,7 @@ import { bindHostOf, memoryShares, RingtideError } from "@ringtide/common";
 import { zstdCompression } from "@ringtide/common/node";
 import { influxqlTranslator } from "@ringtide/influxql";
 import { FragmentMemory } from "@ringtide/query";
-import { HttpReceivers, SessionService, type SessionServiceOptions } from "@ringtide/session";
+import { NodeReceivers, SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { Doors } from "./doors/doors.ts";
 import { setFirstPassword } from "./first-password.ts";
 import { WriteCheck } from "./health/write-check.ts";
@@ -107,14 +107,16 @@ export class Node {
   }
 }
 
-function openReceivers({ config, ports, http, receivers }: NodeOptions, nowMs: () => number): HttpReceivers {
+function openReceivers({ config, ports, http, mailer, receivers }: NodeOptions, nowMs: () => number): NodeReceivers {
   const requests = ports.metrics.counter({
     name: "ringtide_alert_requests_total",
     help: "Requests that send alerts, by `receiver` and `outcome`: `ok` or `failed`",
     labels: ["receiver", "outcome"],
   });
-  return new HttpReceivers({
+  return new NodeReceivers({
     http,
+    mailer,
+    logger: ports.logger,
     clock: ports.clock,
     clusterName: config.clusterName,
     nowMs,
@@ -126,7 +128,7 @@ function openReceivers({ config, ports, http, receivers }: NodeOptions, nowMs: (
 function openSessions(
   { config, home, ports, parsing = ports.compute, passwords, audit, issueOwnerKey, reload }: NodeOptions,
   cluster: RunningCluster,
-  receivers: HttpReceivers,
+  receivers: NodeReceivers,
   doors: Doors,
 ): SessionService {
   const options: SessionServiceOptions = {

@@ -35,6 +35,7 @@ import {
   writeRunFile,
 } from "@ringtide/common/node";
 import { systemHttp } from "@ringtide/common/node/http";
+import { systemMailer } from "@ringtide/common/node/mail";
 import { CLIENT_SERVICE } from "@ringtide/proto";
 import { createNet, type NetOptions } from "@ringtide/rpc";
 import { type Arguments, readArguments, textFor } from "./arguments.ts";
@@ -113,6 +114,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     reload,
     receivers,
     http: systemHttp,
+    mailer: systemMailer,
     home: args.home,
     ports: wrap({ ...MACHINE, disk, net, compute, ...writeThreads(config), logger, metrics }),
     parsing: createCompute({ threads: 1, isUrgent: true }),

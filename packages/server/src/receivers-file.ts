@@ -1,10 +1,9 @@
 import { readFileSync, type Stats, statSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { asRingtideError, type Clock, type Logger, RingtideError } from "@ringtide/common";
-import { parseReceivers, type ReceiversConfig } from "@ringtide/session";
+import { decodeReceivers, MAX_RECEIVERS_FILE_BYTES, parseReceivers, type ReceiversConfig } from "@ringtide/session";
 
 const POLL_MS = 1000;
-const MAX_BYTES = 256 * 1024;
 
 /**
  * Follows alert_receivers_file. An invalid file leaves the previous receivers in place. It does not prevent a start
@@ -59,20 +58,10 @@ function readReceivers(file: string): ReceiversConfig["receivers"] {
   try {
     const stats = statSync(file, { throwIfNoEntry: false });
     if (stats === undefined) return new Map();
-    if (!stats.isFile() || stats.size > MAX_BYTES)
-      throw new Error(`expected a file of at most ${MAX_BYTES / 1024} KiB`);
-    return parseReceivers(decode(readFileSync(file)));
+    if (!stats.isFile() || stats.size > MAX_RECEIVERS_FILE_BYTES)
+      throw new Error(`expected a file of at most ${MAX_RECEIVERS_FILE_BYTES / 1024} KiB`);
+    return parseReceivers(decodeReceivers(readFileSync(file)));
   } catch (error) {
     throw new RingtideError("CONFIG_INVALID_VALUE", `${file}: ${asRingtideError(error).message}`);
-  }
-}
-
-/** Windows PowerShell writes UTF-16. The decoder removes a byte order mark. */
-function decode(bytes: Uint8Array): string {
-  const encoding = bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8";
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw new Error("unknown encoding: save the file as UTF-8");
   }
 }

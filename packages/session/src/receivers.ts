@@ -2,7 +2,11 @@
 
 import type { ReceiversStatus } from "@ringtide/cluster";
 
-export type ReceiverKind = "webhook" | "alertmanager";
+export const RECEIVER_KINDS = ["email", "teams", "discord", "telegram", "ntfy", "webhook", "alertmanager"] as const;
+export type ReceiverKind = (typeof RECEIVER_KINDS)[number];
+
+/** The HTTP statuses with which a server rejects the content of a request. */
+export const CONTENT_STATUSES: readonly unknown[] = [400, 413, 422];
 
 /** The state of one instance of a rule. Names and values may be any text. */
 export interface AlertMessage {
@@ -23,7 +27,7 @@ export interface AlertMessage {
 export interface Delivery {
   /** The host and port. */
   readonly target: string;
-  /** The HTTP status. Undefined if there was no response. */
+  /** The HTTP or SMTP status. Undefined if there was no response. */
   readonly status?: number | undefined;
   /** Why the request failed, without secrets. Undefined if it succeeded. */
   readonly error?: string | undefined;
@@ -36,8 +40,8 @@ export interface Receivers {
   /** Returns undefined if this node lacks the receiver. */
   kind(name: string): ReceiverKind | undefined;
   /**
-   * Tries once, for up to 10 s, to send the alerts to each address of the receiver. Throws unless at least one accepts
-   * them. The error's message has no secret, and its detail `status` is the HTTP status, if there was a response.
+   * Waits for the receiver's rate limit, and tries once to send the alerts to each of its addresses. Throws unless at
+   * least one accepts them. The error's message has no secret, and its detail `status` is the HTTP status, if any.
    */
   send(name: string, alerts: readonly AlertMessage[], signal: AbortSignal): Promise<readonly Delivery[]>;
 }

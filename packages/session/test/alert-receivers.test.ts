@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { parseReceivers } from "../src/alerts/receivers/parse.ts";
+import { type HttpReceiver, parseReceivers, withReceiver } from "../src/alerts/receivers/parse.ts";
 import { alertmanagerBody, webhookBody } from "../src/alerts/receivers/payloads.ts";
 import type { AlertMessage } from "../src/receivers.ts";
 
 describe("the file of receivers", () => {
-  const urlsOf = (text: string) => parseReceivers(text).get("ops")?.urls.map(String);
+  const urlsOf = (text: string) => (parseReceivers(text).get("ops") as HttpReceiver).urls.map(String);
 
   it("may have comments and trailing commas, which are kept inside strings", () => {
     const text = '// "old\r\n{ /* a */ "ops": {"webhook": " http://a.test/x,]/*y*/#z ",}, # b\r\n}';
@@ -16,7 +16,34 @@ describe("the file of receivers", () => {
     expect(urlsOf(`{"ops": {"alertmanager": "http://a.test/am${end}"}}`)).toEqual(["http://a.test/am/api/v2/alerts"]);
   });
 
+  it("completes the address of a Telegram bot, and chooses TLS by the port of a mail server", () => {
+    expect(urlsOf('{"ops": {"telegram": "1:a", "chat": 2}}')).toEqual(["https://api.telegram.org/bot1:a/sendMessage"]);
+    const mail = (smtp: string) =>
+      parseReceivers(JSON.stringify({ ops: { email: "a@b", from: "c@d", smtp } })).get("ops");
+    expect(mail("a.test")).toMatchObject({ server: { port: 587, tls: "starttls" } });
+    expect(mail("[::1]:465")).toMatchObject({ server: { host: "::1", tls: "implicit" } });
+  });
+
   it.each([
+    "# note {",
+    "{} # note {",
+    '# note {\r\n{"b": {"webhook": "http://b.test", "headers": {"ops": "}"}},}',
+    '# note {\r\n{\r\n"ops": {"headers": {}, "webhook": "http://b.test"}, "b": {"teams": "http://b.test"}}',
+  ])("keeps the rest of %j when a receiver is added or replaced", (before) => {
+    const after = withReceiver(before, "ops", { teams: "http://a.test" });
+    expect(urlsOf(after)).toEqual(["http://a.test/"]);
+    expect(parseReceivers(after).get("b")).toEqual(parseReceivers(before).get("b"));
+    expect(after).toContain("# note {");
+  });
+
+  it.each([
+    ['{"ops": {"telegram": "SECRET", "chat": 1}}', "a bot's token"],
+    ['{"ops": {"telegram": "1:SECRET"}}', 'needs "chat"'],
+    ['{"ops": {"ntfy": "http://u:SECRET@a.test"}}', "ends in its topic"],
+    ['{"ops": {"teams": "http://a.test", "proxy": "http://u:1/SECRET@b.test"}}', "percent-encode"],
+    ['{"ops": {"email": "a@b\\nBcc: SECRET@c", "smtp": "a.test"}}', "1 to 100 addresses"],
+    ['{"ops": {"email": "a@b", "smtp": "smtp://u:SECRET@a.test"}}', "HOST:PORT"],
+    ['{"ops": {"email": "a@b", "smtp": "a.test", "user": "u", "password": "SECRET", "tls": "none"}}', "unencrypted"],
     ['{"ops": {"webhook": SECRET}}', "invalid JSON"],
     ['{"ops":\n{“webhook”: "SECRET"}}', "line 2 column 2"],
     ['{"ops": "http://a.test/SECRET"}', "ops must be an object"],

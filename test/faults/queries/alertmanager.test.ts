@@ -2,6 +2,9 @@ import { spawn, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { killNode } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
+import { holdingClock } from "@ringtide/common/node";
+import { systemHttp } from "@ringtide/common/node/http";
+import { NodeReceivers, parseReceivers } from "@ringtide/session";
 import { eventually, freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { type ReceivedAlert, startReceiver } from "../../support/alert-receiver.ts";
@@ -38,6 +41,34 @@ async function startAlertmanager(pager: string): Promise<string> {
   );
   return `http://${address}`;
 }
+
+it.skipIf(isMissing).each([3000, 600_000])(
+  "an alert resolves at once with a clock that is %i ms ahead",
+  async (aheadMs) => {
+    const url = await startAlertmanager((await startReceiver()).host);
+    const active = async () => (await fetch(`${url}/api/v2/alerts`)).json();
+    const config = { file: "", receivers: parseReceivers(JSON.stringify({ am: { alertmanager: url } })) };
+    const nowMs = () => Date.now() + aheadMs;
+    const receivers = new NodeReceivers({
+      http: systemHttp,
+      mailer: undefined,
+      clock: holdingClock,
+      clusterName: "plant",
+      nowMs,
+      config: () => config,
+    });
+    const { signal } = new AbortController();
+    const firing = { name: "hot", instance: {}, labels: {}, annotations: {}, startsAtMs: nowMs() - 60_000 };
+    await receivers.send("am", [firing], signal);
+    expect(await active()).toHaveLength(1);
+    const resolved = { ...firing, endsAtMs: nowMs() };
+    await receivers.send("am", [resolved], signal);
+    expect(await active()).toEqual([]);
+    // A repetition must not revive it.
+    await receivers.send("am", [resolved], signal);
+    expect(await active()).toEqual([]);
+  },
+);
 
 const identityOf = ({ labels, fingerprint, startsAt }: ReceivedAlert) => ({ labels, fingerprint, startsAt });
 

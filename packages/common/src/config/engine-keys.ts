@@ -42,7 +42,7 @@ const FILES = {
     help: "`EXPORT SCHEMA` writes only in or below this directory. Empty: `schema-exports` in the data directory.",
   }),
   alert_receivers_file: text("alert-receivers.json", "a file", (path) => path !== "", {
-    help: "JSON file with the webhooks and Alertmanagers that alerts can notify (docs/alerts.md). It may be missing. The node rereads it when it changes.",
+    help: "JSON file with the receivers of alerts (docs/alert-receivers.md). It may be missing. The node rereads it when it changes.",
   }),
   commit_delay_ms: integer(
     0,

@@ -23,7 +23,7 @@ export function httpConformance(name: string, make: () => Promise<HttpFixture>):
         requests.push([url.pathname + url.search, headers["token"] ?? "", body]);
         return status;
       });
-      expect(await post(origin)).toBe(status);
+      expect(await post(origin)).toMatchObject({ status, body: "" });
       expect(requests).toEqual([["/secret?a=b", "secret", "90 °C"]]);
     });
 

@@ -1,11 +1,13 @@
 /* Outgoing HTTP. It is a separate entry point, so that programs that send none do not load `node:https`. */
 
 import { once } from "node:events";
-import { type Agent, type ClientRequest, type IncomingMessage, request as requestHttp } from "node:http";
-import { request as requestHttps } from "node:https";
+import { Agent, type ClientRequest, type IncomingMessage, request as requestHttp } from "node:http";
+import { Agent as HttpsAgent, request as requestHttps } from "node:https";
 import { concatBytes, utf8Bytes } from "../bytes.ts";
 import { RingtideError } from "../errors.ts";
 import type { HttpClient } from "../ports/index.ts";
+import { unlessAborted } from "../time.ts";
+import { connectionErrorText } from "./connection-errors.ts";
 
 /** A request body that is read in pieces. */
 interface Content {
@@ -36,32 +38,43 @@ const IDLE_MS = 60_000;
 const PIECE_BYTES = 1024 * 1024;
 /** The default limit, for listings and errors. */
 const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
-
-const REASONS: Readonly<Record<string, string>> = {
-  ECONNREFUSED: "the connection was refused",
-  ECONNRESET: "the connection was closed",
-  ENOTFOUND: "the host name is unknown",
-  EPROTO: "the TLS handshake failed; check whether the server expects http://",
-};
+/** Enough for the error that a service reports. A body could be endless. */
+const MAX_POST_RESPONSE_LENGTH = 4096;
 
 export const systemHttp: HttpClient = {
-  async post({ url, headers, body, signal }) {
+  async post({ url, headers, body, proxy, readsBody, signal }) {
+    let agent: Agent | undefined;
     try {
-      const response = await responseTo({ method: "POST", url, headers, body: utf8Bytes(body), signal });
-      // Only the status matters, and the body could be endless.
+      agent = proxy && proxyAgent(url, proxy);
+      const sent = responseTo({ method: "POST", url, headers, body: utf8Bytes(body), agent, signal });
+      // A request does not notice its signal while it waits for a proxy's tunnel.
+      const response = await unlessAborted(sent, signal);
+      const text = readsBody ? await readStart(response) : "";
       response.destroy();
-      return response.statusCode ?? 0;
+      const fields = Object.entries(response.headers).map(([name, value]) => [name, String(value)] as const);
+      return { status: response.statusCode ?? 0, headers: Object.fromEntries(fields), body: text };
     } catch (error) {
       signal.throwIfAborted();
-      // The messages of Node.js may quote the URL or a header.
-      const code = error instanceof Error && "code" in error ? String(error.code) : "unknown error";
-      const hint = /SELF_SIGNED|^UNABLE_TO_/.test(code)
-        ? "; for a private CA, set NODE_EXTRA_CA_CERTS to its PEM file"
-        : "";
-      throw new RingtideError("NET_UNREACHABLE", REASONS[code] ?? code + hint);
+      throw new RingtideError("NET_UNREACHABLE", connectionErrorText(error));
+    } finally {
+      agent?.destroy();
     }
   },
 };
+
+function proxyAgent(url: URL, proxy: URL): Agent {
+  const options = { proxyEnv: { http_proxy: proxy.href, https_proxy: proxy.href }, timeout: IDLE_MS };
+  return url.protocol === "https:" ? new HttpsAgent(options) : new Agent(options);
+}
+
+async function readStart(response: IncomingMessage): Promise<string> {
+  let text = "";
+  for await (const part of response.setEncoding("utf8") as AsyncIterable<string>) {
+    text += part;
+    if (text.length >= MAX_POST_RESPONSE_LENGTH) break;
+  }
+  return text.slice(0, MAX_POST_RESPONSE_LENGTH);
+}
 
 /** Sends a request and waits for the response's headers. `fetch` is not used because it has no idle timeout. */
 async function responseTo({ method, url, headers, body, agent, signal }: HttpCall): Promise<IncomingMessage> {

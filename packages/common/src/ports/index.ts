@@ -5,6 +5,7 @@ export * from "./disk.ts";
 export * from "./http.ts";
 export * from "./kv.ts";
 export * from "./logger.ts";
+export * from "./mail.ts";
 export * from "./metrics.ts";
 export * from "./net.ts";
 export * from "./passwords.ts";

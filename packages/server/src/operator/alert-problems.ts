@@ -96,7 +96,7 @@ function missingReceivers({ alerts = [], statuses }: Evidence): readonly Problem
     return {
       problem: "alert-receiver-missing",
       text: `receiver ${receiver}, used by ${listed(names, MAX_NAMED)}, is missing on ${listed(lacking, MAX_NAMED)}`,
-      advice: "a rule can move to any node, so add the receiver to the file of every node (docs/alerts.md)",
+      advice: "a rule can move to any node, so add the receiver to the file of every node (docs/alert-receivers.md)",
     };
   });
 }
@@ -117,7 +117,7 @@ function receiverProblems({ statuses }: Evidence): readonly Problem[] {
       problems.push({
         problem: "alert-receiver-failing",
         text: `node ${node} failed to send alerts to ${listed(reasons, MAX_NAMED)}`,
-        advice: "check that the receiver is running, and its URL and headers in alert_receivers_file",
+        advice: "check that the receiver is running, and its address, login and proxy in alert_receivers_file",
       });
   }
   return problems;

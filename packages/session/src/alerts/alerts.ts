@@ -190,7 +190,7 @@ export class Alerts {
     const firing = { name, instance: { test: "true" }, labels, annotations, startsAtMs };
     const deliveries = await this.#sendTest(receiver, firing, signal);
     // Alertmanager lets the alert expire, and would notify nobody of one that resolves at once.
-    if (this.#options.receivers?.kind(receiver) === "webhook")
+    if (this.#options.receivers?.kind(receiver) !== "alertmanager")
       await this.#sendTest(receiver, { ...firing, endsAtMs: startsAtMs }, signal);
     const rows = showRows(
       ["receiver", DataType.TEXT, deliveries.map(() => receiver)],

@@ -3,18 +3,20 @@ import { asRingtideError, msOfTicks, RingtideError } from "@ringtide/common";
 import type { Assignment } from "../continuous/assignment.ts";
 import type { Runner } from "../continuous/runner.ts";
 import type { SessionServiceOptions } from "../options.ts";
-import type { AlertMessage, Receivers } from "../receivers.ts";
+import { type AlertMessage, CONTENT_STATUSES, type Receivers } from "../receivers.ts";
+import { ResolvedEpisodes } from "./resolved-episodes.ts";
 
 const FIRST_BACKOFF_MS = 1000;
 const MAX_BACKOFF_MS = 60_000;
 /** Alertmanager forgets its alerts when it restarts, and resolves those that are not repeated. */
 const REPEAT_MS = 60_000;
+const FIRST_REPEAT_OF_END_MS = 10_000;
 /** A dropped rule counts against the limits, so it cannot wait forever for a receiver that may be gone too. */
 const ABANDON_AFTER_MS = 3_600_000;
 /** How long a new rule lets a dropped one with the same name deliver first. */
 const PREDECESSOR_WAIT_MS = 120_000;
 /** How servers reject a body that is too large. Some close the connection instead, which gives no status. */
-const SIZE_STATUSES: readonly unknown[] = [400, 413, 422, 500, undefined];
+const SIZE_STATUSES: readonly unknown[] = [...CONTENT_STATUSES, 500, undefined];
 
 /** Sends the committed changes of one rule to its receiver, one request at a time, and then marks them as delivered. */
 export class RuleDelivery {
@@ -25,6 +27,7 @@ export class RuleDelivery {
   #mark: AlertChange | undefined;
   /** The keys of the instances whose messages are due, in the order of sending. */
   readonly #queue = new Set<string>();
+  readonly #resolved = new ResolvedEpisodes();
   /** Halves after a request that may have been too large, and doubles after a success. */
   #maxMessages = Number.POSITIVE_INFINITY;
   #notBeforeMs = 0;
@@ -52,7 +55,7 @@ export class RuleDelivery {
     const { receivers, clock } = this.#options;
     return (
       receiver !== undefined &&
-      episodes.length > 0 &&
+      (episodes.length > 0 || !this.#resolved.isEmpty) &&
       clock.monotonicMs() >= this.#repeatAtMs &&
       receivers?.kind(receiver) === "alertmanager"
     );
@@ -103,31 +106,48 @@ export class RuleDelivery {
     const episodes = this.#dueEpisodes(alert).slice(0, this.#maxMessages);
     if (episodes.length === 0) return 0;
     const alerts = episodes.map((episode) => this.#messageOf(alert, episode));
-    const messages = episodes
-      .filter(isUndelivered)
-      .map(({ key, startsAt, isAnnounced }) => ({ key, startsAt, isResolved: isAnnounced === true }));
+    const kind = this.#options.receivers?.kind(alert.receiver);
+    const undelivered = episodes.filter((episode) => isUndelivered(episode) && !this.#resolved.has(episode.key));
+    const messages = undelivered.map(({ key, startsAt, isAnnounced }) => ({
+      key,
+      startsAt,
+      isResolved: isAnnounced === true,
+    }));
     try {
       await receiversOf(this.#options).send(alert.receiver, alerts, over.signal);
     } catch (error) {
       over.signal.throwIfAborted();
       const { message, details } = asRingtideError(error);
-      if (SIZE_STATUSES.includes(details["status"])) this.#reduceRequest(episodes);
+      // The other kinds limit their size themselves, and people would get many small messages after an outage.
+      const statuses = kind === "webhook" || kind === "alertmanager" ? SIZE_STATUSES : CONTENT_STATUSES;
+      if (statuses.includes(details["status"])) this.#reduceRequest(episodes);
       return this.#failed(alert, message);
     }
     if (messages.length > 0) this.#mark = { kind: "delivered", messages };
+    if (kind === "alertmanager") this.#repeatEnds(undelivered);
     for (const { key } of episodes) this.#queue.delete(key);
     this.#maxMessages = this.#queue.size === 0 ? Number.POSITIVE_INFINITY : this.#maxMessages * 2;
     this.#backoffMs = FIRST_BACKOFF_MS;
     return 0;
   }
 
+  #repeatEnds(delivered: readonly Episode[]): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    const ended = delivered.filter(({ isAnnounced }) => isAnnounced);
+    for (const episode of ended) this.#resolved.add(episode, nowMs);
+    if (ended.length > 0) this.#repeatAtMs = Math.min(this.#repeatAtMs, nowMs + FIRST_REPEAT_OF_END_MS);
+  }
+
   /** Updates the queue, and returns its episodes. */
   #dueEpisodes(alert: StoredAlert): readonly Episode[] {
     const oldest = oldestEpisodes(alert);
+    for (const episode of this.#resolved.current(alert, this.#options.clock.monotonicMs()))
+      oldest.set(episode.key, episode);
     const repeats = this.#mustRepeat(alert);
     if (repeats) this.#repeatAtMs = this.#options.clock.monotonicMs() + REPEAT_MS;
     for (const key of this.#queue) if (!oldest.has(key)) this.#queue.delete(key);
-    for (const [key, episode] of oldest) if (repeats || isUndelivered(episode)) this.#queue.add(key);
+    for (const [key, episode] of oldest)
+      if (repeats || (isUndelivered(episode) && !this.#resolved.has(key))) this.#queue.add(key);
     return Array.from(this.#queue, (key) => oldest.get(key) as Episode);
   }
 
@@ -188,7 +208,7 @@ export class RuleDelivery {
 }
 
 /** A request has one message per instance, because receivers need not process its messages in order. */
-function oldestEpisodes({ episodes }: StoredAlert): ReadonlyMap<string, Episode> {
+function oldestEpisodes({ episodes }: StoredAlert): Map<string, Episode> {
   const oldest = new Map<string, Episode>();
   for (const episode of episodes)
     if (episode.isMuted !== true && !oldest.has(episode.key)) oldest.set(episode.key, episode);

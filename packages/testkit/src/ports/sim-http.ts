@@ -1,9 +1,11 @@
-import { type HttpClient, type HttpPost, RingtideError } from "@ringtide/common";
+import { type HttpClient, type HttpPost, type HttpResponse, RingtideError } from "@ringtide/common";
 import type { Network } from "./net/network.ts";
 import type { Owner } from "./owner.ts";
 
-/** Returns the status of the response, or undefined to close the connection without one. */
-export type SimHttpServer = (request: Omit<HttpPost, "signal">) => number | undefined | Promise<number | undefined>;
+/** A response, only its status, or undefined to close the connection without one. */
+type Reply = HttpResponse | number | undefined;
+
+export type SimHttpServer = (request: Omit<HttpPost, "signal">) => Reply | Promise<Reply>;
 
 /** The HTTP client of one process. A request that was sent arrives even if the process ends. */
 export function simHttp(network: Network, owner: Owner, servers: ReadonlyMap<string, SimHttpServer>): HttpClient {
@@ -11,19 +13,20 @@ export function simHttp(network: Network, owner: Owner, servers: ReadonlyMap<str
     async post({ signal, ...request }) {
       signal.throwIfAborted();
       const { host } = request.url;
-      const { promise, resolve, reject } = Promise.withResolvers<number | undefined>();
+      const { promise, resolve, reject } = Promise.withResolvers<Reply>();
       const abort = () => reject(signal.reason);
       const serve = async () => {
         if (network.isCut(owner.name, host)) return;
-        const status = await servers.get(host)?.(request);
+        const reply = await servers.get(host)?.(request);
         if (network.isCut(host, owner.name)) return;
-        owner.after(network.latencyMs(host, owner.name), "HTTP response", () => resolve(status));
+        owner.after(network.latencyMs(host, owner.name), "HTTP response", () => resolve(reply));
       };
       signal.addEventListener("abort", abort);
       network.owner.after(network.latencyMs(owner.name, host), "HTTP request", () => void serve().catch(reject));
-      const status = await promise.finally(() => signal.removeEventListener("abort", abort));
-      if (status === undefined) throw new RingtideError("NET_UNREACHABLE", "the connection was closed");
-      return status;
+      const reply = await promise.finally(() => signal.removeEventListener("abort", abort));
+      if (reply === undefined) throw new RingtideError("NET_UNREACHABLE", "the connection was closed");
+      if (typeof reply === "number") return { status: reply, headers: {}, body: "" };
+      return request.readsBody ? reply : { ...reply, body: "" };
     },
   };
 }

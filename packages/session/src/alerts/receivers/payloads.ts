@@ -2,11 +2,12 @@
 
 import { printable, utf8Bytes } from "@ringtide/common";
 import type { AlertMessage } from "../../receivers.ts";
+import { abbreviated, pairsText } from "./digest.ts";
 
 type Labels = Readonly<Record<string, string>>;
 
 /** Alertmanager resolves an alert that is not repeated for this long. It must outlast a failover. */
-const VALID_MS = 15 * 60_000;
+export const VALID_MS = 15 * 60_000;
 /** The `endsAt` of a firing alert in Alertmanager's webhook format. */
 const NO_END = "0001-01-01T00:00:00Z";
 /** Chat services truncate or split messages from about 4,000 characters on, possibly inside a code span. */
@@ -23,7 +24,12 @@ export function alertmanagerBody(cluster: string, alerts: readonly AlertMessage[
   );
 }
 
-export function webhookBody(cluster: string, messages: readonly AlertMessage[], receiver: string): string {
+export function webhookBody(
+  cluster: string,
+  messages: readonly AlertMessage[],
+  receiver: string,
+  card?: object,
+): string {
   const alerts = messages.map((alert) => {
     const fields = commonFields(cluster, alert);
     return {
@@ -48,6 +54,7 @@ export function webhookBody(cluster: string, messages: readonly AlertMessage[], 
     commonLabels,
     commonAnnotations: intersection(alerts.map(({ annotations }) => annotations)),
     externalURL: "",
+    ...card,
   });
 }
 
@@ -134,22 +141,12 @@ function textOf(alerts: readonly AlertMessage[]): string {
   return text.trimEnd();
 }
 
-function pairsText(pairs: Labels): string {
-  return Object.entries(pairs)
-    .map(([key, value]) => `${key} = ${value}`)
-    .join(", ");
-}
-
 /**
  * Senders choose the names of devices, so these must not format a message or notify a channel. A code span disables
  * Markdown, but not Slack's `<…>`. A zero-width space breaks up mentions and links.
  */
 function codeSpan(text: string): string {
-  const line = printable(text);
-  const short =
-    line.length > MAX_SPAN_LENGTH ? `${line.slice(0, MAX_SPAN_LENGTH / 2)}…${line.slice(-MAX_SPAN_LENGTH / 2)}` : line;
-  const escaped = short
-    .toWellFormed()
+  const escaped = abbreviated(printable(text), MAX_SPAN_LENGTH)
     .replaceAll("`", "'")
     .replaceAll("&", "&amp;")
     .replaceAll("<", "&lt;")

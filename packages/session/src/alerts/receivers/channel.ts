@@ -1,0 +1,217 @@
+import {
+  abortWith,
+  addressText,
+  asRingtideError,
+  type Clock,
+  durationText,
+  type HttpClient,
+  type Logger,
+  type Mailer,
+  RingtideError,
+  VERSION,
+} from "@ringtide/common";
+import type { AlertMessage, Delivery } from "../../receivers.ts";
+import { type Digest, digestOf } from "./digest.ts";
+import { Outbox } from "./outbox.ts";
+import type { HttpReceiver, MailReceiver, Receiver } from "./parse.ts";
+import { alertmanagerBody, webhookBody } from "./payloads.ts";
+import { type RateLimit, requestedPauseMs } from "./rate-limit.ts";
+import { CHATS, type ChatService, EMAIL, type Limits, type Request, teamsMessage } from "./services.ts";
+
+export interface ChannelOptions {
+  readonly http: HttpClient;
+  readonly mailer: Mailer | undefined;
+  readonly clock: Clock;
+  readonly logger?: Logger;
+  readonly clusterName: string;
+  /** The cluster's time. With one slow wall clock, firing alerts would arrive at Alertmanager already expired. */
+  readonly nowMs: () => number;
+  readonly onDelivery?: (receiver: string, delivery: Delivery) => void;
+}
+
+type Send = (alerts: readonly AlertMessage[], signal: AbortSignal) => Promise<readonly Delivery[]>;
+type SendDigest = (digest: Digest, ...rest: Parameters<Send>) => ReturnType<Send>;
+
+interface HttpDelivery extends Delivery {
+  /** The header Date of a successful response. NaN if it has none. */
+  readonly serverMs?: number;
+}
+
+const HTTP_TIMEOUT_MS = 10_000;
+/** SMTP takes about ten round trips, and some servers delay their greeting on purpose. */
+const MAIL_TIMEOUT_MS = 25_000;
+/** The header Date has only whole seconds, so a smaller difference of the clocks cannot be measured. */
+const MIN_SKEW_MS = 2000;
+const SMTP_OK = 250;
+/** The host names of Teams workflows differ by cloud and by age, but their paths end alike. */
+const WORKFLOW_PATH = /\/workflows\/[^/]+\/triggers\/[^/]+\/paths\/invoke\/?$/i;
+const CONNECTOR_PATH = /^\/webhook(b2)?\/[^/]+\/IncomingWebhook\//i;
+
+/** Sends alerts to one address of a receiver. */
+export class Channel {
+  /** Returns failures as deliveries. Rejects if the signal aborts. */
+  readonly send: Send;
+  readonly #options: ChannelOptions;
+  readonly #name: string;
+  readonly #limit: RateLimit;
+  /** How far the cluster's time was ahead of Alertmanager's at its last response. */
+  #aheadMs = 0;
+
+  /** `address` is a position in the receiver's URLs. */
+  constructor(options: ChannelOptions, name: string, receiver: Receiver, address: number, limit: RateLimit) {
+    this.#options = options;
+    this.#name = name;
+    this.#limit = limit;
+    this.send =
+      receiver.kind === "email"
+        ? this.#paced(EMAIL, (digest, _, signal) => this.#mail(receiver, digest, signal))
+        : this.#httpSender(receiver, receiver.urls[address] as URL);
+  }
+
+  #httpSender(receiver: HttpReceiver, url: URL): Send {
+    const { clusterName } = this.#options;
+    const { kind, chat } = receiver;
+    if (kind === "alertmanager")
+      return async (alerts, signal) => [await this.#postToAlertmanager(receiver, url, alerts, signal)];
+    if (kind !== "webhook" || CONNECTOR_PATH.test(url.pathname)) {
+      const service = CHATS[kind === "webhook" ? "teams" : kind];
+      return this.#paced(service, async (digest, _, signal) => [
+        await this.#post(receiver, service.requestOf(digest, url, chat), signal, service),
+      ]);
+    }
+    const post = async (alerts: readonly AlertMessage[], signal: AbortSignal, card?: object) => [
+      await this.#post(receiver, { url, body: webhookBody(clusterName, alerts, this.#name, card) }, signal),
+    ];
+    if (!WORKFLOW_PATH.test(url.pathname)) return post;
+    // Teams shows only the card. A custom workflow has the same path, and may rely on the webhook's fields of one rule.
+    return this.#paced(CHATS.teams, (digest, alerts, signal) => post(alerts, signal, teamsMessage(digest)), 1);
+  }
+
+  #paced({ size, rate }: Limits, send: SendDigest, maxRules = Number.POSITIVE_INFINITY): Send {
+    const { clusterName } = this.#options;
+    const outbox = new Outbox({
+      maxRules,
+      // During a requested pause, rules fail at once, so that SHOW ALERTS has the reason.
+      waitForTurn: async (signal) => {
+        if (this.#limit.refusal === undefined) await this.#limit.wait(rate, signal);
+      },
+      digestOf: (rules) => digestOf(clusterName, rules, size),
+      send,
+    });
+    return (alerts, signal) => outbox.send(alerts, signal);
+  }
+
+  /** Alertmanager ignores an end that is in the future by its own clock, so such an end is repeated with its time. */
+  async #postToAlertmanager(
+    receiver: HttpReceiver,
+    url: URL,
+    alerts: readonly AlertMessage[],
+    signal: AbortSignal,
+  ): Promise<Delivery> {
+    const { clusterName, nowMs } = this.#options;
+    const post = (some: readonly AlertMessage[]): Promise<HttpDelivery> =>
+      this.#post(receiver, { url, body: alertmanagerBody(clusterName, some, nowMs()) }, signal);
+    // Otherwise a repetition would revive a resolved alert until the second request.
+    const sent = this.#aheadMs < MIN_SKEW_MS ? alerts : alerts.map((alert) => endedBy(alert, nowMs() - this.#aheadMs));
+    const { serverMs = Number.NaN, ...delivery } = await post(sent);
+    if (Number.isNaN(serverMs)) return delivery;
+    this.#aheadMs = nowMs() - serverMs;
+    const early = sent.filter((alert) => endsAfter(alert, serverMs)).map((alert) => endedBy(alert, serverMs));
+    return early.length === 0 ? delivery : await post(early);
+  }
+
+  async #post(
+    receiver: HttpReceiver,
+    request: Request,
+    signal: AbortSignal,
+    service?: ChatService,
+  ): Promise<HttpDelivery> {
+    const { refusal } = this.#limit;
+    if (refusal !== undefined) return refusal;
+    const delivery = await this.#request(receiver, request, signal, service);
+    this.#options.onDelivery?.(this.#name, delivery);
+    return delivery;
+  }
+
+  /** Reports neither the path nor the response's body, which often repeats it: a chat's webhook URL is its password. */
+  async #request(
+    receiver: HttpReceiver,
+    request: Request,
+    signal: AbortSignal,
+    service: ChatService | undefined,
+  ): Promise<HttpDelivery> {
+    const { http, nowMs } = this.#options;
+    const { proxy } = receiver;
+    const target = request.url.host;
+    const route = proxy === undefined ? target : `${target} through the proxy ${proxy.host}`;
+    const defaults = { "content-type": "application/json", "user-agent": `Ringtide/${VERSION}` };
+    const headers = { ...defaults, ...request.headers, ...receiver.headers };
+    try {
+      const response = await this.#within(HTTP_TIMEOUT_MS, signal, (limited) =>
+        http.post({ ...request, headers, proxy, readsBody: service !== undefined, signal: limited }),
+      );
+      const status = service?.statusOf?.(response) ?? response.status;
+      const pauseMs = requestedPauseMs({ ...response, status }, nowMs());
+      const error = `${route} responded with HTTP ${status}${hintOf(status, pauseMs, service)}`;
+      const failure = status >= 200 && status < 300 ? undefined : { target, status, error };
+      if (pauseMs > 0) this.#limit.pause(pauseMs, failure);
+      return failure ?? { target, status, serverMs: Date.parse(response.headers["date"] ?? "") };
+    } catch (error) {
+      signal.throwIfAborted();
+      return { target, error: `request to ${route} failed: ${asRingtideError(error).message}` };
+    }
+  }
+
+  async #mail({ server, from, to }: MailReceiver, digest: Digest, signal: AbortSignal): Promise<readonly Delivery[]> {
+    const { mailer, logger, onDelivery } = this.#options;
+    if (mailer === undefined) throw new RingtideError("ALERT_NOT_DELIVERED", "this node cannot send e-mail");
+    const target = addressText(server);
+    const mail = { from, to, subject: digest.title, text: `${digest.lines.join("\n")}\n` };
+    const deliveries: Delivery[] = [];
+    try {
+      const refused = await this.#within(MAIL_TIMEOUT_MS, signal, (limited) => mailer.send(server, mail, limited));
+      deliveries.push({ target, status: SMTP_OK });
+      // There is no retry, because it would send the message to the other recipients every minute.
+      for (const { index, status } of refused) {
+        const error = `${target} refused recipient ${index + 1} of ${to.length} (SMTP ${status})`;
+        logger?.warn("alert was not delivered to a recipient", { receiver: this.#name, reason: error });
+        deliveries.push({ target, status, error });
+      }
+    } catch (error) {
+      signal.throwIfAborted();
+      deliveries.push({ target, error: `e-mail through ${target} failed: ${asRingtideError(error).message}` });
+    }
+    for (const delivery of deliveries) onDelivery?.(this.#name, delivery);
+    return deliveries;
+  }
+
+  async #within<T>(timeoutMs: number, signal: AbortSignal, work: (limited: AbortSignal) => Promise<T>): Promise<T> {
+    const stop = new AbortController();
+    const unlink = abortWith(stop, signal);
+    const timer = this.#options.clock.setTimer(timeoutMs, () =>
+      stop.abort(new RingtideError("NET_TIMEOUT", `no response within ${timeoutMs / 1000} s`)),
+    );
+    try {
+      return await work(stop.signal);
+    } finally {
+      timer.cancel();
+      unlink();
+    }
+  }
+}
+
+function endsAfter({ endsAtMs }: AlertMessage, timeMs: number): boolean {
+  return endsAtMs !== undefined && endsAtMs > timeMs;
+}
+
+function endedBy(alert: AlertMessage, timeMs: number): AlertMessage {
+  return endsAfter(alert, timeMs)
+    ? { ...alert, startsAtMs: Math.min(alert.startsAtMs, timeMs), endsAtMs: timeMs }
+    : alert;
+}
+
+function hintOf(status: number, pauseMs: number, service: ChatService | undefined): string {
+  if (status >= 300 && status < 400) return " (redirects are not followed)";
+  if (status >= 400 && status <= 404 && service !== undefined) return ` (${service.advice})`;
+  return pauseMs > 0 ? ` (requests pause for ${durationText(pauseMs)})` : "";
+}

@@ -1,0 +1,184 @@
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer as createTlsServer } from "node:https";
+import { type AddressInfo, createServer, type Socket } from "node:net";
+import { getCACertificates, setDefaultCACertificates } from "node:tls";
+import { holdingClock } from "@ringtide/common/node";
+import { systemHttp } from "@ringtide/common/node/http";
+import { systemMailer } from "@ringtide/common/node/mail";
+import { NodeReceivers, parseReceivers } from "@ringtide/session";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { loopbackCertificate, MAIL_LOGIN, startMailServer } from "../../support/mail-server.ts";
+import { temporaryDirectory } from "../../support/scripts.ts";
+import { hasTinyproxy, Tinyproxy } from "../../support/tinyproxy.ts";
+import { startChat } from "./chat-mocks.ts";
+
+const alertOf = (device: string, name = "hot") => ({
+  name,
+  instance: { device },
+  labels: {},
+  annotations: { t: "93" },
+  startsAtMs: 0,
+});
+const HOT = [alertOf("root.a.oven")];
+const MARKUP = "a\r\nBcc: b@c.test\r\n.\r\n@everyone <@1> ``` *b* <b>[x](http://a.test) www.a.test {{DATE(1)}}";
+
+function senderTo(entry: object) {
+  const config = { file: "", receivers: parseReceivers(JSON.stringify({ ops: entry })) };
+  const receivers = new NodeReceivers({
+    http: systemHttp,
+    mailer: systemMailer,
+    clock: holdingClock,
+    clusterName: "plant",
+    nowMs: Date.now,
+    config: () => config,
+  });
+  return (alerts = HOT, signal = new AbortController().signal) => receivers.send("ops", alerts, signal);
+}
+
+function trust(authorityFile: string): void {
+  const trusted = getCACertificates();
+  onTestFinished(() => setDefaultCACertificates(trusted));
+  setDefaultCACertificates([readFileSync(authorityFile, "utf8")]);
+}
+
+function expectMarkupAsText(message: string, lines: number): void {
+  expect(message.trim().split("\n")).toHaveLength(lines);
+  expect(message).not.toMatch(/@\w|:\/\/|www\.|``|\{\{/);
+  expect(message.replaceAll("\u200b", "")).toContain(JSON.stringify(MARKUP).slice(1, -1));
+}
+
+describe.each(["teams", "discord", "telegram", "ntfy"] as const)("%s", (kind) => {
+  async function start() {
+    const chat = await startChat(kind);
+    return { ...chat, send: senderTo({ [kind]: chat.url, ...(kind === "telegram" && { chat: -100 }) }) };
+  }
+
+  it("shows line breaks, markup, links and mentions as text", async () => {
+    const { send, messages } = await start();
+    await send([alertOf(MARKUP, MARKUP)]);
+    expectMarkupAsText(messages.join(), 2);
+  });
+
+  it.each(["d", "炉", "🔥", '"@\n'])(
+    "fits 1,000 instances named with %j and another rule into one message",
+    async (part) => {
+      const { send, messages } = await start();
+      const many = Array.from({ length: 1000 }, (_, i) => alertOf(`${part.repeat(301)}${i}`));
+      await Promise.all([send(many), send([alertOf("root.a.tank", "low")])]);
+      expect(messages).toEqual([expect.stringMatching(/^hot, low: 1001 firing \(plant\)\n/)]);
+      const message = messages.join();
+      const omitted = 1000 - (message.match(/^FIRING hot/gm)?.length ?? 0);
+      expect(message).toContain(`and ${omitted} more (${omitted} firing)`);
+      expect(message).toContain("FIRING low: device = root.a.tank; t = 93; 1970-01-01 00:00:00 UTC");
+      expect(message.isWellFormed()).toBe(true);
+    },
+  );
+
+  it("fits an alert whose texts are all too long", async () => {
+    const { send, messages } = await start();
+    const long = "炉".repeat(5000);
+    const alert = { ...alertOf(long, long), labels: { long }, annotations: { t: long } };
+    await send([alert, alert]);
+    expect(messages).toEqual([expect.stringContaining("炉…炉")]);
+  });
+
+  it("gets no request during the pause that it asks for", async () => {
+    const { send, refusals, bodies } = await start();
+    const body = JSON.stringify({ ok: false, error_code: 429, parameters: { retry_after: 300 } });
+    refusals.push(kind === "telegram" ? { status: 429, body } : { status: 429, headers: { "retry-after": "300" } });
+    await expect(send()).rejects.toThrow("HTTP 429 (requests pause for 5 min)");
+    await expect(send()).rejects.toThrow("HTTP 429");
+    expect(bodies).toHaveLength(1);
+  });
+
+  it("fails with advice, and without its secret", async () => {
+    const { send, refusals } = await start();
+    refusals.push({ status: 401, body: "SECRET" });
+    await expect(send()).rejects.toThrow(/^(?!.*SECRET).*HTTP 401 \(check the/);
+  });
+});
+
+describe("a webhook with the address of Teams", () => {
+  it("gets a card in addition to its fields", async () => {
+    const { url, messages, bodies } = await startChat("teams");
+    await senderTo({ webhook: url })();
+    expect(messages).toEqual([expect.stringContaining("FIRING hot: device = root.a.oven")]);
+    expect(JSON.parse(bodies.join())).toMatchObject({ version: "4", alerts: [{ status: "firing" }] });
+  });
+
+  it("fails if a connector reports an error with status 200", async () => {
+    const { url, refusals } = await startChat("teams");
+    refusals.push({ status: 200, body: "Microsoft Teams endpoint returned HTTP error 429 with ContextId 1" });
+    await expect(senderTo({ webhook: new URL("/webhookb2/a@b/IncomingWebhook/c/d", url) })()).rejects.toThrow(
+      "HTTP 429",
+    );
+  });
+});
+
+it.runIf(hasTinyproxy).each(["http", "https"])("an %s receiver is reached only through its proxy", async (scheme) => {
+  const { authorityFile, ...certificate } = await loopbackCertificate();
+  trust(authorityFile);
+  const { url, messages } = await startChat("teams", scheme === "https" ? createTlsServer(certificate) : undefined);
+  const connectPort = Number(new URL(url).port);
+  const proxy = await Tinyproxy.create({ directory: temporaryDirectory(), user: "u", password: "a-b", connectPort });
+  onTestFinished(() => proxy.kill());
+  await proxy.start();
+  const send = (password: string) => senderTo({ teams: url, proxy: `http://u:${password}@127.0.0.1:${proxy.port}` })();
+  await expect(send("SECRET")).rejects.toThrow(/^(?!.*SECRET).*through the proxy 127/);
+  await send("a%2Db");
+  expect(messages).toHaveLength(1);
+});
+
+describe("e-mail", () => {
+  const mailTo = (smtp: string, fields = {}) => senderTo({ email: "ops@plant.test", smtp, ...MAIL_LOGIN, ...fields });
+
+  it.each(["starttls", "implicit"])("is sent with tls = %s and a password, and names stay text", async (tls) => {
+    const { address, authorityFile, mails } = await startMailServer({ secure: tls === "implicit" });
+    trust(authorityFile);
+    await mailTo(address, { tls })([alertOf(MARKUP, MARKUP)]);
+    expect(mails).toMatchObject([{ to: ["ops@plant.test"], isEncrypted: true }]);
+    expect(mails[0]?.headers).toMatch(/^Content-Type: text\/plain/m);
+    expect(mails[0]?.headers).not.toMatch(/^Bcc/m);
+    expectMarkupAsText(mails[0]?.body ?? "", 1);
+  });
+
+  it("lists or counts 1,000 instances in one message, through a relay without a login", async () => {
+    const { address, mails } = await startMailServer({ authOptional: true });
+    const send = senderTo({ email: "ops@plant.test", from: "db@plant.test", smtp: address, tls: "none" });
+    await send(Array.from({ length: 1000 }, (_, i) => alertOf(`root.a.d${i}`)));
+    expect(mails).toMatchObject([{ headers: expect.stringContaining("Subject: hot: 1000 firing (plant)") }]);
+    expect(mails[0]?.body).toContain(`and ${1000 - (mails[0]?.body.match(/^FIRING/gm)?.length ?? 0)} more`);
+  });
+
+  it.each([
+    [{ disabledCommands: ["STARTTLS"], allowInsecureAuth: true }, "STARTTLS failed"],
+    [{}, "NODE_EXTRA_CA_CERTS"],
+  ])("gives no password to an untrusted server with %j", async (options, reason) => {
+    const { address, logins } = await startMailServer(options);
+    await expect(mailTo(address)()).rejects.toThrow(reason);
+    expect(logins).toEqual([]);
+  });
+
+  it("reports a wrong password and refused recipients without quoting them", async () => {
+    const { address, authorityFile } = await startMailServer();
+    trust(authorityFile);
+    await expect(mailTo(address, { password: "SECRET" })()).rejects.toThrow(/user or password \(SMTP 535 5.7.8\)$/);
+    await expect(mailTo(address, { email: "gone@plant.test" })()).rejects.toThrow(/all recipients \(SMTP 550\)$/);
+    expect(await mailTo(address, { email: ["ops@plant.test", "gone@Plant.test"] })()).toMatchObject([
+      { status: 250 },
+      { error: `${address} refused recipient 2 of 2 (SMTP 550)` },
+    ]);
+  });
+
+  it("closes its connection to a silent server when it is canceled", async () => {
+    const server = createServer().listen(0, "127.0.0.1");
+    onTestFinished(() => void server.close());
+    await once(server, "listening");
+    const stop = new AbortController();
+    const sent = mailTo(`127.0.0.1:${(server.address() as AddressInfo).port}`)(HOT, stop.signal);
+    const [socket] = (await once(server, "connection")) as [Socket];
+    stop.abort(new Error("canceled"));
+    await Promise.all([expect(sent).rejects.toThrow("canceled"), once(socket.resume(), "close")]);
+  });
+});
