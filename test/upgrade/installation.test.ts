@@ -19,6 +19,7 @@ import { addressOf } from "@ringtide/cli";
 import { eventually, freePort } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { hasChromium, openConsole } from "../e2e/console/support.ts";
+import { startMailServer } from "../support/mail-server.ts";
 import { publishAs } from "../support/mqtt-publisher.ts";
 import { portsFor } from "../support/ports.ts";
 import { PROJECT, temporaryDirectory } from "../support/scripts.ts";
@@ -134,6 +135,13 @@ describe("the installed command", () => {
     expect(exported).toContain("lake/root.home: 1 row in 1 file");
   });
 
+  it("sends e-mail with its bundled library", async () => {
+    const { address, mails } = await startMailServer({ authOptional: true });
+    const flags = ["--smtp", address, "--tls", "none", "--from", "db@plant.test", "--dir", "."];
+    await ringtide("add-receiver", "ops", "email", "ops@plant.test", ...flags);
+    expect(mails).toHaveLength(1);
+  });
+
   it("says that the tables gateway lacks its engines, without which the nodes above have run", async () => {
     for (const command of [["tables"], ["local", "start", "--tables"]])
       await expect(ringtide(...command)).rejects.toThrow(/ringtide tables needs @duckdb.*--include=optional/);
@@ -182,6 +190,7 @@ describe("the installed command", () => {
       "local",
       "quickstart",
       "demo-plant",
+      "add-receiver",
       "set-root-password",
       "setup",
       "sync",
