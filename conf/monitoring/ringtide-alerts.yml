@@ -369,6 +369,15 @@ groups:
           description: >-
             SHOW ALERTS and nodetool doctor give the reason. The messages are kept and retried.
 
+      - alert: RingtideAlertsBlind
+        expr: sum by (job) (ringtide_alert_blind_devices) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Alert rules miss future or late points"
+          description: >-
+            SHOW ALERTS and nodetool doctor name the devices. Correct their clocks, or give the rule a longer OVER.
+
       - alert: RingtideVersionsMixed
         expr: count by (job) (count by (job, version) (ringtide_build_info)) > 1
         for: 1d

@@ -158,7 +158,7 @@ describe("late points", () => {
     await at.send("tank", [150, 50], [120, 1], [90, 50], [0, 50]);
     await at.wait(40);
     expect(at.received()).toEqual(["firing", "resolved"]);
-    expect(await at.spots()).toMatch(/1 device .*tank \(late batch of about 3 min/);
+    expect(await at.spots()).toMatch(/1 device .*tank \(late batch of up to 3 min/);
   });
 
   it("of too many devices are partly evaluated, and the others are named first", async () => {

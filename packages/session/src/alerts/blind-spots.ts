@@ -154,12 +154,11 @@ export class BlindSpotChecks {
   }
 
   #addLate(points: LatePoints, at: bigint, now: bigint): void {
-    const { device, time, newest, after } = points;
+    const { device, time, newest } = points;
     const cause = time === newest ? "behind" : "late";
     this.#late.set(device, {
       cause,
-      // The oldest point of a batch follows the previous watermark.
-      offsetMs: this.#msOf(now - (cause === "late" ? (after ?? time) : time)),
+      offsetMs: this.#msOf(now - time),
       at: now,
       missedAt: this.#windows.add(points, at) ? this.#late.get(device)?.missedAt : now,
     });

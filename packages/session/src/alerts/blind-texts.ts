@@ -53,7 +53,7 @@ export function blindReportOf(
 function exampleText(example: BlindDevice, msSince: (time: bigint) => number): string {
   const { device, cause, offsetMs, at, isEvaluated } = example;
   if (cause === "ahead") return `${device} (${spanText(offsetMs)} ahead)`;
-  const delay = cause === "behind" ? `${spanText(offsetMs)} behind` : `late batch of about ${spanText(offsetMs)}`;
+  const delay = cause === "behind" ? `${spanText(offsetMs)} behind` : `late batch of up to ${spanText(offsetMs)}`;
   return `${device} (${delay}, noticed ${spanText(msSince(BigInt(at)))} ago, ${isEvaluated ? "evaluated late" : "not fully evaluated"})`;
 }
 

@@ -12,7 +12,7 @@ const MAX_GAP_QUERIES = 4;
 
 export interface LatePoints {
   readonly device: string;
-  /** The timestamp of one of them. */
+  /** The exclusive start of their time range, or `newest` if even that point is late. */
   readonly time: bigint;
   /** The device's newest timestamp. */
   readonly newest: bigint;
@@ -152,14 +152,15 @@ export class Watermarks {
     query: WorkingQuery,
     starts: Map<string, bigint>,
     upTo: bigint,
-    visit: (device: string, time: bigint) => void,
+    visit: (device: string, start: bigint) => void,
   ): Promise<void> {
     if (starts.size === 0) return;
     const filter = { after: starts.values().reduce(earlier), upTo, devices: [...starts.keys()] };
     await forEachNewest(query, this.#select, filter, (device, time) => {
-      if (time <= (starts.get(device) ?? upTo)) return;
+      const start = starts.get(device);
+      if (start === undefined || time <= start) return;
       starts.delete(device);
-      visit(device, time);
+      visit(device, start);
     });
   }
 }

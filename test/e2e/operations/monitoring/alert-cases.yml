@@ -200,6 +200,17 @@ tests:
         exp_samples:
           - { labels: '{alertname="RingtideAlertsUndelivered", job="down"}', value: 1 }
 
+  - name: a device whose clock stays ahead, and one that is corrected
+    interval: 1m
+    input_series:
+      - { series: 'ringtide_alert_blind_devices{job="ahead", instance="a"}', values: "1x10" }
+      - { series: 'ringtide_alert_blind_devices{job="fine", instance="a"}', values: "1x3 0x7" }
+    promql_expr_test:
+      - expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RingtideAlertsBlind", job="ahead"}', value: 1 }
+
   - name: replicas that keep differing, one that stays out of service, a replaced state, and a stale data directory
     interval: 1m
     input_series:
