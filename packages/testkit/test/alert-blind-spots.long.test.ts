@@ -172,6 +172,21 @@ describe("late points", () => {
     expect(await at.spots()).toMatch(/: root.p.site:a.d300 \([^)]*not fully evaluated/);
   });
 
+  it("are noticed if they arrive just after the rule has caught up", async () => {
+    const at = await watching(LOW, { timing: "OVER 4s EVERY 2s" });
+    await at.wait(10);
+    const before = (await at.show())["checked since"];
+    at.cluster.node(0).kill();
+    await at.wait(20);
+    await at.cluster.form();
+    for (let i = 0; i < 100 && [before, null].includes((await at.show())["checked since"]); i++) await at.wait(0.1);
+    await at.wait(0.3);
+    await at.send("tank", [8, 1], [5, 50], [0, 50]);
+    await at.wait(6);
+    expect(await at.show()).toMatchObject({ blind: 1 });
+    expect(at.received()).toEqual(["firing", "resolved"]);
+  });
+
   it("are reported if a backlog follows the live points", async () => {
     const at = await watching();
     await at.wait(30);

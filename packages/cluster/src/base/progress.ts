@@ -41,7 +41,7 @@ export const MAX_BLIND_EXAMPLES = 5;
 
 /** The devices whose points miss the windows of an alert rule. */
 export interface BlindSpots {
-  /** The first check on the rule's current node. Late points that arrived earlier may not have been noticed. */
+  /** Since when the checks have been uninterrupted. Late points that arrived earlier may not have been noticed. */
   readonly since?: string;
   readonly devices: number;
   /** How many of them are ahead, or had late points in the last hour that were not evaluated. */

@@ -48,6 +48,7 @@ export class BlindSpotChecks {
   readonly #usage: WatermarkUsage;
   readonly #assignment: Assignment;
   readonly #rule: Rule;
+  readonly #schedule: WatchedRule["schedule"];
   readonly #watermarks: readonly Watermarks[];
   readonly #windows: LateWindows;
   readonly #late = new Map<string, LateDevice>();
@@ -56,8 +57,10 @@ export class BlindSpotChecks {
   /** The newest timestamps of the devices that are ahead. */
   #ahead = new Map<string, bigint>();
   #since: bigint | undefined;
-  /** The scheduled and the actual time of the last successful check. */
+  /** The time of the last successful check, and of the latest run that was due then. */
   #checked: { readonly at: bigint; readonly now: bigint } | undefined;
+  /** The checks that have been due since then. If one was skipped or failed, late points may have gone unnoticed. */
+  #dueChecks = 0;
   #dueAt = 0n;
   #lastRun = 0n;
   #reserved = 0;
@@ -77,6 +80,7 @@ export class BlindSpotChecks {
     this.#usage = parts.watermarks;
     this.#assignment = assignment;
     this.#rule = rule;
+    this.#schedule = watched.schedule;
     // Late points make SILENT fire, so only a clock that is ahead can hide something from it.
     this.#watermarks = rule.isOnlySilence ? [] : newestSelects(rule).map((select) => new Watermarks(select));
     this.#windows = new LateWindows(options, parts, watched);
@@ -95,6 +99,7 @@ export class BlindSpotChecks {
     this.#lastRun = run.at;
     if (wasClockSetBack) this.#checked = undefined;
     else if (run.at < this.#dueAt) return;
+    this.#dueChecks++;
     this.#hasNews = true;
     // A check would delay such a run further.
     if (now - run.at > this.#rule.statement.everyTicks + this.#ticks(TIMEOUT_MS)) {
@@ -138,8 +143,10 @@ export class BlindSpotChecks {
         onNewest,
         onLate: (points) => this.#addLate(points, at, now),
       });
-    if (this.#checked === undefined) this.#since = cluster.time.nowTicks();
-    this.#checked = { at, now };
+    if (this.#checked === undefined || this.#dueChecks > 1) this.#since = cluster.time.nowTicks();
+    this.#dueChecks = 0;
+    // The runs that are catching up follow without a check, and close their windows too.
+    this.#checked = { at: this.#schedule.upTo(now), now };
     this.#ahead = ahead;
     this.#removeRecovered(now);
   }
