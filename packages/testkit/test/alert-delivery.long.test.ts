@@ -106,6 +106,17 @@ describe("the end of an episode", () => {
     expect(at.ends()).toBe(16);
   });
 
+  it("is repeated while the next episode is paused, but not after that is sent", async () => {
+    const at = await resolved();
+    await at.sql("PAUSE ALERT hot FOR 1h");
+    await at.measure(95, 70_000);
+    expect(at.ends()).toBe(3);
+    await at.sql("RESUME ALERT hot");
+    await at.cluster.run(70_000);
+    expect(at.ends()).toBe(3);
+    expect(at.unannounced()).toEqual([]);
+  });
+
   it("is not repeated after the instance has fired again", async () => {
     const at = await resolved();
     await at.measure(95, 130_000);

@@ -25,7 +25,7 @@ export class ResolvedEpisodes {
   /** Forgets each end that would resolve a later episode, also that of a new rule with the name of a dropped one. */
   current({ episodes, droppedAt }: StoredAlert, nowMs: number): readonly Episode[] {
     if (droppedAt !== undefined) this.#byKey.clear();
-    for (const { key } of episodes) this.#byKey.delete(key);
+    for (const { key, isMuted } of episodes) if (isMuted !== true) this.#byKey.delete(key);
     for (const [key, { untilMs }] of this.#byKey) if (untilMs <= nowMs) this.#byKey.delete(key);
     return Array.from(this.#byKey.values(), ({ episode }) => episode);
   }
