@@ -1,5 +1,7 @@
 import type { Mutation } from "../mutation.ts";
 
+const BLIND_SPOTS = "packages/session/src/alerts/blind-spots.ts";
+const STORED = "packages/cluster/src/meta/alerts.ts";
 const DELIVERY = "packages/session/src/alerts/delivery.ts";
 const RUNS = "packages/session/src/alerts/runs.ts";
 const SEND = "await receiversOf(this.#options).send(";
@@ -75,6 +77,62 @@ const ALL: readonly Mutation[] = [
     pattern: "const OUTAGE_MS = 60_000;",
     replacement: "const OUTAGE_MS = 60_000_000;",
     what: "sensors count as silent although the database was down",
+  },
+  {
+    name: "for-fires-early",
+    file: "packages/session/src/alerts/pending.ts",
+    pattern: "dueAt: String(at + forTicks)",
+    replacement: "dueAt: String(at + forTicks / 2n)",
+    what: "an instance fires after half of FOR",
+  },
+  {
+    name: "pause-ignored",
+    file: STORED,
+    pattern: "return isPaused || alert.receiver === undefined",
+    replacement: "return alert.receiver === undefined",
+    what: "an episode that begins during a pause is sent at once",
+  },
+  {
+    name: "pause-outlasts-its-end",
+    file: STORED,
+    pattern: "return isDue ? unmuted : episode;",
+    replacement: "return episode;",
+    what: "an instance that still fires at the end of its pause is never sent",
+  },
+  {
+    name: "replacement-forgets-episodes",
+    file: "packages/cluster/src/meta/alert-replacement.ts",
+    pattern: "return { alert, predecessor: undefined };",
+    replacement: "return { alert: { ...alert, episodes: [] }, predecessor: undefined };",
+    what: "a replaced rule loses its firing instances",
+  },
+  {
+    name: "late-points-unnoticed",
+    file: BLIND_SPOTS,
+    pattern: "onLate: (points) => this.#addLate(points, at, now),",
+    replacement: "onLate: () => undefined,",
+    what: "points that arrive after their windows are neither evaluated nor reported",
+  },
+  {
+    name: "future-points-unnoticed",
+    file: BLIND_SPOTS,
+    pattern: "this.#ahead = ahead;",
+    replacement: "",
+    what: "a device whose clock is ahead is not reported",
+  },
+  {
+    name: "sparse-sender-called-late",
+    file: "packages/session/src/alerts/watermarks.ts",
+    pattern: "if (newest <= closedUpTo) onLate(",
+    replacement: "if (after !== undefined) onLate(",
+    what: "a device that sends rarely, but on time, is reported as late",
+  },
+  {
+    name: "history-hides-a-pause",
+    file: "packages/cluster/src/meta/alert-history.ts",
+    pattern: "isMuted ? whyMuted : delivery",
+    replacement: 'isMuted ? "delivered" : delivery',
+    what: "the history lists a paused episode as delivered",
   },
 ];
 

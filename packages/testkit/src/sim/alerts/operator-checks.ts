@@ -21,7 +21,7 @@ export async function checkManagedRule(site: AlertSite, model: PlantModel, opera
     .map((runs) => differences(history, model.episodesOf(runs)))
     .sort((a, b) => a.length - b.length);
   if (closest.length > 0)
-    throw new Violation("the history equals the model's episodes", `${name} with FOR ${forMs} ms: ${closest.join()}`);
+    throw new Violation("the history equals the model's episodes", `${name} with FOR ${forMs} ms: ${closest.join()}; replacement: ${JSON.stringify(operator.replacement)}`);
   if (forMs !== 0) site.coverage.add("episode with FOR compared", history.length);
 
   const { replacement } = operator;
