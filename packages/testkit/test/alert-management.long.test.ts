@@ -244,6 +244,22 @@ describe("CREATE OR REPLACE ALERT", () => {
   });
 });
 
+it("makes the overdue runs of a new rule that is replaced with the same condition", async () => {
+  const at = await alerting();
+  const coordinator = at.cluster.node(0).node?.cluster.coordinator;
+  if (coordinator === undefined) throw new Error("the node is not running");
+  const writeMeta = coordinator.writeMeta.bind(coordinator);
+  coordinator.writeMeta = (id, command) =>
+    command.kind === "assignContinuousQueries" ? Promise.reject(new Error("lost command")) : writeMeta(id, command);
+  await at.sql(OPS, HOT_KILN);
+  await at.cluster.run(10_000);
+  await at.sql(OPS);
+  expect(at.received()).toEqual([]);
+  coordinator.writeMeta = writeMeta;
+  await at.cluster.run(5000);
+  expect(at.received()).toEqual(["firing hot"]);
+});
+
 it("restores pauses, replaced rules, their history and rules without a receiver from a backup", async () => {
   const at = await alerting();
   await at.sql(HOT, HOT.replace("hot", "unsent"));

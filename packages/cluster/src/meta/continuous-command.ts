@@ -46,6 +46,8 @@ export interface ReplaceAlertCommand extends AlertDefinition {
   readonly kind: "replaceAlert";
   readonly created: string;
   readonly part: ReplacedPart;
+  /** The first run of the former definition. An unchanged condition continues there if no progress is stored yet. */
+  readonly firstRun?: string;
 }
 
 export type ContinuousCommand =
@@ -100,8 +102,11 @@ export function readContinuousCommand(fields: CommandFields): ContinuousCommand 
     }
     case "replaceAlert": {
       const definition = readAlertDefinition(fields);
+      const { firstRun } = fields;
       const isPart = part === "destination" || part === "condition" || part === "grouping";
-      return definition && isTicks(created) && isPart ? { kind, ...definition, created, part } : undefined;
+      return definition && isTicks(created) && isPart
+        ? { kind, ...definition, created, part, ...(isTicks(firstRun) && { firstRun }) }
+        : undefined;
     }
     case "pauseAlert": {
       const pause = readPause(Object(fields["pause"]));

@@ -245,7 +245,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   }
 
   /** The new attempt stops a run or delivery of the former definition, and invalidates its changes. */
-  #replaceRule(rule: StoredRule, { order, salt, receiver, labels, part }: ReplaceAlertCommand): ApplyOutcome {
+  #replaceRule(rule: StoredRule, { order, salt, receiver, labels, part, firstRun }: ReplaceAlertCommand): ApplyOutcome {
     if (!this.#isCurrentUser(order.user, salt)) return OUTDATED_USER;
     const { alert, predecessor } = replacedAlert(rule.alert, { receiver, labels, part, at: order.created });
     if (predecessor !== undefined) {
@@ -260,9 +260,11 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     const episodes = [...alert.episodes, ...(predecessor?.episodes ?? [])];
     this.#record(rule, { ...rule.alert, episodes }, "skipped", () => ({ at: order.created, isReplaced: true }));
     // A new condition does not apply to the past, and a new EVERY has other run times.
-    const { skipped, silentFrom } = rule.progress;
+    const { skipped, silentFrom, next = firstRun } = rule.progress;
     const progress =
-      part === "destination" ? rule.progress : { skipped, ...(silentFrom !== undefined && { silentFrom }) };
+      part === "destination"
+        ? { ...rule.progress, ...(next !== undefined && { next }) }
+        : { skipped, ...(silentFrom !== undefined && { silentFrom }) };
     const { isOrphan: _, ...owned } = rule;
     return this.#setAlert({ ...owned, order, attempt: ++this.#lastAttempt, serial: 0, progress }, alert);
   }

@@ -119,7 +119,13 @@ export class Alerts {
       id,
       replacement === undefined
         ? { kind: "createAlert", ...definition }
-        : { kind: "replaceAlert", ...definition, created: replacement.created, part: replacement.part },
+        : {
+            kind: "replaceAlert",
+            ...definition,
+            created: replacement.created,
+            part: replacement.part,
+            firstRun: replacement.firstRun,
+          },
     );
     const first = formatTimestamp(this.#parts.rules.of(order).schedule.first, precision, zone);
     return { affected, notes: [...notes, ...(replacement?.notes ?? []), ...warnings, `its first run is at ${first}`] };

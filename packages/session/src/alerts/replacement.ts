@@ -16,6 +16,7 @@ interface Replacement {
   /** Identifies the former definition. */
   readonly created: string;
   readonly part: ReplacedPart;
+  readonly firstRun: string;
   readonly notes: readonly string[];
 }
 
@@ -25,7 +26,7 @@ export function replacementOf(
   order: ContinuousOrder,
   statement: CreateAlertStatement,
 ): Replacement {
-  const { rule } = rules.of(former.order);
+  const { rule, schedule } = rules.of(former.order);
   let part: ReplacedPart = "destination";
   if (rule instanceof RingtideError || JSON.stringify(rule.statement.tagKeys) !== JSON.stringify(statement.tagKeys))
     part = "grouping";
@@ -55,7 +56,7 @@ export function replacementOf(
     );
   if (former.order.zone !== order.zone)
     notes.push(`the alert now uses the time zone ${order.zone} instead of ${former.order.zone}`);
-  return { created: former.order.created, part, notes };
+  return { created: former.order.created, part, firstRun: String(schedule.first), notes };
 }
 
 /** Returns the paths besides `paths` that a user must be able to read to see what a rule inherits from this one. */
