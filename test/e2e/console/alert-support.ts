@@ -1,11 +1,14 @@
 /** A webhook on loopback, and the steps of the form for a new alert rule. */
+import { exec } from "node:child_process";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import type { LocalClusterState } from "@ringtide/cli";
 import type { Page } from "playwright-core";
+import { PROJECT } from "../../support/scripts.ts";
+import { commandOf } from "./tables.ts";
 
 export interface Webhook {
   readonly url: string;
@@ -36,9 +39,13 @@ export function receiversFile({ directory }: LocalClusterState): string {
   return join(directory, "alert-receivers.json");
 }
 
-/** Saves an example of the manual or the console, with the webhook's address. */
-export function saveReceivers(cluster: LocalClusterState, example: string, { url }: Webhook): void {
-  writeFileSync(receiversFile(cluster), example.replaceAll(/https?:[^"]*/g, url));
+/** Runs the command that the page shows, with the address that it would prompt for in a terminal. */
+export async function addReceiver(page: Page, webhook: Webhook): Promise<void> {
+  const command = await commandOf(page.getByRole("main"), "add-receiver");
+  await promisify(exec)(`${command} ${webhook.url}`, { cwd: PROJECT });
+  // Forgets the command's test message.
+  webhook.received.length = 0;
+  await page.getByText("There is no receiver yet").waitFor({ state: "detached" });
 }
 
 /** Types or chooses the values, by the labels of their fields. */

@@ -1,18 +1,19 @@
 /** The Alerts page and its form. The tests run in order on one node. */
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalClusterState } from "@ringtide/cli";
-import type { Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { Locator, Page } from "playwright-core";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
-import { fillRule, receiversFile, saveReceivers, startWebhook, type Webhook } from "./alert-support.ts";
+import { addReceiver, fillRule, receiversFile, startWebhook, type Webhook } from "./alert-support.ts";
 import { button, execute, MARKUP, REFUSED } from "./sql-support.ts";
-import { accessibilityProblems, expectErrors, hasChromium, logIn, openConsole } from "./support.ts";
+import { accessibilityProblems, consoleUrl, expectErrors, hasChromium, logIn, openConsole } from "./support.ts";
 import { card, commandOf, goTo, rowsOf } from "./tables.ts";
 
 const OVEN = "root.plant.oven1";
 const ODD_DEVICE = `root.a--b."${MARKUP}"`;
 const ODD_NAME = `${MARKUP} "it's" \\`;
+const ODD_PUMP = `root.pumps."it's ${MARKUP}; x until y"`;
 const PASSWORD = "a long password";
 const OVERFLOW =
   "Math.max(...Array.from(document.querySelectorAll('html, main, .card'), (it) => it.scrollWidth - it.clientWidth))";
@@ -34,6 +35,19 @@ async function create(page: Page): Promise<string> {
     .getByText(/^Created /)
     .waitFor();
   return sql;
+}
+
+function rowOf(page: Page, table: string, text: string | RegExp): Locator {
+  return page.getByRole("table", { name: table, exact: true }).getByRole("row").filter({ hasText: text });
+}
+
+function click(within: Locator, name: string): Promise<void> {
+  return within.getByRole("button", { name, exact: true }).click();
+}
+
+async function submitDialog(page: Page, action: string): Promise<void> {
+  await click(page.getByRole("dialog"), action);
+  await page.getByRole("dialog").waitFor({ state: "detached" });
 }
 
 async function expectUsable(page: Page, name: string): Promise<void> {
@@ -67,18 +81,39 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     webhook.close();
   });
 
-  it("explain how to begin, with examples that work", async () => {
+  it("explain how to begin, with an example that works", async () => {
     const page = await openForm();
-    await page.getByText(receiversFile(cluster)).waitFor();
-    const example = await commandOf(page.getByRole("main"), "webhook");
     const sql = await commandOf(card(page, "Rules"));
     await expectUsable(page, "alerts-empty");
-    writeFileSync(receiversFile(cluster), "{");
-    await page.getByText("The receivers cannot be loaded.").waitFor();
-    saveReceivers(cluster, example, webhook);
-    await page.getByText("The receivers cannot be loaded.").waitFor({ state: "detached" });
     await execute(cluster, sql);
     await page.getByText("No alert is firing.").waitFor();
+  });
+
+  it("create a rule without a receiver, which fires for a lasting value but not for one reading", async () => {
+    const read = (time: string) => execute(cluster, `INSERT INTO root.tank.t1(time, bar) VALUES (${time}, 0.5)`);
+    await read("now() - 1h");
+    const page = await openForm("root.tank.t1.bar");
+    await fillRule(page, { Condition: "is below", Value: "1", Window: "2s", Name: "leak" });
+    expect(await create(page)).toMatch(/WHEN last_value\(bar\) < 1\nOVER 2s FOR 2s$/);
+    const rule = rowOf(page, "Rules", "leak by root, notifies nobody");
+    expect(await rule.getByRole("button", { name: "Test" }).isDisabled()).toBe(true);
+    await read("now() + 1s");
+    await rule.getByText("ended without firing").waitFor();
+    expect(await execute(cluster, "SHOW ALERT HISTORY")).not.toContain("leak");
+    await expect.poll(() => read("now()").then(() => rowOf(page, "Firing alerts", "leak").count())).toBe(1);
+    await click(rule, "Drop");
+    await submitDialog(page, "Drop rule");
+    await rowOf(page, "Episodes", /leak.*dropped.*root.tank.t1.*= 0.5.*no receiver/).waitFor();
+  });
+
+  it("name a command that adds a receiver, and report an invalid file", async () => {
+    const page = await openForm();
+    await addReceiver(page, webhook);
+    const saved = readFileSync(receiversFile(cluster));
+    writeFileSync(receiversFile(cluster), "{");
+    await page.getByText("The receivers cannot be loaded.").waitFor();
+    writeFileSync(receiversFile(cluster), saved);
+    await page.getByText("The receivers cannot be loaded.").waitFor({ state: "detached" });
   });
 
   it("watch the siblings of a device, and keep the form when the node refuses it", async () => {
@@ -88,14 +123,14 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     await page.getByText("Enter the value as a number").waitFor();
     expect(await button(page, "Create alert").isDisabled()).toBe(true);
     await fillRule(page, { Value: "90", Watch: "each device below root.plant", Window: "1s" });
-    await commandOf(card(page, "New rule"), "WHEN min_value(temperature) > 90");
+    await commandOf(card(page, "New rule"), "WHEN last_value(temperature) > 90");
     await page.getByLabel("sends only changes").check();
     await expectUsable(page, "alerts-form");
     await button(page, "Create alert").click();
     await page.getByRole("alert").getByText("OVER must be").waitFor();
     await fillRule(page, { Window: "2s" });
     await create(page);
-    await page.getByText(/\b3 .*\b2 .*fire/).waitFor();
+    await page.getByText(/\b3 .*\b2 .*pending/).waitFor();
     await expect
       .poll(() => webhook.received.toSorted())
       .toEqual([1, 2].map((oven) => `firing plant_temperature_above root.plant.oven${oven}`));
@@ -109,10 +144,10 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
       "root.plant.oven3",
       "temperature",
       { Name: "cold", Condition: "is below", Value: "-5" },
-      "max_value(locf(temperature)) < -5",
+      "last_value(locf(temperature)) < -5",
     ],
     [OVEN, "state", { Name: "select", Value: "it's hot" }, "duration_if(state = 'it''s hot') > 0"],
-    [OVEN, "open", { Name: "door", "How long": "for the whole window" }, "duration_if(open != true) = 0"],
+    [OVEN, "open", { Name: "door", "How long": "throughout the window" }, "last_value(locf(open)) = true"],
     [ODD_DEVICE, '"flow (l/s)"', { Name: ODD_NAME, Condition: "equals", Value: "1" }, "= 1) > 0"],
     [ODD_DEVICE, "from", { Name: "quiet", Condition: "is silent" }, "SILENT(`from`)"],
     [ODD_DEVICE, "5", { Name: "five", Condition: "equals", Value: "1" }, "duration_if(`5` = 1) > 0"],
@@ -137,13 +172,13 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     await execute(cluster, "INSERT INTO root.plant.oven2(time, temperature) VALUES (now(), 20)");
     await expect
       .poll(() => rowsOf(page, "Rules"))
-      .toContainEqual(expect.stringMatching(/^plant_temp.*500.* \| 1 \| 1 \| Test Drop$/));
+      .toContainEqual(expect.stringMatching(/^plant_temp.*500.* \| 1 \| 1 \| Test Pause Edit Drop$/));
     await row.getByRole("button", { name: "Test" }).click();
     await page.getByRole("alert").getByText("ALERT_NOT_DELIVERED").waitFor();
     await expectUsable(page, "alerts");
     webhook.status = 200;
     await row.getByRole("button", { name: "Test" }).click();
-    await page.getByRole("alert").getByText("to ops, which answered HTTP 200").waitFor();
+    await page.getByRole("alert").getByText("to ops, which answered with status 200").waitFor();
     await row.getByRole("button", { name: "Drop" }).click();
     expect(await accessibilityProblems(page)).toEqual([]);
     expect(await page.locator("main img").count()).toBe(0);
@@ -152,12 +187,130 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     await expect.poll(() => webhook.received).toContain(`resolved ${ODD_NAME} ${ODD_DEVICE}`);
   });
 
+  it("report blind devices and rules that match nothing, also on the overview", async () => {
+    const device = `root.wells."${MARKUP}"`;
+    await execute(
+      cluster,
+      `INSERT INTO ${device}(time, level) VALUES (now() + 2h, 1)`,
+      "CREATE ALERT dry ON root.wells.* WHEN last_value(level) < 5 OVER 5m EVERY 1s",
+      "CREATE ALERT typo ON root.wels.* WHEN last_value(level) < 5 OVER 5m EVERY 1s",
+    );
+    const page = await openConsole(cluster);
+    // All viewers share this report, so it only counts the devices.
+    await page.getByText("alert dry: the points of 1 device are not on time").waitFor();
+    await card(page, /note/).getByText("alert typo").waitFor();
+    await expectUsable(page, "alerts-overview-blind");
+    await page.getByRole("link", { name: "Show the rules" }).first().click();
+    await rowOf(page, "Rules", "1 device not on time").getByText(device).waitFor();
+    await rowOf(page, "Rules", "typo").getByText("matches nothing", { exact: true }).waitFor();
+    expect(
+      await rowOf(page, "Rules", /^(dry|typo) /)
+        .getByText("active")
+        .count(),
+    ).toBe(0);
+  });
+
+  it("pause a pending instance, and send its alert only when it is resumed", async () => {
+    await execute(cluster, `INSERT INTO ${ODD_PUMP}(time, flow) VALUES (now() - 1h, 0)`);
+    const page = await openForm();
+    await execute(
+      cluster,
+      `CREATE ALERT "it's off" ON root.pumps.* WHEN last_value(locf(flow)) < 1 OVER 2s FOR 1h NOTIFY ops`,
+    );
+    await click(rowOf(page, "Pending alerts", ODD_PUMP), "Pause");
+    await page.getByLabel("Duration").fill("1h; DROP ALERT hot");
+    await click(page.getByRole("dialog"), "Pause");
+    await page.getByRole("dialog").getByText("Enter a duration").waitFor();
+    await expectUsable(page, "alerts-pause");
+    await page.getByLabel("Duration").fill("2h");
+    await submitDialog(page, "Pause");
+    await rowOf(page, "Pauses", ODD_PUMP).waitFor();
+    await expectUsable(page, "alerts-paused");
+
+    await click(rowOf(page, "Rules", "it's off"), "Edit");
+    const statement = page.getByRole("textbox", { name: "Statement" });
+    await statement.fill((await statement.inputValue()).replace(" FOR 1h", ""));
+    await submitDialog(page, "Save");
+    await rowOf(page, "Firing alerts", ODD_PUMP).getByText("paused until").waitFor();
+    await rowOf(page, "Episodes", ODD_PUMP).getByText("paused").waitFor();
+    expect(await page.locator("main img").count()).toBe(0);
+    expect(webhook.received).not.toContain(`firing it's off ${ODD_PUMP}`);
+    await click(rowOf(page, "Pauses", ODD_PUMP), "Resume");
+    await expect.poll(() => webhook.received).toContain(`firing it's off ${ODD_PUMP}`);
+    await rowOf(page, "Episodes", ODD_PUMP).getByText("delivered").waitFor();
+  });
+
+  it("pause a rule until a time in the browser's zone, and refuse an unknown instance", async () => {
+    const page = await openForm();
+    expectErrors(page, REFUSED);
+    const end = `${new Date(Date.now() + 3 * 86_400_000).toISOString().slice(0, 10)} 06:00`;
+    const rule = rowOf(page, "Rules", /^cold /);
+    await click(rule, "Pause");
+    await page.getByLabel("Duration").fill(end);
+    await page.getByLabel("Only this device").fill("root.plant.oven4");
+    await click(page.getByRole("dialog"), "Pause");
+    await page.getByRole("dialog").getByText("has no instance").waitFor();
+    await page.getByLabel("Only this device").clear();
+    await submitDialog(page, "Pause");
+    await rule.getByText("paused").waitFor();
+    expect(await rowsOf(page, "Pauses")).toEqual([`cold | ${end}:00 | the whole rule | Resume`]);
+    await click(card(page, "Paused"), "Resume");
+    await rule.getByText("active").waitFor();
+  });
+
+  it("edit a rule, which keeps its episode and its time zone", async () => {
+    const body = `/* CREATE ALERT */ create alert warm ON ${OVEN} WHEN last_value(locf(temperature)) > 50 OVER 2s`;
+    expect((await fetch(`${consoleUrl(cluster)}sql?zone=Asia/Tokyo`, { method: "POST", body })).status).toBe(200);
+    const page = await openForm();
+    expectErrors(page, REFUSED);
+    await rowOf(page, "Firing alerts", "warm").waitFor();
+    const history = await execute(cluster, "SHOW ALERT HISTORY warm");
+    await click(rowOf(page, "Rules", "warm"), "Edit");
+    const statement = page.getByRole("textbox", { name: "Statement" });
+    const text = await statement.inputValue();
+    expect(text).toBe(body.replace("create", "create OR REPLACE"));
+    await statement.fill("DELETE FROM root.plant");
+    await click(page.getByRole("dialog"), "Save");
+    await page.getByText("must begin with CREATE OR REPLACE ALERT").waitFor();
+    await statement.fill(text.replace("2s", "1s"));
+    await click(page.getByRole("dialog"), "Save");
+    await page.getByRole("dialog").getByText("OVER must be").waitFor();
+    await expectUsable(page, "alerts-edit");
+    await statement.fill(text.replace("50", "60"));
+    await submitDialog(page, "Save");
+    await rowOf(page, "Rules", "> 60").waitFor();
+    expect(await execute(cluster, "SHOW ALERT HISTORY warm")).toBe(history);
+    expect(await execute(cluster, "SHOW ALERTS")).toMatch(/> 60.*Asia\/Tokyo/);
+  });
+
+  it("offer only what works while the upgrade is held", async () => {
+    const held = await startTestCluster({ nodes: 1, flags: { hold_upgrade_at: "0.5.0" } });
+    onTestFinished(() => endTestCluster(held));
+    await execute(held, `INSERT INTO ${OVEN}(time, temperature) VALUES (now() - 1h, 95.5)`);
+    const page = await openConsole(held, { fragment: `#/alerts?series=${OVEN}.temperature` });
+    await page.getByText("upgrade is not complete").waitFor();
+    await fillRule(page, { Value: "90", Window: "2s", "How long": "in all readings, even if only one" });
+    await page.getByLabel("sends only changes").check();
+    await page.getByText("The rule needs a receiver.").waitFor();
+    await addReceiver(page, webhook);
+    expect(await create(page)).toContain('min_value(locf(temperature)) > 90\nOVER 2s NOTIFY "ops"');
+    await rowOf(page, "Firing alerts", OVEN).waitFor();
+    const enabled = page.getByRole("table").getByRole("button", { disabled: false });
+    expect(await enabled.allTextContents()).toEqual(["Test", "Drop"]);
+    await button(page, "Drop").click();
+    await submitDialog(page, "Drop rule");
+    await execute(held, await commandOf(card(page, "Rules")));
+  });
+
   it("show a reader neither receivers nor the devices of others", async () => {
     await execute(
       cluster,
       `CREATE USER ann '${PASSWORD}'`,
       "GRANT USER ann PRIVILEGES READ_TIMESERIES ON root.plant",
       "GRANT USER ann PRIVILEGES MONITOR ON root",
+      `CREATE USER bob '${PASSWORD}'`,
+      "GRANT USER bob PRIVILEGES READ_TIMESERIES, CREATE_CONTINUOUS_QUERY ON root.plant",
+      `PAUSE ALERT quiet INSTANCE '${ODD_DEVICE}' FOR 1h`,
       `ALTER USER root SET PASSWORD '${PASSWORD}'`,
     );
     const page = await openForm(`${OVEN}.temperature`);
@@ -166,6 +319,7 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     expect((await (await login).json()).login.alerts).toEqual({
       mayCreate: false,
       mayDrop: false,
+      isUpgraded: true,
       isAnyFiring: true,
       receivers: [],
     });
@@ -174,6 +328,22 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
       .getByText(/hidden.*quiet/)
       .waitFor();
     expect(await card(page, "Firing").textContent()).not.toContain("a--b");
+    await card(page, "Recent episodes").getByText("root.plant.oven3").waitFor();
+    expect(await card(page, "Recent episodes").textContent()).not.toContain("a--b");
+    expect(await rowOf(page, "Pauses", "a--b").count()).toBe(0);
     expect(await page.getByRole("main").getByRole("button", { disabled: false }).count()).toBe(0);
+  });
+
+  it("let an owner pause and drop a rule without DROP_CONTINUOUS_QUERY", async () => {
+    const page = await openForm(`${OVEN}.temperature`);
+    await logIn(page, "bob", PASSWORD);
+    await fillRule(page, { Value: "200", Receiver: "none (console only)" });
+    expect(await create(page)).not.toContain("NOTIFY");
+    await button(page, "Pause").click();
+    await submitDialog(page, "Pause");
+    await card(page, "Paused").waitFor();
+    await button(page, "Drop").click();
+    await submitDialog(page, "Drop rule");
+    await page.getByText("No alert rules yet").waitFor();
   });
 });

@@ -6,7 +6,7 @@ import { addressOf, killNode, restartNode } from "@ringtide/cli";
 import type { Page } from "playwright-core";
 import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
-import { fillRule, saveReceivers, startWebhook } from "./alert-support.ts";
+import { addReceiver, fillRule, startWebhook } from "./alert-support.ts";
 import { button } from "./sql-support.ts";
 import { expectErrors, hasChromium, NODE_DOWN, openConsole } from "./support.ts";
 import { card, commandOf, goTo } from "./tables.ts";
@@ -65,7 +65,7 @@ it.skipIf(!hasChromium || !hasMosquitto)("the manual leads from MQTT to a wall s
 
   await goTo(page, "Explorer");
   await page.getByRole("link", { name: "Create alert" }).click();
-  saveReceivers(cluster, await commandOf(page.getByRole("main"), "webhook"), webhook);
+  await addReceiver(page, webhook);
   await fillRule(page, { Value: "90", Window: "10s" });
   await page.getByLabel("sends only changes").check();
   await button(page, "Create alert").click();

@@ -1,5 +1,6 @@
 /* The form that creates a rule for one of the explorer's series. */
 
+import type { ConsoleAlerts } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useId, useState } from "preact/hooks";
 import { asCallError, type CallError } from "../api/calls.ts";
@@ -22,7 +23,11 @@ type OnCreated = (name: string, notes: readonly string[]) => void;
 
 const LAST_VALUE_INTERVAL_MS = 10_000;
 const CONDITION_TEXTS = { above: "is above", below: "is below", equals: "equals", silent: "is silent" };
-const DURING_TEXTS = { whole: "for the whole window", once: "at least once in the window" };
+const DURING_TEXTS = {
+  throughout: "throughout the window",
+  all: "in all readings, even if only one",
+  once: "at least once in the window",
+};
 
 async function readSeries(path: string, signal: AbortSignal): Promise<Series> {
   const { columns, rows } = await querySql(extentSql(path), { signal });
@@ -47,27 +52,34 @@ export function NewRule({
 }
 
 /** The fields that the user has not edited follow the others, and the node's receivers. */
-function draftOf({ path, type }: Series, receivers: readonly string[], edited: Partial<Draft>): Draft {
+function draftOf({ path, type }: Series, { receivers, isUpgraded }: ConsoleAlerts, edited: Partial<Draft>): Draft {
   const { scope = scopesOf(path)[0], condition = conditionsFor(type)[0] } = edited;
+  const isOnce = edited.during === undefined ? condition === "equals" : edited.during === "once";
   return {
     name: defaultName(path, scope, condition),
     scope,
     condition,
     value: type === "BOOLEAN" ? "true" : "",
-    during: condition === "equals" ? "once" : "whole",
     window: "5m",
-    isHeld: false,
+    // States are usually sent on change.
+    isHeld: condition === "equals",
     receiver: receivers[0] ?? "",
     ...edited,
+    // The upgrade may finish while the form is open.
+    during: isOnce ? "once" : wholeWindow(isUpgraded),
   };
 }
 
+function wholeWindow(isUpgraded: boolean): Draft["during"] {
+  return isUpgraded ? "throughout" : "all";
+}
+
 function Form({ series, onCreated }: { readonly series: Series; readonly onCreated: OnCreated }): JSX.Element {
-  const { receivers } = useConsole().alerts;
+  const { alerts } = useConsole();
   const [edited, setEdited] = useState<Partial<Draft>>({});
   const [outcome, setOutcome] = useState<"running" | CallError | undefined>(undefined);
-  const draft = draftOf(series, receivers, edited);
-  const problem = problemOf(draft, series.type);
+  const draft = draftOf(series, alerts, edited);
+  const problem = problemOf(draft, series.type, !alerts.isUpgraded);
   const sql = problem === undefined ? createAlertSql(draft, series.path, series.type) : undefined;
   const create = (event: Event): void => {
     event.preventDefault();
@@ -108,7 +120,8 @@ interface FieldsProps {
 }
 
 function Fields({ series: { path, type }, draft, onChange }: FieldsProps): JSX.Element {
-  const { receivers } = useConsole().alerts;
+  const { receivers, isUpgraded } = useConsole().alerts;
+  const usesFor = draft.condition !== "silent" && draft.during === "throughout";
   const bind = <Key extends Exclude<keyof Draft, "isHeld">>(key: Key): Binding<Draft[Key]> => ({
     value: draft[key],
     onChange: (value) => onChange({ [key]: value }),
@@ -129,7 +142,7 @@ function Fields({ series: { path, type }, draft, onChange }: FieldsProps): JSX.E
             <Field label="Value" options={type === "BOOLEAN" ? ["true", "false"] : undefined} {...bind("value")} />
             <Field
               label="How long"
-              options={["whole", "once"]}
+              options={[wholeWindow(isUpgraded), "once"]}
               textOf={(each) => DURING_TEXTS[each]}
               {...bind("during")}
             />
@@ -137,7 +150,13 @@ function Fields({ series: { path, type }, draft, onChange }: FieldsProps): JSX.E
         )}
         <Field label="Window" {...bind("window")} />
       </div>
-      {(draft.condition === "above" || draft.condition === "below") && (
+      {usesFor && (
+        <p class="muted">
+          The rule checks the latest value at least once a minute, and fires when the condition has been true at every
+          check for this long.
+        </p>
+      )}
+      {(usesFor || draft.condition === "above" || draft.condition === "below") && (
         <label>
           <input type="checkbox" checked={draft.isHeld} onChange={() => onChange({ isHeld: !draft.isHeld })} /> The
           device sends only changes, so a value holds until the next one
@@ -145,7 +164,12 @@ function Fields({ series: { path, type }, draft, onChange }: FieldsProps): JSX.E
       )}
       <div class="rule-fields">
         <Field label="Watch" options={scopesOf(path)} textOf={scopeText} {...bind("scope")} />
-        <Field label="Receiver" options={receivers} {...bind("receiver")} />
+        <Field
+          label="Receiver"
+          options={isUpgraded ? [...receivers, ""] : receivers}
+          textOf={(each) => each || "none (console only)"}
+          {...bind("receiver")}
+        />
         <Field label="Name" {...bind("name")} />
       </div>
     </>

@@ -1,86 +1,74 @@
-/* The firing alerts and the rules. With series in its URL, the page begins with the form for a new rule. */
+/* The alerts, their rules and their history. With series in its URL, the page begins with the form for a new rule. */
 
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { asCallError, type CallError } from "../api/calls.ts";
-import { usePoll } from "../api/poll.ts";
-import { querySql, type Row } from "../api/sql.ts";
-import {
-  ALERT_LIST_INTERVAL_MS,
-  ALERT_LIST_PARAMETERS,
-  FiringTable,
-  useFiringAlerts,
-} from "../pages/firing-alerts.tsx";
+import { useAlertList } from "../pages/firing-alerts.tsx";
+import { shellWord } from "../ui/commands.ts";
 import { useConsole } from "../ui/context.ts";
 import { Code } from "../ui/copy.tsx";
 import { sentence } from "../ui/format.ts";
 import { Card, Empty, ErrorNotice, Loaded, Notes, Notice } from "../ui/parts.tsx";
 import { href, replaceRoute, useRoute } from "../ui/route.ts";
+import { type Outcome, useActions } from "./actions.tsx";
 import { NewRule } from "./form.tsx";
-import { type Rule, RuleTable, ruleOf } from "./rules.tsx";
-import { sqlName } from "./statement.ts";
-
-/** The state of the user's last action. */
-type Outcome = { readonly text: string; readonly notes?: readonly string[]; readonly isRunning?: true } | CallError;
+import { Firing, Paused, Pending, RecentEpisodes } from "./instances.tsx";
+import { ruleOf } from "./rule.ts";
+import { RuleTable } from "./rules.tsx";
+import { notifySql } from "./statement.ts";
 
 export function AlertsPage(): JSX.Element {
-  const { alerts, may } = useConsole();
+  const { alerts } = useConsole();
   const { parameters } = useRoute();
   const paths = alerts.mayCreate ? parameters.getAll("series") : [];
-  const firing = useFiringAlerts();
-  const rules = usePoll(
-    (signal) => querySql("SHOW ALERTS", { signal, parameters: ALERT_LIST_PARAMETERS }),
-    ALERT_LIST_INTERVAL_MS,
-  );
+  const firing = useAlertList("SHOW FIRING ALERTS");
+  const ruleList = useAlertList("SHOW ALERTS");
+  const rules = ruleList.data?.rows.map(ruleOf) ?? [];
   const [outcome, setOutcome] = useState<Outcome | undefined>(undefined);
-  const finish = (result: Outcome): void => {
+  const show = (result: Outcome): void => {
     setOutcome(result);
-    rules.refresh();
+    if ("isRunning" in result) return;
+    ruleList.refresh();
     firing.refresh();
   };
-  const run = (sql: string, textOf: (row: Row) => string): void => {
-    setOutcome({ text: `Running ${sql}…`, isRunning: true });
-    void querySql(sql)
-      .then(({ rows, notes }) => ({ text: textOf(rows[0] ?? []), notes }), asCallError)
-      .then(finish);
-  };
-  const test = ({ name }: Rule): void =>
-    run(
-      `TEST ALERT ${sqlName(name)}`,
-      ([receiver, node, status]) => `Node ${node} sent a test message to ${receiver}, which answered HTTP ${status}.`,
-    );
-  const drop = ({ name }: Rule): void => run(`DROP ALERT ${sqlName(name)}`, () => `Dropped ${name}.`);
+  const actions = useActions(show);
   const onCreated = (name: string, notes: readonly string[]): void => {
     // The user may have left the page while the statement ran.
     if (location.hash.startsWith(href("alerts"))) replaceRoute("alerts");
-    finish({ text: `Created ${name}.`, notes });
+    show({ text: `Created ${name}.`, notes });
   };
-  const isBusy = outcome !== undefined && "isRunning" in outcome;
   return (
     <>
+      {!alerts.isUpgraded && (
+        <Notice tone="info">
+          <strong>The cluster's upgrade is not complete.</strong> Until then, rules need a receiver, cannot wait with
+          FOR, cannot be paused or edited, and keep no history.
+        </Notice>
+      )}
       <Prerequisites />
       {paths.length > 0 && <NewRule key={paths.join()} paths={paths} onCreated={onCreated} />}
       {outcome !== undefined && <OutcomeNotice outcome={outcome} />}
-      <Loaded of={rules}>
-        {({ rows }) =>
-          rows.length === 0 ? (
+      <Loaded of={ruleList}>
+        {() =>
+          rules.length === 0 ? (
             paths.length === 0 && <NoRules />
           ) : (
             <>
-              <Card title="Firing" aside={may.monitor ? "Newest first" : "Of your own rules, newest first"}>
-                <Loaded of={firing}>{(data) => <FiringTable {...data} />}</Loaded>
-              </Card>
+              <Firing firing={firing} rules={rules} actions={actions} />
+              {rules.some(({ pending }) => pending > 0) && <Pending rules={rules} actions={actions} />}
+              <Paused rules={rules} actions={actions} />
               <Card
                 title="Rules"
                 aside={alerts.mayCreate && <a href={href("explorer")}>Choose a series for a new rule</a>}
               >
-                <RuleTable rules={rows.map(ruleOf)} isBusy={isBusy} onTest={test} onDrop={drop} />
+                <RuleTable rules={rules} actions={actions} />
               </Card>
             </>
           )
         }
       </Loaded>
-      <Notes notes={rules.data?.notes ?? []} />
+      <Notes notes={ruleList.data?.notes ?? []} />
+      {alerts.isUpgraded && <RecentEpisodes />}
+      {actions.dialog}
     </>
   );
 }
@@ -105,9 +93,9 @@ function OutcomeNotice({ outcome }: { readonly outcome: Outcome }): JSX.Element 
   );
 }
 
-/** Says what keeps the user from creating a rule. */
+/** Says what keeps the user from creating a rule, or from being notified. */
 function Prerequisites(): JSX.Element | null {
-  const { mayCreate, receivers, receiversFile, receiversError } = useConsole().alerts;
+  const { mayCreate, isUpgraded, receivers, receiversFile, receiversError } = useConsole().alerts;
   if (!mayCreate) return <p class="muted">Creating and testing rules needs the privilege CREATE_CONTINUOUS_QUERY.</p>;
   if (receiversError !== undefined)
     return (
@@ -119,17 +107,19 @@ function Prerequisites(): JSX.Element | null {
   return (
     <Notice tone="info">
       <p>
-        <strong>Alerts need a receiver.</strong> Save the address of your webhook in{" "}
-        <code>{receiversFile ?? "alert_receivers_file"}</code>, on each machine of the cluster. No restart is needed.
+        <strong>There is no receiver yet, so alerts notify nobody.</strong> To add and test a webhook, run this on each
+        machine of the cluster.
+        {isUpgraded && " With --help, it explains e-mail, Teams, Discord, Telegram, ntfy and Alertmanager."}
       </p>
-      <Code text={'{"ops": {"webhook": "https://chat.example.com/hook"}}'} />
+      <Code text={`sbin/add-receiver.sh ops webhook --file ${shellWord(receiversFile ?? "ALERT_RECEIVERS_FILE")}`} />
     </Notice>
   );
 }
 
 function NoRules(): JSX.Element {
   const { alerts, may } = useConsole();
-  const [receiver = "ops"] = alerts.receivers;
+  const [receiver = alerts.isUpgraded ? "" : "ops"] = alerts.receivers;
+  const durations = alerts.isUpgraded ? "OVER 5m FOR 5m" : "OVER 5m";
   return (
     <Card title="Rules" aside={!may.monitor && "Seeing the rules of other users needs MONITOR"}>
       <Empty icon="alerts" title="No alert rules yet">
@@ -138,7 +128,7 @@ function NoRules(): JSX.Element {
           <a href={href("explorer")}>Draw a series</a> and click <strong>Create alert</strong>, or run a statement:
         </p>
         <Code
-          text={`CREATE ALERT hot ON root.plant.**\nWHEN min_value(temperature) > 90\nOVER 5m NOTIFY ${sqlName(receiver)}`}
+          text={`CREATE ALERT hot ON root.plant.**\nWHEN last_value(temperature) > 90\n${durations}${notifySql(receiver)}`}
         />
       </Empty>
     </Card>

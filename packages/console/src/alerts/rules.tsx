@@ -1,17 +1,13 @@
 /* The table of alert rules. */
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import type { Row } from "../api/sql.ts";
 import { useConsole } from "../ui/context.ts";
 import { clockText, counted, countText, sentence } from "../ui/format.ts";
 import { Badge, type Tone } from "../ui/parts.tsx";
 import { href } from "../ui/route.ts";
 import { Table, type TableColumn } from "../ui/table.tsx";
-
-export type Rule = Readonly<
-  Record<"name" | "statement" | "user" | "state" | "lastRun" | "firing" | "undelivered" | "error" | "skipped", string>
->;
+import { ActionButton, type Actions } from "./actions.tsx";
+import type { Rule } from "./rule.ts";
 
 const TONES: Readonly<Record<string, Tone>> = {
   active: "good",
@@ -20,85 +16,70 @@ const TONES: Readonly<Record<string, Tone>> = {
   failing: "bad",
 };
 
-/** Reads a row of SHOW ALERTS. */
-export function ruleOf(row: Row): Rule {
-  const [name = "", statement = "", user = "", , state = "", lastRun = "", firing = "", undelivered = "", error = ""] =
-    row.map((cell) => String(cell ?? ""));
-  return { name, statement, user, state, lastRun, firing, undelivered, error, skipped: String(row[10] ?? 0) };
-}
-
-function describe({ name, user, statement, error, skipped }: Rule): JSX.Element {
+function describe({ name, user, statement, receiver, error, blindSpots, skipped }: Rule): JSX.Element {
   return (
     <>
-      <strong>{name}</strong> <span class="muted">by {user}</span>
+      <strong>{name}</strong>{" "}
+      <span class="muted">
+        by {user}
+        {receiver === "" && ", notifies nobody"}
+      </span>
       <a class="statement" title="Open in the SQL page" href={href("sql", { q: statement })}>
         {statement}
       </a>
-      {error !== "" && <small class="loss">{sentence(error)}</small>}
-      {skipped !== "0" && (
-        <small>Never sent, because earlier messages were undelivered: {counted(Number(skipped), "episode")}.</small>
+      {error !== "" && !blindSpots.includes(error) && <small class="loss">{sentence(error)}</small>}
+      {blindSpots !== "" && <small class="loss">{sentence(blindSpots)}</small>}
+      {skipped > 0 && (
+        <small>Never sent, because earlier messages were undelivered: {counted(skipped, "episode")}.</small>
       )}
     </>
   );
 }
 
-function countBadge(count: string, tone: Tone): JSX.Element | string {
-  return Number(count) > 0 ? <Badge tone={tone}>{countText(Number(count))}</Badge> : count;
+function coverageWarning({ matchesNothing, blind, blindSpots }: Rule): string | undefined {
+  if (matchesNothing) return "matches nothing";
+  if (blind > 0) return `${counted(blind, "device")} not on time`;
+  return blindSpots === "" ? undefined : "may miss points";
+}
+
+function stateBadges(rule: Rule): JSX.Element {
+  const warning = coverageWarning(rule);
+  // A green badge would suggest that all devices are watched.
+  const showsState = rule.state !== "active" || warning === undefined;
+  return (
+    <span class="rule-state">
+      {showsState && <Badge tone={TONES[rule.state] ?? "neutral"}>{rule.state}</Badge>}
+      {warning !== undefined && <Badge tone="warning">{warning}</Badge>}
+    </span>
+  );
+}
+
+function countBadge(count: number, tone: Tone): JSX.Element | number {
+  return count > 0 ? <Badge tone={tone}>{countText(count)}</Badge> : count;
 }
 
 interface RuleTableProps {
   readonly rules: readonly Rule[];
-  readonly isBusy: boolean;
-  readonly onTest: (rule: Rule) => void;
-  readonly onDrop: (rule: Rule) => void;
+  readonly actions: Actions;
 }
 
-export function RuleTable({ rules, isBusy, onTest, onDrop }: RuleTableProps): JSX.Element {
-  const { zone, alerts } = useConsole();
-  const [dropping, setDropping] = useState<Rule | undefined>(undefined);
-  const actions = (rule: Rule): JSX.Element => (
-    <>
-      <button type="button" class="button" disabled={isBusy || !alerts.mayCreate} onClick={() => onTest(rule)}>
-        Test
-      </button>{" "}
-      <button type="button" class="button" disabled={isBusy || !alerts.mayDrop} onClick={() => setDropping(rule)}>
-        Drop
-      </button>
-    </>
+export function RuleTable({ rules, actions }: RuleTableProps): JSX.Element {
+  const { zone } = useConsole();
+  const buttons = (rule: Rule): JSX.Element => (
+    <span class="rule-actions">
+      <ActionButton kind="Test" rule={rule} actions={actions} />
+      <ActionButton kind="Pause" rule={rule} actions={actions} />
+      <ActionButton kind="Edit" rule={rule} actions={actions} />
+      <ActionButton kind="Drop" rule={rule} actions={actions} />
+    </span>
   );
   const columns: readonly TableColumn<Rule>[] = [
     { title: "Rule", kind: "wide", cell: describe },
-    { title: "State", cell: ({ state }) => <Badge tone={TONES[state] ?? "neutral"}>{state}</Badge> },
+    { title: "State", cell: stateBadges },
     { title: "Last run", cell: ({ lastRun }) => (lastRun === "" ? "not yet" : clockText(Date.parse(lastRun), zone)) },
     { title: "Firing", kind: "number", cell: ({ firing }) => countBadge(firing, "bad") },
     { title: "Undelivered", kind: "number", cell: ({ undelivered }) => countBadge(undelivered, "warning") },
-    { title: "Actions", kind: "number", cell: actions },
+    { title: "Actions", kind: "number", cell: buttons },
   ];
-  const open = (dialog: HTMLDialogElement | null): void => {
-    if (dialog?.open === false) queueMicrotask(() => dialog.showModal());
-  };
-  const drop = (rule: Rule): void => {
-    setDropping(undefined);
-    onDrop(rule);
-  };
-  return (
-    <>
-      <Table label="Rules" columns={columns} rows={rules} keyOf={({ name }) => name} />
-      {dropping !== undefined && (
-        <dialog ref={open} class="card" aria-label="Drop this rule?" onClose={() => setDropping(undefined)}>
-          <h2 class="text">Drop {dropping.name}?</h2>
-          <p class="statement">{dropping.statement}</p>
-          <p class="muted">The receiver is told that the rule's firing alerts are resolved.</p>
-          <form method="dialog" class="row">
-            <button type="submit" class="button">
-              Cancel
-            </button>
-            <button type="button" class="button danger" onClick={() => drop(dropping)}>
-              Drop rule
-            </button>
-          </form>
-        </dialog>
-      )}
-    </>
-  );
+  return <Table label="Rules" columns={columns} rows={rules} keyOf={({ name }) => name} />;
 }

@@ -1,4 +1,4 @@
-/* Turns the fields of the form into CREATE ALERT. */
+/* Turns the fields of the forms into statements on alerts. */
 
 import { sqlText } from "../api/sql.ts";
 import { partsOf } from "../explorer/statements.ts";
@@ -12,18 +12,25 @@ export interface Draft {
   readonly scope: string;
   readonly condition: Condition;
   readonly value: string;
-  /** Whether the condition must be true during the whole window, or only once in it. */
-  readonly during: "whole" | "once";
+  /** When the condition must be true in the window. `all` stands in for `throughout` while the cluster lacks FOR. */
+  readonly during: "throughout" | "all" | "once";
   readonly window: string;
   /** Whether a value holds until the next one. */
   readonly isHeld: boolean;
+  /** Empty for none. */
   readonly receiver: string;
 }
 
 const NUMERIC = /^(INT32|INT64|FLOAT|DOUBLE)$/;
-const COMPARISONS = {
-  above: { operator: ">", whole: "min_value", once: "max_value" },
-  below: { operator: "<", whole: "max_value", once: "min_value" },
+const DURATION = /^(\d+(ms|[smhdw]))+$/;
+const LOCAL_TIME = /^\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:\d\d)?)?$/;
+/** White space or a comment. */
+const GAP = String.raw`(?:\s|--[^\r\n]*[\r\n]|/\*(?:[^*]|\*(?!/))*\*/)`;
+const CREATE_ALERT = new RegExp(`^(${GAP}*CREATE)(?:${GAP}+OR${GAP}+REPLACE)?(?=${GAP}+ALERT)`, "i");
+const OPERATORS = { above: ">", below: "<", equals: "=" };
+const AGGREGATES = {
+  above: { all: "min_value", once: "max_value" },
+  below: { all: "max_value", once: "min_value" },
 } as const;
 
 export function conditionsFor(type: string): readonly [Condition, ...Condition[]] {
@@ -51,31 +58,64 @@ export function sqlName(name: string): string {
 }
 
 /** Says which field keeps the draft from being a statement. */
-export function problemOf({ name, condition, value, window, receiver }: Draft, type: string): string | undefined {
+export function problemOf(
+  { name, condition, value, window, receiver }: Draft,
+  type: string,
+  needsReceiver: boolean,
+): string | undefined {
   if (condition !== "silent" && NUMERIC.test(type) && !/^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(value.trim()))
     return "Enter the value as a number, such as 90 or -0.5.";
   if (condition === "equals" && value === "") return "Enter a value.";
-  if (!/^(\d+(ms|[smhdw]))+$/.test(window.trim())) return "Enter the window as a duration, such as 30s, 5m or 2h.";
+  if (!DURATION.test(window.trim())) return "Enter the window as a duration, such as 30s, 5m or 2h.";
   if (name.trim() === "") return "Enter a name.";
-  return receiver === "" ? "The rule needs a receiver." : undefined;
+  return needsReceiver && receiver === "" ? "The rule needs a receiver." : undefined;
 }
 
 function conditionSql({ condition, value, during, isHeld }: Draft, measurement: string, type: string): string {
   if (condition === "silent") return `SILENT(${measurement})`;
   const literal = NUMERIC.test(type) || type === "BOOLEAN" ? value.trim() : sqlText(value);
+  const series = isHeld ? `locf(${measurement})` : measurement;
+  // With min_value or max_value, FOR would begin only after a whole window, and the rule would wait twice as long.
+  if (during === "throughout") return `last_value(${series}) ${OPERATORS[condition]} ${literal}`;
   if (condition === "equals")
     return during === "once"
       ? `duration_if(${measurement} = ${literal}) > 0`
       : `duration_if(${measurement} != ${literal}) = 0`;
-  const comparison = COMPARISONS[condition];
-  return `${comparison[during]}(${isHeld ? `locf(${measurement})` : measurement}) ${comparison.operator} ${literal}`;
+  return `${AGGREGATES[condition][during]}(${series}) ${OPERATORS[condition]} ${literal}`;
+}
+
+export function notifySql(receiver: string): string {
+  return receiver === "" ? "" : ` NOTIFY ${sqlName(receiver)}`;
 }
 
 /** The draft must have passed `problemOf`. */
 export function createAlertSql(draft: Draft, path: string, type: string): string {
+  const window = draft.window.trim();
+  // A single reading has left the window by the time that FOR has passed.
+  const wait = draft.condition !== "silent" && draft.during === "throughout" ? ` FOR ${window}` : "";
   return [
     `CREATE ALERT ${sqlName(draft.name.trim())} ON ${draft.scope}`,
     `WHEN ${conditionSql(draft, partsOf(path).name, type)}`,
-    `OVER ${draft.window.trim()} NOTIFY ${sqlName(draft.receiver)}`,
+    `OVER ${window}${wait}${notifySql(draft.receiver)}`,
   ].join("\n");
+}
+
+/** Adds OR REPLACE to a CREATE ALERT that lacks it. Returns undefined for other statements. */
+export function replaceSql(statement: string): string | undefined {
+  return CREATE_ALERT.test(statement) ? statement.replace(CREATE_ALERT, "$1 OR REPLACE") : undefined;
+}
+
+function targetSql(name: string, instance: string | undefined): string {
+  return instance === undefined ? sqlName(name) : `${sqlName(name)} INSTANCE ${sqlText(instance)}`;
+}
+
+/** Returns undefined if `end` is neither a duration nor a time. */
+export function pauseSql(name: string, instance: string | undefined, end: string): string | undefined {
+  const pause = `PAUSE ALERT ${targetSql(name, instance)}`;
+  if (DURATION.test(end)) return `${pause} FOR ${end}`;
+  return LOCAL_TIME.test(end) ? `${pause} UNTIL ${end}` : undefined;
+}
+
+export function resumeSql(name: string, instance: string | undefined): string {
+  return `RESUME ALERT ${targetSql(name, instance)}`;
 }

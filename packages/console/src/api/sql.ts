@@ -90,6 +90,14 @@ export async function querySql(sql: string, options?: SqlOptions): Promise<SqlRe
   return { columns: last?.columns ?? [], rows, notes: last?.summary?.notes ?? [] };
 }
 
+/** Returns the cell of a column as text, which is empty for null. */
+export type TextRow = (column: string) => string;
+
+export function textRows({ columns, rows }: SqlResult): readonly TextRow[] {
+  const names = columns.map(({ name }) => name);
+  return rows.map((row) => (column) => String(row[names.indexOf(column)] ?? ""));
+}
+
 /** Quotes a text for SQL. */
 export function sqlText(text: string): string {
   return `'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;

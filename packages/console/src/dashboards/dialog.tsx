@@ -1,4 +1,4 @@
-/* The dialog and the controls that the forms of dashboards share. */
+/* The dialog and the controls that the forms of dashboards and alerts share. */
 
 import { type ComponentChildren, createPortal, type JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
@@ -12,6 +12,7 @@ interface DialogProps {
   readonly title: string;
   /** The text of the button that submits. */
   readonly action: string;
+  readonly isDestructive?: boolean;
   /** The dialog closes if this succeeds. Otherwise it shows the error, and keeps what the user has typed. */
   readonly onSubmit: () => Promise<void>;
   /** Shown below the error. */
@@ -21,7 +22,16 @@ interface DialogProps {
   readonly children: ComponentChildren;
 }
 
-export function Dialog({ title, action, advice, onSubmit, onError, onClose, children }: DialogProps): JSX.Element {
+export function Dialog({
+  title,
+  action,
+  isDestructive,
+  advice,
+  onSubmit,
+  onError,
+  onClose,
+  children,
+}: DialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [error, setError] = useState<CallError | undefined>(undefined);
   const [isBusy, setBusy] = useState(false);
@@ -49,7 +59,7 @@ export function Dialog({ title, action, advice, onSubmit, onError, onClose, chil
         {advice && <p>{advice}</p>}
         <div class="row board-actions">
           <Button label="Cancel" onClick={close} />
-          <button type="submit" class={`button ${action === "Delete" ? "danger" : "primary"}`}>
+          <button type="submit" class={`button ${isDestructive ? "danger" : "primary"}`}>
             {isBusy ? "Saving…" : action}
           </button>
         </div>

@@ -69,7 +69,7 @@ export function DeleteDialog(props: { readonly base: ConsoleDashboard; readonly 
     location.hash = href("dashboards");
   };
   return (
-    <Dialog title="Delete this dashboard?" action="Delete" onSubmit={remove} onClose={props.onClose}>
+    <Dialog title="Delete this dashboard?" action="Delete" isDestructive onSubmit={remove} onClose={props.onClose}>
       <p>
         <strong>{dashboard.name}</strong> and its {counted(dashboard.panels.length, "panel")} will be deleted for all
         users. The series are not affected.

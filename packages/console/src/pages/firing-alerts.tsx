@@ -1,66 +1,85 @@
-/* The firing alerts, for the Overview and the Alerts page. */
+/* The firing alerts, for the Overview and the Alerts page, and what other lists of alerts share with them. */
 
 import type { JSX } from "preact";
+import { useMemo } from "preact/hooks";
 import { type Polled, usePoll } from "../api/poll.ts";
-import { querySql } from "../api/sql.ts";
+import { querySql, type TextRow, textRows } from "../api/sql.ts";
 import { useConsole } from "../ui/context.ts";
 import { clockText, counted } from "../ui/format.ts";
 import { Badge, Card, Loaded, Notes } from "../ui/parts.tsx";
 import { href } from "../ui/route.ts";
 import { Table, type TableColumn } from "../ui/table.tsx";
 
-interface FiringAlert {
-  readonly name: string;
-  readonly instance: string;
-  readonly sinceMs: number;
-  readonly values: string;
-}
-
-interface Firing {
-  readonly alerts: readonly FiringAlert[];
-  /** They name the firing rules whose devices the user may not read, and say if the list may be outdated. */
+export interface AlertList {
+  readonly rows: readonly TextRow[];
+  /** They name the rules whose devices the user may not read, and say if the list is incomplete or may be outdated. */
   readonly notes: readonly string[];
 }
 
 /** Without a majority, the pages still show what the serving node knows. */
-export const ALERT_LIST_PARAMETERS = { consistency: "weak", zone: "UTC" };
-export const ALERT_LIST_INTERVAL_MS = 3000;
+const PARAMETERS = { consistency: "weak", zone: "UTC" };
+const INTERVAL_MS = 3000;
 const OVERVIEW_ROWS = 5;
 
-/** Polls the firing alerts, and sorts the newest first. */
-export function useFiringAlerts(): Polled<Firing> {
+/** Polls a SHOW statement on alerts. */
+export function useAlertList(sql: string): Polled<AlertList> {
   return usePoll(async (signal) => {
-    const { rows, notes } = await querySql("SHOW FIRING ALERTS", { signal, parameters: ALERT_LIST_PARAMETERS });
-    const alerts = rows.map(([name, instance, since, values]) => ({
-      name: String(name),
-      instance: String(instance),
-      sinceMs: Date.parse(String(since)),
-      values: String(values ?? ""),
-    }));
-    return { alerts: alerts.sort((a, b) => b.sinceMs - a.sinceMs), notes };
-  }, ALERT_LIST_INTERVAL_MS);
+    const result = await querySql(sql, { signal, parameters: PARAMETERS });
+    return { rows: textRows(result), notes: result.notes };
+  }, INTERVAL_MS);
 }
 
-export function FiringTable({ alerts, notes }: Firing): JSX.Element {
+export const INSTANCE_COLUMN: TableColumn<TextRow> = {
+  title: "Device or tags",
+  kind: "wide",
+  cell: (row) => <code>{row("instance")}</code>,
+};
+
+export function instanceKey(row: TextRow): string {
+  return JSON.stringify([row("name"), row("instance")]);
+}
+
+export function timeColumn(title: string, column: string, zone: string): TableColumn<TextRow> {
+  return { title, cell: (row) => clockText(Date.parse(row(column)), zone) };
+}
+
+interface FiringTableProps {
+  readonly list: AlertList;
+  readonly limit?: number;
+  readonly lastColumn?: TableColumn<TextRow>;
+}
+
+/** Lists the newest first. */
+export function FiringTable({ list: { rows, notes }, limit, lastColumn }: FiringTableProps): JSX.Element {
   const { zone } = useConsole();
-  const columns: readonly TableColumn<FiringAlert>[] = [
-    { title: "Alert", cell: ({ name }) => <Badge tone="bad">{name}</Badge> },
-    { title: "Since", cell: ({ sinceMs }) => clockText(sinceMs, zone) },
-    { title: "Device or tags", kind: "wide", cell: ({ instance }) => <code>{instance}</code> },
-    { title: "Values when it fired", kind: "wide", cell: ({ values }) => <code>{values}</code> },
+  const name = (row: TextRow): JSX.Element => (
+    <>
+      <Badge tone="bad">{row("name")}</Badge>
+      {row("paused until") !== "" && <small>paused until {clockText(Date.parse(row("paused until")), zone)}</small>}
+    </>
+  );
+  const columns: readonly TableColumn<TextRow>[] = [
+    { title: "Alert", cell: name },
+    timeColumn("Since", "since", zone),
+    INSTANCE_COLUMN,
+    { title: "Values when it fired", kind: "wide", cell: (row) => <code>{row("values")}</code> },
+    ...(lastColumn === undefined ? [] : [lastColumn]),
   ];
-  if (alerts.length === 0 && notes.length === 0) return <p class="muted">No alert is firing.</p>;
+  const newest = useMemo(() => rows.toSorted((a, b) => Date.parse(b("since")) - Date.parse(a("since"))), [rows]);
+  if (rows.length === 0 && notes.length === 0) return <p class="muted">No alert is firing.</p>;
   return (
-    <div class="stack firing-alerts">
+    <div class="stack alert-list">
       <Notes notes={notes} />
-      {alerts.length > 0 && <Table label="Firing alerts" columns={columns} rows={alerts} />}
+      {rows.length > 0 && (
+        <Table label="Firing alerts" columns={columns} rows={newest.slice(0, limit)} keyOf={instanceKey} />
+      )}
     </div>
   );
 }
 
 export function FiringSummary(): JSX.Element | null {
-  const firing = useFiringAlerts();
-  const { alerts = [], notes = [] } = firing.data ?? {};
+  const firing = useAlertList("SHOW FIRING ALERTS");
+  const { rows: alerts = [], notes = [] } = firing.data ?? {};
   if (alerts.length === 0 && notes.length === 0 && firing.error === undefined) return null;
   const aside = (
     <>
@@ -73,7 +92,7 @@ export function FiringSummary(): JSX.Element | null {
       title={alerts.length === 0 || notes.length > 0 ? "Firing alerts" : counted(alerts.length, "firing alert")}
       aside={aside}
     >
-      <Loaded of={firing}>{() => <FiringTable notes={notes} alerts={alerts.slice(0, OVERVIEW_ROWS)} />}</Loaded>
+      <Loaded of={firing}>{(list) => <FiringTable list={list} limit={OVERVIEW_ROWS} />}</Loaded>
     </Card>
   );
 }

@@ -103,13 +103,21 @@ function Health({ cluster }: { readonly cluster: ConsoleCluster }): JSX.Element 
             <p>
               <strong>{sentence(each.text)}</strong> <code class="muted">{each.problem}</code>
             </p>
-            <p>{sentence(each.advice)}</p>
+            <Advice finding={each.problem} advice={each.advice} />
             {each.commands?.map((command) => (
               <Code key={command} text={command} />
             ))}
           </Notice>
         ))}
     </Card>
+  );
+}
+
+function Advice({ finding, advice }: { readonly finding: string; readonly advice: string }): JSX.Element {
+  return (
+    <p>
+      {sentence(advice)} {finding.startsWith("alert-") && <a href={href("alerts")}>Show the rules</a>}
+    </p>
   );
 }
 
@@ -122,7 +130,7 @@ function Remarks({ remarks }: { readonly remarks: readonly Remark[] }): JSX.Elem
           <p>
             <strong>{sentence(text)}</strong> <code class="muted">{remark}</code>
           </p>
-          <p>{sentence(advice)}</p>
+          <Advice finding={remark} advice={advice} />
           {fix !== undefined && <Code text={fix} />}
         </Notice>
       ))}
