@@ -21,7 +21,10 @@ export async function checkManagedRule(site: AlertSite, model: PlantModel, opera
     .map((runs) => differences(history, model.episodesOf(runs)))
     .sort((a, b) => a.length - b.length);
   if (closest.length > 0)
-    throw new Violation("the history equals the model's episodes", `${name} with FOR ${forMs} ms: ${closest.join()}; replacement: ${JSON.stringify(operator.replacement)}`);
+    throw new Violation(
+      "the history equals the model's episodes",
+      `${name} with FOR ${forMs} ms: ${closest.join()}; replacement: ${JSON.stringify(operator.replacement)}`,
+    );
   if (forMs !== 0) site.coverage.add("episode with FOR compared", history.length);
 
   const { replacement } = operator;
@@ -80,8 +83,10 @@ function checkWasPaused({ coverage, wallMs }: AlertSite, operator: Operator, epi
   const pauses = pausesOf(operator, episode);
   const { replacement, current } = operator;
   for (let atMs = episode.startsAtMs; atMs < (episode.endsAtMs ?? wallMs); atMs += current.everyMs) {
-    const mayApply = ({ sentMs, untilMs, endedBy }: Pause): boolean =>
-      atMs >= sentMs && atMs <= Math.min(untilMs, endedBy?.returnedMs ?? untilMs);
+    // If the next pause arrives while the runs are behind, an episode stays muted between the two pauses.
+    const isStart = atMs === episode.startsAtMs;
+    const mayApply = ({ sentMs, lastRunMs, untilMs, endedBy }: Pause): boolean =>
+      (isStart ? atMs >= sentMs : atMs > lastRunMs) && atMs <= Math.min(untilMs, endedBy?.returnedMs ?? untilMs);
     if (!pauses.some(mayApply))
       throw new Violation(
         "an episode outside a pause is delivered",

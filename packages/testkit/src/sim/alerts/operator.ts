@@ -10,7 +10,12 @@ export interface Call {
   readonly returnedMs: number;
 }
 
-export interface Pause extends Call {
+interface Change extends Call {
+  /** The rule had made this run when the statement was sent. */
+  readonly lastRunMs: number;
+}
+
+export interface Pause extends Change {
   /** Undefined for the whole rule. */
   readonly device: string | undefined;
   readonly untilMs: number;
@@ -18,10 +23,8 @@ export interface Pause extends Call {
   endedBy?: Call;
 }
 
-export interface Replacement extends Call {
+interface Replacement extends Change {
   readonly part: "limit" | "labels";
-  /** The rule had made this run when the statement was sent. */
-  readonly lastRunMs: number;
 }
 
 /** Pauses, resumes and replaces one rule at random times, and records what it knows as a client. */
@@ -70,14 +73,15 @@ export class Operator {
       const { device } = random.pick(active);
       return () => this.#resume(session, sentMs, device);
     }
+    const lastRunMs = Number(this.#site.stateOf(this.current.name)?.lastRun ?? 0);
     if (random.chance(0.35)) {
-      const part = this.replacement === undefined && random.chance(0.6) ? random.pick(["limit", "labels"] as const) : undefined;
-      const lastRunMs = Number(this.#site.stateOf(this.current.name)?.lastRun ?? 0);
+      const part =
+        this.replacement === undefined && random.chance(0.6) ? random.pick(["limit", "labels"] as const) : undefined;
       return () => this.#replace(session, part && { part, sentMs, lastRunMs });
     }
     const device = random.chance(0.5) ? random.pick(this.#devices) : undefined;
     const untilMs = Math.min(toMs, sentMs + 3000 + random.below(12_000));
-    return () => this.#pause(session, { device, sentMs, untilMs });
+    return () => this.#pause(session, { device, sentMs, lastRunMs, untilMs });
   }
 
   async #pause(session: Session, wanted: Omit<Pause, "returnedMs">): Promise<void> {
