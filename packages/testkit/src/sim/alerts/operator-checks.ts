@@ -28,8 +28,16 @@ export async function checkManagedRule(site: AlertSite, model: PlantModel, opera
   if (forMs !== 0) site.coverage.add("episode with FOR compared", history.length);
 
   const { replacement } = operator;
-  checkDeliveries(site, name, history, replacement?.part === "labels" ? splitBy(replacement) : undefined);
-  const open = site.inbox.episodesOf(name).filter(({ endsAtMs }) => endsAtMs === undefined);
+  const received = site.inbox.episodesOf(name);
+  // The history has the delivery with the current labels, although the former ones may have been sent.
+  const deliveries = history.map((listed) => {
+    const wasSent = received.some(
+      ({ device, startsAtMs }) => device === listed.device && startsAtMs === listed.startsAtMs,
+    );
+    return wasSent && isRelabeledInPause(operator, listed) ? { ...listed, delivery: "delivered" } : listed;
+  });
+  checkDeliveries(site, name, deliveries, replacement?.part === "labels" ? splitBy(replacement) : undefined);
+  const open = received.filter(({ endsAtMs }) => endsAtMs === undefined);
   const firing = history.filter(({ endsAtMs }) => endsAtMs === undefined);
   if (open.length !== firing.length || open.some(({ labels }) => labels["team"] !== team))
     throw new Violation("a receiver has each firing instance once, with the current labels", JSON.stringify(open));
@@ -67,6 +75,16 @@ function pausesOf({ pauses }: Operator, episode: Episode): readonly Pause[] {
   return pauses.filter(({ device }) => device === undefined || device === episode.device);
 }
 
+/** New labels start a new alert at the receiver, so a pause holds it back even if the episode began earlier. */
+function isRelabeledInPause(operator: Operator, episode: ListedEpisode): boolean {
+  if (operator.replacement?.part !== "labels" || episode.delivery !== "paused") return false;
+  const { sentMs, returnedMs, lastRunMs } = operator.replacement;
+  if (episode.startsAtMs > returnedMs || (episode.endsAtMs ?? returnedMs) <= lastRunMs) return false;
+  return pausesOf(operator, episode).some(
+    (pause) => pause.sentMs < sentMs && pause.untilMs > lastRunMs && (pause.endedBy?.returnedMs ?? sentMs) >= sentMs,
+  );
+}
+
 /** An episode that began before a pause is still sent. */
 function checkNotAnnounced({ inbox, coverage }: AlertSite, operator: Operator): void {
   for (const episode of inbox.episodesOf(operator.current.name))
@@ -82,7 +100,9 @@ function checkNotAnnounced({ inbox, coverage }: AlertSite, operator: Operator): 
 function checkWasPaused({ coverage, wallMs }: AlertSite, operator: Operator, episode: ListedEpisode): void {
   const pauses = pausesOf(operator, episode);
   const { replacement, current } = operator;
+  const relabeledMs = isRelabeledInPause(operator, episode) ? replacement?.returnedMs : undefined;
   for (let atMs = episode.startsAtMs; atMs < (episode.endsAtMs ?? wallMs); atMs += current.everyMs) {
+    if (relabeledMs !== undefined && atMs <= relabeledMs) continue;
     // If the next pause arrives while the runs are behind, an episode stays muted between the two pauses.
     const isStart = atMs === episode.startsAtMs;
     const mayApply = ({ sentMs, lastRunMs, untilMs, endedBy }: Pause): boolean =>
