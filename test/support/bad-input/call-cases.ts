@@ -205,10 +205,20 @@ export const CALL_CASES: readonly OnlineCase[] = [
     /from 3/,
   ),
   raft(
-    "a message for another node",
-    () => ({ messages: [{ type: RaftMessageType.VOTE, group: GROUP, from: 1, to: 3 }] }),
-    /to 3/,
+    "a message without a receiver",
+    () => ({ messages: [{ type: RaftMessageType.VOTE, group: GROUP, from: 1, to: 0 }] }),
+    /to 0/,
   ),
+  {
+    // Healthy peers send this after addresses were swapped. They must treat it like a refused connection.
+    name: "raft: a message for another node",
+    code: "NET_UNREACHABLE",
+    says: /this is node 2, not node 3/,
+    send: (target) => {
+      const messages = [{ type: RaftMessageType.VOTE, group: GROUP, from: 1, to: 3 }];
+      return asPeer(target, "data", (c) => exchange(c, "Raft", encodeMessage(RaftBatch, { messages })));
+    },
+  },
   raft("a message of unknown type", () => ({ messages: [{ type: 99, group: GROUP, from: 1, to: 2 }] }), /type 99/),
   raft(
     "malformed log entries",
