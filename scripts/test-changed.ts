@@ -32,15 +32,17 @@ function printFiles(title: string, files: readonly string[]): void {
 /** Returns false if a test has failed. */
 function runWithin(seconds: number, files: readonly string[]): boolean {
   const waiting = [...files];
-  let hasPassed = true;
+  const failedRuns: string[][] = [];
   while (waiting.length > 0 && process.uptime() < seconds) {
     const batch = waiting.splice(0, Number.isFinite(seconds) ? FILES_PER_RUN : waiting.length);
     const { status, error } = spawnSync(process.execPath, [VITEST, "run", ...batch], { cwd: ROOT, stdio: "inherit" });
     if (error !== undefined) throw error;
-    if (status !== 0) hasPassed = false;
+    if (status !== 0) failedRuns.push(batch);
   }
   printFiles("Omitted for lack of time", waiting);
-  return hasPassed;
+  // The failure itself may be far above the part of the log that CI keeps.
+  for (const batch of failedRuns) printFiles("A test has failed among", batch);
+  return failedRuns.length === 0;
 }
 
 /** Returns the exit code. */
