@@ -9,33 +9,22 @@ const MAX_NAMED = 5;
 const LATE_MS = 60_000;
 
 export function alertProblems(evidence: Evidence): readonly Problem[] {
-  return [
-    ...ruleProblems(evidence),
-    ...blindProblems(evidence),
-    ...missingReceivers(evidence),
-    ...receiverProblems(evidence),
-  ];
+  return [...ruleProblems(evidence), ...missingReceivers(evidence), ...receiverProblems(evidence)];
 }
 
-/** A rule may be created before its devices, so one that matches nothing is no problem. */
+/**
+ * These are notes, which do not change the exit code of `doctor`, because a healthy cluster has them too: forecasts look
+ * like a clock that is ahead, an import looks like a late sender, and a rule may be created before its devices.
+ */
 export function alertRemarks({ alerts = [] }: Evidence): readonly Remark[] {
-  const byRemark = Map.groupBy(
-    alerts.filter((state) => !isBlind(state)),
-    ({ matched }) => (matched === 0 ? "alert-no-match" : "alert-late-points"),
+  return [...Map.groupBy(alerts, remarkOf)].flatMap(([remark, states]) =>
+    blindReports(states).map((report) => ({ remark, ...report })),
   );
-  return [...byRemark].flatMap(([remark, states]) => blindReports(states).map((report) => ({ remark, ...report })));
 }
 
-function blindProblems({ alerts = [] }: Evidence): readonly Problem[] {
-  return blindReports(alerts.filter(isBlind)).map((report) => ({
-    problem: "alert-blind",
-    ...report,
-    commands: ["SHOW ALERTS"],
-  }));
-}
-
-function isBlind({ blindSpots }: AlertState): boolean {
-  return blindSpots !== undefined && blindSpots.missed > 0;
+function remarkOf({ blindSpots, matched }: AlertState): string {
+  if (blindSpots !== undefined && blindSpots.missed > 0) return "alert-blind";
+  return matched === 0 ? "alert-no-match" : "alert-late-points";
 }
 
 function blindReports(states: readonly AlertState[]): readonly Pick<Problem, "text" | "advice">[] {
