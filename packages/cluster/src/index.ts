@@ -26,7 +26,9 @@ export {
   type BlindSpots,
   type ContinuousProgress,
   MAX_BLIND_EXAMPLES,
+  MAX_SAVED_WATERMARKS,
   type ProgressNote,
+  type SavedWatermark,
 } from "./base/progress.ts";
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
 export { canImproveSpread, placeOf } from "./base/spread.ts";

@@ -4,7 +4,7 @@ import type { DoctorReport } from "@ringtide/proto";
 import { parseReceivers } from "@ringtide/session";
 import { describe, expect, it } from "vitest";
 import { backingUp } from "../../../test/support/backing-up.ts";
-import { clientAddress } from "../src/index.ts";
+import { clientAddress, EPOCH_MS } from "../src/index.ts";
 
 interface Message {
   readonly status: string;
@@ -48,7 +48,8 @@ async function watching(clauses = LOW, { nodes = 1, firstAgeS = 0, timing = "OVE
     notes: notes.join("\n"),
     spots: async () => (await show())["blind spots"],
     received: () => messages.map(({ status }) => status),
-    blindProblems: async () => (await at.problems()).filter(({ problem }) => problem === "alert-blind"),
+    alertProblems: async () => (await at.problems()).filter(({ problem }) => problem.startsWith("alert-")),
+    blindNotes: async () => (await at.remarks()).filter(({ remark }) => remark === "alert-blind"),
   };
 }
 
@@ -61,7 +62,7 @@ describe("a clock that is ahead", () => {
       await at.send("tank", [0, 50], [-3, 50], [-7200, 1]);
       await at.wait(3);
       expect(await at.show()).toMatchObject({ state: "active", matched: 1, blind: 1 });
-      expect(await at.blindProblems()).toMatchObject([
+      expect(await at.blindNotes()).toMatchObject([
         { text: expect.stringMatching(/tank \(.* ahead\)/), advice: expect.stringContaining("clock") },
       ]);
       await at.sql("DELETE FROM root.p.site:a.tank.level WHERE time > now()");
@@ -69,6 +70,12 @@ describe("a clock that is ahead", () => {
       expect(await at.show()).toMatchObject({ blind: 0, "blind spots": null });
     },
   );
+
+  it("does not make doctor fail, because stored forecasts look the same", async () => {
+    const at = await watching(LOW, { firstAgeS: -86_400 });
+    expect(await at.alertProblems()).toEqual([]);
+    expect(await at.blindNotes()).toHaveLength(1);
+  });
 
   it("is counted for a fleet, and named only to users who may read it", async () => {
     const at = await watching();
@@ -100,7 +107,7 @@ describe("late points", () => {
     }
     expect(at.received()).toEqual(["firing", "resolved", "firing", "resolved"]);
     expect(await at.spots()).toMatch(/tank \(2\d s behind, .* evaluated late\)/);
-    expect(await at.blindProblems()).toEqual([]);
+    expect(await at.blindNotes()).toEqual([]);
     expect(await at.remarks()).toContainEqual(expect.objectContaining({ remark: "alert-late-points" }));
   });
 
@@ -143,7 +150,7 @@ describe("late points", () => {
     await at.send("tank", [20, 1], [15, 50], [0, 50]);
     await at.wait(3);
     expect(await at.spots()).toMatch(/1 device .*tank \(late batch .* not fully evaluated\).*OVER/);
-    expect(await at.blindProblems()).toHaveLength(1);
+    expect(await at.blindNotes()).toHaveLength(1);
     expect(at.received()).toEqual([]);
   });
 
@@ -187,6 +194,36 @@ describe("late points", () => {
     expect(at.received()).toEqual(["firing", "resolved"]);
   });
 
+  it.each([1, 3])("fire if they arrive before the rule has a new runner (%i nodes)", async (nodes) => {
+    const at = await watching(LOW, { nodes, timing: "OVER 60s EVERY 30s" });
+    await at.send("sparse", [0, 50]);
+    await at.wait(210 - ((at.cluster.world.nowMs / 1000) % 30) + 15);
+    const runner = (await at.show())["node"];
+    await at.send("tank", [150, 1], [120, 50], [0, 50]);
+    await at.send("sparse", [0, 50]);
+    at.cluster.nodes.find(({ node }) => node?.cluster.self === runner)?.kill();
+    if (nodes === 1) await at.cluster.form();
+    await at.wait(90);
+    expect(at.received()).toEqual(["firing", "resolved"]);
+    expect(await at.spots()).toMatch(/1 device .*tank .*evaluated late/);
+  });
+
+  it("fire if they arrive while the rule is catching up", async () => {
+    const at = await watching(LOW, { nodes: 3 });
+    for (const node of at.cluster.nodes) node.kill();
+    await at.wait(1200);
+    await at.cluster.form();
+    const lagS = async () =>
+      (EPOCH_MS + at.cluster.world.nowMs - Date.parse(String((await at.show())["last run"]))) / 1000;
+    for (let i = 0; i < 1000 && !((await lagS()) < 1150); i++) await at.wait(0.02);
+    await at.send("tank", [1180, 1], [1170, 50], [0, 50]);
+    expect(await lagS()).toBeGreaterThan(60);
+    await at.wait(30);
+    await at.send("tank", [0, 50]);
+    await at.wait(4);
+    expect(at.received()).toEqual(["firing", "resolved"]);
+  });
+
   it("are reported if a backlog follows the live points", async () => {
     const at = await watching();
     await at.wait(30);
@@ -207,6 +244,19 @@ describe("late points", () => {
     expect(await at.spots()).toMatch(/1 device .*tank .*not fully evaluated/);
   });
 
+  it("do not count as missed while an import of old history advances", async () => {
+    const at = await watching();
+    for (const age of [900_000, 800_000, 700_000]) {
+      await at.send("imported", [age, 1]);
+      await at.wait(4);
+    }
+    expect(at.received()).toEqual([]);
+    expect(await at.alertProblems()).toEqual([]);
+    expect(await at.blindNotes()).toEqual([]);
+    // A clock that is days behind looks the same, so the device is still named.
+    expect(await at.spots()).toMatch(/imported \(8 days behind, .* not fully evaluated/);
+  });
+
   it("stay reported after a failover, which restarts the checks", async () => {
     const at = await watching(LOW, { nodes: 3 });
     for (let i = 0; i < 7; i++) await at.send(`"new.${i}"`, [600, 1]);
@@ -225,7 +275,7 @@ describe("late points", () => {
     await at.send("gateway", [600, 50]);
     await at.wait(3730);
     expect(await at.show()).toMatchObject({ blind: 1 });
-    expect(await at.blindProblems()).toEqual([]);
+    expect(await at.blindNotes()).toEqual([]);
     await at.send("gateway", [0, 50]);
     await at.wait(61);
     expect(await at.spots()).toBeNull();

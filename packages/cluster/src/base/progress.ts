@@ -38,17 +38,30 @@ export interface ContinuousProgress {
 }
 
 export const MAX_BLIND_EXAMPLES = 5;
+export const MAX_SAVED_WATERMARKS = 20;
 
 /** The devices whose points miss the windows of an alert rule. */
 export interface BlindSpots {
   /** Since when the checks have been uninterrupted. Late points that arrived earlier may not have been noticed. */
   readonly since?: string;
   readonly devices: number;
-  /** How many of them are ahead, or had late points in the last hour that were not evaluated. */
+  /** How many of them are ahead, or had late points in the last hour that were not evaluated and under a day old. */
   readonly missed: number;
   readonly examples: readonly BlindDevice[];
   /** Why the last check was incomplete. */
   readonly error?: string;
+  /** The latest run that was due at the last successful check. */
+  readonly checkedRun?: string;
+  /** Some of the series that were overdue then, so that the rule's next runner notices their late points. */
+  readonly watermarks?: readonly SavedWatermark[];
+}
+
+export interface SavedWatermark {
+  readonly device: string;
+  /** The position of the measurement among those of WHEN. */
+  readonly measurement: number;
+  /** The newest timestamp of the series. */
+  readonly time: string;
 }
 
 export interface BlindDevice {

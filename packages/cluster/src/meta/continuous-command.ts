@@ -1,5 +1,12 @@
 import { MAX_CONTINUOUS_QUERIES, type NodeId } from "@ringtide/common";
-import { type BlindDevice, type BlindSpots, MAX_BLIND_EXAMPLES, type ProgressNote } from "../base/progress.ts";
+import {
+  type BlindDevice,
+  type BlindSpots,
+  MAX_BLIND_EXAMPLES,
+  MAX_SAVED_WATERMARKS,
+  type ProgressNote,
+  type SavedWatermark,
+} from "../base/progress.ts";
 import { type AlertPause, readPause } from "./alert-pauses.ts";
 import type { ReplacedPart } from "./alert-replacement.ts";
 import { type AlertChange, isTexts, readAlertChange, type StoredAlert } from "./alerts.ts";
@@ -200,7 +207,8 @@ function readNote({ place, attempt, serial, progress }: CommandFields): Progress
 }
 
 function readBlindSpots(fields: CommandFields): BlindSpots | undefined {
-  const { since, devices, missed, error } = fields;
+  const { since, devices, missed, error, checkedRun } = fields;
+  const watermarks = readEach(fields["watermarks"], readWatermark, MAX_SAVED_WATERMARKS);
   const examples = readEach(fields["examples"], readBlindDevice, MAX_BLIND_EXAMPLES);
   if (!isCount(devices) || !isCount(missed) || examples === undefined) return undefined;
   return {
@@ -209,7 +217,13 @@ function readBlindSpots(fields: CommandFields): BlindSpots | undefined {
     missed,
     examples,
     ...(isText(error, MAX_CONTINUOUS_ERROR_LENGTH) && { error }),
+    ...(isTicks(checkedRun) && watermarks && { checkedRun, watermarks }),
   };
+}
+
+function readWatermark({ device, measurement, time }: CommandFields): SavedWatermark | undefined {
+  const isValid = isText(device, MAX_CONTINUOUS_ERROR_LENGTH) && isCount(measurement) && isTicks(time);
+  return isValid ? { device, measurement, time } : undefined;
 }
 
 function readBlindDevice({ device, cause, offsetMs, at, isEvaluated }: CommandFields): BlindDevice | undefined {

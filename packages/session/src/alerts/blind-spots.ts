@@ -1,5 +1,11 @@
 /* Finds the devices whose points miss the windows of a rule, and reports them in the rule's progress. */
-import { type BlindDevice, type BlindSpots, MAX_BLIND_EXAMPLES } from "@ringtide/cluster";
+import {
+  type BlindDevice,
+  type BlindSpots,
+  MAX_BLIND_EXAMPLES,
+  MAX_SAVED_WATERMARKS,
+  type SavedWatermark,
+} from "@ringtide/cluster";
 import { asRingtideError, msOfTicks, type Precision, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { callsIn } from "@ringtide/sql";
@@ -22,6 +28,10 @@ const TIMEOUT_MS = 10_000;
 /** Agents such as Telegraf buffer their points for seconds, which is no late batch. */
 const BATCH_MS = 60_000;
 const MAX_NODE_SERIES = 500_000;
+/** The total length of the paths of a rule's saved watermarks. A node saves those of all its rules every few seconds. */
+const MAX_SAVED_PATHS_LENGTH = 1000;
+
+const NO_FINDINGS: BlindSpots = { devices: 0, missed: 0, examples: [] };
 
 /** The number of watermarks that all rules of a node keep. */
 export interface WatermarkUsage {
@@ -34,6 +44,11 @@ interface LateDevice {
   readonly at: bigint;
   /** When it last had late points that were not evaluated. */
   missedAt: bigint | undefined;
+}
+
+/** An import of old points must not raise the metric of blind devices, which pages operators. */
+function isHistory({ cause, offsetMs }: LateDevice): boolean {
+  return cause === "behind" && offsetMs > HISTORY_MS;
 }
 
 /** Returns how far a clock may be ahead. Its points are evaluated with that delay. */
@@ -59,7 +74,9 @@ export class BlindSpotChecks {
   #since: bigint | undefined;
   /** The time of the last successful check, and of the latest run that was due then. */
   #checked: { readonly at: bigint; readonly now: bigint } | undefined;
-  /** The checks that have been due since then. If one was skipped or failed, late points may have gone unnoticed. */
+  /** The latest run that was due at the previous runner's last saved check. */
+  #inheritedRun: bigint | undefined;
+  /** The checks since the last successful one. If one failed, late points may have gone unnoticed. */
   #dueChecks = 0;
   #dueAt = 0n;
   #lastRun = 0n;
@@ -89,6 +106,10 @@ export class BlindSpotChecks {
       if (cause !== "ahead")
         this.#late.set(device, { cause, offsetMs, at: BigInt(at), missedAt: isEvaluated ? undefined : BigInt(at) });
     this.#inherited = this.#late.size > 0 && saved && saved.devices > saved.examples.length ? saved : undefined;
+    if (saved?.checkedRun !== undefined && BigInt(saved.checkedRun) <= options.cluster.time.nowTicks())
+      this.#inheritedRun = BigInt(saved.checkedRun);
+    for (const { device, measurement, time } of saved?.watermarks ?? [])
+      this.#watermarks[measurement]?.restore(device, BigInt(time));
     assignment.over.signal.addEventListener("abort", () => this.#setReserved(0), { once: true });
   }
 
@@ -96,16 +117,15 @@ export class BlindSpotChecks {
   async check(run: RuleRun): Promise<void> {
     const now = this.#options.cluster.time.nowTicks();
     const wasClockSetBack = run.at < this.#lastRun;
+    // An outage fails both the check and its run. The check must precede the runs that catch up afterward.
+    const isRetry = run.at === this.#lastRun && this.#dueChecks > 0;
     this.#lastRun = run.at;
-    if (wasClockSetBack) this.#checked = undefined;
-    else if (run.at < this.#dueAt) return;
+    if (wasClockSetBack) {
+      this.#checked = undefined;
+      this.#inheritedRun = undefined;
+    } else if (run.at < this.#dueAt && !isRetry) return;
     this.#dueChecks++;
     this.#hasNews = true;
-    // A check would delay such a run further.
-    if (now - run.at > this.#rule.statement.everyTicks + this.#ticks(TIMEOUT_MS)) {
-      this.#error = "the rule is catching up";
-      return;
-    }
     this.#error = undefined;
     await this.#attempt(run, (limited) =>
       withRuleQuery(this.#parts, this.#rule, limited, (query) => this.#read(query, run.at, now)),
@@ -118,7 +138,7 @@ export class BlindSpotChecks {
 
   async #read(query: WorkingQuery, at: bigint, now: bigint): Promise<void> {
     const { cluster, precision } = this.#options;
-    const { overTicks, everyTicks, tagCondition } = this.#rule.statement;
+    const { tagCondition } = this.#rule.statement;
     const tolerance = aheadTolerance(this.#rule, precision);
     const future = now + tolerance;
     const ahead = new Map<string, bigint>();
@@ -127,16 +147,17 @@ export class BlindSpotChecks {
       if (time > future && time > cluster.time.nowTicks() + tolerance && ahead.size < MAX_NODE_SERIES)
         ahead.set(device, time);
     };
-    // A series may also be new to the rule because it was retagged, or because there was no memory for it.
-    const mayBeOld = tagCondition !== undefined || this.#isOverLimit;
+    // A series may also be new to the rule because it was retagged, or because its watermark was not kept.
+    const mayBeOld = tagCondition !== undefined || this.#isOverLimit || this.#checked === undefined;
+    const checkedRun = this.#checked?.at ?? this.#inheritedRun;
     this.#isOverLimit = false;
     if (this.#rule.isOnlySilence)
       for (const select of newestSelects(this.#rule)) await forEachNewest(query, select, { after: future }, onNewest);
     for (const watermarks of this.#watermarks)
       await watermarks.check(query, {
         now,
-        closedUpTo: this.#checked && this.#checked.at + everyTicks - overTicks,
-        batches: this.#batchBounds(at),
+        closedUpTo: checkedRun === undefined ? undefined : this.#closedAfter(checkedRun),
+        batches: this.#batchBounds(this.#schedule.upTo(now)),
         historyUpTo: mayBeOld ? now : now - this.#ticks(HISTORY_MS),
         backfillTicks: this.#ticks(HOUR_MS),
         reserve: () => this.#reserve(),
@@ -149,6 +170,12 @@ export class BlindSpotChecks {
     this.#checked = { at: this.#schedule.upTo(now), now };
     this.#ahead = ahead;
     this.#removeRecovered(now);
+  }
+
+  /** Returns the latest time that no window after this run includes. */
+  #closedAfter(run: bigint): bigint {
+    const { overTicks, everyTicks } = this.#rule.statement;
+    return run + everyTicks - overTicks;
   }
 
   #batchBounds(at: bigint): WatermarkCheck["batches"] {
@@ -217,25 +244,39 @@ export class BlindSpotChecks {
     this.#hasNews = false;
     const limit = `the rules of its node watch more than ${MAX_NODE_SERIES} series: narrow their patterns`;
     const error = this.#error ?? (this.#isOverLimit ? limit : undefined);
-    const {
-      devices = 0,
-      missed = 0,
-      examples = [],
-    } = this.#checked === undefined ? (this.#assignment.progress.blindSpots ?? {}) : this.#findings(this.#checked.now);
+    const checked = this.#checked;
+    const { since: _since, error: _error, ...previous } = this.#assignment.progress.blindSpots ?? NO_FINDINGS;
+    const current = checked && {
+      ...this.#findings(checked.now),
+      checkedRun: String(checked.at),
+      watermarks: this.#watermarksToSave(checked.at),
+    };
     this.#assignment.setBlindSpots({
       ...(this.#since !== undefined && { since: String(this.#since) }),
-      devices,
-      missed,
-      examples,
+      ...(current ?? previous),
       ...(error !== undefined && { error }),
     });
+  }
+
+  /** The next points of the other series are in windows that the next runner still evaluates. */
+  #watermarksToSave(run: bigint): readonly SavedWatermark[] {
+    const limit = Math.floor(MAX_SAVED_WATERMARKS / this.#watermarks.length);
+    const saved: SavedWatermark[] = [];
+    let length = 0;
+    for (const [measurement, watermarks] of this.#watermarks.entries())
+      for (const { device, time } of watermarks.overdue(this.#closedAfter(run), limit)) {
+        if (device !== shortened(device) || length + device.length > MAX_SAVED_PATHS_LENGTH) continue;
+        length += device.length;
+        saved.push({ device, measurement, time: String(time) });
+      }
+    return saved;
   }
 
   #findings(now: bigint): BlindSpots {
     const hourAgo = now - this.#ticks(HOUR_MS);
     const late = [...this.#late].filter(([device]) => !this.#ahead.has(device));
-    const { missed = [], other = [] } = Object.groupBy(late, ([, { missedAt = hourAgo }]) =>
-      missedAt > hourAgo ? "missed" : "other",
+    const { missed = [], other = [] } = Object.groupBy(late, ([, device]) =>
+      (device.missedAt ?? hourAgo) > hourAgo && !isHistory(device) ? "missed" : "other",
     );
     // Late devices keep a place, so that the report has both kinds of advice.
     const ahead = this.#ahead.entries().take(MAX_BLIND_EXAMPLES - Math.min(2, late.length));

@@ -13,7 +13,7 @@ const DAY_MS = 86_400_000;
 
 const ADVICE: Readonly<Record<BlindDevice["cause"], string>> = {
   ahead:
-    "the rule sees future points only when their time comes: correct the sender's clock, time zone or precision, and delete those points",
+    "the rule sees future points only when their time comes: unless they are forecasts, correct the sender's clock, time zone or precision, and delete those points",
   behind: "correct the sender's clock or time zone, or make OVER longer than its delay plus EVERY",
   late: "upload more often, or make OVER longer than the delay plus EVERY and use min_value or max_value",
 };

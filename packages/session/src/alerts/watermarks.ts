@@ -39,6 +39,11 @@ export interface WatermarkCheck {
   readonly onLate: (points: LatePoints) => void;
 }
 
+interface OverdueDevice {
+  readonly device: string;
+  readonly time: bigint;
+}
+
 interface Watermark {
   time: bigint;
   /** The number of the last check that found the series. */
@@ -78,6 +83,23 @@ export class Watermarks {
 
   newestOf(device: string): bigint | undefined {
     return this.#marks.get(device)?.time;
+  }
+
+  /** Takes over a watermark from the rule's previous runner. */
+  restore(device: string, time: bigint): void {
+    this.#marks.set(device, { time, check: this.#checks, isSparse: false });
+  }
+
+  /** Returns the devices whose next point may be late. The newest come first, because the oldest are probably dead. */
+  overdue(closedUpTo: bigint, limit: number): readonly OverdueDevice[] {
+    const newest: OverdueDevice[] = [];
+    for (const [device, { time }] of this.#marks) {
+      if (time >= closedUpTo) continue;
+      const position = newest.findLastIndex((other) => other.time >= time) + 1;
+      if (position < limit) newest.splice(position, 0, { device, time });
+      if (newest.length > limit) newest.pop();
+    }
+    return newest;
   }
 
   async check(query: WorkingQuery, check: WatermarkCheck): Promise<void> {
