@@ -116,6 +116,7 @@ function openReceivers({ config, ports, http, mailer, receivers }: NodeOptions, 
   return new NodeReceivers({
     http,
     mailer,
+    retriesRecipients: true,
     logger: ports.logger,
     clock: ports.clock,
     clusterName: config.clusterName,

@@ -5,6 +5,7 @@ export { NEEDS, needsOf } from "./access/needs.ts";
 export type { Principal } from "./access/principal.ts";
 export { NodeReceivers, type ReceiversConfig } from "./alerts/receivers/node-receivers.ts";
 export { decodeReceivers, MAX_RECEIVERS_FILE_BYTES, parseReceivers, withReceiver } from "./alerts/receivers/parse.ts";
+export { isWorkflow } from "./alerts/receivers/services.ts";
 export type { AlertState } from "./alerts/states.ts";
 export { asBatch, type ColumnsWritten, type DeviceRows, type Encoded, type SentRows } from "./column-writes.ts";
 export type { ContinuousState } from "./continuous/states.ts";

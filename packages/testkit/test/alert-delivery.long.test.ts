@@ -79,6 +79,27 @@ describe("the rules of a node", () => {
     expect(at.unannounced()).toEqual([]);
   });
 
+  it("send to the webhook of a workflow without delay", async () => {
+    const at = await notifying({ webhook: "http://service/workflows/1/triggers/manual/paths/invoke" });
+    await at.sql(...Array.from({ length: 10 }, (_, i) => rule(`r${i}`)));
+    await at.measure(95, 5000);
+    expect(at.requests).toHaveLength(10);
+  });
+
+  it.each(["webhook", "alertmanager"])("retry after a minute if %s asks for a longer pause", async (kind) => {
+    const refusal = { status: 429, headers: { "retry-after": "6457" }, body: "" };
+    const at = await notifying({ [kind]: "http://service/" }, (_, count) => (count > 1 ? 200 : refusal));
+    await at.sql(rule("a"));
+    await at.measure(95, 75_000);
+    expect(at.unannounced()).toEqual([]);
+  });
+
+  it("name the setting for a proxy if a chat is unreachable", async () => {
+    const at = await notifying({ teams: "http://service/" }, () => undefined);
+    await at.sql(rule("a"));
+    await expect(at.sql("TEST ALERT a")).rejects.toThrow('set "proxy"');
+  });
+
   it("do not split a message after an outage of a chat", async () => {
     const at = await notifying({ ntfy: "http://service/topic" }, (_, count) => (count > 3 ? 200 : undefined));
     await at.sql(
@@ -116,6 +137,20 @@ describe("the end of an episode", () => {
     expect(at.ends()).toBe(3);
     expect(at.unannounced()).toEqual([]);
   });
+
+  it.each(["DROP ALERT hot", rule("hot", "twin").replace("CREATE", "CREATE OR REPLACE")])(
+    "needs no repetition for an Alertmanager whose clock is behind after %s",
+    async (statement) => {
+      const date = new Date(0);
+      const response = { status: 200, headers: { date: date.toUTCString() }, body: "" };
+      const at = await notifying({ alertmanager: "http://service/" }, () => response);
+      await at.sql(rule("hot"));
+      await at.measure(95, 3000);
+      await at.sql(statement);
+      await at.cluster.run(3000);
+      expect(at.requests.map(({ body }) => body).join()).toContain(`"endsAt":"${date.toISOString()}"`);
+    },
+  );
 
   it("is not repeated after the instance has fired again", async () => {
     const at = await resolved();

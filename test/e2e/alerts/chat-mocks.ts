@@ -39,6 +39,7 @@ function teams(request: Request): string {
 function discord(request: Request): string {
   const { content, ...others } = jsonOf(request) as { content: string };
   expect(others).toEqual({ allowed_mentions: { parse: [] }, flags: 4 });
+  expect(request.url.pathname).toBe("/api/v10/webhooks/1/SECRET");
   expect(request.url.search).toBe("?thread_id=7&wait=true");
   expect(request.headers["user-agent"]).toMatch(/^DiscordBot \(.+, .+\)/);
   expect(content.length).toBeLessThanOrEqual(2000);

@@ -3,10 +3,12 @@ import { readFileSync } from "node:fs";
 import { createServer as createTlsServer } from "node:https";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { getCACertificates, setDefaultCACertificates } from "node:tls";
+import type { Clock } from "@ringtide/common";
 import { holdingClock } from "@ringtide/common/node";
 import { systemHttp } from "@ringtide/common/node/http";
 import { systemMailer } from "@ringtide/common/node/mail";
 import { NodeReceivers, parseReceivers } from "@ringtide/session";
+import { eventually } from "@ringtide/testkit/testing";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { loopbackCertificate, MAIL_LOGIN, startMailServer } from "../../support/mail-server.ts";
 import { temporaryDirectory } from "../../support/scripts.ts";
@@ -23,7 +25,7 @@ const alertOf = (device: string, name = "hot") => ({
 const HOT = [alertOf("root.a.oven")];
 const MARKUP = "a\r\nBcc: b@c.test\r\n.\r\n@everyone <@1> ``` *b* <b>[x](http://a.test) www.a.test {{DATE(1)}}";
 
-function senderTo(entry: object) {
+function senderTo(entry: object, options: Partial<ConstructorParameters<typeof NodeReceivers>[0]> = {}) {
   const config = { file: "", receivers: parseReceivers(JSON.stringify({ ops: entry })) };
   const receivers = new NodeReceivers({
     http: systemHttp,
@@ -32,6 +34,7 @@ function senderTo(entry: object) {
     clusterName: "plant",
     nowMs: Date.now,
     config: () => config,
+    ...options,
   });
   return (alerts = HOT, signal = new AbortController().signal) => receivers.send("ops", alerts, signal);
 }
@@ -180,5 +183,74 @@ describe("e-mail", () => {
     const [socket] = (await once(server, "connection")) as [Socket];
     stop.abort(new Error("canceled"));
     await Promise.all([expect(sent).rejects.toThrow("canceled"), once(socket.resume(), "close")]);
+  });
+});
+
+describe("a recipient that is refused temporarily", () => {
+  async function start() {
+    const statuses = new Map([
+      ["busy@plant.test", 450],
+      ["gone@plant.test", 550],
+    ]);
+    const { address, mails } = await startMailServer({
+      authOptional: true,
+      onRcptTo(recipient, _, done) {
+        const responseCode = statuses.get(recipient.address);
+        done(responseCode === undefined ? null : Object.assign(new Error("refused"), { responseCode }));
+      },
+    });
+    // Timers of a minute or more fire only when the test skips time.
+    const timers: (() => void)[] = [];
+    let skippedMs = 0;
+    const clock: Clock = {
+      ...holdingClock,
+      monotonicMs: () => holdingClock.monotonicMs() + skippedMs,
+      setTimer(delayMs, callback) {
+        if (delayMs < 60_000) return holdingClock.setTimer(delayMs, callback);
+        timers.push(callback);
+        return { cancel: () => undefined };
+      },
+    };
+    const outcomes: unknown[] = [];
+    const retryAfter = async (ms: number) => {
+      expect(timers).toHaveLength(1);
+      const before = outcomes.length;
+      skippedMs += ms;
+      timers.pop()?.();
+      await eventually("the retry ends", () => outcomes.length > before);
+    };
+    const entry = { email: ["ops@plant.test", ...statuses.keys()], from: "db@plant.test", smtp: address, tls: "none" };
+    const send = senderTo(entry, { clock, retriesRecipients: true, onDelivery: (_, one) => void outcomes.push(one) });
+    return { send, statuses, mails, timers, retryAfter };
+  }
+
+  it("gets the missed messages in order, without duplicates for the others", async () => {
+    const { send, statuses, mails, timers, retryAfter } = await start();
+    await send();
+    await retryAfter(120_000);
+    statuses.clear();
+    await send(HOT.map((alert) => ({ ...alert, endsAtMs: 1000 })));
+    await retryAfter(120_000);
+    expect(mails.slice(2)).toMatchObject([
+      { to: ["busy@plant.test"], body: expect.stringMatching(/^FIRING hot.*RESOLVED hot/s) },
+    ]);
+    expect(timers).toEqual([]);
+  });
+
+  it("is told how many messages did not fit", async () => {
+    const { send, statuses, mails, retryAfter } = await start();
+    const many = Array.from({ length: 1000 }, (_, i) => alertOf(`root.a.d${i}`));
+    await send(many);
+    await send(many);
+    statuses.clear();
+    await retryAfter(120_000);
+    expect(mails[2]?.body).toMatch(/^1 earlier message omitted/);
+  });
+
+  it("is not retried for more than an hour", async () => {
+    const { send, timers, retryAfter } = await start();
+    await send();
+    await retryAfter(3_600_000);
+    expect(timers).toEqual([]);
   });
 });

@@ -6,21 +6,25 @@ import {
   durationText,
   type HttpClient,
   type Logger,
+  type Mail,
   type Mailer,
   RingtideError,
   VERSION,
 } from "@ringtide/common";
 import type { AlertMessage, Delivery } from "../../receivers.ts";
+import { DeferredMail } from "./deferred-mail.ts";
 import { type Digest, digestOf } from "./digest.ts";
 import { Outbox } from "./outbox.ts";
 import type { HttpReceiver, MailReceiver, Receiver } from "./parse.ts";
 import { alertmanagerBody, webhookBody } from "./payloads.ts";
 import { type RateLimit, requestedPauseMs } from "./rate-limit.ts";
-import { CHATS, type ChatService, EMAIL, type Limits, type Request, teamsMessage } from "./services.ts";
+import { CHATS, type ChatService, EMAIL, isWorkflow, type Limits, type Request, teamsMessage } from "./services.ts";
 
 export interface ChannelOptions {
   readonly http: HttpClient;
   readonly mailer: Mailer | undefined;
+  /** Whether to retry temporarily refused recipients in the background. A command that exits soon cannot. */
+  readonly retriesRecipients?: boolean;
   readonly clock: Clock;
   readonly logger?: Logger;
   readonly clusterName: string;
@@ -30,11 +34,17 @@ export interface ChannelOptions {
 }
 
 type Send = (alerts: readonly AlertMessage[], signal: AbortSignal) => Promise<readonly Delivery[]>;
-type SendDigest = (digest: Digest, ...rest: Parameters<Send>) => ReturnType<Send>;
+type SendDigest = (digest: Digest, signal: AbortSignal) => ReturnType<Send>;
 
 interface HttpDelivery extends Delivery {
   /** The header Date of a successful response. NaN if it has none. */
   readonly serverMs?: number;
+}
+
+interface MailOutcome {
+  readonly deliveries: readonly Delivery[];
+  /** The temporarily refused recipients of an accepted message. Undefined if the server accepted it for nobody. */
+  readonly deferred: readonly string[] | undefined;
 }
 
 const HTTP_TIMEOUT_MS = 10_000;
@@ -43,8 +53,10 @@ const MAIL_TIMEOUT_MS = 25_000;
 /** The header Date has only whole seconds, so a smaller difference of the clocks cannot be measured. */
 const MIN_SKEW_MS = 2000;
 const SMTP_OK = 250;
-/** The host names of Teams workflows differ by cloud and by age, but their paths end alike. */
-const WORKFLOW_PATH = /\/workflows\/[^/]+\/triggers\/[^/]+\/paths\/invoke\/?$/i;
+/** One wrong header must not disable a chat for long. */
+const MAX_CHAT_PAUSE_MS = 10 * 60_000;
+/** Programs rely on a retry every minute, and some servers give Retry-After in milliseconds. */
+const MAX_WEBHOOK_PAUSE_MS = 60_000;
 const CONNECTOR_PATH = /^\/webhook(b2)?\/[^/]+\/IncomingWebhook\//i;
 
 /** Sends alerts to one address of a receiver. */
@@ -64,7 +76,7 @@ export class Channel {
     this.#limit = limit;
     this.send =
       receiver.kind === "email"
-        ? this.#paced(EMAIL, (digest, _, signal) => this.#mail(receiver, digest, signal))
+        ? this.#mailSender(receiver)
         : this.#httpSender(receiver, receiver.urls[address] as URL);
   }
 
@@ -75,22 +87,38 @@ export class Channel {
       return async (alerts, signal) => [await this.#postToAlertmanager(receiver, url, alerts, signal)];
     if (kind !== "webhook" || CONNECTOR_PATH.test(url.pathname)) {
       const service = CHATS[kind === "webhook" ? "teams" : kind];
-      return this.#paced(service, async (digest, _, signal) => [
+      return this.#paced(service, async (digest, signal) => [
         await this.#post(receiver, service.requestOf(digest, url, chat), signal, service),
       ]);
     }
-    const post = async (alerts: readonly AlertMessage[], signal: AbortSignal, card?: object) => [
-      await this.#post(receiver, { url, body: webhookBody(clusterName, alerts, this.#name, card) }, signal),
-    ];
-    if (!WORKFLOW_PATH.test(url.pathname)) return post;
-    // Teams shows only the card. A custom workflow has the same path, and may rely on the webhook's fields of one rule.
-    return this.#paced(CHATS.teams, (digest, alerts, signal) => post(alerts, signal, teamsMessage(digest)), 1);
+    return async (alerts, signal) => {
+      // Teams shows only the card. Other workflows have the same path, so the fields and the rate stay a webhook's.
+      const card = isWorkflow(url) ? teamsMessage(digestOf(clusterName, [alerts], CHATS.teams.size)) : undefined;
+      return [await this.#post(receiver, { url, body: webhookBody(clusterName, alerts, this.#name, card) }, signal)];
+    };
   }
 
-  #paced({ size, rate }: Limits, send: SendDigest, maxRules = Number.POSITIVE_INFINITY): Send {
+  #mailSender(receiver: MailReceiver): Send {
+    const { clock, logger, retriesRecipients } = this.#options;
+    const retries = new DeferredMail({
+      clock,
+      logger: logger?.child({ receiver: this.#name }),
+      send: async (content, to) => {
+        const { deferred = to } = await this.#mail(receiver, { ...content, to }, new AbortController().signal);
+        return deferred;
+      },
+    });
+    return this.#paced(EMAIL, async ({ title, lines }, signal) => {
+      const content = { subject: title, text: `${lines.join("\n")}\n` };
+      const { deliveries, deferred } = await this.#mail(receiver, { ...content, to: receiver.to }, signal);
+      if (retriesRecipients && deferred !== undefined) retries.add(content, deferred);
+      return deliveries;
+    });
+  }
+
+  #paced({ size, rate }: Limits, send: SendDigest): Send {
     const { clusterName } = this.#options;
     const outbox = new Outbox({
-      maxRules,
       // During a requested pause, rules fail at once, so that SHOW ALERTS has the reason.
       waitForTurn: async (signal) => {
         if (this.#limit.refusal === undefined) await this.#limit.wait(rate, signal);
@@ -151,29 +179,39 @@ export class Channel {
         http.post({ ...request, headers, proxy, readsBody: service !== undefined, signal: limited }),
       );
       const status = service?.statusOf?.(response) ?? response.status;
-      const pauseMs = requestedPauseMs({ ...response, status }, nowMs());
+      const maxPauseMs = service === undefined ? MAX_WEBHOOK_PAUSE_MS : MAX_CHAT_PAUSE_MS;
+      const pauseMs = Math.min(maxPauseMs, requestedPauseMs({ ...response, status }, nowMs()));
       const error = `${route} responded with HTTP ${status}${hintOf(status, pauseMs, service)}`;
       const failure = status >= 200 && status < 300 ? undefined : { target, status, error };
       if (pauseMs > 0) this.#limit.pause(pauseMs, failure);
       return failure ?? { target, status, serverMs: Date.parse(response.headers["date"] ?? "") };
     } catch (error) {
       signal.throwIfAborted();
-      return { target, error: `request to ${route} failed: ${asRingtideError(error).message}` };
+      const mayNeedProxy = service !== undefined && proxy === undefined;
+      const hint = mayNeedProxy ? ' (if this network requires a proxy, set "proxy" for the receiver)' : "";
+      return { target, error: `request to ${route} failed: ${asRingtideError(error).message}${hint}` };
     }
   }
 
-  async #mail({ server, from, to }: MailReceiver, digest: Digest, signal: AbortSignal): Promise<readonly Delivery[]> {
+  async #mail(
+    { server, from, to }: MailReceiver,
+    message: Omit<Mail, "from">,
+    signal: AbortSignal,
+  ): Promise<MailOutcome> {
     const { mailer, logger, onDelivery } = this.#options;
     if (mailer === undefined) throw new RingtideError("ALERT_NOT_DELIVERED", "this node cannot send e-mail");
     const target = addressText(server);
-    const mail = { from, to, subject: digest.title, text: `${digest.lines.join("\n")}\n` };
+    const mail = { ...message, from };
+    let deferred: readonly string[] | undefined;
     const deliveries: Delivery[] = [];
     try {
       const refused = await this.#within(MAIL_TIMEOUT_MS, signal, (limited) => mailer.send(server, mail, limited));
       deliveries.push({ target, status: SMTP_OK });
-      // There is no retry, because it would send the message to the other recipients every minute.
+      const temporary = refused.filter(({ status = 0 }) => status >= 400 && status < 500);
+      deferred = temporary.flatMap(({ index }) => mail.to[index] ?? []);
       for (const { index, status } of refused) {
-        const error = `${target} refused recipient ${index + 1} of ${to.length} (SMTP ${status})`;
+        const position = to.indexOf(mail.to[index] ?? "") + 1;
+        const error = `${target} refused recipient ${position} of ${to.length} (SMTP ${status})`;
         logger?.warn("alert was not delivered to a recipient", { receiver: this.#name, reason: error });
         deliveries.push({ target, status, error });
       }
@@ -182,7 +220,7 @@ export class Channel {
       deliveries.push({ target, error: `e-mail through ${target} failed: ${asRingtideError(error).message}` });
     }
     for (const delivery of deliveries) onDelivery?.(this.#name, delivery);
-    return deliveries;
+    return { deliveries, deferred };
   }
 
   async #within<T>(timeoutMs: number, signal: AbortSignal, work: (limited: AbortSignal) => Promise<T>): Promise<T> {

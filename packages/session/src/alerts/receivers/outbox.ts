@@ -3,10 +3,9 @@ import { type AlertMessage, CONTENT_STATUSES, type Delivery } from "../../receiv
 import type { Digest } from "./digest.ts";
 
 interface OutboxOptions {
-  readonly maxRules: number;
   readonly waitForTurn: (signal: AbortSignal) => Promise<void>;
   readonly digestOf: (rules: readonly (readonly AlertMessage[])[]) => Digest;
-  readonly send: (digest: Digest, alerts: readonly AlertMessage[], signal: AbortSignal) => Promise<readonly Delivery[]>;
+  readonly send: (digest: Digest, signal: AbortSignal) => Promise<readonly Delivery[]>;
 }
 
 interface Entry extends PromiseWithResolvers<readonly Delivery[]> {
@@ -60,14 +59,13 @@ export class Outbox {
   }
 
   async #sendNext(signal: AbortSignal): Promise<void> {
-    const { maxRules, waitForTurn, digestOf, send } = this.#options;
+    const { waitForTurn, digestOf, send } = this.#options;
     await waitForTurn(signal);
     signal.throwIfAborted();
-    const waiting = [...this.#entries].slice(0, this.#singleMessages > 0 ? 1 : maxRules);
+    const waiting = [...this.#entries].slice(0, this.#singleMessages > 0 ? 1 : undefined);
     const digest = digestOf(waiting.map(({ alerts }) => alerts));
     const included = waiting.slice(0, digest.rules);
-    const alerts = included.flatMap((entry) => entry.alerts);
-    const deliveries = await send(digest, alerts, signal);
+    const deliveries = await send(digest, signal);
     if (included.length > 1 && deliveries.every(({ status }) => CONTENT_STATUSES.includes(status))) {
       this.#singleMessages = included.length;
       return;

@@ -7,9 +7,6 @@ export interface Rate {
   readonly intervalMs: number;
 }
 
-/** One wrong header must not disable a receiver for long, or let the alerts in Alertmanager expire. */
-const MAX_PAUSE_MS = 10 * 60_000;
-
 /** When this node may send to one destination. */
 export class RateLimit {
   readonly #clock: Clock;
@@ -58,5 +55,5 @@ export function requestedPauseMs({ status, headers, body }: HttpResponse, nowMs:
     // Telegram documents only this field.
     if (header === "") seconds.push(Number(/"retry_after"\s*:\s*([\d.]+)/.exec(body)?.[1]));
   }
-  return Math.min(MAX_PAUSE_MS, Math.ceil(1000 * Math.max(0, ...seconds.filter((value) => value > 0))));
+  return Math.ceil(1000 * Math.max(0, ...seconds.filter((value) => value > 0)));
 }

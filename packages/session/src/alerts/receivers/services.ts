@@ -34,6 +34,11 @@ const teams: ChatService = {
   advice: "check the URL, and that the workflow is on and accepts requests from anyone",
 };
 
+/** The host names of Teams workflows differ by cloud and by age, but their paths end alike. Logic Apps match too. */
+export function isWorkflow({ pathname }: URL): boolean {
+  return /\/workflows\/[^/]+\/triggers\/[^/]+\/paths\/invoke\/?$/i.test(pathname);
+}
+
 export function teamsMessage({ title, lines, isFiring }: Digest): object {
   const heading = paragraph(title, { weight: "bolder", color: isFiring ? "attention" : "good" });
   const content = {
@@ -62,7 +67,7 @@ const discord: ChatService = {
   rate: { burst: 4, intervalMs: 3000 },
   requestOf: ({ title, lines }, url) => ({
     // Without `wait`, Discord reports no error for a message that it did not save.
-    url: withParameter(url, "wait", "true"),
+    url: withParameter(withApiVersion(url), "wait", "true"),
     headers: { "user-agent": `DiscordBot (Ringtide, ${VERSION})` },
     body: JSON.stringify({
       content: ["```", title, ...lines, "```"].join("\n"),
@@ -72,6 +77,13 @@ const discord: ChatService = {
   }),
   advice: "check the webhook's URL; a forum channel needs ?thread_id=ID",
 };
+
+/** The URL that Discord shows has no version. That selects version 6, whose Retry-After is in milliseconds. */
+function withApiVersion(url: URL): URL {
+  const copy = new URL(url);
+  copy.pathname = url.pathname.replace(/^\/api\/webhooks\//, "/api/v10/webhooks/");
+  return copy;
+}
 
 /** A message may have 4,096 characters. A bot may send one a second to a chat, and 20 a minute to a group. */
 const telegram: ChatService = {
