@@ -2,15 +2,21 @@ import { chownSync, existsSync, readFileSync, statSync, writeFileSync } from "no
 import { connect } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { startReceiver } from "../../support/alert-receiver.ts";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { MAIL_LOGIN, startMailServer } from "../../support/mail-server.ts";
 import { runScript, temporaryDirectory } from "../../support/scripts.ts";
+import { hasTinyproxy, Tinyproxy } from "../../support/tinyproxy.ts";
 import { startChat } from "./chat-mocks.ts";
 
-async function add(args: readonly string[], secret: string): Promise<string> {
+function secretFile(secret: string): string {
   const file = `${temporaryDirectory()}/secret`;
   writeFileSync(file, `${secret}\n`, { mode: 0o600 });
-  const { code, out, err } = await runScript("add-receiver.sh", [...args, "--secret-file", file]);
+  return file;
+}
+
+async function add(args: readonly string[], secret: string): Promise<string> {
+  const { code, out, err } = await runScript("add-receiver.sh", [...args, "--secret-file", secretFile(secret)]);
   expect(out + err).not.toContain("SECRET");
   return `${code} ${out}${err}`;
 }
@@ -56,8 +62,34 @@ it("the command replaces a receiver only on request, makes the file private, and
 
   expect(await add(["ops", url, "--dir", home], url)).toMatch(/^1 .*expected NAME KIND/);
   expect(await add(args, url)).toMatch(/^1 .*use --replace/);
-  expect(await add([...args, "--replace"], url)).toMatch(/^0 .*all other nodes.*0\.5\.0 rejects the whole file/s);
+  expect(await add([...args, "--replace"], url)).toMatch(
+    /^0 .*no longer read.*all other nodes.*0\.5\.0 rejects the whole file/s,
+  );
   expect(messages).toHaveLength(1);
   expect(readFileSync(file, "utf8")).toBe(`{"ops": {"telegram":"${url}","chat":"-100"}} // night shift`);
   expect(statSync(file)).toMatchObject({ mode: 0o100600, uid: statSync(home).uid });
+});
+
+it.runIf(hasTinyproxy)("the command reads a token and a proxy's password from files", async () => {
+  const { host, headers } = await startReceiver();
+  const directory = temporaryDirectory();
+  const proxy = await Tinyproxy.create({ directory, user: "u", password: "SECRET", connectPort: 443 });
+  onTestFinished(() => proxy.kill());
+  await proxy.start();
+  const login = ["--proxy", `http://u@127.0.0.1:${proxy.port}`, "--proxy-password-file", secretFile("SECRET")];
+  const args = ["ops", "webhook", "--file", `${directory}/r.json`, "--token-file", secretFile("tk_SECRET"), ...login];
+
+  expect(await add(args, `http://${host}/`)).toMatch(/^0 .*accepted the test alert/);
+  expect(headers[0]).toMatchObject({ authorization: "Bearer tk_SECRET", via: expect.stringContaining("tinyproxy") });
+  expect(readFileSync(`${directory}/r.json`, "utf8")).toContain(`"proxy":"http://u:SECRET@127.0.0.1:${proxy.port}/"`);
+});
+
+it("the command names a flag that the kind does not have", async () => {
+  const args = ["ops", "email", "--token-file", secretFile("SECRET"), "--dir", temporaryDirectory()];
+  expect(await add(args, "SECRET")).toMatch(/^1 .*--token-file does not apply to email/);
+});
+
+it("the command recommends the kind teams for the URL of a workflow", async () => {
+  const { url } = await startChat("teams");
+  expect(await add(["ops", "webhook", "--dir", temporaryDirectory()], url)).toMatch(/^0 .*use the kind teams/s);
 });

@@ -65,8 +65,15 @@ export function readText({ file }: Location): string {
   }
 }
 
+interface Access {
+  readonly mode: number;
+  readonly uid: number;
+  /** Whether all users had access before. */
+  readonly wasPublic: boolean;
+}
+
 /** Replaces the file atomically, and returns who can read it. A file that is already private keeps its permissions. */
-export async function writeText({ file, home }: Location, text: string): Promise<string> {
+export async function writeText({ file, home }: Location, text: string): Promise<Access> {
   if (Buffer.byteLength(text) > MAX_RECEIVERS_FILE_BYTES)
     throw invalid(`${file} would exceed ${MAX_RECEIVERS_FILE_BYTES / 1024} KiB: remove receivers or comments`);
   const temporary = `${file}.${process.pid}.new`;
@@ -86,7 +93,7 @@ export async function writeText({ file, home }: Location, text: string): Promise
       await handle.close();
       await rm(temporary, { force: true });
     }
-    return `mode ${mode.toString(8)}, user ID ${statSync(file).uid}`;
+    return { mode, uid: statSync(file).uid, wasPublic: old !== undefined && !isPrivate };
   } catch (error) {
     throw diskError("write", file, error);
   }

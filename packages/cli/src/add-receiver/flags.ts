@@ -44,7 +44,16 @@ export async function parseFlags(argv: readonly string[]) {
   const kind = RECEIVER_KINDS.find((one) => one === word);
   if (name === undefined || kind === undefined || others.length > 0)
     throw invalid(`expected NAME KIND [ADDRESS], where KIND is one of: ${RECEIVER_KINDS.join(", ")}`);
+  const misplaced = foreignFlags(kind).find((flag) => flags[flag] !== undefined);
+  if (misplaced !== undefined) throw invalid(`--${misplaced} does not apply to ${kind}`);
   return { ...flags, name, kind, address };
+}
+
+/** Returns the flags that only other kinds have. */
+function foreignFlags(kind: ReceiverKind): readonly (keyof typeof OPTIONS)[] {
+  if (kind === "email") return ["chat", "token-file", "proxy"];
+  const mailFlags = ["smtp", "user", "from", "tls"] as const;
+  return kind === "telegram" ? mailFlags : [...mailFlags, "chat"];
 }
 
 type Flags = Awaited<ReturnType<typeof parseFlags>>;

@@ -4,7 +4,7 @@ import { holdingClock } from "@ringtide/common/node";
 import { systemHttp } from "@ringtide/common/node/http";
 import { systemMailer } from "@ringtide/common/node/mail";
 import { print, runProgram } from "@ringtide/program";
-import { NodeReceivers, parseReceivers, type ReceiversConfig, withReceiver } from "@ringtide/session";
+import { isWorkflow, NodeReceivers, parseReceivers, type ReceiversConfig, withReceiver } from "@ringtide/session";
 import { invalid } from "../setup/system.ts";
 import { locate, readText, writeText } from "./file.ts";
 import { entryOf, parseFlags } from "./flags.ts";
@@ -21,8 +21,16 @@ async function run(argv: readonly string[]): Promise<void> {
   const receivers = parseReceivers(text);
   if (flags.test) await sendTest(name, { file, receivers });
   if (readText(location) !== before) throw invalid(`${file} has changed meanwhile: run the command again`);
-  const access = await writeText(location, text);
+  const { mode, uid, wasPublic } = await writeText(location, text);
+  const access = `mode ${mode.toString(8)}, user ID ${uid}`;
   print(`Saved the receiver ${name} in ${file} (${access}). A node that can read this file needs no restart.`);
+  if (wasPublic)
+    print("Other users can no longer read the file. If the node runs as another user, make that user its owner.");
+  const receiver = receivers.get(name);
+  if (receiver?.kind === "webhook" && receiver.urls.some(isWorkflow))
+    print(
+      "If this workflow posts to Teams, use the kind teams: a webhook can exceed its rate limit and lose messages.",
+    );
   if (location.isShared) return;
   print("A rule can run on any node. Copy this file to all other nodes, or run this command there.");
   if ((kind !== "webhook" && kind !== "alertmanager") || flags.proxy !== undefined)
