@@ -41,6 +41,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   },
   { files: "packages/testkit/test/alert-blind-spots.long.test.ts", packages: ["session"] },
   { files: "packages/testkit/test/alert-delivery.long.test.ts", packages: ["session"] },
+  { files: "test/e2e/alerts/add-receiver.test.ts", packages: ["cli", "common", "server", "session"] },
   { files: "test/e2e/alerts/receivers-file.test.ts", packages: ["server", "session"] },
   { files: "test/e2e/backup/{backup,carried-properties}.test.ts", packages: ["backup", "object-store", "bulk"] },
   { files: "test/e2e/client/{bad-input,unread-results}.test.ts", packages: ["client", "rpc", "server"] },
