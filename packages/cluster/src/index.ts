@@ -78,7 +78,7 @@ export { Access, type GrantedPath, ROOT_USER } from "./meta/access.ts";
 export type { AccessCommand, PrivilegeChange } from "./meta/access-command.ts";
 export { type EpisodeRecord, type Evicted, mergeEvicted, type RuleHistory, recordOf } from "./meta/alert-history.ts";
 export type { AlertPause } from "./meta/alert-pauses.ts";
-export { hasSameDestination, type ReplacedPart } from "./meta/alert-replacement.ts";
+export { hasSameDestination, isInherited, type ReplacedPart, startsOf } from "./meta/alert-replacement.ts";
 export {
   type AlertChange,
   type Episode,

@@ -110,6 +110,9 @@ export const alerts: UpgradeCase = {
       const rows = await rowsOf(session, "SHOW ALERTS");
       return rows.every(({ receiver, undelivered }) => receiver !== "ovens" || undelivered === 0);
     });
+    // The request table keeps the text of this error.
+    const duplicate = `CREATE ALERT oven_a ON ${OVENS}.* ${HOT} ${SCHEDULE} NOTIFY ovens`;
+    expect(await refusal(session.execute(duplicate))).toMatch(/^ALERT_EXISTS/);
     await expectEqualMetaStates(cluster.seeds);
   },
   async after({ cluster, session }) {

@@ -42,7 +42,7 @@ export interface StoredHistory {
 }
 
 interface Entry {
-  readonly order: ContinuousOrder;
+  order: ContinuousOrder;
   readonly episodes: EpisodeRecord[];
   isOrphan: true | undefined;
   evicted: Evicted | undefined;
@@ -102,6 +102,22 @@ export class AlertHistory {
     this.#entries.push(entry);
     entry.episodes.push(...records);
     entry.bytes += sum(records, bytesOf);
+    this.#applyLimits(entry);
+  }
+
+  /**
+   * Continues a history under a definition that covers its paths, so that it is not evicted as that of a former rule.
+   * It stays separate if it has another owner or inherited episodes, because those decide who may see it.
+   */
+  continueAs(former: ContinuousOrder, order: ContinuousOrder): void {
+    const entry = this.#entries.find((one) => isSameDefinition(one.order, former));
+    if (entry === undefined || entry.isOrphan || former.user !== order.user || former.formerPaths !== undefined) return;
+    entry.bytes += bytesOf(order) - bytesOf(entry.order);
+    entry.order = order;
+    this.#applyLimits(entry);
+  }
+
+  #applyLimits(entry: Entry): void {
     this.#limit([entry], MAX_RULE_EPISODES, countOf);
     this.#limit([entry], MAX_RULE_BYTES, sizeOf);
     this.#limit(this.#entries, MAX_EPISODES, countOf);
@@ -174,7 +190,7 @@ export function mergeEvicted(a: Evicted | undefined, b: Evicted): Evicted {
   return a === undefined ? b : { episodes: a.episodes + b.episodes, until: latest(a.until, b.until) };
 }
 
-function latest(a: string, b: string): string {
+export function latest(a: string, b: string): string {
   return BigInt(a) > BigInt(b) ? a : b;
 }
 

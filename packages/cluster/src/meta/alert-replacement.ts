@@ -1,4 +1,5 @@
 /* What CREATE OR REPLACE ALERT does to the stored state of a rule. */
+import { latest } from "./alert-history.ts";
 import {
   type Episode,
   firingOf,
@@ -9,6 +10,7 @@ import {
   withPauses,
   withPending,
 } from "./alerts.ts";
+import type { ContinuousOrder } from "./continuous-command.ts";
 
 /** Which part of the definition differs. Each value includes the changes of those before it. */
 export type ReplacedPart = "destination" | "condition" | "grouping";
@@ -57,6 +59,24 @@ export function replacedAlert(before: StoredAlert, { receiver, labels, part, at 
     alert: withPauses({ ...alert, episodes }, alert.pauses ?? []),
     predecessor: predecessor && withCopiesMarked(predecessor, episodes),
   };
+}
+
+/** The former definition runs until the command is applied, so an inherited episode may start after `created`. */
+export function withInheritance({ formerPaths = [], ...order }: ContinuousOrder, alert: StoredAlert): ContinuousOrder {
+  const starts = startsOf(alert);
+  if (formerPaths.length === 0 || starts.length === 0) return order;
+  return { ...order, formerPaths, inheritedUntil: starts.reduce(latest) };
+}
+
+/** Returns the starts of a rule's episodes and of the pauses of its instances. */
+export function startsOf({ episodes, pauses = [] }: StoredAlert): readonly string[] {
+  const ofInstances = pauses.filter(({ instance }) => instance !== undefined);
+  return [...episodes.map(({ startsAt }) => startsAt), ...ofInstances.map(({ from }) => from)];
+}
+
+/** True if an episode or pause with this start may be about the rule's `formerPaths`. */
+export function isInherited({ inheritedUntil }: ContinuousOrder, start: string): boolean {
+  return inheritedUntil !== undefined && BigInt(start) <= BigInt(inheritedUntil);
 }
 
 function withCopiesMarked(predecessor: StoredAlert, continued: readonly Episode[]): StoredAlert {

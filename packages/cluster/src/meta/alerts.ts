@@ -134,6 +134,42 @@ interface OwnedAlert {
 /** The limits apply to each list separately, so that pending instances cannot keep others from firing. */
 type InstanceList = "episodes" | "pending";
 
+interface TotalUsage {
+  readonly instances: number;
+  readonly bytes: number;
+}
+
+function totalUsage(rules: readonly Pick<OwnedAlert, "alert">[], list: InstanceList): TotalUsage {
+  const usages = rules.map(({ alert }) => usageOf(alert[list]));
+  return {
+    instances: usages.reduce((sum, { keys }) => sum + keys.size, 0),
+    bytes: usages.reduce((sum, { bytes }) => sum + bytes, 0),
+  };
+}
+
+/** True if storing `successors` instead of one of `rules` increases the usage of a user or the cluster beyond a limit. */
+export function exceedsLimits(
+  rules: readonly OwnedAlert[],
+  replaced: OwnedAlert,
+  successors: readonly OwnedAlert[],
+): boolean {
+  const next = [...rules.filter((rule) => rule !== replaced), ...successors];
+  const exceeds = (isCounted: (rule: OwnedAlert) => boolean, maxInstances: number, maxBytes: number): boolean =>
+    (["episodes", "pending"] as const).some((list) => {
+      const before = totalUsage(rules.filter(isCounted), list);
+      const after = totalUsage(next.filter(isCounted), list);
+      return (
+        after.instances > Math.max(before.instances, maxInstances) || after.bytes > Math.max(before.bytes, maxBytes)
+      );
+    });
+  return (
+    exceeds(() => true, MAX_INSTANCES, MAX_BYTES) ||
+    successors.some(({ order }) =>
+      exceeds((rule) => rule.order.user === order.user, MAX_USER_INSTANCES, MAX_USER_BYTES),
+    )
+  );
+}
+
 /** How many more instances, and bytes of them, one rule may store. */
 export class InstanceBudget {
   readonly #list: InstanceList;
@@ -151,9 +187,9 @@ export class InstanceBudget {
   }
 
   #limit(rules: readonly Pick<OwnedAlert, "alert">[], maxInstances: number, maxBytes: number): void {
-    const usages = rules.map(({ alert }) => usageOf(alert[this.#list]));
-    this.#instances = Math.min(this.#instances, maxInstances - usages.reduce((sum, { keys }) => sum + keys.size, 0));
-    this.#bytes = Math.min(this.#bytes, maxBytes - usages.reduce((sum, { bytes }) => sum + bytes, 0));
+    const { instances, bytes } = totalUsage(rules, this.#list);
+    this.#instances = Math.min(this.#instances, maxInstances - instances);
+    this.#bytes = Math.min(this.#bytes, maxBytes - bytes);
   }
 
   /** Reserves space for a new episode. Returns false if it does not fit. */
@@ -163,10 +199,6 @@ export class InstanceBudget {
     if (instances > this.#instances || !this.takeBytes(episode)) return false;
     this.#instances -= instances;
     return true;
-  }
-
-  get hasSpace(): boolean {
-    return this.#instances > 0 && this.#bytes > 0;
   }
 
   takeBytes(value: object): boolean {

@@ -35,6 +35,8 @@ export interface ContinuousOrder {
   readonly database?: string;
   /** For an alert rule: the other paths of the definitions whose episodes and pauses it has inherited. */
   readonly formerPaths?: readonly string[];
+  /** The latest start among those episodes and pauses. The meta group sets it, and only with `formerPaths`. */
+  readonly inheritedUntil?: string;
 }
 
 /** Assigns a query to a node, provided that its attempt number is still `before`. */

@@ -5,13 +5,13 @@ import type { ContinuousProgress, ProgressNote } from "../base/progress.ts";
 import { type Access, ROOT_USER } from "./access.ts";
 import { AlertHistory, type EpisodeRecord, recordOf, removedEpisodes, type StoredHistory } from "./alert-history.ts";
 import { type AlertPause, addPause, MAX_PAUSE_BYTES } from "./alert-pauses.ts";
-import { replacedAlert } from "./alert-replacement.ts";
+import { replacedAlert, withInheritance } from "./alert-replacement.ts";
 import {
   type AlertChange,
   changedAlert,
   droppedAlert,
   type EpisodeEnd,
-  InstanceBudget,
+  exceedsLimits,
   type StoredAlert,
   withPauses,
 } from "./alerts.ts";
@@ -53,6 +53,7 @@ interface DroppedQuery extends Pick<ContinuousQuery, "order" | "progress"> {
 }
 
 type HasDatabase = (database: string) => boolean;
+type KnowsFeature = (feature: "alertHistory" | "alertManagement") => boolean;
 
 interface StoredQueries {
   readonly alertHistory?: StoredHistory;
@@ -71,7 +72,7 @@ const OUTDATED_USER: ApplyOutcome = {
 /** The continuous queries and alert rules, with their definitions, assignments and progress. */
 export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQueries> {
   readonly #access: Access;
-  readonly #keepsHistory: () => boolean;
+  readonly #knows: KnowsFeature;
   #history = new AlertHistory();
   /** By place. */
   #queries = new Map<number, ContinuousQuery>();
@@ -81,9 +82,9 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   #withoutRules: readonly ContinuousQuery[] | undefined;
   #rules: readonly StoredRule[] | undefined;
 
-  constructor(access: Access, keepsHistory: () => boolean = () => true) {
+  constructor(access: Access, knows: KnowsFeature = () => true) {
     this.#access = access;
-    this.#keepsHistory = keepsHistory;
+    this.#knows = knows;
   }
 
   get history(): StoredHistory | undefined {
@@ -195,12 +196,13 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
 
   #add(order: ContinuousOrder, progress: ContinuousProgress, alert?: StoredAlert): ApplyOutcome {
     const { name } = order;
-    if (alert !== undefined && this.#ruleNamed(name) !== undefined)
-      return {
-        ok: false,
-        code: "ALERT_EXISTS",
-        message: `alert ${name} already exists: change it with CREATE OR REPLACE ALERT, or drop it first`,
-      };
+    if (alert !== undefined && this.#ruleNamed(name) !== undefined) {
+      // The request table stores the message, so it must equal that of a released node.
+      const advice = this.#knows("alertManagement")
+        ? "change it with CREATE OR REPLACE ALERT, or drop it first"
+        : "drop it first";
+      return { ok: false, code: "ALERT_EXISTS", message: `alert ${name} already exists: ${advice}` };
+    }
     if (alert === undefined && this.#named(name) !== undefined)
       return { ok: false, code: "CONTINUOUS_QUERY_EXISTS", message: `continuous query ${name} exists already` };
     if (this.#queries.size >= MAX_CONTINUOUS_QUERIES) {
@@ -245,20 +247,26 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   }
 
   /** The new attempt stops a run or delivery of the former definition, and invalidates its changes. */
-  #replaceRule(rule: StoredRule, { order, salt, receiver, labels, part, firstRun }: ReplaceAlertCommand): ApplyOutcome {
-    if (!this.#isCurrentUser(order.user, salt)) return OUTDATED_USER;
-    const { alert, predecessor } = replacedAlert(rule.alert, { receiver, labels, part, at: order.created });
+  #replaceRule(rule: StoredRule, command: ReplaceAlertCommand): ApplyOutcome {
+    const { salt, receiver, labels, part, firstRun } = command;
+    const { name, user, created, formerPaths = [] } = command.order;
+    if (!this.#isCurrentUser(user, salt)) return OUTDATED_USER;
+    const { alert, predecessor } = replacedAlert(rule.alert, { receiver, labels, part, at: created });
+    const order = withInheritance(command.order, alert);
+    const successors = [{ order, alert }, ...(predecessor ? [{ order: rule.order, alert: predecessor }] : [])];
+    const lacksPlace = predecessor !== undefined && this.#queries.size >= MAX_CONTINUOUS_QUERIES;
+    if (lacksPlace || exceedsLimits(this.rules, rule, successors)) {
+      const limit = lacksPlace ? "continuous queries and alerts" : "stored instances";
+      const message = `replacing alert ${name} would exceed the limit of ${limit}: keep its owner, BY TAGS, LABELS and NOTIFY, or drop it and create it again`;
+      return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
+    }
     if (predecessor !== undefined) {
-      const budget = new InstanceBudget({ ...predecessor, episodes: [] }, rule.order.user, this.rules);
-      if (this.#queries.size >= MAX_CONTINUOUS_QUERIES || !budget.hasSpace) {
-        const message = `the limit of rules or stored instances is reached, so alert ${order.name} cannot keep the messages for its former receiver: drop it, and create it again`;
-        return { ok: false, code: "CONTINUOUS_QUERY_LIMIT", message };
-      }
       const place = this.#freePlace();
       this.#set({ ...rule, place, attempt: ++this.#lastAttempt, serial: 0, progress: NO_PROGRESS, alert: predecessor });
     }
     const episodes = [...alert.episodes, ...(predecessor?.episodes ?? [])];
-    this.#record(rule, { ...rule.alert, episodes }, "skipped", () => ({ at: order.created, isReplaced: true }));
+    this.#record(rule, { ...rule.alert, episodes }, "skipped", () => ({ at: created, isReplaced: true }));
+    if (formerPaths.length === 0) this.#history.continueAs(rule.order, order);
     // A new condition does not apply to the past, and a new EVERY has other run times.
     const { skipped, silentFrom, next = firstRun } = rule.progress;
     const progress =
@@ -301,7 +309,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     delivery: EpisodeRecord["delivery"],
     endOf: (key: string) => EpisodeEnd | undefined,
   ): void {
-    if (!this.#keepsHistory()) return;
+    if (!this.#knows("alertHistory")) return;
     const removed = removedEpisodes(rule.alert?.episodes ?? [], next.episodes, endOf);
     const records = removed.map((episode) => recordOf(episode, next, delivery));
     this.#history.add(rule, records, this.rules);

@@ -76,7 +76,7 @@ function makeParts(formation: FormationRecord) {
     exports,
     backups: new Backups(),
     mode: new Mode(),
-    continuousQueries: new ContinuousQueries(access, () => knows({ clusterVersion: versions.cluster }, "alertHistory")),
+    continuousQueries: new ContinuousQueries(access, (feature) => knows({ clusterVersion: versions.cluster }, feature)),
     templates,
     mqttRules: new MqttRules(),
     deletions,

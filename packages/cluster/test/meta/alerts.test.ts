@@ -1,7 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { Access } from "../../src/meta/access.ts";
 import type { AlertChange } from "../../src/meta/alerts.ts";
-import { type ContinuousCommand, readContinuousCommand } from "../../src/meta/continuous-command.ts";
+import {
+  type ContinuousCommand,
+  type ReplaceAlertCommand,
+  readContinuousCommand,
+} from "../../src/meta/continuous-command.ts";
 import { ContinuousQueries } from "../../src/meta/continuous-queries.ts";
 
 /** Rule number `place` begins with the attempt `place + 1`. */
@@ -30,6 +34,25 @@ function firing(revision: number, keys: readonly string[], startsAt = "10"): Ale
     fired: keys.map((key) => ({ key, labels: {}, values: {}, startsAt })),
     resolved: [],
   };
+}
+
+/** Replaces a rule of `withRules` for the first time. */
+function replacing(place: number, user: string, fields: Partial<ReplaceAlertCommand> = {}): ReplaceAlertCommand {
+  const order = { name: `r${place}`, sql: "new", dialect: "ringtide", zone: "UTC", user, created: "30" };
+  return {
+    kind: "replaceAlert",
+    order,
+    salt: "salt",
+    receiver: "ops",
+    labels: {},
+    created: "1",
+    part: "condition",
+    ...fields,
+  };
+}
+
+function devices(length: number): readonly string[] {
+  return Array.from({ length }, (_, i) => `d${i}`);
 }
 
 describe("alert rules in the meta state", () => {
@@ -82,7 +105,7 @@ describe("alert rules in the meta state", () => {
   });
 
   it.each([
-    { limit: "instances", rules: 10, keys: Array.from({ length: 1000 }, (_, i) => `d${i}`) },
+    { limit: "instances", rules: 10, keys: devices(1000) },
     { limit: "bytes", rules: 8, keys: ["é".repeat(524_000)] },
   ])("limit the $limit of each rule and of all", ({ rules, keys }) => {
     const { accepts, change } = withRules(rules + 1);
@@ -98,13 +121,52 @@ describe("alert rules in the meta state", () => {
   });
 
   it.each([
-    { limit: "instances", rules: 5, keys: Array.from({ length: 1000 }, (_, i) => `d${i}`) },
+    { limit: "instances", rules: 5, keys: devices(1000) },
     { limit: "bytes", rules: 4, keys: ["é".repeat(524_000)] },
   ])("leave half of the $limit to other users", ({ rules, keys }) => {
     const { change } = withRules(rules + 2, (place) => (place <= rules ? "anna" : "bert"));
     for (let place = 0; place < rules; place++) expect(change(firing(0, keys), place)).toBe(true);
     expect(change(firing(0, ["x".repeat(10_000)]), rules)).toBe(false);
     expect(change(firing(0, keys), rules + 1)).toBe(true);
+  });
+
+  it("refuse a replacement only if its copies or its new owner would exceed the limits", () => {
+    const { accepts, change } = withRules(7, (place) => (place < 6 ? "anna" : "bert"));
+    for (const [place, count] of [1000, 1000, 1000, 1000, 998, 1, 2].entries())
+      change(firing(0, devices(count)), place);
+    expect(accepts(replacing(0, "anna", { receiver: "other" }))).toBe(false);
+    expect(accepts(replacing(6, "anna"))).toBe(false);
+    expect(accepts(replacing(5, "anna", { receiver: "other" }))).toBe(true);
+    expect(accepts(replacing(0, "anna"))).toBe(true);
+    expect(accepts(replacing(1, "anna", { part: "grouping" }))).toBe(true);
+  });
+
+  it("keep their history when a script replaces hundreds of them", () => {
+    const { queries, accepts, change } = withRules(201, () => "anna");
+    for (let place = 0; place <= 200; place++) {
+      change(firing(0, ["a"]), place);
+      change({ kind: "evaluated", revision: 1, fired: [], resolved: [{ key: "a", at: "20" }] }, place);
+      change({ kind: "delivered", messages: [{ key: "a", startsAt: "10", isResolved: true }] }, place);
+      expect(accepts(replacing(place, "anna"))).toBe(true);
+    }
+    expect(queries.history?.evicted).toBeUndefined();
+    expect(queries.history?.rules).toHaveLength(201);
+  });
+
+  it("do not pass their history on to another owner", () => {
+    const { queries, accepts, change } = withRules(2);
+    accepts({ kind: "pauseAlert", name: "r0", created: "1", pause: { from: "5", until: "99" } });
+    change(firing(0, ["a"]));
+    accepts(replacing(0, "user1", { part: "grouping" }));
+    expect(queries.history?.rules).toMatchObject([{ order: { user: "user0" } }]);
+  });
+
+  it("count an episode as inherited if it began while the replacement was in flight", () => {
+    const { queries, accepts, change } = withRules(1);
+    const command = replacing(0, "user0");
+    change(firing(0, ["a"], "31"));
+    accepts({ ...command, order: { ...command.order, formerPaths: ["root.secret.*"] } });
+    expect(queries.rules[0]?.order.inheritedUntil).toBe("31");
   });
 
   it.each([null, firing(0, ["a"], "soon"), { kind: "delivered", messages: [{}] }])(
