@@ -1,7 +1,10 @@
+import { inspect } from "node:util";
+import { operate } from "@ringtide/client";
+import { parseAddress } from "@ringtide/common";
 import { parseReceivers } from "@ringtide/session";
 import { describe, expect, it } from "vitest";
 import { refusal } from "../../../test/support/backing-up.ts";
-import { EPOCH_MS } from "../src/index.ts";
+import { clientAddress, EPOCH_MS } from "../src/index.ts";
 import { alerting, type Message } from "./support/alerting.ts";
 
 const HOT = "CREATE OR REPLACE ALERT hot ON root.p.* WHEN last_value(t) > 90 OVER 4s EVERY 2s";
@@ -217,6 +220,16 @@ describe("CREATE OR REPLACE ALERT", () => {
     expect(await at.rows("SHOW ALERT HISTORY")).toHaveLength(2);
   });
 
+  it("counts the overdue runs that a new condition skips", async () => {
+    const at = await alerting();
+    const rule = OPS.replace("4s EVERY 2s", "2m EVERY 1m");
+    await at.sql(rule);
+    await at.cluster.run(150_000);
+    expect((await at.execute(rule.replace("90", "91"))).notes).not.toContain("overdue");
+    await at.restart(1_800_000);
+    expect((await at.execute(rule)).notes).toMatch(/warning: .* skips up to \d+ overdue runs, from 20/);
+  });
+
   it("restarts FOR only if the condition changes", async () => {
     const at = await alerting();
     await at.sql(`${HOT} FOR 1m`);
@@ -280,6 +293,36 @@ it("restores pauses, replaced rules, their history and rules without a receiver 
   await client.sql("RESUME ALERT hot");
   await restored.run(1000);
   expect(at.received()).toEqual(["firing hot"]);
+});
+
+it("shows only the name and health of a rule to a monitoring user who may not read its data", async () => {
+  const at = await alerting();
+  const anna = await createUser(at, "anna", "root.p");
+  const ben = await createUser(at, "ben", "root.q");
+  await at.sql("GRANT USER ben PRIVILEGES MONITOR ON root", "INSERT INTO root.p.sign(t) VALUES ('text')", HOT_KILN);
+  await at.execute(OPS.replace("last_value", "avg"), anna);
+  const address = parseAddress(clientAddress(at.cluster.node(0).name));
+  const shownToBen = async () => {
+    const report = await at.during(operate(address, { do: "doctor" }, { net: at.process.net, ...ben }));
+    const lists = [await at.execute("SHOW ALERTS", ben), await at.execute("SHOW FIRING ALERTS", ben)];
+    return inspect([report, lists], { depth: null });
+  };
+  await at.measure(95);
+  expect(await at.show()).toMatchObject([{ "last error": expect.stringContaining("root.p.sign") }]);
+  expect(await at.execute("SHOW ALERTS", ben)).toMatchObject({
+    rows: [{ name: "hot", statement: "(hidden)", state: "active", firing: 2, "last error": expect.any(String) }],
+    notes: expect.stringMatching(/hidden.*READ_TIMESERIES.*: hot$/),
+  });
+  expect(await shownToBen()).not.toContain("root.p");
+
+  await at.sql("REVOKE USER anna PRIVILEGES READ_TIMESERIES ON root.p");
+  await at.cluster.run(20_000);
+  const shown = await shownToBen();
+  expect(shown).toContain("alert hot cannot be evaluated: NO_PERMISSION");
+  expect(shown).toContain("(rule failing)");
+  expect(shown).not.toContain("root.p");
+  const withPath = expect.stringContaining("root.p");
+  expect((await at.execute("SHOW ALERTS", anna)).rows).toMatchObject([{ statement: withPath, "last error": withPath }]);
 });
 
 describe("a rule without a receiver", () => {

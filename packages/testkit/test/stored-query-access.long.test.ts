@@ -76,7 +76,10 @@ describe.each([
       names: ["near"],
       notes: expect.stringMatching(/^1 .* is hidden/),
     });
-    expect(await execute("watcher", show)).toEqual({ names: ["far", "near"], notes: "" });
+    expect(await execute("watcher", show)).toEqual({
+      names: ["far", "near"],
+      notes: kind === "ALERT" ? expect.stringMatching(/^the statements .* are hidden.*: far$/) : "",
+    });
     for (const user of ["manager", "watcher"]) {
       const error = await refusal(execute(user, `DROP ${kind} far`));
       expect(error).toMatch(/^NO_PERMISSION.*READ_TIMESERIES/);

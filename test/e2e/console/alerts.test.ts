@@ -331,6 +331,7 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     await card(page, "Recent episodes").getByText("root.plant.oven3").waitFor();
     expect(await card(page, "Recent episodes").textContent()).not.toContain("a--b");
     expect(await rowOf(page, "Pauses", "a--b").count()).toBe(0);
+    await rowOf(page, "Rules", "quiet").getByText("The statement is hidden").waitFor();
     expect(await page.getByRole("main").getByRole("button", { disabled: false }).count()).toBe(0);
   });
 

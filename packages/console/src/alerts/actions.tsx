@@ -63,7 +63,12 @@ export function ActionButton({ actions, ...action }: Action & { readonly actions
     Drop: mayManage,
   }[kind];
   return (
-    <button type="button" class="button" disabled={actions.isBusy || !isPossible} onClick={() => actions.start(action)}>
+    <button
+      type="button"
+      class="button"
+      disabled={actions.isBusy || rule.isHidden || !isPossible}
+      onClick={() => actions.start(action)}
+    >
       {kind}
     </button>
   );

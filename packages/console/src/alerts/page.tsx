@@ -117,11 +117,11 @@ function Prerequisites(): JSX.Element | null {
 }
 
 function NoRules(): JSX.Element {
-  const { alerts, may } = useConsole();
+  const { alerts } = useConsole();
   const [receiver = alerts.isUpgraded ? "" : "ops"] = alerts.receivers;
   const durations = alerts.isUpgraded ? "OVER 5m FOR 5m" : "OVER 5m";
   return (
-    <Card title="Rules" aside={!may.monitor && "Seeing the rules of other users needs MONITOR"}>
+    <Card title="Rules">
       <Empty icon="alerts" title="No alert rules yet">
         <p>
           A rule sends a message when a value crosses a limit or a sensor goes silent.{" "}

@@ -12,6 +12,8 @@ export interface Pause {
 export interface Rule {
   readonly name: string;
   readonly statement: string;
+  /** The user may not read its data, and so sees only its name and health. */
+  readonly isHidden: boolean;
   /** The time zone of its conditions on hours and weekdays. */
   readonly zone: string;
   readonly user: string;
@@ -40,6 +42,7 @@ export function ruleOf(row: TextRow): Rule {
   return {
     name: row("name"),
     statement: row("statement"),
+    isHidden: row("statement") === "(hidden)",
     zone: row("zone"),
     user: row("user"),
     receiver: row("receiver"),

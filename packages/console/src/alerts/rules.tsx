@@ -16,7 +16,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   failing: "bad",
 };
 
-function describe({ name, user, statement, receiver, error, blindSpots, skipped }: Rule): JSX.Element {
+function describe({ name, user, statement, isHidden, receiver, error, blindSpots, skipped }: Rule): JSX.Element {
   return (
     <>
       <strong>{name}</strong>{" "}
@@ -24,9 +24,13 @@ function describe({ name, user, statement, receiver, error, blindSpots, skipped 
         by {user}
         {receiver === "" && ", notifies nobody"}
       </span>
-      <a class="statement" title="Open in the SQL page" href={href("sql", { q: statement })}>
-        {statement}
-      </a>
+      {isHidden ? (
+        <small>The statement is hidden, because you may not read its data.</small>
+      ) : (
+        <a class="statement" title="Open in the SQL page" href={href("sql", { q: statement })}>
+          {statement}
+        </a>
+      )}
       {error !== "" && !blindSpots.includes(error) && <small class="loss">{sentence(error)}</small>}
       {blindSpots !== "" && <small class="loss">{sentence(blindSpots)}</small>}
       {skipped > 0 && (

@@ -1,4 +1,4 @@
-import type { ClusterFront, ContinuousOrder, ContinuousQuery } from "@ringtide/cluster";
+import { type ClusterFront, type ContinuousOrder, type ContinuousQuery, isInherited } from "@ringtide/cluster";
 import { knows, type RequestId, RingtideError } from "@ringtide/common";
 import type { Session } from "../session.ts";
 import type { Guard } from "./guard.ts";
@@ -44,9 +44,14 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
     return this.#kind.list().find(({ order, alert }) => order.name === name && alert?.droppedAt === undefined);
   }
 
-  /** Covers the definition and state. MONITOR suffices, because it also shows each run with its text in SHOW QUERIES. */
+  /** True if the query is listed for the user. MONITOR suffices, so that monitoring notices every query that fails. */
   maySee(session: Session, query: Owned): boolean {
     return this.#has(session, [{ privilege: "MONITOR" }]) || this.#missingToManage(session, query) === undefined;
+  }
+
+  /** The statement and the errors of a listed rule name its paths. */
+  maySeeDefinition(session: Pick<Session, "principal">, query: Owned): boolean {
+    return isOwner(session, query) || this.mayRead(session, query);
   }
 
   /** Instances reveal devices and their values, so they need this in addition to `maySee`, even for the owner. */
@@ -59,9 +64,9 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
   /** Returns `mayRead` for an episode or pause by its start. An inherited one may be about the paths of a former ON. */
   instanceFilter(session: Session, query: Owned): (start: string) => boolean {
     if (!this.mayRead(session, query)) return () => false;
-    const { formerPaths = [], created } = query.order;
+    const { formerPaths = [] } = query.order;
     const mayReadFormer = this.#has(session, on("READ_TIMESERIES", formerPaths));
-    return (start) => mayReadFormer || BigInt(start) > BigInt(created);
+    return (start) => mayReadFormer || !isInherited(query.order, start);
   }
 
   /** Returns a note with the number of queries that the user may not see, if there are any. */
@@ -115,7 +120,7 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
   }
 
   #missingToManage(session: Session, query: Owned | undefined): Need | undefined {
-    if (query?.order.user === session.principal.name && query.isOrphan !== true) return undefined;
+    if (query !== undefined && isOwner(session, query)) return undefined;
     if (!this.#has(session, [MANAGE])) return MANAGE;
     return query === undefined || this.mayRead(session, query) ? undefined : READ;
   }
@@ -137,4 +142,8 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
   #notFound(name: string): RingtideError {
     return new RingtideError(this.#kind.notFound, `there is no ${this.#kind.noun} ${name}`);
   }
+}
+
+export function isOwner({ principal }: Pick<Session, "principal">, { order, isOrphan }: Owned): boolean {
+  return order.user === principal.name && isOrphan !== true;
 }

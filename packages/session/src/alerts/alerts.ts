@@ -11,6 +11,7 @@ import {
   asRingtideError,
   listed,
   msOfTicks,
+  type NodeId,
   omissionText,
   omittedDefaults,
   Pacer,
@@ -22,7 +23,7 @@ import type { ResultSet } from "@ringtide/query";
 import { formatTimestamp, needsQuotedNames, newerLocfAggregateOf, type ParsedStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { StatementOf } from "../access/needs.ts";
-import { StoredQueryAccess } from "../access/stored-queries.ts";
+import { isOwner, StoredQueryAccess } from "../access/stored-queries.ts";
 import { requireAgreedMs, requireLength } from "../continuous/continuous-queries.ts";
 import { latestProgress } from "../continuous/states.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -38,7 +39,16 @@ import { showHistory } from "./history.ts";
 import { type AlertOutcome, Pauses } from "./pauses.ts";
 import { formerPathsOf, replacementOf } from "./replacement.ts";
 import { type AlertParts, RuleRuns } from "./runs.ts";
-import { type AlertState, type FiringInstance, showAlerts, showFiring, showPending, stateOf } from "./states.ts";
+import {
+  type AlertState,
+  type FiringInstance,
+  showAlerts,
+  showFiring,
+  showPending,
+  stateOf,
+  withoutDefinition,
+  withoutErrorText,
+} from "./states.ts";
 import { StoredRules } from "./stored-rules.ts";
 
 const MAX_LISTED = 10;
@@ -101,7 +111,8 @@ export class Alerts {
     if (resolvesQuotedNames) await requireFeature(cluster, "quotedNames", "alerts can use quoted names in this way");
     await requireAgreedMs(this.#options);
     const notes = await checkNewRule(this.#options, this.#parts, rule, session, request);
-    const warnings = receiver === undefined ? [NO_RECEIVER] : await this.#checkReceiver(session, receiver);
+    const statuses = await cluster.clusterStatus();
+    const warnings = receiver === undefined ? [NO_RECEIVER] : this.#checkReceiver(session, receiver, statuses);
     const order = {
       name,
       sql,
@@ -114,7 +125,9 @@ export class Alerts {
     };
     const salt = saltOf(principal.credential ?? "");
     const definition = { order, salt, receiver, labels };
-    const replacement = former && replacementOf(this.#parts.rules, former, order, statement);
+    const time = (ticks: bigint): string => formatTimestamp(ticks, precision, zone);
+    const replaced = former && { ...former, progress: latestProgress(statuses.values())(former) };
+    const replacement = replaced && replacementOf(this.#parts.rules, replaced, order, statement, time);
     const { affected } = await cluster.coordinator.writeMeta(
       id,
       replacement === undefined
@@ -127,7 +140,7 @@ export class Alerts {
             firstRun: replacement.firstRun,
           },
     );
-    const first = formatTimestamp(this.#parts.rules.of(order).schedule.first, precision, zone);
+    const first = time(this.#parts.rules.of(order).schedule.first);
     return { affected, notes: [...notes, ...(replacement?.notes ?? []), ...warnings, `its first run is at ${first}`] };
   }
 
@@ -153,9 +166,13 @@ export class Alerts {
   }
 
   /** Returns a warning that names the nodes without the receiver, because a rule can move to any node. */
-  async #checkReceiver({ principal }: Session, receiver: string): Promise<readonly string[]> {
+  #checkReceiver(
+    { principal }: Session,
+    receiver: string,
+    statuses: ReadonlyMap<NodeId, NodeStatus | undefined>,
+  ): readonly string[] {
     const { cluster } = this.#options;
-    const lacking = [...(await cluster.clusterStatus())].filter(
+    const lacking = [...statuses].filter(
       ([, status]) => status !== undefined && status.alertReceivers?.names.includes(receiver) !== true,
     );
     if (lacking.length === 0) return [];
@@ -204,7 +221,7 @@ export class Alerts {
       ["status", DataType.INT32, deliveries.map(({ status }) => status)],
     );
     const failures = deliveries.flatMap(({ error }) => (error === undefined ? [] : [`warning: ${error}`]));
-    return { ...rows, notes: [...failures, ...(await this.#checkReceiver(session, receiver))] };
+    return { ...rows, notes: [...failures, ...this.#checkReceiver(session, receiver, await cluster.clusterStatus())] };
   }
 
   async #sendTest(receiver: string, alert: AlertMessage, signal: AbortSignal): Promise<readonly Delivery[]> {
@@ -230,12 +247,24 @@ export class Alerts {
     const statuses = this.#visibleTo(session).length > 0 ? (await cluster.clusterStatus()).values() : [];
     const reads = new Map(this.paths().map((rule) => [rule.query.order.name, rule.reads]));
     const visible = this.#visibleTo(session).map((rule) => this.#hidePausedInstances(session, rule));
+    const hidden = visible
+      .filter((rule) => rule.alert.droppedAt === undefined && !this.#access.maySeeDefinition(session, rule))
+      .map(({ order }) => order.name);
     const states = this.#statesOf(visible, statuses, session).map((state) => {
       const omissions = omittedDefaults(reads.get(state.name) ?? [], cluster.metaState.policies.map).map(omissionText);
-      return omissions.length === 0 ? state : { ...state, warning: omissions.concat(state.warning ?? []).join("; ") };
+      if (omissions.length === 0) return state;
+      const warned = { ...state, warning: omissions.concat(state.warning ?? []).join("; ") };
+      return hidden.includes(state.name) ? withoutDefinition(warned) : warned;
     });
     const rows = showAlerts(states, (ticks) => formatTimestamp(ticks, precision, session.zone));
-    return { ...rows, notes: [...(rows.notes ?? []), ...this.#access.notesOnHidden(session)] };
+    return {
+      ...rows,
+      notes: [
+        ...(rows.notes ?? []),
+        ...notesOnUnreadable("statements and errors", hidden),
+        ...this.#access.notesOnHidden(session),
+      ],
+    };
   }
 
   #hidePausedInstances(session: Session, rule: StoredRule): StoredRule {
@@ -261,8 +290,10 @@ export class Alerts {
       if (episodes.length === 0) continue;
       const mayRead = this.#access.instanceFilter(session, rule);
       for (const episode of episodes) {
-        if (mayRead(episode.startsAt) || isOwnInstance(episode.key))
-          firing.push({ name, episode, pauses: pausesOfEpisode(rule.alert, episode) });
+        const pauses = pausesOfEpisode(rule.alert, episode);
+        if (mayRead(episode.startsAt)) firing.push({ name, episode, pauses });
+        else if (isOwnInstance(episode.key))
+          firing.push({ name, episode: isOwner(session, rule) ? episode : withoutErrorText(episode), pauses });
         else hidden.add(name);
       }
     }
@@ -272,8 +303,7 @@ export class Alerts {
 
   #notesOnInstances(session: Session, hidden: ReadonlySet<string>): readonly string[] {
     const { cluster } = this.#options;
-    const note = `the instances of these alerts are hidden, because you lack READ_TIMESERIES on their paths: ${listed([...hidden], MAX_LISTED)}`;
-    const notes = [...(hidden.size > 0 ? [note] : []), ...this.#access.notesOnHidden(session)];
+    const notes = [...notesOnUnreadable("instances", [...hidden]), ...this.#access.notesOnHidden(session)];
     if (!cluster.metaFreshness.hearsMajority)
       notes.push(`warning: node ${cluster.self} cannot reach a majority of the nodes, so this list may be outdated`);
     return notes;
@@ -314,7 +344,7 @@ export class Alerts {
 
   /**
    * Returns the state of all rules, from this node's meta state and the progress in the nodes' `statuses`.
-   * It names blind devices only if there is a `reader` who may read them.
+   * It names paths and devices only if there is a `reader` who may read them.
    */
   states(statuses: Iterable<NodeStatus | undefined>, reader?: Pick<Session, "principal">): readonly AlertState[] {
     return this.#statesOf(this.#options.cluster.metaState.alertRules, statuses, reader);
@@ -328,7 +358,15 @@ export class Alerts {
     const progressOf = latestProgress(statuses);
     return rules.map((rule) => {
       const mayRead = reader !== undefined && this.#access.mayRead(reader, rule);
-      return stateOf(this.#options, this.#parts.rules, rule, progressOf(rule), mayRead);
+      const state = stateOf(this.#options, this.#parts.rules, rule, progressOf(rule), mayRead);
+      return reader !== undefined && this.#access.maySeeDefinition(reader, rule) ? state : withoutDefinition(state);
     });
   }
+}
+
+function notesOnUnreadable(what: string, names: readonly string[]): readonly string[] {
+  if (names.length === 0) return [];
+  return [
+    `the ${what} of these alerts are hidden, because you lack READ_TIMESERIES on their paths: ${listed(names, MAX_LISTED)}`,
+  ];
 }

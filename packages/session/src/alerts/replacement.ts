@@ -3,8 +3,10 @@ import {
   type ContinuousOrder,
   firingOf,
   hasSameDestination,
+  isInherited,
   type ReplacedPart,
   type StoredRule,
+  startsOf,
 } from "@ringtide/cluster";
 import { counted, RingtideError } from "@ringtide/common";
 import type { CreateAlertStatement } from "@ringtide/sql";
@@ -25,6 +27,7 @@ export function replacementOf(
   former: StoredRule,
   order: ContinuousOrder,
   statement: CreateAlertStatement,
+  time: (ticks: bigint) => string,
 ): Replacement {
   const { rule, schedule } = rules.of(former.order);
   let part: ReplacedPart = "destination";
@@ -50,6 +53,13 @@ export function replacementOf(
   }
   if (part !== "destination" && alert.pending !== undefined)
     notes.push(`FOR starts again for ${counted(alert.pending.length, "pending instance")}`);
+  const next = BigInt(former.progress.next ?? schedule.first);
+  const overdue = schedule.runsBetween(next, schedule.after(BigInt(order.created)));
+  // The rule's node may have made some of these runs without reporting them yet.
+  if (part !== "destination" && overdue > 0)
+    notes.push(
+      `warning: the new condition does not apply to the past, so the alert skips up to ${counted(overdue, "overdue run")}, from ${time(next)} on: check that period with SELECT`,
+    );
   if (former.order.user !== order.user)
     notes.push(
       `warning: the alert now belongs to ${order.user} instead of ${former.order.user}, and runs as that user`,
@@ -67,8 +77,7 @@ export function formerPathsOf(
 ): readonly string[] {
   const { rule } = rules.of(order);
   if (rule instanceof RingtideError) return ["root"];
-  const starts = [...alert.episodes.map(({ startsAt }) => startsAt), ...(alert.pauses ?? []).map(({ from }) => from)];
-  const earlier = starts.some((start) => BigInt(start) <= BigInt(order.created)) ? (order.formerPaths ?? []) : [];
+  const earlier = startsOf(alert).some((start) => isInherited(order, start)) ? (order.formerPaths ?? []) : [];
   const former = [...new Set([...earlier, ...rule.readPaths])].filter((path) => !paths.includes(path));
   return former.join().length > MAX_FORMER_PATHS_LENGTH ? ["root"] : former;
 }

@@ -23,6 +23,9 @@ import { overflowOf } from "./changes.ts";
 import type { StoredRules } from "./stored-rules.ts";
 
 const { TEXT, INT32, INT64 } = DataType;
+/** The console matches this text. */
+const HIDDEN_STATEMENT = "(hidden)";
+const HIDDEN_TEXT = "(for details, run SHOW ALERTS as a user who may read the alert's paths)";
 
 export interface AlertState {
   readonly name: string;
@@ -112,6 +115,27 @@ export function stateOf(
     blindReport: (blindSpots && blindReportOf(blindSpots, mayRead, msSince)) ?? (matched === 0 ? NO_MATCH : undefined),
     isDropped,
   };
+}
+
+/** Keeps the health of a rule, and hides the texts that may name its paths, devices or values. */
+export function withoutDefinition(state: AlertState): AlertState {
+  const { error, warning } = state;
+  return {
+    ...state,
+    sql: HIDDEN_STATEMENT,
+    error: error && hiddenError(error),
+    warning: warning && `warning ${HIDDEN_TEXT}`,
+  };
+}
+
+export function withoutErrorText(episode: Episode): Episode {
+  const { error } = episode.values;
+  return error === undefined ? episode : { ...episode, values: { error: hiddenError(error) } };
+}
+
+function hiddenError(error: string): string {
+  const [code = "error"] = /^[A-Z_]+:/.exec(error) ?? [];
+  return `${code} ${HIDDEN_TEXT}`;
 }
 
 type FormatTime = (ticks: bigint) => string;
