@@ -24,7 +24,7 @@ export async function checkSenders(site: AlertSite, senders: readonly Sender[]):
     for (const reading of sender.readings) {
       if (reading.value !== HOT) continue;
       if (episodes.some((episode) => covers(episode, reading))) site.coverage.add("hot reading fired");
-      else checkMissedReading(site, sender, reading, report);
+      else checkMissedReading(site, sender, reading, episodes, report);
     }
     if (!sender.readings.every(isOnTime)) continue;
     if (report.text.includes(sender.device))
@@ -61,12 +61,35 @@ function checkEpisodesAreTrue({ coverage }: AlertSite, sender: Sender, episodes:
   }
 }
 
-function checkMissedReading({ coverage }: AlertSite, { device }: Sender, reading: Reading, report: BlindReport): void {
-  const details = JSON.stringify({ device, reading, report });
+/** A batch starts at most one episode, so its other hot readings have none of their own. */
+function coversBatch({ startsAtMs, endsAtMs = Number.POSITIVE_INFINITY }: ListedEpisode, reading: Reading): boolean {
+  return startsAtMs <= reading.acknowledgedMs + EVERY_MS && endsAtMs >= reading.timeMs;
+}
+
+/** True if the saved progress knew the device, and had passed the reading. Any later runner can then tell that it is late. */
+function wasSavedAsOverdue({ readings }: Sender, { timeMs, savedRunMs }: Reading): boolean {
+  return timeMs <= savedRunMs - OVER_MS && readings.some(({ acknowledgedMs }) => acknowledgedMs < savedRunMs);
+}
+
+function checkMissedReading(
+  { coverage }: AlertSite,
+  sender: Sender,
+  reading: Reading,
+  episodes: readonly ListedEpisode[],
+  report: BlindReport,
+): void {
+  const { device } = sender;
+  const details = JSON.stringify({ device, reading, episodes, report });
   if (isOnTime(reading)) throw new Violation("a hot reading that is on time fires", details);
-  if (report.text.includes(device)) coverage.add(isEarly(reading) ? "early reading reported" : "late reading reported");
-  // A node that takes over a rule cannot tell when the existing points arrived.
-  else if (!isEarly(reading) && reading.sentMs <= report.checkedSinceMs)
+  // A device that is listed as "evaluated late" tells the operator that nothing was missed.
+  const finding = report.text.split(`${device} (`)[1]?.split(")")[0] ?? "";
+  if (isEarly(reading)) {
+    if (!finding.endsWith("ahead")) throw new Violation("a clock that is ahead is reported", details);
+    coverage.add("early reading reported");
+  } else if (finding.endsWith("not fully evaluated")) coverage.add("late reading reported");
+  else if (finding !== "" && episodes.some((episode) => coversBatch(episode, reading)))
+    coverage.add("late reading in a batch that fired");
+  else if (reading.sentMs <= report.checkedSinceMs && !wasSavedAsOverdue(sender, reading))
     coverage.add("late reading before `checked since`");
   else throw new Violation("a hot reading fires, or its device is reported", details);
 }

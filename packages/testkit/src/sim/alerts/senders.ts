@@ -26,6 +26,8 @@ export interface Reading {
   /** The point became visible between these two times. */
   sentMs: number;
   acknowledgedMs: number;
+  /** The rule's last run that the meta group had saved when the point was sent. */
+  savedRunMs: number;
 }
 
 export interface Sender {
@@ -64,9 +66,16 @@ export function drawSenders(random: SeededRandom, fromMs: number, toMs: number):
         dueMs: uploadAt?.(takenMs) ?? takenMs,
         sentMs: Number.POSITIVE_INFINITY,
         acknowledgedMs: Number.POSITIVE_INFINITY,
+        savedRunMs: 0,
       });
     return { device: `root.field.${name}`, readings };
   });
+}
+
+function savedRunMs({ cluster }: AlertSite): number {
+  const rules = cluster.nodes.flatMap(({ node }) => node?.cluster.metaState.alertRules ?? []);
+  const copies = rules.filter(({ order }) => order.name === FIELD_RULE.name);
+  return Math.max(0, ...copies.map(({ progress }) => Number(progress.last ?? 0)));
 }
 
 /** Buffers the readings while the cluster is unavailable, so faults make any sender late. */
@@ -77,7 +86,10 @@ export async function send(site: AlertSite, { device, readings }: Sender): Promi
     await sleep(process.clock, Math.max(0, next.dueMs - site.wallMs));
     const batch = readings.slice(index).filter(({ dueMs }) => dueMs <= Math.max(next.dueMs, site.wallMs));
     const rows = batch.map(({ timeMs, value }) => `(${timeMs}, ${value})`);
-    for (const reading of batch) reading.sentMs = site.wallMs;
+    for (const reading of batch) {
+      reading.sentMs = site.wallMs;
+      reading.savedRunMs = savedRunMs(site);
+    }
     await retried(process.clock, () => session.execute(`INSERT INTO ${device}(time, t) VALUES ${rows.join(", ")}`));
     for (const reading of batch) reading.acknowledgedMs = site.wallMs;
   }
