@@ -158,9 +158,16 @@ export class RuleRuns implements Job {
     const latest = schedule.upTo(now);
     // The end stays fixed until a run reaches it or skips past it, so that a rule that is always behind notices silence.
     if (next() > this.#catchUpEnd || latest < this.#catchUpEnd) this.#catchUpEnd = latest;
-    if (next() < latest)
-      assignment.skipTo(rule.isOnlySilence ? latest : earlier(latest, this.#oldestRun(rule, now)), schedule);
-    return next();
+    return this.#skipOldRuns(rule, next(), latest);
+  }
+
+  /** Returns the first run from `next` to `latest` that may still be made up. */
+  #skipOldRuns(rule: Rule, next: bigint, latest: bigint): bigint {
+    if (next >= latest) return next;
+    const now = this.#options.cluster.time.nowTicks();
+    const oldest = rule.isOnlySilence ? latest : earlier(latest, this.#oldestRun(rule, now));
+    this.#assignment.skipTo(oldest, this.schedule);
+    return later(next, oldest);
   }
 
   /** Returns the first run of the last hour whose window has lost no points to a TTL. */
@@ -171,16 +178,19 @@ export class RuleRuns implements Job {
     return this.schedule.after(expired === undefined ? hourAgo : later(hourAgo, expired + overTicks));
   }
 
-  async #evaluate(rule: Rule, alert: StoredAlert, at: bigint, now: bigint): Promise<void> {
+  async #evaluate(rule: Rule, alert: StoredAlert, due: bigint, now: bigint): Promise<void> {
     const { metaState } = this.#options.cluster;
     const assignment = this.#assignment;
     const firing = firingOf(alert);
     const keys = new Set(firing.keys().filter((key) => !isOwnInstance(key)));
     const pending = new Set(alert.pending?.map(({ key }) => key).filter((key) => !isOwnInstance(key)));
-    const ignoresSilence = at < this.#catchUpEnd || at < this.#silentFrom;
-    const run = { ...creatorOf(this.#options, assignment, { dialect: DIALECTS.ringtide }), at };
+    const creator = creatorOf(this.#options, assignment, { dialect: DIALECTS.ringtide });
     const blindSpots = this.#blindSpotChecks(rule, alert);
-    await blindSpots?.check(run);
+    await blindSpots?.check({ ...creator, at: due });
+    // The points of the oldest windows may have expired during the check, which would look like silence.
+    const at = this.#skipOldRuns(rule, due, this.schedule.upTo(now));
+    const ignoresSilence = at < this.#catchUpEnd || at < this.#silentFrom;
+    const run = { ...creator, at };
     const onTime = await evaluate(this.#parts, rule, {
       ...run,
       firing: keys,
