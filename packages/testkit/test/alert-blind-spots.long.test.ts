@@ -49,7 +49,7 @@ async function watching(clauses = LOW, { nodes = 1, firstAgeS = 0, timing = "OVE
     spots: async () => (await show())["blind spots"],
     received: () => messages.map(({ status }) => status),
     alertProblems: async () => (await at.problems()).filter(({ problem }) => problem.startsWith("alert-")),
-    blindNotes: async () => (await at.remarks()).filter(({ remark }) => remark === "alert-blind"),
+    blindNotes: async () => (await at.remarks())?.filter(({ remark }) => remark === "alert-blind"),
   };
 }
 
