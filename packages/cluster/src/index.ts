@@ -78,7 +78,7 @@ export { Access, type GrantedPath, ROOT_USER } from "./meta/access.ts";
 export type { AccessCommand, PrivilegeChange } from "./meta/access-command.ts";
 export { type EpisodeRecord, type Evicted, mergeEvicted, type RuleHistory, recordOf } from "./meta/alert-history.ts";
 export type { AlertPause } from "./meta/alert-pauses.ts";
-export { hasSameDestination, isInherited, type ReplacedPart, startsOf } from "./meta/alert-replacement.ts";
+export { hasSameDestination, isInherited, startsOf } from "./meta/alert-replacement.ts";
 export {
   type AlertChange,
   type Episode,
@@ -98,6 +98,7 @@ export {
   type ContinuousOrder,
   MAX_CONTINUOUS_ERROR_LENGTH,
   MAX_CONTINUOUS_SQL_LENGTH,
+  type ReplacedPart,
 } from "./meta/continuous-command.ts";
 export { type ContinuousQuery, isNews, type StoredRule, withEarlierProgress } from "./meta/continuous-queries.ts";
 export { checkedPanel, checkedRange } from "./meta/dashboard-format.ts";

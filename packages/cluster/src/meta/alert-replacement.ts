@@ -10,10 +10,7 @@ import {
   withPauses,
   withPending,
 } from "./alerts.ts";
-import type { ContinuousOrder } from "./continuous-command.ts";
-
-/** Which part of the definition differs. Each value includes the changes of those before it. */
-export type ReplacedPart = "destination" | "condition" | "grouping";
+import type { ContinuousOrder, ReplacedPart } from "./continuous-command.ts";
 
 interface Replacement extends Pick<StoredAlert, "receiver" | "labels"> {
   readonly part: ReplacedPart;

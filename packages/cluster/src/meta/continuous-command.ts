@@ -8,7 +8,6 @@ import {
   type SavedWatermark,
 } from "../base/progress.ts";
 import { type AlertPause, readPause } from "./alert-pauses.ts";
-import type { ReplacedPart } from "./alert-replacement.ts";
 import { type AlertChange, isTexts, readAlertChange, type StoredAlert } from "./alerts.ts";
 import { type CommandFields, isTicks, readEach } from "./part.ts";
 
@@ -50,6 +49,9 @@ interface AlertDefinition extends Pick<StoredAlert, "receiver" | "labels"> {
   readonly order: ContinuousOrder;
   readonly salt: string;
 }
+
+/** Which part of the definition differs. Each value includes the changes of those before it. */
+export type ReplacedPart = "destination" | "condition" | "grouping";
 
 export interface ReplaceAlertCommand extends AlertDefinition {
   readonly kind: "replaceAlert";
