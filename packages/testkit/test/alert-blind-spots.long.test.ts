@@ -168,6 +168,17 @@ describe("late points", () => {
     expect(await at.spots()).toMatch(/1 device .*tank \(late batch of up to 3 min/);
   });
 
+  it.each([
+    ["1m", 1],
+    ["4m", 0],
+  ])("within the window are reported only if the batch can hide an event of FOR %s", async (duration, blind) => {
+    const at = await watching(LOW, { timing: `OVER 5m FOR ${duration} EVERY 10s` });
+    await at.wait(180);
+    await at.send("tank", [150, 1], [90, 1], [30, 50], [0, 50]);
+    await at.wait(20);
+    expect(await at.show()).toMatchObject({ blind });
+  });
+
   it("of too many devices are partly evaluated, and the others are named first", async () => {
     const at = await watching(LOW, { timing: "OVER 40s EVERY 20s" });
     const devices = Array.from({ length: 202 }, (_, i) => `d${100 + i}`);

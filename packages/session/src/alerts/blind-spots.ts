@@ -179,12 +179,12 @@ export class BlindSpotChecks {
   }
 
   #batchBounds(at: bigint): WatermarkCheck["batches"] {
-    const { when, forTicks, overTicks, everyTicks } = this.#rule.statement;
+    const { when, forTicks = 0n, overTicks, everyTicks } = this.#rule.statement;
     const delay = this.#ticks(BATCH_MS);
-    // With FOR, a short event within a batch is not meant to fire.
-    if (this.#checked === undefined || forTicks !== undefined || delay >= overTicks - everyTicks) return undefined;
+    if (this.#checked === undefined || delay >= overTicks - everyTicks) return undefined;
     if (!callsIn(when).some((call) => call.function === "last_value")) return undefined;
-    return { upTo: this.#checked.at - delay, minTicks: 2n * (at - this.#checked.at) };
+    // A batch that is shorter than FOR cannot hide an event that is meant to fire.
+    return { upTo: this.#checked.at - delay, minTicks: later(forTicks, 2n * (at - this.#checked.at)) };
   }
 
   #addLate(points: LatePoints, at: bigint, now: bigint): void {
