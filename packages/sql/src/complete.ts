@@ -1,10 +1,10 @@
 import { PRIVILEGE_NAMES, SqlScanner, trimSql } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
-import type { Completion } from "./ast.ts";
-import { candidatesAfter, contextualKeywordOf } from "./expected.ts";
-import { CALLED } from "./functions.ts";
-import { scan } from "./scan.ts";
-import { Fault, isOfferedKeyword, SingleValue, Word } from "./tokens.ts";
+import type { Completion } from "./ast/ast.ts";
+import { candidatesAfter, contextualKeywordOf } from "./grammar/expected.ts";
+import { CALLED } from "./catalogue/functions.ts";
+import { scan } from "./grammar/scan.ts";
+import { Fault, isOfferedKeyword, SingleValue, Word } from "./grammar/tokens.ts";
 
 /**
  * Splits text at the semicolons outside strings, quoted names and comments. `statements` have no semicolon and are

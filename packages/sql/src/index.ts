@@ -1,13 +1,13 @@
-export { newerLocfAggregateOf, RECEIVER_NAME, silentMeasurement } from "./alerts.ts";
-export * from "./ast.ts";
-export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./back-quotes.ts";
-export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./calendar.ts";
+export { newerLocfAggregateOf, RECEIVER_NAME, silentMeasurement } from "./checks/alerts.ts";
+export * from "./ast/ast.ts";
+export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./grammar/back-quotes.ts";
+export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./time/calendar.ts";
 export { complete, findStatements, splitStatements } from "./complete.ts";
-export { resultWindowsOf, roughTicks } from "./continuous.ts";
-export { DATA_TYPES, type TypeName } from "./data-types.ts";
-export { isKnownSetting } from "./definitions.ts";
-export { notesOnTagNodes, tagConditionOf } from "./deletions.ts";
-export { COMPRESSIONS, ENCODINGS, encodingsFor, OLD_DICTIONARY } from "./encodings.ts";
+export { resultWindowsOf, roughTicks } from "./checks/continuous.ts";
+export { DATA_TYPES, type TypeName } from "./catalogue/data-types.ts";
+export { isKnownSetting } from "./checks/definitions.ts";
+export { notesOnTagNodes, tagConditionOf } from "./checks/deletions.ts";
+export { COMPRESSIONS, ENCODINGS, encodingsFor, OLD_DICTIONARY } from "./catalogue/encodings.ts";
 export {
   callOf,
   callsIn,
@@ -21,7 +21,7 @@ export {
   seriesIn,
   singleTime,
   timeIn,
-} from "./expressions.ts";
+} from "./ast/expressions.ts";
 export {
   AGGREGATES,
   type AggregateName,
@@ -37,9 +37,9 @@ export {
   isChoice,
   isComparison,
   OF_ROWS,
-} from "./functions.ts";
-export { type NewerPart, newerFunctionOf } from "./functions-newer.ts";
-export { GROUP_RATE, hasEpisodes, hasValueGroups, isGroupKey } from "./group-keys.ts";
+} from "./catalogue/functions.ts";
+export { type NewerPart, newerFunctionOf } from "./checks/functions-newer.ts";
+export { GROUP_RATE, hasEpisodes, hasValueGroups, isGroupKey } from "./ast/group-keys.ts";
 export {
   hasKeyedTargets,
   hasPlainSets,
@@ -50,29 +50,29 @@ export {
   type SetInto,
   setIntoOf,
   withoutLastTags,
-} from "./into-sets.ts";
-export { mayNeedConfirmation, warningBefore } from "./large-deletions.ts";
-export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./local-clock.ts";
-export { aggregatesLocf, aggregatesLocfOverTime, readsPoints } from "./locf-aggregates.ts";
+} from "./checks/into-sets.ts";
+export { mayNeedConfirmation, warningBefore } from "./checks/large-deletions.ts";
+export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./time/local-clock.ts";
+export { aggregatesLocf, aggregatesLocfOverTime, readsPoints } from "./ast/locf-aggregates.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
-export { fixTime } from "./moved-time.ts";
+export { fixTime } from "./time/moved-time.ts";
 export { oneLine } from "./one-line.ts";
-export { textLiteral } from "./operand.ts";
+export { textLiteral } from "./grammar/operand.ts";
 export { needsQuotedNames, parse } from "./parse.ts";
 export { withoutPasswords } from "./passwords.ts";
-export { NO_RENAMING } from "./refused.ts";
+export { NO_RENAMING } from "./grammar/refused.ts";
 export {
   aggregateResultType,
   completeParameters,
   resultTypeIfKnown,
   resultTypeOf,
   type TypedInput,
-} from "./result-types.ts";
-export { hasLagOfPoints, isPlainTagQuery } from "./subqueries.ts";
+} from "./catalogue/result-types.ts";
+export { hasLagOfPoints, isPlainTagQuery } from "./checks/subqueries.ts";
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
-export * from "./tag-sets.ts";
-export { filledNode, filledNodes, fixedTargets, hasPlaceholder, nodesOfTarget, SAME } from "./targets.ts";
-export { timeUnitOf } from "./time-calls.ts";
+export * from "./ast/tag-sets.ts";
+export { filledNode, filledNodes, fixedTargets, hasPlaceholder, nodesOfTarget, SAME } from "./ast/targets.ts";
+export { timeUnitOf } from "./time/time-calls.ts";
 export {
   formatTimestamp,
   isFixedOffset,
@@ -81,5 +81,5 @@ export {
   offsetsOf,
   parseInt64,
   parseTimestamp,
-} from "./times.ts";
-export { KEYWORDS } from "./tokens.ts";
+} from "./time/times.ts";
+export { KEYWORDS } from "./grammar/tokens.ts";

@@ -1,9 +1,9 @@
 import { hasSeparator, RingtideError } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
-import type { ParsedStatement, ParseOptions, Statement } from "./ast.ts";
-import { candidatesAfter, nearestKeyword, wordsFor } from "./expected.ts";
-import { grammar } from "./grammar.ts";
-import { placeOf } from "./operand.ts";
+import type { ParsedStatement, ParseOptions, Statement } from "./ast/ast.ts";
+import { candidatesAfter, nearestKeyword, wordsFor } from "./grammar/expected.ts";
+import { grammar } from "./grammar/grammar.ts";
+import { placeOf } from "./grammar/operand.ts";
 import { withoutPasswordsIn } from "./passwords.ts";
 import {
   checkComments,
@@ -14,11 +14,11 @@ import {
   mayEndInComment,
   namesWithComments,
   removes,
-} from "./readings.ts";
-import { refusalOf } from "./refused.ts";
-import { type ScanOptions, scan } from "./scan.ts";
+} from "./grammar/readings.ts";
+import { refusalOf } from "./grammar/refused.ts";
+import { type ScanOptions, scan } from "./grammar/scan.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
-import { explain, Fault, K, lengthOf, quote, RootPath, Semicolon, shorten, Word } from "./tokens.ts";
+import { explain, Fault, K, lengthOf, quote, RootPath, Semicolon, shorten, Word } from "./grammar/tokens.ts";
 
 /** The maximum length of a statement, in UTF-16 code units. */
 const MAX_LENGTH = 1_048_576;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { monthAdder } from "../src/calendar.ts";
+import { monthAdder } from "../src/time/calendar.ts";
 
 const plus = (zone: string, from: string, months: number): string => {
   const time = monthAdder({ precision: "ms", zone })(BigInt(Date.parse(from)), months);

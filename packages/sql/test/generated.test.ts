@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { withTable } from "../../../test/support/tables.ts";
 import type { FunctionEntry, ParameterEntry } from "../src/catalogue/entry.ts";
-import { CALLED, entryOf } from "../src/functions.ts";
+import { CALLED, entryOf } from "../src/catalogue/functions.ts";
 
 const PAGE = join(import.meta.dirname, "../../../docs/functions.md");
 

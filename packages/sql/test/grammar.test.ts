@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { Grammar } from "../src/grammar.ts";
-import { K } from "../src/tokens.ts";
-import { ValueRules } from "../src/value-rules.ts";
+import { Grammar } from "../src/grammar/grammar.ts";
+import { K } from "../src/grammar/tokens.ts";
+import { ValueRules } from "../src/grammar/value-rules.ts";
 
 test("the grammar has no ambiguous rules", () => {
   expect(() => new Grammar(false)).not.toThrow();

@@ -1,4 +1,4 @@
-import { ANYTHING, CONDITIONS, NUMBERS, RANKED } from "../data-types.ts";
+import { ANYTHING, CONDITIONS, NUMBERS, RANKED } from "./data-types.ts";
 import { type FunctionEntries, UNIT } from "./entry.ts";
 
 /** Functions that reduce all points, or those of a window, to one value. */

@@ -1,4 +1,4 @@
-import { NUMBERS, ORDERED, type TypeSet } from "../data-types.ts";
+import { NUMBERS, ORDERED, type TypeSet } from "./data-types.ts";
 import type { FunctionEntries, ResultRule } from "./entry.ts";
 
 const ZEROS: TypeSet = { types: [...NUMBERS.types, "BOOLEAN"], words: "numbers or booleans" };

@@ -1,5 +1,5 @@
 import type { FEATURES } from "@ringtide/common";
-import type { TypeName, TypeSet } from "../data-types.ts";
+import type { TypeName, TypeSet } from "./data-types.ts";
 
 export type Feature = keyof typeof FEATURES;
 

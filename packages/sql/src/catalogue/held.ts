@@ -1,4 +1,4 @@
-import { ANYTHING, CONDITIONS, NUMBERS } from "../data-types.ts";
+import { ANYTHING, CONDITIONS, NUMBERS } from "./data-types.ts";
 import type { FunctionEntries } from "./entry.ts";
 
 const maxAge = { kind: "number", isDuration: true, least: 1, default: "none" } as const;

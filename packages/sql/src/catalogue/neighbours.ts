@@ -1,4 +1,4 @@
-import { ANYTHING, NUMBERS } from "../data-types.ts";
+import { ANYTHING, NUMBERS } from "./data-types.ts";
 import { type FunctionEntries, UNIT } from "./entry.ts";
 
 const unit = { ...UNIT, default: "1", since: "tagSets" } as const;
@@ -129,7 +129,7 @@ export const NEIGHBOUR_FUNCTIONS = {
     },
     result: "DOUBLE",
   },
-  /** See `over.ts`. `resultTypeIfKnown` applies the types of its aggregate. */
+  /** See `checks/over.ts`. `resultTypeIfKnown` applies the types of its aggregate. */
   over: { kind: "over", number: 0, since: "fleetComparisons", takes: [ANYTHING], more: true, result: "input" },
   time_shift: {
     kind: "shift",

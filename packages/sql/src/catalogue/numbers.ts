@@ -1,4 +1,4 @@
-import { NUMBERS, WHOLE_NUMBERS } from "../data-types.ts";
+import { NUMBERS, WHOLE_NUMBERS } from "./data-types.ts";
 import type { FunctionEntries, ResultRule } from "./entry.ts";
 
 const ofNumber = { kind: "row", takes: [NUMBERS], result: "DOUBLE" } as const;

@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import { ANYTHING, CONDITIONS, ORDERED, sortOf, TEXTS } from "../data-types.ts";
+import { ANYTHING, CONDITIONS, ORDERED, sortOf, TEXTS } from "./data-types.ts";
 import type { FunctionEntries, ResultRule } from "./entry.ts";
 
 const comparison = { kind: "comparison", compares: true, result: "BOOLEAN" } as const;

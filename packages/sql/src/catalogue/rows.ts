@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import { ANYTHING, DATA_TYPES, NUMBERS, TEXTS, WHOLE_NUMBERS } from "../data-types.ts";
+import { ANYTHING, DATA_TYPES, NUMBERS, TEXTS, WHOLE_NUMBERS } from "./data-types.ts";
 import type { FunctionEntries, ResultRule } from "./entry.ts";
 import { NUMBER_FUNCTIONS } from "./numbers.ts";
 import { TEXT_FUNCTIONS } from "./texts.ts";

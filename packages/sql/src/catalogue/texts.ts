@@ -1,4 +1,4 @@
-import { TEXTS, WHOLE_NUMBERS } from "../data-types.ts";
+import { TEXTS, WHOLE_NUMBERS } from "./data-types.ts";
 import type { FunctionEntries } from "./entry.ts";
 
 const ofText = { kind: "row", takes: [TEXTS] } as const;

@@ -1,4 +1,4 @@
-import { NUMBERS, TEXTS, type TypeSet } from "../data-types.ts";
+import { NUMBERS, TEXTS, type TypeSet } from "./data-types.ts";
 import type { FunctionEntries } from "./entry.ts";
 
 const TIMES: TypeSet = { types: ["TIMESTAMP", "INT64"], words: "timestamps" };

@@ -1,0 +1,38 @@
+import type { Expression, PathText, SelectItem } from "../ast/ast.ts";
+import { callOf, seriesIn } from "../ast/expressions.ts";
+import { isAggregate } from "../catalogue/functions.ts";
+import { isGroupKey } from "../ast/group-keys.ts";
+
+export const WINDOW_END = "__endTime";
+
+/** Rewrites `__endTime`, the end of a window: the time of its last row, or the last time that it covers. */
+export function withWindowEnds(items: readonly SelectItem[]): readonly SelectItem[] {
+  return items.map((item) => {
+    const { expression, alias } = item;
+    if (expression.kind !== "series" || expression.path.text !== WINDOW_END || expression.path.isTag) return item;
+    return { expression: callOf("max_time", [{ kind: "time" }], WINDOW_END), alias: alias ?? WINDOW_END };
+  });
+}
+
+/** Returns the series that are not inside an aggregate. */
+export function seriesOutside(expression: Expression): readonly PathText[] {
+  if (expression.kind === "series") return [expression.path];
+  if (expression.kind !== "call" || isAggregate(expression.function)) return [];
+  return expression.inputs.flatMap(seriesOutside);
+}
+
+/** Replaces the aliases in a condition with their expressions. */
+export function withoutAliases(condition: Expression, items: readonly SelectItem[]): Expression {
+  const named = new Map(items.flatMap(({ alias, expression }) => (alias === undefined ? [] : [[alias, expression]])));
+  const replaced = (expression: Expression, isInAggregate = false): Expression => {
+    if (expression.kind === "series") {
+      const item = named.get(expression.path.text) ?? expression;
+      // After `round(s) AS s … GROUP BY s`, `avg(s)` still means the series.
+      return isInAggregate && isGroupKey(item) ? expression : item;
+    }
+    if (expression.kind !== "call" || isGroupKey(expression)) return expression;
+    const isInside = isInAggregate || isAggregate(expression.function);
+    return { ...expression, inputs: expression.inputs.map((input) => replaced(input, isInside)) };
+  };
+  return named.size === 0 || seriesIn(condition).length === 0 ? condition : replaced(condition);
+}
