@@ -1,5 +1,5 @@
 import type { Clock, NodeId } from "@ringtide/common";
-import type { GroupPort } from "../base/group-port.ts";
+import { GROUP_PORTS, type GroupPort } from "../base/group-port.ts";
 import type { DiskLevel, ProofOfLife } from "../base/proof-of-life.ts";
 import { HungDisks } from "./hung-disks.ts";
 import { Links, type LinksOptions } from "./links.ts";
@@ -16,9 +16,29 @@ interface PeersOptions extends LinksOptions {
 export const SILENT_HEARTBEATS = 8;
 /** Sparse heartbeats are at most this many heartbeat intervals apart. */
 export const SPARSE_HEARTBEATS = 3;
+/** After this silence, a peer is searched for at other addresses. */
+const MOVED_AFTER_MS = 3000;
+/** After this silence, a node loses its continuous queries and alert rules. */
+const REASSIGN_AFTER_MS = 5000;
 const MAX_PATH_LENGTH = 4096;
 
-/** Keeps the health of the other nodes, as their heartbeats report it. */
+/**
+ * Keeps the health of the other nodes, as their heartbeats report it. Each decision has its own liveness predicate,
+ * because the cost of a wrong answer differs:
+ *
+ * | predicate           | decides             | silence limit      | ports  | own pause | peer never heard     |
+ * |---------------------|---------------------|--------------------|--------|-----------|----------------------|
+ * | `reaches`           | where requests go   | `electionMinMs` *  | one    | ignored   | up, until the limit  |
+ * | `isAlive`           | whom to wait for    | SILENT_HEARTBEATS  | either | counts    | up                   |
+ * | `sendsHeartbeats`   | whom not to fence   | SILENT_HEARTBEATS  | either | counts    | down                 |
+ * | `mayHaveFailed`     | when groups wake up | `electionMinMs`    | one    | counts    | down                 |
+ * | `mayHaveMoved`      | whom to search for  | MOVED_AFTER_MS     | either | counts    | down                 |
+ * | `canRunQueries`     | who runs queries    | REASSIGN_AFTER_MS  | meta   | counts    | up, until the limit  |
+ * | `Absences.isSilent` | who may become dead | `electionMaxMs`    | either | ignored   | up, until the limit  |
+ *
+ * (*) At least six heartbeat intervals, and in either direction. "Own pause" is time in which this node did not run.
+ * `Leaders.isAlive` is `isAlive`, except that a peer that was never heard is down if the meta state marks it as dead.
+ */
 export class Peers {
   readonly links: Links;
   readonly roundTrips: RoundTrips;
@@ -69,7 +89,7 @@ export class Peers {
    * Milliseconds since the last heartbeat of a peer at one port, less the extra time that sparse heartbeats take.
    * Infinity before the first.
    */
-  sinceHeartbeatMs(peer: NodeId, port: GroupPort): number {
+  #sinceHeartbeatMs(peer: NodeId, port: GroupPort): number {
     const metaMs = this.#sinceArrivalMs(peer, "meta");
     const dataMs = this.#sinceArrivalMs(peer, "data");
     return this.links.discountSparse(peer, port, port === "meta" ? metaMs : dataMs, Math.min(metaMs, dataMs));
@@ -80,11 +100,39 @@ export class Peers {
     return at === undefined ? Number.POSITIVE_INFINITY : this.#options.clock.monotonicMs() - at;
   }
 
-  /** False for a silent peer. A peer that never sent a heartbeat counts as alive, and so does this node. */
+  #sinceAnyHeartbeatMs(peer: NodeId): number {
+    return Math.min(this.#sinceHeartbeatMs(peer, "meta"), this.#sinceHeartbeatMs(peer, "data"));
+  }
+
+  sendsHeartbeats(peer: NodeId): boolean {
+    return this.#sinceAnyHeartbeatMs(peer) < SILENT_HEARTBEATS * this.#options.heartbeatMs;
+  }
+
+  /** A peer that never sent a heartbeat counts as alive, because this node may have just started. */
   isAlive(node: NodeId): boolean {
+    return node === this.#options.self || this.sendsHeartbeats(node) || !this.#proofs.has(node);
+  }
+
+  /** Whether the peer is silent or unreachable on this port, or its disk hangs. */
+  mayHaveFailed(peer: NodeId, port: GroupPort): boolean {
+    if (this.hasHungDisk(peer)) return true;
+    return this.#sinceHeartbeatMs(peer, port) > this.#options.electionMinMs || !this.reaches(peer, port);
+  }
+
+  /** Whether the peer is silent, or unreachable on some port, so that it may have another address. */
+  mayHaveMoved(peer: NodeId): boolean {
+    return this.#sinceAnyHeartbeatMs(peer) > MOVED_AFTER_MS || GROUP_PORTS.some((port) => !this.reaches(peer, port));
+  }
+
+  /** Whether a node can run continuous queries and alert rules. Only silence within the last `observedMs` counts. */
+  canRunQueries(node: NodeId, observedMs: number): boolean {
     if (node === this.#options.self) return true;
-    const sinceMs = Math.min(this.sinceHeartbeatMs(node, "meta"), this.sinceHeartbeatMs(node, "data"));
-    return sinceMs === Number.POSITIVE_INFINITY || sinceMs < this.#options.heartbeatMs * SILENT_HEARTBEATS;
+    return Math.min(this.#sinceHeartbeatMs(node, "meta"), observedMs) < REASSIGN_AFTER_MS && !this.hasHungDisk(node);
+  }
+
+  /** The time since a peer's last heartbeat, for display. Undefined before the first. */
+  downtimeMs(peer: NodeId): number | undefined {
+    return this.#proofs.has(peer) ? Math.round(this.#sinceAnyHeartbeatMs(peer)) : undefined;
   }
 
   /** How long a node has sent no heartbeat, excluding the time in which this node itself was paused. */

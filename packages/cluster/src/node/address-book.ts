@@ -25,7 +25,7 @@ interface AddressBookParts {
   readonly membership: Membership;
   readonly state: MetaState;
   readonly transport: Pick<Transport, "setMembers" | "avoid">;
-  readonly peers: Pick<Peers, "sinceHeartbeatMs" | "reaches">;
+  readonly peers: Pick<Peers, "mayHaveMoved">;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly logger: Logger;
   /** Called when a member reports that this node is fenced. */
@@ -233,9 +233,7 @@ export class AddressBook {
   /** Whether the member may be elsewhere. The nodes that know its new address may be unable to pass it on. */
   #isMissing(node: NodeId): boolean {
     const { peers, membership } = this.#parts;
-    const silentMs = Math.min(peers.sinceHeartbeatMs(node, "meta"), peers.sinceHeartbeatMs(node, "data"));
-    const isReached = peers.reaches(node, "meta") && peers.reaches(node, "data");
-    return silentMs > INTERVAL_MS || !isReached || membership.wrongAddresses.some((wrong) => wrong.node === node);
+    return peers.mayHaveMoved(node) || membership.wrongAddresses.some((wrong) => wrong.node === node);
   }
 
   async #search(): Promise<void> {

@@ -14,7 +14,7 @@ interface FenceParts {
   readonly identity: IdentityFile;
   readonly membership: Membership;
   readonly state: MetaState;
-  readonly peers: Pick<Peers, "sinceHeartbeatMs">;
+  readonly peers: Pick<Peers, "sendsHeartbeats">;
   readonly transport: Pick<Transport, "setMembers">;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
 }
@@ -60,12 +60,10 @@ export class Fence {
 
   async #sendsHeartbeats(node: NodeId): Promise<boolean> {
     const { options, peers } = this.#parts;
-    const silenceMs = SILENT_HEARTBEATS * options.heartbeatMs;
-    const isHeard = (): boolean =>
-      Math.min(peers.sinceHeartbeatMs(node, "meta"), peers.sinceHeartbeatMs(node, "data")) < silenceMs;
+    if (!peers.sendsHeartbeats(node)) return false;
     // A script may have stopped the node just before the command.
-    if (isHeard()) await sleep(options.ports.clock, silenceMs + SPARSE_HEARTBEATS * options.heartbeatMs);
-    return isHeard();
+    await sleep(options.ports.clock, (SILENT_HEARTBEATS + SPARSE_HEARTBEATS) * options.heartbeatMs);
+    return peers.sendsHeartbeats(node);
   }
 
   async #store(nodes: readonly MemberRecord[]): Promise<void> {

@@ -88,14 +88,11 @@ export class GroupTicker {
     peers.compareSpeed(health.medianSyncMs(), others, isInLeaderSite);
   }
 
-  /** A peer whose disk hangs counts as silent. */
   #lookForSilence(others: readonly NodeId[]): void {
-    const { peers, pace, onSilence } = this.#options;
-    for (const peer of others)
-      for (const port of GROUP_PORTS) {
-        const isSilent = peers.hasHungDisk(peer) || peers.sinceHeartbeatMs(peer, port) > pace.electionMinMs;
-        if (isSilent || !peers.reaches(peer, port)) onSilence(peer, port);
-      }
+    const { peers, onSilence } = this.#options;
+    for (const peer of others) {
+      for (const port of GROUP_PORTS) if (peers.mayHaveFailed(peer, port)) onSilence(peer, port);
+    }
   }
 
   /**

@@ -6,17 +6,14 @@ import type { ContinuousQuery } from "../meta/continuous-queries.ts";
 import type { MetaState } from "../meta/state.ts";
 
 interface AssignQueriesParts {
-  readonly self: NodeId;
   readonly state: Pick<MetaState, "scheduledQueries" | "members">;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
-  readonly peers: Pick<Peers, "sinceHeartbeatMs" | "hasHungDisk">;
+  readonly peers: Pick<Peers, "canRunQueries">;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 const LOOK_EVERY_MS = 200;
-/** A node that is silent for this long loses its queries. */
-const AWAY_MS = 5000;
 /** A node takes over queries from healthy nodes only after it has been up for this long. */
 const STEADY_MS = 60_000;
 
@@ -37,13 +34,13 @@ export class AssignQueriesTask {
   }
 
   tick(): void {
-    const { state, clock } = this.#parts;
+    const { state, peers, clock } = this.#parts;
     const queries = state.scheduledQueries;
     if (queries.length === 0 || this.#isWriting) return;
     const nowMs = clock.monotonicMs();
     if (nowMs < this.#nextMs) return;
     this.#nextMs = nowMs + LOOK_EVERY_MS;
-    const there = state.members.map(({ id }) => id).filter((node) => this.#isThere(node, nowMs));
+    const there = state.members.map(({ id }) => id).filter((node) => peers.canRunQueries(node, nowMs - this.#startedMs));
     this.#thereSinceMs = new Map(there.map((node) => [node, this.#thereSinceMs.get(node) ?? nowMs]));
     const steady = there.filter((node) => nowMs - (this.#thereSinceMs.get(node) ?? nowMs) >= STEADY_MS);
     const nodes = `${there.join()} ${steady.join()}`;
@@ -51,13 +48,6 @@ export class AssignQueriesTask {
     const assignments = dueAssignments(queries, there, steady);
     if (assignments.length === 0) this.#settled = { queries, nodes };
     else void this.#write(assignments);
-  }
-
-  #isThere(node: NodeId, nowMs: number): boolean {
-    const { self, peers } = this.#parts;
-    if (node === self) return true;
-    const silentMs = Math.min(peers.sinceHeartbeatMs(node, "meta"), nowMs - this.#startedMs);
-    return silentMs < AWAY_MS && !peers.hasHungDisk(node);
   }
 
   async #write(assignments: readonly Assignment[]): Promise<void> {

@@ -74,8 +74,8 @@ function nodeOf({ peers }: RunningCluster, { statuses, groups }: ClusterFacts, r
   const named = { node: id, address: `${addresses.host}:${addresses.clientPort}` };
   const status = statuses.get(id);
   if (status === undefined) {
-    const silentMs = Math.min(peers.sinceHeartbeatMs(id, "meta"), peers.sinceHeartbeatMs(id, "data"));
-    if (Number.isFinite(silentMs)) return { ...named, state: "down", silentMs: Math.round(silentMs) };
+    const silentMs = peers.downtimeMs(id);
+    if (silentMs !== undefined) return { ...named, state: "down", silentMs };
     // A node that has just been admitted is still starting, and was no member for most of this node's uptime.
     const isNew = !record.isDead && record.maintenanceUntilMs === undefined && record.probation === undefined;
     if (isNew && !groups.some(({ members }) => members.includes(id))) return { ...named, state: "joining" };
