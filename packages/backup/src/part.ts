@@ -50,7 +50,7 @@ export async function* readPart(options: PartOptions): AsyncGenerator<PartPiece>
   if (storageGroups.length === 0) {
     const some = meta.storageGroups.slice(0, 20).join(", ") || "none";
     throw refused(
-      `backup ${backup.number} has no storage group at ${path} (it has: ${some}). Choose an older backup with --backup`,
+      `backup ${backup.number} has no database at ${path} (it has: ${some}). Choose an older backup with --backup`,
     );
   }
   const isNeeded = (file: LinkedFile) => BigInt(file.from) <= to && BigInt(file.to) >= from;

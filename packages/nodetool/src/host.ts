@@ -30,7 +30,7 @@ async function groupsOfNode({ address, access, args }: Call): Promise<Answer> {
 
 export function holdersText(path: string, report: HoldersReport): string {
   const { device, slot, storageGroup } = report;
-  const group = storageGroup === undefined ? "not in a storage group yet" : `storage group ${storageGroup}`;
+  const group = storageGroup === undefined ? "not in a database yet" : `database ${storageGroup}`;
   const head =
     device === undefined
       ? `the devices of ${path} are spread over all data groups (${group})`

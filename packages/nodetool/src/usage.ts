@@ -26,8 +26,8 @@ function trashLines({ trash = [] }: UsageReport): readonly string[] {
 }
 
 function usageText({ storageGroups, notes }: UsageReport): string {
-  if (storageGroups.length === 0) return "the cluster has no storage groups";
-  const rows = table(["Storage group", "Devices", "Series", "Points", "Size"], {
+  if (storageGroups.length === 0) return "the cluster has no databases";
+  const rows = table(["Database", "Devices", "Series", "Points", "Size"], {
     colAligns: ["left", "right", "right", "right", "right"],
   });
   for (const { storageGroup, devices, series, points, bytes } of storageGroups) {

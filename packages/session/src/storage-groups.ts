@@ -110,7 +110,7 @@ export class StorageGroupStatements {
       if (reach !== "all" || ttlMs === undefined || !hasCode(error, "STORAGE_GROUP_NOT_FOUND")) throw error;
       throw new RingtideError(
         "STORAGE_GROUP_NOT_FOUND",
-        `${path} is not a storage group: create one first, or use SET TTL TO ${path}.**, which also applies to future devices`,
+        `${path} is not a database: create one first, or use SET TTL TO ${path}.**, which also applies to future devices`,
       );
     }
   }
@@ -158,7 +158,7 @@ export class StorageGroupStatements {
     if (knows(metaState, "ttlOfPaths")) return true;
     const group = metaState.storageGroupOf(path);
     if (group === path || (group === undefined && needsStorageGroup)) return false;
-    await requireFeature(this.#cluster, "ttlOfPaths", "paths other than storage groups can have a TTL");
+    await requireFeature(this.#cluster, "ttlOfPaths", "paths other than databases can have a TTL");
     return true;
   }
 
@@ -214,14 +214,14 @@ export class StorageGroupStatements {
     for (const pattern of patterns.map((one) => one.forCluster(metaState))) {
       const found = metaState.storageGroups.filter((name) => pattern.matches(splitPath(name)));
       if (found.length === 0 && !deleter.origin.request.retry)
-        throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${pattern.path} is not a storage group`);
+        throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${pattern.path} is not a database`);
       for (const name of found.length === 0 ? [pattern.path] : found) matched.add(name);
     }
     const names = [...matched].sort();
     const hasOwner = owner !== undefined && knows(metaState, "retentionPolicies");
     const affected = await deleter.change({ kind: "deleteStorageGroups", paths: names, ...(hasOwner && { owner }) });
     await this.#dropsDone(names);
-    if (hasOwner) await this.#inForce("the storage groups were deleted");
+    if (hasOwner) await this.#inForce("the databases were deleted");
     return affected;
   }
 
@@ -239,7 +239,7 @@ export class StorageGroupStatements {
       if (clock.monotonicMs() > untilMs)
         throw new RingtideError(
           "WRITE_TIMEOUT",
-          `${names.length} storage groups were deleted; the series of ${left} of them are still being dropped in the background`,
+          `${names.length} databases were deleted; the series of ${left} of them are still being dropped in the background`,
         );
       await sleep(clock, DROP_POLL_MS);
     }

@@ -87,7 +87,7 @@ export class Writes {
     // Catch up, or a storage group that was just created through another node would be missed.
     if (storageGroups.length > 0) await coordinator.catchUpMetaForWrite();
     const missing = storageGroups.find((name) => !metaState.storageGroups.includes(name));
-    if (missing !== undefined) throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${missing} is not a storage group`);
+    if (missing !== undefined) throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${missing} is not a database`);
     await data.flush();
   }
 }

@@ -92,7 +92,7 @@ function refuseCircle(greeting: SyncGreeting, { record }: ClusterFront): void {
     if (back === undefined) continue;
     throw new RingtideError(
       "CONFIG_CONFLICT",
-      `cluster ${greeting.clusterName} has rows of cluster ${record.clusterName} below ${path}, and would send them back with ${back}: leave these storage groups out of sync_storage_groups`,
+      `cluster ${greeting.clusterName} has rows of cluster ${record.clusterName} below ${path}, and would send them back with ${back}: leave these databases out of sync_storage_groups`,
     );
   }
 }
@@ -130,7 +130,7 @@ async function createStorageGroups(
   for (const path of storageGroups) {
     splitPath(path);
     if (!isPrefixPath(targetPath, path))
-      throw new RingtideError("PATH_INVALID", `storage group ${path} is not below ${targetPath}`);
+      throw new RingtideError("PATH_INVALID", `database ${path} is not below ${targetPath}`);
   }
   const isMissing = (path: string) => cluster.metaState.storageGroupOf(path) === undefined;
   if (!storageGroups.some(isMissing)) return;

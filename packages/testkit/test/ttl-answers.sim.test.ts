@@ -64,7 +64,7 @@ describe("the answer to a change of a TTL", () => {
     expect(await notes("SET TTL TO root 2d")).toMatch(
       /^rows of root.a, root.b expire.*a TTL on root\.\*\* covers them/s,
     );
-    expect(await notes("SET TTL TO root.** 30d")).toContain("every storage group below root has a TTL of its own");
+    expect(await notes("SET TTL TO root.** 30d")).toContain("every database below root has a TTL of its own");
   });
 
   it("says when default_ttl takes precedence, and when rows still expire after UNSET TTL", async () => {

@@ -127,7 +127,7 @@ describe("with one node", () => {
     const { out: listed } = await run("backup.sh", ["list", "--from", store]);
     expect(listed).toMatch(/^backup +has all up to +and deletions up to +size +cluster\n +1 .* MiB +default .*\n +2 /);
     expect((await into(store, "-sg", "root.plant")).err).toMatch(
-      /^BACKUP_REFUSED: backup 2 has no storage group at root.plant \(it has: root.noise/,
+      /^BACKUP_REFUSED: backup 2 has no database at root.plant \(it has: root.noise/,
     );
     expect(await into(store, "-sg", "root.plant", "--backup", "1")).toMatchObject({
       code: 0,

@@ -66,7 +66,7 @@ describe("nodes with the configuration of an IoTDB cluster", () => {
     const partition = await ask("partition", "-path", "root.ln.d1");
     expect(partition).toMatchObject({ code: 0, out: expect.stringMatching(/^device root\.ln\.d1\n/) });
     const schema = await ask("partition", "-path", "root.ln.d1", "-m");
-    expect(schema.out).toMatch(/^device root\.ln\.d1 is in slot \d+ \(storage group root\.ln\)\n/);
+    expect(schema.out).toMatch(/^device root\.ln\.d1 is in slot \d+ \(database root\.ln\)\n/);
     expect((await ask("host")).out).toMatch(/^node \d\n.*│ data\(1,0\) │/s);
     expect((await ask("host", "-a")).out).toMatch(/^┌.*│ data\(3,0\) │/s);
   });

@@ -213,7 +213,7 @@ describe("bad input", () => {
   it("does not block other lines with a device that can have no storage group", async () => {
     await session.execute("CREATE DATABASE root.deep.m");
     expect(errorOf(await write("deep", "n v=1 1\nm v=1 1"))).toMatch(
-      /1 line has errors, 1 point was written: line 1: .*storage group/,
+      /1 line has errors, 1 point was written: line 1: .*is not in any database/,
     );
   });
 

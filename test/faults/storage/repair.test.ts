@@ -92,7 +92,7 @@ it("reports that a storage group without devices has nothing to repair", async (
   await session.execute("SET STORAGE GROUP TO root.empty");
   await session.close();
   const { err } = await nodetool(1, "repair", "-sg", "root.empty");
-  expect(err).toContain("storage group root.empty has no devices");
+  expect(err).toContain("database root.empty has no devices");
 });
 
 it("rejects an unknown node, group or storage group, and names it", async () => {
@@ -104,7 +104,7 @@ it("rejects an unknown node, group or storage group, and names it", async () => 
   ]);
   expect(node.err).toContain("the cluster has no node 9; its nodes are 1, 2, 3");
   expect(group.err).toContain("there is no data group 'data(9,0)'");
-  expect(storageGroup.err).toContain("there is no storage group root.none");
+  expect(storageGroup.err).toContain("there is no database root.none");
   expect(trial.out).toMatch(/repair will take about .*:\n {2}node 1 will read .*all replicas agree/s);
 });
 

@@ -9,7 +9,7 @@ function usageAt({ rpc }: NodeProcess): Promise<UsageReport> {
 
 /** `node` must be the only upgraded one. Nodes list their queries to each other since 0.3.0. */
 export async function usageIsRefused(node: NodeProcess, listsQueries: boolean): Promise<void> {
-  const refusal = { code: "UNSUPPORTED", message: expect.stringMatching(/^usage by storage group can be shown once/) };
+  const refusal = { code: "UNSUPPORTED", message: expect.stringMatching(/^usage by database can be shown once/) };
   await expect(usageAt(node)).rejects.toMatchObject(refusal);
   await expect(at(node.rpc, (session) => session.execute("SHOW USAGE"))).rejects.toMatchObject(refusal);
   const why = expect.stringContaining(listsQueries ? "runs an earlier release" : "not all nodes have this version");

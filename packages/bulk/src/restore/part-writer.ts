@@ -116,7 +116,7 @@ export class PartWriter {
         : undefined;
     if (target !== undefined)
       await session.execute(sql`SET STORAGE GROUP TO ${sql.path(target)}`).catch((error: unknown) => {
-        if (hasCode(error, "NO_PERMISSION")) say(`could not create storage group ${target}: ${error.message}`);
+        if (hasCode(error, "NO_PERMISSION")) say(`could not create database ${target}: ${error.message}`);
         else if (!hasCode(error, "STORAGE_GROUP_EXISTS")) throw error;
       });
     await this.#warnOfTtl(target ?? as);

@@ -54,7 +54,7 @@ export function parserOf(flags: readonly string[]) {
       describe: "show long results in $PAGER or less (disable with --no-pager)",
     })
     .example("$0", "open a shell on the local node")
-    .example('$0 -e "SHOW STORAGE GROUP"', "run one statement")
+    .example('$0 -e "SHOW DATABASES"', "run one statement")
     .example("$0 --format csv < queries.sql > answers.csv", "run a file of statements")
     .example("$0 -p 55561 --consistency weak", "read the local replicas of the node on that port")
     .epilogue(EPILOGUE)

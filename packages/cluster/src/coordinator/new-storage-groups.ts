@@ -36,7 +36,7 @@ export class NewStorageGroups {
   async create(path: string, request: RequestId | undefined, change: StorageGroupChange = {}): Promise<number> {
     const { coordinator, options, metaState } = this.#parts;
     requireWritable(metaState);
-    requireShortPath(path, "the storage group");
+    requireShortPath(path, "the database");
     const ttl = options.defaultTtlMs === undefined ? {} : { ttlMs: options.defaultTtlMs };
     return (await coordinator.writeMeta(request, { kind: "createStorageGroup", path, ...ttl, ...change })).affected;
   }
@@ -86,7 +86,7 @@ export class NewStorageGroups {
     if (!options.autoCreateSchema)
       return new RingtideError(
         "STORAGE_GROUP_NOT_FOUND",
-        `${device} is not in any storage group, and enable_auto_create_schema is off`,
+        `${device} is not in any database, and enable_auto_create_schema is off`,
       );
     if (splitPath(device).length < AUTO_LEVEL)
       return new RingtideError("PATH_INVALID", `'${device}' is not a device: it needs a name below root`);
@@ -95,7 +95,7 @@ export class NewStorageGroups {
     if (below === undefined) return undefined;
     return new RingtideError(
       "STORAGE_GROUP_EXISTS",
-      `${device} is not in any storage group, and ${path} cannot become one because ${below} is below it: create a storage group for the device`,
+      `${device} is not in any database, and ${path} cannot become one because ${below} is below it: create a database for the device`,
     );
   }
 }

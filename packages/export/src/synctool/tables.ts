@@ -140,7 +140,7 @@ export class Tables {
     for (const folder of await store.folders()) {
       if (known.has(folder) || !isSafeName(folder) || !mayBeNear(folder, prefix)) continue;
       if (this.#foundCount >= MAX_STORAGE_GROUPS) {
-        logger.warn("too many tables of deleted storage groups: some may miss deletions", { destination: store.url });
+        logger.warn("too many tables of deleted databases: some may miss deletions", { destination: store.url });
         return;
       }
       const name = await storageGroupAt({ ...this.#options, folder }, { cluster, path: exportScope(task.path) });
@@ -173,7 +173,7 @@ export class Tables {
     if (!this.#names.has(name) && this.#names.size - this.#foundCount >= 2 * MAX_STORAGE_GROUPS)
       throw new RingtideError(
         "EXPORT_REFUSED",
-        `${task.path} has more than ${MAX_STORAGE_GROUPS} storage groups or needs more than ${2 * MAX_STORAGE_GROUPS} tables: split it into several tasks with narrower paths`,
+        `${task.path} has more than ${MAX_STORAGE_GROUPS} databases or needs more than ${2 * MAX_STORAGE_GROUPS} tables: split it into several tasks with narrower paths`,
       );
     const owner = { cluster: clusterUuid, path: exportScope(task.path), storageGroup: name, isArchive: task.isArchive };
     const table = await TableExport.open({ ...this.#options, folder: folderOf(name), owner });

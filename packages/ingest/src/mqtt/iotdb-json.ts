@@ -101,7 +101,7 @@ export class IotdbJson {
     if (known !== undefined) return known;
     const device = this.#own(given);
     if (splitPath(device).length < 2)
-      throw new RingtideError("PATH_INVALID", "the device is root, but needs a storage group, as in root.plant.pump1");
+      throw new RingtideError("PATH_INVALID", "the device is root, but needs a database, as in root.plant.pump1");
     this.#devices.put(given, device, 2 * device.length);
     return device;
   }

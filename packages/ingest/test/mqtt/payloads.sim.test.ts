@@ -82,7 +82,7 @@ describe("IoTDB's JSON", () => {
   it.each([
     [{ measurements: ["\uFEFFa"] }, /byte order mark/],
     [{ device: "plant.d" }, /not a valid path/],
-    [{ device: "root" }, /storage group/],
+    [{ device: "root" }, /database/],
     [{ measurements: ["a", "a"], values: [1, 2] }, /twice/],
     [{ measurements: [1] }, /strings/],
     [{ timestamp: 1.5 }, /integer/],

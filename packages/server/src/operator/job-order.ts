@@ -76,7 +76,7 @@ async function groupsOf(
   if (storageGroup === undefined) return undefined;
   const names = (await verifyReport(cluster, { storageGroup })).groups.map(({ group }) => group);
   if (names.length === 0)
-    throw new RingtideError("PATH_NOT_FOUND", `storage group ${storageGroup} has no devices: there is nothing to read`);
+    throw new RingtideError("PATH_NOT_FOUND", `database ${storageGroup} has no devices: there is nothing to read`);
   return facts.groups.map(({ group }) => group).filter((group) => names.includes(groupName(group)));
 }
 

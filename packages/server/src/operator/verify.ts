@@ -28,7 +28,7 @@ export async function verifyReport(
   { storageGroup, isAdvanced }: Question,
 ): Promise<VerifyReport> {
   if (storageGroup !== undefined && cluster.metaState.storageGroupOf(storageGroup) === undefined)
-    throw new RingtideError("PATH_NOT_FOUND", `there is no storage group ${storageGroup}`);
+    throw new RingtideError("PATH_NOT_FOUND", `there is no database ${storageGroup}`);
   const compared = isAdvanced ? await compare(cluster, storageGroup) : undefined;
   const examined = await cluster.examination.all({ storageGroup });
   // Collect the statuses last, so that a replica that was slightly behind has had time to catch up.

@@ -106,7 +106,7 @@ function probe(operationId: string, summary: string, parameters: readonly Part[]
 
 function lines(operationId: string, version: number, database: string, precisions: readonly string[]): Part {
   const parameters = [
-    { name: database, in: "query", required: true, description: "The storage group below root.", schema: TEXT },
+    { name: database, in: "query", required: true, description: "The database below root.", schema: TEXT },
     { name: "precision", in: "query", description: `Default: ${precisions[0]}.`, schema: choice(precisions) },
   ];
   const error = {

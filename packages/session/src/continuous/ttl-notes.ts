@@ -30,7 +30,7 @@ export function ttlNotesOf(
   const isStored = cluster.metaState.ttls.some(({ path }) => path === target.path);
   const cause = isStored ? `the TTL of ${top}` : `default_ttl, which ${top} will get`;
   const advice = sources.some(({ path }) => path === target.path)
-    ? "write them to another storage group, with a longer TTL or INF"
+    ? "write them to another database, with a longer TTL or INF"
     : `${isStored ? `SET TTL TO ${target.path.replace(/!$/, "")} INF` : `CREATE DATABASE ${top} WITH TTL=INF`}`;
   const note = `the results of ${subject} expire with its source, after ${ttlText(target.ttlMs)} because of ${cause}`;
   return [`${note}. To keep them, ${advice}`, ...notes];

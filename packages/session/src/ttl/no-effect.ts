@@ -24,7 +24,7 @@ export async function findNoEffect(
   const changed = new Set(scope.paths);
   const applies = (device: string) => changed.has(nearestTtlPath(ttlPaths, device) ?? "");
   if (scope.groupsBelow.length > 0 && !scope.groupsBelow.some((group) => applies(group) || applies(`${group}.*`)))
-    return { note: `this TTL has no effect now: every storage group below ${change.path} has a TTL of its own` };
+    return { note: `this TTL has no effect now: every database below ${change.path} has a TTL of its own` };
   // An existing storage group cannot be a typo, and often gets its TTL while still empty.
   const namesGroups =
     scope.groupsBelow.length > 0 || change.path === "root" || metaState.storageGroups.includes(change.path);

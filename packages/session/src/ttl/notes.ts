@@ -68,7 +68,7 @@ function notesOnLaterGroups(
 ): string[] {
   if (groupsBelow.length === 0 && path !== "root") return [];
   const { defaultTtlMs } = cluster.expiry;
-  const later = "storage groups that are created later";
+  const later = "databases that are created later";
   if (defaultTtlMs !== undefined) return [`${later} get default_ttl (${ttlText(defaultTtlMs)}), not this TTL`];
   if (reach === "below") return [];
   return [`${later} do not get this TTL${reach === "storage groups" ? "" : `; a TTL on ${path}.** covers them`}`];

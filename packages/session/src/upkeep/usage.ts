@@ -9,7 +9,7 @@ import { showRows } from "../show-rows.ts";
 
 /** Without a majority, this uses the storage groups that the node knows. */
 export async function usageOf(cluster: ClusterFront, isWanted?: (storageGroup: string) => boolean) {
-  await requireFeature(cluster, "usage", "usage by storage group can be shown");
+  await requireFeature(cluster, "usage", "usage by database can be shown");
   if (cluster.metaFreshness.hearsMajority) await cluster.coordinator.catchUpMetaForWrite();
   return cluster.coordinator.usage.report(isWanted);
 }
@@ -32,8 +32,8 @@ export async function showUsage(
     [name, DataType.INT64, rows.map((row) => BigInt(pick(row)))] as const;
   const notes = [...report.notes];
   if (!maySee(pattern.exactPrefix.join(".")))
-    notes.push(`the result is limited to the storage groups that user ${user} may read entirely; there may be more`);
-  else if (path !== undefined && rows.length === 0) notes.push(`no storage group is at or below ${path.text}`);
+    notes.push(`the result is limited to the databases that user ${user} may read entirely; there may be more`);
+  else if (path !== undefined && rows.length === 0) notes.push(`no database is at or below ${path.text}`);
   const result = showRows(
     ["storage group", DataType.TEXT, rows.map(({ storageGroup }) => storageGroup)],
     column("devices", ({ devices }) => devices),

@@ -14,7 +14,7 @@ export class MaintenanceRules extends SeriesRules {
         SEP: Comma,
         DEF: () => {
           const path = this.CONSUME(RootPath);
-          this.ACTION(() => storageGroups.push(exactPathOf(path, "storage group")));
+          this.ACTION(() => storageGroups.push(exactPathOf(path, "database")));
         },
       }),
     );

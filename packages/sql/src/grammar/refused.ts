@@ -13,7 +13,7 @@ const NO_INDEXES = "there are no similarity indexes. top_k finds the largest val
 export const NO_RENAMING =
   "a series keeps its path. ALTER TIMESERIES … UPSERT ALIAS=name gives it a second name. To move it, copy its points with SELECT … INTO … WITH TAGS, then use DELETE TIMESERIES";
 const NO_RENAMED_PATHS =
-  "devices and storage groups keep their paths. Copy the points with SELECT ** INTO root.new.::(::) FROM root.old WITH TAGS, then delete the old series";
+  "devices and databases keep their paths. Copy the points with SELECT ** INTO root.new.::(::) FROM root.old WITH TAGS, then delete the old series";
 const NO_RENAMED_USERS = "users cannot be renamed or locked. Create a new user and drop the old one";
 const ABOVE_SERIES = "(?:DEVICES?|DATABASES?|STORAGE GROUP)";
 

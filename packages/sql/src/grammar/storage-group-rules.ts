@@ -119,7 +119,7 @@ export class StorageGroupRules extends AlertRules {
     return this.ACTION((): TtlTarget => {
       const image = token.image.replace(/\.\*\*$/, "");
       // A bare `root` means all storage groups.
-      const path = image.toLowerCase() === "root" ? "root" : exactPathOf({ ...token, image }, "storage group");
+      const path = image.toLowerCase() === "root" ? "root" : exactPathOf({ ...token, image }, "database");
       const { ttlReach } = this.syntax;
       return { path, reach: image === token.image || ttlReach === "storage groups" ? ttlReach : "below" };
     });
