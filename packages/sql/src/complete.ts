@@ -1,8 +1,8 @@
 import { PRIVILEGE_NAMES, SqlScanner, trimSql } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
 import type { Completion } from "./ast/ast.ts";
-import { candidatesAfter, contextualKeywordOf } from "./grammar/expected.ts";
 import { CALLED } from "./catalogue/functions.ts";
+import { candidatesAfter, contextualKeywordOf } from "./grammar/expected.ts";
 import { scan } from "./grammar/scan.ts";
 import { Fault, isOfferedKeyword, SingleValue, Word } from "./grammar/tokens.ts";
 

@@ -1,13 +1,4 @@
-export { newerLocfAggregateOf, RECEIVER_NAME, silentMeasurement } from "./checks/alerts.ts";
 export * from "./ast/ast.ts";
-export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./grammar/back-quotes.ts";
-export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./time/calendar.ts";
-export { complete, findStatements, splitStatements } from "./complete.ts";
-export { resultWindowsOf, roughTicks } from "./checks/continuous.ts";
-export { DATA_TYPES, type TypeName } from "./catalogue/data-types.ts";
-export { isKnownSetting } from "./checks/definitions.ts";
-export { notesOnTagNodes, tagConditionOf } from "./checks/deletions.ts";
-export { COMPRESSIONS, ENCODINGS, encodingsFor, OLD_DICTIONARY } from "./catalogue/encodings.ts";
 export {
   callOf,
   callsIn,
@@ -22,6 +13,12 @@ export {
   singleTime,
   timeIn,
 } from "./ast/expressions.ts";
+export { GROUP_RATE, hasEpisodes, hasValueGroups, isGroupKey } from "./ast/group-keys.ts";
+export { aggregatesLocf, aggregatesLocfOverTime, readsPoints } from "./ast/locf-aggregates.ts";
+export * from "./ast/tag-sets.ts";
+export { filledNode, filledNodes, fixedTargets, hasPlaceholder, nodesOfTarget, SAME } from "./ast/targets.ts";
+export { DATA_TYPES, type TypeName } from "./catalogue/data-types.ts";
+export { COMPRESSIONS, ENCODINGS, encodingsFor, OLD_DICTIONARY } from "./catalogue/encodings.ts";
 export {
   AGGREGATES,
   type AggregateName,
@@ -38,8 +35,18 @@ export {
   isComparison,
   OF_ROWS,
 } from "./catalogue/functions.ts";
+export {
+  aggregateResultType,
+  completeParameters,
+  resultTypeIfKnown,
+  resultTypeOf,
+  type TypedInput,
+} from "./catalogue/result-types.ts";
+export { newerLocfAggregateOf, RECEIVER_NAME, silentMeasurement } from "./checks/alerts.ts";
+export { resultWindowsOf, roughTicks } from "./checks/continuous.ts";
+export { isKnownSetting } from "./checks/definitions.ts";
+export { notesOnTagNodes, tagConditionOf } from "./checks/deletions.ts";
 export { type NewerPart, newerFunctionOf } from "./checks/functions-newer.ts";
-export { GROUP_RATE, hasEpisodes, hasValueGroups, isGroupKey } from "./ast/group-keys.ts";
 export {
   hasKeyedTargets,
   hasPlainSets,
@@ -52,26 +59,20 @@ export {
   withoutLastTags,
 } from "./checks/into-sets.ts";
 export { mayNeedConfirmation, warningBefore } from "./checks/large-deletions.ts";
-export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./time/local-clock.ts";
-export { aggregatesLocf, aggregatesLocfOverTime, readsPoints } from "./ast/locf-aggregates.ts";
-export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
-export { fixTime } from "./time/moved-time.ts";
-export { oneLine } from "./one-line.ts";
+export { hasLagOfPoints, isPlainTagQuery } from "./checks/subqueries.ts";
+export { complete, findStatements, splitStatements } from "./complete.ts";
+export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./grammar/back-quotes.ts";
 export { textLiteral } from "./grammar/operand.ts";
+export { NO_RENAMING } from "./grammar/refused.ts";
+export { KEYWORDS } from "./grammar/tokens.ts";
+export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
+export { oneLine } from "./one-line.ts";
 export { needsQuotedNames, parse } from "./parse.ts";
 export { withoutPasswords } from "./passwords.ts";
-export { NO_RENAMING } from "./grammar/refused.ts";
-export {
-  aggregateResultType,
-  completeParameters,
-  resultTypeIfKnown,
-  resultTypeOf,
-  type TypedInput,
-} from "./catalogue/result-types.ts";
-export { hasLagOfPoints, isPlainTagQuery } from "./checks/subqueries.ts";
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
-export * from "./ast/tag-sets.ts";
-export { filledNode, filledNodes, fixedTargets, hasPlaceholder, nodesOfTarget, SAME } from "./ast/targets.ts";
+export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./time/calendar.ts";
+export { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS } from "./time/local-clock.ts";
+export { fixTime } from "./time/moved-time.ts";
 export { timeUnitOf } from "./time/time-calls.ts";
 export {
   formatTimestamp,
@@ -82,4 +83,3 @@ export {
   parseInt64,
   parseTimestamp,
 } from "./time/times.ts";
-export { KEYWORDS } from "./grammar/tokens.ts";

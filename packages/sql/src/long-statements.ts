@@ -1,7 +1,7 @@
 import { type Clock, type Compute, type ComputeTask, Pacer } from "@ringtide/common";
 import type { ParseOptions, Statement } from "./ast/ast.ts";
-import { parse } from "./parse.ts";
 import { bytesOfTree, treeOfBytes } from "./ast/tree-bytes.ts";
+import { parse } from "./parse.ts";
 
 /** Longer statements are parsed in a worker thread, because the longest would block the event loop for 1 s. */
 const LONG_STATEMENT = 32_768;

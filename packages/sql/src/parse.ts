@@ -4,7 +4,6 @@ import type { ParsedStatement, ParseOptions, Statement } from "./ast/ast.ts";
 import { candidatesAfter, nearestKeyword, wordsFor } from "./grammar/expected.ts";
 import { grammar } from "./grammar/grammar.ts";
 import { placeOf } from "./grammar/operand.ts";
-import { withoutPasswordsIn } from "./passwords.ts";
 import {
   checkComments,
   checkJoined,
@@ -17,8 +16,9 @@ import {
 } from "./grammar/readings.ts";
 import { refusalOf } from "./grammar/refused.ts";
 import { type ScanOptions, scan } from "./grammar/scan.ts";
-import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 import { explain, Fault, K, lengthOf, quote, RootPath, Semicolon, shorten, Word } from "./grammar/tokens.ts";
+import { withoutPasswordsIn } from "./passwords.ts";
+import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 
 /** The maximum length of a statement, in UTF-16 code units. */
 const MAX_LENGTH = 1_048_576;

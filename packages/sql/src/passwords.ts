@@ -1,7 +1,7 @@
 import { editDistance } from "@ringtide/common";
 import { isQuoted, type Piece, piecesOf } from "./grammar/pieces.ts";
-import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 import { Fault } from "./grammar/tokens.ts";
+import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 
 /*
  * Masks passwords in logs and errors. A password is the last part of its statement, so everything from the password on

@@ -2,8 +2,8 @@ import { type Clock, Pacer } from "@ringtide/common";
 import { createCompute, systemClock } from "@ringtide/common/node";
 import { amount, checksSpeed } from "@ringtide/testkit/testing";
 import { afterAll, expect, it } from "vitest";
-import { parse, parseInTurns } from "../src/index.ts";
 import { bytesOfTree, treeOfBytes } from "../src/ast/tree-bytes.ts";
+import { parse, parseInTurns } from "../src/index.ts";
 import { errorOf, MS } from "./helpers.ts";
 
 const compute = createCompute({ threads: 1, isUrgent: true });

@@ -1,7 +1,8 @@
 import type { DroppedOwner, NameReading, PolicyChange, Precision } from "@ringtide/common";
-import type { AccessStatement } from "./access-statements.ts";
 import type { TypeName } from "../catalogue/data-types.ts";
 import type { Comparison, FunctionName } from "../catalogue/functions.ts";
+import type { Syntax } from "../syntax.ts";
+import type { AccessStatement } from "./access-statements.ts";
 import type { SchemaSearch } from "./search.ts";
 import type {
   AlterDeviceStatement,
@@ -10,7 +11,6 @@ import type {
   WidenTimeseriesStatement,
 } from "./series-statements.ts";
 import type { Summary } from "./summary.ts";
-import type { Syntax } from "../syntax.ts";
 import type { AlignByTags } from "./tag-sets.ts";
 import type { TemplateChange, TemplateListing } from "./template-statements.ts";
 

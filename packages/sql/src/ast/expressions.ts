@@ -1,6 +1,6 @@
 import { assert } from "@ringtide/common";
-import type { Call, Expression, Literal, PathText, SelectItem, SelectStatement, TimeExpression } from "./ast.ts";
 import { type Comparison, type FunctionName, isComparison } from "../catalogue/functions.ts";
+import type { Call, Expression, Literal, PathText, SelectItem, SelectStatement, TimeExpression } from "./ast.ts";
 
 export function callOf(name: FunctionName, inputs: readonly Expression[], typed: string = name): Call {
   return { kind: "call", function: name, typed, inputs };

@@ -1,8 +1,8 @@
 /* Tells which ordinary aggregates of `locf` describe the whole time of a window, and which only its rows. */
 
+import { entryOf, type FunctionName, isAggregate } from "../catalogue/functions.ts";
 import type { Call, Expression } from "./ast.ts";
 import { seriesIn } from "./expressions.ts";
-import { entryOf, type FunctionName, isAggregate } from "../catalogue/functions.ts";
 import { isGroupKey } from "./group-keys.ts";
 
 /** The aggregates whose result does not depend on how many rows repeat a held value. */

@@ -1,6 +1,6 @@
 import { assert, RingtideError } from "@ringtide/common";
-import type { FunctionEntry } from "./entry.ts";
 import { sortOf, type TypeName, type TypeSet } from "./data-types.ts";
+import type { FunctionEntry } from "./entry.ts";
 import { type AggregateName, entryOf, type FunctionName, isComparison } from "./functions.ts";
 
 /** An input of a call. `name` is used in error messages. */

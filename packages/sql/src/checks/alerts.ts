@@ -2,21 +2,21 @@
 
 import { TICKS_PER_MS } from "@ringtide/common";
 import type { IToken } from "chevrotain";
-import { nameOf } from "./access.ts";
 import type { CreateAlertStatement, Expression, ParseOptions, PathText, Place } from "../ast/ast.ts";
-import { operandOf } from "./calls.ts";
-import { newName, type WrittenSpan } from "./continuous.ts";
 import { callOf, callsIn, seriesIn } from "../ast/expressions.ts";
-import type { Arguments } from "./function-calls.ts";
-import { entryOf, type FunctionName, isAggregate, OF_ROWS } from "../catalogue/functions.ts";
-import { checkRows } from "./items.ts";
 import { aggregatesLocf, aggregatesLocfOverTime } from "../ast/locf-aggregates.ts";
-import { type Operand, pathOf, placeOf } from "../grammar/operand.ts";
-import { resolveOverKeys } from "./over.ts";
-import { isFullPath, withReferences } from "./references.ts";
 import { DEVICE_KEY } from "../ast/tag-sets.ts";
 import { nodesOfTarget } from "../ast/targets.ts";
+import { entryOf, type FunctionName, isAggregate, OF_ROWS } from "../catalogue/functions.ts";
+import { type Operand, pathOf, placeOf } from "../grammar/operand.ts";
 import { quote, refuse } from "../grammar/tokens.ts";
+import { nameOf } from "./access.ts";
+import { operandOf } from "./calls.ts";
+import { newName, type WrittenSpan } from "./continuous.ts";
+import type { Arguments } from "./function-calls.ts";
+import { checkRows } from "./items.ts";
+import { resolveOverKeys } from "./over.ts";
+import { isFullPath, withReferences } from "./references.ts";
 
 export interface WrittenLabel {
   readonly name: string;

@@ -1,8 +1,8 @@
 import type { Call, Expression, ParseOptions, Place } from "../ast/ast.ts";
 import type { TypeName } from "../catalogue/data-types.ts";
 import { entryOf, type FunctionName } from "../catalogue/functions.ts";
-import { isBackquoted, type Operand, seriesOf, timeAt, typedLiteralOf } from "../grammar/operand.ts";
 import { resultTypeIfKnown } from "../catalogue/result-types.ts";
+import { isBackquoted, type Operand, seriesOf, timeAt, typedLiteralOf } from "../grammar/operand.ts";
 import { DoubleQuoted, Fault, locate, shorten } from "../grammar/tokens.ts";
 
 /** The maximum nesting of calls. Each level uses stack when the expression is evaluated. */

@@ -1,7 +1,7 @@
 import type { ParseOptions, Place } from "../ast/ast.ts";
-import { callWith, type Input, inputOf } from "./calls.ts";
 import type { Operand } from "../grammar/operand.ts";
 import { K } from "../grammar/tokens.ts";
+import { callWith, type Input, inputOf } from "./calls.ts";
 
 interface CaseParts {
   /** `CASE x WHEN …` */

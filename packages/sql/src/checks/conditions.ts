@@ -1,11 +1,9 @@
 import { assert } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
 import type { Call, Expression, Literal, ParseOptions, Place, TimeExpression } from "../ast/ast.ts";
-import { callWith, type Input, inputOf, operandOf } from "./calls.ts";
-import { sortOf } from "../catalogue/data-types.ts";
 import { callOf } from "../ast/expressions.ts";
+import { sortOf } from "../catalogue/data-types.ts";
 import { type Comparison, FLIPPED, type FunctionName } from "../catalogue/functions.ts";
-import { movedTime } from "../time/moved-time.ts";
 import {
   fitnessAsSeries,
   isBackquoted,
@@ -17,9 +15,11 @@ import {
   timeOf,
   unquote,
 } from "../grammar/operand.ts";
-import { tagValueOf } from "./tag-conditions.ts";
-import { ticksOf } from "../time/times.ts";
 import { Fault, lengthOf, Plus, Prefix } from "../grammar/tokens.ts";
+import { movedTime } from "../time/moved-time.ts";
+import { ticksOf } from "../time/times.ts";
+import { callWith, type Input, inputOf, operandOf } from "./calls.ts";
+import { tagValueOf } from "./tag-conditions.ts";
 
 const SIGNS: Readonly<Record<string, Comparison>> = {
   "<": "<",

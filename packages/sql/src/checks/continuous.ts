@@ -1,6 +1,5 @@
 import { type Precision, TICKS_PER_MS } from "@ringtide/common";
 import type { IToken } from "chevrotain";
-import { nameOf } from "./access.ts";
 import type {
   CreateContinuousQueryStatement,
   Duration,
@@ -13,13 +12,14 @@ import type {
   SelectStatement,
   TimeExpression,
 } from "../ast/ast.ts";
-import { hasTimeShift, levelsOf } from "./into-sets.ts";
-import { placeOf } from "../grammar/operand.ts";
-import { OWN_SYNTAX } from "../syntax.ts";
 import { nodesOfTarget } from "../ast/targets.ts";
+import { placeOf } from "../grammar/operand.ts";
+import { DurationText, K, refuse } from "../grammar/tokens.ts";
+import { OWN_SYNTAX } from "../syntax.ts";
 import { timeUnitOf } from "../time/time-calls.ts";
 import { parseTimestamp } from "../time/times.ts";
-import { DurationText, K, refuse } from "../grammar/tokens.ts";
+import { nameOf } from "./access.ts";
+import { hasTimeShift, levelsOf } from "./into-sets.ts";
 
 export interface WrittenSpan {
   readonly duration: Duration;

@@ -2,9 +2,9 @@ import type { IToken } from "chevrotain";
 import type { Expression, InsertStatement, ParseOptions, Place, TimeExpression } from "../ast/ast.ts";
 import { timeLimitOf } from "../ast/expressions.ts";
 import { exactPathOf, measurementOf, type Operand, placeOf, timeOf, typedLiteralOf } from "../grammar/operand.ts";
+import { Fault, K, quote, refuse } from "../grammar/tokens.ts";
 import { OWN_SYNTAX } from "../syntax.ts";
 import { areComparable, shiftTime, ticksOf } from "../time/times.ts";
-import { Fault, K, quote, refuse } from "../grammar/tokens.ts";
 
 /** A row of INSERT, as written. */
 export interface Row {

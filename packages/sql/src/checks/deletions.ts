@@ -1,13 +1,13 @@
 import { hasWildcard, isWildcard, PathPattern, tagOfNode } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { DeletionStatement, Expression, PathText, Place, Statement } from "../ast/ast.ts";
-import { timeRangeOf } from "./create.ts";
 import { mapSeries, seriesIn, timeLimitOf } from "../ast/expressions.ts";
-import { placeOf } from "../grammar/operand.ts";
-import type { Syntax } from "../syntax.ts";
-import { splitByTags } from "./tag-conditions.ts";
 import { nodesOfTarget } from "../ast/targets.ts";
+import { placeOf } from "../grammar/operand.ts";
 import { quote, refuse } from "../grammar/tokens.ts";
+import type { Syntax } from "../syntax.ts";
+import { timeRangeOf } from "./create.ts";
+import { splitByTags } from "./tag-conditions.ts";
 
 const MIXED =
   "DELETE can join conditions on tags to other conditions only with AND: add parentheses, or use several statements";

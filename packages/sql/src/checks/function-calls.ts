@@ -1,17 +1,17 @@
 import { editDistance, TICKS_PER_MS } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { ParseOptions, PathText, Place } from "../ast/ast.ts";
-import { callWith, type Input, inputOf } from "./calls.ts";
-import type { FunctionEntry, ParameterEntry } from "../catalogue/entry.ts";
-import { isSpan } from "./conditions.ts";
 import { DATA_TYPES } from "../catalogue/data-types.ts";
+import type { FunctionEntry, ParameterEntry } from "../catalogue/entry.ts";
 import { CALLED, entryOf, type FunctionName, functionCalled, isAggregate } from "../catalogue/functions.ts";
-import { isAggregated } from "./items.ts";
-import { amountPerTick } from "../time/max-rate.ts";
 import { type Operand, pathOf, placeBetween, placeOf, unquote } from "../grammar/operand.ts";
-import { keepIn } from "./row-windows.ts";
-import { parseDuration, parseInt64 } from "../time/times.ts";
 import { DoubleQuoted, excerpt, Fault, locate, quote, refuse, SingleQuoted } from "../grammar/tokens.ts";
+import { amountPerTick } from "../time/max-rate.ts";
+import { parseDuration, parseInt64 } from "../time/times.ts";
+import { callWith, type Input, inputOf } from "./calls.ts";
+import { isSpan } from "./conditions.ts";
+import { isAggregated } from "./items.ts";
+import { keepIn } from "./row-windows.ts";
 
 /** `'k'='2'` in a call. */
 export interface WrittenParameter {

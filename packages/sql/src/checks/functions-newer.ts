@@ -1,9 +1,9 @@
 import { FEATURES } from "@ringtide/common";
 import type { Call, SelectStatement } from "../ast/ast.ts";
-import type { Feature } from "../catalogue/entry.ts";
 import { callsIn, expressionsOf } from "../ast/expressions.ts";
-import { calledName, entryOf } from "../catalogue/functions.ts";
 import { GROUP_RATE, hasEpisodes } from "../ast/group-keys.ts";
+import type { Feature } from "../catalogue/entry.ts";
+import { calledName, entryOf } from "../catalogue/functions.ts";
 import { hasLagOfPoints } from "./subqueries.ts";
 
 /** A part of a statement, such as "the function median", and the feature without which nodes cannot parse or run it. */

@@ -4,13 +4,21 @@
  */
 
 import { assert, hasWildcard, nameOfPlainNode, tagOfNode } from "@ringtide/common";
-import type { Expression, Into, IntoDevice, Place, SelectIntoStatement, SelectItem, SelectStatement } from "../ast/ast.ts";
+import type {
+  Expression,
+  Into,
+  IntoDevice,
+  Place,
+  SelectIntoStatement,
+  SelectItem,
+  SelectStatement,
+} from "../ast/ast.ts";
 import { callsIn, expressionsOf, seriesIn } from "../ast/expressions.ts";
 import { hasEpisodes, hasValueGroups, isGroupKey } from "../ast/group-keys.ts";
-import { hasLagOfPoints } from "./subqueries.ts";
 import { DEVICE_TAG } from "../ast/tag-sets.ts";
 import { hasPlaceholder, nodesOfTarget, SAME } from "../ast/targets.ts";
 import { quote, refuse } from "../grammar/tokens.ts";
+import { hasLagOfPoints } from "./subqueries.ts";
 
 /** The target of a statement for which `hasKeyedTargets` is true. */
 export interface SetInto extends IntoDevice {

@@ -1,13 +1,13 @@
 import { PathPattern, type QueryRule, splitPath } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { Into, IntoDevice, Place, SelectIntoStatement, SelectStatement } from "../ast/ast.ts";
+import { hasPlaceholder, levelsIn, nodesOfTarget, SAME } from "../ast/targets.ts";
+import { placeOf } from "../grammar/operand.ts";
+import { Fault, locate, quote, refuse } from "../grammar/tokens.ts";
+import type { Syntax } from "../syntax.ts";
+import { timeItemIn } from "../time/time-items.ts";
 import { hasKeyedTargets, keyItemsOf, rowLagsOf, SET_FORM, setsToWrite } from "./into-sets.ts";
 import { isAggregated } from "./items.ts";
-import { placeOf } from "../grammar/operand.ts";
-import type { Syntax } from "../syntax.ts";
-import { hasPlaceholder, levelsIn, nodesOfTarget, SAME } from "../ast/targets.ts";
-import { timeItemIn } from "../time/time-items.ts";
-import { Fault, locate, quote, refuse } from "../grammar/tokens.ts";
 
 /** `[ALIGNED] path[(name, …)]` as it was written. */
 export interface WrittenTarget {

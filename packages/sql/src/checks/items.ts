@@ -1,12 +1,12 @@
 import { quotedNode } from "@ringtide/common";
 import type { Call, Expression, ParseOptions, PathText, Place, SelectItem } from "../ast/ast.ts";
-import { inputOf } from "./calls.ts";
 import { callsIn, seriesIn } from "../ast/expressions.ts";
-import { isAggregate } from "../catalogue/functions.ts";
 import { isGroupKey } from "../ast/group-keys.ts";
+import { isAggregate } from "../catalogue/functions.ts";
 import { type Operand, pathOf, suffixAt, unquote } from "../grammar/operand.ts";
-import { timeCallIn } from "../time/time-items.ts";
 import { quote, refuse } from "../grammar/tokens.ts";
+import { timeCallIn } from "../time/time-items.ts";
+import { inputOf } from "./calls.ts";
 
 /** Returns the expression of a select item. A bare value is a series name: `SELECT 5`. */
 export function selectedOf(operand: Operand, options: ParseOptions): Expression {

@@ -10,14 +10,14 @@
 
 import { nameOfNode } from "@ringtide/common";
 import type { Call, Expression, ParseOptions, Place, SelectStatement } from "../ast/ast.ts";
-import { callWith, inputOf } from "./calls.ts";
 import { callsIn, expressionsOf, isTimeName, mapExpressions } from "../ast/expressions.ts";
-import { entryOf, type FunctionName, isAggregate } from "../catalogue/functions.ts";
 import { hasValueGroups, isGroupKey } from "../ast/group-keys.ts";
-import { isAggregated } from "./items.ts";
-import { type Operand, pathOf } from "../grammar/operand.ts";
 import { DEVICE_KEY, LEVEL_KEY } from "../ast/tag-sets.ts";
+import { entryOf, type FunctionName, isAggregate } from "../catalogue/functions.ts";
+import { type Operand, pathOf } from "../grammar/operand.ts";
 import { quote, refuse } from "../grammar/tokens.ts";
+import { callWith, inputOf } from "./calls.ts";
+import { isAggregated } from "./items.ts";
 
 /** The aggregates of one input that depend on neither the time nor the order of their rows. */
 const TAKES_OVER: readonly FunctionName[] = [

@@ -7,13 +7,13 @@ import { quotedNode } from "@ringtide/common";
 import type { OrderItem, Place } from "../ast/ast.ts";
 import { callsIn, seriesIn } from "../ast/expressions.ts";
 import { isGroupKey } from "../ast/group-keys.ts";
+import { DEVICE_KEY, LEVEL_KEY } from "../ast/tag-sets.ts";
+import { refuse } from "../grammar/tokens.ts";
 import { isAggregated } from "./items.ts";
 import { hasOver } from "./over.ts";
 import { isFullPath } from "./references.ts";
 import type { Clause, SelectParts } from "./select.ts";
 import { checkTagKeys } from "./tag-groups.ts";
-import { DEVICE_KEY, LEVEL_KEY } from "../ast/tag-sets.ts";
-import { refuse } from "../grammar/tokens.ts";
 
 function levelsOf(clause: Clause): readonly number[] | undefined {
   return clause.kind === "groupByLevel" || clause.kind === "groupByTime" ? clause.levels : undefined;

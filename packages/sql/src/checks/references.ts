@@ -6,9 +6,9 @@
 import { hasWildcard } from "@ringtide/common";
 import type { Call, Expression, PathText } from "../ast/ast.ts";
 import { callOf, seriesIn } from "../ast/expressions.ts";
-import { entryOf, type FunctionName, isAggregate, isChoice } from "../catalogue/functions.ts";
 import { isGroupKey } from "../ast/group-keys.ts";
 import { nodesOfTarget } from "../ast/targets.ts";
+import { entryOf, type FunctionName, isAggregate, isChoice } from "../catalogue/functions.ts";
 import { quote, refuse } from "../grammar/tokens.ts";
 
 /** The aggregates whose result does not grow with the number of copies. */

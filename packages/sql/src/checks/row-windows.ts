@@ -1,11 +1,11 @@
 import type { IToken } from "chevrotain";
 import type { Expression, GroupByRows, ParseOptions, RowWindows } from "../ast/ast.ts";
-import { inputOf } from "./calls.ts";
-import { conditionIn } from "./conditions.ts";
 import { type Comparison, isComparison } from "../catalogue/functions.ts";
 import { type Operand, placeOf } from "../grammar/operand.ts";
-import { parseDuration } from "../time/times.ts";
 import { Fault, K, locate } from "../grammar/tokens.ts";
+import { parseDuration } from "../time/times.ts";
+import { inputOf } from "./calls.ts";
+import { conditionIn } from "./conditions.ts";
 
 const EXAMPLES = {
   variation: "VARIATION(s1, 0.5)",

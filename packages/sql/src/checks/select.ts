@@ -15,16 +15,16 @@ import type {
 } from "../ast/ast.ts";
 import { isDevice, mapExpressions, selectedSeries, seriesIn, withMeasurements } from "../ast/expressions.ts";
 import { isGroupKey } from "../ast/group-keys.ts";
-import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { isSingleNode } from "../grammar/operand.ts";
+import { Fault, quote, refuse } from "../grammar/tokens.ts";
+import type { Syntax } from "../syntax.ts";
+import { checkTimeItems } from "../time/time-items.ts";
+import { areComparable, ticksOf } from "../time/times.ts";
+import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { withOverKeys } from "./over.ts";
 import { isFullPath, NEEDS_RELATIVE_PATH, withReferences } from "./references.ts";
 import { checkSetItems, checkSetRows, refuseTags } from "./set-checks.ts";
-import type { Syntax } from "../syntax.ts";
 import { checkTagItems } from "./tag-groups.ts";
-import { checkTimeItems } from "../time/time-items.ts";
-import { areComparable, ticksOf } from "../time/times.ts";
-import { Fault, quote, refuse } from "../grammar/tokens.ts";
 import { seriesOutside, withoutAliases, withWindowEnds } from "./window-items.ts";
 
 export interface CountClause<Kind> {

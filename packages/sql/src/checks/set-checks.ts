@@ -1,8 +1,8 @@
 import type { Call, Expression, PathText, Place, SelectItem } from "../ast/ast.ts";
 import { seriesIn, singleTime } from "../ast/expressions.ts";
 import { entryOf } from "../catalogue/functions.ts";
-import { isAggregated } from "./items.ts";
 import { quote, refuse } from "../grammar/tokens.ts";
+import { isAggregated } from "./items.ts";
 import { seriesOutside } from "./window-items.ts";
 
 /** Checks the select items of a query without ALIGN BY TAGS. */

@@ -1,8 +1,8 @@
 import type { Place, SelectStatement } from "../ast/ast.ts";
 import { callsIn, expressionsOf, mapExpressions, mapSeries } from "../ast/expressions.ts";
 import { isAggregate } from "../catalogue/functions.ts";
-import { isAggregated } from "./items.ts";
 import { refuse } from "../grammar/tokens.ts";
+import { isAggregated } from "./items.ts";
 
 /* The rules for statements that read the results of other queries. */
 

@@ -3,13 +3,13 @@
 import { hasWildcard } from "@ringtide/common";
 import type { Call, Expression, OrderItem, Place, SelectItem, SelectStatement } from "../ast/ast.ts";
 import { callOf, callsIn, isDevice, isTimeName, seriesIn } from "../ast/expressions.ts";
-import { entryOf, type FunctionName, isAggregate, isChoice } from "../catalogue/functions.ts";
 import { GROUP_RATE, groupKey, isGroupKey, type KeyClause } from "../ast/group-keys.ts";
-import { isAggregated } from "./items.ts";
 import { aggregatesLocfOverTime } from "../ast/locf-aggregates.ts";
+import { entryOf, type FunctionName, isAggregate, isChoice } from "../catalogue/functions.ts";
+import { quote, refuse } from "../grammar/tokens.ts";
+import { isAggregated } from "./items.ts";
 import { hasDeviceKey, hasSetKey, withPartitionKeys } from "./partition-keys.ts";
 import type { Clause, SelectParts } from "./select.ts";
-import { quote, refuse } from "../grammar/tokens.ts";
 import { WINDOW_END } from "./window-items.ts";
 
 type Key = Extract<Clause, { kind: "groupByValue" }>;

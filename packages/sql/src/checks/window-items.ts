@@ -1,7 +1,7 @@
 import type { Expression, PathText, SelectItem } from "../ast/ast.ts";
 import { callOf, seriesIn } from "../ast/expressions.ts";
-import { isAggregate } from "../catalogue/functions.ts";
 import { isGroupKey } from "../ast/group-keys.ts";
+import { isAggregate } from "../catalogue/functions.ts";
 
 export const WINDOW_END = "__endTime";
 

@@ -1,6 +1,6 @@
 import { EOF, type IToken, type ParserMethod, type TokenType } from "chevrotain";
-import { nameOf, newNameOf, newPasswordOf, privilegePathOf, privilegesIn } from "../checks/access.ts";
 import type { AccessStatement, Grantee } from "../ast/ast.ts";
+import { nameOf, newNameOf, newPasswordOf, privilegePathOf, privilegesIn } from "../checks/access.ts";
 import { placeOf } from "./operand.ts";
 import { SelectRules } from "./select-rules.ts";
 import {

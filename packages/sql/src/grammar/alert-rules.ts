@@ -1,12 +1,12 @@
 import type { ParserMethod } from "chevrotain";
+import type { Expression, Statement, TimeExpression } from "../ast/ast.ts";
 import { nameOf } from "../checks/access.ts";
 import { buildAlert, checkedCondition, fixedTicks, type WrittenLabel } from "../checks/alerts.ts";
-import type { Expression, Statement, TimeExpression } from "../ast/ast.ts";
 import type { WrittenSpan } from "../checks/continuous.ts";
-import { ContinuousRules } from "./continuous-rules.ts";
-import { placeBetween, placeOf } from "./operand.ts";
 import { splitByTags } from "../checks/tag-conditions.ts";
 import { checkTagKeys } from "../checks/tag-groups.ts";
+import { ContinuousRules } from "./continuous-rules.ts";
+import { placeBetween, placeOf } from "./operand.ts";
 import { CloseRound, Comma, Equal, K, OpenRound, refuse } from "./tokens.ts";
 
 const WHERE_USAGE =

@@ -1,8 +1,8 @@
 import type { IToken, ParserMethod } from "chevrotain";
-import { nameOf } from "../checks/access.ts";
-import { AccessRules } from "./access-rules.ts";
 import type { Statement } from "../ast/ast.ts";
+import { nameOf } from "../checks/access.ts";
 import { buildContinuousQuery, buildLocalTimeQuery, type Resample, type WrittenSpan } from "../checks/continuous.ts";
+import { AccessRules } from "./access-rules.ts";
 import { placeBetween, placeOf } from "./operand.ts";
 import { Comma, Fault, K } from "./tokens.ts";
 

@@ -14,8 +14,8 @@ import {
   type TokenType,
   tokenMatcher,
 } from "chevrotain";
-import { grammar } from "./grammar.ts";
 import { OWN_SYNTAX, type Syntax } from "../syntax.ts";
+import { grammar } from "./grammar.ts";
 import {
   ALERT_KEYWORDS,
   Arithmetic,

@@ -1,14 +1,14 @@
 import { type IToken, type ParserMethod, type TokenType, tokenMatcher } from "chevrotain";
-import { silentCallOf } from "../checks/alerts.ts";
 import type { Expression } from "../ast/ast.ts";
+import { silentCallOf } from "../checks/alerts.ts";
 import { caseOf } from "../checks/cases.ts";
 import { conditionIn, membershipOf, negated, rangeOf, testOf } from "../checks/conditions.ts";
 import { type Arguments, functionAt, functionCallOf, type WrittenParameter } from "../checks/function-calls.ts";
-import { type Operand, operandAt, placeBetween, placeOf } from "./operand.ts";
 import { ONLY_PARTITION_BY, overCallOf } from "../checks/over.ts";
 import { isFullPath, NEEDS_RELATIVE_PATH } from "../checks/references.ts";
-import { type Judge, LEVELS, Terms } from "./terms.ts";
 import { timeCallOf, timeFunctionAt } from "../time/time-calls.ts";
+import { type Operand, operandAt, placeBetween, placeOf } from "./operand.ts";
+import { type Judge, LEVELS, Terms } from "./terms.ts";
 import {
   Arithmetic,
   BACKQUOTED,

@@ -1,9 +1,9 @@
 import type { ParserMethod } from "chevrotain";
 import type { FillItem, Place } from "../ast/ast.ts";
 import type { TypeName } from "../catalogue/data-types.ts";
+import type { ClauseBody } from "../checks/select.ts";
 import { ExpressionRules } from "./expression-rules.ts";
 import { literalOf, placeBetween } from "./operand.ts";
-import type { ClauseBody } from "../checks/select.ts";
 import { CloseRound, CloseSquare, Comma, Fault, K, OpenRound, OpenSquare } from "./tokens.ts";
 
 type FillMethod = Omit<FillItem, "type">;

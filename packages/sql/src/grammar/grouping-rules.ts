@@ -1,14 +1,14 @@
 import { type IOrAlt, type IToken, type ParserMethod, type TokenType, tokenMatcher } from "chevrotain";
 import type { Expression, Place } from "../ast/ast.ts";
 import { inputOf } from "../checks/calls.ts";
-import { clockOf } from "../time/clock.ts";
 import { isSpan } from "../checks/conditions.ts";
 import { RANGE_OF_RUN } from "../checks/continuous.ts";
-import { FillRules } from "./fill-rules.ts";
-import { type Operand, pathOf, placeBetween, placeOf } from "./operand.ts";
 import { rowWindowsOf } from "../checks/row-windows.ts";
 import type { Clause, ClauseBody } from "../checks/select.ts";
 import { checkTagKeys } from "../checks/tag-groups.ts";
+import { clockOf } from "../time/clock.ts";
+import { FillRules } from "./fill-rules.ts";
+import { type Operand, pathOf, placeBetween, placeOf } from "./operand.ts";
 import {
   CloseRound,
   CloseSquare,

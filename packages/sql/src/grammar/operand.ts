@@ -2,8 +2,8 @@ import { PathPattern, RingtideError, splitPath, splitSeries } from "@ringtide/co
 import type { IToken } from "chevrotain";
 import type { Call, Literal, ParseOptions, PathText, Place, TimeExpression } from "../ast/ast.ts";
 import type { TypeName } from "../catalogue/data-types.ts";
-import { INTERVAL } from "./time-tokens.ts";
 import { parseInt64, parseTimestamp, ticksOf } from "../time/times.ts";
+import { INTERVAL } from "./time-tokens.ts";
 import {
   BACKQUOTED,
   Bytes,

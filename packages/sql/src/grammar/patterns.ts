@@ -1,6 +1,6 @@
 import { QUOTED_CHAR } from "@ringtide/common";
-import { IN_SINGLE_QUOTES, ownPath, withOwnQuotes } from "./back-quotes.ts";
 import type { Syntax } from "../syntax.ts";
+import { IN_SINGLE_QUOTES, ownPath, withOwnQuotes } from "./back-quotes.ts";
 
 /*
  * The scanner's regular expressions. A path is a single token, so that its nodes can be keywords, dates or numbers

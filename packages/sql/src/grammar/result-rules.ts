@@ -1,10 +1,10 @@
 import type { ParserMethod } from "chevrotain";
 import type { Expression, OrderItem, WithoutNull } from "../ast/ast.ts";
-import { GroupingRules } from "./grouping-rules.ts";
 import { selectedOf } from "../checks/items.ts";
-import { placeBetween, placeOf } from "./operand.ts";
 import type { ClauseBody, CountClause } from "../checks/select.ts";
 import { checkTagKeys } from "../checks/tag-groups.ts";
+import { GroupingRules } from "./grouping-rules.ts";
+import { placeBetween, placeOf } from "./operand.ts";
 import { CloseRound, Comma, Fault, Identifier, K, OpenRound, refuse } from "./tokens.ts";
 
 type NamedColumn = WithoutNull["columns"][number];

@@ -1,8 +1,8 @@
 import { isNode, type NameReading, skipBlank, skipInName } from "@ringtide/common";
 import { type IToken, type TokenType, tokenMatcher } from "chevrotain";
 import type { ParseOptions } from "../ast/ast.ts";
-import { type Patterns, patternsFor, withShownChars } from "./patterns.ts";
 import { OWN_SYNTAX } from "../syntax.ts";
+import { type Patterns, patternsFor, withShownChars } from "./patterns.ts";
 import { endOfText, ownText, type TextSyntax } from "./texts.ts";
 import { markTimes } from "./time-tokens.ts";
 import {

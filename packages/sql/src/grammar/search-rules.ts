@@ -1,7 +1,7 @@
 import { type ParserMethod, tokenMatcher } from "chevrotain";
 import type { Search } from "../ast/ast.ts";
-import { DATA_TYPES } from "../catalogue/data-types.ts";
 import { seriesIn } from "../ast/expressions.ts";
+import { DATA_TYPES } from "../catalogue/data-types.ts";
 import { MaintenanceRules } from "./maintenance-rules.ts";
 import { placeBetween, placeOf } from "./operand.ts";
 import { CloseRound, Comma, Equal, excerpt, Fault, K, OpenRound, Operator, Prefix, quote, refuse } from "./tokens.ts";

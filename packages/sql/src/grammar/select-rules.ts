@@ -3,12 +3,13 @@ import type { PathText, Place, SelectIntoStatement, SelectItem, SelectStatement 
 import { buildSelectInto, type WrittenInto, type WrittenTarget } from "../checks/into.ts";
 import { selectedOf } from "../checks/items.ts";
 import { checkNamedPaths } from "../checks/named-paths.ts";
-import { placeBetween, placeOf, unquote } from "./operand.ts";
 import { withoutQuotedAliases } from "../checks/quoted-aliases.ts";
-import { ResultRules } from "./result-rules.ts";
 import { buildSelect, type Clause } from "../checks/select.ts";
 import { checkOuterQuery, withColumnNames } from "../checks/subqueries.ts";
 import { splitByTags } from "../checks/tag-conditions.ts";
+import { withGroupKeys } from "../checks/value-groups.ts";
+import { placeBetween, placeOf, unquote } from "./operand.ts";
+import { ResultRules } from "./result-rules.ts";
 import {
   CloseRound,
   Comma,
@@ -24,7 +25,6 @@ import {
   SuffixPath,
   Word,
 } from "./tokens.ts";
-import { withGroupKeys } from "../checks/value-groups.ts";
 
 /** Tokens, besides operators, that can follow a series in the select list. */
 const BEHIND_SERIES: ReadonlySet<TokenType> = new Set([Comma, K.FROM, K.AS, K.INTO]);

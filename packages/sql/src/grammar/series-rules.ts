@@ -7,7 +7,6 @@ import type {
   WrittenAlteration,
   WrittenProperties,
 } from "../ast/ast.ts";
-import { ClusterRules } from "./cluster-rules.ts";
 import {
   aliasOf,
   alignedPathOf,
@@ -18,6 +17,7 @@ import {
   propertyKeyOf,
   type SeriesDefinition,
 } from "../checks/definitions.ts";
+import { ClusterRules } from "./cluster-rules.ts";
 import { placeBetween, seriesPathOf } from "./operand.ts";
 import {
   CloseRound,

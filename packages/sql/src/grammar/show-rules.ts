@@ -1,9 +1,9 @@
 import { listedName, PathPattern } from "@ringtide/common";
 import type { ParserMethod } from "chevrotain";
 import type { PathText, Statement } from "../ast/ast.ts";
+import { splitByTags } from "../checks/tag-conditions.ts";
 import { placeBetween, placeOf } from "./operand.ts";
 import { SearchRules } from "./search-rules.ts";
-import { splitByTags } from "../checks/tag-conditions.ts";
 import { Equal, K, refuse } from "./tokens.ts";
 
 /** Grammar rules for SHOW and COUNT. */

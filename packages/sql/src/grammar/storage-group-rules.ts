@@ -1,7 +1,7 @@
 import { parseTtl, TTL_FORMS } from "@ringtide/common";
 import type { IToken, ParserMethod } from "chevrotain";
-import { AlertRules } from "./alert-rules.ts";
 import type { Place, Statement } from "../ast/ast.ts";
+import { AlertRules } from "./alert-rules.ts";
 import { exactPathOf, placeOf } from "./operand.ts";
 import { Comma, DurationText, Equal, Fault, K, Minus, quote, RootPath, Word } from "./tokens.ts";
 

@@ -1,9 +1,9 @@
 import { isNode, nameOfNode, splitPath } from "@ringtide/common";
 import type { IToken, ParserMethod } from "chevrotain";
+import type { TemplateChange, TemplateColumn, TemplateListing } from "../ast/template-statements.ts";
 import { buildCreateTimeseries, type SeriesDefinition } from "../checks/definitions.ts";
 import { exactPathOf, placeOf } from "./operand.ts";
 import { ShowRules } from "./show-rules.ts";
-import type { TemplateChange, TemplateColumn, TemplateListing } from "../ast/template-statements.ts";
 import { CloseRound, Comma, Fault, K, locate, OpenRound, quote, RootPath } from "./tokens.ts";
 
 /** Grammar rules for templates. */

@@ -1,10 +1,10 @@
 import { EmbeddedActionsParser, type IToken, type ParserMethod } from "chevrotain";
 import type { Duration, ParseOptions, PathText, TimeExpression } from "../ast/ast.ts";
-import { movedTime } from "../time/moved-time.ts";
-import { type Operand, patternOf, placeBetween, placeOf, timeAt, timeOf, unquote } from "./operand.ts";
 import { OWN_SYNTAX, type Syntax } from "../syntax.ts";
+import { movedTime } from "../time/moved-time.ts";
 import { timeCallOf, timeFunctionAt } from "../time/time-calls.ts";
 import { parseDuration } from "../time/times.ts";
+import { type Operand, patternOf, placeBetween, placeOf, timeAt, timeOf, unquote } from "./operand.ts";
 import {
   Bytes,
   CloseRound,

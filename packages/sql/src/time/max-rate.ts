@@ -1,8 +1,8 @@
 /* The parameter `maxRate` of the functions for meters. */
 
 import type { ParseOptions, Place } from "../ast/ast.ts";
-import { parseDuration } from "./times.ts";
 import { Fault, locate } from "../grammar/tokens.ts";
+import { parseDuration } from "./times.ts";
 
 /** Converts an amount per duration, such as `500/h` or `20/15m`, to an amount per tick. */
 export function amountPerTick(text: string, place: Place, options: ParseOptions): number {

@@ -3,11 +3,11 @@
 import { RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { CalendarStep, ParseOptions, PathText, Place, TimeExpression, TimeUnit } from "../ast/ast.ts";
+import { Fault, locate, Minus, refuse } from "../grammar/tokens.ts";
+import { OWN_SYNTAX } from "../syntax.ts";
 import { type CalendarOptions, monthAdder, splitTicks } from "./calendar.ts";
 import { LocalClock } from "./local-clock.ts";
-import { OWN_SYNTAX } from "../syntax.ts";
 import { isInt64, parseDuration, shiftTime } from "./times.ts";
-import { Fault, locate, Minus, refuse } from "../grammar/tokens.ts";
 
 const MAX_STEPS = 16;
 const DAY_MS = 86_400_000n;

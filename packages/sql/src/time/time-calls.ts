@@ -3,15 +3,15 @@
 import { RingtideError } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { Call, ParseOptions, Place, TimeUnit } from "../ast/ast.ts";
-import { callWith, type Input, inputOf } from "../checks/calls.ts";
 import { TIME_FUNCTIONS } from "../catalogue/times.ts";
+import { callWith, type Input, inputOf } from "../checks/calls.ts";
 import type { Arguments } from "../checks/function-calls.ts";
+import { type Operand, placeOf, timeOf, unquote } from "../grammar/operand.ts";
+import { DoubleQuoted, excerpt, Fault, quote, refuse, SingleQuoted } from "../grammar/tokens.ts";
+import { OWN_SYNTAX } from "../syntax.ts";
 import { RESOLUTION_MS } from "./local-clock.ts";
 import { truncatedTime } from "./moved-time.ts";
-import { type Operand, placeOf, timeOf, unquote } from "../grammar/operand.ts";
-import { OWN_SYNTAX } from "../syntax.ts";
 import { offsetsOf } from "./times.ts";
-import { DoubleQuoted, excerpt, Fault, quote, refuse, SingleQuoted } from "../grammar/tokens.ts";
 
 type TimeFunction = keyof typeof TIME_FUNCTIONS | "today";
 

@@ -1,7 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import type { Duration, ParseOptions, TimeExpression } from "../ast/ast.ts";
-import { OWN_SYNTAX } from "../syntax.ts";
 import { shorten } from "../grammar/tokens.ts";
+import { OWN_SYNTAX } from "../syntax.ts";
 
 /** The signed 64-bit range of times and INT64 values. */
 const INT64_MIN = -(2n ** 63n);
