@@ -1,7 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { type MqttPreview, type MqttRule, type MqttRuleChange, type MqttRulesReport, operate } from "@ringtide/client";
-import { counted, printable, RingtideError } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { counted, printable, RingtideError, shellQuoted } from "@ringtide/common";
 import type { Arguments, Command } from "./command.ts";
 import { wrapped } from "./text.ts";
 
@@ -81,7 +80,7 @@ async function readText(file: string): Promise<string> {
 }
 
 function ruleText({ topics, settings }: MqttRule): string {
-  return printable([topics, ...settings].map(quoted).join(" "));
+  return printable([topics, ...settings].map(shellQuoted).join(" "));
 }
 
 function changeText({ before, after }: MqttRuleChange): string {

@@ -1,6 +1,5 @@
 export { type Append, writeWhole } from "./atomic-file.ts";
 export { checkCount, checkPort, commandLine, isPort, SESSION_FLAGS, withHelpLast } from "./command-line.ts";
-export { isOtherDataDirectory, requireFirstDataDirectory } from "./data-directory.ts";
 export { type Operate, openSession, type SessionFlags, withSession } from "./open-session.ts";
 export { isClosedPipe, print, say, sayLines } from "./output.ts";
 export { ownerOf } from "./owner-key.ts";
@@ -10,5 +9,4 @@ export { credentialsOf, KEEPALIVE_INTERVAL_MS, netToNode, netWith, tlsOf } from 
 export { takeLock } from "./services/lock.ts";
 export { giveWay, runService, type ServiceArguments, stopSignal } from "./services/service.ts";
 export { statusServer } from "./services/status-page.ts";
-export { quoted } from "./shell-quoting.ts";
 export { abortOnInterrupt, EXIT_INTERRUPTED, onStopSignal } from "./stop-signals.ts";

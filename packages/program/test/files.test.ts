@@ -1,10 +1,8 @@
-import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { writeWhole } from "../src/atomic-file.ts";
-import { quoted } from "../src/shell-quoting.ts";
 
 function directoryWithFile(): { readonly directory: string; readonly path: string } {
   const directory = mkdtempSync(join(tmpdir(), "program-"));
@@ -38,10 +36,4 @@ describe("an output file", () => {
     const writing = writeWhole(directoryWithFile().directory, (append) => append("new"));
     await expect(writing).rejects.toMatchObject({ code: "CONFIG_INVALID_VALUE" });
   });
-});
-
-it("a quoted argument reaches a command unchanged", () => {
-  const texts = ["plain.csv", "two words", "it's", '"$HOME"', "`id`", "back\\slash", "*", "a\nb", ""];
-  const printed = execFileSync("sh", ["-c", `printf '%s|' ${texts.map(quoted).join(" ")}`], { encoding: "utf8" });
-  expect(printed).toBe(`${texts.join("|")}|`);
 });

@@ -1,8 +1,7 @@
 import { existsSync, lstatSync, readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { asRingtideError, type Config, RingtideError } from "@ringtide/common";
-import { checkWritable } from "@ringtide/common/node";
-import { isOtherDataDirectory } from "@ringtide/program";
+import { checkWritable, isOtherDataDirectory } from "@ringtide/common/node";
 
 interface Recorded {
   readonly hasCluster: boolean;

@@ -1,4 +1,4 @@
-import { csvLines } from "@ringtide/bulk";
+import { csvLines } from "@ringtide/tsfile/text";
 import type { Printer, RowStyle } from "./printer.ts";
 
 /** Prints CSV with a header line. Control characters are escaped at a terminal. */

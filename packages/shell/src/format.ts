@@ -1,8 +1,9 @@
 import { setImmediate } from "node:timers/promises";
-import { headerOf, type ResultRows, shownRow } from "@ringtide/bulk";
+import type { ResultRows } from "@ringtide/bulk";
 import { printable } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
 import type { Value } from "@ringtide/tsfile";
+import { headerOf, shownRow } from "@ringtide/tsfile/text";
 import { csvPrinter } from "./csv.ts";
 import type { Printer, RowStyle } from "./printer.ts";
 import { tablePrinter } from "./table.ts";

@@ -1,6 +1,6 @@
-import { textOf } from "@ringtide/bulk";
 import { printable } from "@ringtide/common";
 import type { Value } from "@ringtide/tsfile";
+import { textOf } from "@ringtide/tsfile/text";
 import { headingOf, wordsOf, wrapName } from "./heading.ts";
 import type { Printer } from "./printer.ts";
 import { recordsOf } from "./records.ts";

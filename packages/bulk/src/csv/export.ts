@@ -2,9 +2,8 @@ import type { Result, Session } from "@ringtide/client";
 import { counted, hasInto, RingtideError, requireExactCopy, skipBlank } from "@ringtide/common";
 import { type Progress, rateText, writeWhole } from "@ringtide/program";
 import { type ColumnBatch, dateText, timeAt, type Value } from "@ringtide/tsfile";
-import { withoutFormulas } from "../text/formulas.ts";
-import type { ResultRows } from "../text/values.ts";
-import { shownValue, textOf } from "../text/values.ts";
+import { shownValue, textOf, withoutFormulas } from "@ringtide/tsfile/text";
+import type { ResultRows } from "../text/results.ts";
 import { shown } from "./options.ts";
 import type { Quotes } from "./parsing/records.ts";
 

@@ -2,8 +2,8 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { type Disk, RingtideError } from "@ringtide/common";
 import type { CollectorConfig } from "@ringtide/common/node";
+import { isOtherDataDirectory, requireFirstDataDirectory } from "@ringtide/common/node";
 import { linkAll, linksIn, type NodeDirectories } from "@ringtide/export";
-import { isOtherDataDirectory, requireFirstDataDirectory } from "@ringtide/program";
 import { readState } from "../local-cluster/state.ts";
 
 export interface CollectorDirectories {

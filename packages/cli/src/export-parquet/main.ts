@@ -1,18 +1,9 @@
 import { mkdirSync, realpathSync, rmSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { bytesText, counted, RingtideError } from "@ringtide/common";
+import { bytesText, counted, RingtideError, shellQuoted } from "@ringtide/common";
 import { asDiskError, explainRefusal, readCredentials } from "@ringtide/common/node";
 import type { SingleResult } from "@ringtide/export";
-import {
-  abortOnInterrupt,
-  EXIT_INTERRUPTED,
-  giveWay,
-  Progress,
-  print,
-  quoted,
-  runProgram,
-  takeLock,
-} from "@ringtide/program";
+import { abortOnInterrupt, EXIT_INTERRUPTED, giveWay, Progress, print, runProgram, takeLock } from "@ringtide/program";
 import { destinationUrl, type ExportsReport, requireArchives, withStore } from "@ringtide/proto";
 import { type Cluster, localDirectories, logIn } from "./cluster.ts";
 import { type Flags, parseFlags } from "./flags.ts";
@@ -88,7 +79,7 @@ function printResult({ directory, path }: Flags, { rows, deletedValues, wasCompa
 function printRetention({ path, archive }: Flags, { tables }: SingleResult): void {
   if (archive)
     print(
-      `The cluster keeps expired rows for the next run. To end this archive: synctool-helper.sh delete -t ${quoted(path)}`,
+      `The cluster keeps expired rows for the next run. To end this archive: synctool-helper.sh delete -t ${shellQuoted(path)}`,
     );
   else if (tables.length > 0)
     print(

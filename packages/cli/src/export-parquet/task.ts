@@ -1,5 +1,4 @@
-import { RingtideError } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { RingtideError, shellQuoted } from "@ringtide/common";
 import { type CreatedExport, type ExportOrder, type ExportsReport, exportScope } from "@ringtide/proto";
 import type { Cluster } from "./cluster.ts";
 import type { Flags } from "./flags.ts";
@@ -15,7 +14,7 @@ export function requireNoSyncTool({ tools }: ExportsReport, { path, archive }: P
   if (permanent === undefined) return;
   throw new RingtideError(
     "EXPORT_REFUSED",
-    `the SyncTool at ${permanent.address} runs all exports of this cluster. Stop it first, or give it the task: synctool-helper.sh create -t ${quoted(path)} ${archive ? "-m 2 --archive" : "-m 0"} -d DESTINATION`,
+    `the SyncTool at ${permanent.address} runs all exports of this cluster. Stop it first, or give it the task: synctool-helper.sh create -t ${shellQuoted(path)} ${archive ? "-m 2 --archive" : "-m 0"} -d DESTINATION`,
   );
 }
 

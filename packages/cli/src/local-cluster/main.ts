@@ -1,6 +1,6 @@
-import { RingtideError, VERSION } from "@ringtide/common";
+import { RingtideError, shellQuoted, VERSION } from "@ringtide/common";
 import { asDiskError } from "@ringtide/common/node";
-import { commandLine, isPort, print, quoted, runProgram, say, sayLines } from "@ringtide/program";
+import { commandLine, isPort, print, runProgram, say, sayLines } from "@ringtide/program";
 import { RESTORE_FLAGS } from "../restore/node.ts";
 import { requireEngines, TABLES_PORT } from "../tables/flags.ts";
 import { addNode, removeNode } from "./elastic.ts";
@@ -127,7 +127,7 @@ async function run(argv: readonly string[]): Promise<void> {
       const state = await startCluster(from === undefined ? start : await fromBackup(start, from, given));
       show(tables ? await startTables(state, tablesPort) : state, args.json);
       const { rpc, authorities = "" } = nodeOf(state, 1);
-      const shell = `sbin/start-cli.sh -p ${portOf(rpc)}${authorities && ` --tls-ca ${quoted(authorities)}`}`;
+      const shell = `sbin/start-cli.sh -p ${portOf(rpc)}${authorities && ` --tls-ca ${shellQuoted(authorities)}`}`;
       if (process.stdout.isTTY) process.stderr.write(`to open the SQL shell on node 1: ${shell}\n`);
       return;
     }

@@ -1,6 +1,5 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { RingtideError } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { RingtideError, shellQuoted } from "@ringtide/common";
 
 /** A node as recorded in cluster.json. */
 export interface LocalNode {
@@ -78,7 +77,7 @@ export function requireState(directory: string): LocalClusterState {
   if (state === undefined) {
     throw new RingtideError(
       "DISK_NOT_FOUND",
-      `no local cluster in ${directory}: start one with local-cluster.sh start --dir ${quoted(directory)}`,
+      `no local cluster in ${directory}: start one with local-cluster.sh start --dir ${shellQuoted(directory)}`,
     );
   }
   return state;

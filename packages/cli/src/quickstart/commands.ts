@@ -1,6 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { printableLines, RingtideError } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { printableLines, RingtideError, shellQuoted } from "@ringtide/common";
 import { HOME } from "../installation.ts";
 
 export const out = (text: string): void => {
@@ -16,7 +15,7 @@ const TYPED = { sql: "sbin/start-cli.sh", nodetool: "sbin/nodetool.sh" };
 
 /** Prints one of the product's commands as the user would type it, and runs it. */
 export function runCommand(command: keyof typeof TYPED, args: readonly string[]): void {
-  out(`$ ${TYPED[command]} ${args.map(quoted).join(" ")}`);
+  out(`$ ${TYPED[command]} ${args.map(shellQuoted).join(" ")}`);
   // Credentials and TLS settings in the environment belong to another cluster.
   const { RINGTIDE_USER: _user, RINGTIDE_PASSWORD: _password, RINGTIDE_TLS_CA: _authorities, ...env } = process.env;
   const stdio = ["ignore", "inherit", "inherit"] as const;

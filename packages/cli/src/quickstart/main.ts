@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { resolve } from "node:path";
-import { VERSION } from "@ringtide/common";
+import { shellQuoted, VERSION } from "@ringtide/common";
 import { asDiskError } from "@ringtide/common/node";
-import { commandLine, EXIT_INTERRUPTED, quoted, runProgram, say, sayLines } from "@ringtide/program";
+import { commandLine, EXIT_INTERRUPTED, runProgram, say, sayLines } from "@ringtide/program";
 import { quickstartDirectory } from "../installation.ts";
 import {
   consoleUrlOf,
@@ -116,7 +116,7 @@ function showPorts(state: LocalClusterState): void {
 
 /** The command line that runs this script for the directory. */
 function command(directory: string, ...flags: readonly string[]): string {
-  const dir = directory === DEFAULT_DIRECTORY ? [] : ["--dir", quoted(directory)];
+  const dir = directory === DEFAULT_DIRECTORY ? [] : ["--dir", shellQuoted(directory)];
   return ["sbin/quickstart.sh", ...dir, ...flags].join(" ");
 }
 

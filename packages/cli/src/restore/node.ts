@@ -1,8 +1,17 @@
 import { resolve } from "node:path";
 import { type Backup, contentOfDirectory, Repository, restoreNode } from "@ringtide/backup";
-import { bytesText, type Config, checkSeeds, counted, foundingConfig, nullLogger, parseFlags } from "@ringtide/common";
+import {
+  bytesText,
+  type Config,
+  checkSeeds,
+  counted,
+  foundingConfig,
+  nullLogger,
+  parseFlags,
+  shellQuoted,
+} from "@ringtide/common";
 import { createCompute, createMetrics, openLevelKv, readConfigFiles } from "@ringtide/common/node";
-import { byteProgress, print, quoted, say } from "@ringtide/program";
+import { byteProgress, print, say } from "@ringtide/program";
 import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine } from "../backup/program.ts";
 
 const USAGE = `$0 --from DEST --seeds LIST --name NEW [-c CONF_DIR] [--KEY VALUE ...]
@@ -102,6 +111,6 @@ export async function restoreOwnNode(words: readonly string[], signal: AbortSign
   const pairs = Object.entries(needed).filter(([key]) =>
     ["seed_nodes", "cluster_name", "default_replica_num"].includes(key),
   );
-  const lines = pairs.map(([key, value]) => `${key}=${quoted(value)}`).join(", ");
+  const lines = pairs.map(([key, value]) => `${key}=${shellQuoted(value)}`).join(", ");
   say(`start the node with start-node.sh${pairs.length === 0 ? "" : `. Its configuration must set ${lines}`}`);
 }

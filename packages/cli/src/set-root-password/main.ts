@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { RingtideError } from "@ringtide/common";
-import { asDiskError, nodesToAsk, readTls, TLS_FLAGS } from "@ringtide/common/node";
-import { checkPort, commandLine, requireFirstDataDirectory, runProgram, withHelpLast } from "@ringtide/program";
+import { asDiskError, nodesToAsk, readTls, requireFirstDataDirectory, TLS_FLAGS } from "@ringtide/common/node";
+import { checkPort, commandLine, runProgram, withHelpLast } from "@ringtide/program";
 import { ownerDoorFile, ownerDoorOf } from "../owner-door.ts";
 import { newPassword } from "./new-password.ts";
 import { setRootPassword } from "./set-root-password.ts";

@@ -5,20 +5,12 @@ import {
   asDiskError,
   createDisk,
   holdingClock,
+  requireFirstDataDirectory,
   systemRandom,
   writeRunFile,
   zstdCompression,
 } from "@ringtide/common/node";
-import {
-  credentialsOf,
-  giveWay,
-  netToNode,
-  requireFirstDataDirectory,
-  runProgram,
-  say,
-  stopSignal,
-  takeLock,
-} from "@ringtide/program";
+import { credentialsOf, giveWay, netToNode, runProgram, say, stopSignal, takeLock } from "@ringtide/program";
 import { mayPassByItself, Sender, type SenderPorts, type SenderSettings } from "@ringtide/sync-client";
 import { readArguments, textFor } from "./arguments.ts";
 import { Console } from "./console.ts";

@@ -4,6 +4,7 @@ export * from "./compression.ts";
 export * from "./compute.ts";
 export * from "./config-files.ts";
 export * from "./credentials.ts";
+export { isOtherDataDirectory, requireFirstDataDirectory } from "./data-directory.ts";
 export * from "./disk.ts";
 export { asDiskError, diskError } from "./disk-errors.ts";
 export * from "./garbage-collection.ts";

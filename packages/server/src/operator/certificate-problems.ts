@@ -1,5 +1,4 @@
-import { counted, type NodeId } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { counted, type NodeId, shellQuoted } from "@ringtide/common";
 import type { Problem, Remark } from "@ringtide/proto";
 import { type CertificateValidity, certificateState } from "@ringtide/rpc";
 import { onHost } from "./commands.ts";
@@ -49,7 +48,7 @@ function findingOf(
       ? "renew the certificate, for example with ringtide certs, and copy the new files over the old ones"
       : "replace the CA certificate on all nodes and clients, and renew the certificates that it signed";
   const advice = `${renew}. The node loads them within 20 s, without a restart (docs/security.md)`;
-  const commands = [onHost(evidence, node, `openssl storeutl -noout -text -certs ${quoted(file)}`)];
+  const commands = [onHost(evidence, node, `openssl storeutl -noout -text -certs ${shellQuoted(file)}`)];
   switch (certificateState(certificate, nowMs)) {
     case "valid":
       return undefined;

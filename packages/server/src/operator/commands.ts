@@ -7,7 +7,7 @@ import { readFile } from "node:fs/promises";
 import { resolve } from "node:path";
 import type { NodeRecord } from "@ringtide/cluster";
 import type { Config, NodeId } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { shellQuoted } from "@ringtide/common";
 
 /** What a command needs to reach this cluster. */
 export interface Installation {
@@ -58,9 +58,9 @@ function connectionFlags(facts: CommandFacts, node = facts.installation?.self): 
   const { host, clientPort } = recordOf(facts, node)?.addresses ?? DEFAULT;
   const authorities = facts.installation?.tlsAuthorities;
   return [
-    ...(host === DEFAULT.host ? [] : ["-h", quoted(host)]),
+    ...(host === DEFAULT.host ? [] : ["-h", shellQuoted(host)]),
     ...(host === DEFAULT.host && clientPort === DEFAULT.clientPort ? [] : ["-p", String(clientPort)]),
-    ...(authorities === undefined ? [] : ["--tls-ca", quoted(authorities)]),
+    ...(authorities === undefined ? [] : ["--tls-ca", shellQuoted(authorities)]),
     // The tool prompts for the password.
     ...(facts.isOpen === false ? ["-u", "root"] : []),
   ];
@@ -86,5 +86,5 @@ export function startCommand(facts: CommandFacts, node: NodeId): string {
   const local = nodes.find(({ meta }) => meta === `${host}:${metaPort}`);
   return local === undefined
     ? onHost(facts, node, "sbin/start-node.sh", `, with the directory and flags of node ${node}`)
-    : `sbin/local-cluster.sh restart ${local.number} --dir ${quoted(directory)}`;
+    : `sbin/local-cluster.sh restart ${local.number} --dir ${shellQuoted(directory)}`;
 }

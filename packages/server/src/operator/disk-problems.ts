@@ -1,6 +1,5 @@
 import type { DiskStatus, NodeStatus } from "@ringtide/cluster";
-import { bytesText, groupName, type NodeId } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { bytesText, groupName, type NodeId, shellQuoted } from "@ringtide/common";
 import type { Problem, Remark } from "@ringtide/proto";
 import { nodetool, onHost, startCommand } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
@@ -23,7 +22,7 @@ export function missingDisk(node: NodeId, evidence: Evidence): Problem | undefin
     problem: "disk-missing",
     text: `node ${node} cannot start: the disk of its data directory ${directory} is not mounted, or is empty`,
     advice: `mount the disk of ${directory}, and start the node. If the disk is lost, remove ${directory} from data_dirs and start the node: it then fetches the files from the other replicas`,
-    commands: [onHost(evidence, node, `findmnt --target ${quoted(directory)}`), startCommand(evidence, node)],
+    commands: [onHost(evidence, node, `findmnt --target ${shellQuoted(directory)}`), startCommand(evidence, node)],
   };
 }
 
@@ -175,5 +174,5 @@ function emptyDisks({ node, disks = [], trash = [], diskMove }: NodeStatus): rea
 }
 
 function moveCommand(node: NodeId, group: string, directory: string): string {
-  return `nodetool move-disk ${quoted(group)} ${node} ${quoted(directory)}`;
+  return `nodetool move-disk ${shellQuoted(group)} ${node} ${shellQuoted(directory)}`;
 }

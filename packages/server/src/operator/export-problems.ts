@@ -1,5 +1,4 @@
-import { durationText, ttlsFor } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { durationText, shellQuoted, ttlsFor } from "@ringtide/common";
 import type { ExportOrder, PausedArchive, Problem, TaskReport } from "@ringtide/proto";
 import { readPathOf } from "../exports/rights.ts";
 import { exportTool } from "./commands.ts";
@@ -31,7 +30,7 @@ function standstill(task: TaskReport, evidence: Evidence): readonly Problem[] {
         problem: "export-failed",
         text: `${nameOf(task)} has failed: ${task.failure.code}: ${task.failure.text}`,
         advice: `fix the cause, then run: synctool-helper.sh retry -t '${task.path}'`,
-        commands: [exportTool(evidence, `retry -t ${quoted(task.path)}`)],
+        commands: [exportTool(evidence, `retry -t ${shellQuoted(task.path)}`)],
       },
     ];
   const waiting = task.subtasks.filter(({ waitingSeconds = 0 }) => waitingSeconds >= MAX_WAITING_SECONDS);
@@ -86,7 +85,7 @@ function delayedExpiry(task: TaskReport | PausedArchive, lagMs: number, evidence
   return {
     problem: "export-behind",
     text: `${nameOf(task)} is an archive and ${durationText(lagMs)} behind. Expired rows stay on disk for it, and are lost if disk space runs low or a statement deletes them`,
-    advice: `${remedy}. If the archive is no longer needed, run: synctool-helper.sh delete -t ${quoted(task.path)}`,
+    advice: `${remedy}. If the archive is no longer needed, run: synctool-helper.sh delete -t ${shellQuoted(task.path)}`,
     commands: [exportTool(evidence, "status")],
   };
 }
@@ -104,6 +103,6 @@ function losses(task: TaskReport | PausedArchive, evidence: Evidence): readonly 
     problem: "export-lost",
     text,
     advice,
-    commands: [exportTool(evidence, `retry -t ${quoted(path)}`)],
+    commands: [exportTool(evidence, `retry -t ${shellQuoted(path)}`)],
   }));
 }

@@ -1,5 +1,5 @@
 import type { NodeRecord } from "@ringtide/cluster";
-import { quoted } from "@ringtide/program";
+import { shellQuoted } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
 import { type BrokenPair, brokenPairs, brokenPairText } from "../health/links.ts";
 import { onHost } from "./commands.ts";
@@ -18,7 +18,7 @@ export function linkProblems(evidence: Evidence): readonly Problem[] {
       text: `${brokenPairText(pair)}: ${directionText(pair)}`,
       advice: `check the cables, routes and firewall rules between the two nodes. They need ${ports.join(", and ")}`,
       commands: ends.map(({ id, addresses }) =>
-        onHost(evidence, id === first ? second : first, `ping -c 3 ${quoted(addresses.host)}`),
+        onHost(evidence, id === first ? second : first, `ping -c 3 ${shellQuoted(addresses.host)}`),
       ),
     };
   });
@@ -34,7 +34,7 @@ function blockedLink(pair: BrokenPair, evidence: Evidence): Problem | undefined 
   const target = evidence.nodes.find(({ id }) => id === link?.to)?.addresses;
   if (link === undefined || target === undefined) return undefined;
   const { from, to, cause } = link;
-  const host = quoted(target.host);
+  const host = shellQuoted(target.host);
   if (cause !== "port") {
     const symptom = cause === "mtu" ? "large packets are lost" : "new connections stall during their handshake";
     return {

@@ -1,6 +1,5 @@
-import { counted, durationText } from "@ringtide/common";
+import { counted, durationText, shellQuoted } from "@ringtide/common";
 import { nameOfSetting, ruleFor, suggestedRule } from "@ringtide/ingest";
-import { quoted } from "@ringtide/program";
 import type { MqttRule, Problem, Remark, TopicEvents } from "@ringtide/proto";
 import type { Adjustment } from "@ringtide/session";
 import { nodetool } from "./commands.ts";
@@ -77,7 +76,7 @@ function findingsOf(
     const finding = { name, text: `MQTT topic ${topic}${others}: ${text}, last ${durationText(agoMs)} ago`, advice };
     const rule = settings && suggestedRule(topic, settings, ruleFor(topic, mqttRules));
     if (rule === undefined) return finding;
-    const fix = nodetool(evidence, ["mqtt-rule", rule.topics, ...rule.settings].map(quoted).join(" "));
+    const fix = nodetool(evidence, ["mqtt-rule", rule.topics, ...rule.settings].map(shellQuoted).join(" "));
     return { ...finding, advice: reason === "numberAsText" ? RULE_ADVICE : `${advice} ${RULE_ADVICE}`, fix };
   });
 }

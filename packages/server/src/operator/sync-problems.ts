@@ -1,4 +1,4 @@
-import { quoted } from "@ringtide/program";
+import { shellQuoted } from "@ringtide/common";
 import type { CopyReport, Problem, SourceReport } from "@ringtide/proto";
 import { nodetool } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
@@ -38,7 +38,7 @@ function stillProblems(
       problem: "copy-stands-still",
       text: `${text}. Deletions and expired rows occupy disk space until it catches up`,
       advice: `${adviceFor(name, state, isAbandoned)}. If it is no longer needed, run: nodetool sync --forget ${name}`,
-      commands: [nodetool(evidence, state === "paused" ? `sync --resume ${quoted(name)}` : "sync")],
+      commands: [nodetool(evidence, state === "paused" ? `sync --resume ${shellQuoted(name)}` : "sync")],
     },
   ];
 }
@@ -52,7 +52,7 @@ function adviceFor(name: string, state: CopyReport["state"], isAbandoned: boolea
 function lossProblems({ name, lost, missesDeletions, refused }: CopyReport, evidence: Evidence): readonly Problem[] {
   const problems: Problem[] = [];
   const acknowledge = `To acknowledge the loss, run: nodetool sync --acknowledge ${name}`;
-  const commands = [nodetool(evidence, "sync"), nodetool(evidence, `sync --acknowledge ${quoted(name)}`)];
+  const commands = [nodetool(evidence, "sync"), nodetool(evidence, `sync --acknowledge ${shellQuoted(name)}`)];
   if (lost !== undefined)
     problems.push({
       problem: "copy-lost-rows",

@@ -1,12 +1,10 @@
 /* The text formats of a result: CSV and JSON lines. */
 
-import { csvLines, headerOf, type ResultRows, type ShownRow, shownRow, textOf } from "@ringtide/bulk";
 import { detailsJson, type Precision, printable, type RingtideError } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
 import type { ColumnBatch, Value } from "@ringtide/tsfile";
+import { csvLines, headerOf, type ResultShape, type ShownRow, shownRow, textOf } from "@ringtide/tsfile/text";
 import type { SqlRequest, TimeFormat } from "./request.ts";
-
-export type ResultShape = Pick<ResultRows, "columns" | "hasTime">;
 
 export interface ResultStyle extends Pick<SqlRequest, "format" | "timeFormat" | "zone" | "forSpreadsheets"> {
   readonly precision: Precision;

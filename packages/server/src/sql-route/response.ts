@@ -4,7 +4,8 @@ import { asRingtideError, type Clock, Pacer, type RingtideError } from "@ringtid
 import { type HttpResponse, notesHeader } from "@ringtide/http";
 import type { StatementResult } from "@ringtide/session";
 import { type ColumnBatch, seriesTypeOf, typeName } from "@ringtide/tsfile";
-import { formatOf, type ResultFormat, type ResultShape, type ResultStyle } from "./formats.ts";
+import type { ResultShape } from "@ringtide/tsfile/text";
+import { formatOf, type ResultFormat, type ResultStyle } from "./formats.ts";
 
 /** The size of a piece of the body. The status waits for the first piece, so a short result never fails after it. */
 const PIECE_CHARACTERS = 64 * 1024;

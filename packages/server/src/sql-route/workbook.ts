@@ -1,11 +1,11 @@
 /* Writes a result as an Excel workbook. A value that Excel would change or cannot hold becomes text. */
 
-import { shownRow } from "@ringtide/bulk";
 import { asRingtideError, counted, Pacer, RingtideError } from "@ringtide/common";
 import { type HttpResponse, notesHeader } from "@ringtide/http";
 import { formatTimestamp, isFixedOffset } from "@ringtide/sql";
 import { type ColumnBatch, lastValueOf, type Value } from "@ringtide/tsfile";
-import type { ResultShape, ResultStyle } from "./formats.ts";
+import { type ResultShape, shownRow } from "@ringtide/tsfile/text";
+import type { ResultStyle } from "./formats.ts";
 import { fallbackNotes, inexactHeader, type ResponseParts, type RowsResult, shapeOf } from "./response.ts";
 
 export const WORKBOOK_TYPE = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";

@@ -1,5 +1,4 @@
-import { counted } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { counted, shellQuoted } from "@ringtide/common";
 import { hasFieldNames, VALUE_NAME } from "../columns/column-headers.ts";
 import { shown } from "../options.ts";
 import { columnList, columnText, timeTextOf } from "../parsing/layout.ts";
@@ -190,5 +189,5 @@ export function mixedSourcesIn({
   const hasValues = columns.some(({ name }) => VALUE_NAME.test(name));
   const source = hasFieldNames(options) ? "tag" : "device";
   const flag = measurementAmong([label.at], layout.titles.fields, hasValues) === undefined ? source : "measurement";
-  return `--${flag}-column ${quoted(label.name)}`;
+  return `--${flag}-column ${shellQuoted(label.name)}`;
 }

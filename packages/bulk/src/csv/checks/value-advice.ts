@@ -1,5 +1,4 @@
-import { counted, listed } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { counted, listed, shellQuoted } from "@ringtide/common";
 import type { PlannedColumn } from "../columns/planned-columns.ts";
 import type { ColumnUse } from "../ingest/targets.ts";
 import { shown } from "../options.ts";
@@ -23,7 +22,7 @@ export function checkValues(plan: Plan, uses: readonly ColumnUse[]): void {
   const first = columns.find(({ values }) => values.doubt?.words.length === 0) ?? columns[0];
   const doubt = first?.values.doubt;
   if (first === undefined || doubt === undefined) return;
-  const typed = (type: string) => `--type ${quoted(`${first.name}=${type}`)}`;
+  const typed = (type: string) => `--type ${shellQuoted(`${first.name}=${type}`)}`;
   const where = `column ${shown(first.name)} has numbers, but ${doubt.what}`;
   if (doubt.words.length === 0) {
     const numbers =
@@ -41,7 +40,7 @@ export function checkValues(plan: Plan, uses: readonly ColumnUse[]): void {
           columns.slice(1).map(({ name }) => shown(name)),
           MAX_NAMED,
         )})`;
-  const nulls = words.map((word) => `--null ${quoted(word)}`).join(" ");
+  const nulls = words.map((word) => `--null ${shellQuoted(word)}`).join(" ");
   throw ambiguous(
     plan.file.path,
     `${where}${others}, which would make its series TEXT. If that means null, pass ${nulls}. To store text, pass ${typed("TEXT")}`,
@@ -54,7 +53,7 @@ export function* valueNotices(plan: Plan, uses: readonly ColumnUse[]): Generator
   const others = [...new Set(uses.filter((use) => !isText(use)).map(({ column }) => column))];
   const texts = uses.filter(({ column, isInferred }) => isInferred && column.values.whyText !== undefined);
   for (const { name, values } of texts.slice(0, MAX_NAMED).map(({ column }) => column))
-    yield `${name} becomes TEXT, because ${values.whyText}. To store numbers, delete the series and import again with --type ${quoted(`${name}=DOUBLE`)}`;
+    yield `${name} becomes TEXT, because ${values.whyText}. To store numbers, delete the series and import again with --type ${shellQuoted(`${name}=DOUBLE`)}`;
   if (texts.length > MAX_NAMED) yield `${texts.length - MAX_NAMED} more columns with some numbers become TEXT`;
   const units = others.filter(({ unit }) => unit !== undefined).map(({ name, unit }) => `${name} (${unit})`);
   if (units.length > 0) yield `numbers are stored without their unit: ${listed(units, MAX_NAMED)}`;
@@ -79,7 +78,7 @@ export function* valueNotices(plan: Plan, uses: readonly ColumnUse[]): Generator
       MAX_NAMED,
     )}, far from the other values. If it means null, ${REDO} ${flags
       .slice(0, 20)
-      .map((flag) => `--null ${quoted(flag)}`)
+      .map((flag) => `--null ${shellQuoted(flag)}`)
       .join(" ")}`;
   }
   const flag = mixedSourcesIn(plan);
@@ -93,6 +92,6 @@ function* notFiniteNotices(uses: readonly ColumnUse[]): Generator<string> {
   if (columns.length === 0) return;
   const words = [...new Set(columns.flatMap(({ values }) => values.doubt?.words ?? []))].slice(0, 20);
   const names = columns.map(({ name }) => name);
-  const nulls = words.map((word) => `--null ${quoted(word)}`).join(" ");
+  const nulls = words.map((word) => `--null ${shellQuoted(word)}`).join(" ");
   yield `${words.join(", ")} is stored as a number in ${listed(names, MAX_NAMED)}, and distorts sums and averages. If it means null, ${REDO} ${nulls}`;
 }

@@ -1,6 +1,5 @@
 import { type Session, sql } from "@ringtide/client";
-import { AUTOGEN, databasePath, hasCode, listed, policyOfPath } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { AUTOGEN, databasePath, hasCode, listed, policyOfPath, shellQuoted } from "@ringtide/common";
 import { storageGroupsOf } from "../../storage-groups.ts";
 import { ambiguous } from "../parsing/text-file.ts";
 
@@ -8,7 +7,7 @@ import { ambiguous } from "../parsing/text-file.ts";
 export async function requirePolicy(path: string, database: string, session: Session): Promise<void> {
   const policies = (await storageGroupsOf(session)).map(policyOfPath).filter((one) => one.database === database);
   if (policies.every(({ policy }) => policy === AUTOGEN)) return;
-  const flags = new Set(policies.map(({ policy }) => `--database ${quoted(`${database}/${policy}`)}`));
+  const flags = new Set(policies.map(({ policy }) => `--database ${shellQuoted(`${database}/${policy}`)}`));
   throw ambiguous(path, `name one of the database's retention policies: ${listed([...flags], 5)}`);
 }
 

@@ -1,5 +1,4 @@
-import { listed, type Precision } from "@ringtide/common";
-import { quoted } from "@ringtide/program";
+import { listed, type Precision, shellQuoted } from "@ringtide/common";
 import type { SeriesTypeName } from "@ringtide/tsfile";
 import { RowOrder } from "../checks/row-order.ts";
 import { plainNumber } from "../columns/numbers.ts";
@@ -136,7 +135,7 @@ function checkUnit(path: string, largest: number): void {
 }
 
 function checkFields(path: string, untyped: readonly Field[]): void {
-  const asText = (name: string) => `--type ${quoted(`${name}=TEXT`)}`;
+  const asText = (name: string) => `--type ${shellQuoted(`${name}=TEXT`)}`;
   for (const { name, kinds } of untyped) {
     const { line, text = "" } = kinds.get("text") ?? {};
     if (text.includes(",") && plainNumber(text, "comma") !== undefined)
@@ -148,7 +147,7 @@ function checkFields(path: string, untyped: readonly Field[]): void {
   if (tags.length > 0)
     throw ambiguous(
       path,
-      `the file does not show which columns are tags. List all tags, including numeric ones, as in --tag-column ${quoted(tags.join(","))}. If there are none, pass ${tags.map(asText).join(" ")}`,
+      `the file does not show which columns are tags. List all tags, including numeric ones, as in --tag-column ${shellQuoted(tags.join(","))}. If there are none, pass ${tags.map(asText).join(" ")}`,
     );
   for (const { name, kinds } of untyped) {
     if (kinds.size === 1 || !(kinds.has("text") || kinds.has("boolean"))) continue;

@@ -1,4 +1,4 @@
-import { quoted as quotedWord } from "@ringtide/program";
+import { shellQuoted } from "@ringtide/common";
 import { isUnit, plainNumber } from "../columns/numbers.ts";
 import { type ReadOptions, shown } from "../options.ts";
 import { isClock, isDate, isDay } from "../times/dates.ts";
@@ -72,7 +72,7 @@ export function columnText({ titles }: Layout, at: number): string {
 /** Formats these columns as a flag value. */
 export function columnList({ titles }: Layout, columns: readonly number[]): string {
   const nameOf = (at: number) => titles.fields[at]?.trim() ?? "";
-  return quotedWord(columns.map((at) => (/^$|,/.test(nameOf(at)) ? at + 1 : nameOf(at))).join(","));
+  return shellQuoted(columns.map((at) => (/^$|,/.test(nameOf(at)) ? at + 1 : nameOf(at))).join(","));
 }
 
 const LETTERS = "abcdefghijklmnopqrstuvwxyz";

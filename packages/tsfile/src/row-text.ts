@@ -1,13 +1,17 @@
 /* Turns the rows of a result into text. The shell and the node's /sql route share this, so their CSV is the same. */
 
 import { printable } from "@ringtide/common";
-import { type ColumnBatch, dateText, timeAt, type Value } from "@ringtide/tsfile";
-import { withoutFormulas } from "./formulas.ts";
-import { type ResultRows, shownValue, textOf } from "./values.ts";
+import { valueAt } from "./columns.ts";
+import { dateText } from "./dates.ts";
+import { timeAt } from "./times.ts";
+import { type Column, type ColumnBatch, DataType, type Value } from "./types.ts";
 
 export type ShownRow = readonly (Value | null)[];
 
-type ResultShape = Pick<ResultRows, "columns" | "hasTime">;
+export interface ResultShape {
+  readonly columns: readonly { readonly name: string; readonly type: string }[];
+  readonly hasTime: boolean;
+}
 
 /** Returns the column names, including that of the time. */
 export function headerOf({ columns, hasTime }: ResultShape): readonly string[] {
@@ -58,4 +62,45 @@ export function csvLines({ hasTime, isPrintable, forSpreadsheets, onFormula }: C
 
 function quoted(text: string): string {
   return text === "" || /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}
+
+/**
+ * Returns a value for display. A FLOAT becomes the shortest decimal that round-trips (0.1, not 0.10000000149011612).
+ */
+export function shownValue(column: Column, row: number): Value | null {
+  const value = valueAt(column, row) ?? null;
+  return column.type === DataType.FLOAT && typeof value === "number" ? shortestFloat(value) : value;
+}
+
+const FLOAT_DIGITS_MIN = 6;
+const FLOAT_DIGITS_MAX = 9;
+
+function shortestFloat(value: number): number {
+  if (!Number.isFinite(value) || value === 0) return value; // toPrecision would lose the sign of -0
+  for (let digits = FLOAT_DIGITS_MIN; digits < FLOAT_DIGITS_MAX; digits++) {
+    const shorter = Number(value.toPrecision(digits));
+    if (Math.fround(shorter) === value) return shorter;
+  }
+  return Number(value.toPrecision(FLOAT_DIGITS_MAX));
+}
+
+/** The value as text, without escapes. */
+export function textOf(value: Value): string {
+  return Object.is(value, -0) ? "-0" : String(value);
+}
+
+/** The characters that start a formula in a spreadsheet, including their full-width forms. */
+const SIGNS = String.raw`[=+\-@\uff1d\uff0b\uff0d\uff20]`;
+const FORMULA = new RegExp(String.raw`^(?:[\t\r]|["\s]*${SIGNS})`);
+const SIGN = new RegExp(SIGNS);
+/** A spreadsheet that splits at semicolons or tabs starts a new cell here, ignoring the field's quotes. */
+const GAP = /[;\t\r\n]["\s]*/g;
+/** SELECT LAST returns numbers in a text column. */
+const NUMBER = /^-(?:\d+(?:\.\d+)?(?:e[+-]?\d+)?|Infinity)$/;
+
+/** Inserts an apostrophe before text that would be a formula, and before each part that could become one. */
+export function withoutFormulas(text: string): string {
+  if (NUMBER.test(text)) return text;
+  const parts = text.replaceAll(GAP, (gap, at: number) => (SIGN.test(text.charAt(at + gap.length)) ? `${gap}'` : gap));
+  return FORMULA.test(text) ? `'${parts}` : parts;
 }

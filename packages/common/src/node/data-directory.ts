@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { RingtideError } from "@ringtide/common";
+import { RingtideError } from "../errors.ts";
 
 /** True for a node's second or later data directory. It has replicas, but not the files that identify the node. */
 export function isOtherDataDirectory(directory: string): boolean {
