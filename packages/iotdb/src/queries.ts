@@ -1,5 +1,5 @@
 import { assert } from "@ringtide/common";
-import type { Dialect } from "@ringtide/session";
+import { changesNothing, type Dialect } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { ClientNames } from "./client-names.ts";
@@ -137,7 +137,7 @@ export function writesAndReturnsRows(kind: Statement["kind"]): boolean {
 }
 
 /** True for statements that return rows. */
-export function isQuery({ kind }: Statement, { writes }: Dialect): boolean {
-  if (writesAndReturnsRows(kind)) return !writes.separatesQueries;
-  return ["select", "explain", "show", "count", "list"].some((word) => kind.startsWith(word));
+export function isQuery(statement: Statement, { writes }: Dialect): boolean {
+  if (writesAndReturnsRows(statement.kind)) return !writes.separatesQueries;
+  return changesNothing(statement);
 }

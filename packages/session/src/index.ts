@@ -1,7 +1,7 @@
 export type { Audit, AuditEvent } from "./access/audit.ts";
 export { callerOf } from "./access/caller.ts";
 export type { LogInRequest } from "./access/log-ins.ts";
-export { NEEDS, needsOf } from "./access/needs.ts";
+export type { Need } from "./access/needs.ts";
 export type { Principal } from "./access/principal.ts";
 export { NodeReceivers, type ReceiversConfig } from "./alerts/receivers/node-receivers.ts";
 export { decodeReceivers, MAX_RECEIVERS_FILE_BYTES, parseReceivers, withReceiver } from "./alerts/receivers/parse.ts";
@@ -35,6 +35,7 @@ export type { ListedStatement, StatementResult, Told } from "./requests.ts";
 export { SessionService } from "./service.ts";
 export type { OpenRequest, Session } from "./session.ts";
 export type { SharedWrite } from "./shared-sessions.ts";
+export { changesNothing, needsOf, STATEMENT_ENTRIES } from "./statements.ts";
 export type { TranslatedQuery, TranslatedRun, Translator } from "./translator.ts";
 export { knownEverywhere } from "./upkeep/known-everywhere.ts";
 export { MAX_REPORTED_QUERIES } from "./upkeep/running-queries.ts";

@@ -27,7 +27,8 @@ import type { ListedStatement, Numbering, StatementRequest, StatementResult } fr
 import { SchemaExport } from "./schema-export/schema-export.ts";
 import { type OpenRequest, Session } from "./session.ts";
 import { SharedSessions } from "./shared-sessions.ts";
-import { type Executors, execute } from "./statements.ts";
+import type { Executors } from "./statements/entry.ts";
+import { execute, needsOf } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
 import { TagChanges } from "./tags/tag-changes.ts";
 import { TemplateChanges } from "./templates/changes.ts";
@@ -267,7 +268,8 @@ export class SessionService {
     const { clock, cluster } = this.#options;
     const now = cluster.time.nowTicks();
     const pacer = new Pacer(clock);
-    const permitted = this.#guard.requireFor(session, statement, request.sql);
+    const needs = needsOf(statement, session.principal.name);
+    const permitted = this.#guard.requireFor(session, needs, request.sql);
     if (permitted !== undefined) await permitted;
     // Yield if necessary: checking the many paths of a long statement takes time.
     if (pacer.isDue) await pacer.pace();
@@ -279,6 +281,7 @@ export class SessionService {
       guard: this.#guard,
       defaults: this.defaultPolicies,
       user: session.principal.name,
+      needs,
       parse: (sql) => this.parse(session, sql),
       execute: run,
     });

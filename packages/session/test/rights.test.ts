@@ -1,8 +1,8 @@
 import { Access, type ClusterVersion } from "@ringtide/cluster";
 import { parse } from "@ringtide/sql";
 import { expect, it } from "vitest";
-import { needsOf } from "../src/access/needs.ts";
 import { Rights } from "../src/access/rights.ts";
+import { needsOf } from "../src/statements.ts";
 
 /** The privileges of ann, who may read some paths, in a cluster of the given version. */
 function rightsIn(clusterVersion: ClusterVersion, ...paths: readonly string[]) {

@@ -2,7 +2,7 @@ import type { Statement } from "@ringtide/sql";
 
 /**
  * An example of each kind of statement. A new kind does not compile until it has an example here and an entry in
- * `NEEDS`, the table of required privileges. The excluded kinds have no syntax, and are tested with InfluxQL.
+ * `STATEMENT_ENTRIES`. The excluded kinds have no syntax, and are tested with InfluxQL.
  */
 export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "createPolicy" | "alterPolicy">, string>> = {
   showDeletions: "SHOW DELETIONS",

@@ -10,7 +10,7 @@ import {
   tabletFromArrays,
 } from "@ringtide/client";
 import { asRingtideError, hasCode, PRIVILEGES } from "@ringtide/common";
-import { NEEDS } from "@ringtide/session";
+import { STATEMENT_ENTRIES } from "@ringtide/session";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
@@ -297,7 +297,9 @@ it("each HTTP route rejects a wrong password, audits it, and delays further gues
 });
 
 it("each call needs the privilege that the manual names, on every port", async () => {
-  expect([...Object.keys(STATEMENTS), "createPolicy", "alterPolicy"].sort()).toEqual(Object.keys(NEEDS).sort());
+  expect([...Object.keys(STATEMENTS), "createPolicy", "alterPolicy"].sort()).toEqual(
+    Object.keys(STATEMENT_ENTRIES).sort(),
+  );
   const sessions = new Map<string, Session>();
   const clients = new Map<string, IotdbClient>();
   for (const user of [...users, ...WITH_SEVERAL.keys()]) {

@@ -134,6 +134,12 @@ describe("GET", () => {
     },
   );
 
+  it("runs SHOW MEASUREMENT COLUMNS", async () => {
+    const sql = "SHOW MEASUREMENT COLUMNS root.web";
+    const response = await get(sql);
+    expect([response.status, await response.text()]).toEqual([200, await run(sql)]);
+  });
+
   it("changes nothing", async () => {
     const into = "SELECT s INTO root.web.copy(s) FROM root.web.d";
     const insert = "INSERT INTO root.web.copy(time, s) VALUES (1, 1)";

@@ -14,7 +14,7 @@ import {
   privilegesNamed,
   RingtideError,
 } from "@ringtide/common";
-import { NEEDS } from "@ringtide/session";
+import { type Need, needsOf } from "@ringtide/session";
 import { columnFromValues, DataType } from "@ringtide/tsfile";
 import type { Grant, StatementOf } from "../ast.ts";
 import type { StatementContext, Table } from "../context.ts";
@@ -24,13 +24,12 @@ const READ = privilegesNamed("READ") ?? [];
 const WRITE = privilegesNamed("WRITE") ?? [];
 const ON_DATABASE = { READ, WRITE, ALL: [...READ, ...WRITE] } as const;
 
-type Needs = ReturnType<typeof NEEDS.listUsers>;
 type Access = StatementContext["caller"]["node"]["cluster"]["metaState"]["access"];
 
 /** Checks the caller's privileges, and only then that `user` exists. Returns the current users and privileges. */
 async function accessFor(
   { caller: { principal, node }, text }: StatementContext,
-  needs: Needs,
+  needs: readonly Need[],
   user?: string,
 ): Promise<Access> {
   const { coordinator, metaState } = node.cluster;
@@ -88,7 +87,7 @@ async function hasPassword(
 
 export async function setPassword(statement: StatementOf<"setPassword">, context: StatementContext): Promise<void> {
   const { kind, user, password } = statement;
-  const { isOpen } = await accessFor(context, NEEDS.setPassword(statement, context.caller.principal.name), user);
+  const { isOpen } = await accessFor(context, needsOf(statement, context.caller.principal.name), user);
   checkPassword(password);
   // The audit log would hide everything after PASSWORD, including the user.
   await context.perform({ kind, user, password }, `ALTER USER ${JSON.stringify(user)} SET PASSWORD '***'`);

@@ -2,9 +2,9 @@
 
 import { endOfQuoted, Pacer, RingtideError, SHORT_PATH_LENGTH, trimSql } from "@ringtide/common";
 import type { EditorCompletions, EditorDeletion, EditorStatement, EditorStatements } from "@ringtide/proto";
+import { changesNothing } from "@ringtide/session";
 import { complete, findStatements, mayNeedConfirmation, warningBefore, withoutPasswords } from "@ringtide/sql";
 import { valueAt } from "@ringtide/tsfile";
-import { READS_ONLY } from "../sql-route/sql-route.ts";
 import type { ConsoleCall, ConsoleRequest } from "./call.ts";
 
 const MAX_TEXT_LENGTH = 1_048_576;
@@ -75,7 +75,7 @@ async function statementsOf(request: ConsoleRequest): Promise<EditorStatements> 
     try {
       const statement = await serving.sessions.parse(session, sql);
       const { kind } = statement;
-      const use = kind === "select" || kind === "explain" ? kind : READS_ONLY.test(kind) ? "read" : "change";
+      const use = kind === "select" || kind === "explain" ? kind : changesNothing(statement) ? "read" : "change";
       statements.push({
         ...range,
         kind: use,

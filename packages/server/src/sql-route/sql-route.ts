@@ -1,18 +1,11 @@
 import { RingtideError, randomId } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, isFromConsole, type UserRoute } from "@ringtide/http";
-import type { Caller, DoorHost, StatementResult } from "@ringtide/session";
+import { type Caller, changesNothing, type DoorHost, type StatementResult } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { errorJson } from "./formats.ts";
 import { readRequest, type SqlRequest } from "./request.ts";
 import { type ResponseParts, responseOf } from "./response.ts";
 import { requireOneSheet, workbookResponse } from "./workbook.ts";
-
-/** The kinds of statement that GET may run. EXPLAIN cannot have INTO, and SELECT INTO is a kind of its own. */
-export const READS_ONLY = /^(select|explain|explainDeletion|(show|count|list)[A-Z]\w*)$/;
-
-export function changesNothing({ kind }: Statement): boolean {
-  return READS_ONLY.test(kind);
-}
 
 /**
  * Parses the statement of a download, and throws unless it only reads. For Excel, the result must fit on a sheet. That

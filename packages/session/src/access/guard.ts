@@ -1,43 +1,14 @@
 import type { ClusterFront } from "@ringtide/cluster";
 import { asRingtideError, DOORS, RingtideError, requireKnownNames, sleep } from "@ringtide/common";
-import { type Statement, withoutPasswords } from "@ringtide/sql";
+import type { QueryStatement } from "@ringtide/query";
+import { withoutPasswords } from "@ringtide/sql";
 import type { Session } from "../session.ts";
 import { type Audit, type AuditEvent, eventOf } from "./audit.ts";
-import { type Need, needsOf } from "./needs.ts";
+import { type Need, needsToQuery } from "./needs.ts";
 import type { Principal } from "./principal.ts";
 import { noPermission, Rights, type UsersFront } from "./rights.ts";
 import { type PerUser, UserLimits } from "./user-limits.ts";
 import type { View } from "./view.ts";
-
-/** Statements that are audited even when they are allowed. */
-const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed" | "order">> = {
-  deleteData: "deletes",
-  deleteTimeseries: "deletes",
-  deactivateTemplate: "deletes",
-  deleteStorageGroup: "deletes",
-  setTtl: "deletes",
-  createPolicy: "deletes",
-  alterPolicy: "deletes",
-  alterStorageGroup: "deletes",
-  undoDeletion: "order",
-  purgeDeletions: "deletes",
-  setMode: "order",
-  exportSchema: "order",
-  createAlert: "order",
-  dropAlert: "order",
-  pauseAlert: "order",
-  resumeAlert: "order",
-  testAlert: "order",
-  createUser: "users changed",
-  setPassword: "users changed",
-  dropUser: "users changed",
-  createRole: "users changed",
-  dropRole: "users changed",
-  grantPrivileges: "users changed",
-  revokePrivileges: "users changed",
-  grantRole: "users changed",
-  revokeRole: "users changed",
-};
 
 /** The pause between attempts to admit a write. */
 const PAUSE_MS = 20;
@@ -92,23 +63,22 @@ export class Guard {
   }
 
   /** Like `require`, for a statement. Returns undefined if this node already knows that the user may run it. */
-  requireFor({ principal, dialect }: Session, statement: Statement, sql: string): Promise<void> | undefined {
-    const needs = needsOf(statement, principal.name);
+  requireFor({ principal, dialect }: Session, needs: readonly Need[], sql: string): Promise<void> | undefined {
     const { clusterVersion } = this.#options.cluster.metaState;
     requireKnownNames(clusterVersion, () => needs.flatMap(({ path = [] }) => path));
     if (this.rights.missing(principal.name, needs) === undefined) return undefined;
     return this.require(principal, needs, withoutPasswords(sql, dialect.syntax));
   }
 
-  /** Returns the series that the statement may show to the user, or undefined if nothing is hidden. */
-  viewOf({ name }: Principal, statement: Statement): View | undefined {
-    return this.rights.viewOf(name, needsOf(statement, name));
+  /** Returns the series that a statement with these needs may show to the user, or undefined if nothing is hidden. */
+  viewOf({ name }: Principal, needs: readonly Need[]): View | undefined {
+    return this.rights.viewOf(name, needs);
   }
 
-  watch(principal: Principal, statement: Statement): QueryWatch {
+  watch(principal: Principal, statement: QueryStatement): QueryWatch {
     const { access } = this.#options.cluster.metaState;
     let checked = access.changes;
-    const needs = needsOf(statement, principal.name);
+    const needs = needsToQuery(statement);
     const view = this.rights.viewOf(principal.name, needs);
     // A running query must keep the privilege on everything that it reads.
     const read = (view?.paths ?? needs.map(({ path = "root" }) => path)).map(
@@ -149,12 +119,6 @@ export class Guard {
         await sleep(deadline.clock, PAUSE_MS);
       }
     }
-  }
-
-  /** Runs a statement, and audits it if its kind is in `AUDITED`. */
-  audited<T>({ principal, dialect }: Session, { kind }: Statement, sql: string, act: () => Promise<T>): Promise<T> {
-    const event = AUDITED[kind];
-    return event === undefined ? act() : this.recorded(principal, event, withoutPasswords(sql, dialect.syntax), act);
   }
 
   /** Runs `act`, and audits the action and its outcome. */

@@ -1,6 +1,6 @@
 import type { Access, PrivilegeChange } from "@ringtide/cluster";
 import { isPrefixPath, pathOfScope, policyAround } from "@ringtide/common";
-import { needsOf } from "./needs.ts";
+import { needsToListPrivileges } from "./needs.ts";
 
 /** True if a grant covers all or part of a path. */
 export function overlaps(access: Access, granted: string, path: string): boolean {
@@ -35,7 +35,7 @@ export function leftAfterRevoke(
   { grantee, name, privileges, paths }: PrivilegeChange,
   asking: string,
 ): string | undefined {
-  const listing = needsOf({ kind: "listPrivileges", grantee, name, paths }, asking);
+  const listing = needsToListPrivileges({ kind: "listPrivileges", grantee, name, paths }, asking);
   if (!listing.every(({ privilege }) => access.may(asking, privilege))) return undefined;
   const roles = grantee === "role" ? [] : access.rolesOf(name).map((role) => ["role", role] as const);
   for (const [kind, holder] of [[grantee, name] as const, ...roles])

@@ -8,6 +8,7 @@ import {
   type SelectStatement,
 } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
+import { needsToCopy } from "../access/needs.ts";
 import { expiredNote } from "../expired-rows.ts";
 import type { IntoOutcome, OnTargets, SelectInto } from "../into/select-into.ts";
 import { skippingOtherTypes } from "../into/wildcard-types.ts";
@@ -122,7 +123,7 @@ export async function actAsCreator(
   const { statement, dialect } = definition;
   const { session, request } = creatorOf(options, attempt, definition);
   const { principal } = session;
-  await guard.requireFor(session, statement.body, request.sql);
+  await guard.requireFor(session, needsToCopy(statement.body), request.sql);
   const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers, options.cluster.metaState).statement
     .select;
   // These reads need only the times of values, so one device's large integer must not fail them for all devices.

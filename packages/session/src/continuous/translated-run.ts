@@ -2,6 +2,7 @@ import type { ExpiredRows } from "@ringtide/cluster";
 import { assert, type RingtideError, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { formatTimestamp, setIntoOf } from "@ringtide/sql";
+import { needsToCopy, needsToQuery } from "../access/needs.ts";
 import { addExpired, expiredNote } from "../expired-rows.ts";
 import { isErrorOfTarget } from "../into/skipped-targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -33,7 +34,7 @@ export async function computeTranslatedRun(
   trackSourceTtl(assignment, definition.reads, options);
   const { start, end, isPartlyExpired } = rangeOf(options, run);
   const query: TranslatedRun["query"] = async (statement) => {
-    await guard.requireFor(session, statement, request.sql);
+    await guard.requireFor(session, needsToQuery(statement), request.sql);
     const result = await queries.run(session, statement, request, border, guard.watch(session.principal, statement));
     assert(result.kind === "rows", "a query returns rows");
     return result.rows;
@@ -49,7 +50,7 @@ export async function computeTranslatedRun(
     // Translating has checked the query, so an invalid one is reported before its first window ends.
     if (start >= end) break;
     request.signal.throwIfAborted();
-    await guard.requireFor(session, statement, request.sql);
+    await guard.requireFor(session, needsToCopy(statement), request.sql);
     try {
       const outcome = await into.run(session, statement, request, border, writing);
       output.points += outcome.points;

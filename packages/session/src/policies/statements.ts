@@ -12,7 +12,7 @@ import {
 } from "@ringtide/common";
 import type { Statement } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
-import { lists, needsOf } from "../access/needs.ts";
+import { lists, type Need } from "../access/needs.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import { type StatementRequest, type StatementResult, withNotes } from "../requests.ts";
 import { hasSeries } from "../templates/search.ts";
@@ -24,6 +24,8 @@ interface PolicyContext {
   readonly guard: Guard;
   readonly defaults: DefaultPolicies;
   readonly user: string;
+  /** The privileges that the statement needs as it was written. */
+  readonly needs: readonly Need[];
   readonly parse: (sql: string) => Promise<Statement>;
   readonly execute: (statement: Statement, request: StatementRequest) => StatementResult | Promise<StatementResult>;
 }
@@ -72,14 +74,12 @@ function effectOf(statement: Statement): (typeof EFFECTS)[Statement["kind"]] {
   return EFFECTS[statement.kind === "explainDeletion" ? statement.deletion.kind : statement.kind];
 }
 
-function patternsOf(statement: Statement, user: string): readonly string[] {
+function patternsOf(statement: Statement, needs: readonly Need[]): readonly string[] {
   if (statement.kind === "flush") return statement.storageGroups;
   if (statement.kind === "showUsage") return statement.path === undefined ? [] : [statement.path.text];
   if (statement.kind === "grantPrivileges" || statement.kind === "revokePrivileges")
     return statement.privileges.some(isPathPrivilege) ? statement.paths : [];
-  return needsOf(statement, user).flatMap(({ privilege, path = [] }) =>
-    privilege === "INSERT_TIMESERIES" ? [] : path,
-  );
+  return needs.flatMap(({ privilege, path = [] }) => (privilege === "INSERT_TIMESERIES" ? [] : path));
 }
 
 /** The caller has checked the privileges. Those on the path of an alias also apply to its target. */
@@ -94,7 +94,7 @@ export async function executeWithPolicies(
     return withNotes(await context.execute(written, writtenRequest), notesOnInsert(written.device, context));
   if (effect === undefined) return context.execute(written, writtenRequest);
   const { map } = policies;
-  const patterns = patternsOf(written, context.user);
+  const patterns = patternsOf(written, context.needs);
   const namesAll = writtenRequest.namesOmittedPolicies === true || (effect !== "reads" && effect !== "stores");
   const aliases: Alias[] = [];
   const notes: string[] = [];

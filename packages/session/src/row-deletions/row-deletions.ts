@@ -7,7 +7,7 @@ import { earlier, findDeletedSeries, later, timeRangesOf } from "@ringtide/query
 import type { DeleteDataStatement, Expression, Statement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
-import { lists, on } from "../access/needs.ts";
+import { lists, needsToQuery, on } from "../access/needs.ts";
 import { notesOn } from "../access/view.ts";
 import type { ContinuousQueries } from "../continuous/continuous-queries.ts";
 import type { Deleter } from "../deleter.ts";
@@ -188,7 +188,7 @@ export async function explainRows(
     const notes = [
       ...onTags,
       ...found.notes,
-      ...notesOn(guard.viewOf(session.principal, statement), session.principal),
+      ...notesOn(guard.viewOf(session.principal, needsToQuery(statement)), session.principal),
     ];
     if (!found.isComplete) notes.unshift(`counting stopped, and the deletion would be refused: ${TOO_MANY}`);
     return { kind: "rows", rows: { ...rows, notes }, served: () => "leader" };

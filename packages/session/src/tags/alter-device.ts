@@ -9,7 +9,7 @@ import {
   toDevicePairs,
 } from "@ringtide/engine";
 import type { AlterDeviceStatement, DeviceAlteration, PairList } from "@ringtide/sql";
-import { needsOf } from "../access/needs.ts";
+import { needsToAlter } from "../access/needs.ts";
 import type { StatementResult } from "../requests.ts";
 import type { ListedSeries, SeriesChange, TagChanges, TagRequest } from "./tag-changes.ts";
 
@@ -24,8 +24,8 @@ export function alterDevice(
   context: TagRequest,
 ): Promise<StatementResult> {
   const { path, alteration: wanted } = statement;
-  const { principal, dialect } = context.session;
-  return tags.run(context, needsOf(statement, principal.name), async (editor) => {
+  const { dialect } = context.session;
+  return tags.run(context, needsToAlter(statement), async (editor) => {
     const ofDevice = (await editor.supportsDevices()) ? deviceAlterationOf(wanted) : undefined;
     const isDeviceOnly = wanted.kind === "upsert" && wanted.isDeviceOnly === true;
     if (isDeviceOnly && ofDevice === undefined)

@@ -13,7 +13,7 @@ import { LAST_TICKS, type SeriesFilter } from "@ringtide/engine";
 import { encodeTagCondition, requiredTagKeys } from "@ringtide/query";
 import { callsIn, type Expression, notesOnTagNodes } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
-import { on, type StatementOf } from "../access/needs.ts";
+import { needsToDelete, on, type StatementOf } from "../access/needs.ts";
 import type { View } from "../access/view.ts";
 import type { Queries } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
@@ -62,7 +62,7 @@ export async function withReach(
   }
 
   await requireFeature(cluster, "deletions", "DELETE can have conditions on tags");
-  const view = guard.viewOf(session.principal, statement);
+  const view = guard.viewOf(session.principal, needsToDelete(statement));
   const filter = await filterOf(statement.tagCondition, patterns, view, context);
   notes.push(...(await checkKeys(statement, view, context)));
   const isPart = filter.scope !== undefined;

@@ -350,7 +350,7 @@ export interface ExplainDeletionStatement {
   readonly onlyNotes?: true;
 }
 
-interface DeletedSeries {
+export interface DeletedSeries {
   readonly paths: readonly PathText[];
   /** Chooses among the series of the paths, as in SELECT. */
   readonly tagCondition?: Expression;

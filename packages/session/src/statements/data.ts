@@ -1,0 +1,87 @@
+/* Statements that read, write and delete rows. */
+
+import { needsToCopy, needsToDelete, needsToQuery, on, type StatementOf } from "../access/needs.ts";
+import { deleteRows, explainRows, isRowDeletion } from "../row-deletions/row-deletions.ts";
+import { copyWithTags } from "../tags/copy-tags.ts";
+import { withReach } from "../tags/tag-deletions.ts";
+import { writtenRows } from "../writes.ts";
+import {
+  command,
+  type Entries,
+  fromMeta,
+  noPrivilege,
+  numbered,
+  privilege,
+  query,
+  read,
+  requestOf,
+  shown,
+  undoable,
+} from "./entry.ts";
+
+export const DATA_STATEMENTS = {
+  select: read(needsToQuery, query),
+  explain: read(needsToQuery, query),
+  explainDeletion: read<StatementOf<"explainDeletion">>(needsToQuery, (statement, execution) => {
+    const count = () => query(statement, execution);
+    return isRowDeletion(statement.deletion) ? explainRows(statement.deletion, execution, count) : count();
+  }),
+  selectInto: {
+    // Targets with placeholders are checked once the query has found its series.
+    needs: needsToCopy,
+    effect: "write",
+    audit: undefined,
+    bypassesLimits: true,
+    checksReadOnly: true,
+    execute: (statement, execution) => {
+      const { into, session, request, now } = execution;
+      return statement.copiesTags ? copyWithTags(statement, execution) : into.answer(session, statement, request, now);
+    },
+  },
+  insert: {
+    needs: ({ device, measurements }) =>
+      on(
+        "INSERT_TIMESERIES",
+        measurements.map((name) => `${device}.${name}`),
+      ),
+    effect: "write",
+    audit: undefined,
+    execute: command((statement, execution) => {
+      const { session, writes, now, guard } = execution;
+      const rows = writtenRows(statement, now);
+      const aliasesCount = guard.rights.aliasesCount(session.principal.name, "INSERT_TIMESERIES", [statement]);
+      const how = { isAligned: statement.isAligned === true, aliasesCount };
+      if (session.dialect.writes.takesParts) return writes.insertWhatFits(session, rows, how);
+      return writes.insert(requestOf(execution), rows, how);
+    }),
+  },
+  deleteData: {
+    needs: needsToDelete,
+    effect: "write",
+    audit: "deletes",
+    execute: undoable((statement, deleter, execution) =>
+      withReach(statement, execution, (reach) =>
+        isRowDeletion(statement)
+          ? deleteRows({ ...statement, ...reach }, deleter, execution)
+          : execution.writes.deleteData(deleter, { ...statement, ...reach }, execution.now, execution.session.dialect),
+      ),
+    ),
+  },
+  // Without MONITOR, users see their own deletions.
+  showDeletions: read(noPrivilege, (_, execution) => fromMeta(execution, () => execution.undo.show(execution))),
+  undoDeletion: {
+    // The other privileges depend on the listed deletions; see `needsToUndo`.
+    needs: ({ into }) => on("INSERT_TIMESERIES", into === undefined ? [] : [into]),
+    effect: "write",
+    audit: "order",
+    checksReadOnly: true,
+    execute: async (statement, execution) =>
+      shown(await execution.undo.undo(statement, execution).finally(() => execution.session.noteChange())),
+  },
+  purgeDeletions: {
+    needs: privilege("MAINTAIN"),
+    effect: "admin",
+    audit: "deletes",
+    execute: numbered(async (_, request, execution) => ({ affected: await execution.undo.purge(request, execution) })),
+  },
+} satisfies Partial<Entries>;
