@@ -1,3 +1,6 @@
+import { RingtideError } from "./errors.ts";
+import { VERSION } from "./version.ts";
+
 /**
  * The cluster version that introduces each feature: from that version on, all members support it. A node checks this
  * before it sends anything new or writes it to a log.
@@ -218,10 +221,22 @@ export const FEATURES = {
   alertConditions: 6,
 } as const;
 
+export type Feature = keyof typeof FEATURES;
+
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */
 export function knows(
   { clusterVersion = Number.POSITIVE_INFINITY }: { readonly clusterVersion?: number },
-  feature: keyof typeof FEATURES,
+  feature: Feature,
 ): boolean {
   return clusterVersion >= FEATURES[feature];
+}
+
+/**
+ * Returns the error for a feature that the cluster version does not have yet. `what` starts the message, for example
+ * "rows can be exported". The error is transient: HTTP responds with 503, and senders keep their data and retry.
+ * Released nodes and tools recognize it by the phrase after `what`, which therefore must not change.
+ */
+export function upgradeRequired(feature: Feature, what: string, explanation?: string): RingtideError {
+  const ending = explanation === undefined ? "this version" : `version ${VERSION}: ${explanation}`;
+  return new RingtideError("UNSUPPORTED", `${what} once all nodes have ${ending}`, { details: { feature } });
 }

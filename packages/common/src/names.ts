@@ -1,5 +1,5 @@
 import { RingtideError } from "./errors.ts";
-import { knows } from "./features.ts";
+import { knows, upgradeRequired } from "./features.ts";
 
 /**
  * MurmurHash3_x86_32 (Austin Appleby, public domain) of the UTF-8 bytes of `text`. This is the slot hash of the
@@ -225,7 +225,7 @@ export function requireKnownNames(clusterVersion: number, paths: () => readonly 
   for (const path of paths()) {
     if (path.length > SHORT_PATH_LENGTH) throw pathTooLongError(path, SHORT_PATH_LENGTH);
     if (!takesAnyName && (path.includes('""') || path.includes("\\")))
-      throw new RingtideError("UNSUPPORTED", `${path}: such a name can be used once all nodes have this version`);
+      throw upgradeRequired("anyName", `${path}: such a name can be used`);
   }
 }
 

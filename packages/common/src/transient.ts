@@ -18,7 +18,7 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set([
   "BACKUP_DAMAGED",
 ]);
 
-/** Only its message tells which UNSUPPORTED ends with a rolling upgrade, because released nodes send it too. */
+/** Recognizes `upgradeRequired` without its details, which released nodes and the protocol counters do not have. */
 const UNTIL_UPGRADED = /\b(?:once|until|before) all nodes (?:have|run)\b/;
 
 /**
@@ -26,7 +26,7 @@ const UNTIL_UPGRADED = /\b(?:once|until|before) all nodes (?:have|run)\b/;
  * full disk or a read-only cluster waits for an operator. A failure of the cluster counts as transient unless it is
  * listed here, because a sender that repeats in vain loses less than one that drops its data.
  */
-export function isTransient({ code, spec, message }: RingtideError): boolean {
-  if (code === "UNSUPPORTED") return UNTIL_UPGRADED.test(message);
+export function isTransient({ code, spec, message, details }: RingtideError): boolean {
+  if (code === "UNSUPPORTED") return details["feature"] !== undefined || UNTIL_UPGRADED.test(message);
   return spec.judges === undefined && !REFUSALS.has(code);
 }

@@ -1,4 +1,4 @@
-import { ERRORS, type ErrorCode, RingtideError, requireKnownNames } from "@ringtide/common";
+import { ERRORS, type ErrorCode, RingtideError, requireKnownNames, upgradeRequired } from "@ringtide/common";
 import { statusOf } from "@ringtide/http";
 import { expect, it } from "vitest";
 
@@ -19,3 +19,16 @@ it("answers 503 for a name that only a rolling upgrade holds back", async () => 
   const refused = async () => requireKnownNames(1, () => ['root.a."b""c".s']);
   expect(await refused().catch(statusOf)).toBe(503);
 });
+
+it.each([undefined, "node 2 runs 0.5.0"])(
+  "answers 503 for a missing feature, by its details or its text (%s)",
+  (why) => {
+    const { code, message, details } = upgradeRequired("exports", "rows can be exported", why);
+    expect(details).toEqual({ feature: "exports" });
+    expect(statusOf(new RingtideError(code, "another text", { details }))).toBe(503);
+    expect(statusOf(new RingtideError(code, message))).toBe(503);
+    expect(status(code)).toBe(400);
+    // Released nodes match this phrase.
+    expect(message).toContain(" once all nodes have ");
+  },
+);

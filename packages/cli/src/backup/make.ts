@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freeBytesAt, makeBackup, sizeOf } from "@ringtide/backup";
-import { bytesText, counted, durationText, nullLogger, RingtideError } from "@ringtide/common";
+import { bytesText, counted, durationText, nullLogger, RingtideError, upgradeRequired } from "@ringtide/common";
 import {
   CREDENTIAL_FLAGS,
   type Credentials,
@@ -61,7 +61,7 @@ function parse(words: readonly string[]) {
 /** A node of a release without backups rejects the call as an unknown method. */
 export function explainFailure(error: unknown, credentials: Credentials | undefined): unknown {
   if (!lacksMethod(error, "Backup")) return explainRefusal(error, credentials);
-  return new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version", { cause: error });
+  return upgradeRequired("backups", "backups can be made");
 }
 
 export async function make(words: readonly string[], signal: AbortSignal): Promise<void> {

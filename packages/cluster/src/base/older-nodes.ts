@@ -1,4 +1,4 @@
-import { knows, type NodeId, RingtideError, VERSION } from "@ringtide/common";
+import { type Feature, knows, type NodeId, upgradeRequired, VERSION } from "@ringtide/common";
 import type { NodeStatus } from "./status.ts";
 
 interface Asked {
@@ -10,11 +10,7 @@ interface Asked {
  * Throws UNSUPPORTED, naming the nodes that block the feature, unless all members support it. `what` starts the
  * message, for example "rows can be exported".
  */
-export async function requireFeature(
-  cluster: Asked,
-  feature: Parameters<typeof knows>[1],
-  what: string,
-): Promise<void> {
+export async function requireFeature(cluster: Asked, feature: Feature, what: string): Promise<void> {
   if (knows(cluster.metaState, feature)) return;
   const statuses = await cluster.clusterStatus();
   if (knows(cluster.metaState, feature)) return;
@@ -24,5 +20,5 @@ export async function requireFeature(
     return status.version === VERSION ? [] : [`node ${node} runs ${status.version ?? "0.1.0"}`];
   });
   const reason = others.length > 0 ? others.join(", ") : "all nodes have it, and the cluster will enable it shortly";
-  throw new RingtideError("UNSUPPORTED", `${what} once all nodes have version ${VERSION}: ${reason}`);
+  throw upgradeRequired(feature, what, reason);
 }

@@ -13,6 +13,7 @@ import {
   randomId,
   requireKnownNames,
   sleep,
+  upgradeRequired,
 } from "@ringtide/common";
 import { encodeCommand, type FeedNews, type SharedInserts } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, JsonText, MembersRequest } from "@ringtide/proto";
@@ -284,7 +285,7 @@ export class Coordinator {
 
   #requireFeeds(): void {
     if (knows(this.#parts.metaState, "feeds")) return;
-    throw new RingtideError("UNSUPPORTED", "rows can be synced to other clusters once all nodes have this version");
+    throw upgradeRequired("feeds", "rows can be synced to other clusters");
   }
 
   /** Brings this node's meta state up to date for a read at the given consistency; see MetaReader. */

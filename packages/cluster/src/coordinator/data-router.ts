@@ -11,6 +11,7 @@ import {
   requireKnownNames,
   slotOf,
   splitSeries,
+  upgradeRequired,
   utf8Bytes,
 } from "@ringtide/common";
 import {
@@ -188,8 +189,7 @@ export class DataRouter {
           creates: () => false,
         });
       case "import":
-        if (!knows(this.#parts.metaState, "feeds"))
-          throw new RingtideError("UNSUPPORTED", "synced rows can be received once all nodes have this version");
+        if (!knows(this.#parts.metaState, "feeds")) throw upgradeRequired("feeds", "synced rows can be received");
         // Groups discard their import progress for sources that the cluster does not know.
         if (!this.#parts.metaState.sources.has(what.origin.feed))
           throw new RingtideError("SESSION_UNKNOWN", "the source cluster is unknown here, or was removed");
@@ -302,7 +302,7 @@ export class DataRouter {
   async delete(what: PatternDeletion, request: RequestId | undefined): Promise<Written> {
     const { metaState, coordinator } = this.#parts;
     if (!knows(metaState, "partialWildcards") && what.patterns.some(({ isNewer }) => isNewer))
-      throw new RingtideError("UNSUPPORTED", "such a path cannot be deleted before all nodes have this version");
+      throw upgradeRequired("partialWildcards", "such a path can be deleted");
     const patterns = what.patterns.map((pattern) => pattern.forCluster(metaState).loggedText);
     requireKnownNames(metaState.clusterVersion, () => patterns);
     if (what.kind === "template") await this.#requireProperties();

@@ -9,6 +9,7 @@ import {
   type NodeId,
   RingtideError,
   type Ttl,
+  upgradeRequired,
   utf8Text,
   within,
 } from "@ringtide/common";
@@ -334,7 +335,7 @@ export class DataGroup implements GroupReplica {
     );
     // Nodes of earlier releases forward blocks without inspecting them.
     if (write.hasBlobs === true && !knows(agreed, "laterTypes"))
-      throw new RingtideError("UNSUPPORTED", "series can be BLOB once all nodes have this version");
+      throw upgradeRequired("laterTypes", "series can be BLOB");
     this.#requireSlots(write);
     return this.#writes.propose({ ...request, payload }, write, timeoutMs);
   }

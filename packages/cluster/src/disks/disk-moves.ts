@@ -5,7 +5,7 @@ import {
   knows,
   RingtideError,
   RoomWait,
-  VERSION,
+  upgradeRequired,
 } from "@ringtide/common";
 import type { FileIdentity, ReplicaStorage } from "@ringtide/engine";
 import type { ClusterOptions } from "../base/options.ts";
@@ -120,8 +120,7 @@ export class DiskMoves {
       );
     const replica = replicas.requireRunning(group);
     if (!hasFiles(replica)) throw new RingtideError("UNSUPPORTED", "the meta group stays in the first data directory");
-    if (!knows(metaState, "severalDisks"))
-      throw new RingtideError("UNSUPPORTED", `replicas can move between disks once all nodes have version ${VERSION}`);
+    if (!knows(metaState, "severalDisks")) throw upgradeRequired("severalDisks", "replicas can move between disks");
     if (this.#progress !== undefined)
       throw new RingtideError(
         "OVERLOADED",

@@ -209,7 +209,7 @@ it("moves no replica while a member has an earlier release", () =>
     await nodes.form(3, {}, (id) => ({
       changes: id === 1 ? { otherDataDirectories: [SECOND] } : { clusterVersion: 3 },
     }));
-    expect(() => nodes.node(1).cluster.moveReplica(GROUP, SECOND)).toThrow(/once all nodes have version/);
+    expect(() => nodes.node(1).cluster.moveReplica(GROUP, SECOND)).toThrow(/once all nodes have this version/);
   }));
 
 it("does not move a damaged file unnoticed, and repairs it on its disk", () =>

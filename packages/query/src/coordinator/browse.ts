@@ -1,4 +1,4 @@
-import { type BrokenRule, knows, PathPattern, RingtideError } from "@ringtide/common";
+import { type BrokenRule, knows, PathPattern, RingtideError, upgradeRequired } from "@ringtide/common";
 import type { Search } from "@ringtide/sql";
 import type { Operation } from "../model.ts";
 import { predicateOf, splitByTime } from "../plan/range.ts";
@@ -29,10 +29,9 @@ export async function browse(run: QueryRun, { path, where }: Browsed, operation:
 
 function conditionOf({ cluster, options }: QueryRun, where: Search | undefined): Partial<FragmentRequest> {
   if (where === undefined) return {};
-  if (!knows(cluster, "seriesProperties"))
-    throw new RingtideError("UNSUPPORTED", "SHOW and COUNT do not support WHERE until all nodes have this version");
+  if (!knows(cluster, "seriesProperties")) throw upgradeRequired("seriesProperties", "SHOW and COUNT can use WHERE");
   if (where.kind === "terms" && !knows(cluster, "searchTerms"))
-    throw new RingtideError("UNSUPPORTED", "CONTAINS ALL is not supported until all nodes have this version");
+    throw upgradeRequired("searchTerms", "CONTAINS ALL can be used");
   if (where.kind !== "time") return { search: where };
   const { range, rest } = splitByTime(predicateOf(where.condition, { now: options.now, expand: () => [] }));
   return { range, predicate: rest, needsPoint: true };

@@ -6,6 +6,7 @@ import {
   knows,
   PathPattern,
   RingtideError,
+  upgradeRequired,
   within,
 } from "@ringtide/common";
 import { type ColumnBatch, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
@@ -262,7 +263,7 @@ function unlessClosed(error: unknown): void {
 function refuseNewerPaths({ patterns, filterPatterns }: FragmentRequest): void {
   const newer = [...patterns, ...filterPatterns].map((text) => new PathPattern(text)).find(({ isNewer }) => isNewer);
   if (newer === undefined) return;
-  throw new RingtideError("UNSUPPORTED", `${newer.path} cannot be read until all nodes have this version`);
+  throw upgradeRequired("partialWildcards", `${newer.path} can be read`);
 }
 
 /** One group's response, with a check that each message is of the expected kind. */

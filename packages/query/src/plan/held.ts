@@ -1,6 +1,6 @@
 /* Plans a SELECT that uses held values. Replicas aggregate them if each device can be treated by itself. */
 
-import { hasWildcard, knows, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { hasWildcard, knows, TICKS_PER_MS, upgradeRequired } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   aggregatesLocfOverTime,
@@ -90,10 +90,7 @@ export class HeldPlanner {
   static of(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): HeldPlanner | undefined {
     if (!usesHeldValues(statement)) return undefined;
     if (knows(cluster, "heldValues")) return new HeldPlanner(statement, options);
-    throw new RingtideError(
-      "UNSUPPORTED",
-      "held values and counters are not supported until all nodes have this version",
-    );
+    throw upgradeRequired("heldValues", "held values and counters can be used");
   }
 
   private constructor(statement: SelectStatement, { now, precision, computesHere }: QueryOptions) {

@@ -1,4 +1,4 @@
-import { knows, RingtideError } from "@ringtide/common";
+import { knows, upgradeRequired } from "@ringtide/common";
 import { calledName, hasValueGroups, type SelectStatement, seriesIn, singleTime } from "@ringtide/sql";
 import { MAX_TIME } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
@@ -161,9 +161,10 @@ function stagesOf(
 function refuseDeepDevices({ items }: SelectStatement, { fixesDepth }: AnswerStyle): void {
   const isDeep = !fixesDepth && items.some(({ expression }) => seriesIn(expression).some(({ text }) => text === "*"));
   if (!isDeep) return;
-  throw new RingtideError(
-    "UNSUPPORTED",
-    "SELECT * with ALIGN BY DEVICE does not support this condition until all nodes have this version: list the series instead",
+  throw upgradeRequired(
+    "computedFilters",
+    "SELECT * with ALIGN BY DEVICE can use this condition",
+    "until then, list the series",
   );
 }
 
@@ -315,10 +316,7 @@ function oneTimeRows(
   const isNew = source.byDevice || rules.some(({ method }) => method === "untilLast");
   if (isNew && !knows(cluster, "newFills")) {
     const what = source.byDevice ? "FILL with ALIGN BY DEVICE" : "FILL(previousUntilLast)";
-    throw new RingtideError(
-      "UNSUPPORTED",
-      `${what} at a single timestamp is not supported until all nodes have this version`,
-    );
+    throw upgradeRequired("newFills", `${what} can be used at a single timestamp`);
   }
   if (source.answers.fillsOtherTypes && !rules.some(({ type }) => type === undefined))
     rules.push({ type: undefined, method: "previous", before: undefined, after: undefined });

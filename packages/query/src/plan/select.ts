@@ -6,6 +6,7 @@ import {
   knows,
   PathPattern,
   RingtideError,
+  upgradeRequired,
 } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
@@ -299,8 +300,7 @@ export function choiceByTags(
   cluster: QueryCluster,
   { wildcardTypes, skipped }: Pick<SelectStatement, "wildcardTypes" | "skipped"> = {},
 ): PathTags {
-  if (!knows(cluster, "pathTags"))
-    throw new RingtideError("UNSUPPORTED", "queries by tag are not supported until all nodes have this version");
+  if (!knows(cluster, "pathTags")) throw upgradeRequired("pathTags", "queries by tag can be used");
   return {
     condition: condition && tagPredicateOf(condition),
     fullPatterns: [],
@@ -318,7 +318,7 @@ export function pathTagsOf(statement: SelectStatement, cluster: QueryCluster): P
   const { items, where, tagCondition, groupByTags, wildcardTypes, skipped, rowMarker } = statement;
   if (rowMarker !== undefined) {
     if (knows(cluster, "tables")) return { ...choiceByTags(tagCondition, cluster, statement), rowMarker };
-    throw new RingtideError("UNSUPPORTED", "ALL AS is not supported until all nodes have this version");
+    throw upgradeRequired("tables", "ALL AS can be used");
   }
   const isGrouped = groupByTags !== undefined && knows(cluster, "pathTags");
   if (tagCondition === undefined && !isGrouped && wildcardTypes === undefined && skipped === undefined)

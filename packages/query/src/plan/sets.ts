@@ -1,4 +1,4 @@
-import { assert, hasWildcard, knows, RingtideError } from "@ringtide/common";
+import { assert, hasWildcard, knows, upgradeRequired } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   calledName,
@@ -415,10 +415,7 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
   const path = filtered.find(({ text, isTag }) => isTag !== true && (hasWildcard(text) || text === "root"));
   if (path !== undefined) throw semantic(`ALIGN BY TAGS filters on measurements, not on the path '${path.text}'`);
   if (read.pathKeys?.levels !== undefined && !knows(cluster, "composedClauses"))
-    throw new RingtideError(
-      "UNSUPPORTED",
-      "LEVEL with other groups is not supported until all nodes have this version",
-    );
+    throw upgradeRequired("composedClauses", "LEVEL can be used with other groups");
   const numbers = read.items.flatMap(({ expression }, item) => (isTag(expression) ? [] : [item]));
   const source = sourceOfDevices(
     { from, items: numbers.map((item) => read.items[item] as SelectItem) },

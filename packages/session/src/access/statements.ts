@@ -1,5 +1,6 @@
 import { type Access, type AccessCommand, type GrantedPath, type PrivilegeChange, ROOT_USER } from "@ringtide/cluster";
 import {
+  type Feature,
   hasCode,
   isPathPrivilege,
   knows,
@@ -9,6 +10,7 @@ import {
   type Privilege,
   type RequestId,
   RingtideError,
+  upgradeRequired,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import type { AccessStatement, Grantee } from "@ringtide/sql";
@@ -45,8 +47,7 @@ export class AccessStatements {
   async change(session: Session, request: RequestId | undefined, statement: AccessChange): Promise<ChangedAccess> {
     const { metaState, coordinator } = this.#options.cluster;
     const { principal } = session;
-    if (!knows(metaState, "users"))
-      throw new RingtideError("UNSUPPORTED", "users are supported once all nodes run this version: upgrade them");
+    if (!knows(metaState, "users")) throw upgradeRequired("users", "users are supported");
     refuseForRoot(principal, statement);
     const command = await this.#commandOf(statement);
     if (command.kind === "revokePrivileges" && !("isExact" in statement))
@@ -116,7 +117,7 @@ export class AccessStatements {
 }
 
 /** The privileges that older nodes do not know, with the feature that introduces each. */
-const NEWER: Partial<Record<Privilege, Parameters<typeof knows>[1]>> = {
+const NEWER: Partial<Record<Privilege, Feature>> = {
   EXPORT: "exports",
   APPLY_TEMPLATE: "templates",
   UPDATE_TEMPLATE: "templates",
@@ -131,7 +132,7 @@ function meantBy(
   const isKnown = (privilege: Privilege) => knows(metaState, NEWER[privilege] ?? "users");
   const unknown = named.find((privilege) => !isKnown(privilege));
   if (unknown !== undefined && !isAll)
-    throw new RingtideError("UNSUPPORTED", `the privilege ${unknown} can be used once all nodes have this version`);
+    throw upgradeRequired(NEWER[unknown] ?? "users", `the privilege ${unknown} can be used`);
   const privileges = named.filter(isKnown);
   if (paths.length === 0) return { privileges, paths: ["root"] };
   return { privileges: isAll ? privileges.filter(isPathPrivilege) : privileges, paths };

@@ -1,4 +1,4 @@
-import { RingtideError, splitSeries } from "@ringtide/common";
+import { RingtideError, splitSeries, upgradeRequired } from "@ringtide/common";
 import {
   type Alteration,
   alteredByDevice,
@@ -29,7 +29,7 @@ export function alterDevice(
     const ofDevice = (await editor.supportsDevices()) ? deviceAlterationOf(wanted) : undefined;
     const isDeviceOnly = wanted.kind === "upsert" && wanted.isDeviceOnly === true;
     if (isDeviceOnly && ofDevice === undefined)
-      throw new RingtideError("UNSUPPORTED", "devices can have tags and attributes once all nodes are upgraded");
+      throw upgradeRequired("deviceTags", "devices can have tags and attributes");
     const unseenKeys = new Set(wanted.kind === "drop" ? wanted.keys : []);
     let affected = 0;
     for await (const listed of editor.list(dialect.answers.fixesDepth || isDeviceOnly ? `${path}.*!` : `${path}.**`)) {

@@ -1,7 +1,5 @@
-import type { FEATURES } from "@ringtide/common";
+import type { Feature } from "@ringtide/common";
 import type { TypeName, TypeSet } from "./data-types.ts";
-
-export type Feature = keyof typeof FEATURES;
 
 /** A named parameter of a function: `top_k(s, 'k'='2')`. Its value is always written as a string. */
 export interface ParameterEntry {

@@ -1,8 +1,7 @@
-import { FEATURES } from "@ringtide/common";
+import { FEATURES, type Feature } from "@ringtide/common";
 import type { Call, SelectStatement } from "../ast/ast.ts";
 import { callsIn, expressionsOf } from "../ast/expressions.ts";
 import { GROUP_RATE, hasEpisodes } from "../ast/group-keys.ts";
-import type { Feature } from "../catalogue/entry.ts";
 import { calledName, entryOf } from "../catalogue/functions.ts";
 import { hasLagOfPoints } from "./subqueries.ts";
 
