@@ -8,11 +8,12 @@ import {
   utf8Bytes,
   utf8Text,
 } from "@ringtide/common";
+import { parseWith } from "@ringtide/common/schema";
 import { type ObjectStore, requireConditions } from "@ringtide/object-store";
-import { type Backup, checkStep, FORMAT, latestFirst, ofNewerRelease, type Step, type Tidying } from "./manifest.ts";
+import * as v from "valibot";
+import { type Backup, checkFormat, checkStep, FORMAT, latestFirst, type Step, type Tidying } from "./manifest.ts";
 import { RetryingStore, type StoreRetryOptions } from "./retrying-store.ts";
 import { SEAL_BYTES, Seal } from "./seal.ts";
-import { fields, optional, text, whole } from "./shapes.ts";
 
 export interface RepositoryOptions extends StoreRetryOptions {
   readonly store: ObjectStore;
@@ -37,11 +38,12 @@ export interface History {
 }
 
 /** Marks a location as a repository and records whether it is encrypted. It never changes. */
-interface Marker {
-  readonly format: number;
-  readonly id: string;
-  readonly keyCheck: string | undefined;
-}
+const MARKER_SCHEMA = v.object({
+  format: v.number(),
+  id: v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/)),
+  keyCheck: v.optional(v.string()),
+});
+type Marker = v.InferOutput<typeof MARKER_SCHEMA>;
 
 const MARKER = "ringtide-backups.json";
 const MAX_MARKER_BYTES = 4096;
@@ -225,9 +227,8 @@ async function readMarker(store: ObjectStore): Promise<Marker | undefined> {
   if (bytes === undefined) return undefined;
   return checked(`${MARKER} in ${store.url}`, () => {
     const found: unknown = JSON.parse(utf8Text(bytes));
-    const { format } = fields<Pick<Marker, "format">>({ format: whole() })(found, "marker");
-    if (format > FORMAT) throw ofNewerRelease(`it uses format ${format}`);
-    return fields<Marker>({ format: whole(), id: text(/^[0-9a-f]{32}$/), keyCheck: optional(text()) })(found, "marker");
+    checkFormat(found, "the marker");
+    return parseWith(MARKER_SCHEMA, found, "FRAME_MALFORMED", "the marker");
   });
 }
 
