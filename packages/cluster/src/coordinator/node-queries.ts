@@ -1,7 +1,7 @@
 import { asRingtideError, knows, type NodeId } from "@ringtide/common";
 import type { QueriesReport, ReportedQuery } from "@ringtide/proto";
 import type { MetaState } from "../meta/state.ts";
-import { askJson } from "../transport/json-call.ts";
+import { JsonCall } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Coordinator } from "./coordinator.ts";
 
@@ -45,6 +45,8 @@ interface NodeReport extends OwnQueries {
 }
 
 type Answer = readonly ListedQuery[] | NodeReport;
+
+export const QUERIES_CALL = new JsonCall<QueriesQuestion, Answer>("Queries");
 
 interface NodeQueriesParts {
   readonly self: NodeId;
@@ -105,7 +107,7 @@ export class NodeQueries {
     if (node === self) return this.answer(question) as T;
     if (!knows(metaState, "nodeQueries")) return "not all nodes have this version";
     try {
-      return await askJson<T>(transport.readConnection(node), "Queries", question, timeoutMs);
+      return (await QUERIES_CALL.send(transport.readConnection(node), question, timeoutMs)) as T;
     } catch (error) {
       return asRingtideError(error).message;
     }

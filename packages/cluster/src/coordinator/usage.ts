@@ -15,7 +15,7 @@ import type { ReplicaUsage, UsageCounts } from "@ringtide/engine";
 import type { UsageReport } from "@ringtide/proto";
 import type { DataGroupPlan } from "../base/members.ts";
 import type { MetaState } from "../meta/state.ts";
-import { askJson } from "../transport/json-call.ts";
+import { JsonCall } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { GroupReader } from "./group-reader.ts";
 import type { Leaders } from "./leaders.ts";
@@ -26,6 +26,8 @@ export interface UsageQuestion {
   /** All storage groups. The replica's own node may not know the newest ones yet. */
   readonly storageGroups: readonly string[];
 }
+
+export const USAGE_CALL = new JsonCall<UsageQuestion, ReplicaUsage>("Usage");
 
 interface UsageParts {
   readonly self: NodeId;
@@ -134,7 +136,7 @@ export class ClusterUsage {
     const answer =
       node === self
         ? this.answer(question)
-        : askJson<ReplicaUsage>(transport.readConnection(node), "Usage", question, COUNT_TIMEOUT_MS + 2 * POLL_MS);
+        : USAGE_CALL.send(transport.readConnection(node), question, COUNT_TIMEOUT_MS + 2 * POLL_MS);
     let timer: Timer | undefined;
     const givenUp = new Promise<never>((_, reject) => {
       const watch = () => {

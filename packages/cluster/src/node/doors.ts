@@ -16,7 +16,6 @@ import {
   ForceRequest,
   HelloMessage,
   HoldSnapshotRequest,
-  JsonText,
   MembersRequest,
   Nothing,
   OpenSnapshotRequest,
@@ -29,24 +28,79 @@ import type { GroupPort } from "../base/group-port.ts";
 import { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "../base/group-port.ts";
 import { addressText, type FormationRecord, memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
-import type { QueriesQuestion } from "../coordinator/node-queries.ts";
-import type { UsageQuestion } from "../coordinator/usage.ts";
+import { QUERIES_CALL } from "../coordinator/node-queries.ts";
+import { USAGE_CALL } from "../coordinator/usage.ts";
 import type { Ages } from "../formation/ages.ts";
 import { type IdentityFile, isFencedIn, knownMembersIn, membersIn } from "../formation/identity.ts";
 import type { JoinAnswer } from "../formation/join.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
-import type { ContentQuestion } from "../repair/comparison.ts";
-import type { ExamineQuestion } from "../repair/examination.ts";
-import type { JobQuestion } from "../repair/jobs.ts";
-import type { LossQuestion } from "../repair/losses.ts";
+import { CONTENT_CALL } from "../repair/comparison.ts";
+import { EXAMINE_CALL } from "../repair/examination.ts";
+import { JOB_CALL } from "../repair/jobs.ts";
+import { LOSSES_CALL } from "../repair/losses.ts";
 import { MAX_MESSAGE_BYTES, RECEIVER_KEY } from "../transport/call-options.ts";
 import { serveForward } from "../transport/forwarder.ts";
-import { answerJson } from "../transport/json-call.ts";
+import { encodeJson, type JsonCall } from "../transport/json-call.ts";
 import { wrongNodeError } from "../transport/peer-connection.ts";
 import { serveReads } from "../transport/serve-reads.ts";
 import { admitNode } from "./admission.ts";
-import type { FenceRequest } from "./fence.ts";
+import { FENCE_CALL, RECREATE_CALL } from "./force-quorum.ts";
+import { HISTORY_CALL } from "./node-status.ts";
 import type { RunningCluster } from "./running-cluster.ts";
+
+type MemberHandler = (cluster: RunningCluster, bytes: Uint8Array, caller: Caller) => Promise<Uint8Array>;
+
+/** The unary calls that only members may make, by port and method. The caller is checked before a handler runs. */
+const MEMBER_CALLS: Record<GroupPort, Record<string, MemberHandler>> = {
+  meta: {
+    LocalStatus: async (cluster, bytes, caller) => {
+      decodeMessage(Nothing, bytes, `status request of ${caller.remote}`);
+      return encodeJson(cluster.localStatus());
+    },
+    ReadIndex: async (cluster, bytes) => {
+      const { withinMs } = decodeMessage(ReadIndexRequest, bytes, "read index request");
+      return encodeMessage(ReadIndexResponse, { index: await cluster.coordinator.metaReadIndex(withinMs) });
+    },
+    Force: async (cluster, bytes) => {
+      const { group, term } = decodeMessage(ForceRequest, bytes, "force-quorum request");
+      await cluster.forceHere(group, term);
+      return encodeMessage(Nothing, {});
+    },
+    ...jsonHandler(HISTORY_CALL, async (cluster) => cluster.localHistory()),
+    ...jsonHandler(FENCE_CALL, async (cluster, request) => {
+      await cluster.fence.serve(request);
+      return {};
+    }),
+    ...jsonHandler(RECREATE_CALL, async (cluster, { group }) => {
+      await cluster.recreateHere(group);
+      return {};
+    }),
+  },
+  data: {
+    HoldSnapshot: async (cluster, bytes) => {
+      cluster.snapshots.hold(decodeMessage(HoldSnapshotRequest, bytes, "request to hold a snapshot"));
+      return encodeMessage(Nothing, {});
+    },
+    States: async (cluster, bytes) => cluster.stateReports.answer(bytes),
+    Members: async (cluster, bytes) => {
+      const { group, withinMs } = decodeMessage(MembersRequest, bytes, "request for the members of a group");
+      return encodeJson(await cluster.membersHere(group, withinMs));
+    },
+    ...jsonHandler(EXAMINE_CALL, (cluster, request) => cluster.examination.own(request)),
+    ...jsonHandler(CONTENT_CALL, (cluster, request) => cluster.comparison.own(request)),
+    ...jsonHandler(JOB_CALL, (cluster, request) => cluster.jobs.answer(request)),
+    ...jsonHandler(LOSSES_CALL, (cluster, request) => cluster.losses.answer(request)),
+    ...jsonHandler(QUERIES_CALL, async (cluster, request) => cluster.queries.answer(request)),
+    ...jsonHandler(USAGE_CALL, (cluster, request) => cluster.coordinator.usage.answer(request)),
+  },
+};
+
+function jsonHandler<Request, Response>(
+  call: JsonCall<Request, Response>,
+  handle: (cluster: RunningCluster, request: Request) => Promise<NoInfer<Response>>,
+): Record<string, MemberHandler> {
+  return { [call.method]: async (cluster, bytes) => encodeJson(await handle(cluster, call.decodeRequest(bytes))) };
+}
 
 /** The response to a request for a replica that this node has lost too. */
 function lostReplica(group: GroupNumber): RingtideError {
@@ -191,51 +245,26 @@ export class InternalDoors {
     return { cluster, from };
   }
 
+  #memberHandlers(port: GroupPort): NonNullable<ServiceHandlers["unary"]> {
+    return Object.fromEntries(
+      Object.entries(MEMBER_CALLS[port]).map(([method, handle]) => [
+        method,
+        async (bytes: Uint8Array, caller: Caller) => handle(this.#member(caller).cluster, bytes, caller),
+      ]),
+    );
+  }
+
   #metaHandlers(): ServiceHandlers {
     return {
       unary: {
+        ...this.#memberHandlers("meta"),
         Hello: async (request, caller) => this.#hello(request, caller),
         Ping: (nothing, caller) => this.#ping(nothing, caller),
         Echo: (padding, caller) => this.#ping(padding, caller),
-        LocalStatus: async (request, caller) => {
-          const { cluster } = this.#member(caller);
-          decodeMessage(Nothing, request, `status request of ${caller.remote}`);
-          return encodeMessage(JsonText, { json: JSON.stringify(cluster.localStatus()) });
-        },
-        History: async (bytes, caller) => {
-          const { cluster } = this.#member(caller);
-          return answerJson(bytes, "History", async () => cluster.localHistory());
-        },
-        ReadIndex: async (request, caller) => {
-          const { cluster } = this.#member(caller);
-          const { withinMs } = decodeMessage(ReadIndexRequest, request, "read index request");
-          return encodeMessage(ReadIndexResponse, { index: await cluster.coordinator.metaReadIndex(withinMs) });
-        },
-        Force: async (bytes, caller) => {
-          const { cluster } = this.#member(caller);
-          const { group, term } = decodeMessage(ForceRequest, bytes, "force-quorum request");
-          await cluster.forceHere(group, term);
-          return encodeMessage(Nothing, {});
-        },
-        Fence: async (bytes, caller) => {
-          const { fence } = this.#member(caller).cluster;
-          return answerJson(bytes, "Fence", async (request: FenceRequest) => {
-            await fence.serve(request);
-            return {};
-          });
-        },
-        Recreate: async (bytes, caller) => {
-          const { cluster } = this.#member(caller);
-          return answerJson(bytes, "Recreate", async ({ group }: { readonly group: GroupNumber }) => {
-            await cluster.recreateHere(group);
-            return {};
-          });
-        },
         Join: async (request, caller) => {
           if (this.#running === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
           const answer = await admitNode(this.#running, this.#self, request, caller.remote);
-          const json = JSON.stringify({ ...answer, ages: this.#ages.known } satisfies JoinAnswer);
-          return encodeMessage(JsonText, { json });
+          return encodeJson({ ...answer, ages: this.#ages.known } satisfies JoinAnswer);
         },
       },
       duplex: this.#groupHandlers("meta"),
@@ -269,6 +298,7 @@ export class InternalDoors {
         },
       },
       unary: {
+        ...this.#memberHandlers("data"),
         Ping: (nothing, caller) => this.#ping(nothing, caller),
         Echo: (padding, caller) => this.#ping(padding, caller),
         OpenSnapshot: async (bytes, caller) => {
@@ -276,43 +306,7 @@ export class InternalDoors {
           this.#rejectMisdirected(caller);
           if (this.#running === undefined && this.#lost.has(request.group)) throw lostReplica(request.group);
           const { cluster } = this.#member(caller);
-          return encodeMessage(JsonText, { json: JSON.stringify(await cluster.snapshots.open(request)) });
-        },
-        HoldSnapshot: async (bytes, caller) => {
-          const { cluster } = this.#member(caller);
-          cluster.snapshots.hold(decodeMessage(HoldSnapshotRequest, bytes, "request to hold a snapshot"));
-          return encodeMessage(Nothing, {});
-        },
-        States: async (bytes, caller) => this.#member(caller).cluster.stateReports.answer(bytes),
-        Examine: async (bytes, caller) => {
-          const { examination } = this.#member(caller).cluster;
-          return answerJson(bytes, "Examine", (question: ExamineQuestion) => examination.own(question));
-        },
-        Content: async (bytes, caller) => {
-          const { comparison } = this.#member(caller).cluster;
-          return answerJson(bytes, "Content", (question: ContentQuestion) => comparison.own(question));
-        },
-        Job: async (bytes, caller) => {
-          const { jobs } = this.#member(caller).cluster;
-          return answerJson(bytes, "Job", (question: JobQuestion) => jobs.answer(question));
-        },
-        Losses: async (bytes, caller) => {
-          const { losses } = this.#member(caller).cluster;
-          return answerJson(bytes, "Losses", (question: LossQuestion) => losses.answer(question));
-        },
-        Queries: async (bytes, caller) => {
-          const { queries } = this.#member(caller).cluster;
-          return answerJson(bytes, "Queries", async (question: QueriesQuestion) => queries.answer(question));
-        },
-        Usage: async (bytes, caller) => {
-          const { usage } = this.#member(caller).cluster.coordinator;
-          return answerJson(bytes, "Usage", (question: UsageQuestion) => usage.answer(question));
-        },
-        Members: async (bytes, caller) => {
-          const { cluster } = this.#member(caller);
-          const { group, withinMs } = decodeMessage(MembersRequest, bytes, "request for the members of a group");
-          const json = JSON.stringify(await cluster.membersHere(group, withinMs));
-          return encodeMessage(JsonText, { json });
+          return encodeJson(await cluster.snapshots.open(request));
         },
       },
       serverStream: this.#streamHandlers(),

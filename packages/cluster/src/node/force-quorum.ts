@@ -1,10 +1,13 @@
 import { asRingtideError, groupName, knows, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
 import { encodeMessage, type ForceReport, ForceRequest } from "@ringtide/proto";
 import { holdersOf, type NodeRecord, type StoredGroup } from "../base/members.ts";
-import { askJson } from "../transport/json-call.ts";
+import { type Empty, JsonCall } from "../transport/json-call.ts";
 import type { FenceRequest } from "./fence.ts";
 import { groupsWithoutSurvivor, type LostGroup, lostGroups } from "./lost-groups.ts";
 import type { RunningCluster } from "./running-cluster.ts";
+
+export const FENCE_CALL = new JsonCall<FenceRequest, Empty>("Fence");
+export const RECREATE_CALL = new JsonCall<Pick<StoredGroup, "group">, Empty>("Recreate");
 
 export interface ForceOptions {
   /** Only checks and reports. */
@@ -147,7 +150,7 @@ async function requestFence(
   const responses = survivors.map(async (node): Promise<readonly NodeId[]> => {
     try {
       if (node === cluster.self) await cluster.fence.serve(request);
-      else await askJson(cluster.transport.metaConnection(node), "Fence", request, FENCE_TIMEOUT_MS);
+      else await FENCE_CALL.send(cluster.transport.metaConnection(node), request, FENCE_TIMEOUT_MS);
       return [node];
     } catch (error) {
       const { code, message } = asRingtideError(error);
@@ -175,5 +178,5 @@ async function recreate(cluster: RunningCluster, { group }: StoredGroup, node: N
   const move = { kind: "moveGroup", group, home: node, wanted: [node] } as const;
   await coordinator.writeMeta(undefined, knows(metaState, "lostNodes") ? { ...move, cancelsSplit: true } : move);
   if (node === cluster.self) await cluster.recreateHere(group);
-  else await askJson(transport.metaConnection(node), "Recreate", { group }, FORCE_TIMEOUT_MS);
+  else await RECREATE_CALL.send(transport.metaConnection(node), { group }, FORCE_TIMEOUT_MS);
 }

@@ -7,11 +7,13 @@ import type { Scrub } from "../repair/scrub.ts";
 import type { SuspectReplicas } from "../repair/suspect-replicas.ts";
 import type { ProgressNotes } from "../tasks/progress-notes.ts";
 import { askStatus, STATUS_TIMEOUT_MS } from "../transport/ask-status.ts";
-import { askJson } from "../transport/json-call.ts";
+import { type Empty, JsonCall } from "../transport/json-call.ts";
 import type { ClusterStart, NodeServices } from "./node-services.ts";
 
 /** `endMs` is the end of the last sample, on this node's monotonic clock. */
 export type ReceivedHistory = Pick<NodeHistory, "samples"> & { readonly endMs: number };
+
+export const HISTORY_CALL = new JsonCall<Empty, NodeHistory>("History");
 
 /** Builds this node's status, and collects the status of the other members. */
 export class NodeStatuses {
@@ -135,7 +137,7 @@ export class NodeStatuses {
       const { ageMs, samples } =
         node === self
           ? this.ownHistory()
-          : await askJson<NodeHistory>(this.#services.transport.metaConnection(node), "History", {}, STATUS_TIMEOUT_MS);
+          : await HISTORY_CALL.send(this.#services.transport.metaConnection(node), {}, STATUS_TIMEOUT_MS);
       return { endMs: clock.monotonicMs() - ageMs, samples };
     } catch (error) {
       logger.debug("failed to get the history of a member", { node, reason: asRingtideError(error).message });

@@ -17,7 +17,7 @@ import { type ContentStanding, type Contents, contentStanding } from "../base/co
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { MetaState } from "../meta/state.ts";
-import { askJson, retryOnReset } from "../transport/json-call.ts";
+import { JsonCall, retryOnReset } from "../transport/json-call.ts";
 
 /** The result of comparing the replicas of a group at one log position. */
 interface ComparedGroup {
@@ -39,6 +39,8 @@ export interface ContentAnswer {
   /** True if it never will, because its replica was replaced, split, moved or reopened. */
   readonly isPast?: boolean;
 }
+
+export const CONTENT_CALL = new JsonCall<ContentQuestion, ContentAnswer>("Content");
 
 interface ComparisonParts {
   readonly self: NodeId;
@@ -130,7 +132,7 @@ export class Comparison {
     try {
       const timeoutMs = question.withinMs + CALL_ROOM_MS;
       return await retryOnReset(() =>
-        askJson<ContentAnswer>(this.#parts.transport.bulkConnection(node), "Content", question, timeoutMs),
+        CONTENT_CALL.send(this.#parts.transport.bulkConnection(node), question, timeoutMs),
       );
     } catch (error) {
       const { code, message } = asRingtideError(error);

@@ -10,7 +10,7 @@ import {
 } from "@ringtide/common";
 import { isDataFileName, type ReplicaStorage } from "@ringtide/engine";
 import type { Replicas } from "../group/replicas.ts";
-import { askJson, retryOnReset } from "../transport/json-call.ts";
+import { JsonCall, retryOnReset } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
 
 interface ExaminationParts {
@@ -40,6 +40,8 @@ export interface ExamineQuestion {
   readonly storageGroup: string | undefined;
 }
 
+export const EXAMINE_CALL = new JsonCall<ExamineQuestion, readonly ExaminedReplica[]>("Examine");
+
 const TIMEOUT_MS = 30_000;
 /** Writes create and remove files, so only a mismatch that two passes both find is reported. */
 const BETWEEN_LOOKS_MS = 1000;
@@ -55,8 +57,7 @@ export class Examination {
   /** The result is undefined for a node that does not respond or does not support this request. */
   async all(question: ExamineQuestion): Promise<ReadonlyMap<NodeId, readonly ExaminedReplica[] | undefined>> {
     const { self, logger, membership, transport } = this.#parts;
-    const ask = (id: NodeId) =>
-      askJson<readonly ExaminedReplica[]>(transport.bulkConnection(id), "Examine", question, TIMEOUT_MS);
+    const ask = (id: NodeId) => EXAMINE_CALL.send(transport.bulkConnection(id), question, TIMEOUT_MS);
     const answers = membership.list.map(async ({ id }): Promise<[NodeId, readonly ExaminedReplica[] | undefined]> => {
       try {
         return [id, id === self ? await this.own(question) : await retryOnReset(() => ask(id))];

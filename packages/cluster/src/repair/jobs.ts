@@ -6,7 +6,7 @@ import {
   RingtideError,
   randomUuid,
 } from "@ringtide/common";
-import { askJson } from "../transport/json-call.ts";
+import { JsonCall } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
 import { JOB_KINDS, type Job, type JobPart } from "./job.ts";
 import { jobRunning, OwnPart, type OwnPartParts } from "./own-part.ts";
@@ -22,6 +22,8 @@ export type JobQuestion =
   | { readonly ask: "part" }
   | { readonly ask: "begin"; readonly job: Job }
   | { readonly ask: "stop"; readonly id: string };
+
+export const JOB_CALL = new JsonCall<JobQuestion, JobPart | null>("Job");
 
 /** Each member's last job: null if it knows of none, undefined if it does not respond or does not support jobs. */
 export type JobParts = ReadonlyMap<NodeId, JobPart | null | undefined>;
@@ -139,7 +141,7 @@ export class Jobs {
 
   async #ask(member: NodeId, question: JobQuestion, timeoutMs = TIMEOUT_MS): Promise<JobPart | null> {
     if (member === this.#parts.self) return this.answer(question);
-    return askJson(this.#parts.transport.bulkConnection(member), "Job", question, timeoutMs);
+    return JOB_CALL.send(this.#parts.transport.bulkConnection(member), question, timeoutMs);
   }
 
   async answer(question: JobQuestion): Promise<JobPart | null> {

@@ -16,7 +16,7 @@ import { type FileLoss, positionOf, type SalvageReport } from "@ringtide/engine"
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { MetaState } from "../meta/state.ts";
-import { askJson, retryOnReset } from "../transport/json-call.ts";
+import { type Empty, JsonCall, retryOnReset } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { LostFiles, SalvagedFile } from "./lost-files.ts";
 
@@ -82,6 +82,11 @@ export type LossQuestion =
       readonly losesOthers: boolean;
     };
 
+/** The response to `look`, `take` and `salvage`, in that order. */
+type LossResponse = readonly Look[] | Empty | GroupLoss;
+
+export const LOSSES_CALL = new JsonCall<LossQuestion, LossResponse>("Losses");
+
 /** The file may be a gigabyte in size, and is sent to all replicas. */
 const TIMEOUT_MS = 3_600_000;
 /** Limits the results that are kept for callers who never return. */
@@ -92,8 +97,8 @@ const LOOK_AGAIN_MS = 500;
 /** A loss id consists of one id per group. */
 const BETWEEN_IDS = "-";
 
-export function askOfLosses(connection: Connection, question: LossQuestion): Promise<unknown> {
-  return askJson(connection, "Losses", question, TIMEOUT_MS);
+export function askOfLosses(connection: Connection, question: LossQuestion): Promise<LossResponse> {
+  return LOSSES_CALL.send(connection, question, TIMEOUT_MS);
 }
 
 /**
@@ -203,12 +208,12 @@ export class Losses {
     }
   }
 
-  #ask(node: NodeId, question: LossQuestion): Promise<unknown> {
+  #ask(node: NodeId, question: LossQuestion): Promise<LossResponse> {
     const { self, transport } = this.#parts;
     return node === self ? this.answer(question) : askOfLosses(transport.bulkConnection(node), question);
   }
 
-  async answer(question: LossQuestion): Promise<unknown> {
+  async answer(question: LossQuestion): Promise<LossResponse> {
     const { lostFiles } = this.#parts;
     switch (question.do) {
       case "look":

@@ -1,16 +1,28 @@
 import { type Connection, hasCode } from "@ringtide/common";
 import { decodeMessage, encodeMessage, JsonText } from "@ringtide/proto";
 
-/** Calls a method of another node with a JSON request and response. */
-export async function askJson<Answer>(
-  connection: Pick<Connection, "unary">,
-  method: string,
-  question: unknown,
-  timeoutMs: number,
-): Promise<Answer> {
-  const request = encodeMessage(JsonText, { json: JSON.stringify(question) });
-  const reply = await connection.unary(method, request, { timeoutMs });
-  return JSON.parse(decodeMessage(JsonText, reply, `${method} response`).json) as Answer;
+/** A method between nodes whose request and response are JSON. Callers and the handler take their types from it. */
+export class JsonCall<Request, Response> {
+  readonly method: string;
+
+  constructor(method: string) {
+    this.method = method;
+  }
+
+  async send(connection: Pick<Connection, "unary">, request: Request, timeoutMs: number): Promise<Response> {
+    const reply = await connection.unary(this.method, encodeJson(request), { timeoutMs });
+    return JSON.parse(decodeMessage(JsonText, reply, `${this.method} response`).json) as Response;
+  }
+
+  decodeRequest(bytes: Uint8Array): Request {
+    return JSON.parse(decodeMessage(JsonText, bytes, `${this.method} request`).json) as Request;
+  }
+}
+
+export type Empty = Record<string, never>;
+
+export function encodeJson(value: unknown): Uint8Array {
+  return encodeMessage(JsonText, { json: JSON.stringify(value) });
 }
 
 /** For calls that change nothing. If a machine has restarted, the first call on an idle connection to it is reset. */
@@ -21,14 +33,4 @@ export async function retryOnReset<Answer>(call: () => Promise<Answer>): Promise
     if (!hasCode(error, "NET_CLOSED")) throw error;
     return call();
   }
-}
-
-/** Serves a call made with `askJson`. */
-export async function answerJson<Question>(
-  bytes: Uint8Array,
-  method: string,
-  answer: (question: Question) => Promise<unknown>,
-): Promise<Uint8Array> {
-  const { json } = decodeMessage(JsonText, bytes, `${method} request`);
-  return encodeMessage(JsonText, { json: JSON.stringify(await answer(JSON.parse(json) as Question)) });
 }
