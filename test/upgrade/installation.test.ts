@@ -225,6 +225,23 @@ async function main(address: string): Promise<void> {
 void main(process.argv[2] ?? "");
 `;
 
+const OPERATOR_CALLS = `
+import { type GroupsReport, operate, type OperatorCommand } from "@ringtide/client";
+/** Only compiled: the response type is inferred, or chosen in the ways that earlier releases allowed. */
+export async function operatorCalls(at: { host: string; port: number }, command: OperatorCommand): Promise<unknown> {
+  const { sites } = await operate(at, { do: "setLeaderSites", sites: ["a"] as const });
+  // @ts-expect-error: the response has no such property.
+  const { missing } = await operate(at, { do: "groups" });
+  // @ts-expect-error: the request lacks a field.
+  await operate(at, { do: "pause" });
+  const { groups } = await operate<GroupsReport>(at, command);
+  const { untyped } = await operate<any>(at, { do: "groups" });
+  const assigned: { own: number } = await operate(at, { do: "groups" });
+  const cast = (await operate(at, { do: "groups" })) as { own: number };
+  return [sites, groups, untyped, assigned, cast];
+}
+`;
+
 /** Node 20, the oldest version that the library supports, if the machine has it. */
 const node20 = (process.env["PATH"] ?? "")
   .split(delimiter)
@@ -235,7 +252,7 @@ if (node20 === undefined) console.warn("SKIPPED: the client package on Node 20. 
 describe("the client package, without the native part of its dependency", () => {
   it("has types for modules and CommonJS, and one instance of each class", async () => {
     const files = ["module.mts", "common.cts"];
-    for (const name of files) writeFileSync(`${directory}/${name}`, PROGRAM);
+    for (const name of files) writeFileSync(`${directory}/${name}`, PROGRAM + OPERATOR_CALLS);
     // No skipLibCheck, so that the package's declarations are checked too. Only TypeScript's own are skipped.
     const compilerOptions = { strict: true, exactOptionalPropertyTypes: true, skipDefaultLibCheck: true, types: [] };
     writeFileSync(`${directory}/tsconfig.json`, JSON.stringify({ compilerOptions, files }));

@@ -6,9 +6,12 @@ import {
   callJson,
   encodeMessage,
   jsonRequest,
+  type NamedCommand,
   type NodeNotice,
   NodeStatusRequest,
   type OperatorCommand,
+  type OperatorCommandName,
+  type OperatorResponse,
   RingRequest,
   type SiteReport,
 } from "@ringtide/proto";
@@ -135,7 +138,17 @@ export function fetchRing(address: Address, options?: AskOptions | Net): Promise
   return ask<RingReport>(address, "Ring", encodeMessage(RingRequest, {}), options);
 }
 
-/** Runs an operator command through the node at `address`. Fails with the cluster's error if it is rejected. */
+/**
+ * Runs an operator command through the node at `address`. Fails with the cluster's error if it is rejected. The
+ * response has the command's type, unless the caller assigns it to another type.
+ */
+export function operate<Name extends OperatorCommandName, T = OperatorResponse<Name>>(
+  address: Address,
+  command: NamedCommand<Name>,
+  options?: AskOptions | Net,
+): Promise<T>;
+/** For programs that pass the response type as a type argument. */
+export function operate<T>(address: Address, command: OperatorCommand, options?: AskOptions | Net): Promise<T>;
 export function operate<T>(address: Address, command: OperatorCommand, options?: AskOptions | Net): Promise<T> {
   const request = jsonRequest(command);
   const isLong = command.do === "verify" && command.isAdvanced === true;

@@ -34,7 +34,7 @@ async function order(ask: Address, named: NamedNode, access: Access): Promise<Re
   const untilMs = holdingClock.monotonicMs() + SILENCE_MS;
   for (;;) {
     try {
-      return await operate<RemovalReport>(ask, { do: "remove", ...named }, access(ask));
+      return await operate(ask, { do: "remove", ...named }, access(ask));
     } catch (error) {
       if (!hasCode(error, "LEADERSHIP_LOST", "NO_LEADER", "NOT_LEADER") || holdingClock.monotonicMs() > untilMs)
         throw error;

@@ -35,7 +35,7 @@ async function ask({ address, access, args, note }: Call, file: string, lossId?:
   const losesOthers = args["loseWhatOtherNodesHave"] === true;
   const command = { do: "acceptLoss", file, losesOthers, ...(lossId !== undefined && { lossId }) } as const;
   for (;;) {
-    const report = await operate<LossReport>(address, command, access);
+    const report = await operate(address, command, access);
     if (report.isDone) return report;
     note(lossId === undefined ? "the nodes are reading the file" : "the nodes are writing the salvaged file");
   }

@@ -1,5 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { fetchRing, type OperatorCommand, operate } from "@ringtide/client";
+import {
+  fetchRing,
+  type NamedCommand,
+  type OperatorCommandName,
+  type OperatorResponse,
+  operate,
+} from "@ringtide/client";
 import { type Address, hasCode, RingtideError } from "@ringtide/common";
 import type { Call } from "./command.ts";
 
@@ -28,11 +34,11 @@ export class AnyNode {
   }
 
   /** Fails with NET_UNREACHABLE if no node responds for a minute. */
-  async ask<T>(question: OperatorCommand): Promise<T> {
+  async ask<Name extends OperatorCommandName>(question: NamedCommand<Name>): Promise<OperatorResponse<Name>> {
     for (const untilMs = performance.now() + SILENCE_MS; performance.now() < untilMs; await sleep(AGAIN_MS))
       for (const at of this.#addresses)
         try {
-          const answer = await operate<T>(at, question, this.#access);
+          const answer = await operate(at, question, this.#access);
           // Try this node first from now on.
           this.#addresses = [at, ...this.#addresses.filter((one) => one !== at)];
           return answer;

@@ -1,4 +1,4 @@
-import type { OperatorCommand, VerifiedReplica, VerifyReport } from "@ringtide/client";
+import type { NamedCommand, VerifiedReplica, VerifyReport } from "@ringtide/client";
 import { bytesText, printable } from "@ringtide/common";
 import type { Answer } from "./command.ts";
 import { table } from "./table.ts";
@@ -12,7 +12,7 @@ interface Question {
 type Group = VerifyReport["groups"][number];
 
 export async function compareReplicas(
-  ask: (question: OperatorCommand) => Promise<VerifyReport>,
+  ask: (question: NamedCommand<"verify">) => Promise<VerifyReport>,
   question: Question,
 ): Promise<Answer> {
   const { storageGroup, isAdvanced = false } = question;

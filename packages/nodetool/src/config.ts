@@ -6,7 +6,7 @@ export const config: Command = {
   isForOneNode: true,
   describe: "show the configuration of the contacted node, and the source of each value",
   run: async ({ address, access }) => {
-    const report = await operate<ConfigReport>(address, { do: "config" }, access);
+    const report = await operate(address, { do: "config" }, access);
     return { json: report, text: configText(report) };
   },
 };

@@ -1,4 +1,12 @@
-import { type DiskReport, type DisksReport, type NodeDisks, type OperatorCommand, operate } from "@ringtide/client";
+import {
+  type DiskReport,
+  type DisksReport,
+  type NamedCommand,
+  type NodeDisks,
+  type OperatorCommandName,
+  type OperatorResponse,
+  operate,
+} from "@ringtide/client";
 import { addressText, bytesText, hasCode, printable, RingtideError } from "@ringtide/common";
 import type { Call, Command } from "./command.ts";
 import { table } from "./table.ts";
@@ -10,18 +18,18 @@ export const disks: Command = {
   describe: "show the data directories of all nodes or of one, with their free space and replicas",
   run: async (call) => {
     const only = call.args["node"] === undefined ? {} : { node: numberIn(call.args, "node") };
-    const report = await askAboutDisks<DisksReport>(call, { do: "disks", ...only });
+    const report = await askAboutDisks(call, { do: "disks", ...only });
     return { json: report, text: disksText(report) };
   },
 };
 
 /** Sends a command that nodes of 0.3 and earlier do not have. */
-export async function askAboutDisks<T>(
+export async function askAboutDisks<Name extends OperatorCommandName>(
   { address, access }: Pick<Call, "address" | "access">,
-  command: OperatorCommand,
-): Promise<T> {
+  command: NamedCommand<Name>,
+): Promise<OperatorResponse<Name>> {
   try {
-    return await operate<T>(address, command, access);
+    return await operate(address, command, access);
   } catch (error) {
     // Released nodes name the command that they do not know, and their messages cannot change.
     if (!hasCode(error, "UNSUPPORTED") || !error.message.includes(`'${command.do}'`)) throw error;

@@ -8,7 +8,7 @@ export const doctor: Command = {
   usage: "doctor",
   describe: "diagnose problems and suggest fixes; exits with 1 if it finds any",
   run: async ({ address, access }) => {
-    const report = await operate<DoctorReport>(address, { do: "doctor" }, access);
+    const report = await operate(address, { do: "doctor" }, access);
     return { json: report, text: doctorText(report), isBad: report.problems.length > 0 };
   },
 };

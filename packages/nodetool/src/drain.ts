@@ -8,7 +8,7 @@ export const drain: Command = {
   options: { end: { type: "boolean", default: false, describe: "allow the node to lead groups again" } },
   run: async ({ address, access, args }) => {
     const isEnd = args["end"] === true;
-    const report = await operate<DrainReport>(address, { do: isEnd ? "undrain" : "drain" }, access);
+    const report = await operate(address, { do: isEnd ? "undrain" : "drain" }, access);
     return { json: report, text: isEnd ? `node ${report.node} can lead groups again` : drainText(report) };
   },
 };

@@ -8,7 +8,7 @@ export const groups: Command = {
   usage: "groups",
   describe: "list the data groups with preferred leader (Home), leader, members, size and pending moves",
   run: async ({ address, access }) => {
-    const report = await operate<GroupsReport>(address, { do: "groups" }, access);
+    const report = await operate(address, { do: "groups" }, access);
     return { json: report, text: groupsTable(report) };
   },
 };

@@ -1,4 +1,4 @@
-import { type GroupsReport, type HoldersReport, type LogsReport, operate } from "@ringtide/client";
+import { type HoldersReport, operate } from "@ringtide/client";
 import type { Answer, Call, Command } from "./command.ts";
 import { slotsOf, slotsTable } from "./slots.ts";
 import { textIn } from "./values.ts";
@@ -15,15 +15,15 @@ export const host: Command = {
     const { address, access, args } = call;
     const path = textIn(args, "path") ?? textIn(args, "storageGroup");
     if (path === undefined) return groupsOfNode(call);
-    const report = await operate<HoldersReport>(address, { do: "holders", path }, access);
+    const report = await operate(address, { do: "holders", path }, access);
     return { json: report, text: holdersText(path, report) };
   },
 };
 
 async function groupsOfNode({ address, access, args }: Call): Promise<Answer> {
-  const { groups } = slotsOf(await operate<GroupsReport>(address, { do: "groups" }, access));
+  const { groups } = slotsOf(await operate(address, { do: "groups" }, access));
   if (args["all"] === true) return { json: { groups }, text: slotsTable({ groups }) };
-  const { node } = await operate<LogsReport>(address, { do: "logs" }, access);
+  const { node } = await operate(address, { do: "logs" }, access);
   const own = { node, groups: groups.filter(({ members }) => members.includes(node)) };
   return { json: own, text: `node ${node}\n${slotsTable(own)}` };
 }

@@ -15,15 +15,15 @@ const NAMES: Readonly<Record<JobKind, string>> = { verify: "verify --deep", part
 export async function followJob(call: Call, order: JobOrder): Promise<Answer> {
   const { address, access, note } = call;
   const nodes = await AnyNode.of(call);
-  const last = await operate<JobReport>(address, { do: "job" }, access);
+  const last = await operate(address, { do: "job" }, access);
   // If a job is running, `beginJob` is rejected, so there is no plan to show.
-  if (last.state !== "runs") note(planText(await operate<JobPlan>(address, { do: "planJob", ...order }, access)));
-  let report = await operate<JobReport>(address, { do: "beginJob", ...order }, access);
+  if (last.state !== "runs") note(planText(await operate(address, { do: "planJob", ...order }, access)));
+  let report = await operate(address, { do: "beginJob", ...order }, access);
   note(
     "The job continues if you interrupt this command. nodetool repair --status shows its progress, and --stop ends it",
   );
   let notedMs = performance.now();
-  for (; report.state === "runs"; report = await nodes.ask<JobReport>({ do: "job" })) {
+  for (; report.state === "runs"; report = await nodes.ask({ do: "job" })) {
     await sleep(LOOK_MS);
     if (performance.now() - notedMs < NOTE_MS) continue;
     notedMs = performance.now();
@@ -39,7 +39,7 @@ export async function followJob(call: Call, order: JobOrder): Promise<Answer> {
 
 /** Dry run: shows the plan of a job and the known problems. */
 export async function tryJob({ address, access }: Call, order: JobOrder): Promise<Answer> {
-  const plan = await operate<JobPlan>(address, { do: "planJob", ...order }, access);
+  const plan = await operate(address, { do: "planJob", ...order }, access);
   const compared = await compareReplicas((question) => operate(address, question, access), {
     storageGroup: order.storageGroup,
   });

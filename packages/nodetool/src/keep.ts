@@ -1,4 +1,4 @@
-import { type Changed, operate } from "@ringtide/client";
+import { operate } from "@ringtide/client";
 import type { Command } from "./command.ts";
 import { numberIn } from "./values.ts";
 
@@ -7,7 +7,7 @@ export const keep: Command = {
   describe: "cancel the removal of a node that has not left yet",
   run: async ({ address, access, args }) => {
     const node = numberIn(args, "node");
-    const { changed } = await operate<Changed>(address, { do: "keep", node }, access);
+    const { changed } = await operate(address, { do: "keep", node }, access);
     const text = changed
       ? `node ${node} stays in the cluster, and will receive replicas again as needed`
       : `node ${node} was not leaving`;

@@ -19,8 +19,8 @@ export const leaderSites: Command = {
       throw new RingtideError("CONFIG_INVALID_VALUE", "name either sites or --all, not both");
     const report =
       isAll || sites.length > 0
-        ? await operate<LeaderSitesReport>(address, { do: "setLeaderSites", sites }, access)
-        : await operate<LeaderSitesReport>(address, { do: "leaderSites" }, access);
+        ? await operate(address, { do: "setLeaderSites", sites }, access)
+        : await operate(address, { do: "leaderSites" }, access);
     return { json: report, text: leaderSitesText(report) };
   },
 };

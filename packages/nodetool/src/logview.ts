@@ -10,7 +10,7 @@ export const logview: Command = {
   describe: "show the Raft log positions of each replica on the contacted node",
   options: { detail: { alias: "d", type: "boolean", default: false, describe: "add votes, members and followers" } },
   run: async ({ address, access, args }) => {
-    const report = await operate<LogsReport>(address, { do: "logs" }, access);
+    const report = await operate(address, { do: "logs" }, access);
     return { json: report, text: args["detail"] === true ? logDetails(report) : logsTable(report) };
   },
 };

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { type DiskMoveOrder, type DisksReport, fetchRing, type NodeDisks } from "@ringtide/client";
+import { type DiskMoveOrder, fetchRing, type NodeDisks } from "@ringtide/client";
 import { type Address, asRingtideError, bytesText, RingtideError } from "@ringtide/common";
 import { isSilence } from "./any-node.ts";
 import type { Answer, Call, Command } from "./command.ts";
@@ -18,7 +18,7 @@ export const moveDisk: Command = {
     const node = numberIn(args, "node");
     const atNode = { ...call, address: await addressOf(call, node) };
     try {
-      const order = await askAboutDisks<DiskMoveOrder>(atNode, { do: "moveDisk", group, node, directory });
+      const order = await askAboutDisks(atNode, { do: "moveDisk", group, node, directory });
       if (!order.changed) return answer(order, "moved", `${group} of node ${node} is already in ${order.to}`);
       if (args["wait"] === false) return answer(order, "moving", "moving: to follow the move, run nodetool disks");
       return await untilMoved(atNode, order);
@@ -50,7 +50,7 @@ async function untilMoved(call: Call, order: DiskMoveOrder): Promise<Answer> {
   const { node, group, from, to, bytes } = order;
   call.note(`copying ${bytesText(bytes)} from ${from} to ${to}. The move continues if you interrupt this command`);
   for (let notedMs = performance.now(); ; await sleep(LOOK_MS)) {
-    const { nodes } = await askAboutDisks<DisksReport>(call, { do: "disks", node });
+    const { nodes } = await askAboutDisks(call, { do: "disks", node });
     const { disks, move, failedMove } = nodes[0] as NodeDisks;
     if (move?.group !== group || move.to !== to) {
       const replicas = disks.find(({ directory }) => directory === to)?.replicas ?? [];

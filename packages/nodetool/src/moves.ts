@@ -1,4 +1,4 @@
-import { type CancelReport, type Changed, type MovesReport, type NewReplica, operate } from "@ringtide/client";
+import { type CancelReport, type MovesReport, type NewReplica, operate } from "@ringtide/client";
 import { bytesText, durationText } from "@ringtide/common";
 import type { Command } from "./command.ts";
 import { table } from "./table.ts";
@@ -14,15 +14,15 @@ export const moves: Command = {
   },
   run: async ({ address, access, args }) => {
     if (args["cancel"] === true) {
-      const report = await operate<CancelReport>(address, { do: "cancel" }, access);
+      const report = await operate(address, { do: "cancel" }, access);
       return { json: { ...report, isPaused: true }, text: cancelText(report) };
     }
     if (args["pause"] === true || args["resume"] === true) {
       const isPaused = args["pause"] === true;
-      const { changed } = await operate<Changed>(address, { do: "pause", isPaused }, access);
+      const { changed } = await operate(address, { do: "pause", isPaused }, access);
       return { json: { changed, isPaused }, text: pauseText(isPaused, changed) };
     }
-    const report = await operate<MovesReport>(address, { do: "moves" }, access);
+    const report = await operate(address, { do: "moves" }, access);
     return { json: report, text: movesText(report) };
   },
 };

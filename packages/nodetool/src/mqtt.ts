@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { type MqttPreview, type MqttRule, type MqttRuleChange, type MqttRulesReport, operate } from "@ringtide/client";
+import { type MqttPreview, type MqttRule, type MqttRuleChange, operate } from "@ringtide/client";
 import { counted, printable, RingtideError, shellQuoted } from "@ringtide/common";
 import type { Arguments, Command } from "./command.ts";
 import { wrapped } from "./text.ts";
@@ -37,14 +37,14 @@ export const mqttRule: Command = {
     if (args["delete"] === true) {
       if (topics === undefined || settings.length > 0)
         throw new RingtideError("CONFIG_INVALID_VALUE", "to delete a rule, write: mqtt-rule 'meter/#' --delete");
-      const change = await operate<MqttRuleChange>(address, { do: "deleteMqttRule", topics }, access);
+      const change = await operate(address, { do: "deleteMqttRule", topics }, access);
       return { json: change, text: changeText(change) };
     }
     if (topics !== undefined) {
-      const change = await operate<MqttRuleChange>(address, { do: "setMqttRule", topics, settings }, access);
+      const change = await operate(address, { do: "setMqttRule", topics, settings }, access);
       return { json: change, text: changeText(change) };
     }
-    const report = await operate<MqttRulesReport>(address, { do: "mqttRules" }, access);
+    const report = await operate(address, { do: "mqttRules" }, access);
     return { json: report, text: report.rules.map(ruleText).join("\n") || "there are no rules: see mqtt-rule --help" };
   },
 };
@@ -61,7 +61,7 @@ export const mqttTest: Command = {
     if (payload === undefined)
       throw new RingtideError("CONFIG_INVALID_VALUE", `add the payload in single quotes, such as '{"v":1}', or --file`);
     const topic = String(args["topic"]);
-    const preview = await operate<MqttPreview>(address, { do: "testMqtt", topic, payload, settings }, access);
+    const preview = await operate(address, { do: "testMqtt", topic, payload, settings }, access);
     return { json: preview, text: previewText(preview), isBad: preview.refused.length > 0 };
   },
 };

@@ -1,4 +1,4 @@
-import { type HoldersReport, operate, type PartitionsReport } from "@ringtide/client";
+import { operate, type PartitionsReport } from "@ringtide/client";
 import { RingtideError } from "@ringtide/common";
 import type { Command } from "./command.ts";
 import { holdersText } from "./host.ts";
@@ -24,13 +24,13 @@ export const partition: Command = {
       throw new RingtideError("CONFIG_INVALID_VALUE", "specify a path, for example: partition -p root.home.kitchen");
     if (args["metadata"] === true) {
       // A device's schema is always stored with its data.
-      const report = await operate<HoldersReport>(address, { do: "holders", path }, access);
+      const report = await operate(address, { do: "holders", path }, access);
       return { json: report, text: holdersText(path, report) };
     }
     const from = textIn(args, "startTime");
     const to = textIn(args, "endTime");
     const range = { ...(from !== undefined && { from }), ...(to !== undefined && { to }) };
-    const report = await operate<PartitionsReport>(address, { do: "partitions", path, ...range }, access);
+    const report = await operate(address, { do: "partitions", path, ...range }, access);
     return { json: report, text: partitionsText(report) };
   },
 };

@@ -7,7 +7,7 @@ export const protocols: Command = {
   usage: "protocols",
   describe: "show what the HTTP and MQTT protocols have written, refused and adjusted",
   run: async ({ address, access }) => {
-    const report = await operate<ProtocolsReport>(address, { do: "protocols" }, access);
+    const report = await operate(address, { do: "protocols" }, access);
     const { silentNodes } = report;
     const silent = silentNodes.length === 0 ? [] : [`not counted: no response from node ${nodesText(silentNodes)}`];
     return { json: report, text: [protocolsText(report.protocols), ...silent].join("\n") };

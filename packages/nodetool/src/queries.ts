@@ -9,7 +9,7 @@ export const queries: Command = {
   options: { slow: { type: "number", default: 10, describe: "the number of slow queries to list, from 0 to 1000" } },
   run: async ({ address, access, args }) => {
     const slow = Number(args["slow"]);
-    const report = await operate<QueriesReport>(address, { do: "queries", slow }, access);
+    const report = await operate(address, { do: "queries", slow }, access);
     return { json: report, text: queriesText(report, slow > 0) };
   },
 };

@@ -1,11 +1,4 @@
-import {
-  beginRemoval,
-  type MovesReport,
-  type NamedNode,
-  operate,
-  type PlannedMove,
-  type RemovalReport,
-} from "@ringtide/client";
+import { beginRemoval, type NamedNode, operate, type PlannedMove, type RemovalReport } from "@ringtide/client";
 import { asRingtideError, bytesText, durationText } from "@ringtide/common";
 import type { Answer, Arguments, Call, Command } from "./command.ts";
 import { countText, wrapped } from "./text.ts";
@@ -50,7 +43,7 @@ const NOTE_MS = 10_000;
 async function removeNode({ address, access, args, note }: Call): Promise<Answer> {
   const named = namedNode(args);
   if (args["dryRun"] === true) {
-    const trial = await operate<RemovalReport>(address, { do: "remove", isTrial: true, ...named }, access);
+    const trial = await operate(address, { do: "remove", isTrial: true, ...named }, access);
     return { json: { answer: "can be removed", ...trial }, text: planText(trial) };
   }
   const { report, untilGone } = await beginRemoval(address, named, () => access);
@@ -66,7 +59,7 @@ async function removeNode({ address, access, args, note }: Call): Promise<Answer
   await untilGone(async (at) => {
     if (performance.now() - notedMs < NOTE_MS) return;
     notedMs = performance.now();
-    const { missingBytes, msLeft, moves, waiting } = await operate<MovesReport>(at, { do: "moves" }, access);
+    const { missingBytes, msLeft, moves, waiting } = await operate(at, { do: "moves" }, access);
     const left = countText(moves.length + waiting.length, "group");
     note(`${left} to go, ${bytesText(missingBytes)} to copy, about ${durationText(msLeft)}`);
   });

@@ -1,4 +1,4 @@
-import { type JobOrder, type JobReport, operate } from "@ringtide/client";
+import { type JobOrder, operate } from "@ringtide/client";
 import { acceptLoss, LOSES_OTHERS } from "./accept-loss.ts";
 import type { Arguments, Command } from "./command.ts";
 import { followJob, jobAnswer, tryJob } from "./job.ts";
@@ -45,8 +45,8 @@ export const repair: Command = {
   },
   run: async (call) => {
     const { address, access, args } = call;
-    if (args["status"] === true) return jobAnswer(await operate<JobReport>(address, { do: "job" }, access));
-    if (args["stop"] === true) return jobAnswer(await operate<JobReport>(address, { do: "stopJob" }, access));
+    if (args["status"] === true) return jobAnswer(await operate(address, { do: "job" }, access));
+    if (args["stop"] === true) return jobAnswer(await operate(address, { do: "stopJob" }, access));
     const lostFile = textIn(args, "acceptLoss");
     if (lostFile !== undefined) return acceptLoss(call, lostFile);
     const order = { kind: args["full"] === true ? "full" : "partial", ...scopeIn(args) } as const;

@@ -9,7 +9,7 @@ export const replicas: Command = {
   describe: "change the number of replicas per slot",
   run: async ({ address, access, args }) => {
     const number = numberIn(args, "number");
-    const report = await operate<ReplicasReport>(address, { do: "replicas", replicas: number }, access);
+    const report = await operate(address, { do: "replicas", replicas: number }, access);
     return { json: { replicas: number, ...report }, text: replicasText(number, report) };
   },
 };

@@ -7,7 +7,7 @@ export const slots: Command = {
   usage: "slots",
   describe: "list the slot count, members and leader of each data group",
   run: async ({ address, access }) => {
-    const report = slotsOf(await operate<GroupsReport>(address, { do: "groups" }, access));
+    const report = slotsOf(await operate(address, { do: "groups" }, access));
     return { json: report, text: slotsTable(report) };
   },
 };

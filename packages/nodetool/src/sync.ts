@@ -1,6 +1,5 @@
 import {
   type AcknowledgedSync,
-  type Changed,
   type CopyReport,
   type ForgottenSync,
   operate,
@@ -35,20 +34,20 @@ export const sync: Command = {
   run: async ({ address, access, args }) => {
     const { pause, resume, acknowledge, forget } = args;
     if (typeof acknowledge === "string") {
-      const report = await operate<AcknowledgedSync>(address, { do: "acknowledgeSync", name: acknowledge }, access);
+      const report = await operate(address, { do: "acknowledgeSync", name: acknowledge }, access);
       return { json: report, text: acknowledgedText(report) };
     }
     if (typeof forget === "string") {
-      const report = await operate<ForgottenSync>(address, { do: "forgetSync", name: forget }, access);
+      const report = await operate(address, { do: "forgetSync", name: forget }, access);
       return { json: report, text: forgottenText(report) };
     }
     const name = pause ?? resume;
     if (typeof name === "string") {
       const isPaused = pause !== undefined;
-      const { changed } = await operate<Changed>(address, { do: "pauseSync", name, isPaused }, access);
+      const { changed } = await operate(address, { do: "pauseSync", name, isPaused }, access);
       return { json: { changed, isPaused }, text: pauseText(name, isPaused, changed) };
     }
-    const report = await operate<SyncReport>(address, { do: "sync" }, access);
+    const report = await operate(address, { do: "sync" }, access);
     return { json: report, text: syncText(report) };
   },
 };

@@ -1,4 +1,4 @@
-import { type Changed, fetchStatus, operate } from "@ringtide/client";
+import { fetchStatus, operate } from "@ringtide/client";
 import type { Address } from "@ringtide/common";
 import type { Call, Command } from "./command.ts";
 import { numberIn, textIn } from "./values.ts";
@@ -12,7 +12,7 @@ export const transferLeader: Command = {
     const node = numberIn(args, "node");
     // Only its leader can transfer the meta group. For a data group, any node can change the preferred leader.
     const asked = group === "meta" ? await leaderAddress(call, group) : address;
-    const { changed } = await operate<Changed>(asked, { do: "lead", group, node }, access);
+    const { changed } = await operate(asked, { do: "lead", group, node }, access);
     const isLeader = await untilLeads(call, group, node);
     const text = isLeader
       ? `node ${node} leads ${group}`

@@ -8,7 +8,7 @@ export const usage: Command = {
   usage: "usage",
   describe: "show the devices, series, points and size of each database",
   run: async ({ address, access }) => {
-    const report = await operate<UsageReport>(address, { do: "usage" }, access);
+    const report = await operate(address, { do: "usage" }, access);
     return { json: report, text: [usageText(report), ...trashLines(report)].join("\n") };
   },
 };

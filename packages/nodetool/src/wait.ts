@@ -98,7 +98,7 @@ class Poller {
       this.#addresses = [...this.#addresses, ...members.filter((member) => !known.includes(addressText(member)))];
       this.#knowsMembers = true;
     }
-    const report = await operate<PendingReport>(address, { do: "pending" }, this.#access);
+    const report = await operate(address, { do: "pending" }, this.#access);
     this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)];
     return report;
   }

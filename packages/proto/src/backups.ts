@@ -1,28 +1,5 @@
 import type { Precision, SlotStrategy } from "@ringtide/common";
 
-/** The requests that the backup program sends to a node. */
-export type BackupCommand =
-  /** Returns `BackupPlan`. The first such request of a run is recorded in the audit log. */
-  | { readonly do: "plan" }
-  /** Flushes the group's memtable, if it has rows. Returns `FlushedGroup`. */
-  | { readonly do: "close"; readonly group: number }
-  /** Hard-links the files of this node's replica, once they reach the log index. Returns `LinkedGroup`. */
-  | (OfLinks & { readonly do: "link"; readonly epoch: number; readonly index: number })
-  /** Keeps the run's hard links on this node from expiring. */
-  | { readonly do: "keep"; readonly run: number }
-  /** Reports that a linked file does not match the node's description of it. */
-  | (OfLinks & { readonly do: "distrust"; readonly name: string })
-  /** Releases the run's hard links on this node. */
-  | { readonly do: "unlink"; readonly run: number }
-  /** Records a completed backup. */
-  | ({ readonly do: "note" } & LastBackup);
-
-interface OfLinks {
-  /** A random positive id for one run of the program. */
-  readonly run: number;
-  readonly group: number;
-}
-
 /** The cluster's record of its last successful backup. */
 export interface LastBackup {
   /** The backup contains every write acknowledged before this time. */

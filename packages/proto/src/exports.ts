@@ -15,34 +15,6 @@ export function exportScope(path: string): string {
   return path.replace(/(?:\.\*\*)+$/, "");
 }
 
-/** The export requests that a cluster accepts. */
-export type ExportCommand =
-  /** Creates a task. `from` is a timestamp or a date, and `destination` is a complete URL. Returns `CreatedExport`. */
-  | ({ readonly do: "createExport" } & Pick<ExportOrder, "path" | "mode" | "from" | "destination" | "isArchive">)
-  /**
-   * Ends a task and keeps its tables. `refusal` is the reason if the SyncTool rejected it. For `isPaused`, see
-   * `DeletedExport`. Returns `ExportOrder`.
-   */
-  | ({ readonly do: "deleteExport"; readonly refusal?: string; readonly isPaused?: boolean } & NamedExport)
-  /** Resumes failed subtasks, and clears the reported losses. Returns `ExportOrder`. */
-  | ({ readonly do: "retryExport" } & NamedExport)
-  /** Returns `ExportsReport`. */
-  | { readonly do: "exports" }
-  /** Returns `ExportHistory`. */
-  | { readonly do: "exportHistory" }
-  /** Reports a SyncTool's progress. Collectors then serve callers that present `token`. Returns `ExportPlan`. */
-  | { readonly do: "exportTurn"; readonly token: string; readonly tool: ToolProgress }
-  /** Completes a task of mode FULL. `isEmpty` comes from its `TaskProgress`. Returns `Changed`. */
-  | { readonly do: "finishExport"; readonly id: number; readonly isEmpty?: boolean }
-  /** Replaces the task's `feed` with a new one, so that it reads all rows again. Returns `Changed`. */
-  | { readonly do: "renewExport"; readonly id: number; readonly feed: number };
-
-interface NamedExport {
-  readonly path: string;
-  /** Required if the path has several tasks. */
-  readonly destination?: string;
-}
-
 export interface ExportOrder {
   readonly path: string;
   readonly mode: ExportMode;

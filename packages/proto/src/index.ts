@@ -1,6 +1,16 @@
 export * from "./backups.ts";
 export { callerMetadata, callJson, errorFromWire, jsonRequest, lacksMethod } from "./calls.ts";
 export { decodeMessage, encodeMessage, type Init, type MessageType } from "./codec.ts";
+export type { BackupCommand } from "./commands/backups.ts";
+export type { CopyCommand, CopyRequest } from "./commands/copies.ts";
+export type {
+  NamedCommand,
+  OperatorCommand,
+  OperatorCommandName,
+  OperatorRequest,
+  OperatorResponse,
+} from "./commands/operator.ts";
+export type { JsonObject } from "./commands/parse.ts";
 export type * from "./console.ts";
 export type * from "./console-dashboards.ts";
 export type * from "./console-editor.ts";

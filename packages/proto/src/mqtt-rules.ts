@@ -6,21 +6,6 @@ export interface MqttRule {
   readonly settings: readonly string[];
 }
 
-export type MqttCommand =
-  /** Returns `MqttRulesReport`. */
-  | { readonly do: "mqttRules" }
-  /** Adds a rule, or replaces the one with the same topic filter. Returns `MqttRuleChange`. */
-  | ({ readonly do: "setMqttRule" } & MqttRule)
-  /** Returns `MqttRuleChange`. */
-  | { readonly do: "deleteMqttRule"; readonly topics: string }
-  /** Reads a message without writing it. `settings` take the place of the stored rules. Returns `MqttPreview`. */
-  | {
-      readonly do: "testMqtt";
-      readonly topic: string;
-      readonly payload: string;
-      readonly settings?: readonly string[];
-    };
-
 export interface MqttRulesReport {
   /** In the order of precedence. */
   readonly rules: readonly MqttRule[];

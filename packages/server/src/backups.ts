@@ -6,55 +6,23 @@ import {
   BackupReadRequest,
   decodeMessage,
   encodeMessage,
+  type LastBackup,
 } from "@ringtide/proto";
+import { BACKUP_COMMAND, POSITIVE_INTEGER, parseFields, readCommand } from "@ringtide/proto/commands";
 import type { Principal } from "@ringtide/session";
-import { type Fields, fieldsOf, numberOf, textOf } from "./fields.ts";
+import * as v from "valibot";
 import type { Serving } from "./readiness.ts";
 
 /** A backup contains all rows and the cluster's user records. */
 const NEEDS = [{ privilege: "MAINTAIN" }, { privilege: "READ_TIMESERIES", path: "root" }] as const;
 
-type Answer = (serving: Serving, fields: Fields) => unknown;
-
-const linksIn = (fields: Fields) => ({ run: numberOf(fields, "run"), group: numberOf(fields, "group") });
-const countOf = (fields: Fields, name: string) => (fields[name] === 0 ? 0 : numberOf(fields, name));
-
-const COMMANDS: Readonly<Record<BackupCommand["do"], Answer>> = {
-  plan,
-  close: async ({ cluster }, fields) => ({
-    index: await cluster.coordinator.flushIfChanged(numberOf(fields, "group")),
-  }),
-  link: ({ cluster }, fields) =>
-    cluster.backupLinks.link({
-      ...linksIn(fields),
-      epoch: countOf(fields, "epoch"),
-      index: numberOf(fields, "index"),
-    }),
-  keep: ({ cluster }, fields) => cluster.backupLinks.keep(numberOf(fields, "run")),
-  distrust: ({ cluster }, fields) => cluster.backupLinks.distrust(linksIn(fields), textOf(fields, "name")),
-  unlink: ({ cluster }, fields) => cluster.backupLinks.unlink(numberOf(fields, "run")),
-  note: async ({ cluster }, fields) => {
-    const nowMs = Math.floor(cluster.time.nowMs);
-    // A time in the future would suppress the warning about overdue backups.
-    const beganMs = Math.min(numberOf(fields, "beganMs"), nowMs);
-    const sizeBytes = countOf(fields, "sizeBytes");
-    const lastMs = cluster.metaState.backups.last?.beganMs ?? 0;
-    const isCorrection = lastMs > nowMs && knows(cluster.metaState, "correctedBackupTimes");
-    await cluster.coordinator.writeMeta(undefined, {
-      kind: "noteBackup",
-      beganMs,
-      sizeBytes,
-      ...(isCorrection && { replacesMs: lastMs }),
-    });
-  },
-};
+const COMMAND_NAMES = BACKUP_COMMAND.options.map(({ entries }) => entries.do.literal);
+const WITH_RUN = v.object({ run: POSITIVE_INTEGER });
 
 /** Handles a command from the backup program. */
 export async function answerBackup(serving: Serving, principal: Principal, json: string): Promise<unknown> {
   const { sessions, cluster } = serving;
-  const fields = fieldsOf(json, "a backup command");
-  const answer = new Map<unknown, Answer>(Object.entries(COMMANDS)).get(fields["do"]);
-  if (answer === undefined) throw new RingtideError("UNSUPPORTED", `unknown backup command '${String(fields["do"])}'`);
+  const { name, fields } = readCommand(json, COMMAND_NAMES, "backup");
   const act = async () => {
     if ((fields["clusterUuid"] ?? cluster.record.clusterUuid) !== cluster.record.clusterUuid)
       throw new RingtideError("CLUSTER_MISMATCH", "this node is not in the cluster on which the backup started");
@@ -62,13 +30,47 @@ export async function answerBackup(serving: Serving, principal: Principal, json:
     if (!knows(cluster.metaState, "backups")) await cluster.coordinator.confirmMeta();
     if (!knows(cluster.metaState, "backups"))
       throw new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version");
-    return (await answer(serving, fields)) ?? {};
+    return (await execute(serving, parseFields(BACKUP_COMMAND, fields))) ?? {};
   };
   // These commands are audited: a plan contains all password hashes, and hard links give access to all rows.
-  const opensFiles = fields["do"] === "link" && !cluster.backupLinks.hasLinksOf(numberOf(fields, "run"));
-  if (fields["do"] === "plan" || opensFiles) return sessions.order(principal, "backup", act, NEEDS);
+  const opensFiles = name === "link" && !cluster.backupLinks.hasLinksOf(parseFields(WITH_RUN, fields).run);
+  if (name === "plan" || opensFiles) return sessions.order(principal, "backup", act, NEEDS);
   await sessions.require(principal, NEEDS, "backup");
   return act();
+}
+
+async function execute(serving: Serving, command: BackupCommand): Promise<unknown> {
+  const { coordinator, backupLinks } = serving.cluster;
+  switch (command.do) {
+    case "plan":
+      return plan(serving);
+    case "close":
+      return { index: await coordinator.flushIfChanged(command.group) };
+    case "link":
+      return backupLinks.link({ run: command.run, group: command.group, epoch: command.epoch, index: command.index });
+    case "keep":
+      return backupLinks.keep(command.run);
+    case "distrust":
+      return backupLinks.distrust({ run: command.run, group: command.group }, command.name);
+    case "unlink":
+      return backupLinks.unlink(command.run);
+    case "note":
+      return recordBackup(serving, command);
+  }
+}
+
+async function recordBackup({ cluster }: Serving, backup: LastBackup): Promise<void> {
+  const nowMs = Math.floor(cluster.time.nowMs);
+  // A time in the future would suppress the warning about overdue backups.
+  const beganMs = Math.min(backup.beganMs, nowMs);
+  const lastMs = cluster.metaState.backups.last?.beganMs ?? 0;
+  const isCorrection = lastMs > nowMs && knows(cluster.metaState, "correctedBackupTimes");
+  await cluster.coordinator.writeMeta(undefined, {
+    kind: "noteBackup",
+    beganMs,
+    sizeBytes: backup.sizeBytes,
+    ...(isCorrection && { replacesMs: lastMs }),
+  });
 }
 
 /** Returns the next chunk of a file to the backup program. */

@@ -11,18 +11,9 @@ import {
   utf8Text,
   VERSION,
 } from "@ringtide/common";
-import type {
-  Changed,
-  CopyBorder,
-  CopyCommand,
-  CopyFeed,
-  CopyLinks,
-  CopyNext,
-  CopySettings,
-  CopySource,
-} from "@ringtide/proto";
+import type { CopyBorder, CopyFeed, CopyLinks, CopyNext, CopyRequest, CopySource } from "@ringtide/proto";
+import { COPY_COMMAND, parseFields, readCommand } from "@ringtide/proto/commands";
 import { collecting, ticket } from "./exports/collectors.ts";
-import { type Fields, fieldsOf, numberOf, optionalText, textOf } from "./fields.ts";
 import { otherDirectoriesOf } from "./other-directories.ts";
 import type { Serving } from "./readiness.ts";
 
@@ -31,41 +22,38 @@ const LINK_TIMEOUT_MS = 60_000;
 const APPLY_TIMEOUT_MS = 10_000;
 const APPLY_PAUSE_MS = 10;
 
-type Answer = (serving: Serving, fields: Fields) => unknown;
-
-const COMMANDS: Readonly<Record<CopyCommand["do"], Answer>> = {
-  greet,
-  begin,
-  end: async ({ cluster }, fields): Promise<Changed> => {
-    const { affected } = await cluster.coordinator.writeMeta(undefined, {
-      kind: "dropFeed",
-      name: textOf(fields, "name"),
-    });
-    return { changed: affected > 0 };
-  },
-  next,
-  link,
-  collect: collecting,
-  ticket,
-  unlink: async ({ cluster }, fields): Promise<Changed> => {
-    const request = { group: numberOf(fields, "group"), copy: textOf(fields, "centre") };
-    return { changed: await cluster.rangeLinks.unlink(request) };
-  },
-  tell: ({ cluster }, fields): Changed => {
-    const isWell = fields["code"] === undefined;
-    const trouble = isWell ? undefined : { code: textOf(fields, "code"), text: textOf(fields, "text") };
-    cluster.senderTroubles.tell(textOf(fields, "centre"), trouble);
-    return { changed: true };
-  },
-};
+const COMMAND_NAMES = COPY_COMMAND.options.map(({ entries }) => entries.do.literal);
 
 /** Handles a command from a sync client or collector. The caller must be the owner of the data directory. */
-export async function answerCopy(serving: Serving, json: string): Promise<unknown> {
-  const fields = fieldsOf(json, "a sync or export command");
-  const answer = new Map<unknown, Answer>(Object.entries(COMMANDS)).get(fields["do"]);
-  if (answer === undefined)
-    throw new RingtideError("UNSUPPORTED", `unknown sync or export command '${String(fields["do"])}'`);
-  return answer(serving, fields);
+export async function answerCopy(serving: Serving, json: string): Promise<object> {
+  const { cluster } = serving;
+  const { fields } = readCommand(json, COMMAND_NAMES, "sync or export");
+  const command = parseFields(COPY_COMMAND, fields);
+  switch (command.do) {
+    case "greet":
+      return greet(serving);
+    case "begin":
+      return begin(serving, command);
+    case "end": {
+      const { affected } = await cluster.coordinator.writeMeta(undefined, { kind: "dropFeed", name: command.name });
+      return { changed: affected > 0 };
+    }
+    case "next":
+      return next(serving, command);
+    case "link":
+      return link(serving, command);
+    case "collect":
+      return collecting(serving, command);
+    case "ticket":
+      return ticket(serving, command);
+    case "unlink":
+      return { changed: await cluster.rangeLinks.unlink({ group: command.group, copy: command.centre }) };
+    case "tell": {
+      const { centre, code, text = "" } = command;
+      cluster.senderTroubles.tell(centre, code === undefined ? undefined : { code, text });
+      return { changed: true };
+    }
+  }
 }
 
 async function greet({ cluster }: Serving): Promise<CopySource> {
@@ -92,10 +80,8 @@ async function greet({ cluster }: Serving): Promise<CopySource> {
   };
 }
 
-async function begin({ cluster, random }: Serving, fields: Fields): Promise<CopyFeed> {
-  const name = textOf(fields, "name");
+async function begin({ cluster, random }: Serving, { name, settings }: CopyRequest<"begin">): Promise<CopyFeed> {
   // The meta group validates the settings.
-  const settings = fields["settings"] as CopySettings;
   await cluster.coordinator.writeMeta(undefined, { kind: "createFeed", id: randomId(random), name, settings });
   const feed = cluster.metaState.feeds.find((one) => one.name === name);
   if (feed !== undefined) return feed;
@@ -105,11 +91,9 @@ async function begin({ cluster, random }: Serving, fields: Fields): Promise<Copy
   );
 }
 
-async function next({ cluster, clock }: Serving, fields: Fields): Promise<CopyNext> {
-  const [id, group] = [numberOf(fields, "feed"), numberOf(fields, "group")];
-  const everyMs = fields["everyMs"] === 0 ? 0 : numberOf(fields, "everyMs");
-  const has = fields["finished"] === undefined ? undefined : borderOf(fields, "finished");
-  const noted = fields["note"] === undefined ? undefined : utf8Bytes(String(fields["note"]));
+async function next({ cluster, clock }: Serving, command: CopyRequest<"next">): Promise<CopyNext> {
+  const { feed: id, group, everyMs, finished: has } = command;
+  const noted = command.note === undefined ? undefined : utf8Bytes(command.note);
   // The replica has moved away. Do not contact the leader, or it would keep the group assigned to this program.
   if (cluster.replica(group) === undefined) return { state: "elsewhere", note: "", epoch: 0, splits: [] };
   cluster.rangeLinks.keep(id, group);
@@ -151,18 +135,15 @@ function plain({ index, name }: CopyBorder): CopyBorder {
   return { index, name };
 }
 
-function borderOf(fields: Fields, name: string): CopyBorder {
-  const border: Fields = { ...Object(fields[name]) };
-  return { index: numberOf(border, "index"), name: numberOf(border, "name") };
-}
-
-async function link({ cluster }: Serving, fields: Fields): Promise<CopyLinks> {
-  const [feed, group] = [numberOf(fields, "feed"), numberOf(fields, "group")];
-  const damaged = optionalText(fields, "damaged");
+async function link({ cluster }: Serving, command: CopyRequest<"link">): Promise<CopyLinks> {
+  const { feed, group, end, centre, damaged, supportsDeviceTags } = command;
   const request = {
-    ...{ feed, group, end: borderOf(fields, "end"), copy: textOf(fields, "centre") },
+    feed,
+    group,
+    end,
+    copy: centre,
     ...(damaged !== undefined && { damaged }),
-    omitsDeviceTags: fields["supportsDeviceTags"] !== true,
+    omitsDeviceTags: supportsDeviceTags !== true,
   };
   const { directory, bytes } = await cluster.rangeLinks.link(request, LINK_TIMEOUT_MS);
   const otherDirectory = otherDirectoriesOf(cluster).find((other) => directory.startsWith(`${other}/`));

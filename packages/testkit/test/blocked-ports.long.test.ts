@@ -1,4 +1,3 @@
-import type { DoctorReport } from "@ringtide/client";
 import type { RunningCluster } from "@ringtide/cluster";
 import { expect, it } from "vitest";
 import { type Network, SimCluster } from "../src/index.ts";
@@ -28,7 +27,7 @@ async function threeNodes(bytesPerMs = 125_000) {
   const devices = [...deviceOfEachGroup(running[0] as RunningCluster).values()];
   const health = new HealthChecks(cluster, new Coverage());
   const linkProblems = async (position: number): Promise<string[]> => {
-    const { problems } = await health.operate<DoctorReport>(cluster.node(position), { do: "doctor" });
+    const { problems } = await health.operate(cluster.node(position), { do: "doctor" });
     return problems.filter(({ problem }) => problem === "link-broken").map(({ text, advice }) => `${text}; ${advice}`);
   };
   /** Lets time pass, and returns what the nodes have said about their links meanwhile. */

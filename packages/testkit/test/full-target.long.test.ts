@@ -1,4 +1,3 @@
-import type { DoctorReport } from "@ringtide/client";
 import type { RunningCluster } from "@ringtide/cluster";
 import { expect, it } from "vitest";
 import { SimCluster } from "../src/index.ts";
@@ -53,7 +52,7 @@ async function started(nodes: number) {
     await cluster.runUntil(() => (first.replica(group)?.raft.status().firstIndex ?? 0) > 20, LIMIT_MS, "truncation");
   };
   const doctor = async (): Promise<string[]> => {
-    const { problems, remarks = [] } = await health.operate<DoctorReport>(cluster.node(0), { do: "doctor" });
+    const { problems, remarks = [] } = await health.operate(cluster.node(0), { do: "doctor" });
     return [...problems, ...remarks].map(({ text }) => text);
   };
   /** Fills the first of these disks to which a transfer writes, and checks that the transfer spares its reserve. */

@@ -14,7 +14,6 @@ import {
 } from "@ringtide/common/node";
 import { Collector, type CollectorStatus } from "@ringtide/export";
 import { netToNode, runService, type ServiceArguments, statusServer, takeLock } from "@ringtide/program";
-import type { ExportsReport } from "@ringtide/proto";
 import { Certificates, createNet, type Guests, type PortRules } from "@ringtide/rpc";
 import { ownerDoorOf } from "../owner-door.ts";
 import { directoriesOf, requireSameDisk } from "./directories.ts";
@@ -79,7 +78,7 @@ async function shownTo(visitor: Credentials | undefined, status: CollectorStatus
   const { tasks } = await askInTurn(
     doors.map(({ address }) => parseAddress(address)),
     () => undefined,
-    (address) => operate<ExportsReport>(address, { do: "exports" }, { net, ...visitor }),
+    (address) => operate(address, { do: "exports" }, { net, ...visitor }),
   );
   const streams = status.streams.filter((one) => tasks.some(({ path }) => path === one.path));
   return { ...status, streams };

@@ -3,7 +3,7 @@ import { OwnNode } from "@ringtide/client/internal";
 import { type Address, asRingtideError, hasCode, type Net, RingtideError } from "@ringtide/common";
 import { askInTurn, type Credentials, createDisk, holdingClock, nodesToAsk, readTls } from "@ringtide/common/node";
 import { netToNode, netWith, openSession, type SessionFlags } from "@ringtide/program";
-import type { DisksReport, ExportsReport, NodeDisks, OperatorCommand } from "@ringtide/proto";
+import type { ExportsReport, NamedCommand, NodeDisks, OperatorCommandName, OperatorResponse } from "@ringtide/proto";
 
 const KEEPALIVE_INTERVAL_MS = 5000;
 
@@ -13,7 +13,7 @@ export interface Cluster {
   readonly nodes: readonly Address[];
   readonly credentials: Credentials | undefined;
   readonly net: Net;
-  readonly ask: <T>(command: OperatorCommand) => Promise<T>;
+  readonly ask: <Name extends OperatorCommandName>(command: NamedCommand<Name>) => Promise<OperatorResponse<Name>>;
   /** Opens a session, which the caller must close. */
   readonly connect: () => Promise<Session>;
 }
@@ -25,11 +25,11 @@ export async function logIn(flags: SessionFlags, credentials: Credentials | unde
   const uuid = session.cluster.clusterUuid;
   await session.close();
   const net = netWith(tls, KEEPALIVE_INTERVAL_MS);
-  const ask = <T>(command: OperatorCommand) =>
+  const ask = <Name extends OperatorCommandName>(command: NamedCommand<Name>): Promise<OperatorResponse<Name>> =>
     askInTurn(
       nodes,
       () => undefined,
-      (node) => operate<T>(node, command, { net, ...credentials }),
+      (node) => operate(node, command, { net, ...credentials }),
     );
   return { uuid, nodes, credentials, net, ask, connect };
 }
@@ -39,7 +39,7 @@ export async function logIn(flags: SessionFlags, credentials: Credentials | unde
  * them nor at a running collector.
  */
 export async function localDirectories(cluster: Cluster, { collectors }: ExportsReport): Promise<readonly string[]> {
-  const { nodes } = await cluster.ask<DisksReport>({ do: "disks" }).catch((error: unknown) => {
+  const { nodes } = await cluster.ask({ do: "disks" }).catch((error: unknown) => {
     if (!hasCode(error, "UNSUPPORTED")) throw error;
     throw new RingtideError("UNSUPPORTED", "export-parquet.sh needs nodes of version 0.4.0 or later", { cause: error });
   });

@@ -4,7 +4,7 @@ import { bytesText, counted, RingtideError, shellQuoted } from "@ringtide/common
 import { asDiskError, explainRefusal, readCredentials } from "@ringtide/common/node";
 import type { SingleResult } from "@ringtide/export";
 import { abortOnInterrupt, EXIT_INTERRUPTED, giveWay, Progress, print, runProgram, takeLock } from "@ringtide/program";
-import { destinationUrl, type ExportsReport, requireArchives, withStore } from "@ringtide/proto";
+import { destinationUrl, requireArchives, withStore } from "@ringtide/proto";
 import { type Cluster, localDirectories, logIn } from "./cluster.ts";
 import { type Flags, parseFlags } from "./flags.ts";
 import { ExportRun } from "./run.ts";
@@ -32,7 +32,7 @@ function createDirectory(given: string): string {
 }
 
 async function exportRows(flags: Flags, cluster: Cluster): Promise<SingleResult> {
-  const report = await cluster.ask<ExportsReport>({ do: "exports" });
+  const report = await cluster.ask({ do: "exports" });
   requireNoSyncTool(report, flags);
   if (flags.archive) requireArchives(report);
   const directories = await localDirectories(cluster, report);

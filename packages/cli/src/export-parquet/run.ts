@@ -2,7 +2,7 @@ import { asRingtideError, bytesText, hasCode, msText, RingtideError, sleep } fro
 import { holdingClock } from "@ringtide/common/node";
 import type { SingleResult } from "@ringtide/export";
 import type { Progress } from "@ringtide/program";
-import { type CreatedExport, type ExportsReport, exportDifferences } from "@ringtide/proto";
+import { type CreatedExport, exportDifferences } from "@ringtide/proto";
 import type { Cluster } from "./cluster.ts";
 import { exceedsOneTable } from "./column-count.ts";
 import { createPrograms } from "./programs.ts";
@@ -130,7 +130,7 @@ export class ExportRun {
       await cluster.ask({ do: "finishExport", id: task.id, isEmpty: true });
       return;
     }
-    const { tasks } = await cluster.ask<ExportsReport>({ do: "exports" });
+    const { tasks } = await cluster.ask({ do: "exports" });
     const report = tasks.find(({ id }) => id === task.id);
     // The cluster has the SyncTool's report on its tables only a second later.
     const tables = this.#programs.tool.progress.tasks.flatMap((one) => one.tables);

@@ -20,11 +20,11 @@ export function requireNoSyncTool({ tools }: ExportsReport, { path, archive }: P
 
 /** Creates the task, or takes over the one that a killed run has left. */
 export async function beginTask({ ask }: Cluster, order: Order): Promise<CreatedExport> {
-  const { tasks } = await ask<ExportsReport>({ do: "exports" });
+  const { tasks } = await ask({ do: "exports" });
   const task = tasks.find(
     ({ path, destination }) => exportScope(path) === exportScope(order.path) && destination === order.destination,
   );
-  const create = () => ask<CreatedExport>({ do: "createExport", mode: "FULL", ...order });
+  const create = () => ask({ do: "createExport", mode: "FULL", ...order });
   if (task === undefined) return create();
   if (task.mode === "FULL") {
     if (task.isArchive === order.isArchive) return { task };

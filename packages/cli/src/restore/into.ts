@@ -141,9 +141,7 @@ async function restoreDefault(
   access: Parameters<typeof operate>[2],
 ): Promise<readonly string[]> {
   try {
-    return await askInTurn(nodes, say, (node) =>
-      operate<readonly string[]>(node, { do: "restoreDefaultPolicy", path }, access),
-    );
+    return await askInTurn(nodes, say, (node) => operate(node, { do: "restoreDefaultPolicy", path }, access));
   } catch (error) {
     if (!hasCode(error, "NO_PERMISSION", "UNSUPPORTED")) throw error;
     return [uncopiedDefaultText(path, error.message)];

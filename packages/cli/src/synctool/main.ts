@@ -16,7 +16,7 @@ import {
 import { SyncTool, type SyncToolSettings } from "@ringtide/export";
 import { defaultStoreIn, type Environment, openStore } from "@ringtide/object-store";
 import { credentialsOf, netWith, runService, type ServiceArguments, statusServer, tlsOf } from "@ringtide/program";
-import { destinationUrl, type ExportsReport, withStore } from "@ringtide/proto";
+import { destinationUrl, withStore } from "@ringtide/proto";
 import { PortOpener } from "@ringtide/rpc";
 
 /* Entry point of start-synctool.sh. */
@@ -85,7 +85,7 @@ async function run({ home, ...place }: ServiceArguments, signal: AbortSignal): P
     const { tasks } = await askInTurn(
       config.nodes,
       () => undefined,
-      (address) => operate<ExportsReport>(address, { do: "exports" }, { net, ...visitor }),
+      (address) => operate(address, { do: "exports" }, { net, ...visitor }),
     );
     return { ...tool.progress, trouble: tool.trouble, tasks };
   });

@@ -1,5 +1,13 @@
 import { type Address, addressText, type Connection, parseAddress, RingtideError } from "@ringtide/common";
-import { CLIENT_SERVICE, callerMetadata, callJson, type ExportCommand, jsonRequest } from "@ringtide/proto";
+import {
+  CLIENT_SERVICE,
+  callerMetadata,
+  callJson,
+  jsonRequest,
+  type NamedCommand,
+  type OperatorCommandName,
+  type OperatorResponse,
+} from "@ringtide/proto";
 import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
 
 const TIMEOUT_MS = 5000;
@@ -24,11 +32,11 @@ export class ClusterCalls {
     this.#nodes = Array.from(new Set([...this.#settings.nodes.map(addressText), ...nodes]), parseAddress);
   }
 
-  async ask<T>(command: ExportCommand): Promise<T> {
+  async ask<Name extends OperatorCommandName>(command: NamedCommand<Name>): Promise<OperatorResponse<Name>> {
     const connection = this.#connection ?? this.#connect();
     this.#connection = connection;
     try {
-      return await callJson<T>(connection, "Operate", jsonRequest(command), { timeoutMs: TIMEOUT_MS });
+      return await callJson(connection, "Operate", jsonRequest(command), { timeoutMs: TIMEOUT_MS });
     } catch (error) {
       if (this.#connection === connection) {
         this.#failures++;

@@ -86,7 +86,7 @@ export class SyncTool {
   async #turn(): Promise<void> {
     const { clock, logger } = this.#ports;
     try {
-      const plan = await this.#cluster.ask<ExportPlan>({ do: "exportTurn", token: this.#token, tool: this.progress });
+      const plan = await this.#cluster.ask({ do: "exportTurn", token: this.#token, tool: this.progress });
       const isFirst = this.#answeredMs === 0;
       [this.#answeredMs, this.failure] = [clock.monotonicMs(), undefined];
       if (this.#role !== "stopped") this.#follow(plan, isFirst);

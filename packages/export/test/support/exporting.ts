@@ -1,9 +1,9 @@
 import type { SyncToolSettings } from "@ringtide/export";
-import type { CreatedExport, DoctorReport, ExportCommand, ExportsReport, TaskReport } from "@ringtide/proto";
+import type { CreatedExport, DoctorReport, ExportsReport, OperatorRequest, TaskReport } from "@ringtide/proto";
 import type { Release, SimClusterOptions } from "@ringtide/testkit";
 import { ExportSite, LAKE, rowsOfCluster, TableReader } from "@ringtide/testkit";
 
-type Order = Partial<Omit<Extract<ExportCommand, { do: "createExport" }>, "do">>;
+type Order = Partial<OperatorRequest<"createExport">>;
 
 interface Options extends Partial<SimClusterOptions> {
   readonly settings?: Partial<SyncToolSettings>;

@@ -3,7 +3,6 @@ import { operate } from "@ringtide/client";
 import { printable, RingtideError } from "@ringtide/common";
 import { defaultStoreIn } from "@ringtide/object-store";
 import {
-  type CreatedExport,
   destinationUrl,
   EXPORT_MODES,
   type ExportsReport,
@@ -35,7 +34,7 @@ const STARTS: Readonly<Record<ExportTask["start"], readonly string[]>> = {
 };
 
 export function exportsOf({ address, access }: Call): Promise<ExportsReport> {
-  return operate<ExportsReport>(address, { do: "exports" }, access);
+  return operate(address, { do: "exports" }, access);
 }
 
 /**
@@ -87,13 +86,7 @@ export const create: Command = {
       ...(typeof ts === "string" && { from: ts }),
       ...(isArchive && { isArchive }),
     } as const;
-    const {
-      task,
-      note: pathNote,
-      archiveNote,
-      quotesNote,
-      policyNote,
-    } = await operate<CreatedExport>(address, command, access);
+    const { task, note: pathNote, archiveNote, quotesNote, policyNote } = await operate(address, command, access);
     for (const text of [pathNote, archiveNote, quotesNote, policyNote])
       if (text !== undefined) note(printable(`note: ${text}`));
     const report = await verdictOn(task, call);

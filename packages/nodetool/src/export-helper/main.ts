@@ -1,7 +1,6 @@
 import { operate } from "@ringtide/client";
 import { addressText, printable } from "@ringtide/common";
 import { readSyncToolFile } from "@ringtide/common/node";
-import type { ExportHistory, ExportOrder } from "@ringtide/proto";
 import type { Command } from "../command.ts";
 import { runTool } from "../tool.ts";
 import { create, exportsOf, PATH_FLAG, wholeUrl } from "./create.ts";
@@ -17,7 +16,7 @@ function orderOfTask(usage: "delete" | "retry", describe: string, outcome: strin
       const { table, dest } = call.args;
       const named = typeof dest === "string" && { destination: await wholeUrl(dest, await exportsOf(call)) };
       const command = { do: `${usage}Export`, path: String(table), ...named } as const;
-      const task = await operate<ExportOrder>(call.address, command, call.access);
+      const task = await operate(call.address, command, call.access);
       return { json: task, text: printable(`the export of ${task.path} to ${task.destination} ${outcome}`) };
     },
   };
@@ -60,7 +59,7 @@ const history: Command = {
   usage: "history",
   describe: "list the last 1,000 tasks that have ended",
   run: async ({ address, access }) => {
-    const report = await operate<ExportHistory>(address, { do: "exportHistory" }, access);
+    const report = await operate(address, { do: "exportHistory" }, access);
     return { json: report, text: historyText(report) };
   },
 };

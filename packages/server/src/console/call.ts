@@ -2,8 +2,8 @@
 
 import { RingtideError } from "@ringtide/common";
 import type { HttpRequest, HttpResponse, Method, UserRoute } from "@ringtide/http";
+import type { JsonObject } from "@ringtide/proto";
 import type { Caller, Principal, SessionService } from "@ringtide/session";
-import type { Fields } from "../fields.ts";
 import type { Readiness, Serving } from "../readiness.ts";
 import { errorJson } from "../sql-route/formats.ts";
 import { MAX_BODY_BYTES } from "../sql-route/request.ts";
@@ -12,7 +12,7 @@ export interface ConsoleRequest {
   readonly serving: Serving;
   readonly principal: Principal;
   /** The JSON object of a POST, or the query parameters of a GET. */
-  readonly body: Fields;
+  readonly body: JsonObject;
   /** Aborted when the browser disconnects. */
   readonly signal: AbortSignal;
 }
@@ -45,10 +45,10 @@ export function callRoute(call: ConsoleCall, readiness: Readiness): UserRoute<Ca
   };
 }
 
-export async function bodyOf(request: HttpRequest, maxBytes: number): Promise<Fields> {
+export async function bodyOf(request: HttpRequest, maxBytes: number): Promise<JsonObject> {
   if (request.method === "GET") return Object.fromEntries(request.query);
   const body = await request.json(maxBytes);
-  if (typeof body === "object" && body !== null && !Array.isArray(body)) return body as Fields;
+  if (typeof body === "object" && body !== null && !Array.isArray(body)) return body as JsonObject;
   throw new RingtideError("REQUEST_INVALID", `the body of ${request.path} must be a JSON object`);
 }
 

@@ -2,13 +2,13 @@
 
 import { type DashboardCommand, type RunningCluster, readDashboardCommand, requireFeature } from "@ringtide/cluster";
 import { msOfTicks, RingtideError } from "@ringtide/common";
+import type { JsonObject } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
-import type { Fields } from "../fields.ts";
 
 export function dashboardCommand<Kind extends DashboardCommand["kind"]>(
   kind: Kind,
   { time, record }: RunningCluster,
-  fields: Fields,
+  fields: JsonObject,
   principal: Principal,
 ): DashboardCommand & { readonly kind: Kind } {
   const atMs = msOfTicks(time.nowTicks(), record.precision);

@@ -1,8 +1,7 @@
 import { isAbsolute, normalize } from "node:path";
 import { type DiskStatus, type NodeStatus, type RunningCluster, requireFeature } from "@ringtide/cluster";
 import { groupName, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
-import type { DiskMoveOrder, DisksReport, NodeDisks } from "@ringtide/proto";
-import { type Fields, numberOf, textOf } from "../fields.ts";
+import type { DiskMoveOrder, DisksReport, NodeDisks, OperatorRequest } from "@ringtide/proto";
 
 /** Lists the data directories of all nodes, or of one. */
 export async function disksReport(cluster: RunningCluster, only?: NodeId): Promise<DisksReport> {
@@ -34,8 +33,8 @@ function requireMember({ members }: RunningCluster, node: NodeId): void {
 }
 
 /** Starts moving a replica of this node to another data directory. The move continues after the caller disconnects. */
-export async function moveDisk(cluster: RunningCluster, fields: Fields): Promise<DiskMoveOrder> {
-  const [name, node, given] = [textOf(fields, "group"), numberOf(fields, "node"), textOf(fields, "directory")];
+export async function moveDisk(cluster: RunningCluster, request: OperatorRequest<"moveDisk">): Promise<DiskMoveOrder> {
+  const { group: name, node, directory: given } = request;
   requireMember(cluster, node);
   // Nodes usually have the same directory names, so a command that reaches the wrong node would succeed there.
   if (node !== cluster.self)

@@ -3,17 +3,16 @@ import { knows, omissionText, omittedPolicies, PathPattern, RingtideError, rando
 import {
   type CreatedExport,
   destinationUrl,
-  EXPORT_MODES,
   type ExportOrder,
   type ExportTask,
   exportScope,
+  type OperatorRequest,
   requireAllowedDestination,
 } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
 import { parseTimestamp } from "@ringtide/sql";
 import { noteOnPath } from "../exports/path-note.ts";
 import { runningTools } from "../exports/programs.ts";
-import { type Fields, optionalText, textOf } from "../fields.ts";
 import type { Serving } from "../readiness.ts";
 import { collectFacts } from "./facts.ts";
 import { copyReport, forgetLosses } from "./sync.ts";
@@ -25,14 +24,18 @@ const QUOTES_NOTE =
   'this export began before the upgrade was complete, so a wildcard such as Fan* misses names in quotes such as "Fan 2": after the upgrade, export to a new destination';
 const CONVERSION_NOTE = "the export is now an archive. Rows that were deleted since it last ran may stay in the tables";
 
-export async function createExport(serving: Serving, fields: Fields, principal: Principal): Promise<CreatedExport> {
+export async function createExport(
+  serving: Serving,
+  request: OperatorRequest<"createExport">,
+  principal: Principal,
+): Promise<CreatedExport> {
   const { cluster, random } = serving;
   const { coordinator, metaState, time } = cluster;
-  const destination = destinationUrl(textOf(fields, "destination"));
-  const order = { path: textOf(fields, "path"), ...modeOf(serving, fields), destination, user: principal.name };
+  const destination = destinationUrl(request.destination);
+  const order = { path: request.path, ...modeOf(serving, request), destination, user: principal.name };
   const [statuses] = await Promise.all([cluster.clusterStatus(), coordinator.catchUpMetaForWrite()]);
   await requireFeature(cluster, "exports", "rows can be exported");
-  const isArchive = fields["isArchive"] === true;
+  const isArchive = request.isArchive === true;
   if (isArchive) await requireFeature(cluster, "archives", "an export can be an archive");
   const { deleted } = metaState.exports;
   const [tool] = runningTools(statuses);
@@ -65,11 +68,10 @@ export async function createExport(serving: Serving, fields: Fields, principal: 
   };
 }
 
-function modeOf({ cluster, config }: Serving, fields: Fields): Pick<ExportOrder, "mode" | "from"> {
-  const mode = EXPORT_MODES.find((one) => one === fields["mode"]);
-  const from = optionalText(fields, "from");
-  if (mode === undefined)
-    throw new RingtideError("CONFIG_INVALID_VALUE", `the mode must be one of ${EXPORT_MODES.join(", ")}`);
+function modeOf(
+  { cluster, config }: Serving,
+  { mode, from }: OperatorRequest<"createExport">,
+): Pick<ExportOrder, "mode" | "from"> {
   if (mode === "INCREMENTAL_BY_TIMESTAMP" && from === undefined)
     throw new RingtideError("CONFIG_INVALID_VALUE", `mode 1 (${mode}) needs -ts: the earliest timestamp to export`);
   if (from === undefined) return { mode };
@@ -81,19 +83,22 @@ function modeOf({ cluster, config }: Serving, fields: Fields): Pick<ExportOrder,
   return { mode, from: String(parseTimestamp(from, { precision: cluster.record.precision, zone: config.timeZone })) };
 }
 
-export async function deleteExport({ cluster }: Serving, fields: Fields): Promise<ExportOrder> {
-  const task = await taskNamed(cluster, fields);
-  const reason = optionalText(fields, "refusal")?.slice(0, MAX_REASON_LENGTH);
+export async function deleteExport(
+  { cluster }: Serving,
+  request: OperatorRequest<"deleteExport">,
+): Promise<ExportOrder> {
+  const task = await taskNamed(cluster, request);
+  const reason = request.refusal?.slice(0, MAX_REASON_LENGTH);
   await cluster.coordinator.writeMeta(undefined, {
     ...{ kind: "endExport", id: task.id, endedMs: Math.floor(cluster.time.nowMs) },
     ...(reason === undefined ? { outcome: "DELETED" } : { outcome: "REFUSED", reason }),
-    ...(task.isArchive && fields["isPaused"] === true && { isPaused: true }),
+    ...(task.isArchive && request.isPaused === true && { isPaused: true }),
   });
   return task;
 }
 
-export async function retryExport({ cluster }: Serving, fields: Fields): Promise<ExportOrder> {
-  const task = await taskNamed(cluster, fields);
+export async function retryExport({ cluster }: Serving, request: OperatorRequest<"retryExport">): Promise<ExportOrder> {
+  const task = await taskNamed(cluster, request);
   await cluster.coordinator.writeMeta(undefined, { kind: "retryExport", id: task.id, retries: task.retries + 1 });
   const facts = await collectFacts(cluster);
   const feed = facts.exportFeeds.find(({ id }) => id === task.feed);
@@ -102,8 +107,10 @@ export async function retryExport({ cluster }: Serving, fields: Fields): Promise
   return task;
 }
 
-async function taskNamed({ coordinator, metaState }: RunningCluster, fields: Fields): Promise<ExportTask> {
-  const [path, given] = [textOf(fields, "path"), optionalText(fields, "destination")];
+async function taskNamed(
+  { coordinator, metaState }: RunningCluster,
+  { path, destination: given }: OperatorRequest<"retryExport">,
+): Promise<ExportTask> {
   const destination = given === undefined ? undefined : destinationUrl(given);
   await coordinator.catchUpMetaForWrite();
   const { tasks, deleted } = metaState.exports;

@@ -1,7 +1,6 @@
 import { type DataGroupPlan, type RunningCluster, standingOf, stateDifference } from "@ringtide/cluster";
 import { type GroupNumber, groupName, knows, type NodeId, RingtideError } from "@ringtide/common";
-import type { JobKind } from "@ringtide/proto";
-import { type Fields, flagOf, numberOf, optionalText, textOf } from "../fields.ts";
+import type { JobKind, JobOrder } from "@ringtide/proto";
 import { type ClusterFacts, groupNamed, leaderOf, replicaOf } from "./facts.ts";
 import { verifyReport } from "./verify.ts";
 
@@ -16,27 +15,23 @@ export interface OrderedJob {
   readonly bytesPerSecond?: number;
 }
 
-const KINDS: readonly JobKind[] = ["verify", "partial", "full"];
-
-/** Parses a job request, and rejects it if it cannot be carried out. */
-export async function orderOf(cluster: RunningCluster, facts: ClusterFacts, fields: Fields): Promise<OrderedJob> {
-  const kind = KINDS.find((one) => one === textOf(fields, "kind"));
-  if (kind === undefined) throw new RingtideError("CONFIG_INVALID_VALUE", `'kind' must be one of ${KINDS.join(", ")}`);
-  const node = optionalNode(facts, fields, "node");
+/** Resolves a job request, and rejects it if it cannot be carried out. */
+export async function orderOf(cluster: RunningCluster, facts: ClusterFacts, request: JobOrder): Promise<OrderedJob> {
+  const { kind, allowsDamaged = false, bytesPerSecond } = request;
+  const node = optionalNode(facts, request.node);
   if (kind === "full" && node === undefined)
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
       "a full repair needs --node: the node whose replicas are rebuilt from scratch",
     );
-  const from = optionalNode(facts, fields, "from");
-  const groups = await groupsOf(cluster, facts, fields);
+  const from = optionalNode(facts, request.from);
+  const groups = await groupsOf(cluster, facts, request);
   const holders = facts.groups
     .filter(({ group }) => groups?.includes(group) !== false)
     .flatMap(({ members }) => members);
   const nodes = [...new Set(holders)].sort((a, b) => a - b).filter((id) => node === undefined || id === node);
   if (nodes.length === 0)
     throw new RingtideError("NODE_UNKNOWN", `node ${String(node)} has no replica of these groups`);
-  const allowsDamaged = fields["allowsDamaged"] !== undefined && flagOf(fields, "allowsDamaged");
   if (allowsDamaged && !knows(cluster.metaState, "damagedSnapshots"))
     throw new RingtideError(
       "UNSUPPORTED",
@@ -50,13 +45,12 @@ export async function orderOf(cluster: RunningCluster, facts: ClusterFacts, fiel
     ...(groups !== undefined && { groups }),
     ...(from !== undefined && { from }),
     ...(allowsDamaged && { allowsDamaged }),
-    ...(fields["bytesPerSecond"] !== undefined && { bytesPerSecond: numberOf(fields, "bytesPerSecond") }),
+    ...(bytesPerSecond !== undefined && { bytesPerSecond }),
   };
 }
 
-function optionalNode({ nodes }: ClusterFacts, fields: Fields, name: string): NodeId | undefined {
-  if (fields[name] === undefined) return undefined;
-  const node = numberOf(fields, name);
+function optionalNode({ nodes }: ClusterFacts, node: NodeId | undefined): NodeId | undefined {
+  if (node === undefined) return undefined;
   if (nodes.some(({ id }) => id === node)) return node;
   throw new RingtideError(
     "NODE_UNKNOWN",
@@ -68,11 +62,9 @@ function optionalNode({ nodes }: ClusterFacts, fields: Fields, name: string): No
 async function groupsOf(
   cluster: RunningCluster,
   facts: ClusterFacts,
-  fields: Fields,
+  { group: name, storageGroup }: JobOrder,
 ): Promise<readonly GroupNumber[] | undefined> {
-  const name = optionalText(fields, "group");
   if (name !== undefined) return [groupNamed(facts, name).group];
-  const storageGroup = optionalText(fields, "storageGroup");
   if (storageGroup === undefined) return undefined;
   const names = (await verifyReport(cluster, { storageGroup })).groups.map(({ group }) => group);
   if (names.length === 0)

@@ -1,7 +1,6 @@
 import type { JobPart, JobParts, RunningCluster } from "@ringtide/cluster";
 import { type GroupNumber, groupName, META_GROUP, type NodeId } from "@ringtide/common";
-import type { JobPlan, JobReport } from "@ringtide/proto";
-import type { Fields } from "../fields.ts";
+import type { JobOrder, JobPlan, JobReport } from "@ringtide/proto";
 import { type ClusterFacts, collectFacts } from "./facts.ts";
 import { contestedIn, type OrderedJob, orderOf } from "./job-order.ts";
 
@@ -11,13 +10,13 @@ const READ_BYTES_PER_SECOND = 200 * 1024 * 1024;
 const MEASURED_BYTES = 256 * 1024 * 1024;
 
 /** Estimates the size and duration of a job without starting it. */
-export async function planJob(cluster: RunningCluster, fields: Fields): Promise<JobPlan> {
+export async function planJob(cluster: RunningCluster, request: JobOrder): Promise<JobPlan> {
   const facts = await collectFacts(cluster);
-  return planOf(facts, await cluster.jobs.parts(), await orderOf(cluster, facts, fields));
+  return planOf(facts, await cluster.jobs.parts(), await orderOf(cluster, facts, request));
 }
 
-export async function beginJob(cluster: RunningCluster, fields: Fields): Promise<JobReport> {
-  const order = await orderOf(cluster, await collectFacts(cluster), fields);
+export async function beginJob(cluster: RunningCluster, request: JobOrder): Promise<JobReport> {
+  const order = await orderOf(cluster, await collectFacts(cluster), request);
   await cluster.jobs.begin(order);
   return jobReport(cluster);
 }

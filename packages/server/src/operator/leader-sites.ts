@@ -1,7 +1,6 @@
 import { balancedPlacements, isInLeaderSite, type RunningCluster, requireFeature, siteOf } from "@ringtide/cluster";
 import { groupName, listed, RingtideError } from "@ringtide/common";
 import type { LeaderSitesReport } from "@ringtide/proto";
-import type { Fields } from "../fields.ts";
 import { collectFacts } from "./facts.ts";
 
 const NAMED_SITES = 10;
@@ -13,10 +12,8 @@ export function leaderSitesReport({ metaState: { plan, table } }: RunningCluster
 }
 
 /** Names the sites whose nodes should lead. An empty list lets all nodes lead. */
-export async function setLeaderSites(cluster: RunningCluster, { sites }: Fields): Promise<LeaderSitesReport> {
+export async function setLeaderSites(cluster: RunningCluster, sites: readonly string[]): Promise<LeaderSitesReport> {
   const { coordinator, metaState } = cluster;
-  if (!Array.isArray(sites) || !sites.every((site) => typeof site === "string"))
-    throw new RingtideError("CONFIG_INVALID_VALUE", "'sites' must be a list of names");
   await coordinator.catchUpMetaForWrite();
   await requireFeature(cluster, "leaderSites", "leader sites can be set");
   const known = [...new Set(metaState.plan.nodes.flatMap((node) => siteOf(node) ?? []))].sort();

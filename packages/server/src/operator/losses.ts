@@ -1,17 +1,15 @@
 import type { GroupLoss, RunningCluster } from "@ringtide/cluster";
 import { groupName, type Precision } from "@ringtide/common";
-import type { LossReport } from "@ringtide/proto";
+import type { LossReport, OperatorRequest } from "@ringtide/proto";
 import { formatTimestamp } from "@ringtide/sql";
-import { type Fields, flagOf, optionalText, textOf } from "../fields.ts";
 
 /** Must be well below the 30 s that the caller waits. */
 const ANSWER_MS = 15_000;
 
 /** Implements `nodetool repair --accept-loss`. */
-export async function acceptLoss(cluster: RunningCluster, fields: Fields): Promise<LossReport> {
-  const file = textOf(fields, "file");
-  const order = { file, lossId: optionalText(fields, "lossId"), losesOthers: flagOf(fields, "losesOthers") };
-  const found = await cluster.losses.acceptWithin(order, ANSWER_MS);
+export async function acceptLoss(cluster: RunningCluster, request: OperatorRequest<"acceptLoss">): Promise<LossReport> {
+  const { file, lossId, losesOthers } = request;
+  const found = await cluster.losses.acceptWithin({ file, lossId, losesOthers }, ANSWER_MS);
   const { precision } = cluster.record;
   return {
     file,

@@ -1,13 +1,14 @@
 import { MAX_MAINTENANCE_DAYS, type RunningCluster } from "@ringtide/cluster";
 import { knows, RingtideError } from "@ringtide/common";
 import type { MaintenanceReport } from "@ringtide/proto";
-import { type Fields, numberOf } from "../fields.ts";
 
-/** Keeps a node from being marked as dead for `forMs`. Without that field, ends its maintenance and its probation. */
-export async function setMaintenance(cluster: RunningCluster, fields: Fields): Promise<MaintenanceReport> {
+/** Keeps a node from being marked as dead for `forMs`. Without it, ends its maintenance and its probation. */
+export async function setMaintenance(
+  cluster: RunningCluster,
+  node: number,
+  forMs?: number,
+): Promise<MaintenanceReport> {
   const { coordinator, metaState, time } = cluster;
-  const node = numberOf(fields, "node");
-  const forMs = fields["forMs"] === undefined ? undefined : numberOf(fields, "forMs");
   if (forMs !== undefined && forMs > MAX_MAINTENANCE_DAYS * 86_400_000)
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",

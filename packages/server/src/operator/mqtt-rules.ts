@@ -1,10 +1,8 @@
 import { type RunningCluster, requireFeature } from "@ringtide/cluster";
 import { nearest, RingtideError } from "@ringtide/common";
-import { checkedRule, inPrecedence, previewMessage } from "@ringtide/ingest";
-import type { MqttPreview, MqttRuleChange, MqttRulesReport } from "@ringtide/proto";
-import { knownEverywhere, type Principal } from "@ringtide/session";
-import { type Fields, textOf } from "../fields.ts";
-import type { Serving } from "../readiness.ts";
+import { checkedRule, inPrecedence } from "@ringtide/ingest";
+import type { MqttRule, MqttRuleChange, MqttRulesReport } from "@ringtide/proto";
+import { knownEverywhere } from "@ringtide/session";
 
 export async function mqttRulesReport({ metaState, metaFreshness }: RunningCluster): Promise<MqttRulesReport> {
   await metaFreshness.pending();
@@ -12,8 +10,8 @@ export async function mqttRulesReport({ metaState, metaFreshness }: RunningClust
 }
 
 /** Returns once all live nodes apply the rule. */
-export async function setMqttRule(cluster: RunningCluster, fields: Fields): Promise<MqttRuleChange> {
-  const after = checkedRule({ topics: textOf(fields, "topics"), settings: settingsOf(fields) });
+export async function setMqttRule(cluster: RunningCluster, rule: MqttRule): Promise<MqttRuleChange> {
+  const after = checkedRule(rule);
   await cluster.coordinator.catchUpMetaForWrite();
   await requireFeature(cluster, "mqttRules", "MQTT rules can be added");
   if (after.settings.includes("availability"))
@@ -26,8 +24,7 @@ export async function setMqttRule(cluster: RunningCluster, fields: Fields): Prom
   return { ...(before && { before }), after };
 }
 
-export async function deleteMqttRule(cluster: RunningCluster, fields: Fields): Promise<MqttRuleChange> {
-  const topics = textOf(fields, "topics");
+export async function deleteMqttRule(cluster: RunningCluster, topics: string): Promise<MqttRuleChange> {
   await cluster.coordinator.catchUpMetaForWrite();
   const rules = cluster.metaState.mqttRules;
   const before = rules.find((rule) => rule.topics === topics);
@@ -40,15 +37,4 @@ export async function deleteMqttRule(cluster: RunningCluster, fields: Fields): P
   const { index } = await cluster.coordinator.writeMeta(undefined, { kind: "deleteMqttRule", topics });
   await knownEverywhere(cluster, index, "the rule is deleted");
   return { before };
-}
-
-export function testMqtt(serving: Serving, fields: Fields, principal: Principal): Promise<MqttPreview> {
-  const { payload } = fields;
-  if (typeof payload !== "string") throw new RingtideError("CONFIG_INVALID_VALUE", "'payload' must be a string");
-  return previewMessage(serving, principal, { topic: textOf(fields, "topic"), payload, settings: settingsOf(fields) });
-}
-
-function settingsOf({ settings = [] }: Fields): readonly string[] {
-  if (Array.isArray(settings) && settings.every((word) => typeof word === "string")) return settings;
-  throw new RingtideError("CONFIG_INVALID_VALUE", `'settings' must be a list of words, such as ["time=ts"]`);
 }

@@ -1,15 +1,25 @@
 import { duePlacements, forceQuorum, type RunningCluster } from "@ringtide/cluster";
 import { RingtideError } from "@ringtide/common";
-import type { Changed, ReplicasReport } from "@ringtide/proto";
+import { previewMessage } from "@ringtide/ingest";
+import type {
+  Changed,
+  NamedNode,
+  OperatorCommandName,
+  OperatorRequest,
+  OperatorResponse,
+  ReplicasReport,
+} from "@ringtide/proto";
+import { OPERATOR_COMMANDS, parseFields, readCommand, TEXT } from "@ringtide/proto/commands";
 import type { Principal } from "@ringtide/session";
-import { type Fields, fieldsOf, flagOf, numberOf, optionalText, textOf } from "../fields.ts";
+import * as v from "valibot";
+import { needsToExport } from "../exports/rights.ts";
 import type { Serving } from "../readiness.ts";
 import { changeDashboard, dashboardCommand } from "./dashboards.ts";
 import { disksReport, moveDisk } from "./disks.ts";
 import { examine } from "./doctor.ts";
-import { EXPORT_COMMANDS } from "./export-commands.ts";
+import { createExport, deleteExport, retryExport } from "./export-orders.ts";
+import { exportTurn, finishExport, renewExport } from "./export-turns.ts";
 import { collectFacts } from "./facts.ts";
-import { forceOptionsOf } from "./force.ts";
 import { groupsReport } from "./groups.ts";
 import { holdersReport } from "./holders.ts";
 import { beginJob, jobReport, planJob, stopJob } from "./jobs.ts";
@@ -19,7 +29,7 @@ import { logsReport } from "./logs.ts";
 import { acceptLoss } from "./losses.ts";
 import { setMaintenance } from "./maintenance.ts";
 import { cancelMoves, movesReport, msOf, plannedMove } from "./moves.ts";
-import { deleteMqttRule, mqttRulesReport, setMqttRule, testMqtt } from "./mqtt-rules.ts";
+import { deleteMqttRule, mqttRulesReport, setMqttRule } from "./mqtt-rules.ts";
 import { partitionsReport } from "./partitions.ts";
 import { pendingReport } from "./pending.ts";
 import { protocolsReport } from "./protocols.ts";
@@ -30,93 +40,102 @@ import { acknowledgeLosses, forgetSync, pauseCopy, syncReport } from "./sync.ts"
 import { confirmTime } from "./time.ts";
 import { usageReport } from "./usage.ts";
 import { verifyReport } from "./verify.ts";
+import { visibleExportHistory, visibleExports } from "./visible-exports.ts";
 
-type Answer = (serving: Serving, fields: Fields, principal: Principal) => unknown;
+type Handler<Name extends OperatorCommandName> = (
+  serving: Serving,
+  request: OperatorRequest<Name>,
+  principal: Principal,
+) => OperatorResponse<Name> | Promise<OperatorResponse<Name>>;
 
-/** Read-only commands, which need MONITOR. */
-const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
-  ["groups", async ({ cluster }) => groupsReport(await collectFacts(cluster))],
-  ["moves", async ({ cluster }) => movesReport(await collectFacts(cluster))],
-  [
-    "holders",
-    async (serving, fields) => holdersReport(serving, await collectFacts(serving.cluster), textOf(fields, "path")),
-  ],
-  ["partitions", (serving, fields) => partitionsReport(serving, textOf(fields, "path"), rangeOf(fields))],
-  ["leaderSites", ({ cluster }) => leaderSitesReport(cluster)],
-  ["mqttRules", ({ cluster }) => mqttRulesReport(cluster)],
-  ["testMqtt", testMqtt],
-  ["logs", ({ cluster }) => logsReport(cluster)],
-  ["config", (serving) => configReport(serving)],
-  ["sync", async ({ cluster }) => syncReport(await collectFacts(cluster))],
-  ["doctor", (serving, _, principal) => examine(serving, principal)],
-  ["pending", pendingReport],
-  ["queries", (serving, fields) => queriesReport(serving, fields["slow"])],
-  ["usage", usageReport],
-  [
-    "disks",
-    ({ cluster }, fields) => disksReport(cluster, fields["node"] === undefined ? undefined : numberOf(fields, "node")),
-  ],
-  ["protocols", async ({ cluster }) => protocolsReport(await collectFacts(cluster))],
-  [
-    "verify",
-    ({ cluster }, fields) =>
-      verifyReport(cluster, {
-        storageGroup: optionalText(fields, "storageGroup"),
-        isAdvanced: fields["isAdvanced"] === true,
-      }),
-  ],
-  ["job", ({ cluster }) => jobReport(cluster)],
-]);
+const HANDLERS: { readonly [Name in OperatorCommandName]: Handler<Name> } = {
+  groups: async ({ cluster }) => groupsReport(await collectFacts(cluster)),
+  queries: (serving, { slow }) => queriesReport(serving, slow),
+  usage: usageReport,
+  disks: ({ cluster }, { node }) => disksReport(cluster, node),
+  moveDisk: ({ cluster }, request) => moveDisk(cluster, request),
+  moves: async ({ cluster }) => movesReport(await collectFacts(cluster)),
+  pause: ({ cluster }, { isPaused }) => order(cluster, { kind: "pauseMoves", isPaused }),
+  cancel: ({ cluster }) => cancelMoves(cluster),
+  remove: ({ cluster }, request) => removeNode(cluster, nodeOf(cluster, request), request.isTrial === true),
+  keep: ({ cluster }, request) => order(cluster, { kind: "keepNode", node: nodeOf(cluster, request) }),
+  maintenance: ({ cluster }, { node, forMs }) => setMaintenance(cluster, node, forMs),
+  confirmTime: ({ cluster }, { date }) => confirmTime(cluster, date),
+  replicas: ({ cluster }, { replicas }) => setReplicas(cluster, replicas),
+  leaderSites: ({ cluster }) => leaderSitesReport(cluster),
+  setLeaderSites: ({ cluster }, { sites }) => setLeaderSites(cluster, sites),
+  // It needs privileges on its path instead of MAINTAIN.
+  restoreDefaultPolicy: ({ sessions }, { path }, principal) =>
+    sessions.defaultPolicies.copy(principal, path, undefined),
+  holders: async (serving, { path }) => holdersReport(serving, await collectFacts(serving.cluster), path),
+  partitions: (serving, { path, from, to }) => partitionsReport(serving, path, { from, to }),
+  logs: ({ cluster }) => logsReport(cluster),
+  drain: ({ cluster }) => drain(cluster, true),
+  undrain: ({ cluster }) => drain(cluster, false),
+  acceptLoss: ({ cluster }, request) => acceptLoss(cluster, request),
+  lead: ({ cluster }, { group, node }) => lead(cluster, group, node),
+  forceQuorum: ({ cluster }, request) => forceQuorum(cluster, { acceptsLoss: false, ...request }),
+  config: configReport,
+  sync: async ({ cluster }) => syncReport(await collectFacts(cluster)),
+  pauseSync: ({ cluster }, { name, isPaused }) => pauseCopy(cluster, name, isPaused),
+  acknowledgeSync: ({ cluster }, { name }) => acknowledgeLosses(cluster, name),
+  forgetSync: ({ cluster }, { name }) => forgetSync(cluster, name),
+  doctor: (serving, _, principal) => examine(serving, principal),
+  pending: pendingReport,
+  protocols: async ({ cluster }) => protocolsReport(await collectFacts(cluster)),
+  verify: ({ cluster }, { storageGroup, isAdvanced = false }) => verifyReport(cluster, { storageGroup, isAdvanced }),
+  planJob: ({ cluster }, request) => planJob(cluster, request),
+  beginJob: ({ cluster }, request) => beginJob(cluster, request),
+  job: ({ cluster }) => jobReport(cluster),
+  stopJob: ({ cluster }) => stopJob(cluster),
+  saveDashboard: ({ cluster }, request, principal) =>
+    changeDashboard(cluster, dashboardCommand("saveDashboard", cluster, request, principal)),
 
-/** Commands that change the cluster, which need MAINTAIN. */
-const ORDERS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
-  ["pause", ({ cluster }, fields) => order(cluster, { kind: "pauseMoves", isPaused: flagOf(fields, "isPaused") })],
-  ["cancel", ({ cluster }) => cancelMoves(cluster)],
-  ["remove", ({ cluster }, fields) => removeNode(cluster, nodeOf(cluster, fields), fields["isTrial"] === true)],
-  ["keep", ({ cluster }, fields) => order(cluster, { kind: "keepNode", node: nodeOf(cluster, fields) })],
-  ["maintenance", ({ cluster }, fields) => setMaintenance(cluster, fields)],
-  ["confirmTime", ({ cluster }, fields) => confirmTime(cluster, fields)],
-  ["replicas", ({ cluster }, fields) => setReplicas(cluster, numberOf(fields, "replicas"))],
-  ["drain", ({ cluster }) => drain(cluster, true)],
-  ["undrain", ({ cluster }) => drain(cluster, false)],
-  ["lead", ({ cluster }, fields) => lead(cluster, textOf(fields, "group"), numberOf(fields, "node"))],
-  ["setLeaderSites", ({ cluster }, fields) => setLeaderSites(cluster, fields)],
-  ["setMqttRule", ({ cluster }, fields) => setMqttRule(cluster, fields)],
-  ["deleteMqttRule", ({ cluster }, fields) => deleteMqttRule(cluster, fields)],
-  [
-    "saveDashboard",
-    ({ cluster }, fields, principal) =>
-      changeDashboard(cluster, dashboardCommand("saveDashboard", cluster, fields, principal)),
-  ],
-  ["moveDisk", ({ cluster }, fields) => moveDisk(cluster, fields)],
-  ["pauseSync", ({ cluster }, fields) => pauseCopy(cluster, textOf(fields, "name"), flagOf(fields, "isPaused"))],
-  ["acknowledgeSync", ({ cluster }, fields) => acknowledgeLosses(cluster, textOf(fields, "name"))],
-  ["forgetSync", ({ cluster }, fields) => forgetSync(cluster, textOf(fields, "name"))],
-  ["acceptLoss", ({ cluster }, fields) => acceptLoss(cluster, fields)],
-  ["forceQuorum", ({ cluster }, fields) => forceQuorum(cluster, forceOptionsOf(fields))],
-  ["planJob", ({ cluster }, fields) => planJob(cluster, fields)],
-  ["beginJob", ({ cluster }, fields) => beginJob(cluster, fields)],
-  ["stopJob", ({ cluster }) => stopJob(cluster)],
-]);
+  mqttRules: ({ cluster }) => mqttRulesReport(cluster),
+  setMqttRule: ({ cluster }, rule) => setMqttRule(cluster, rule),
+  deleteMqttRule: ({ cluster }, { topics }) => deleteMqttRule(cluster, topics),
+  testMqtt: (serving, { topic, payload, settings = [] }, principal) =>
+    previewMessage(serving, principal, { topic, payload, settings }),
 
-/** Executes a nodetool command. The result is sent as JSON. */
+  createExport,
+  deleteExport,
+  retryExport,
+  exports: (serving, _, principal) => visibleExports(serving, principal),
+  exportHistory: (serving, _, principal) => visibleExportHistory(serving, principal),
+  exportTurn,
+  finishExport,
+  renewExport,
+};
+
+const COMMAND_NAMES = Object.keys(OPERATOR_COMMANDS) as OperatorCommandName[];
+const WITH_PATH = v.object({ path: TEXT });
+
+/** Checks the privileges for an operator command, and executes it. The result is sent as JSON. */
 export async function operate(serving: Serving, principal: Principal, json: string): Promise<unknown> {
   const { sessions } = serving;
-  const fields = fieldsOf(json, "an operator command");
-  const asked = fields["do"];
-  const ofExports = EXPORT_COMMANDS.get(asked);
-  if (ofExports !== undefined) return ofExports(serving, fields, principal);
-  // It needs privileges on its path instead of MAINTAIN.
-  if (asked === "restoreDefaultPolicy")
-    return sessions.defaultPolicies.copy(principal, textOf(fields, "path"), undefined);
-  const question = QUESTIONS.get(asked);
-  if (question !== undefined) {
-    await sessions.require(principal, [{ privilege: "MONITOR" }], json);
-    return question(serving, fields, principal);
+  const { name, fields } = readCommand(json, COMMAND_NAMES, "operator");
+  const { privilege, parse } = OPERATOR_COMMANDS[name];
+  // The compiler cannot see that the handler and the request belong to the same name.
+  const handler = HANDLERS[name] as Handler<OperatorCommandName>;
+  const execute = async (): Promise<unknown> => handler(serving, parse(fields), principal);
+  switch (privilege) {
+    case "MONITOR":
+      await sessions.require(principal, [{ privilege }], json);
+      return execute();
+    case "MAINTAIN":
+      return sessions.order(principal, json, execute);
+    case "EXPORT on path": {
+      // The audit log omits the destination, which may contain a password by mistake.
+      const { path } = parseFields(WITH_PATH, fields);
+      return sessions.order(principal, JSON.stringify({ do: name, path }), execute, needsToExport(path));
+    }
+    case "EXPORT on root":
+      // A SyncTool reads all tasks' rows. It polls often, so only refusals are audited.
+      await sessions.require(principal, needsToExport("root"), "SyncTool");
+      return execute();
+    case "checked by handler":
+      return execute();
   }
-  const order = ORDERS.get(asked);
-  if (order === undefined) throw new RingtideError("UNSUPPORTED", `unknown operator command '${String(asked)}'`);
-  return sessions.order(principal, json, async () => order(serving, fields, principal));
 }
 
 type PlanCommand = Parameters<RunningCluster["coordinator"]["writeMeta"]>[1];
@@ -135,28 +154,24 @@ async function setReplicas(cluster: RunningCluster, replicas: number): Promise<R
   return { changed, moves, bytes, ms: msOf(facts, moves) };
 }
 
-function rangeOf(fields: Fields) {
-  return { from: optionalText(fields, "from"), to: optionalText(fields, "to") };
-}
-
 /** Resolves the node that a command names, by id (`node`) or by address (`host` and `metaPort`). */
-function nodeOf({ members }: RunningCluster, fields: Fields): number {
-  if (fields["node"] !== undefined) return numberOf(fields, "node");
-  const { host, metaPort } = fields;
+function nodeOf({ members }: RunningCluster, named: NamedNode): number {
+  if ("node" in named) return named.node;
+  const { host, metaPort } = named;
   const there = members.filter(({ addresses }) => addresses.host === host && addresses.metaPort === metaPort);
   // A node that is being replaced shares its address with its replacement, and comes first.
   const staying = there.filter(({ isLost, isLeaving }) => !(isLost && isLeaving));
   if (staying.length > 1)
     throw new RingtideError(
       "ADDRESS_IN_USE",
-      `nodes ${staying.map(({ id }) => id).join(" and ")} were last seen at ${String(host)}:${String(metaPort)}: use nodetool, and name the node by its id`,
+      `nodes ${staying.map(({ id }) => id).join(" and ")} were last seen at ${host}:${metaPort}: use nodetool, and name the node by its id`,
     );
   const [found] = there;
   if (found !== undefined) return found.id;
   const known = members.slice(0, NAMED_NODES).map(({ addresses }) => `${addresses.host}:${addresses.metaPort}`);
   throw new RingtideError(
     "NODE_UNKNOWN",
-    `no member of the cluster has the address ${String(host)}:${String(metaPort)}; the members are ${known.join(", ")}${members.length > NAMED_NODES ? " and others" : ""}`,
+    `no member of the cluster has the address ${host}:${metaPort}; the members are ${known.join(", ")}${members.length > NAMED_NODES ? " and others" : ""}`,
   );
 }
 

@@ -1,23 +1,18 @@
-import { counted, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { counted, TICKS_PER_MS } from "@ringtide/common";
 import type { QueriesReport } from "@ringtide/proto";
+import { MAX_SLOW_QUERIES } from "@ringtide/proto/commands";
 import { MAX_REPORTED_QUERIES } from "@ringtide/session";
 import type { Serving } from "../readiness.ts";
 
 type Running = QueriesReport["running"][number];
 
 const DEFAULT_SLOW = 100;
-const MAX_SLOW = 1000;
 
 /** Lists the running and the most recent slow queries of all nodes. The caller checks the privilege MONITOR. */
 export async function queriesReport(
   { cluster, sessions }: Serving,
-  maxSlow: unknown = DEFAULT_SLOW,
+  maxSlow: number = DEFAULT_SLOW,
 ): Promise<QueriesReport> {
-  if (typeof maxSlow !== "number" || !Number.isInteger(maxSlow) || maxSlow < 0 || maxSlow > MAX_SLOW)
-    throw new RingtideError(
-      "CONFIG_INVALID_VALUE",
-      `'slow' must be an integer from 0 to ${MAX_SLOW}, not ${String(maxSlow)}`,
-    );
   const answers = await cluster.queries.report(maxSlow);
   const reports = Array.from(answers.values()).filter((answer) => typeof answer !== "string" && "running" in answer);
   const onReplicas = new Map<string, number>();
@@ -52,7 +47,7 @@ export async function queriesReport(
   const slowCount = reports.reduce((sum, report) => sum + report.slowCount, 0);
   if (slowCount > maxSlow && maxSlow > 0)
     notes.push(
-      `the newest ${maxSlow} of ${slowCount} slow queries are listed; nodetool queries --slow N lists up to ${MAX_SLOW}`,
+      `the newest ${maxSlow} of ${slowCount} slow queries are listed; nodetool queries --slow N lists up to ${MAX_SLOW_QUERIES}`,
     );
   return {
     running: running

@@ -2,7 +2,6 @@
 import type { RunningCluster } from "@ringtide/cluster";
 import { counted, durationText, listed, RingtideError } from "@ringtide/common";
 import type { ConfirmedTime, Problem, Remark } from "@ringtide/proto";
-import { type Fields, textOf } from "../fields.ts";
 import { onHost } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
 
@@ -46,8 +45,7 @@ function findingsOf(evidence: Evidence, { mayBeDowntime }: { readonly mayBeDownt
 }
 
 /** Requires today's date, because confirming a wrong clock by mistake would delete all rows under a TTL. */
-export async function confirmTime({ time }: RunningCluster, fields: Fields): Promise<ConfirmedTime> {
-  const date = textOf(fields, "date");
+export async function confirmTime({ time }: RunningCluster, date: string): Promise<ConfirmedTime> {
   const dateMs = Date.parse(date);
   if (Number.isNaN(dateMs) || new Date(dateMs).toISOString().slice(0, 10) !== date)
     throw new RingtideError("CONFIG_INVALID_VALUE", `invalid date '${date}': expected today's date as YYYY-MM-DD`);

@@ -3,8 +3,8 @@
 import type { Consistency } from "@ringtide/cluster";
 import { RingtideError } from "@ringtide/common";
 import type { HttpRequest } from "@ringtide/http";
+import type { JsonObject } from "@ringtide/proto";
 import { WATCH_LIMITS } from "@ringtide/tsfile";
-import type { Fields } from "../fields.ts";
 
 /** Holds the longest statement that the parser accepts, in any script. */
 export const MAX_BODY_BYTES = 4 * 1024 * 1024;
@@ -59,7 +59,7 @@ export async function readRequest(request: HttpRequest): Promise<SqlRequest> {
 }
 
 /** The same for parameters that come as the fields of a JSON object. */
-export function requestOfFields({ q, ...others }: Fields): SqlRequest {
+export function requestOfFields({ q, ...others }: JsonObject): SqlRequest {
   if (typeof q !== "string") throw invalid("the statement is missing: send it as the string q");
   const given = new Map([["q", q]]);
   const parameters = new URLSearchParams();

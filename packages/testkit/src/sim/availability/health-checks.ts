@@ -1,4 +1,10 @@
-import { type DoctorReport, operate, type SiteReport } from "@ringtide/client";
+import {
+  type NamedCommand,
+  type OperatorCommandName,
+  type OperatorResponse,
+  operate,
+  type SiteReport,
+} from "@ringtide/client";
 import { type GroupNumber, groupName, META_GROUP, type NodeId } from "@ringtide/common";
 import type { Process } from "../../ports/world.ts";
 import { Violation } from "../checks/violation.ts";
@@ -35,13 +41,16 @@ export class HealthChecks {
   }
 
   /** Sends an operator's command to a node. */
-  operate<T>({ name }: SimNode, command: Parameters<typeof operate>[1]): Promise<T> {
+  operate<Name extends OperatorCommandName>(
+    { name }: SimNode,
+    command: NamedCommand<Name>,
+  ): Promise<OperatorResponse<Name>> {
     const address = { host: name, port: seedAddress(name).clientPort };
-    return this.#cluster.runFor(operate<T>(address, command, { net: this.#operator.net }), DOCTOR_LIMIT_MS);
+    return this.#cluster.runFor(operate(address, command, { net: this.#operator.net }), DOCTOR_LIMIT_MS);
   }
 
   async check(at: SimNode, callers: readonly Caller[] = []): Promise<Diagnosis> {
-    const report = await this.operate<DoctorReport>(at, { do: "doctor" });
+    const report = await this.operate(at, { do: "doctor" });
     const { tolerableFailures = 0 } = report;
     const problems = report.problems.map(({ problem }) => problem).filter((name) => !ALWAYS_REPORTED.includes(name));
     this.#coverage.add(`doctor: ${tolerableFailures} may fail`);

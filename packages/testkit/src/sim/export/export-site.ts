@@ -1,7 +1,7 @@
 import { operate, type Session } from "@ringtide/client";
 import { hasCode, parseAddress } from "@ringtide/common";
 import { Collector, SyncTool, type SyncToolSettings } from "@ringtide/export";
-import type { ExportCommand } from "@ringtide/proto";
+import type { OperatorCommand } from "@ringtide/proto";
 import type { Machine, Process } from "../../ports/world.ts";
 import { writeOwnerFiles } from "../plain-cluster.ts";
 import { SimCluster, type SimClusterOptions } from "../sim-cluster.ts";
@@ -88,10 +88,7 @@ export class ExportSite {
   }
 
   /** Sends an operator's export command to a running node. Await it through `runFor`, or from within the run. */
-  ask<T>(
-    command: ExportCommand | { readonly do: "doctor" },
-    as: { user?: string; password?: string } = {},
-  ): Promise<T> {
+  ask<T>(command: OperatorCommand, as: { user?: string; password?: string } = {}): Promise<T> {
     const node = this.cluster.nodes.find(({ state }) => state === "runs")?.name ?? "";
     return operate<T>(parseAddress(clientAddress(node)), command, { net: this.#operator.net, ...as });
   }

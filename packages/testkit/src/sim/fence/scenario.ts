@@ -1,4 +1,4 @@
-import { type ForceReport, type OperatorCommand, operate } from "@ringtide/client";
+import { type NamedCommand, type OperatorCommandName, type OperatorResponse, operate } from "@ringtide/client";
 import type { RunningCluster } from "@ringtide/cluster";
 import { assert, type NodeId, parseAddress } from "@ringtide/common";
 import type { SeededRandom } from "../../random/seeded-random.ts";
@@ -133,10 +133,10 @@ class FenceRun {
     else for (const node of this.#lost) node.losePower();
   }
 
-  #operate<T>(command: OperatorCommand): Promise<T> {
+  #operate<Name extends OperatorCommandName>(command: NamedCommand<Name>): Promise<OperatorResponse<Name>> {
     const { net } = this.cluster.addClientProcess();
     const address = parseAddress(clientAddress(this.#contacted.name));
-    return this.cluster.runFor(operate<T>(address, command, { net }), RECOVERY_LIMIT_MS);
+    return this.cluster.runFor(operate(address, command, { net }), RECOVERY_LIMIT_MS);
   }
 
   async #force(lost: readonly NodeId[]): Promise<void> {
@@ -146,7 +146,7 @@ class FenceRun {
     if (!isNamed) await this.cluster.run(4000);
     this.cluster.checks.expectForcedQuorum(this.#lost);
     const command = { do: "forceQuorum", isTrial: false, ...(isNamed && { lost }) } as const;
-    const { withoutSurvivor = [] } = await this.#operate<ForceReport>(command);
+    const { withoutSurvivor = [] } = await this.#operate(command);
     if (withoutSurvivor.length === 0) return;
     await this.cluster.run(this.#random.between(0, 5000));
     await this.#operate({ ...command, acceptsLoss: true });

@@ -1,4 +1,4 @@
-import { type MovesReport, type OperatorCommand, operate, type PendingReport } from "@ringtide/client";
+import { type NamedCommand, type OperatorCommandName, type OperatorResponse, operate } from "@ringtide/client";
 import type { RunningCluster } from "@ringtide/cluster";
 import { assert, groupName, META_GROUP, type NodeId, parseAddress } from "@ringtide/common";
 import type { SeededRandom } from "../../random/seeded-random.ts";
@@ -100,10 +100,10 @@ export class HealingCluster {
     if (node.state === "off") node.start();
   }
 
-  operate<T>(command: OperatorCommand): Promise<T> {
+  operate<Name extends OperatorCommandName>(command: NamedCommand<Name>): Promise<OperatorResponse<Name>> {
     const { net } = this.cluster.addClientProcess();
     const address = parseAddress(clientAddress(this.contact.name));
-    return this.cluster.runFor(operate<T>(address, command, { net }), RECOVERY_LIMIT_MS);
+    return this.cluster.runFor(operate(address, command, { net }), RECOVERY_LIMIT_MS);
   }
 
   async run(forMs: number): Promise<void> {
@@ -139,7 +139,7 @@ export class HealingCluster {
     await this.until("the replicas of a dead node are replaced", async () => {
       const { plan, table } = this.view.metaState;
       if (plan.isUsed(this.idOf(node))) return `${node.name} is still in ${JSON.stringify(table.groups)}`;
-      return (await this.operate<PendingReport>({ do: "pending" })).pending[0];
+      return (await this.operate({ do: "pending" })).pending[0];
     });
   }
 
@@ -149,7 +149,7 @@ export class HealingCluster {
   }
 
   async requireNotice(node: SimNode, expected: string): Promise<void> {
-    const { notices = [] } = await this.operate<MovesReport>({ do: "moves" });
+    const { notices = [] } = await this.operate({ do: "moves" });
     if (!notices.some((notice) => notice.node === this.idOf(node) && notice.text.includes(expected)))
       throw new Violation(
         "the operator is told what happens to a node",

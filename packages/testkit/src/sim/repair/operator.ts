@@ -1,6 +1,6 @@
-import { type OperatorCommand, operate } from "@ringtide/client";
+import { operate } from "@ringtide/client";
 import { groupName, hasCode, type Net, parseAddress, RingtideError } from "@ringtide/common";
-import type { DoctorReport, JobOrder, LossReport, VerifyReport } from "@ringtide/proto";
+import type { JobOrder, NamedCommand, OperatorCommandName, OperatorResponse, VerifyReport } from "@ringtide/proto";
 import type { SimCluster } from "../sim-cluster.ts";
 import { clientAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -34,7 +34,7 @@ export class Operator {
 
   /** A command may be refused, or its node may crash. The caller checks the outcome, and calls again. */
   async followDoctor(): Promise<void> {
-    const { problems = [] } = (await this.attempt(this.#run<DoctorReport>({ do: "doctor" }))) ?? {};
+    const { problems = [] } = (await this.attempt(this.#run({ do: "doctor" }))) ?? {};
     const relevant = problems.filter(({ text }) => text.includes(groupName(GROUP)));
     this.transcript.push(`doctor: ${relevant.map(({ problem }) => problem).join()}`);
     const advice = relevant.map((problem) => problem.advice).join("\n");
@@ -87,7 +87,7 @@ export class Operator {
     this.hasDecided = true;
     this.hasAcceptedLoss = true;
     const accept = async (losesOthers: boolean): Promise<void> => {
-      const { lossId } = await this.#run<LossReport>({ do: "acceptLoss", file, losesOthers });
+      const { lossId } = await this.#run({ do: "acceptLoss", file, losesOthers });
       await this.#run({ do: "acceptLoss", file, losesOthers, lossId });
       this.transcript.push(`accepted the loss of ${file}`);
     };
@@ -101,9 +101,9 @@ export class Operator {
     return true;
   }
 
-  #run<T>(command: OperatorCommand): Promise<T> {
+  #run<Name extends OperatorCommandName>(command: NamedCommand<Name>): Promise<OperatorResponse<Name>> {
     const { name } = this.#cluster.nodes.find(({ state }) => state === "runs") ?? this.#cluster.node(0);
-    const response = operate<T>(parseAddress(clientAddress(name)), command, { net: this.#net });
+    const response = operate(parseAddress(clientAddress(name)), command, { net: this.#net });
     return this.#cluster.runFor(response, STEP_LIMIT_MS);
   }
 }
