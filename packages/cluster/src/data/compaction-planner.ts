@@ -1,5 +1,6 @@
-import { type Clock, FOREVER_MS, type GroupNumber, groupName, hasCode, type Logger, type Ttl } from "@ringtide/common";
+import { FOREVER_MS, type GroupNumber, groupName, type Ttl } from "@ringtide/common";
 import { bordersOf, type DeadFile, type ReplicaStorage, type SlowFiles } from "@ringtide/engine";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import { Cleaning } from "./cleaning.ts";
 import { type CompactionPolicy, filesToCompact, limitOf, runsOfAll, sizeOf, stretchesOf } from "./files-to-compact.ts";
@@ -20,7 +21,7 @@ export interface PlannerPolicy extends CompactionPolicy {
   readonly undoMs: number;
 }
 
-export interface CompactionPlannerParts {
+export interface CompactionPlannerParts extends TaskPorts {
   readonly group: GroupNumber;
   readonly storage: () => ReplicaStorage;
   readonly policy: PlannerPolicy;
@@ -34,8 +35,6 @@ export interface CompactionPlannerParts {
   readonly hasRoom: () => boolean;
   /** See `Trash.linkedFiles`. */
   readonly filesInTrash: (storage: ReplicaStorage) => ReadonlySet<number>;
-  readonly clock: Clock;
-  readonly logger: Logger;
   /** Called when files with expired points have been rewritten. Other files may be due then. */
   readonly onExpiredGone: () => void;
 }
@@ -48,21 +47,35 @@ const DEAD_FILES_AT_ONCE = 64;
 /** Decides on a group's leader which files to compact next, and why. */
 export class CompactionPlanner {
   readonly #parts: CompactionPlannerParts;
+  readonly #garbageSearch: PeriodicTask;
+  readonly #slowSearch: PeriodicTask;
   readonly #cleaning: Cleaning;
   readonly #slow: SlowFileQueue;
   /** The results of the last searches. They stay here until their files are gone. */
   readonly #dead: Record<"expired" | "deleted", readonly DeadFile[]> = { expired: [], deleted: [] };
   /** Until when each file with deleted points is left alone, by index. */
   #postponedUntilMs: ReadonlyMap<number, number> = new Map();
-  #nextGarbageMs = 0;
-  #nextSlowMs: number;
-  #isSearching = false;
 
   constructor(parts: CompactionPlannerParts) {
     this.#parts = parts;
     this.#cleaning = new Cleaning(parts);
     this.#slow = new SlowFileQueue(parts.clock);
-    this.#nextSlowMs = parts.clock.monotonicMs() + parts.policy.compactionQuietMs;
+    this.#garbageSearch = new PeriodicTask(parts, {
+      name: "find_deleted_points",
+      failureMessage: "searching for data files to compact failed",
+      logFields: () => ({ group: groupName(parts.group) }),
+      intervalMs: GARBAGE_INTERVAL_MS,
+      run: () => this.#findGarbage(),
+    });
+    this.#slowSearch = new PeriodicTask(parts, {
+      name: "find_slow_files",
+      failureMessage: "searching for data files to compact failed",
+      logFields: () => ({ group: groupName(parts.group) }),
+      firstDelayMs: parts.policy.compactionQuietMs,
+      intervalMs: parts.policy.compactionQuietMs,
+      isWanted: () => !this.#garbageSearch.isRunning,
+      run: () => this.#findSlowFiles(),
+    });
   }
 
   /** Call it with the files that are worth rewriting now that their expired points are deleted. */
@@ -70,25 +83,25 @@ export class CompactionPlanner {
     this.#dead.expired = files;
   }
 
-  /** Called periodically while this replica leads. Starts the searches that are due. */
+  /** Called periodically while this replica leads. Starts the searches that are due, one at a time. */
   tick(): void {
-    const { clock, storage, policy, onExpiredGone } = this.#parts;
-    if (this.#isSearching) return;
-    if (this.#forgetIfGone("expired")) onExpiredGone();
-    if (this.#forgetIfGone("deleted")) this.#nextGarbageMs = 0;
-    const nowMs = clock.monotonicMs();
-    if (nowMs >= this.#nextGarbageMs) {
-      this.#nextGarbageMs = nowMs + GARBAGE_INTERVAL_MS;
-      this.#search(async () => {
-        this.#dead.deleted = await storage().findGarbage();
-        this.#postpone(this.#dead.deleted);
-      });
-    } else if (nowMs >= this.#nextSlowMs) {
-      this.#nextSlowMs = nowMs + policy.compactionQuietMs;
-      const stretches = this.#stretches().map((files) => files.map(({ index }) => index));
-      const groupBytes = sizeOf(storage().files());
-      this.#search(async () => this.#slow.found(await storage().findSlowFiles(stretches, this.#limit()), groupBytes));
-    }
+    if (this.#garbageSearch.isRunning || this.#slowSearch.isRunning) return;
+    if (this.#forgetIfGone("expired")) this.#parts.onExpiredGone();
+    if (this.#forgetIfGone("deleted")) this.#garbageSearch.runSoon();
+    this.#garbageSearch.tick();
+    this.#slowSearch.tick();
+  }
+
+  async #findGarbage(): Promise<void> {
+    this.#dead.deleted = await this.#parts.storage().findGarbage();
+    this.#postpone(this.#dead.deleted);
+  }
+
+  async #findSlowFiles(): Promise<void> {
+    const storage = this.#parts.storage();
+    const stretches = this.#stretches().map((files) => files.map(({ index }) => index));
+    const groupBytes = sizeOf(storage.files());
+    this.#slow.found(await storage.findSlowFiles(stretches, this.#limit()), groupBytes);
   }
 
   /** Rewriting a file that the trash links frees nothing. The wait is limited, because new deletions may link it again. */
@@ -123,19 +136,6 @@ export class CompactionPlanner {
     const files = this.#parts.storage().files();
     const indexes = new Set(files.map(({ index }) => index));
     return found.filter(({ index }) => indexes.has(index));
-  }
-
-  #search(search: () => Promise<void>): void {
-    const { logger, group } = this.#parts;
-    this.#isSearching = true;
-    search()
-      .catch((error: unknown) => {
-        if (hasCode(error, "SHUTTING_DOWN")) return;
-        logger.warn("searching for data files to compact failed", { group: groupName(group), reason: String(error) });
-      })
-      .finally(() => {
-        this.#isSearching = false;
-      });
   }
 
   /**

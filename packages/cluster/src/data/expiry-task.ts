@@ -1,12 +1,10 @@
 import {
   batchesByPath,
-  type Clock,
   Deadline,
   type GroupNumber,
   groupName,
   isPrefixPath,
   knows,
-  type Logger,
   PathPattern,
   ttlTopOf,
 } from "@ringtide/common";
@@ -21,6 +19,7 @@ import {
 } from "@ringtide/engine";
 import type { CopyFeed, DeletedExport, ExportTask } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type LeaderLog, NO_EFFECTS } from "./log-watch.ts";
 
 /** The export tasks that have a change feed. */
@@ -32,11 +31,9 @@ export interface AgreedExports {
 /** A feed that delays expiry: that of a sync target or an archive. */
 type AwaitedFeed = Pick<ExportTask, "feed" | "path" | "from">;
 
-interface ExpiryTaskParts {
+interface ExpiryTaskParts extends TaskPorts {
   readonly group: GroupNumber;
   readonly intervalMs: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
   readonly storage: () => ReplicaStorage;
   readonly agreed: {
     readonly clusterVersion: number;
@@ -70,13 +67,19 @@ const HURRIED_INTERVAL_MS = 60_000;
  * Deletes expired points from a data group's files, through its log, wherever rewriting a file is worthwhile. Reads
  * omit expired points in any case. Runs on the group's leader.
  */
-export class ExpiryTask {
+export class ExpiryTask extends PeriodicTask {
   readonly #parts: ExpiryTaskParts;
   #lastMs: number;
-  #running = false;
   #looksAgain = false;
 
   constructor(parts: ExpiryTaskParts) {
+    super(parts, {
+      name: "expire_points",
+      failureMessage: "deleting expired points failed; retrying later",
+      logFields: () => ({ group: groupName(parts.group) }),
+      isWanted: () => this.#looksAgain || this.#isRegularRoundDue(),
+      run: () => this.#startRound(),
+    });
     this.#parts = parts;
     this.#lastMs = parts.clock.monotonicMs();
   }
@@ -86,24 +89,18 @@ export class ExpiryTask {
     this.#looksAgain = true;
   }
 
-  tick(): void {
-    const { clock, intervalMs, group, logger } = this.#parts;
+  /** Only regular rounds restart the interval, and not those that `lookAgain` adds. */
+  #isRegularRoundDue(): boolean {
+    const { clock, intervalMs } = this.#parts;
     const passedMs = clock.monotonicMs() - this.#lastMs;
-    const isDue = passedMs >= intervalMs || (passedMs >= HURRIED_INTERVAL_MS && this.#isHurried());
-    if (this.#running || !(isDue || this.#looksAgain)) return;
-    if (isDue) this.#lastMs = clock.monotonicMs();
+    return passedMs >= intervalMs || (passedMs >= HURRIED_INTERVAL_MS && this.#isHurried());
+  }
+
+  #startRound(): Promise<void> {
+    const isRegular = this.#isRegularRoundDue();
+    if (isRegular) this.#lastMs = this.#parts.clock.monotonicMs();
     this.#looksAgain = false;
-    this.#running = true;
-    this.#round(isDue)
-      .catch((error: unknown) => {
-        logger.warn("deleting expired points failed; retrying later", {
-          group: groupName(group),
-          reason: String(error),
-        });
-      })
-      .finally(() => {
-        this.#running = false;
-      });
+    return this.#round(isRegular);
   }
 
   /** True when disk space is low, and points kept for sync targets or archives may be using some of it. */

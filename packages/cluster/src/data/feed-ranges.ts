@@ -1,7 +1,8 @@
-import { type Clock, equalBytes, groupName, type Logger, type NodeId, RingtideError } from "@ringtide/common";
+import { equalBytes, groupName, type NodeId, RingtideError } from "@ringtide/common";
 import { type Border, type FeedNews, isSameBorder, knownBorder, type ReplicaStorage } from "@ringtide/engine";
 import type { CopyFeed } from "@ringtide/proto";
 import type { RaftStatus } from "@ringtide/raft";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Applied } from "../base/request.ts";
 import type { FeedStatus } from "../base/status.ts";
 import { CopyTurns } from "./copy-turns.ts";
@@ -9,7 +10,7 @@ import { FeedProgress } from "./feed-progress.ts";
 import { answerOf, decodeFeedQuestion } from "./feed-question.ts";
 import type { FileUpkeep } from "./file-upkeep.ts";
 
-interface FeedRangesParts {
+interface FeedRangesParts extends TaskPorts {
   readonly self: NodeId;
   readonly storage: () => ReplicaStorage;
   readonly files: Pick<FileUpkeep, "flushFor">;
@@ -21,8 +22,6 @@ interface FeedRangesParts {
   };
   /** Returns the ids of all feeds from a meta state that a majority has confirmed, or rejects. */
   readonly knownFeeds: () => Promise<readonly number[]>;
-  readonly clock: Clock;
-  readonly logger: Logger;
   readonly writeTimeoutMs: number;
 }
 
@@ -32,14 +31,20 @@ const FORGET_INTERVAL_MS = 60_000;
 /** Serves the change feed requests of sync clients and exports, on the group's leader. */
 export class FeedRanges {
   readonly #parts: FeedRangesParts;
+  readonly #forgetTask: PeriodicTask;
   readonly #turns: CopyTurns;
   readonly #progress: FeedProgress;
-  #nextForgetMs = 0;
 
   constructor(parts: FeedRangesParts) {
     this.#parts = parts;
     this.#turns = new CopyTurns(parts.self, parts.clock);
     this.#progress = new FeedProgress({ ...parts, silentMs: (feed) => this.#turns.silentMs(feed) });
+    this.#forgetTask = new PeriodicTask(parts, {
+      name: "forget_feeds",
+      failureMessage: "cleaning up a removed change feed failed; retrying later",
+      intervalMs: FORGET_INTERVAL_MS,
+      run: () => this.#forgetRemoved(),
+    });
   }
 
   status(): readonly FeedStatus[] {
@@ -49,20 +54,15 @@ export class FeedRanges {
   /** Called periodically while this replica leads. */
   tick(): void {
     this.#progress.tick();
-    const { storage, agreed, clock, logger } = this.#parts;
-    if (clock.monotonicMs() < this.#nextForgetMs) return;
-    this.#nextForgetMs = clock.monotonicMs() + FORGET_INTERVAL_MS;
+    this.#forgetTask.tick();
+  }
+
+  async #forgetRemoved(): Promise<void> {
+    const { storage, knownFeeds, agreed, files, writeTimeoutMs } = this.#parts;
     const feeds = new Set(agreed.feeds.map(({ id }) => id));
     const own = storage().feeds();
     const known = [...own.map(({ id }) => id), ...storage().sources()];
     if (known.every((id) => feeds.has(id) || agreed.sources.has(id))) return;
-    this.#forget(known).catch((error: unknown) => {
-      logger.warn("cleaning up a removed change feed failed; retrying later", { reason: String(error) });
-    });
-  }
-
-  async #forget(known: readonly number[]): Promise<void> {
-    const { knownFeeds, agreed, files, writeTimeoutMs } = this.#parts;
     // After `knownFeeds`, `agreed` is up to date.
     const alive = new Set([...(await knownFeeds()), ...agreed.sources.keys()]);
     this.#turns.retain(alive);

@@ -139,6 +139,7 @@ export class FileUpkeep {
       group,
       clock,
       logger,
+      metrics: parts.metrics,
       expired,
       storage: parts.storage,
       agreed: parts.agreed,

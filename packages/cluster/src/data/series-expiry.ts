@@ -1,23 +1,12 @@
-import {
-  type Clock,
-  type Counter,
-  type GroupNumber,
-  groupName,
-  knows,
-  type Logger,
-  type Metrics,
-  nearestTtlPath,
-} from "@ringtide/common";
+import { type Counter, type GroupNumber, groupName, knows, nearestTtlPath } from "@ringtide/common";
 import { type Expired, encodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Applied } from "../base/request.ts";
 
-export interface SeriesExpiryParts {
+export interface SeriesExpiryParts extends TaskPorts {
   readonly group: GroupNumber;
   readonly intervalMs: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
   readonly storage: () => ReplicaStorage;
   readonly agreed: {
     readonly clusterVersion: number;
@@ -41,43 +30,30 @@ export interface SeriesExpiryParts {
  * Removes the devices whose points have all expired, in storage groups with EXPIRE_SERIES. Runs on the group's leader.
  * A device must be empty in two consecutive rounds, so one that was just created has time to get its first row.
  */
-export class SeriesExpiry {
+export class SeriesExpiry extends PeriodicTask {
   readonly #parts: SeriesExpiryParts;
   readonly #removed: Readonly<Record<"devices" | "series", Counter>>;
   /** The ids of the devices that the last round found and did not remove. */
   #foundBefore: ReadonlySet<number> = new Set();
   /** The oldest entry that was only in memory at the last round. */
   #unflushedIndex = 0;
-  #lastMs: number;
-  #isRunning = false;
 
   constructor(parts: SeriesExpiryParts) {
+    super(parts, {
+      name: "expire_series",
+      failureMessage: "removing expired series failed; retrying later",
+      logFields: () => ({ group: groupName(parts.group) }),
+      firstDelayMs: parts.intervalMs,
+      pauseMs: parts.intervalMs,
+      run: () => this.#round(),
+    });
     this.#parts = parts;
-    this.#lastMs = parts.clock.monotonicMs();
     const counter = (what: string) =>
       parts.metrics.counter({
         name: `ringtide_expired_${what}_total`,
         help: `Number of ${what} that this node removed as a leader, because all their points had expired (EXPIRE_SERIES)`,
       });
     this.#removed = { devices: counter("devices"), series: counter("series") };
-  }
-
-  /** Called periodically while this replica is a ready leader. */
-  tick(): void {
-    const { clock, intervalMs, group, logger } = this.#parts;
-    if (this.#isRunning || clock.monotonicMs() - this.#lastMs < intervalMs) return;
-    this.#isRunning = true;
-    this.#round()
-      .catch((error: unknown) => {
-        logger.warn("removing expired series failed; retrying later", {
-          group: groupName(group),
-          reason: String(error),
-        });
-      })
-      .finally(() => {
-        this.#lastMs = clock.monotonicMs();
-        this.#isRunning = false;
-      });
   }
 
   /** Called periodically while this replica does not lead. It does not see what other leaders find meanwhile. */

@@ -1,14 +1,15 @@
-import { asRingtideError, type Clock, type GroupNumber, groupName, type Logger } from "@ringtide/common";
+import { type GroupNumber, groupName } from "@ringtide/common";
 import type { ReplicaStorage, SplitPart } from "@ringtide/engine";
 import { EntryKind } from "@ringtide/raft";
 import type { EncoderVersion } from "@ringtide/tsfile";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { Unchanged } from "../base/unchanged.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { FileUpkeep } from "./file-upkeep.ts";
 import { agreedDigestVersion } from "./flush-entry.ts";
 import { encodeSplit } from "./split-entry.ts";
 
-interface SplitProposerParts {
+interface SplitProposerParts extends TaskPorts {
   readonly raft: RaftGroup;
   readonly storage: () => ReplicaStorage;
   readonly files: Pick<FileUpkeep, "flushMemtable">;
@@ -19,9 +20,7 @@ interface SplitProposerParts {
     partsOf(group: GroupNumber): readonly SplitPart[] | undefined;
     splitsBefore(group: GroupNumber): number;
   };
-  readonly clock: Clock;
   readonly writeTimeoutMs: number;
-  readonly logger: Logger;
 }
 
 /**
@@ -33,29 +32,27 @@ const MAX_WAIT_MS = 5000;
 /** Proposes a split when the cluster plan calls for one. Runs on the group's leader. */
 export class SplitProposer {
   readonly #parts: SplitProposerParts;
-  #isRunning = false;
+  readonly #task: PeriodicTask;
   /** Tracks the number of planned splits that precede this group's. */
   readonly #before: Unchanged;
 
   constructor(parts: SplitProposerParts) {
     this.#parts = parts;
     this.#before = new Unchanged(parts.clock);
+    this.#task = new PeriodicTask(parts, {
+      name: "propose_split",
+      failureMessage: "proposing a split failed; retrying",
+      logFields: () => ({ group: groupName(parts.raft.group) }),
+      isWanted: () => this.#isNext() && this.#isStable(),
+      run: () => this.#split(),
+    });
   }
 
   tick(): void {
-    const { raft, agreed, logger } = this.#parts;
-    const parts = agreed.partsOf(raft.group);
-    if (parts === undefined) this.#before.forMs(0); // paused time does not count toward MAX_WAIT_MS
-    if (parts === undefined || this.#isRunning || !this.#isNext() || !this.#isStable()) return;
-    this.#isRunning = true;
-    this.#split()
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        logger.warn("proposing a split failed; retrying", { code, group: groupName(raft.group), reason: message });
-      })
-      .finally(() => {
-        this.#isRunning = false;
-      });
+    const { raft, agreed } = this.#parts;
+    // Paused time does not count toward MAX_WAIT_MS.
+    if (agreed.partsOf(raft.group) === undefined) this.#before.forMs(0);
+    else this.#task.tick();
   }
 
   #isNext(): boolean {

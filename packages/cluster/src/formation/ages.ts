@@ -1,10 +1,9 @@
-import { asRingtideError, type Clock, type Disk, hasCode, type Logger, RingtideError } from "@ringtide/common";
+import { asRingtideError, type Disk, hasCode, RingtideError } from "@ringtide/common";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { readAges, type StoredAges, writeAges } from "./ages-file.ts";
 
-interface AgesOptions {
+interface AgesOptions extends TaskPorts {
   readonly disk: Disk;
-  readonly clock: Clock;
-  readonly logger: Logger;
   readonly dataDirectory: string;
   /** How often the generation of a running node increases. The default is one hour. */
   readonly ageIntervalMs?: number | undefined;
@@ -23,6 +22,7 @@ const RETRY_MS = 1000;
  * repeatedly in isolation.
  */
 export class Ages {
+  readonly task: PeriodicTask;
   readonly #options: AgesOptions;
   readonly #nodeUuid: string;
   #own: number;
@@ -33,14 +33,19 @@ export class Ages {
   #hasMet = false;
   #isSaved = true;
   #nextRiseMs = 0;
-  #pauseUntilMs = 0;
-  #writing: Promise<void> | undefined;
 
   private constructor(options: AgesOptions, nodeUuid: string, own: number, heard: Iterable<readonly [string, number]>) {
     this.#options = options;
     this.#nodeUuid = nodeUuid;
     this.#own = own;
     this.#heard = new Map(heard);
+    this.task = new PeriodicTask(options, {
+      name: "save_generation",
+      failureMessage: "saving the node generation failed; retrying",
+      retryMs: RETRY_MS,
+      isWanted: () => !this.#isSaved || this.#isRiseDue || this.isOlderCopy,
+      run: () => this.#maintain(),
+    });
   }
 
   /** Loads the generations from the data directory, and drops those of nodes that are no longer `members`. */
@@ -134,28 +139,23 @@ export class Ages {
     this.#nextRiseMs = this.#options.clock.monotonicMs() + (this.#options.ageIntervalMs ?? HOUR_MS);
   }
 
-  /** Called periodically. Saves changes, one write at a time, and terminates a node that runs on a stale copy. */
-  tick(): void {
-    const { clock, logger, onFatal } = this.#options;
-    const nowMs = clock.monotonicMs();
-    if (this.#writing !== undefined || nowMs < this.#pauseUntilMs) return;
+  get #isRiseDue(): boolean {
+    return this.#hasMet && this.#options.clock.monotonicMs() >= this.#nextRiseMs;
+  }
+
+  /** Saves changes, and terminates a node that runs on a stale copy. */
+  async #maintain(): Promise<void> {
     if (this.isOlderCopy && this.#isSaved) {
-      this.#pauseUntilMs = Number.POSITIVE_INFINITY;
-      onFatal(this.error());
+      this.task.reschedule(Number.POSITIVE_INFINITY);
+      this.#options.onFatal(this.error());
       return;
     }
-    const rises = this.#hasMet && nowMs >= this.#nextRiseMs;
-    if (!rises && this.#isSaved) return;
-    this.#writing = (rises ? this.rise() : this.#write(this.#own))
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        logger.warn("saving the node generation failed; retrying", { code, reason: message });
-        this.#isSaved = false;
-        this.#pauseUntilMs = clock.monotonicMs() + RETRY_MS;
-      })
-      .finally(() => {
-        this.#writing = undefined;
-      });
+    try {
+      await (this.#isRiseDue ? this.rise() : this.save());
+    } catch (error) {
+      this.#isSaved = false;
+      throw error;
+    }
   }
 
   /** Saves the generations if they have changed. */
@@ -168,10 +168,6 @@ export class Ages {
     await writeAges(this.#options, { node: this.#nodeUuid, age: own, heard: Object.fromEntries(this.#heard) });
     // Publish it only now. Otherwise the directory would look like a stale copy after a power failure.
     this.#own = own;
-  }
-
-  async close(): Promise<void> {
-    await this.#writing;
   }
 
   /** Returns the error that explains a stale copy to the operator. */

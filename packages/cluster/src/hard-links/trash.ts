@@ -1,11 +1,9 @@
 import {
   asRingtideError,
-  type Clock,
   type Disk,
   Exclusive,
   groupName,
   hasCode,
-  type Logger,
   makeDirectory,
   RingtideError,
   readSealedJson,
@@ -14,6 +12,7 @@ import {
 import type { ReplicaStorage, TrashContent, TrashHeader } from "@ringtide/engine";
 import type { ListedDeletions } from "../base/deletion-record.ts";
 import { type GroupDisks, isInside, TRASH_FOLDER } from "../base/group-disks.ts";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { TrashStatus } from "../base/status.ts";
 import { PLENTY } from "../data/file-upkeep.ts";
 import type { Replicas } from "../group/replicas.ts";
@@ -30,11 +29,9 @@ import {
   type TrashFolder,
 } from "./trash-space.ts";
 
-interface TrashParts {
+interface TrashParts extends TaskPorts {
   readonly disk: Disk;
   readonly disks: GroupDisks;
-  readonly clock: Clock;
-  readonly logger: Logger;
   readonly deletions: ListedDeletions;
   readonly options: DiskMarks;
   readonly diskWatch: DiskWatch;
@@ -60,6 +57,7 @@ const DIFFERS = "the replica differed from the others";
  */
 export class Trash {
   readonly #parts: TrashParts;
+  readonly #task: PeriodicTask;
   /** By directory. */
   readonly #folders = new Map<string, TrashFolder>();
   #removing: Promise<void> = Promise.resolve();
@@ -69,13 +67,17 @@ export class Trash {
   #loss: TrashStatus["trashLoss"];
   #usage: TrashStatus["trash"];
   #overQuotaSinceMs: number | undefined;
-  #isMaintaining = false;
   #isClosed = false;
-  #nextMs = 0;
   #nextSlowMs = 0;
 
   constructor(parts: TrashParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts, {
+      name: "trash",
+      failureMessage: "failed to check the trash's disk space",
+      intervalMs: INTERVAL_MS,
+      run: () => this.#maintain(parts.clock.monotonicMs()),
+    });
   }
 
   get folders(): readonly TrashFolder[] {
@@ -226,19 +228,11 @@ export class Trash {
   }
 
   tick(): void {
-    const { clock, fitness, logger } = this.#parts;
+    const { fitness } = this.#parts;
     // At every tick, because a small replica is replaced within a second.
     if (fitness.own.size > 0)
       for (const folder of this.#folders.values()) if (fitness.differs(folder.group)) this.#release(folder, DIFFERS);
-    const nowMs = clock.monotonicMs();
-    if (nowMs < this.#nextMs || this.#isMaintaining) return;
-    this.#nextMs = nowMs + INTERVAL_MS;
-    this.#isMaintaining = true;
-    this.#maintain(nowMs)
-      .catch((error: unknown) => logger.warn("failed to check the trash's disk space", { reason: String(error) }))
-      .finally(() => {
-        this.#isMaintaining = false;
-      });
+    this.#task.tick();
   }
 
   async #maintain(nowMs: number): Promise<void> {

@@ -1,15 +1,8 @@
-import {
-  asRingtideError,
-  type ErrorCode,
-  knows,
-  type Logger,
-  type NodeId,
-  parseSeed,
-  RingtideError,
-} from "@ringtide/common";
+import { type ErrorCode, knows, type Logger, type NodeId, parseSeed, RingtideError } from "@ringtide/common";
 import { isFencedError } from "../base/fenced.ts";
 import { addressText, type MemberRecord, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import { PeriodicTask } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { type Identity, type IdentityFile, membersIn } from "../formation/identity.ts";
 import { distinctAddresses, meet, possibleAddresses, probe } from "../formation/meet.ts";
@@ -64,21 +57,31 @@ const JOIN_HELLO_TIMEOUT_MS = 5000;
  */
 export class AddressBook {
   readonly #parts: AddressBookParts;
+  readonly #searchTask: PeriodicTask;
+  readonly #publishTask: PeriodicTask;
   /** The addresses that members have sent with their calls. A stale host name can make them wrong for this node. */
   readonly #advertised = new Map<NodeId, NodeAddresses>();
   /** By address: the results of the last search, and the addresses that nodes have advertised since. */
   readonly #responders = new Map<string, Responder>();
-  /** When the last search and the last update of the plan ended. Infinity while one is running. */
-  #searchedMs: number;
-  #publishedMs: number;
 
   constructor(parts: AddressBookParts) {
     const { options, nodeUuid, membership, transport } = parts;
     this.#parts = parts;
-    this.#searchedMs = options.ports.clock.monotonicMs();
-    this.#publishedMs = this.#searchedMs;
     transport.avoid(({ uuid, addresses }) => this.#otherNodeAt(addresses, uuid) !== undefined);
     this.#advertise(membership.self, nodeUuid, options.addresses);
+    this.#searchTask = new PeriodicTask(options.ports, {
+      name: "find_members",
+      failureMessage: "failed to look for unreachable members; retrying",
+      isWanted: (idleMs) => idleMs >= (membership.wrongAddresses.length > 0 ? WRONG_INTERVAL_MS : INTERVAL_MS),
+      run: () => this.#searchOrReportFence(),
+    });
+    this.#publishTask = new PeriodicTask(options.ports, {
+      name: "publish_address",
+      failureMessage: "failed to update this node's address in the cluster; retrying",
+      firstDelayMs: INTERVAL_MS,
+      pauseMs: INTERVAL_MS,
+      run: () => this.#publish(),
+    });
   }
 
   /** Records the address that a member sent with a call. Nodes of release 0.1.0 send none. */
@@ -181,33 +184,17 @@ export class AddressBook {
 
   /** The search does not wait for the update of the plan, which may need the missing members for a majority. */
   tick(): void {
-    const { options, membership } = this.#parts;
-    const { clock } = options.ports;
-    const nowMs = clock.monotonicMs();
-    if (nowMs - this.#searchedMs >= (membership.wrongAddresses.length > 0 ? WRONG_INTERVAL_MS : INTERVAL_MS)) {
-      this.#searchedMs = Number.POSITIVE_INFINITY;
-      void this.#search()
-        .catch((error: unknown) => {
-          if (isFencedError(error)) this.#parts.onRemoved(error);
-          else this.#warn("failed to look for unreachable members; retrying", error);
-        })
-        .finally(() => {
-          this.#searchedMs = clock.monotonicMs();
-        });
-    }
-    if (nowMs - this.#publishedMs >= INTERVAL_MS) {
-      this.#publishedMs = Number.POSITIVE_INFINITY;
-      void this.#publish()
-        .catch((error: unknown) => this.#warn("failed to update this node's address in the cluster; retrying", error))
-        .finally(() => {
-          this.#publishedMs = clock.monotonicMs();
-        });
-    }
+    this.#searchTask.tick();
+    this.#publishTask.tick();
   }
 
-  #warn(text: string, error: unknown): void {
-    const { code, message } = asRingtideError(error);
-    this.#parts.logger.warn(text, { code, reason: message });
+  async #searchOrReportFence(): Promise<void> {
+    try {
+      await this.#search();
+    } catch (error) {
+      if (!isFencedError(error)) throw error;
+      this.#parts.onRemoved(error);
+    }
   }
 
   /** Records this node's addresses, location and weight in the plan. */

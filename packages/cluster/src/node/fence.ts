@@ -1,6 +1,7 @@
-import { asRingtideError, knows, type NodeId, RingtideError, sleep } from "@ringtide/common";
+import { knows, type NodeId, RingtideError, sleep } from "@ringtide/common";
 import type { MemberRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import { PeriodicTask } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { type IdentityFile, isFencedIn } from "../formation/identity.ts";
 import { meet } from "../formation/meet.ts";
@@ -33,11 +34,19 @@ const RETRY_MS = 1000;
  * durable before the meta group has a leader again.
  */
 export class Fence {
+  readonly task: PeriodicTask;
   readonly #parts: FenceParts;
-  #nextMarkMs = 0;
 
   constructor(parts: FenceParts) {
     this.#parts = parts;
+    this.task = new PeriodicTask(parts.options.ports, {
+      name: "mark_lost_nodes",
+      failureMessage: "failed to mark a fenced node as lost in the plan; retrying",
+      logFields: () => ({ node: this.#unmarkedNode() }),
+      retryMs: RETRY_MS,
+      isWanted: () => this.#unmarkedNode() !== undefined && knows(parts.state, "lostNodes"),
+      run: () => this.#markLost(),
+    });
   }
 
   async serve({ step, nodes }: FenceRequest): Promise<void> {
@@ -74,22 +83,14 @@ export class Fence {
   }
 
   /** Marks fenced nodes as lost in the plan, from which absent and future members learn of the fence. */
-  tick(): void {
-    const { options, identity, state, coordinator } = this.#parts;
-    const { clock, logger } = options.ports;
-    if (identity.now.fenced === undefined || clock.monotonicMs() < this.#nextMarkMs) return;
-    const node = state.members.find(({ uuid, isLost }) => isLost !== true && isFencedIn(identity.now, uuid))?.id;
-    if (node === undefined || !knows(state, "lostNodes")) return;
-    this.#nextMarkMs = Number.POSITIVE_INFINITY;
-    coordinator.writeMeta(undefined, { kind: "markLost", node }).then(
-      () => {
-        this.#nextMarkMs = 0;
-      },
-      (error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        logger.warn("failed to mark a fenced node as lost in the plan; retrying", { code, node, reason: message });
-        this.#nextMarkMs = clock.monotonicMs() + RETRY_MS;
-      },
-    );
+  async #markLost(): Promise<void> {
+    const node = this.#unmarkedNode();
+    if (node !== undefined) await this.#parts.coordinator.writeMeta(undefined, { kind: "markLost", node });
+  }
+
+  #unmarkedNode(): NodeId | undefined {
+    const { identity, state } = this.#parts;
+    if (identity.now.fenced === undefined) return undefined;
+    return state.members.find(({ uuid, isLost }) => isLost !== true && isFencedIn(identity.now, uuid))?.id;
   }
 }

@@ -1,17 +1,16 @@
-import { asRingtideError, type Clock, Exclusive, type GroupNumber, groupName, type Logger } from "@ringtide/common";
+import { asRingtideError, Exclusive, type GroupNumber, groupName } from "@ringtide/common";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { IdentityFile } from "../formation/identity.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Membership } from "./membership.ts";
 import type { OwnReplicas } from "./own-replicas.ts";
 
-interface PlanFollowerParts {
+interface PlanFollowerParts extends TaskPorts {
   readonly state: MetaState;
   readonly membership: Membership;
   readonly identity: IdentityFile;
   readonly transport: Pick<Transport, "setMembers">;
-  readonly clock: Clock;
-  readonly logger: Logger;
   readonly own: Pick<OwnReplicas, "prepare" | "openAll" | "isStored" | "mayBegin" | "retire">;
 }
 
@@ -24,9 +23,8 @@ const RETRY_MS = 1000;
  */
 export class PlanFollower {
   readonly #parts: PlanFollowerParts;
+  readonly #task: PeriodicTask;
   #seen = -1;
-  #running: Promise<void> | undefined;
-  #retryMs = 0;
   /** Replicas that are recorded as this node's but could not be opened yet. */
   #unopened: readonly GroupNumber[] = [];
   /** Replicas whose removal is in progress. They may be closed. */
@@ -37,32 +35,23 @@ export class PlanFollower {
 
   constructor(parts: PlanFollowerParts) {
     this.#parts = parts;
+    this.#task = new PeriodicTask(parts, {
+      name: "apply_plan",
+      failureMessage: "failed to apply the cluster plan; retrying",
+      intervalMs: Number.POSITIVE_INFINITY,
+      retryMs: RETRY_MS,
+      run: () => this.#follow(),
+    });
   }
 
   tick(): void {
-    const { state, clock, logger } = this.#parts;
-    const isDue = state.appliedIndex !== this.#seen || (this.#retryMs > 0 && clock.monotonicMs() >= this.#retryMs);
-    if (!isDue || this.#running !== undefined) return;
-    this.#seen = state.appliedIndex;
-    this.#retryMs = 0;
-    this.#running = this.#follow()
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        if (code !== "SHUTTING_DOWN")
-          logger.warn("failed to apply the cluster plan; retrying", { code, reason: message });
-        this.#retry();
-      })
-      .finally(() => {
-        this.#running = undefined;
-      });
-  }
-
-  #retry(): void {
-    this.#retryMs = this.#parts.clock.monotonicMs() + RETRY_MS;
+    if (this.#parts.state.appliedIndex !== this.#seen) this.#task.runSoon();
+    this.#task.tick();
   }
 
   async #follow(): Promise<void> {
-    const { membership, transport } = this.#parts;
+    const { state, membership, transport } = this.#parts;
+    this.#seen = state.appliedIndex;
     transport.setMembers(membership.list);
     await membership.save();
     await this.#changes.run(() => this.#openNoted());
@@ -85,7 +74,7 @@ export class PlanFollower {
         const { code, message } = asRingtideError(error);
         if (code === "SHUTTING_DOWN") throw error;
         logger.warn("replica change failed; retrying", { code, group: groupName(group), reason: message });
-        this.#retry();
+        this.#task.reschedule(RETRY_MS);
       }
   }
 
@@ -105,7 +94,7 @@ export class PlanFollower {
   async #begin(group: GroupNumber): Promise<void> {
     const { own } = this.#parts;
     if (!own.mayBegin(group)) {
-      this.#retry();
+      this.#task.reschedule(RETRY_MS);
       return;
     }
     await this.#changes.run(async () => {
@@ -145,7 +134,7 @@ export class PlanFollower {
       const { code, message } = asRingtideError(error);
       if (code !== "SHUTTING_DOWN")
         this.#parts.logger.warn("failed to open the parts of a split group; retrying", { code, reason: message });
-      this.#retry();
+      this.#task.reschedule(RETRY_MS);
     });
     this.#adopting = Promise.all([this.#adopting, adopted]);
   }
@@ -174,7 +163,7 @@ export class PlanFollower {
     const { own, identity, logger } = this.#parts;
     this.#leaving.add(group);
     if (!(await own.retire(group))) {
-      this.#retry();
+      this.#task.reschedule(RETRY_MS);
       return;
     }
     await this.#changes.run(() => identity.change({ replicas: this.held.filter((held) => held !== group) }));
@@ -183,7 +172,7 @@ export class PlanFollower {
   }
 
   async close(): Promise<void> {
-    await this.#running;
+    await this.#task.close();
     await this.#adopting;
     await this.#changes.run(async () => undefined);
   }

@@ -1,6 +1,7 @@
-import { asRingtideError, type Clock, type Disk, type Logger, makeDirectory } from "@ringtide/common";
+import { type Disk, makeDirectory } from "@ringtide/common";
 import { TRASH_FOLDER } from "../base/group-disks.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { replacedIn } from "../base/replaced.ts";
 import { MARKER_FILE, readMarker } from "../disks/marker.ts";
 import { temporaryLinksIn } from "../disks/temporary-links.ts";
@@ -84,10 +85,8 @@ async function removeReplaced(disk: Disk, places: Places): Promise<void> {
   await disk.removeDir(replaced);
 }
 
-interface ReplacedParts extends Places {
+interface ReplacedParts extends Places, TaskPorts {
   readonly disk: Disk;
-  readonly clock: Clock;
-  readonly logger: Logger;
   /** True while the cluster has a member with this UUID. */
   readonly isMember: (nodeUuid: string) => boolean;
 }
@@ -98,28 +97,19 @@ const LOOK_MS = 10_000;
  * Removes the previous node's files once that node is no longer a member, because all its groups are on other nodes by
  * then.
  */
-export class ReplacedDirectory {
+export class ReplacedDirectory extends PeriodicTask {
   readonly #parts: ReplacedParts;
-  #nextMs = 0;
-  #running: Promise<void> | undefined;
   #isGone = false;
 
   constructor(parts: ReplacedParts) {
+    super(parts, {
+      name: "remove_replaced_data",
+      failureMessage: "failed to remove the data of the replaced node",
+      intervalMs: LOOK_MS,
+      isWanted: () => !this.#isGone,
+      run: () => this.#look(),
+    });
     this.#parts = parts;
-  }
-
-  tick(): void {
-    const { clock, logger } = this.#parts;
-    if (this.#isGone || this.#running !== undefined || clock.monotonicMs() < this.#nextMs) return;
-    this.#nextMs = clock.monotonicMs() + LOOK_MS;
-    this.#running = this.#look()
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        logger.warn("failed to remove the data of the replaced node", { code, reason: message });
-      })
-      .finally(() => {
-        this.#running = undefined;
-      });
   }
 
   async #look(): Promise<void> {
@@ -132,9 +122,5 @@ export class ReplacedDirectory {
       logger.info("removed the data of the replaced node, which is no longer needed", { removed: replaced });
     }
     this.#isGone = true;
-  }
-
-  async close(): Promise<void> {
-    await this.#running;
   }
 }

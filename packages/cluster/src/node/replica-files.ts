@@ -83,7 +83,7 @@ export class ReplicaFiles {
     const links = { disk, disks, clock, logger, replicas, fitness, confirmState, diskLevel, roomBytes: leastRoomBytes };
     this.rangeLinks = new RangeLinks(links, guard.trashFor);
     this.backupLinks = new BackupLinks({ ...links, snapshotBytesPerSecond, onRotten });
-    this.aside = new SetAside({ disk, disks, clock, logger, diskLevel, dataDirectory, time: parts.time });
+    this.aside = new SetAside({ disk, disks, clock, logger, metrics, diskLevel, dataDirectory, time: parts.time });
     this.repairRate = new RepairRate(clock);
     const transfer = { disk: this.space.disk, disks, clock, logger, replicas, connectionTo, makeRoom, passed };
     const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };
@@ -132,15 +132,16 @@ export class ReplicaFiles {
     const nowMs = this.#parts.options.ports.clock.monotonicMs();
     if (nowMs < this.#nextMaintenanceMs) return;
     this.#nextMaintenanceMs = nowMs + MAINTENANCE_INTERVAL_MS;
-    for (const part of [this.fileRepair, this.snapshots, this.rangeLinks, this.backupLinks, this.aside]) part.tick();
+    for (const part of [this.fileRepair.task, this.snapshots, this.rangeLinks, this.backupLinks, this.aside.task])
+      part.tick();
   }
 
   async close(): Promise<void> {
     this.#closed.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
     await this.snapshots.closeIncoming();
-    await this.fileRepair.close();
+    await this.fileRepair.task.close();
     await this.lostFiles.close();
     await this.snapshots.closeOutgoing();
-    for (const part of [this.rangeLinks, this.backupLinks, this.aside]) await part.close();
+    for (const part of [this.rangeLinks, this.backupLinks, this.aside.task]) await part.close();
   }
 }

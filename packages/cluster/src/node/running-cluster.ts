@@ -129,13 +129,12 @@ export class RunningCluster implements ClusterFront {
     membership.follow(state);
     this.coordinator = new Coordinator({ self, options, metaState: state, replicas, peers, fitness, transport });
     const statuses = () => this.clusterStatus();
-    const common = { self, options, clock, logger, coordinator: this.coordinator, state, metaState: state };
+    const common = { self, options, clock, logger, metrics, coordinator: this.coordinator, state, metaState: state };
     this.metaFreshness = new MetaFreshness({ ...common, peers, replicas });
     this.expiry = new Expiry({ ...common, time });
     this.queries = new NodeQueries({ ...common, transport });
     this.data = new DataRouter({
       ...common,
-      metrics,
       time,
       clusterStatus: statuses,
       schemaOf: (group) => replicas.get(group)?.storage?.schema,
@@ -153,7 +152,7 @@ export class RunningCluster implements ClusterFront {
     this.membersTask = new MembersTask({ ...common, replicas, peers });
     const { dataDirectory, scrubRoundMs } = options;
     const isMember = (uuid: string) => memberOf(membership.list, uuid) !== undefined;
-    this.#replaced = new ReplacedDirectory({ ...options, disk, clock, logger, isMember });
+    this.#replaced = new ReplacedDirectory({ ...options, disk, clock, logger, metrics, isMember });
     this.#scrub = new Scrub({ disk, clock, logger, metrics, dataDirectory, scrubRoundMs, replicas, health });
     this.progressNotes = new ProgressNotes(common);
     this.#guard = new DiskGuard(options, start.syncs);
@@ -205,11 +204,10 @@ export class RunningCluster implements ClusterFront {
 
   #createTrash(): Trash {
     const { options, disks, diskWatch } = this.#start;
-    const { disk, clock, logger } = options.ports;
     const { replicas, fitness } = this.#services;
     const { deletions } = this.metaState;
     const confirmMeta = () => this.coordinator.confirmMeta();
-    return new Trash({ disk, disks, clock, logger, deletions, options, diskWatch, replicas, fitness, confirmMeta });
+    return new Trash({ ...options.ports, disks, deletions, options, diskWatch, replicas, fitness, confirmMeta });
   }
 
   #createTicker(): GroupTicker {
@@ -403,12 +401,12 @@ export class RunningCluster implements ClusterFront {
     this.#states.tick();
     this.#scrub.tick();
     this.#moves.tick();
-    this.jobs.tick();
+    this.jobs.task.tick();
     this.addressBook.tick();
-    this.fence.tick();
+    this.fence.task.tick();
     this.#replaced.tick();
-    this.#start.ages.tick();
-    this.progressNotes.tick();
+    this.#start.ages.task.tick();
+    this.progressNotes.task.tick();
     for (const task of this.#ownTasks) task.tick();
     for (const replica of this.#replicas) replica.tick();
     if (this.#meta.raft.status().leaderReady) for (const task of this.#tasks) task.tick();
@@ -524,7 +522,7 @@ export class RunningCluster implements ClusterFront {
     await this.#own.idle();
     await this.#services.files.close();
     await this.#replaced.close();
-    await this.#start.ages.close();
+    await this.#start.ages.task.close();
     this.transport.close();
     await this.#start.timeFile.close();
     for (const replica of this.#replicas.all()) await replica.close();

@@ -1,31 +1,26 @@
 import {
   asRingtideError,
-  type Clock,
   type Compute,
   type Connection,
   type Counter,
   type Disk,
   type GroupNumber,
   groupName,
-  type Logger,
-  type Metrics,
   type NodeId,
   RingtideError,
 } from "@ringtide/common";
 import type { FileIdentity } from "@ringtide/engine";
 import { encodeMessage, FilePartRequest } from "@ringtide/proto";
 import type { GroupDisks } from "../base/group-disks.ts";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
 import { fromPeer, receiveFile } from "../snapshot/file-stream.ts";
 import { BlockRepair, type DamagedFile, type Repaired } from "./block-repair.ts";
 
-export interface FileRepairOptions {
+export interface FileRepairOptions extends TaskPorts {
   readonly disk: Disk;
-  readonly clock: Clock;
   readonly compute: Compute;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
   readonly self: NodeId;
   readonly disks: GroupDisks;
   readonly partTimeoutMs: number;
@@ -59,6 +54,7 @@ const LONGEST_PAUSE_MS = 600_000;
  * repairs are retried later.
  */
 export class FileRepair {
+  readonly task: PeriodicTask;
   readonly #options: FileRepairOptions;
   readonly #blockRepair: BlockRepair;
   readonly #receivedBytes: Counter;
@@ -69,9 +65,6 @@ export class FileRepair {
   readonly #troubles = new Map<string, RingtideError>();
   /** How often a snapshot has failed to replace a file, by file name. */
   readonly #failedSnapshots = new Map<string, number>();
-  readonly #abort = new AbortController();
-  #running: Promise<void> | undefined;
-  #nextMs = 0;
 
   constructor(options: FileRepairOptions) {
     this.#options = options;
@@ -79,6 +72,13 @@ export class FileRepair {
     this.#receivedBytes = options.metrics.counter({
       name: "ringtide_repair_received_bytes_total",
       help: "Bytes received from other nodes to repair damaged data files",
+    });
+    this.task = new PeriodicTask(options, {
+      name: "repair_files",
+      failureMessage: "data file repair failed; retrying",
+      intervalMs: RETRY_MS,
+      isWanted: () => this.#groups.size > 0,
+      run: () => this.#round(),
     });
   }
 
@@ -92,7 +92,7 @@ export class FileRepair {
 
   request(group: GroupNumber): void {
     this.#groups.add(group);
-    this.#nextMs = 0;
+    this.task.runSoon();
   }
 
   /** Retries immediately and resets the backoff, because an operator may have put a good copy on another node. */
@@ -105,22 +105,6 @@ export class FileRepair {
   /** Returns why a damaged file is not repaired yet, or undefined during the first attempt. */
   troubleWith(name: string): RingtideError | undefined {
     return this.#troubles.get(name);
-  }
-
-  /** Starts a round of repairs if a file is damaged and no round is running. */
-  tick(): void {
-    const { clock, logger } = this.#options;
-    if (this.#running !== undefined || this.#groups.size === 0 || clock.monotonicMs() < this.#nextMs) return;
-    if (this.#abort.signal.aborted) return;
-    this.#nextMs = clock.monotonicMs() + RETRY_MS;
-    this.#running = this.#round()
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        logger.warn("data file repair failed; retrying", { code, reason: message });
-      })
-      .finally(() => {
-        this.#running = undefined;
-      });
   }
 
   async #round(): Promise<void> {
@@ -207,7 +191,7 @@ export class FileRepair {
       logger.warn("failed to fetch a data file from a replica", { code, file: name, from: peer, reason: message });
     };
     const damaged = {
-      ...{ group, storage, identity, peers, onFailure, signal: this.#abort.signal },
+      ...{ group, storage, identity, peers, onFailure, signal: this.task.signal },
       path: `${snapshot.directory}/${name}`,
       newPath: `${repairIn(directory)}/${name}`,
     };
@@ -239,12 +223,7 @@ export class FileRepair {
   #part(peer: NodeId, group: GroupNumber, name: string, offset: number): AsyncIterable<Uint8Array> {
     const { clock, partTimeoutMs: waitMs, connectionTo, passed } = this.#options;
     const request = encodeMessage(FilePartRequest, { group, snapshotIndex: 0, name, offset });
-    const { signal } = this.#abort;
+    const { signal } = this.task;
     return fromPeer({ peer, connectionTo, method: "FilePart", request, name, clock, waitMs, signal, passed });
-  }
-
-  async close(): Promise<void> {
-    this.#abort.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
-    await this.#running;
   }
 }

@@ -6,12 +6,13 @@ import {
   RingtideError,
   randomUuid,
 } from "@ringtide/common";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { JsonCall } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
 import { JOB_KINDS, type Job, type JobPart } from "./job.ts";
 import { jobRunning, OwnPart, type OwnPartParts } from "./own-part.ts";
 
-interface JobsParts extends OwnPartParts {
+interface JobsParts extends OwnPartParts, TaskPorts {
   readonly random: Random;
   readonly membership: { readonly others: readonly NodeId[] };
   readonly transport: Pick<Transport, "bulkConnection">;
@@ -40,17 +41,22 @@ const MEET_WITHIN_MS = 30_000;
  * any node can report the progress, and the job survives the crash of any node.
  */
 export class Jobs {
+  readonly task: PeriodicTask;
   readonly #parts: JobsParts;
   readonly #own: OwnPart;
   readonly #startedMs: number;
-  #nextMeetMs = 0;
-  #isMeeting = false;
   #hasMet = false;
 
   constructor(parts: JobsParts) {
     this.#parts = parts;
     this.#own = new OwnPart(parts);
     this.#startedMs = parts.clock.monotonicMs();
+    this.task = new PeriodicTask(parts, {
+      name: "reconcile_jobs",
+      failureMessage: "job failed; retrying",
+      intervalMs: MEET_AGAIN_MS,
+      run: () => this.#meet(),
+    });
   }
 
   /** Loads the last job from disk. It resumes during the first ticks. */
@@ -163,24 +169,13 @@ export class Jobs {
     return this.#own.now ?? null;
   }
 
-  tick(): void {
-    const { clock, logger } = this.#parts;
-    if (this.#isMeeting || clock.monotonicMs() < this.#nextMeetMs) return;
-    this.#nextMeetMs = clock.monotonicMs() + (this.#hasMet ? MEET_AGAIN_MS : MEET_EVERY_MS);
-    this.#isMeeting = true;
-    this.#meet()
-      .catch((error: unknown) => logger.warn("job failed; retrying", { reason: String(error) }))
-      .finally(() => {
-        this.#isMeeting = false;
-      });
-  }
-
   /**
    * Reconciles this node's job with the other members, at startup and periodically. Resumes the stored job unless it
    * was stopped meanwhile, and joins a newer job that began while this node was away.
    */
   async #meet(): Promise<void> {
     const { self, clock } = this.#parts;
+    if (!this.#hasMet) this.task.runSoon(MEET_EVERY_MS);
     const parts = await this.parts();
     const others = Array.from(parts).flatMap(([id, part]) => (id === self || part === undefined ? [] : [part]));
     const isAlone = parts.size === 1 || clock.monotonicMs() - this.#startedMs > MEET_WITHIN_MS;
@@ -200,7 +195,7 @@ export class Jobs {
     }
     if (this.#hasMet) return;
     this.#hasMet = true;
-    this.#nextMeetMs = clock.monotonicMs() + MEET_AGAIN_MS;
+    this.task.reschedule(MEET_AGAIN_MS);
     this.#own.goOn();
   }
 

@@ -1,11 +1,9 @@
 import {
   asRingtideError,
   ByteRate,
-  type Clock,
   type Disk,
   type GroupNumber,
   groupName,
-  type Logger,
   type Metrics,
   RingtideError,
   readTextIfThere,
@@ -13,16 +11,14 @@ import {
   utf8Bytes,
 } from "@ringtide/common";
 import { digestFile } from "@ringtide/tsfile";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { NodeHealth } from "../health/node-health.ts";
 import { findDamage, isKnownDamage } from "./file-check.ts";
 
-interface ScrubOptions {
+interface ScrubOptions extends TaskPorts {
   readonly disk: Disk;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly metrics: Metrics;
   readonly dataDirectory: string;
   /** The node reads each data file once in this period. 0 disables the scrub. */
   readonly scrubRoundMs: number;
@@ -63,37 +59,30 @@ const CATCH_UP = 2;
  */
 export class Scrub {
   readonly #options: ScrubOptions;
+  readonly #task: PeriodicTask;
   readonly #metrics: ReturnType<typeof metricsIn>;
-  readonly #abort = new AbortController();
   /** The wall time up to which all turns are done. Undefined before the first pass. */
   #doneMs: number | undefined;
-  #nextMs: number;
   #nextSaveMs = 0;
   #busyUntilMs = 0;
-  #running: Promise<void> | undefined;
 
   constructor(options: ScrubOptions) {
     this.#options = options;
     this.#metrics = metricsIn(options.metrics);
-    // Do not compete with the node's startup.
-    this.#nextMs = options.clock.monotonicMs() + LOOK_MS;
+    this.#task = new PeriodicTask(options, {
+      name: "scrub",
+      failureMessage: "scrub failed; retrying",
+      // Do not compete with the node's startup.
+      firstDelayMs: LOOK_MS,
+      pauseMs: LOOK_MS,
+      run: () => this.#look(),
+    });
   }
 
   tick(): void {
-    const { clock, logger, scrubRoundMs } = this.#options;
-    if (scrubRoundMs === 0) return;
+    if (this.#options.scrubRoundMs === 0) return;
     this.#noteWork();
-    if (this.#running !== undefined || clock.monotonicMs() < this.#nextMs) return;
-    this.#running = this.#look()
-      .catch((error: unknown) => {
-        if (this.#abort.signal.aborted) return;
-        const { code, message } = asRingtideError(error);
-        logger.warn("scrub failed; retrying", { code, reason: message });
-      })
-      .finally(() => {
-        this.#running = undefined;
-        this.#nextMs = clock.monotonicMs() + LOOK_MS;
-      });
+    this.#task.tick();
   }
 
   /** Reads the files that are due. */
@@ -137,7 +126,7 @@ export class Scrub {
       const replica = replicas.get(group);
       if (replica !== undefined) await this.#check(replica, name, rate);
     } catch (error) {
-      this.#abort.signal.throwIfAborted();
+      this.#task.signal.throwIfAborted();
       const { code, message } = asRingtideError(error);
       // The replica was closed or is being replaced. Its files are read in the next round.
       if (code === "SHUTTING_DOWN") return;
@@ -147,7 +136,7 @@ export class Scrub {
 
   async #check(replica: GroupReplica, name: string, rate: ByteRate): Promise<void> {
     if (isKnownDamage(replica, name)) return;
-    const { signal } = this.#abort;
+    const { signal } = this.#task;
     const pause = async (bytes: number) => {
       this.#metrics.readBytes.add(bytes);
       await rate.passed(bytes, signal);
@@ -168,7 +157,7 @@ export class Scrub {
   async #whileBusy(): Promise<void> {
     const { clock } = this.#options;
     const leftMs = () => this.#busyUntilMs - clock.monotonicMs();
-    for (; leftMs() > 0; this.#noteDelay()) await sleep(clock, leftMs(), this.#abort.signal);
+    for (; leftMs() > 0; this.#noteDelay()) await sleep(clock, leftMs(), this.#task.signal);
   }
 
   /** How far the scrub is behind its schedule. */
@@ -207,9 +196,8 @@ export class Scrub {
     this.#nextSaveMs = clock.monotonicMs() + SAVE_MS;
   }
 
-  async close(): Promise<void> {
-    this.#abort.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
-    await this.#running;
+  close(): Promise<void> {
+    return this.#task.close();
   }
 }
 

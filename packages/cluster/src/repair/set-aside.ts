@@ -1,25 +1,22 @@
 import {
   asRingtideError,
-  type Clock,
   type Disk,
   Exclusive,
   type GroupNumber,
   groupName,
-  type Logger,
   makeDirectory,
   readTextIfThere,
   utf8Bytes,
 } from "@ringtide/common";
 import type { GroupDisks } from "../base/group-disks.ts";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { SnapshotExporter } from "../group/group-replica.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 
-interface SetAsideParts {
+interface SetAsideParts extends TaskPorts {
   readonly disk: Disk;
-  readonly clock: Clock;
   readonly time: Pick<ClusterTime, "nowMs" | "isSure">;
-  readonly logger: Logger;
   readonly disks: GroupDisks;
   /** The first data directory, which has the marks. */
   readonly dataDirectory: string;
@@ -50,15 +47,20 @@ const MARKS = "marks.json";
  * file), because the majority may have been wrong. A state is removed after 7 days, or when disk space is low.
  */
 export class SetAside {
+  readonly task: PeriodicTask;
   readonly #parts: SetAsideParts;
   #marks: ReadonlyMap<GroupNumber, Mark> = new Map();
   readonly #writing = new Exclusive();
   #count = 0;
-  #nextLookMs = 0;
-  #pruning: Promise<void> | undefined;
 
   constructor(parts: SetAsideParts) {
     this.#parts = parts;
+    this.task = new PeriodicTask(parts, {
+      name: "prune_quarantine",
+      failureMessage: "failed to remove former states of replicas",
+      intervalMs: LOOK_EVERY_MS,
+      run: () => this.#prune(),
+    });
   }
 
   async start(): Promise<void> {
@@ -171,17 +173,6 @@ export class SetAside {
     this.#marks = marks;
   }
 
-  tick(): void {
-    const { clock, logger } = this.#parts;
-    if (this.#pruning !== undefined || clock.monotonicMs() < this.#nextLookMs) return;
-    this.#nextLookMs = clock.monotonicMs() + LOOK_EVERY_MS;
-    this.#pruning = this.#prune()
-      .catch((error: unknown) => logger.warn("failed to remove former states of replicas", { reason: String(error) }))
-      .finally(() => {
-        this.#pruning = undefined;
-      });
-  }
-
   async #prune(): Promise<void> {
     const { disk, disks, time, diskLevel, logger } = this.#parts;
     const states: { readonly directory: string; readonly name: string }[] = [];
@@ -200,9 +191,5 @@ export class SetAside {
       this.#count--;
       logger.info("the former state of a replica was removed", { directory: `${directory}/${name}` });
     }
-  }
-
-  async close(): Promise<void> {
-    await this.#pruning;
   }
 }

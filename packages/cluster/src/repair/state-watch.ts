@@ -1,14 +1,6 @@
-import {
-  asRingtideError,
-  type Clock,
-  type GroupNumber,
-  groupName,
-  type Logger,
-  type NodeId,
-  RingtideError,
-  sleep,
-} from "@ringtide/common";
+import { asRingtideError, type GroupNumber, groupName, type NodeId, RingtideError, sleep } from "@ringtide/common";
 import type { ReplicaStorage } from "@ringtide/engine";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import {
   differenceText,
   firstContradiction,
@@ -30,7 +22,7 @@ import type { SetAside } from "./set-aside.ts";
 import type { StateReports } from "./state-reports.ts";
 import type { SuspectReplicas } from "./suspect-replicas.ts";
 
-interface StateWatchParts {
+interface StateWatchParts extends TaskPorts {
   readonly self: NodeId;
   readonly replicas: Replicas;
   readonly reports: Pick<StateReports, "own" | "ask">;
@@ -41,8 +33,6 @@ interface StateWatchParts {
   readonly aside: SetAside;
   readonly suspects: SuspectReplicas;
   readonly metaState: Pick<MetaState, "table" | "membersOf">;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 interface Compared {
@@ -70,20 +60,25 @@ const CONFIRM_STEPS_MS = { first: 10, last: 200 };
  */
 export class StateWatch {
   readonly #parts: StateWatchParts;
+  readonly #task: PeriodicTask;
   #differing: ReadonlySet<GroupNumber> = new Set();
   readonly #suspects: SuspectReplicas;
   /** Changes with every leader change, and when there are new content digests to compare. */
   #news = 0;
-  #nextMs: number;
-  #isComparing = false;
   /** Counts the requests for a state, to rotate through the nodes that have it. */
   #attempts = 0;
 
   constructor(parts: StateWatchParts) {
     this.#parts = parts;
     this.#suspects = parts.suspects;
-    this.#nextMs = parts.clock.monotonicMs() + SOON_MS;
     for (const group of parts.aside.unusable) parts.fitness.note(group, UnfitReason.DIFFERS, true);
+    this.#task = new PeriodicTask(parts, {
+      name: "compare_replicas",
+      failureMessage: "failed to compare replicas",
+      firstDelayMs: SOON_MS,
+      intervalMs: INTERVAL_MS,
+      run: () => this.#compare(),
+    });
   }
 
   /** Groups in which the last comparison found a difference between any replicas. */
@@ -93,29 +88,18 @@ export class StateWatch {
 
   /** Brings the next comparison forward. */
   compareSoon(): void {
-    this.#nextMs = Math.min(this.#nextMs, this.#parts.clock.monotonicMs() + SOON_MS);
+    this.#task.runSoon(SOON_MS);
   }
 
   tick(): void {
-    const { clock, logger, replicas } = this.#parts;
-    const nowMs = clock.monotonicMs();
+    const { replicas } = this.#parts;
     let news = 0;
     for (const { raft, storage } of replicas)
       news +=
         raft.leaderChanges + (storage?.contentDigests.findLast(({ content }) => content !== undefined)?.index ?? 0);
     if (news !== this.#news) this.compareSoon();
     this.#news = news;
-    if (this.#isComparing || nowMs < this.#nextMs) return;
-    this.#nextMs = nowMs + INTERVAL_MS;
-    this.#isComparing = true;
-    this.#compare()
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        logger.warn("failed to compare replicas", { code, reason: message });
-      })
-      .finally(() => {
-        this.#isComparing = false;
-      });
+    this.#task.tick();
   }
 
   async #compare(): Promise<void> {
@@ -186,7 +170,7 @@ export class StateWatch {
 
   /** Takes this node's replica out of service while it differs from the majority, and fetches the correct state. */
   async #judge(states: States, storage: ReplicaStorage, voters: readonly NodeId[]): Promise<void> {
-    const { fitness, snapshots, aside, clock } = this.#parts;
+    const { fitness, snapshots, aside } = this.#parts;
     const { group } = storage;
     const telling = this.#weigh(states, group, voters);
     await this.#suspects.save();
@@ -200,7 +184,7 @@ export class StateWatch {
     if (standing.is === "unknown") return;
     fitness.note(group, UnfitReason.DIFFERS, true);
     if (!(await aside.begin(group, storage))) return;
-    this.#nextMs = clock.monotonicMs() + SOON_MS;
+    this.#task.reschedule(SOON_MS);
     if (standing.from.length > 0) snapshots.replaceState(group, standing.from[this.#attempts++ % standing.from.length]);
   }
 

@@ -1,16 +1,15 @@
-import { asRingtideError, type Clock, type Logger, type NodeId } from "@ringtide/common";
+import type { NodeId } from "@ringtide/common";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { Peers } from "../health/peers.ts";
 import type { Assignment } from "../meta/continuous-command.ts";
 import type { ContinuousQuery } from "../meta/continuous-queries.ts";
 import type { MetaState } from "../meta/state.ts";
 
-interface AssignQueriesParts {
+interface AssignQueriesParts extends TaskPorts {
   readonly state: Pick<MetaState, "scheduledQueries" | "members">;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly peers: Pick<Peers, "canRunQueries">;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 const LOOK_EVERY_MS = 200;
@@ -18,49 +17,44 @@ const LOOK_EVERY_MS = 200;
 const STEADY_MS = 60_000;
 
 /** Assigns continuous queries and alert rules to nodes, and again when a node is down. Runs on the meta leader. */
-export class AssignQueriesTask {
+export class AssignQueriesTask extends PeriodicTask {
   readonly #parts: AssignQueriesParts;
   readonly #startedMs: number;
   /** Since when each node has been up, as seen by this leader. */
   #thereSinceMs = new Map<NodeId, number>();
   /** The last queries and nodes that needed no change. */
   #settled: { readonly queries: readonly ContinuousQuery[]; readonly nodes: string } | undefined;
-  #nextMs = 0;
-  #isWriting = false;
 
   constructor(parts: AssignQueriesParts) {
+    super(parts, {
+      name: "assign_queries",
+      failureMessage: "failed to assign continuous queries; retrying",
+      intervalMs: LOOK_EVERY_MS,
+      isWanted: () => parts.state.scheduledQueries.length > 0,
+      run: () => this.#round(),
+    });
     this.#parts = parts;
     this.#startedMs = parts.clock.monotonicMs();
   }
 
-  tick(): void {
-    const { state, peers, clock } = this.#parts;
+  async #round(): Promise<void> {
+    const { state, peers, coordinator, clock, logger } = this.#parts;
     const queries = state.scheduledQueries;
-    if (queries.length === 0 || this.#isWriting) return;
     const nowMs = clock.monotonicMs();
-    if (nowMs < this.#nextMs) return;
-    this.#nextMs = nowMs + LOOK_EVERY_MS;
-    const there = state.members.map(({ id }) => id).filter((node) => peers.canRunQueries(node, nowMs - this.#startedMs));
+    const there = state.members
+      .map(({ id }) => id)
+      .filter((node) => peers.canRunQueries(node, nowMs - this.#startedMs));
     this.#thereSinceMs = new Map(there.map((node) => [node, this.#thereSinceMs.get(node) ?? nowMs]));
     const steady = there.filter((node) => nowMs - (this.#thereSinceMs.get(node) ?? nowMs) >= STEADY_MS);
     const nodes = `${there.join()} ${steady.join()}`;
     if (this.#settled?.queries === queries && this.#settled.nodes === nodes) return;
     const assignments = dueAssignments(queries, there, steady);
-    if (assignments.length === 0) this.#settled = { queries, nodes };
-    else void this.#write(assignments);
-  }
-
-  async #write(assignments: readonly Assignment[]): Promise<void> {
-    const { coordinator, logger } = this.#parts;
-    this.#isWriting = true;
-    try {
-      await coordinator.writeMeta(undefined, { kind: "assignContinuousQueries", assignments });
-      logger.info("continuous queries assigned", { queries: assignments.length });
-    } catch (error) {
-      logger.warn("failed to assign continuous queries; retrying", { reason: asRingtideError(error).message });
-    } finally {
-      this.#isWriting = false;
+    if (assignments.length === 0) {
+      this.#settled = { queries, nodes };
+      return;
     }
+    await coordinator.writeMeta(undefined, { kind: "assignContinuousQueries", assignments });
+    logger.info("continuous queries assigned", { queries: assignments.length });
   }
 }
 

@@ -1,19 +1,18 @@
-import { asRingtideError, type Clock, knows, type Logger, type NodeId } from "@ringtide/common";
+import { knows, type NodeId } from "@ringtide/common";
 import { MAX_MAINTENANCE_DAYS, MAX_PROBATION_MS, type NodeRecord, type Probation } from "../base/members.ts";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { Absences } from "../health/absences.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { PlanCommand } from "../meta/plan-command.ts";
 import type { MetaState } from "../meta/state.ts";
 
-interface DeadNodeTaskParts {
+interface DeadNodeTaskParts extends TaskPorts {
   readonly state: MetaState;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly absences: Absences;
   readonly time: Pick<ClusterTime, "majorityMs" | "isSure">;
   readonly options: { readonly deadNodeAfterMs: number };
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 const INTERVAL_MS = 500;
@@ -26,30 +25,20 @@ const FORGET_RETURNS_MS = 7 * 24 * 3_600_000;
  * Marks absent nodes as dead, clears the mark when they return, and ends maintenance that has expired. `PlacementTask`
  * moves the replicas. Runs on the meta leader.
  */
-export class DeadNodeTask {
+export class DeadNodeTask extends PeriodicTask {
   readonly #parts: DeadNodeTaskParts;
-  #nextMs = 0;
-  #running = false;
   /** The last logged reason why each silent node is not replaced. */
   readonly #obstacles = new Map<NodeId, string>();
 
   constructor(parts: DeadNodeTaskParts) {
+    super(parts, {
+      name: "dead_nodes",
+      failureMessage: "failed to record the state of a node; retrying",
+      intervalMs: INTERVAL_MS,
+      isWanted: () => knows(parts.state, "deadNodes"),
+      run: () => this.#round(),
+    });
     this.#parts = parts;
-  }
-
-  tick(): void {
-    const { state, clock, logger } = this.#parts;
-    if (this.#running || clock.monotonicMs() < this.#nextMs || !knows(state, "deadNodes")) return;
-    this.#nextMs = clock.monotonicMs() + INTERVAL_MS;
-    this.#running = true;
-    this.#round()
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        logger.warn("failed to record the state of a node; retrying", { code, reason: message });
-      })
-      .finally(() => {
-        this.#running = false;
-      });
   }
 
   async #round(): Promise<void> {

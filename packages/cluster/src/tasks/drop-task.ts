@@ -1,26 +1,16 @@
-import {
-  allEnded,
-  asRingtideError,
-  CLUSTER_SESSION,
-  type Clock,
-  type Logger,
-  META_GROUP,
-  type NodeId,
-  sleep,
-} from "@ringtide/common";
+import { allEnded, CLUSTER_SESSION, META_GROUP, type NodeId, sleep } from "@ringtide/common";
 import { encodeCommand } from "@ringtide/engine";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Drop } from "../meta/storage-groups.ts";
 
-interface DropTaskParts {
+interface DropTaskParts extends TaskPorts {
   readonly state: MetaState;
   readonly coordinator: Coordinator;
   /** Returns each member's status, or undefined for one that does not respond. */
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 const KNOWN_POLL_MS = 20;
@@ -40,28 +30,18 @@ const MOST_WRITES = 1000;
  * former leader may repeat a step late. The deletion's number makes that harmless: it does not drop the rows of a
  * storage group that was created again.
  */
-export class DropTask {
+export class DropTask extends PeriodicTask {
   readonly #parts: DropTaskParts;
-  #running = false;
 
   constructor(parts: DropTaskParts) {
+    super(parts, {
+      name: "drop_databases",
+      failureMessage: "failed to drop a storage group; retrying",
+      retryMs: RETRY_MS,
+      isWanted: () => parts.state.drops.length > 0,
+      run: () => this.#round(),
+    });
     this.#parts = parts;
-  }
-
-  /** Starts a round if there is a storage group to drop and no round is running. */
-  tick(): void {
-    if (this.#running || this.#parts.state.drops.length === 0) return;
-    this.#running = true;
-    this.#round()
-      .catch((error: unknown) => {
-        const { logger, clock } = this.#parts;
-        const known = asRingtideError(error);
-        logger.warn("failed to drop a storage group; retrying", { code: known.code, reason: known.message });
-        return sleep(clock, RETRY_MS);
-      })
-      .finally(() => {
-        this.#running = false;
-      });
   }
 
   async #round(): Promise<void> {

@@ -1,18 +1,17 @@
-import { asRingtideError, type Clock, type Logger, type NodeId } from "@ringtide/common";
+import type { NodeId } from "@ringtide/common";
 import type { DeletionRecord } from "../base/deletion-record.ts";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import { activeArchives } from "../meta/awaiting-archives.ts";
 import type { MetaState } from "../meta/state.ts";
 
-interface ExpireDeletionsParts {
+interface ExpireDeletionsParts extends TaskPorts {
   readonly state: Pick<MetaState, "deletions" | "exports" | "table">;
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly time: Pick<ClusterTime, "agreedMs" | "isSure">;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 const INTERVAL_MS = 10_000;
@@ -20,27 +19,27 @@ const INTERVAL_MS = 10_000;
 const ARCHIVE_MARGIN_MS = 600_000;
 
 /** Removes deletions from the list when their time is over, and starts the time of those that have none yet. */
-export class ExpireDeletionsTask {
+export class ExpireDeletionsTask extends PeriodicTask {
   readonly #parts: ExpireDeletionsParts;
-  #nextMs = 0;
 
   constructor(parts: ExpireDeletionsParts) {
+    super(parts, {
+      name: "expire_deletions",
+      failureMessage: "failed to remove expired deletions from the list; retrying",
+      intervalMs: INTERVAL_MS,
+      isWanted: () => parts.state.deletions.list.length > 0,
+      run: () => this.#round(),
+    });
     this.#parts = parts;
   }
 
-  tick(): void {
-    const { state, time, clock, logger } = this.#parts;
+  async #round(): Promise<void> {
+    const { state, time } = this.#parts;
     const { list } = state.deletions;
-    if (list[0] === undefined || clock.monotonicMs() < this.#nextMs) return;
-    this.#nextMs = clock.monotonicMs() + INTERVAL_MS;
     const nowMs = time.isSure ? time.agreedMs : undefined;
     if (nowMs === undefined) return;
-    if ((list[0].untilMs ?? 0) > nowMs && list.every(({ untilMs }) => untilMs !== undefined)) return;
-    this.#expire(Math.floor(nowMs)).catch((error: unknown) => {
-      logger.warn("failed to remove expired deletions from the list; retrying", {
-        reason: asRingtideError(error).message,
-      });
-    });
+    if ((list[0]?.untilMs ?? 0) > nowMs && list.every(({ untilMs }) => untilMs !== undefined)) return;
+    await this.#expire(Math.floor(nowMs));
   }
 
   async #expire(nowMs: number): Promise<void> {

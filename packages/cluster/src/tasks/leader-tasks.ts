@@ -1,5 +1,6 @@
-import type { Clock, Logger, NodeId } from "@ringtide/common";
+import type { NodeId } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
+import type { TaskPorts } from "../base/periodic-task.ts";
 import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { NodeStatus } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -22,7 +23,7 @@ export interface LeaderTask {
   tick(): void;
 }
 
-interface LeaderTasksParts {
+interface LeaderTasksParts extends TaskPorts {
   readonly self: NodeId;
   readonly options: ClusterOptions;
   readonly peers: Peers;
@@ -32,8 +33,6 @@ interface LeaderTasksParts {
   readonly proofOf: (member: NodeId) => ProofOfLife | undefined;
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
   readonly time: ClusterTime;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
@@ -52,7 +51,8 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
     new SizeSplitTask({ ...parts, groupSplitBytes: options.minGroupsPerNode === 0 ? 0 : options.groupSplitBytes }),
     new VersionTask({
       ...parts,
-      name: "encoder",
+      name: "encoder_version",
+      subject: "encoder",
       current: (state) => state.encoderVersion,
       knownBy: (member) => {
         const newest = proofOf(member)?.encoderVersion;
@@ -63,7 +63,8 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
     }),
     new VersionTask({
       ...parts,
-      name: "version of the cluster",
+      name: "cluster_version",
+      subject: "version of the cluster",
       current: (state) => state.clusterVersion,
       knownBy: (member) => {
         const proof = proofOf(member);

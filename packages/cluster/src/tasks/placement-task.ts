@@ -1,5 +1,6 @@
-import { asRingtideError, type Clock, groupName, knows, type Logger, type NodeId } from "@ringtide/common";
+import { groupName, knows, type NodeId } from "@ringtide/common";
 import { areSame, type DataGroupPlan, holdersOf, isOnProbation, type NodeRecord } from "../base/members.ts";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import { Unchanged } from "../base/unchanged.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -11,7 +12,7 @@ import { duePlacements } from "./due-placements.ts";
 import { plannedCluster } from "./placement-input.ts";
 import { type DueMove, hasMajority, scheduleMoves } from "./schedule-moves.ts";
 
-interface PlacementTaskParts {
+interface PlacementTaskParts extends TaskPorts {
   readonly state: MetaState;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   /** Returns each member's status, or undefined for one that does not respond. */
@@ -20,8 +21,6 @@ interface PlacementTaskParts {
   readonly diskLevelOf: (node: NodeId) => number | undefined;
   readonly time: Pick<ClusterTime, "nowMs">;
   readonly minGroupsPerNode: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 const INTERVAL_MS = 1000;
@@ -40,10 +39,8 @@ const GROWTH = 1.5;
  * Plans where the replicas of the data groups should be, and starts the moves. Runs on the meta leader. A
  * new leader continues from the current plan.
  */
-export class PlacementTask {
+export class PlacementTask extends PeriodicTask {
   readonly #parts: PlacementTaskParts;
-  #nextMs = 0;
-  #running = false;
   #nodes = "";
   /** The inputs of the last round, if only a change of them can make another round useful. */
   #idle: { readonly inputs: string; readonly untilMs: number } | undefined;
@@ -52,31 +49,25 @@ export class PlacementTask {
   readonly #splits: Unchanged;
 
   constructor(parts: PlacementTaskParts) {
+    super(parts, {
+      name: "place_replicas",
+      failureMessage: "replica placement failed; retrying",
+      intervalMs: INTERVAL_MS,
+      isWanted: () => this.#isSettled(parts.clock.monotonicMs()),
+      run: () => this.#roundUnlessIdle(),
+    });
     this.#parts = parts;
     this.#splits = new Unchanged(parts.clock);
   }
 
-  tick(): void {
-    const { clock, logger } = this.#parts;
-    const nowMs = clock.monotonicMs();
-    if (this.#running || nowMs < this.#nextMs || !this.#isSettled(nowMs)) return;
-    this.#nextMs = nowMs + INTERVAL_MS;
+  async #roundUnlessIdle(): Promise<void> {
+    const nowMs = this.#parts.clock.monotonicMs();
     const inputs = this.#inputs();
     if (inputs === this.#idle?.inputs && nowMs < this.#idle.untilMs) return;
     this.#idle = undefined;
-    this.#running = true;
-    this.#round()
-      .then((next) => {
-        if (next === "idle") this.#idle = { inputs, untilMs: nowMs + IDLE_INTERVAL_MS };
-        if (next === "watch") this.#idle = { inputs, untilMs: nowMs + WATCH_INTERVAL_MS };
-      })
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        logger.warn("replica placement failed; retrying", { code, reason: message });
-      })
-      .finally(() => {
-        this.#running = false;
-      });
+    const next = await this.#round();
+    if (next === "idle") this.#idle = { inputs, untilMs: nowMs + IDLE_INTERVAL_MS };
+    if (next === "watch") this.#idle = { inputs, untilMs: nowMs + WATCH_INTERVAL_MS };
   }
 
   #isSettled(nowMs: number): boolean {

@@ -1,11 +1,9 @@
-import { asRingtideError, type Clock, type Logger } from "@ringtide/common";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { ProgressNote } from "../base/progress.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 
-interface ProgressNotesParts {
+interface ProgressNotesParts extends TaskPorts {
   readonly coordinator: Pick<Coordinator, "writeMeta">;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 /** A node that takes over a query repeats about this much of its runs. */
@@ -16,13 +14,20 @@ const SAVE_EVERY_MS = 10_000;
  * command. The meta log therefore grows with time, not with the number of runs.
  */
 export class ProgressNotes {
+  readonly task: PeriodicTask;
   readonly #parts: ProgressNotesParts;
   /** Keyed by the query's `place`. */
   readonly #unsaved = new Map<number, ProgressNote>();
-  #nextMs = 0;
 
   constructor(parts: ProgressNotesParts) {
     this.#parts = parts;
+    this.task = new PeriodicTask(parts, {
+      name: "save_query_progress",
+      failureMessage: "failed to save continuous query progress; retrying",
+      pauseMs: SAVE_EVERY_MS,
+      isWanted: () => this.#unsaved.size > 0,
+      run: () => this.#save(this.unsaved),
+    });
   }
 
   get unsaved(): readonly ProgressNote[] {
@@ -33,20 +38,8 @@ export class ProgressNotes {
     this.#unsaved.set(note.place, note);
   }
 
-  tick(): void {
-    if (this.#unsaved.size > 0 && this.#parts.clock.monotonicMs() >= this.#nextMs) void this.#save(this.unsaved);
-  }
-
   async #save(notes: readonly ProgressNote[]): Promise<void> {
-    const { coordinator, clock, logger } = this.#parts;
-    this.#nextMs = Number.POSITIVE_INFINITY;
-    try {
-      await coordinator.writeMeta(undefined, { kind: "noteContinuousProgress", notes });
-      for (const note of notes) if (this.#unsaved.get(note.place) === note) this.#unsaved.delete(note.place);
-    } catch (error) {
-      logger.warn("failed to save continuous query progress; retrying", { reason: asRingtideError(error).message });
-    } finally {
-      this.#nextMs = clock.monotonicMs() + SAVE_EVERY_MS;
-    }
+    await this.#parts.coordinator.writeMeta(undefined, { kind: "noteContinuousProgress", notes });
+    for (const note of notes) if (this.#unsaved.get(note.place) === note) this.#unsaved.delete(note.place);
   }
 }

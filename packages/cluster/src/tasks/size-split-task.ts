@@ -1,4 +1,5 @@
-import { asRingtideError, type Clock, groupName, knows, type Logger, type NodeId } from "@ringtide/common";
+import { groupName, knows, type NodeId } from "@ringtide/common";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { MetaState } from "../meta/state.ts";
@@ -6,15 +7,13 @@ import { sizeOf } from "./due-placements.ts";
 
 type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
 
-interface SizeSplitTaskParts {
+interface SizeSplitTaskParts extends TaskPorts {
   readonly state: MetaState;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   /** Returns each member's status, or undefined for one that does not respond. */
   readonly statuses: () => Promise<Statuses>;
   /** 0 disables the task. */
   readonly groupSplitBytes: number;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 const INTERVAL_MS = 10_000;
@@ -26,37 +25,27 @@ const MAX_REPLICAS_PER_NODE = 64;
  * manageable size. Slots are hashed, so groups are about equal. A single large group has a large device, which a split
  * would not divide. Runs on the meta leader.
  */
-export class SizeSplitTask {
+export class SizeSplitTask extends PeriodicTask {
   readonly #parts: SizeSplitTaskParts;
-  #nextMs: number | undefined;
-  #running = false;
+  #rounds = 0;
   /** The last logged reason why a split is postponed. */
   #obstacle: string | undefined;
 
   constructor(parts: SizeSplitTaskParts) {
+    super(parts, {
+      name: "split_by_size",
+      failureMessage: "split by size failed; retrying",
+      intervalMs: INTERVAL_MS,
+      run: () => this.#round(),
+    });
     this.#parts = parts;
-  }
-
-  tick(): void {
-    const { state, groupSplitBytes, clock, logger } = this.#parts;
-    const nowMs = clock.monotonicMs();
-    this.#nextMs ??= nowMs + INTERVAL_MS;
-    if (this.#running || nowMs < this.#nextMs) return;
-    this.#nextMs = nowMs + INTERVAL_MS;
-    if (groupSplitBytes === 0 || !knows(state, "sizeSplits") || isChanging(state)) return;
-    this.#running = true;
-    this.#round()
-      .catch((error: unknown) => {
-        const { code, message } = asRingtideError(error);
-        logger.warn("split by size failed; retrying", { code, reason: message });
-      })
-      .finally(() => {
-        this.#running = false;
-      });
   }
 
   async #round(): Promise<void> {
     const { state, coordinator, groupSplitBytes, logger } = this.#parts;
+    // The first interval counts from when this node first leads, not from its start.
+    if (this.#rounds++ === 0) return;
+    if (groupSplitBytes === 0 || !knows(state, "sizeSplits") || isChanging(state)) return;
     const statuses = await this.#parts.statuses();
     const { groups } = state.table;
     if (isChanging(state) || hasSharedFiles(state, statuses)) return;

@@ -1,5 +1,5 @@
 import { dataGroup, nullLogger } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import { createMetrics, systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
 import { SplitProposer } from "../../src/data/split-proposer.ts";
 
@@ -30,6 +30,7 @@ function make() {
     clock: { ...systemClock, monotonicMs: () => now.ms },
     writeTimeoutMs: 1000,
     logger: nullLogger,
+    metrics: createMetrics(),
   };
   const proposer = new SplitProposer(parts as unknown as ConstructorParameters<typeof SplitProposer>[0]);
   const tickAfter = (ms: number) => {

@@ -1,5 +1,5 @@
 import { dataGroup, type GroupNumber, nullLogger, RingtideError } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import { createMetrics, systemClock } from "@ringtide/common/node";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { PlanFollower } from "../../src/node/plan-follower.ts";
@@ -20,6 +20,7 @@ it("removes a replica that has moved away although another group has no leader t
     transport: { setMembers: () => undefined },
     clock: systemClock,
     logger: nullLogger,
+    metrics: createMetrics(),
     own: {
       retire: async (group: GroupNumber) => {
         if (group === LOST) throw new RingtideError("CONSISTENCY_UNAVAILABLE", "no leader");
@@ -44,6 +45,7 @@ it("reopens a replica whose removal failed halfway when the group moves back", a
     transport: { setMembers: () => undefined },
     clock: systemClock,
     logger: nullLogger,
+    metrics: createMetrics(),
     own: {
       retire: async (group: GroupNumber) => {
         open.delete(group);

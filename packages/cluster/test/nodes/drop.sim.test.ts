@@ -1,5 +1,6 @@
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { CLUSTER_SESSION, nullLogger, type RequestId } from "@ringtide/common";
+import { createMetrics } from "@ringtide/common/node";
 import { type Command, encodeCommand } from "@ringtide/engine";
 import { describe, expect, it } from "vitest";
 import type { MetaState } from "../../src/meta/state.ts";
@@ -60,8 +61,8 @@ describe("dropping a storage group", () => {
         { path: "root.b", number: 2 },
       ];
       const state = { drops, appliedIndex, clusterVersion, table, deletions } as unknown as MetaState;
-      const [clock, logger] = [nodes.clock, nullLogger];
-      new DropTask({ state, coordinator, clock, logger, statuses: async () => new Map() }).tick();
+      const ports = { clock: nodes.clock, logger: nullLogger, metrics: createMetrics() };
+      new DropTask({ state, coordinator, ...ports, statuses: async () => new Map() }).tick();
       await nodes.until("the other one is dropped", () => storage?.schema.ofDevice("root.b.d").length === 0);
       expect(storage?.schema.ofDevice("root.a.d")).toHaveLength(1);
     }));

@@ -1,5 +1,5 @@
-import { nullLogger, RingtideError, type Timer } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import { nullLogger, RingtideError } from "@ringtide/common";
+import { createMetrics, systemClock } from "@ringtide/common/node";
 import { EntryKind } from "@ringtide/raft";
 import { describe, expect, it } from "vitest";
 import type { Coordinator } from "../../src/coordinator/coordinator.ts";
@@ -59,12 +59,6 @@ describe("the meta state", () => {
   });
 });
 
-/** A timer that fires immediately, whatever its delay. */
-function inNextTurn(run: () => void): Timer {
-  const immediate = setImmediate(run);
-  return { cancel: () => clearImmediate(immediate) };
-}
-
 it("a drop is not repeated while data groups have yet to respond", async () => {
   const asked: number[] = [];
   const write = (group: number) => {
@@ -73,14 +67,17 @@ it("a drop is not repeated while data groups have yet to respond", async () => {
   };
   const table = { groups: [1, 2].map((group) => ({ group, epoch: 0 })) };
   const drops = [1, 2].map((number) => ({ path: `root.a${number}`, number }));
+  let nowMs = 0;
   const task = new DropTask({
     state: { drops, appliedIndex: 1, table, deletions: { list: [] } } as unknown as MetaState,
     coordinator: { write } as unknown as Coordinator,
     statuses: async () => new Map(),
-    clock: { ...systemClock, setTimer: (_, run) => inNextTurn(run) },
+    clock: { ...systemClock, monotonicMs: () => nowMs },
     logger: nullLogger,
+    metrics: createMetrics(),
   });
   for (let turn = 0; turn < 20; turn++) {
+    nowMs += 1000;
     task.tick();
     await new Promise((done) => setImmediate(done));
   }

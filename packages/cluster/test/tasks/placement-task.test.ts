@@ -1,6 +1,6 @@
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { type Clock, dataGroup, nullLogger } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import { createMetrics, systemClock } from "@ringtide/common/node";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import type { NodeStatus } from "../../src/base/status.ts";
@@ -65,6 +65,7 @@ function taskOf(
     minGroupsPerNode,
     clock,
     logger: nullLogger,
+    metrics: createMetrics(),
   });
 }
 

@@ -18,8 +18,8 @@ export const AGE_MUTATIONS: readonly Mutation[] = [
   {
     name: "age-rises-with-starts-alone",
     file: AGES,
-    pattern: "const rises = this.#hasMet && nowMs >= this.#nextRiseMs;",
-    replacement: "const rises = this.#hasMet && this.#nextRiseMs === 0;",
+    pattern: "return this.#hasMet && this.#options.clock.monotonicMs() >= this.#nextRiseMs;",
+    replacement: "return this.#hasMet && this.#nextRiseMs === 0;",
     what: "the generation rises only at startup, so a directory copy made since then can rejoin and vote",
   },
 ];
