@@ -309,6 +309,6 @@ function listOf<T>(item: v.GenericSchema<unknown, T>, items: string): v.GenericS
   return v.array(item, mustBe(`a list of ${items}`));
 }
 
-function oneOf<T extends string>(options: readonly T[]): v.GenericSchema<unknown, T> {
+function oneOf<const T extends string>(options: readonly T[]): v.GenericSchema<unknown, T> {
   return v.picklist(options, mustBe(`one of ${options.join(", ")}`));
 }
