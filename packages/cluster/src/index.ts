@@ -26,6 +26,7 @@ export {
   type BlindSpots,
   type ContinuousProgress,
   MAX_BLIND_EXAMPLES,
+  MAX_CONTINUOUS_ERROR_LENGTH,
   MAX_SAVED_WATERMARKS,
   type ProgressNote,
   type SavedWatermark,
@@ -88,7 +89,6 @@ export {
   type InstanceChanges,
   isOwnInstance,
   isUndelivered,
-  MAX_RULE_INSTANCES,
   OVERFLOW_INSTANCE,
   pausesOfEpisode,
   type StoredAlert,
@@ -96,17 +96,18 @@ export {
 export { decodeMetaCommand, type MetaCommand } from "./meta/command.ts";
 export {
   type ContinuousOrder,
-  MAX_CONTINUOUS_ERROR_LENGTH,
   MAX_CONTINUOUS_SQL_LENGTH,
   type ReplacedPart,
 } from "./meta/continuous-command.ts";
 export { type ContinuousQuery, isNews, type StoredRule, withEarlierProgress } from "./meta/continuous-queries.ts";
 export { checkedPanel, checkedRange } from "./meta/dashboard-format.ts";
 export { type DashboardCommand, readDashboardCommand } from "./meta/dashboards.ts";
+export { MetaStore } from "./meta/meta-store.ts";
 export { MAX_MQTT_RULE_LENGTH } from "./meta/mqtt-rules.ts";
-export type { PendingChanges, PendingInstance } from "./meta/pending-alerts.ts";
+export { MAX_RULE_INSTANCES, type PendingChanges, type PendingInstance } from "./meta/pending-alerts.ts";
 export { RestoredMeta } from "./meta/restored-meta.ts";
 export type { SourcePlan } from "./meta/sources.ts";
+export { MetaState } from "./meta/state.ts";
 export type { StorageGroupCommand } from "./meta/storage-groups.ts";
 export { shorteningChanges } from "./meta/ttl-changes.ts";
 export { ClusterNode } from "./node/cluster-node.ts";

@@ -18,7 +18,7 @@ export function parseWith<Schema extends v.GenericSchema>(
   const [issue] = result.issues;
   const field = v.getDotPath(issue);
   // valibot reports a missing property with the message of the object that lacks it.
-  const problem = field !== null && issue.input === undefined ? "is missing" : issue.message;
+  const problem = issue.path?.at(-1)?.origin === "key" && issue.input === undefined ? "is missing" : issue.message;
   throw new RingtideError(code, field === null ? `${subject} ${problem}` : `'${field}' of ${subject} ${problem}`);
 }
 

@@ -1,32 +1,60 @@
 import { findPrefix, PathPattern, splitPath, type Ttl } from "@ringtide/common";
-import type { DeletedTimes, SeriesFilter } from "@ringtide/engine";
+import { type DeletedTimes, isDeletedTimes, type SeriesFilter } from "@ringtide/engine";
+import * as v from "valibot";
+import {
+  checkedBy,
+  FLAG,
+  fields,
+  INTEGER,
+  ifValid,
+  listOf,
+  ofKind,
+  type Schema,
+  TIMESTAMP,
+  verbatim,
+} from "./command-schema.ts";
 
 /** Who deleted, when and how. The coordinator adds it to the meta command that lists a deletion. */
-export interface DeletionStamp {
+export const DELETION_STAMP = fields({
   /** Random. It tells deletions apart whose numbers repeat, as they can after a forced quorum. */
-  readonly name: number;
-  readonly user: string;
-  readonly statement: string;
-  readonly atMs: number;
+  name: INTEGER,
+  user: v.string(),
+  statement: v.string(),
+  atMs: INTEGER,
   /** How long the deletion stays listed. 0 if it cannot be undone, and is listed only so that UNDO respects it. */
-  readonly keepMs: number;
-  /** True if it was received from a sync source. Requires the feature `deletionOwners`. */
-  readonly isSynced?: true;
+  keepMs: INTEGER,
   /** Absent until the nodes agree on the time. */
-  readonly untilMs?: number;
-}
+  untilMs: ifValid(INTEGER),
+  /** True if it was received from a sync source. Requires the feature `deletionOwners`. */
+  isSynced: FLAG,
+});
+export type DeletionStamp = v.InferOutput<typeof DELETION_STAMP>;
 
-/** A deletion that data groups apply by pattern. */
-export type PatternTarget = {
-  readonly patterns: readonly string[];
-  readonly aliasesCount: boolean;
-  readonly filter?: SeriesFilter | undefined;
-} & (
-  | { readonly kind: "series" }
-  | { readonly kind: "template"; readonly template?: string | undefined }
+const FILTER: Schema<SeriesFilter> = verbatim(fields({ condition: v.string(), scope: v.optional(listOf(v.string())) }));
+const SELECTION = {
+  patterns: listOf(
+    v.pipe(
+      v.string(),
+      checkedBy((text) => PathPattern.fromLog(text)),
+    ),
+  ),
+  aliasesCount: v.fallback(v.boolean(), false),
+  filter: v.optional(FILTER),
+};
+
+/** A deletion that data groups apply by pattern. Throws PATH_INVALID for an invalid pattern. */
+export const PATTERN_TARGET = v.variant("kind", [
+  ofKind("series", SELECTION),
+  ofKind("template", { ...SELECTION, template: ifValid(v.optional(v.string())) }),
   /** The times are inclusive, in ticks. */
-  | { readonly kind: "points"; readonly from: string; readonly to: string; readonly times?: DeletedTimes }
-);
+  ofKind("points", {
+    ...SELECTION,
+    from: TIMESTAMP,
+    to: TIMESTAMP,
+    times: v.exactOptional(v.custom<DeletedTimes>(isDeletedTimes)),
+  }),
+]);
+export type PatternTarget = v.InferOutput<typeof PATTERN_TARGET>;
 
 export interface DatabaseTarget {
   readonly kind: "database";

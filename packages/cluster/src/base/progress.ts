@@ -1,84 +1,107 @@
-/** The progress of a continuous query. All runs up to `last` have written their points. Times are in ticks. */
-export interface ContinuousProgress {
-  /** The scheduled time of the next run. Absent before the first run. */
-  readonly next?: string;
-  /** The scheduled time of the last completed run. */
-  readonly last?: string;
-  readonly skipped: number;
-  /** The output of the last run that had something to compute. Absent before that run, and before cluster version 4. */
-  readonly output?: {
-    readonly points: number;
-    /** The number of target series, whether or not they received values. */
-    readonly targets: number;
-    /** The number of such runs so far, as long as none has written a point. After that it is 0. */
-    readonly emptyRuns: number;
-  };
-  readonly error?: string;
-  /** The series that a recent run has skipped. The first run after `until` clears it. Requires cluster version 5. */
-  readonly omission?: {
-    readonly text: string;
-    readonly until: string;
-    /** Set if the query is meant to skip such series, as `avg(*)` is, so that `doctor` reports no problem. */
-    readonly isRemark?: true;
-  };
-  /** Set while the next run fails: `passing` if the cause is transient, `lasting` if it needs operator action. */
-  readonly trouble?: "passing" | "lasting";
-  /** The first run that began while the clocks were ahead of the trusted time. Requires cluster version 6. */
-  readonly firstDoubtful?: string;
-  /** The shortest TTL of the sources at the last run, if they had one. Requires cluster version 6. */
-  readonly sourceTtlMs?: number;
-  /** Earlier windows are not recomputed, because their source rows had once expired. Requires cluster version 6. */
-  readonly finalBefore?: string;
-  /** For an alert rule: in runs before this time, no instance fires because it is silent. */
-  readonly silentFrom?: string;
-  /** For an alert rule: why the last delivery failed. */
-  readonly deliveryError?: string;
-  /** For an alert rule. Requires cluster version 6. */
-  readonly blindSpots?: BlindSpots;
-}
+import * as v from "valibot";
+import { COUNT, FLAG, fields, ifValid, listOf, TICKS, textUpTo } from "./command-schema.ts";
 
+/** These limits bound the state that each node holds in memory. */
+export const MAX_CONTINUOUS_ERROR_LENGTH = 500;
 export const MAX_BLIND_EXAMPLES = 5;
 export const MAX_SAVED_WATERMARKS = 20;
 
-/** The devices whose points miss the windows of an alert rule. */
-export interface BlindSpots {
-  /** Since when the checks have been uninterrupted. Late points that arrived earlier may not have been noticed. */
-  readonly since?: string;
-  readonly devices: number;
-  /** How many of them are ahead, or had late points in the last hour that were not evaluated and under a day old. */
-  readonly missed: number;
-  readonly examples: readonly BlindDevice[];
-  /** Why the last check was incomplete. */
-  readonly error?: string;
-  /** The latest run that was due at the last successful check. */
-  readonly checkedRun?: string;
-  /** Some of the series that were overdue then, so that the rule's next runner notices their late points. */
-  readonly watermarks?: readonly SavedWatermark[];
-}
+const SHORT_TEXT = textUpTo(MAX_CONTINUOUS_ERROR_LENGTH);
 
-export interface SavedWatermark {
-  readonly device: string;
+const SAVED_WATERMARK = fields({
+  device: SHORT_TEXT,
   /** The position of the measurement among those of WHEN. */
-  readonly measurement: number;
+  measurement: COUNT,
   /** The newest timestamp of the series. */
-  readonly time: string;
+  time: TICKS,
+});
+export type SavedWatermark = v.InferOutput<typeof SAVED_WATERMARK>;
+
+const BLIND_DEVICE = fields({
+  device: SHORT_TEXT,
+  /** `behind` if even its newest point was too old for the window, and `late` if only earlier ones were. */
+  cause: v.picklist(["ahead", "behind", "late"]),
+  /** With timestamps of the wrong precision, the offset is no safe integer. */
+  offsetMs: v.number(),
+  /** When this was last noticed. */
+  at: TICKS,
+  /** Its past windows were evaluated after the points arrived. */
+  isEvaluated: FLAG,
+});
+export type BlindDevice = v.InferOutput<typeof BLIND_DEVICE>;
+
+/** The devices whose points miss the windows of an alert rule. */
+const BLIND_SPOTS = fields({
+  /** Since when the checks have been uninterrupted. Late points that arrived earlier may not have been noticed. */
+  since: ifValid(TICKS),
+  devices: COUNT,
+  /** How many of them are ahead, or had late points in the last hour that were not evaluated and under a day old. */
+  missed: COUNT,
+  examples: listOf(BLIND_DEVICE, MAX_BLIND_EXAMPLES),
+  /** Why the last check was incomplete. */
+  error: ifValid(SHORT_TEXT),
+  /** The latest run that was due at the last successful check. */
+  checkedRun: ifValid(TICKS),
+  /** Some of the series that were overdue then, so that the rule's next runner notices their late points. */
+  watermarks: ifValid(listOf(SAVED_WATERMARK, MAX_SAVED_WATERMARKS)),
+});
+export type BlindSpots = v.InferOutput<typeof BLIND_SPOTS>;
+
+/** `checkedRun` and `watermarks` are kept only together. */
+function withoutPartialCheck(spots: BlindSpots): BlindSpots {
+  const { checkedRun, watermarks, ...others } = spots;
+  return checkedRun === undefined || watermarks === undefined ? others : spots;
 }
 
-export interface BlindDevice {
-  readonly device: string;
-  /** `behind` if even its newest point was too old for the window, and `late` if only earlier ones were. */
-  readonly cause: "ahead" | "behind" | "late";
-  readonly offsetMs: number;
-  /** When this was last noticed. */
-  readonly at: string;
-  /** Its past windows were evaluated after the points arrived. */
-  readonly isEvaluated?: true;
-}
+/** The progress of a continuous query. All runs up to `last` have written their points. Times are in ticks. */
+const PROGRESS = fields({
+  /** The scheduled time of the next run. Absent before the first run. */
+  next: ifValid(TICKS),
+  /** The scheduled time of the last completed run. */
+  last: ifValid(TICKS),
+  skipped: COUNT,
+  /** The output of the last run that had something to compute. Absent before that run, and before cluster version 4. */
+  output: ifValid(
+    fields({
+      points: COUNT,
+      /** The number of target series, whether or not they received values. */
+      targets: COUNT,
+      /** The number of such runs so far, as long as none has written a point. After that it is 0. */
+      emptyRuns: COUNT,
+    }),
+  ),
+  error: ifValid(SHORT_TEXT),
+  /** The series that a recent run has skipped. The first run after `until` clears it. Requires cluster version 5. */
+  omission: ifValid(
+    fields({
+      text: SHORT_TEXT,
+      until: TICKS,
+      /** Set if the query is meant to skip such series, as `avg(*)` is, so that `doctor` reports no problem. */
+      isRemark: FLAG,
+    }),
+  ),
+  /** Set while the next run fails: `passing` if the cause is transient, `lasting` if it needs operator action. */
+  trouble: ifValid(v.picklist(["passing", "lasting"])),
+  /** The first run that began while the clocks were ahead of the trusted time. Requires cluster version 6. */
+  firstDoubtful: ifValid(TICKS),
+  /** The shortest TTL of the sources at the last run, if they had one. Requires cluster version 6. */
+  sourceTtlMs: ifValid(COUNT),
+  /** Earlier windows are not recomputed, because their source rows had once expired. Requires cluster version 6. */
+  finalBefore: ifValid(TICKS),
+  /** For an alert rule: in runs before this time, no instance fires because it is silent. */
+  silentFrom: ifValid(TICKS),
+  /** For an alert rule: why the last delivery failed. */
+  deliveryError: ifValid(SHORT_TEXT),
+  /** For an alert rule. Requires cluster version 6. */
+  blindSpots: ifValid(v.pipe(BLIND_SPOTS, v.transform(withoutPartialCheck))),
+});
+export type ContinuousProgress = v.InferOutput<typeof PROGRESS>;
 
 /** A node's progress report for a query that it runs. `serial` increases with each report of an attempt. */
-export interface ProgressNote {
-  readonly place: number;
-  readonly attempt: number;
-  readonly serial: number;
-  readonly progress: ContinuousProgress;
-}
+export const PROGRESS_NOTE = fields({
+  place: COUNT,
+  attempt: COUNT,
+  serial: COUNT,
+  progress: PROGRESS,
+});
+export type ProgressNote = v.InferOutput<typeof PROGRESS_NOTE>;

@@ -1,16 +1,18 @@
 import { utf8Bytes } from "@ringtide/common";
-import { type CommandFields, isTicks } from "./part.ts";
+import * as v from "valibot";
+import { fields, TICKS } from "../base/command-schema.ts";
 
 /** Enough for about 200 instances. Each node holds the pauses of all rules in memory. */
 export const MAX_PAUSE_BYTES = 32 * 1024;
 
 /** The episodes that begin in `[from, until)` are not sent before the pause ends. Times are ticks. */
-export interface AlertPause {
+export const ALERT_PAUSE = fields({
   /** Absent if the whole rule is paused. `text` is the instance as SHOW prints it. */
-  readonly instance?: { readonly key: string; readonly text: string };
-  readonly from: string;
-  readonly until: string;
-}
+  instance: v.exactOptional(fields({ key: v.string(), text: v.string() })),
+  from: TICKS,
+  until: TICKS,
+});
+export type AlertPause = v.InferOutput<typeof ALERT_PAUSE>;
 
 /** Returns the pauses that apply to an instance: its own, and that of the rule. */
 export function pausesOf(pauses: readonly AlertPause[], key: string): readonly AlertPause[] {
@@ -36,11 +38,4 @@ export function isDuring({ from, until }: AlertPause, time: string): boolean {
 
 export function isSamePause(a: AlertPause, b: AlertPause): boolean {
   return a.instance?.key === b.instance?.key && a.from === b.from && a.until === b.until;
-}
-
-export function readPause({ instance, from, until }: CommandFields): AlertPause | undefined {
-  if (!isTicks(from) || !isTicks(until)) return undefined;
-  if (instance === undefined) return { from, until };
-  const { key, text }: CommandFields = Object(instance);
-  return typeof key === "string" && typeof text === "string" ? { instance: { key, text }, from, until } : undefined;
 }

@@ -1,13 +1,13 @@
 import { utf8Bytes } from "@ringtide/common";
-import { type AlertPause, isDuring, isSamePause, pausesOf, readPause } from "./alert-pauses.ts";
-import { type CommandFields, isTicks, readEach } from "./part.ts";
-import { changedPending, type PendingChanges, type PendingInstance } from "./pending-alerts.ts";
+import * as v from "valibot";
+import { FLAG, fields, ifValid, listOf, ofKind, TEXTS, TICKS } from "../base/command-schema.ts";
+import { ALERT_PAUSE, type AlertPause, isDuring, isSamePause, pausesOf } from "./alert-pauses.ts";
+import { changedPending, MAX_RULE_INSTANCES, PENDING_CHANGES, type PendingInstance } from "./pending-alerts.ts";
 
 /** The keys of the two instances with which a rule reports on itself. No device or tag set has such a key. */
 export const FAILING_INSTANCE = "\u0001!failing";
 export const OVERFLOW_INSTANCE = "\u0001!overflow";
 
-export const MAX_RULE_INSTANCES = 1000;
 const MAX_USER_INSTANCES = 5000;
 const MAX_INSTANCES = 10_000;
 const MAX_RULE_BYTES = 1024 * 1024;
@@ -65,26 +65,31 @@ export interface StoredAlert {
   readonly pauses?: readonly AlertPause[];
 }
 
-export interface InstanceChanges {
+/** Each list of a change names an instance at most once, including the rule's own two. */
+const MAX_CHANGED = MAX_RULE_INSTANCES + 2;
+
+const EVALUATED = ofKind("evaluated", {
+  revision: v.number(),
   /** An instance that is already firing only gets the new values. */
-  readonly fired: readonly Episode[];
-  readonly resolved: readonly (EpisodeEnd & { readonly key: string })[];
-  readonly pending?: PendingChanges;
-}
+  fired: listOf(fields({ key: v.string(), labels: TEXTS, values: TEXTS, startsAt: TICKS }), MAX_CHANGED),
+  resolved: listOf(fields({ key: v.string(), at: TICKS, values: ifValid(TEXTS), isRemoved: FLAG }), MAX_CHANGED),
+  /** The time of the run. A failed run has none, because it may be repeated. */
+  at: ifValid(TICKS),
+  pending: v.exactOptional(PENDING_CHANGES),
+});
+export type InstanceChanges = Pick<v.InferOutput<typeof EVALUATED>, "fired" | "resolved" | "pending">;
 
-export type AlertChange =
-  /** `at` is the time of the run. A failed run has none, because it may be repeated. */
-  | ({ readonly kind: "evaluated"; readonly revision: number; readonly at?: string } & InstanceChanges)
-  | { readonly kind: "delivered"; readonly messages: readonly DeliveredMessage[] }
-  | { readonly kind: "expired"; readonly pauses: readonly AlertPause[] }
+const DELIVERED_MESSAGE = fields({ key: v.string(), startsAt: TICKS, isResolved: v.boolean() });
+type DeliveredMessage = v.InferOutput<typeof DELIVERED_MESSAGE>;
+
+export const ALERT_CHANGE = v.variant("kind", [
+  EVALUATED,
+  ofKind("delivered", { messages: listOf(DELIVERED_MESSAGE, MAX_CHANGED) }),
+  ofKind("expired", { pauses: listOf(ALERT_PAUSE, MAX_CHANGED) }),
   /** Discards the undelivered episodes of a dropped rule. */
-  | { readonly kind: "abandoned" };
-
-interface DeliveredMessage {
-  readonly key: string;
-  readonly startsAt: string;
-  readonly isResolved: boolean;
-}
+  ofKind("abandoned", {}),
+]);
+export type AlertChange = v.InferOutput<typeof ALERT_CHANGE>;
 
 export function isOwnInstance(key: string): boolean {
   return key === FAILING_INSTANCE || key === OVERFLOW_INSTANCE;
@@ -310,61 +315,4 @@ function withDelivered(alert: StoredAlert, messages: readonly DeliveredMessage[]
     return episode.end === undefined ? [episode] : [];
   });
   return { ...alert, episodes };
-}
-
-export function isTexts(value: unknown): value is Texts {
-  return typeof value === "object" && value !== null && Object.values(value).every((one) => typeof one === "string");
-}
-
-export function readAlertChange(fields: CommandFields): AlertChange | undefined {
-  const { kind, revision, at } = fields;
-  // Each list names an instance at most once, including the rule's own two.
-  const maxLength = MAX_RULE_INSTANCES + 2;
-  if (kind === "abandoned") return { kind };
-  if (kind === "expired") {
-    const pauses = readEach(fields["pauses"], readPause, maxLength);
-    return pauses && { kind, pauses };
-  }
-  if (kind === "delivered") {
-    const messages = readEach(fields["messages"], readMessage, maxLength);
-    return messages && { kind, messages };
-  }
-  if (kind !== "evaluated" || typeof revision !== "number") return undefined;
-  const fired = readEach(fields["fired"], readFired, maxLength);
-  const resolved = readEach(fields["resolved"], readResolved, maxLength);
-  const change: AlertChange | undefined = fired &&
-    resolved && { kind, revision, fired, resolved, ...(isTicks(at) && { at }) };
-  if (change === undefined || fields["pending"] === undefined) return change;
-  const [pending] = readEach([fields["pending"]], readPendingChanges, 1) ?? [];
-  return pending && { ...change, pending };
-}
-
-function readPendingChanges(fields: CommandFields): PendingChanges | undefined {
-  const { delay } = fields;
-  const maxLength = MAX_RULE_INSTANCES + 1;
-  const added = readEach(fields["added"], readPending, maxLength);
-  const ended = readEach(fields["ended"], ({ key }) => (typeof key === "string" ? { key } : undefined), maxLength);
-  return added && ended && isTicks(delay) ? { added, ended, delay } : undefined;
-}
-
-function readPending(fields: CommandFields): PendingInstance | undefined {
-  const { dueAt } = fields;
-  const instance = readFired(fields);
-  return instance && isTicks(dueAt) ? { ...instance, dueAt } : undefined;
-}
-
-function readFired({ key, labels, values, startsAt }: CommandFields): Episode | undefined {
-  const isValid = typeof key === "string" && isTexts(labels) && isTexts(values) && isTicks(startsAt);
-  return isValid ? { key, labels, values, startsAt } : undefined;
-}
-
-function readResolved({ key, at, values, isRemoved }: CommandFields): InstanceChanges["resolved"][number] | undefined {
-  return typeof key === "string" && isTicks(at)
-    ? { key, at, ...(isTexts(values) && { values }), ...(isRemoved === true && { isRemoved }) }
-    : undefined;
-}
-
-function readMessage({ key, startsAt, isResolved }: CommandFields): DeliveredMessage | undefined {
-  const isValid = typeof key === "string" && isTicks(startsAt) && typeof isResolved === "boolean";
-  return isValid ? { key, startsAt, isResolved } : undefined;
 }

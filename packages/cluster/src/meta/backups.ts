@@ -1,21 +1,16 @@
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { LastBackup } from "@ringtide/proto";
-import type { CommandFields, MetaPart } from "./part.ts";
+import * as v from "valibot";
+import { COUNT, ifValid, ofKind } from "../base/command-schema.ts";
+import type { MetaPart } from "./part.ts";
 
-export type BackupNote =
+export const BACKUP_NOTE = v.variant("kind", [
   /** No effect if a later backup is recorded, unless `replacesMs` is its time. */
-  | ({ readonly kind: "noteBackup"; readonly replacesMs?: number } & LastBackup)
+  ofKind("noteBackup", { beganMs: COUNT, sizeBytes: COUNT, replacesMs: ifValid(COUNT) }),
   /** Records the start of a restored cluster's first day. No effect if it is already recorded. */
-  | { readonly kind: "noteFirstDay"; readonly beganMs: number };
-
-const isWhole = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
-
-export function readBackupNote({ kind, beganMs, sizeBytes, replacesMs }: CommandFields): BackupNote | undefined {
-  if (!isWhole(beganMs)) return undefined;
-  if (kind === "noteFirstDay") return { kind, beganMs };
-  if (kind !== "noteBackup" || !isWhole(sizeBytes)) return undefined;
-  return { kind, beganMs, sizeBytes, ...(isWhole(replacesMs) && { replacesMs }) };
-}
+  ofKind("noteFirstDay", { beganMs: COUNT }),
+]);
+export type BackupNote = v.InferOutput<typeof BACKUP_NOTE>;
 
 interface Known {
   readonly last?: LastBackup;

@@ -1,80 +1,62 @@
 import { ByteReader, ByteWriter, type RequestId } from "@ringtide/common";
-import { type AccessCommand, readAccessCommand } from "./access-command.ts";
-import { type BackupNote, readBackupNote } from "./backups.ts";
-import { type ContinuousCommand, readContinuousCommand } from "./continuous-command.ts";
-import { type DashboardCommand, readDashboardCommand } from "./dashboards.ts";
-import { type DeletionCommand, readDeletionCommand } from "./deletions.ts";
-import { type ExportCommand, readExportCommand } from "./exports.ts";
-import { type FeedCommand, readFeedCommand } from "./feeds.ts";
-import { type ModeCommand, readModeCommand } from "./mode.ts";
-import { type MqttRuleCommand, readMqttRuleCommand } from "./mqtt-rules.ts";
-import type { CommandFields, ReadCommand } from "./part.ts";
-import { type PlanCommand, readPlanCommand } from "./plan-command.ts";
-import { readSourceCommand, type SourceCommand } from "./sources.ts";
-import { readStorageGroupCommand, type StorageGroupCommand } from "./storage-groups.ts";
-import { readTemplateCommand, type TemplateCommand } from "./templates.ts";
-import { readVersionCommand, type VersionCommand } from "./versions.ts";
-import { readWideningNote, type WideningNote } from "./widenings.ts";
+import { parseWith } from "@ringtide/common/schema";
+import * as v from "valibot";
+import { ACCESS_COMMAND } from "./access-command.ts";
+import { BACKUP_NOTE } from "./backups.ts";
+import { CONTINUOUS_COMMAND } from "./continuous-command.ts";
+import { DASHBOARD_COMMAND } from "./dashboards.ts";
+import { DELETION_COMMAND } from "./deletions.ts";
+import { EXPORT_COMMAND } from "./exports.ts";
+import { FEED_COMMAND } from "./feeds.ts";
+import { MODE_COMMAND } from "./mode.ts";
+import { MQTT_RULE_COMMAND } from "./mqtt-rules.ts";
+import { PLAN_COMMAND } from "./plan-command.ts";
+import { SOURCE_COMMAND } from "./sources.ts";
+import { STORAGE_GROUP_COMMAND } from "./storage-groups.ts";
+import { TEMPLATE_COMMAND } from "./templates.ts";
+import { VERSION_COMMAND } from "./versions.ts";
+import { WIDENING_NOTE } from "./widenings.ts";
 
-export interface CommandsByPart {
-  readonly storageGroups: StorageGroupCommand;
-  readonly versions: VersionCommand;
-  readonly requests: never;
-  readonly plan: PlanCommand;
-  readonly access: AccessCommand;
-  readonly feeds: FeedCommand;
-  readonly sources: SourceCommand;
-  readonly exports: ExportCommand;
-  readonly backups: BackupNote;
-  readonly mode: ModeCommand;
-  readonly templates: TemplateCommand;
-  readonly continuousQueries: ContinuousCommand;
-  readonly mqttRules: MqttRuleCommand;
-  readonly deletions: DeletionCommand;
-  readonly widenings: WideningNote;
-  readonly dashboards: DashboardCommand;
-}
+/**
+ * The parts of the meta state, which `makeParts` creates. The leader refuses a part's commands until all nodes support
+ * its `feature`, because they would stop the meta group of an older release. `refusal` says what such a release lacks.
+ */
+export const PARTS = {
+  storageGroups: { commands: STORAGE_GROUP_COMMAND },
+  versions: { commands: VERSION_COMMAND },
+  requests: { commands: v.variant("kind", []) },
+  plan: { commands: PLAN_COMMAND, feature: "plan", refusal: "cannot change the members of the cluster" },
+  access: { commands: ACCESS_COMMAND },
+  feeds: { commands: FEED_COMMAND, feature: "feeds", refusal: "does not support sync or export" },
+  sources: { commands: SOURCE_COMMAND, feature: "sources", refusal: "cannot receive rows from other clusters" },
+  exports: { commands: EXPORT_COMMAND },
+  backups: { commands: BACKUP_NOTE, feature: "backups", refusal: "does not support backups" },
+  mode: { commands: MODE_COMMAND, feature: "mode", refusal: "cannot be read-only" },
+  continuousQueries: {
+    commands: CONTINUOUS_COMMAND,
+    feature: "continuousQueries",
+    refusal: "does not support continuous queries",
+  },
+  templates: { commands: TEMPLATE_COMMAND, feature: "templates", refusal: "does not support templates" },
+  mqttRules: { commands: MQTT_RULE_COMMAND, feature: "mqttRules", refusal: "does not support MQTT rules" },
+  deletions: { commands: DELETION_COMMAND, feature: "deletions", refusal: "cannot undo deletions" },
+  widenings: { commands: WIDENING_NOTE },
+  dashboards: { commands: DASHBOARD_COMMAND, feature: "dashboards", refusal: "does not support dashboards" },
+} as const;
 
-export type PartName = keyof CommandsByPart;
-
+export type PartName = keyof typeof PARTS;
+export type CommandsByPart = { readonly [Part in PartName]: v.InferOutput<(typeof PARTS)[Part]["commands"]> };
 export type MetaCommand = CommandsByPart[PartName];
 
-const OF_COPIES: ReadonlySet<string> = new Set<(FeedCommand | SourceCommand | ExportCommand)["kind"]>([
-  "createFeed",
-  "pauseFeed",
-  "dropFeed",
-  "noteSource",
-  "forgetSource",
-  "createExport",
-  "endExport",
-  "retryExport",
-  "renewExport",
-  "forgetExport",
-]);
+const PART_OF_KIND = new Map<unknown, PartName>();
+for (const part of Object.keys(PARTS) as PartName[])
+  for (const { entries } of PARTS[part].commands.options) PART_OF_KIND.set(entries.kind.literal, part);
 
 /** True for the commands of sync and export: feeds, sources and export tasks. */
 export function isOfCopies({ kind }: MetaCommand): boolean {
-  return OF_COPIES.has(kind);
+  const part = PART_OF_KIND.get(kind);
+  return part === "feeds" || part === "sources" || part === "exports";
 }
-
-const READERS: { readonly [Part in PartName]: ReadCommand<CommandsByPart[Part]> } = {
-  storageGroups: readStorageGroupCommand,
-  versions: readVersionCommand,
-  requests: () => undefined,
-  plan: readPlanCommand,
-  access: readAccessCommand,
-  feeds: readFeedCommand,
-  sources: readSourceCommand,
-  exports: readExportCommand,
-  backups: readBackupNote,
-  mode: readModeCommand,
-  templates: readTemplateCommand,
-  continuousQueries: readContinuousCommand,
-  mqttRules: readMqttRuleCommand,
-  deletions: readDeletionCommand,
-  widenings: readWideningNote,
-  dashboards: readDashboardCommand,
-};
 
 /** A command and the part of the state that executes it. */
 export type PartCommand<Part extends PartName = PartName> = {
@@ -106,19 +88,12 @@ export function decodeMetaCommand(payload: Uint8Array): PartCommand & { readonly
   };
   const fields = readObject(reader);
   reader.end();
-  const found = readCommand(fields) ?? reader.fail("a command of unknown kind or shape");
-  return { request: request.session === 0 ? undefined : request, ...found };
+  const part = PART_OF_KIND.get(fields["kind"]) ?? reader.fail("a command of unknown kind");
+  const command = parseWith(PARTS[part].commands, fields, "FRAME_MALFORMED", `the meta command ${fields["kind"]}`);
+  return { request: request.session === 0 ? undefined : request, ...({ part, command } as PartCommand) };
 }
 
-function readCommand(fields: CommandFields): PartCommand | undefined {
-  for (const part of Object.keys(READERS) as PartName[]) {
-    const command = READERS[part](fields);
-    if (command !== undefined) return { part, command } as PartCommand;
-  }
-  return undefined;
-}
-
-function readObject(reader: ByteReader): CommandFields {
+function readObject(reader: ByteReader): Readonly<Record<string, unknown>> {
   const text = reader.text();
   let parsed: unknown;
   try {

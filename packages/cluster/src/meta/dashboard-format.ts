@@ -1,65 +1,52 @@
 /* Validates the JSON of a dashboard. Log entries pass through it too, so a later release must not make it stricter. */
 
 import { RingtideError, utf8Bytes } from "@ringtide/common";
+import { parseWith } from "@ringtide/common/schema";
 import type { Dashboard, DashboardRange, Panel } from "@ringtide/proto";
+import * as v from "valibot";
+import { fields, INTEGER, listOf, type Schema } from "../base/command-schema.ts";
 
 const MAX_PANELS = 24;
 const MAX_BYTES = 64 * 1024;
 /** About 285 years, which fit in a timestamp of any precision. */
 const MAX_MS = 9e12;
 
-interface Rule {
-  readonly expected: string;
-  readonly accepts: (value: unknown) => boolean;
+function text(min: number, max: number): Schema<string> {
+  const hasLength = (value: string): boolean => value.trim().length >= min && value.length <= max;
+  return v.message(v.pipe(v.string(), v.check(hasLength)), `must be a text of ${min} to ${max} characters`);
 }
 
-function text(min: number, max: number): Rule {
-  return {
-    expected: `a text of ${min} to ${max} characters`,
-    accepts: (value) => typeof value === "string" && value.trim().length >= min && value.length <= max,
-  };
+function integer(min: number, max: number): Schema<number> {
+  return v.message(v.pipe(INTEGER, v.minValue(min), v.maxValue(max)), `must be an integer from ${min} to ${max}`);
 }
 
-function integer(min: number, max: number): Rule {
-  return {
-    expected: `an integer from ${min} to ${max}`,
-    accepts: (value) => Number.isInteger(value) && Number(value) >= min && Number(value) <= max,
-  };
-}
+const LIMIT = v.message(v.pipe(v.number(), v.finite()), "must be a number");
 
-function oneOf(...values: readonly unknown[]): Rule {
-  return { expected: `one of ${values.join(", ")}`, accepts: (value) => values.includes(value) };
-}
-
-function optional({ expected, accepts }: Rule): Rule {
-  return { expected, accepts: (value) => value === undefined || accepts(value) };
-}
-
-const PANEL: Record<keyof Panel, Rule> = {
+const PANEL = fields({
   title: text(0, 100),
-  kind: oneOf("plot", "value", "table"),
+  kind: v.picklist(["plot", "value", "table"], "must be one of plot, value, table"),
   sql: text(1, 8000),
-  isWide: optional(oneOf(true, false)),
-  lines: optional(oneOf("auto", "lines", "steps")),
-  unit: optional(text(0, 20)),
-  decimals: optional(integer(0, 10)),
-  low: optional({ expected: "a number", accepts: Number.isFinite }),
-  high: optional({ expected: "a number", accepts: Number.isFinite }),
-  staleAfterMs: optional(integer(0, MAX_MS)),
-};
+  isWide: v.optional(v.boolean("must be one of true, false")),
+  lines: v.optional(v.picklist(["auto", "lines", "steps"], "must be one of auto, lines, steps")),
+  unit: v.optional(text(0, 20)),
+  decimals: v.optional(integer(0, 10)),
+  low: v.optional(LIMIT),
+  high: v.optional(LIMIT),
+  staleAfterMs: v.optional(integer(0, MAX_MS)),
+} satisfies Record<keyof Panel, v.GenericSchema>);
 
-const DASHBOARD: Record<keyof Dashboard, Rule> = {
+const DASHBOARD = fields({
   name: text(1, 100),
-  range: { expected: "an object with lastMs, or with fromMs and toMs", accepts: isObject },
-  panels: {
-    expected: `a list of at most ${MAX_PANELS} panels`,
-    accepts: (value) => Array.isArray(value) && value.length <= MAX_PANELS,
-  },
-};
+  range: v.custom(isObject, "must be an object with lastMs, or with fromMs and toMs"),
+  panels: v.message(listOf(v.unknown(), MAX_PANELS), `must be a list of at most ${MAX_PANELS} panels`),
+} satisfies Record<keyof Dashboard, v.GenericSchema>);
+
+const RELATIVE_RANGE = fields({ lastMs: integer(1, MAX_MS) });
+const ABSOLUTE_RANGE = fields({ fromMs: integer(-MAX_MS, MAX_MS), toMs: integer(-MAX_MS, MAX_MS) });
 
 /** Returns a copy whose properties have a fixed order, so that equal dashboards have equal JSON. */
 export function checkedDashboard(value: unknown): Dashboard {
-  const { name, range, panels } = checked<Dashboard>(value, DASHBOARD, "the dashboard");
+  const { name, range, panels } = checked(value, DASHBOARD, "the dashboard");
   const dashboard = {
     name: name.trim(),
     range: checkedRange(range),
@@ -80,7 +67,7 @@ export function dashboardBytes(dashboard: Dashboard): number {
 }
 
 export function checkedPanel(value: unknown, subject: string): Panel {
-  const panel = checked<Panel>(value, PANEL, subject);
+  const panel = checked(value, PANEL, subject) as Panel;
   if (panel.low !== undefined && panel.high !== undefined && panel.low > panel.high)
     throw invalid(`the low limit of ${subject} is above its high limit`);
   return panel;
@@ -88,27 +75,20 @@ export function checkedPanel(value: unknown, subject: string): Panel {
 
 export function checkedRange(value: unknown): DashboardRange {
   const subject = "the time range";
-  if (isObject(value) && "lastMs" in value)
-    return checked<{ lastMs: number }>(value, { lastMs: integer(1, MAX_MS) }, subject);
-  const time = integer(-MAX_MS, MAX_MS);
-  const range = checked<{ fromMs: number; toMs: number }>(value, { fromMs: time, toMs: time }, subject);
+  if (isObject(value) && "lastMs" in value) return checked(value, RELATIVE_RANGE, subject);
+  const range = checked(value, ABSOLUTE_RANGE, subject);
   if (range.fromMs >= range.toMs) throw invalid("the time range must end after it begins");
   return range;
 }
 
-function checked<Shape>(value: unknown, rules: Record<keyof Shape, Rule>, subject: string): Shape {
+function checked<Output>(value: unknown, schema: Schema<Output> & { entries: object }, subject: string): Output {
   if (!isObject(value)) throw invalid(`${subject} must be a JSON object`);
-  const unknown = Object.keys(value).find((name) => !Object.hasOwn(rules, name));
+  const names = Object.keys(schema.entries);
+  const unknown = Object.keys(value).find((name) => !names.includes(name));
   if (unknown !== undefined)
-    throw invalid(
-      `${subject} has the unknown property '${unknown.slice(0, 40)}': use ${Object.keys(rules).join(", ")}`,
-    );
-  const copy: Record<string, unknown> = {};
-  for (const [name, { expected, accepts }] of Object.entries<Rule>(rules)) {
-    if (!accepts(value[name])) throw invalid(`'${name}' of ${subject} must be ${expected}`);
-    if (value[name] !== undefined) copy[name] = value[name];
-  }
-  return copy as Shape;
+    throw invalid(`${subject} has the unknown property '${unknown.slice(0, 40)}': use ${names.join(", ")}`);
+  // Pass a missing property as undefined, so that its error says which values it accepts.
+  return parseWith(schema, Object.fromEntries(names.map((name) => [name, value[name]])), "DASHBOARD_INVALID", subject);
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

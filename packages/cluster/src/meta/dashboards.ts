@@ -1,29 +1,33 @@
 import type { ApplyOutcome } from "@ringtide/engine";
-import type { DashboardRevision, DashboardSave, SavedDashboard } from "@ringtide/proto";
+import type { SavedDashboard } from "@ringtide/proto";
+import * as v from "valibot";
+import { COUNT, ofKind } from "../base/command-schema.ts";
 import { type Access, ROOT_USER } from "./access.ts";
 import { checkedDashboard, dashboardBytes } from "./dashboard-format.ts";
-import type { CommandFields, MetaPart } from "./part.ts";
+import type { MetaPart } from "./part.ts";
 
 /** These limits bound the state that each node holds in memory. They decide outcomes, so all nodes must agree on them. */
 const CLUSTER_LIMIT = { holder: "the cluster", count: 200, kiB: 2048 };
 /** Any user may create dashboards, so only root may use all the room. */
 const USER_LIMIT = { holder: "a user", count: 50, kiB: 512 };
 
-type SaveCommand = { readonly kind: "saveDashboard"; readonly user: string; readonly atMs: number } & DashboardSave;
+const TARGET = { id: v.pipe(v.string(), v.regex(/^[\w-]{1,40}$/)), revision: COUNT, user: v.string() };
+const SAVE_COMMAND = ofKind("saveDashboard", {
+  ...TARGET,
+  atMs: v.number(),
+  // With the default, `checkedDashboard` also reports a missing dashboard.
+  dashboard: v.optional(v.pipe(v.unknown(), v.transform(checkedDashboard)), null),
+});
+type SaveCommand = v.InferOutput<typeof SAVE_COMMAND>;
 
 /** Requires the feature `dashboards`. After a save, `affected` is the dashboard's revision. */
-export type DashboardCommand =
-  | SaveCommand
-  | ({ readonly kind: "deleteDashboard"; readonly user: string } & DashboardRevision);
+export const DASHBOARD_COMMAND = v.variant("kind", [SAVE_COMMAND, ofKind("deleteDashboard", TARGET)]);
+export type DashboardCommand = v.InferOutput<typeof DASHBOARD_COMMAND>;
 
 /** Throws DASHBOARD_INVALID if only the dashboard itself is invalid. */
-export function readDashboardCommand(fields: CommandFields): DashboardCommand | undefined {
-  const { kind, id, revision, user, atMs, dashboard } = fields;
-  if (typeof id !== "string" || !/^[\w-]{1,40}$/.test(id) || typeof user !== "string") return undefined;
-  if (typeof revision !== "number" || !Number.isSafeInteger(revision) || revision < 0) return undefined;
-  if (kind === "deleteDashboard") return { kind, id, revision, user };
-  if (kind !== "saveDashboard" || typeof atMs !== "number") return undefined;
-  return { kind, id, revision, user, atMs, dashboard: checkedDashboard(dashboard) };
+export function readDashboardCommand(request: object): DashboardCommand | undefined {
+  const result = v.safeParse(DASHBOARD_COMMAND, request, { abortEarly: true });
+  return result.success ? result.output : undefined;
 }
 
 interface StoredDashboards {

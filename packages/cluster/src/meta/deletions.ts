@@ -1,17 +1,19 @@
-import { FOREVER_MS, isPrefixPath, PathPattern, ttlFinder, ttlTopOf, utf8Bytes } from "@ringtide/common";
-import { type ApplyOutcome, isDeletedTimes, type SeriesFilter } from "@ringtide/engine";
-import type {
-  AwaitingArchives,
-  DatabaseTarget,
-  DeletionRecord,
-  DeletionStamp,
-  DeletionTarget,
-  ListedDeletions,
-  PatternTarget,
-  Shortage,
+import { FOREVER_MS, isPrefixPath, ttlFinder, ttlTopOf, utf8Bytes } from "@ringtide/common";
+import type { ApplyOutcome } from "@ringtide/engine";
+import * as v from "valibot";
+import { INTEGER, ifValid, listOf, ofKind } from "../base/command-schema.ts";
+import {
+  type AwaitingArchives,
+  type DatabaseTarget,
+  DELETION_STAMP,
+  type DeletionRecord,
+  type DeletionStamp,
+  type DeletionTarget,
+  type ListedDeletions,
+  PATTERN_TARGET,
 } from "../base/deletion-record.ts";
-import type { CommandFields, MetaPart } from "./part.ts";
-import { readStorageGroupCommand, type StorageGroupCommand, type StorageGroups } from "./storage-groups.ts";
+import type { MetaPart } from "./part.ts";
+import { STORAGE_GROUP_COMMAND, type StorageGroupCommand, type StorageGroups } from "./storage-groups.ts";
 import type { Templates } from "./templates.ts";
 import { shorteningChanges } from "./ttl-changes.ts";
 
@@ -24,108 +26,21 @@ const USER_SHARE = 0.5;
 const USER_SHARE_FOR_DATABASES = 0.75;
 
 /** Requires the feature `deletions`. */
-export type DeletionCommand =
+export const DELETION_COMMAND = v.variant("kind", [
   /** Its outcome is the deletion's number, or 0 if the user's share of the list is full. */
-  | { readonly kind: "listDeletion"; readonly stamp: DeletionStamp; readonly target: PatternTarget }
+  ofKind("listDeletion", { stamp: DELETION_STAMP, target: PATTERN_TARGET }),
   /** Executes a command, and lists the databases that it drops or the TTLs that it shortens. */
-  | { readonly kind: "changeUndoably"; readonly stamp: DeletionStamp; readonly command: StorageGroupCommand }
+  ofKind("changeUndoably", { stamp: DELETION_STAMP, command: STORAGE_GROUP_COMMAND }),
   /** Undoes the meta group's share of a dropped database or a TTL change. Its outcome counts databases or TTLs. */
-  | { readonly kind: "restoreSettings"; readonly number: number; readonly defaultTtlMs?: number | undefined }
-  | { readonly kind: "markUndone"; readonly numbers: readonly number[] }
-  | { readonly kind: "markShortage"; readonly numbers: readonly number[]; readonly shortage: Shortage }
-  | { readonly kind: "renewDeletion"; readonly number: number; readonly untilMs: number }
-  | { readonly kind: "expireDeletions"; readonly nowMs: number }
+  ofKind("restoreSettings", { number: INTEGER, defaultTtlMs: ifValid(v.optional(INTEGER)) }),
+  ofKind("markUndone", { numbers: listOf(INTEGER) }),
+  ofKind("markShortage", { numbers: listOf(INTEGER), shortage: v.picklist(["disk", "series"]) }),
+  ofKind("renewDeletion", { number: INTEGER, untilMs: INTEGER }),
+  ofKind("expireDeletions", { nowMs: INTEGER }),
   /** Its outcome counts the records. */
-  | { readonly kind: "purgeDeletions" };
-
-export function readDeletionCommand(fields: CommandFields): DeletionCommand | undefined {
-  const { kind, number, numbers, untilMs, nowMs, shortage, defaultTtlMs } = fields;
-  switch (kind) {
-    case "listDeletion": {
-      const stamp = readStamp(Object(fields["stamp"]));
-      const target = readTarget(Object(fields["target"]));
-      return stamp && target && { kind, stamp, target };
-    }
-    case "changeUndoably": {
-      const stamp = readStamp(Object(fields["stamp"]));
-      const command = readStorageGroupCommand(Object(fields["command"]));
-      return stamp && command && { kind, stamp, command };
-    }
-    case "restoreSettings":
-      return isInteger(number) ? { kind, number, ...(isInteger(defaultTtlMs) && { defaultTtlMs }) } : undefined;
-    case "markUndone":
-      return Array.isArray(numbers) && numbers.every(isInteger) ? { kind, numbers } : undefined;
-    case "markShortage":
-      if (shortage !== "disk" && shortage !== "series") return undefined;
-      return Array.isArray(numbers) && numbers.every(isInteger) ? { kind, numbers, shortage } : undefined;
-    case "renewDeletion":
-      return isInteger(number) && isInteger(untilMs) ? { kind, number, untilMs } : undefined;
-    case "expireDeletions":
-      return isInteger(nowMs) ? { kind, nowMs } : undefined;
-    case "purgeDeletions":
-      return { kind };
-    default:
-      return undefined;
-  }
-}
-
-function isInteger(value: unknown): value is number {
-  return Number.isSafeInteger(value);
-}
-
-function readStamp({
-  name,
-  user,
-  statement,
-  atMs,
-  keepMs,
-  untilMs,
-  isSynced,
-}: CommandFields): DeletionStamp | undefined {
-  if (!isInteger(name) || !isInteger(atMs) || !isInteger(keepMs)) return undefined;
-  if (typeof user !== "string" || typeof statement !== "string") return undefined;
-  return {
-    name,
-    user,
-    statement,
-    atMs,
-    keepMs,
-    ...(isInteger(untilMs) && { untilMs }),
-    ...(isSynced === true && { isSynced }),
-  };
-}
-
-function isFilter(value: unknown): value is SeriesFilter {
-  const { condition, scope = [] }: CommandFields = Object(value);
-  return typeof condition === "string" && Array.isArray(scope) && scope.every((path) => typeof path === "string");
-}
-
-/** Throws PATH_INVALID for an invalid pattern. */
-function readTarget({
-  kind,
-  patterns,
-  aliasesCount,
-  filter,
-  template,
-  from,
-  to,
-  times,
-}: CommandFields): PatternTarget | undefined {
-  if (!Array.isArray(patterns) || !patterns.every((text) => typeof text === "string")) return undefined;
-  for (const text of patterns) PathPattern.fromLog(text);
-  if (filter !== undefined && !isFilter(filter)) return undefined;
-  const common = { patterns, aliasesCount: aliasesCount === true, ...(filter && { filter }) };
-  if (kind === "series") return { kind, ...common };
-  if (kind === "template") return { kind, ...common, ...(typeof template === "string" && { template }) };
-  if (times !== undefined && !isDeletedTimes(times)) return undefined;
-  return kind === "points" && isTime(from) && isTime(to)
-    ? { kind, ...common, from, to, ...(times && { times }) }
-    : undefined;
-}
-
-function isTime(value: unknown): value is string {
-  return typeof value === "string" && /^-?\d{1,19}$/.test(value);
-}
+  ofKind("purgeDeletions", {}),
+]);
+export type DeletionCommand = v.InferOutput<typeof DELETION_COMMAND>;
 
 interface StoredDeletions {
   /** Absent until a deletion has been listed. */

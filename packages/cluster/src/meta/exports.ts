@@ -8,70 +8,60 @@ import {
   type ExportTask,
   exportScope,
 } from "@ringtide/proto";
+import * as v from "valibot";
+import {
+  COUNT,
+  checkedBy,
+  FLAG,
+  fields,
+  ifValid,
+  ofKind,
+  POSITIVE,
+  type Schema,
+  TIMESTAMP,
+  textUpTo,
+} from "../base/command-schema.ts";
 import type { Feeds } from "./feeds.ts";
-import type { CommandFields, MetaPart } from "./part.ts";
-
-/** The commands that change export tasks. All are idempotent. `id` identifies the task. */
-export type ExportCommand = { readonly id: number } & (
-  | { readonly kind: "createExport"; readonly order: ExportOrder }
-  | ({ readonly kind: "endExport"; readonly isPaused?: true } & Pick<EndedExport, "outcome" | "endedMs" | "reason">)
-  | { readonly kind: "retryExport"; readonly retries: number }
-  /** Replaces the task's feed `feed` with the new feed `by`. */
-  | { readonly kind: "renewExport"; readonly feed: number; readonly by: number }
-  /** Drops the feed of a deleted task, after which it can no longer resume exactly. */
-  | { readonly kind: "forgetExport" }
-);
+import type { MetaPart } from "./part.ts";
 
 const MAX_TEXT_LENGTH = 2048;
 const MAX_HISTORY = 1000;
 const OUTCOMES: readonly EndedExport["outcome"][] = ["SUCCESS", "DELETED", "REFUSED"];
 
-const isNumber = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
-const isText = (value: unknown): value is string => typeof value === "string" && value.length <= MAX_TEXT_LENGTH;
+const TEXT = textUpTo(MAX_TEXT_LENGTH);
+const DEFINITION: Schema<ExportOrder> = fields({
+  path: v.pipe(
+    v.string(),
+    checkedBy((path) => requireShortPath(path, "the path of the export task")),
+    v.maxLength(MAX_TEXT_LENGTH),
+    v.transform((path) => new PathPattern(path).text),
+  ),
+  mode: v.picklist(EXPORT_MODES),
+  from: v.exactOptional(TIMESTAMP),
+  destination: TEXT,
+  user: TEXT,
+  createdMs: COUNT,
+  isArchive: FLAG,
+  ignoresQuotes: FLAG,
+});
 
-export function readExportCommand(fields: CommandFields): ExportCommand | undefined {
-  const { kind, id, endedMs, reason, retries, feed, by } = fields;
-  if (!isNumber(id) || id === 0) return undefined;
-  switch (kind) {
-    case "createExport": {
-      const order = readOrder({ ...Object(fields["order"]) });
-      return order && { kind, id, order };
-    }
-    case "endExport": {
-      const outcome = OUTCOMES.find((one) => one === fields["outcome"]);
-      if (outcome === undefined || !isNumber(endedMs)) return undefined;
-      const isPaused = fields["isPaused"] === true;
-      return { kind, id, outcome, endedMs, ...(isText(reason) && { reason }), ...(isPaused && { isPaused }) };
-    }
-    case "retryExport":
-      return isNumber(retries) ? { kind, id, retries } : undefined;
-    case "renewExport":
-      return isNumber(feed) && isNumber(by) && by > 0 ? { kind, id, feed, by } : undefined;
-    case "forgetExport":
-      return { kind, id };
-    default:
-      return undefined;
-  }
-}
-
-function readOrder({ path, from, destination, user, createdMs, ...others }: CommandFields): ExportOrder | undefined {
-  const mode = EXPORT_MODES.find((one) => one === others["mode"]);
-  if (typeof path === "string") requireShortPath(path, "the path of the export task");
-  if (mode === undefined || !isText(path) || !isText(destination) || !isText(user) || !isNumber(createdMs))
-    return undefined;
-  if (from !== undefined && !(isText(from) && /^-?\d{1,19}$/.test(from))) return undefined;
-  const isArchive = others["isArchive"] === true;
-  return {
-    path: new PathPattern(path).text,
-    mode,
-    ...(from !== undefined && { from }),
-    destination,
-    user,
-    createdMs,
-    ...(isArchive && { isArchive }),
-    ...(others["ignoresQuotes"] === true && { ignoresQuotes: true }),
-  };
-}
+/** The commands that change export tasks. All are idempotent. `id` identifies the task. */
+export const EXPORT_COMMAND = v.variant("kind", [
+  ofKind("createExport", { id: POSITIVE, order: DEFINITION }),
+  ofKind("endExport", {
+    id: POSITIVE,
+    outcome: v.picklist(OUTCOMES),
+    endedMs: COUNT,
+    reason: ifValid(TEXT),
+    isPaused: FLAG,
+  }),
+  ofKind("retryExport", { id: POSITIVE, retries: COUNT }),
+  /** Replaces the task's feed `feed` with the new feed `by`. */
+  ofKind("renewExport", { id: POSITIVE, feed: COUNT, by: POSITIVE }),
+  /** Drops the feed of a deleted task, after which it can no longer resume exactly. */
+  ofKind("forgetExport", { id: POSITIVE }),
+]);
+export type ExportCommand = v.InferOutput<typeof EXPORT_COMMAND>;
 
 interface Lists {
   readonly tasks: readonly ExportTask[];

@@ -1,19 +1,8 @@
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { CopyFeed, CopySettings } from "@ringtide/proto";
-import type { CommandFields, MetaPart } from "./part.ts";
-
-export type FeedCommand =
-  /** `id` is a random number above 0. No effect if a feed with that name exists. */
-  | {
-      readonly kind: "createFeed";
-      readonly id: number;
-      readonly name: string;
-      readonly settings: CopySettings;
-    }
-  /** A paused feed gets no new ranges. No effect if there is no feed with that name. */
-  | { readonly kind: "pauseFeed"; readonly name: string; readonly isPaused: boolean }
-  /** The data groups drop their records later. A new feed with the same name is unrelated. */
-  | { readonly kind: "dropFeed"; readonly name: string };
+import * as v from "valibot";
+import { fields, NAME, ofKind, POSITIVE, type Schema, textUpTo } from "../base/command-schema.ts";
+import type { MetaPart } from "./part.ts";
 
 const MAX_NAME_LENGTH = 256;
 const MAX_SETTING_LENGTH = 4096;
@@ -22,36 +11,27 @@ const MAX_FEEDS = 64;
 /** An "ahead" feed exists in only one group, so more are allowed. */
 const MAX_AHEAD = 1024;
 
-export function readFeedCommand(fields: CommandFields): FeedCommand | undefined {
-  const { kind, id, name, isPaused } = fields;
-  if (typeof name !== "string" || name === "" || name.length > MAX_NAME_LENGTH) return undefined;
-  switch (kind) {
-    case "createFeed": {
-      const settings = settingsOf(fields["settings"]);
-      if (!Number.isSafeInteger(id) || Number(id) <= 0 || settings === undefined) return undefined;
-      return { kind, id: Number(id), name, settings };
-    }
-    case "pauseFeed":
-      return typeof isPaused === "boolean" ? { kind, name, isPaused } : undefined;
-    case "dropFeed":
-      return { kind, name };
-    default:
-      return undefined;
-  }
-}
+const FEED_NAME = v.pipe(NAME, v.maxLength(MAX_NAME_LENGTH));
+const SETTING = v.exactOptional(textUpTo(MAX_SETTING_LENGTH));
+const SETTINGS: Schema<CopySettings> = fields({
+  clusterUuid: SETTING,
+  clusterName: SETTING,
+  address: SETTING,
+  targetPath: SETTING,
+  since: SETTING,
+  of: SETTING,
+  kind: v.picklist(["sync", "export", "ahead"]),
+});
 
-function settingsOf(value: unknown): CopySettings | undefined {
-  const { kind, ...others } = (value ?? {}) as Record<keyof CopySettings, unknown>;
-  if (kind !== "sync" && kind !== "export" && kind !== "ahead") return undefined;
-  const texts: Partial<Record<keyof CopySettings, string>> = {};
-  for (const name of ["clusterUuid", "clusterName", "address", "targetPath", "since", "of"] as const) {
-    const text = others[name];
-    if (text === undefined) continue;
-    if (typeof text !== "string" || text.length > MAX_SETTING_LENGTH) return undefined;
-    texts[name] = text;
-  }
-  return { ...texts, kind };
-}
+export const FEED_COMMAND = v.variant("kind", [
+  /** `id` is a random number above 0. No effect if a feed with that name exists. */
+  ofKind("createFeed", { id: POSITIVE, name: FEED_NAME, settings: SETTINGS }),
+  /** A paused feed gets no new ranges. No effect if there is no feed with that name. */
+  ofKind("pauseFeed", { name: FEED_NAME, isPaused: v.boolean() }),
+  /** The data groups drop their records later. A new feed with the same name is unrelated. */
+  ofKind("dropFeed", { name: FEED_NAME }),
+]);
+export type FeedCommand = v.InferOutput<typeof FEED_COMMAND>;
 
 interface StoredFeeds {
   /** The change feeds. Absent until the first one is created. */

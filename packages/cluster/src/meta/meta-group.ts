@@ -1,4 +1,4 @@
-import { groupName, knows, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
+import { type FEATURES, groupName, knows, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
 import { EntryKind, type RaftCore } from "@ringtide/raft";
 import { type Applied, type GroupRequest, RequestKind } from "../base/request.ts";
 import type { ReplicaStatus } from "../base/status.ts";
@@ -10,36 +10,17 @@ import { firstIndexToKeep, type LogRetention, retentionByRoom, rotateBytesOf } f
 import { LATER_PRIORITY, openCore } from "../group/open-core.ts";
 import { RaftGroup } from "../group/raft-group.ts";
 import { DiskRoom } from "../health/disk-watch.ts";
-import { decodeMetaCommand, type MetaCommand } from "./command.ts";
+import { decodeMetaCommand, type MetaCommand, PARTS } from "./command.ts";
 import { MetaStore, SMALL_SNAPSHOT } from "./meta-store.ts";
 import type { MetaState } from "./state.ts";
 
 const UPKEEP_INTERVAL_MS = 1000;
 /** A change reaches a checkpoint within this time. */
 const CHECKPOINT_INTERVAL_MS = 30_000;
-/** The parts that older releases do not support. A command of such a part would stop their meta group. */
-const NEWER_PARTS = {
-  plan: "cannot change the members of the cluster",
-  feeds: "does not support sync or export",
-  sources: "cannot receive rows from other clusters",
-  backups: "does not support backups",
-  mode: "cannot be read-only",
-  templates: "does not support templates",
-  continuousQueries: "does not support continuous queries",
-  alerts: "does not support alerts",
-  alertManagement: "cannot pause or replace alerts, or store one without a receiver",
-  mqttRules: "does not support MQTT rules",
-  dashboards: "does not support dashboards",
-  deletions: "cannot undo deletions",
-} as const;
 
 function needsAlertManagement(command: MetaCommand): boolean {
   if (command.kind === "createAlert") return command.receiver === undefined;
   return command.kind === "replaceAlert" || command.kind === "pauseAlert" || command.kind === "resumeAlert";
-}
-
-function isNewer(part: string): part is keyof typeof NEWER_PARTS {
-  return part in NEWER_PARTS;
 }
 
 /** This node's replica of the meta group. Every node has one. */
@@ -114,10 +95,13 @@ export class MetaGroup implements GroupReplica {
       case RequestKind.WRITE: {
         // A command that cannot be decoded must not enter the log: applying it would stop the group.
         const { part, command } = decodeMetaCommand(payload);
-        if (command.kind === "createAlert" || command.kind === "dropAlert") this.#requireKnown("alerts");
-        if (needsAlertManagement(command)) this.#requireKnown("alertManagement");
+        if (command.kind === "createAlert" || command.kind === "dropAlert")
+          this.#requireKnown("alerts", "does not support alerts");
+        if (needsAlertManagement(command))
+          this.#requireKnown("alertManagement", "cannot pause or replace alerts, or store one without a receiver");
+        const declared = PARTS[part];
+        if ("feature" in declared) this.#requireKnown(declared.feature, declared.refusal);
         // `dropDone` is accepted even on a full disk, so that a deletion in progress can finish.
-        if (isNewer(part)) this.#requireKnown(part);
         if (command.kind !== "dropDone" && this.raft.status().role === "leader") this.#room.require(2);
         return this.raft.propose({ kind: EntryKind.PHYSICAL_PLAN, session, sequence, payload }, timeoutMs);
       }
@@ -137,17 +121,14 @@ export class MetaGroup implements GroupReplica {
   }
 
   /** Only a leader that has applied all earlier entries knows the cluster version. */
-  #requireKnown(part: keyof typeof NEWER_PARTS): void {
-    if (knows(this.state, part)) return;
+  #requireKnown(feature: keyof typeof FEATURES, refusal: string): void {
+    if (knows(this.state, feature)) return;
     const { leaderReady, leader, self } = this.raft.status();
     if (!leaderReady)
       throw new RingtideError("NO_LEADER", `node ${self} is not the leader of the meta group, or is not ready yet`, {
         details: { leader: leader === self ? 0 : leader },
       });
-    throw new RingtideError(
-      "UNSUPPORTED",
-      `some nodes run a release that ${NEWER_PARTS[part]}: update all of them first`,
-    );
+    throw new RingtideError("UNSUPPORTED", `some nodes run a release that ${refusal}: update all of them first`);
   }
 
   force(termBefore: number): Promise<void> {

@@ -1,15 +1,11 @@
 import type { ApplyOutcome } from "@ringtide/engine";
-import type { CommandFields, MetaPart } from "./part.ts";
+import * as v from "valibot";
+import { ofKind } from "../base/command-schema.ts";
+import type { MetaPart } from "./part.ts";
 
 /** Requires the feature `mode`. */
-export interface ModeCommand {
-  readonly kind: "setMode";
-  readonly isReadOnly: boolean;
-}
-
-export function readModeCommand({ kind, isReadOnly }: CommandFields): ModeCommand | undefined {
-  return kind === "setMode" && typeof isReadOnly === "boolean" ? { kind, isReadOnly } : undefined;
-}
+export const MODE_COMMAND = v.variant("kind", [ofKind("setMode", { isReadOnly: v.boolean() })]);
+export type ModeCommand = v.InferOutput<typeof MODE_COMMAND>;
 
 interface StoredMode {
   /** Stored only while the cluster is read-only. */

@@ -1,23 +1,22 @@
 import type { ApplyOutcome } from "@ringtide/engine";
 import type { MqttRule } from "@ringtide/proto";
-import type { CommandFields, MetaPart } from "./part.ts";
+import * as v from "valibot";
+import { listOf, ofKind, textUpTo } from "../base/command-schema.ts";
+import type { MetaPart } from "./part.ts";
 
 /** These limits bound the state that each node holds in memory. They decide outcomes, so all nodes must agree on them. */
 const MAX_RULES = 1000;
 export const MAX_MQTT_RULE_LENGTH = 1000;
 
 /** Requires the feature `mqttRules`. */
-export type MqttRuleCommand =
-  | ({ readonly kind: "setMqttRule" } & MqttRule)
-  | { readonly kind: "deleteMqttRule"; readonly topics: string };
-
-export function readMqttRuleCommand({ kind, topics, settings }: CommandFields): MqttRuleCommand | undefined {
-  if (typeof topics !== "string" || topics.length > MAX_MQTT_RULE_LENGTH) return undefined;
-  if (kind === "deleteMqttRule") return { kind, topics };
-  if (kind !== "setMqttRule" || !Array.isArray(settings)) return undefined;
-  if (!settings.every((word) => typeof word === "string")) return undefined;
-  return [topics, ...settings].join(" ").length <= MAX_MQTT_RULE_LENGTH ? { kind, topics, settings } : undefined;
-}
+export const MQTT_RULE_COMMAND = v.variant("kind", [
+  v.pipe(
+    ofKind("setMqttRule", { topics: v.string(), settings: listOf(v.string()) }),
+    v.check(({ topics, settings }) => [topics, ...settings].join(" ").length <= MAX_MQTT_RULE_LENGTH, "is too long"),
+  ),
+  ofKind("deleteMqttRule", { topics: textUpTo(MAX_MQTT_RULE_LENGTH) }),
+]);
+export type MqttRuleCommand = v.InferOutput<typeof MQTT_RULE_COMMAND>;
 
 interface StoredRules {
   /** Absent while there are none. */

@@ -1,25 +1,33 @@
 /* The instances of an alert rule whose condition has not yet held for the duration of FOR. */
 
-/** Times are ticks. */
-export interface PendingInstance {
-  /** The device or tag set. */
-  readonly key: string;
-  readonly labels: Readonly<Record<string, string>>;
-  /** The values at `startsAt`. */
-  readonly values: Readonly<Record<string, string>>;
-  /** The first run in which the condition held. */
-  readonly startsAt: string;
-  /** The earliest time at which the instance can fire. */
-  readonly dueAt: string;
-}
+import * as v from "valibot";
+import { fields, listOf, TEXTS, TICKS } from "../base/command-schema.ts";
 
-export interface PendingChanges {
-  readonly added: readonly PendingInstance[];
+/** The limit applies to the pending and to the firing instances of a rule separately. */
+export const MAX_RULE_INSTANCES = 1000;
+
+/** Times are ticks. */
+const PENDING_INSTANCE = fields({
+  /** The device or tag set. */
+  key: v.string(),
+  labels: TEXTS,
+  /** The values at `startsAt`. */
+  values: TEXTS,
+  /** The first run in which the condition held. */
+  startsAt: TICKS,
+  /** The earliest time at which the instance can fire. */
+  dueAt: TICKS,
+});
+export type PendingInstance = v.InferOutput<typeof PENDING_INSTANCE>;
+
+export const PENDING_CHANGES = fields({
+  added: listOf(PENDING_INSTANCE, MAX_RULE_INSTANCES + 1),
   /** The instances that end without firing. */
-  readonly ended: readonly { readonly key: string }[];
+  ended: listOf(fields({ key: v.string() }), MAX_RULE_INSTANCES + 1),
   /** The duration of skipped runs, by which the remaining instances are due later. */
-  readonly delay: string;
-}
+  delay: TICKS,
+});
+export type PendingChanges = v.InferOutput<typeof PENDING_CHANGES>;
 
 const NO_CHANGES: PendingChanges = { added: [], ended: [], delay: "0" };
 

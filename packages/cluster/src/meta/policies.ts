@@ -17,65 +17,45 @@ import {
   type Ttl,
   ttlFinder,
 } from "@ringtide/common";
+import * as v from "valibot";
+import { FLAG, ofKind, POSITIVE, textUpTo } from "../base/command-schema.ts";
 import type { DatabaseRecord } from "../base/deletion-record.ts";
-import type { CommandFields } from "./part.ts";
 
 /** The shard duration of a new database in InfluxDB. */
 const DEFAULT_SHARD_DURATION_MS = 7 * 24 * 3_600_000;
 const MAX_FORMER_DEFAULTS = 16;
 const MAX_SOURCE_LENGTH = 4096;
 
-/** Requires the feature `retentionPolicies`. Its outcome is 1, or 0 if the state was not the expected one. */
-export interface PolicyCommand extends PolicyChange {
-  readonly kind: "setPolicy";
-  /** `default_ttl`, for a new storage group without `ttlMs`. */
-  readonly defaultTtlMs?: number | undefined;
-}
+const POLICY_PATH = v.pipe(
+  v.string(),
+  v.check((path) => splitPath(path).length === 2, "must have one name below root"),
+);
 
-export function readPolicyCommand(fields: CommandFields): PolicyCommand | undefined {
-  const { path, ttlMs, defaultTtlMs, shardDurationMs, replication, isDefault, scope, expected } = fields;
-  if (typeof path !== "string" || splitPath(path).length !== 2 || typeof isDefault !== "boolean") return undefined;
-  if (!isAmount(ttlMs) || !isAmount(defaultTtlMs) || !isAmount(shardDurationMs) || !isAmount(replication))
-    return undefined;
-  if (scope !== "database" && scope !== "policy") return undefined;
-  if (expected !== "missing" && expected !== "implicit" && expected !== "declared") return undefined;
-  const alias = fields["isAliased"] === true && ({ isAliased: true } as const);
-  return {
-    kind: "setPolicy",
-    path,
-    ttlMs,
-    defaultTtlMs,
-    shardDurationMs,
-    replication,
-    isDefault,
-    scope,
-    expected,
-    ...alias,
-  };
-}
+/**
+ * Applies a `PolicyChange`. Requires the feature `retentionPolicies`. Its outcome is 1, or 0 if the state was not the
+ * expected one.
+ */
+export const POLICY_COMMAND = ofKind("setPolicy", {
+  path: POLICY_PATH,
+  ttlMs: v.optional(POSITIVE),
+  /** `default_ttl`, for a new storage group without `ttlMs`. */
+  defaultTtlMs: v.optional(POSITIVE),
+  shardDurationMs: v.optional(POSITIVE),
+  replication: v.optional(POSITIVE),
+  isDefault: v.boolean(),
+  scope: v.picklist(["database", "policy"]),
+  expected: v.picklist(["missing", "implicit", "declared"]),
+  isAliased: FLAG,
+});
+export type PolicyCommand = v.InferOutput<typeof POLICY_COMMAND>;
 
 /** Requires the feature `policyDefaults`. Its outcome is 1, or 0 unless `takesDefault` holds. */
-export interface CopyDefaultCommand {
-  readonly kind: "copyDefaultPolicy";
-  readonly path: string;
+export const COPY_DEFAULT_COMMAND = ofKind("copyDefaultPolicy", {
+  path: POLICY_PATH,
   /** The UUID of the source cluster. A restore has none, so that an older backup cannot change the default back. */
-  readonly source: string | undefined;
-}
-
-export function readCopyDefaultCommand({ path, source }: CommandFields): CopyDefaultCommand | undefined {
-  if (typeof path !== "string" || splitPath(path).length !== 2) return undefined;
-  if (source !== undefined && (typeof source !== "string" || source.length > MAX_SOURCE_LENGTH)) return undefined;
-  return { kind: "copyDefaultPolicy", path, source };
-}
-
-function isAmount(value: unknown): value is number | undefined {
-  return value === undefined || (typeof value === "number" && Number.isSafeInteger(value) && value > 0);
-}
-
-export function isDroppedOwner(value: unknown): value is DroppedOwner {
-  const { database, policy = "" }: CommandFields = Object(value);
-  return typeof database === "string" && typeof policy === "string";
-}
+  source: v.optional(textUpTo(MAX_SOURCE_LENGTH)),
+});
+export type CopyDefaultCommand = v.InferOutput<typeof COPY_DEFAULT_COMMAND>;
 
 export interface StoredPolicies {
   /** Absent until InfluxQL has changed a database. */

@@ -1,55 +1,34 @@
 import type { ApplyOutcome } from "@ringtide/engine";
-import type { CommandFields, MetaPart } from "./part.ts";
-
-/** A source cluster, which syncs its rows to this one. */
-export interface SourcePlan {
-  /** The id of the change feed in the source cluster. Data groups record it with the imported rows. */
-  readonly feed: number;
-  readonly clusterUuid: string;
-  readonly clusterName: string;
-  /** The path below which the source cluster's rows are stored. */
-  readonly targetPath: string;
-  /** The clusters whose rows the source has received and forwards, each with the path under which it stores them. */
-  readonly passesOn: readonly PassedOn[];
-}
-
-interface PassedOn {
-  readonly clusterUuid: string;
-  readonly path: string;
-}
-
-export type SourceCommand =
-  /** Replaces the record of the same feed. No effect if nothing changed. */
-  (SourcePlan & { readonly kind: "noteSource" }) | { readonly kind: "forgetSource"; readonly feed: number };
+import * as v from "valibot";
+import { fields, listOf, NAME, ofKind, POSITIVE } from "../base/command-schema.ts";
+import type { MetaPart } from "./part.ts";
 
 const MAX_TEXT_LENGTH = 4096;
 const MAX_SOURCES = 10_000;
 /** Every node keeps the list in memory, and writes it with each meta checkpoint. */
 const MAX_PASSED_ON = 10_000;
 
-export function readSourceCommand(fields: CommandFields): SourceCommand | undefined {
-  const { kind, clusterUuid, clusterName, targetPath } = fields;
-  const feed = Number(fields["feed"]);
-  if (!Number.isSafeInteger(fields["feed"]) || feed <= 0) return undefined;
-  if (kind === "forgetSource") return { kind, feed };
-  const passesOn = passedOn(fields["passesOn"]);
-  if (kind !== "noteSource" || passesOn === undefined) return undefined;
-  if (!isText(clusterUuid) || !isText(clusterName) || !isText(targetPath)) return undefined;
-  return { kind, feed, clusterUuid, clusterName, targetPath, passesOn };
-}
+const TEXT = v.pipe(NAME, v.maxLength(MAX_TEXT_LENGTH));
 
-function passedOn(value: unknown): readonly PassedOn[] | undefined {
-  if (!Array.isArray(value)) return undefined;
-  const list = value.map((each) => {
-    const { clusterUuid, path } = (each ?? {}) as Record<keyof PassedOn, unknown>;
-    return isText(clusterUuid) && isText(path) ? { clusterUuid, path } : undefined;
-  });
-  return list.every((each) => each !== undefined) ? list : undefined;
-}
+/** A source cluster, which syncs its rows to this one. */
+const SOURCE_PLAN = fields({
+  /** The id of the change feed in the source cluster. Data groups record it with the imported rows. */
+  feed: POSITIVE,
+  clusterUuid: TEXT,
+  clusterName: TEXT,
+  /** The path below which the source cluster's rows are stored. */
+  targetPath: TEXT,
+  /** The clusters whose rows the source has received and forwards, each with the path under which it stores them. */
+  passesOn: listOf(fields({ clusterUuid: TEXT, path: TEXT })),
+});
+export type SourcePlan = v.InferOutput<typeof SOURCE_PLAN>;
 
-function isText(value: unknown): value is string {
-  return typeof value === "string" && value !== "" && value.length <= MAX_TEXT_LENGTH;
-}
+export const SOURCE_COMMAND = v.variant("kind", [
+  /** Replaces the record of the same feed. No effect if nothing changed. */
+  ofKind("noteSource", SOURCE_PLAN.entries),
+  ofKind("forgetSource", { feed: POSITIVE }),
+]);
+export type SourceCommand = v.InferOutput<typeof SOURCE_COMMAND>;
 
 interface StoredSources {
   /** The source clusters. Absent until the first one is recorded. */

@@ -11,17 +11,22 @@ import {
   ttlTopOf,
 } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
-import type { CommandFields, MetaPart } from "./part.ts";
+import * as v from "valibot";
 import {
-  type CopyDefaultCommand,
-  isDroppedOwner,
-  Policies,
-  type PolicyCommand,
-  readCopyDefaultCommand,
-  readPolicyCommand,
-  type StoredPolicies,
-} from "./policies.ts";
-import { TTL_REACHES, type TtlReach, Ttls } from "./ttls.ts";
+  checkedBy,
+  FLAG,
+  fields,
+  ifValid,
+  listOf,
+  ofKind,
+  PATH,
+  POSITIVE,
+  type Schema,
+  verbatim,
+} from "../base/command-schema.ts";
+import type { MetaPart } from "./part.ts";
+import { COPY_DEFAULT_COMMAND, POLICY_COMMAND, Policies, type PolicyCommand, type StoredPolicies } from "./policies.ts";
+import { TTL_REACHES, Ttls } from "./ttls.ts";
 
 /**
  * The settings of `CREATE DATABASE … WITH` other than the TTL, by upper-case name. Only EXPIRE_SERIES (1 or 0) has an
@@ -29,84 +34,44 @@ import { TTL_REACHES, type TtlReach, Ttls } from "./ttls.ts";
  */
 export type StorageGroupSettings = Readonly<Record<string, number>>;
 
-/** The values that a command sets for a storage group. All but `ttlMs` require the feature `ttlOfPaths`. */
-export interface StorageGroupChange {
-  readonly ttlMs?: number;
-  /** `ttlMs` was set by a user, and is not `default_ttl`. */
-  readonly isTtlChosen?: true;
-  readonly settings?: StorageGroupSettings;
-}
+const TTL_MS = v.exactOptional(POSITIVE);
+const DATABASE_PATH = v.pipe(v.string(), checkedBy(checkPath));
+const OWNER: Schema<DroppedOwner> = verbatim(fields({ database: v.string(), policy: v.optional(v.string()) }));
 
-export type StorageGroupCommand =
-  | ({ readonly kind: "createStorageGroup"; readonly path: string } & StorageGroupChange)
+/** The values that a command sets for a storage group. All but `ttlMs` require the feature `ttlOfPaths`. */
+const CHANGE = fields({
+  ttlMs: TTL_MS,
+  /** `ttlMs` was set by a user, and is not `default_ttl`. */
+  isTtlChosen: FLAG,
+  settings: v.exactOptional(v.custom<StorageGroupSettings>(areSettings)),
+});
+export type StorageGroupChange = v.InferOutput<typeof CHANGE>;
+
+/** Throws PATH_INVALID for a path that cannot be a storage group. */
+export const STORAGE_GROUP_COMMAND = v.variant("kind", [
+  ofKind("createStorageGroup", { path: DATABASE_PATH, ...CHANGE.entries }),
   /** These two require the feature `ttlOfPaths`. */
-  | ({ readonly kind: "alterStorageGroup"; readonly path: string } & StorageGroupChange)
-  | { readonly kind: "setTtlOfPath"; readonly path: string; readonly reach: TtlReach; readonly ttlMs?: number }
+  ofKind("alterStorageGroup", { path: DATABASE_PATH, ...CHANGE.entries }),
+  ofKind("setTtlOfPath", { path: PATH, reach: v.picklist(TTL_REACHES), ttlMs: TTL_MS }),
   /**
    * Without `ttlMs`, the storage group's points do not expire. With `reachesBelow`, which requires the feature
    * `ttlBelow`, the command applies to all storage groups at and below the path.
    */
-  | { readonly kind: "setTtl"; readonly path: string; readonly ttlMs?: number; readonly reachesBelow?: boolean }
+  v.pipe(
+    ofKind("setTtl", { path: v.string(), ttlMs: TTL_MS, reachesBelow: ifValid<boolean>(v.literal(true)) }),
+    checkedBy(({ path, reachesBelow }) => (reachesBelow ? splitPath(path) : checkPath(path))),
+  ),
   /** The storage groups disappear immediately. `dropDone` follows when every data group has dropped their series. */
-  | {
-      readonly kind: "deleteStorageGroups";
-      readonly paths: readonly string[];
-      /** Requires the feature `retentionPolicies`. */
-      readonly owner?: DroppedOwner;
-    }
-  | CopyDefaultCommand
-  | PolicyCommand
-  | { readonly kind: "dropDone"; readonly path: string; readonly number: number };
-
-/** Throws PATH_INVALID for a path that cannot be a storage group. */
-export function readStorageGroupCommand(fields: CommandFields): StorageGroupCommand | undefined {
-  const { kind, path, paths, number, ttlMs, reachesBelow, settings, isTtlChosen, owner } = fields;
-  if (!(ttlMs === undefined || isTtl(ttlMs))) return undefined;
-  const ttl = ttlMs === undefined ? {} : { ttlMs };
-  switch (kind) {
-    case "createStorageGroup":
-    case "alterStorageGroup":
-      if (typeof path !== "string" || !(settings === undefined || areSettings(settings))) return undefined;
-      checkPath(path);
-      return {
-        kind,
-        path,
-        ...ttl,
-        ...(isTtlChosen === true && { isTtlChosen }),
-        ...(settings !== undefined && { settings }),
-      };
-    case "setTtl":
-      if (typeof path !== "string") return undefined;
-      if (reachesBelow === true) splitPath(path);
-      else checkPath(path);
-      return { kind, path, ...ttl, ...(reachesBelow === true && { reachesBelow }) };
-    case "setTtlOfPath": {
-      const reach = TTL_REACHES.find((one) => one === fields["reach"]);
-      if (typeof path !== "string" || reach === undefined) return undefined;
-      splitPath(path);
-      return { kind, path, reach, ...ttl };
-    }
-    case "dropDone":
-      if (typeof path !== "string" || typeof number !== "number") return undefined;
-      checkPath(path);
-      return { kind, path, number };
-    case "deleteStorageGroups":
-      if (!Array.isArray(paths) || !paths.every((each) => typeof each === "string")) return undefined;
-      for (const each of paths) checkPath(each);
-      if (owner === undefined) return { kind, paths };
-      return isDroppedOwner(owner) ? { kind, paths, owner } : undefined;
-    case "setPolicy":
-      return readPolicyCommand(fields);
-    case "copyDefaultPolicy":
-      return readCopyDefaultCommand(fields);
-    default:
-      return undefined;
-  }
-}
-
-function isTtl(value: unknown): value is number {
-  return typeof value === "number" && Number.isSafeInteger(value) && value > 0;
-}
+  ofKind("deleteStorageGroups", {
+    paths: listOf(DATABASE_PATH),
+    /** Requires the feature `retentionPolicies`. */
+    owner: v.exactOptional(OWNER),
+  }),
+  COPY_DEFAULT_COMMAND,
+  POLICY_COMMAND,
+  ofKind("dropDone", { path: DATABASE_PATH, number: v.number() }),
+]);
+export type StorageGroupCommand = v.InferOutput<typeof STORAGE_GROUP_COMMAND>;
 
 function areSettings(value: unknown): value is StorageGroupSettings {
   if (typeof value !== "object" || value === null) return false;

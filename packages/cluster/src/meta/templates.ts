@@ -1,60 +1,36 @@
 import { type ErrorCode, findPrefix, isPrefixPath, splitPath } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
-import { isSeriesType } from "@ringtide/tsfile";
+import { isSeriesType, type SeriesType } from "@ringtide/tsfile";
+import * as v from "valibot";
+import { checkedBy, FLAG, fields, listOf, NAME, ofKind, PATH, type Schema } from "../base/command-schema.ts";
 import { type Template, type TemplateSeries, type TemplateUse, useOfTemplate } from "../base/template.ts";
-import type { CommandFields, MetaPart } from "./part.ts";
+import type { MetaPart } from "./part.ts";
 import type { StorageGroups } from "./storage-groups.ts";
 
 // The IoTDB port, also that of released nodes, matches some error messages of this file.
 // Do not reword those listed in iotdb/src/apply-errors.ts.
 
-export type TemplateCommand =
-  | ({ readonly kind: "createTemplate" } & Template)
-  | { readonly kind: "extendTemplate"; readonly name: string; readonly series: readonly TemplateSeries[] }
-  | { readonly kind: "pruneTemplate"; readonly name: string; readonly measurement: string }
-  | { readonly kind: "dropTemplate"; readonly name: string }
-  | { readonly kind: "setTemplate" | "unsetTemplate"; readonly name: string; readonly path: string };
+const SERIES: Schema<TemplateSeries> = fields({
+  measurement: v.pipe(
+    v.string(),
+    checkedBy((measurement) => splitPath(`root.${measurement}`)),
+  ),
+  type: v.custom<SeriesType>((type) => typeof type === "number" && isSeriesType(type)),
+  encoding: v.string(),
+  compression: v.string(),
+  isAligned: FLAG,
+});
 
 /** Throws PATH_INVALID for an invalid path. */
-export function readTemplateCommand(fields: CommandFields): TemplateCommand | undefined {
-  const { kind, name, isAligned, measurement, path } = fields;
-  if (typeof name !== "string" || name === "") return undefined;
-  switch (kind) {
-    case "createTemplate": {
-      const series = readSeries(fields["series"]);
-      return series && typeof isAligned === "boolean" ? { kind, name, isAligned, series } : undefined;
-    }
-    case "extendTemplate": {
-      const series = readSeries(fields["series"]);
-      return series && { kind, name, series };
-    }
-    case "pruneTemplate":
-      return typeof measurement === "string" ? { kind, name, measurement } : undefined;
-    case "dropTemplate":
-      return { kind, name };
-    case "setTemplate":
-    case "unsetTemplate":
-      if (typeof path !== "string") return undefined;
-      splitPath(path);
-      return { kind, name, path };
-    default:
-      return undefined;
-  }
-}
-
-function readSeries(list: unknown): readonly TemplateSeries[] | undefined {
-  if (!Array.isArray(list)) return undefined;
-  const series: TemplateSeries[] = [];
-  for (const each of list) {
-    const { measurement, type, encoding, compression, isAligned }: CommandFields = { ...Object(each) };
-    if (typeof measurement !== "string") return undefined;
-    splitPath(`root.${measurement}`);
-    if (typeof type !== "number" || !isSeriesType(type)) return undefined;
-    if (typeof encoding !== "string" || typeof compression !== "string") return undefined;
-    series.push({ measurement, type, encoding, compression, ...(isAligned === true && { isAligned }) });
-  }
-  return series;
-}
+export const TEMPLATE_COMMAND = v.variant("kind", [
+  ofKind("createTemplate", { name: NAME, isAligned: v.boolean(), series: listOf(SERIES) }),
+  ofKind("extendTemplate", { name: NAME, series: listOf(SERIES) }),
+  ofKind("pruneTemplate", { name: NAME, measurement: v.string() }),
+  ofKind("dropTemplate", { name: NAME }),
+  ofKind("setTemplate", { name: NAME, path: PATH }),
+  ofKind("unsetTemplate", { name: NAME, path: PATH }),
+]);
+export type TemplateCommand = v.InferOutput<typeof TEMPLATE_COMMAND>;
 
 const MAX_TEMPLATES = 1000;
 const MAX_PATHS = 10_000;

@@ -1,21 +1,21 @@
 import type { ApplyOutcome } from "@ringtide/engine";
 import { type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
+import * as v from "valibot";
+import { ofKind } from "../base/command-schema.ts";
 import { type ClusterVersion, knownClusterVersion } from "../base/version.ts";
-import type { CommandFields, MetaPart } from "./part.ts";
+import type { MetaPart } from "./part.ts";
 
-/** The commands that switch the cluster to a newer encoder or cluster version. */
-export type VersionCommand =
+/**
+ * The commands that switch the cluster to a newer encoder or cluster version. Throws FORMAT_UNKNOWN if this release is
+ * too old for the version.
+ */
+export const VERSION_COMMAND = v.variant("kind", [
   /** All members support this block encoder, so it is used from now on. */
-  | { readonly kind: "setEncoderVersion"; readonly version: EncoderVersion }
+  ofKind("setEncoderVersion", { version: v.pipe(v.number(), v.transform(knownEncoderVersion)) }),
   /** All members support this version, so they may use its features. */
-  | { readonly kind: "setClusterVersion"; readonly version: ClusterVersion };
-
-/** Throws FORMAT_UNKNOWN if this release is too old for the version. */
-export function readVersionCommand({ kind, version }: CommandFields): VersionCommand | undefined {
-  if (typeof version !== "number") return undefined;
-  if (kind === "setEncoderVersion") return { kind, version: knownEncoderVersion(version) };
-  return kind === "setClusterVersion" ? { kind, version: knownClusterVersion(version) } : undefined;
-}
+  ofKind("setClusterVersion", { version: v.pipe(v.number(), v.transform(knownClusterVersion)) }),
+]);
+export type VersionCommand = v.InferOutput<typeof VERSION_COMMAND>;
 
 interface StoredVersions {
   /** The block encoder version. Old states omit it, which means 1. */

@@ -1,14 +1,11 @@
 import type { ApplyOutcome } from "@ringtide/engine";
-import type { CommandFields, MetaPart } from "./part.ts";
+import * as v from "valibot";
+import { ofKind } from "../base/command-schema.ts";
+import type { MetaPart } from "./part.ts";
 
 /** Requires the feature `widening`. */
-export interface WideningNote {
-  readonly kind: "noteWidening";
-}
-
-export function readWideningNote({ kind }: CommandFields): WideningNote | undefined {
-  return kind === "noteWidening" ? { kind } : undefined;
-}
+export const WIDENING_NOTE = v.variant("kind", [ofKind("noteWidening", {})]);
+export type WideningNote = v.InferOutput<typeof WIDENING_NOTE>;
 
 interface StoredWidenings {
   readonly widenings?: number;

@@ -1,10 +1,10 @@
 import { RingtideError } from "@ringtide/common";
 import { decodeMessage, JoinRequest } from "@ringtide/proto";
+import * as v from "valibot";
 import { addressText, type NodeAddresses } from "../base/members.ts";
 import type { JoinAnswer } from "../formation/join.ts";
 import { checkAgreement, type SelfDescription } from "../formation/seed-formation.ts";
-import type { CommandFields } from "../meta/part.ts";
-import { type NodePlace, nodePlaceOf } from "../meta/plan-command.ts";
+import { NODE_PLACE, type NodePlace } from "../meta/plan-command.ts";
 import type { RunningCluster } from "./running-cluster.ts";
 
 /**
@@ -36,15 +36,12 @@ export async function admitNode(
 }
 
 function readPlace(json: string, remote: string): NodePlace {
-  let where: NodePlace | undefined;
   try {
-    const parsed = JSON.parse(json) as CommandFields | null;
-    where = nodePlaceOf({ addresses: parsed, location: parsed?.["location"] });
-  } catch {
-    where = undefined;
+    const { location, ...addresses } = JSON.parse(json) as Record<string, unknown>;
+    return v.parse(NODE_PLACE, { addresses, ...(location !== undefined && { location }) });
+  } catch (cause) {
+    throw new RingtideError("FRAME_MALFORMED", `${remote} asked to join without its addresses`, { cause });
   }
-  if (where !== undefined) return where;
-  throw new RingtideError("FRAME_MALFORMED", `${remote} asked to join without its addresses`);
 }
 
 /** Returns the member that the new node replaces. Throws NODE_UNKNOWN if no member has its addresses. */

@@ -1,7 +1,8 @@
 import { databaseScope, type Privilege } from "@ringtide/common";
+import * as v from "valibot";
 import { expect, it } from "vitest";
 import { Access } from "../../src/meta/access.ts";
-import { type AccessCommand, readAccessCommand } from "../../src/meta/access-command.ts";
+import { ACCESS_COMMAND, type AccessCommand } from "../../src/meta/access-command.ts";
 
 const CREATE_ANN = { kind: "createUser", user: "ann", credential: "c" } as const;
 
@@ -108,5 +109,5 @@ it.each([
   { kind: "grantPrivileges", grantee: "user", name: "ann", privileges: ["FLY"], paths: ["root"] },
   { kind: "grantPrivileges", grantee: "user", name: "ann", privileges: ["MONITOR"], paths: [] },
 ])("refuses the malformed command %o", (fields) => {
-  expect(readAccessCommand(fields)).toBeUndefined();
+  expect(v.is(ACCESS_COMMAND, fields)).toBe(false);
 });

@@ -1,10 +1,11 @@
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { Access } from "../../src/meta/access.ts";
 import type { AlertChange } from "../../src/meta/alerts.ts";
 import {
+  CONTINUOUS_COMMAND,
   type ContinuousCommand,
   type ReplaceAlertCommand,
-  readContinuousCommand,
 } from "../../src/meta/continuous-command.ts";
 import { ContinuousQueries } from "../../src/meta/continuous-queries.ts";
 
@@ -13,7 +14,7 @@ function withRules(count: number, userOf = (place: number): string => `user${pla
   const access = new Access();
   const queries = new ContinuousQueries(access);
   const accepts = (command: ContinuousCommand): boolean => {
-    const outcome = queries.execute(readContinuousCommand({ ...command }) as ContinuousCommand);
+    const outcome = queries.execute(v.parse(CONTINUOUS_COMMAND, { ...command }));
     return outcome.ok && outcome.affected > 0;
   };
   for (let place = 0; place < count; place++) {
@@ -172,7 +173,7 @@ describe("alert rules in the meta state", () => {
   it.each([null, firing(0, ["a"], "soon"), { kind: "delivered", messages: [{}] }])(
     "reject the malformed change %j",
     (change) => {
-      expect(readContinuousCommand({ kind: "changeAlert", place: 0, attempt: 1, change })).toBeUndefined();
+      expect(v.is(CONTINUOUS_COMMAND, { kind: "changeAlert", place: 0, attempt: 1, change })).toBe(false);
     },
   );
 });

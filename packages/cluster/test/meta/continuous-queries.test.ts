@@ -1,7 +1,8 @@
 import { MAX_CONTINUOUS_QUERIES } from "@ringtide/common";
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { Access } from "../../src/meta/access.ts";
-import { readContinuousCommand } from "../../src/meta/continuous-command.ts";
+import { CONTINUOUS_COMMAND } from "../../src/meta/continuous-command.ts";
 import { ContinuousQueries, withEarlierProgress } from "../../src/meta/continuous-queries.ts";
 import { dueAssignments } from "../../src/tasks/assign-queries-task.ts";
 
@@ -81,7 +82,7 @@ describe("continuous queries in the meta state", () => {
     { kind: "noteContinuousProgress", notes: [null] },
     { kind: "renewContinuousQueries", node: "1" },
   ])("reject the command %j", (fields) => {
-    expect(readContinuousCommand(fields)).toBeUndefined();
+    expect(v.is(CONTINUOUS_COMMAND, fields)).toBe(false);
   });
 });
 

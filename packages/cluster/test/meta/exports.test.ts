@@ -1,7 +1,8 @@
 import { nullLogger } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
+import * as v from "valibot";
 import { expect, it } from "vitest";
-import { type ExportCommand, Exports, readExportCommand } from "../../src/meta/exports.ts";
+import { EXPORT_COMMAND, type ExportCommand, Exports } from "../../src/meta/exports.ts";
 import { Feeds } from "../../src/meta/feeds.ts";
 import { ForgetExportsTask } from "../../src/tasks/forget-exports-task.ts";
 
@@ -43,7 +44,7 @@ it("keeps the rule for quoted names when a task resumes, because its tables lack
   const { exports } = deletedTask();
   for (const [at, destination] of [order.destination, "s3://new"].entries()) {
     const fields = { kind: "createExport", id: 2 + at, order: { ...order, destination, ignoresQuotes: true } };
-    exports.execute(readExportCommand(fields) as ExportCommand);
+    exports.execute(v.parse(EXPORT_COMMAND, fields));
   }
   expect(exports.lists.tasks.map(({ ignoresQuotes }) => ignoresQuotes)).toEqual([undefined, true]);
 });
@@ -57,7 +58,7 @@ it("applies each command once, keeps the last 1,000 tasks, and survives a checkp
       { kind: "renewExport", id, feed: id, by: 5000 + id },
       { kind: "endExport", id, outcome: "SUCCESS", endedMs: id },
     ] as const) {
-      expect(readExportCommand(JSON.parse(JSON.stringify(command)))).toEqual(command);
+      expect(v.parse(EXPORT_COMMAND, JSON.parse(JSON.stringify(command)))).toEqual(command);
       expect([exports.execute(command), exports.execute(command)]).toMatchObject([{ affected: 1 }, { affected: 0 }]);
     }
   expect([feeds.list, exports.lists.history.length, exports.lists.history[0]?.endedMs]).toEqual([[], 1000, 1099]);

@@ -1,6 +1,7 @@
 import type { CopySettings } from "@ringtide/proto";
+import * as v from "valibot";
 import { expect, it } from "vitest";
-import { Feeds, readFeedCommand } from "../../src/meta/feeds.ts";
+import { FEED_COMMAND, Feeds } from "../../src/meta/feeds.ts";
 
 const settings: CopySettings = { kind: "sync", clusterUuid: "c-1", clusterName: "centre", targetPath: "root.f7" };
 
@@ -58,7 +59,7 @@ it("rejects feeds beyond the limit, and malformed commands", () => {
     { kind: "pauseFeed", name: "a" },
     { kind: "x", name: "a" },
   ])
-    expect(readFeedCommand(fields)).toBeUndefined();
+    expect(v.is(FEED_COMMAND, fields)).toBe(false);
   const command = { kind: "createFeed", name: "a", id: 1, settings: { kind: "export", address: "h:1" } };
-  expect(readFeedCommand({ ...command, more: 2 })).toEqual(command);
+  expect(v.parse(FEED_COMMAND, { ...command, more: 2 })).toEqual(command);
 });

@@ -1,5 +1,6 @@
+import * as v from "valibot";
 import { expect, it } from "vitest";
-import { readSourceCommand, type SourcePlan, Sources } from "../../src/meta/sources.ts";
+import { SOURCE_COMMAND, type SourcePlan, Sources } from "../../src/meta/sources.ts";
 
 const SOURCE: SourcePlan = {
   ...{ feed: 7, clusterUuid: "edge", clusterName: "factory 7", targetPath: "root.f7" },
@@ -36,7 +37,7 @@ it("rejects sources beyond the limit, but accepts updates of known ones", () => 
 
 it("accepts only well-formed commands", () => {
   const command = { kind: "noteSource", ...SOURCE };
-  expect(readSourceCommand({ ...command, more: 1 })).toEqual(command);
+  expect(v.parse(SOURCE_COMMAND, { ...command, more: 1 })).toEqual(command);
   for (const fields of [
     { ...command, feed: 0 },
     { ...command, feed: "7" },
@@ -47,5 +48,5 @@ it("accepts only well-formed commands", () => {
     { ...command, passesOn: [{ clusterUuid: "a" }] },
     { kind: "forgetSource" },
   ])
-    expect(readSourceCommand(fields)).toBeUndefined();
+    expect(v.is(SOURCE_COMMAND, fields)).toBe(false);
 });
