@@ -1,4 +1,4 @@
-import { addressText, knows, RingtideError, utf8Text } from "@ringtide/common";
+import { addressText, knows, RingtideError, upgradeRequired, utf8Text } from "@ringtide/common";
 import {
   BackupBytes,
   type BackupCommand,
@@ -28,8 +28,7 @@ export async function answerBackup(serving: Serving, principal: Principal, json:
       throw new RingtideError("CLUSTER_MISMATCH", "this node is not in the cluster on which the backup started");
     // A node that has just started may not know yet that all nodes were upgraded.
     if (!knows(cluster.metaState, "backups")) await cluster.coordinator.confirmMeta();
-    if (!knows(cluster.metaState, "backups"))
-      throw new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version");
+    if (!knows(cluster.metaState, "backups")) throw upgradeRequired("backups", "backups can be made");
     return (await execute(serving, parseFields(BACKUP_COMMAND, fields))) ?? {};
   };
   // These commands are audited: a plan contains all password hashes, and hard links give access to all rows.

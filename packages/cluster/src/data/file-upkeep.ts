@@ -11,6 +11,7 @@ import {
   RingtideError,
   sleep,
   type Ttl,
+  upgradeRequired,
   within,
 } from "@ringtide/common";
 import {
@@ -265,7 +266,7 @@ export class FileUpkeep {
   async flushToCompare(timeoutMs: number): Promise<Applied> {
     const { agreed, storage, raft, clock } = this.#parts;
     if (!knows(agreed, "contentDigests"))
-      throw new RingtideError("UNSUPPORTED", "replicas can be compared during writes once all nodes have this version");
+      throw upgradeRequired("contentDigests", "replicas can be compared during writes");
     const isDear = () => storage().memtableBytes > CHEAP_BYTES && clock.monotonicMs() < this.#nextComparisonMs;
     const before = this.#lastComparison;
     this.#waitingToCompare++;

@@ -1,4 +1,12 @@
-import { type FEATURES, groupName, knows, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
+import {
+  type FEATURES,
+  groupName,
+  knows,
+  META_GROUP,
+  type NodeId,
+  RingtideError,
+  upgradeRequired,
+} from "@ringtide/common";
 import { EntryKind, type RaftCore } from "@ringtide/raft";
 import { type Applied, type GroupRequest, RequestKind } from "../base/request.ts";
 import type { ReplicaStatus } from "../base/status.ts";
@@ -128,7 +136,7 @@ export class MetaGroup implements GroupReplica {
       throw new RingtideError("NO_LEADER", `node ${self} is not the leader of the meta group, or is not ready yet`, {
         details: { leader: leader === self ? 0 : leader },
       });
-    throw new RingtideError("UNSUPPORTED", `some nodes run a release that ${refusal}: update all of them first`);
+    throw upgradeRequired(feature, "the command can be used", `some nodes run a release that ${refusal}`);
   }
 
   force(termBefore: number): Promise<void> {

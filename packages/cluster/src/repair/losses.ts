@@ -11,6 +11,7 @@ import {
   type NodeId,
   RingtideError,
   sleep,
+  upgradeRequired,
 } from "@ringtide/common";
 import { type FileLoss, positionOf, type SalvageReport } from "@ringtide/engine";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
@@ -148,8 +149,7 @@ export class Losses {
    */
   async accept({ file, lossId, losesOthers }: LossOrder): Promise<AcceptedLoss> {
     const { metaState, membership } = this.#parts;
-    if (!knows(metaState, "replacedFiles"))
-      throw new RingtideError("UNSUPPORTED", "losses can be accepted once all nodes have this version");
+    if (!knows(metaState, "replacedFiles")) throw upgradeRequired("replacedFiles", "losses can be accepted");
     const looks = new Map(
       await Promise.all(membership.list.map(async ({ id }) => [id, await this.#look(id, file)] as const)),
     );

@@ -1,5 +1,5 @@
 import { MAX_MAINTENANCE_DAYS, type RunningCluster } from "@ringtide/cluster";
-import { knows, RingtideError } from "@ringtide/common";
+import { knows, RingtideError, upgradeRequired } from "@ringtide/common";
 import type { MaintenanceReport } from "@ringtide/proto";
 
 /** Keeps a node from being marked as dead for `forMs`. Without it, ends its maintenance and its probation. */
@@ -16,10 +16,7 @@ export async function setMaintenance(
     );
   await coordinator.confirmMeta();
   if (!knows(metaState, "deadNodes"))
-    throw new RingtideError(
-      "UNSUPPORTED",
-      "maintenance needs a finished upgrade to 0.5.0 or later. Until then, no node is replaced automatically",
-    );
+    throw upgradeRequired("deadNodes", "maintenance can be used", "until then, no node is replaced automatically");
   if (forMs === undefined) {
     const { affected } = await coordinator.writeMeta(undefined, { kind: "endMaintenance", node });
     return { node, changed: affected > 0 };
