@@ -1,14 +1,13 @@
-import { asRingtideError, type Clock, type Logger } from "@ringtide/common";
+import { allEnded } from "@ringtide/common";
+import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { MetaState } from "../meta/state.ts";
 
-interface ForgetExportsParts {
+interface ForgetExportsParts extends TaskPorts {
   readonly state: Pick<MetaState, "exports">;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly time: Pick<ClusterTime, "agreedMs" | "isSure">;
-  readonly clock: Clock;
-  readonly logger: Logger;
 }
 
 /** For this long, a deleted export task can resume exactly where it stopped. */
@@ -16,23 +15,24 @@ const KEEP_MS = 7 * 24 * 3_600_000;
 const LOOK_EVERY_MS = 60_000;
 
 /** Drops the change feeds of export tasks that were deleted a week ago. */
-export class ForgetExportsTask {
+export class ForgetExportsTask extends PeriodicTask {
   readonly #parts: ForgetExportsParts;
-  #nextMs = 0;
 
   constructor(parts: ForgetExportsParts) {
+    super(parts, {
+      name: "forget_exports",
+      failureMessage: "failed to drop a deleted export's feed; retrying",
+      intervalMs: LOOK_EVERY_MS,
+      isWanted: () => parts.state.exports.deleted.length > 0,
+      run: () => this.#round(),
+    });
     this.#parts = parts;
   }
 
-  tick(): void {
-    const { state, coordinator, time, clock, logger } = this.#parts;
-    if (state.exports.deleted.length === 0 || clock.monotonicMs() < this.#nextMs) return;
-    this.#nextMs = clock.monotonicMs() + LOOK_EVERY_MS;
+  async #round(): Promise<void> {
+    const { state, coordinator, time } = this.#parts;
     const { agreedMs = 0, isSure } = time;
-    for (const { id, endedMs, isPaused } of state.exports.deleted)
-      if (isSure && !isPaused && agreedMs - endedMs >= KEEP_MS)
-        coordinator.writeMeta(undefined, { kind: "forgetExport", id }).catch((error: unknown) => {
-          logger.warn("failed to drop a deleted export's feed; retrying", { reason: asRingtideError(error).message });
-        });
+    const due = state.exports.deleted.filter(({ endedMs, isPaused }) => !isPaused && agreedMs - endedMs >= KEEP_MS);
+    if (isSure) await allEnded(due.map(({ id }) => coordinator.writeMeta(undefined, { kind: "forgetExport", id })));
   }
 }

@@ -1,5 +1,5 @@
 import { nullLogger } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import { createMetrics, systemClock } from "@ringtide/common/node";
 import * as v from "valibot";
 import { expect, it } from "vitest";
 import { EXPORT_COMMAND, type ExportCommand, Exports } from "../../src/meta/exports.ts";
@@ -13,6 +13,7 @@ const order = {
   user: "ann",
   createdMs: 1,
 } as const;
+const ports = { clock: systemClock, logger: nullLogger, metrics: createMetrics() };
 const WEEK_MS = 7 * 24 * 3_600_000;
 
 function deletedTask() {
@@ -34,7 +35,7 @@ it.each([
     return { index: 1, affected: 1 };
   };
   const state = { exports: exports.lists };
-  new ForgetExportsTask({ state, coordinator: { writeMeta }, time, clock: systemClock, logger: nullLogger }).tick();
+  new ForgetExportsTask({ state, coordinator: { writeMeta }, time, ...ports }).tick();
   exports.execute({ kind: "createExport", id: 2, order });
   expect(exports.lists).toMatchObject({ tasks: [{ id: 2, start, feed }], deleted: [] });
   expect(feeds.list.map(({ id }) => id)).toEqual([feed]);
@@ -90,7 +91,7 @@ it("keeps the feed of a paused archive beyond a week and at the feed limit", () 
   };
   const state = { exports: exports.lists };
   const time = { agreedMs: 9 * WEEK_MS, isSure: true };
-  new ForgetExportsTask({ state, coordinator: { writeMeta }, time, clock: systemClock, logger: nullLogger }).tick();
+  new ForgetExportsTask({ state, coordinator: { writeMeta }, time, ...ports }).tick();
   for (let id = 2; id <= 65; id++)
     expect(exports.execute({ kind: "createExport", id, order: { ...order, destination: `s3://${id}` } }).ok).toBe(
       id < 65,
