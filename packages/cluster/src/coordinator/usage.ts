@@ -20,7 +20,7 @@ import type { Transport } from "../transport/transport.ts";
 import type { GroupReader } from "./group-reader.ts";
 import type { Leaders } from "./leaders.ts";
 
-export interface UsageQuestion {
+interface UsageQuestion {
   readonly group: GroupNumber;
   readonly epoch: number;
   /** All storage groups. The replica's own node may not know the newest ones yet. */

@@ -27,7 +27,7 @@ interface ComparedGroup {
 }
 
 /** A request for the content digests of a replica at a log position. */
-export interface ContentQuestion {
+interface ContentQuestion {
   readonly group: GroupNumber;
   readonly index: number;
   readonly withinMs: number;

@@ -35,7 +35,7 @@ export interface ExaminedReplica {
   readonly orphaned: readonly string[];
 }
 
-export interface ExamineQuestion {
+interface ExamineQuestion {
   /** Limits the check to the groups that have devices of this storage group. */
   readonly storageGroup: string | undefined;
 }

@@ -19,7 +19,7 @@ interface JobsParts extends OwnPartParts, TaskPorts {
 }
 
 /** A request between nodes. The response is the node's JobPart, or null if it knows of no job. */
-export type JobQuestion =
+type JobQuestion =
   | { readonly ask: "part" }
   | { readonly ask: "begin"; readonly job: Job }
   | { readonly ask: "stop"; readonly id: string };

@@ -71,7 +71,7 @@ interface Look {
   readonly lastIndex: number;
 }
 
-export type LossQuestion =
+type LossQuestion =
   | { readonly do: "look"; readonly file: string }
   | { readonly do: "take"; readonly spare: SalvagedFile }
   | {
