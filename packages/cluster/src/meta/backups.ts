@@ -10,7 +10,7 @@ export const BACKUP_NOTE = v.variant("kind", [
   /** Records the start of a restored cluster's first day. No effect if it is already recorded. */
   ofKind("noteFirstDay", { beganMs: COUNT }),
 ]);
-export type BackupNote = v.InferOutput<typeof BACKUP_NOTE>;
+type BackupNote = v.InferOutput<typeof BACKUP_NOTE>;
 
 interface Known {
   readonly last?: LastBackup;

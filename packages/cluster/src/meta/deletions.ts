@@ -40,7 +40,7 @@ export const DELETION_COMMAND = v.variant("kind", [
   /** Its outcome counts the records. */
   ofKind("purgeDeletions", {}),
 ]);
-export type DeletionCommand = v.InferOutput<typeof DELETION_COMMAND>;
+type DeletionCommand = v.InferOutput<typeof DELETION_COMMAND>;
 
 interface StoredDeletions {
   /** Absent until a deletion has been listed. */

@@ -31,7 +31,7 @@ export const FEED_COMMAND = v.variant("kind", [
   /** The data groups drop their records later. A new feed with the same name is unrelated. */
   ofKind("dropFeed", { name: FEED_NAME }),
 ]);
-export type FeedCommand = v.InferOutput<typeof FEED_COMMAND>;
+type FeedCommand = v.InferOutput<typeof FEED_COMMAND>;
 
 interface StoredFeeds {
   /** The change feeds. Absent until the first one is created. */

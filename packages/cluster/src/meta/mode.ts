@@ -5,7 +5,7 @@ import type { MetaPart } from "./part.ts";
 
 /** Requires the feature `mode`. */
 export const MODE_COMMAND = v.variant("kind", [ofKind("setMode", { isReadOnly: v.boolean() })]);
-export type ModeCommand = v.InferOutput<typeof MODE_COMMAND>;
+type ModeCommand = v.InferOutput<typeof MODE_COMMAND>;
 
 interface StoredMode {
   /** Stored only while the cluster is read-only. */

@@ -16,7 +16,7 @@ export const MQTT_RULE_COMMAND = v.variant("kind", [
   ),
   ofKind("deleteMqttRule", { topics: textUpTo(MAX_MQTT_RULE_LENGTH) }),
 ]);
-export type MqttRuleCommand = v.InferOutput<typeof MQTT_RULE_COMMAND>;
+type MqttRuleCommand = v.InferOutput<typeof MQTT_RULE_COMMAND>;
 
 interface StoredRules {
   /** Absent while there are none. */

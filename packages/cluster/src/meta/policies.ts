@@ -55,7 +55,7 @@ export const COPY_DEFAULT_COMMAND = ofKind("copyDefaultPolicy", {
   /** The UUID of the source cluster. A restore has none, so that an older backup cannot change the default back. */
   source: v.optional(textUpTo(MAX_SOURCE_LENGTH)),
 });
-export type CopyDefaultCommand = v.InferOutput<typeof COPY_DEFAULT_COMMAND>;
+type CopyDefaultCommand = v.InferOutput<typeof COPY_DEFAULT_COMMAND>;
 
 export interface StoredPolicies {
   /** Absent until InfluxQL has changed a database. */

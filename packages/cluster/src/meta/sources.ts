@@ -28,7 +28,7 @@ export const SOURCE_COMMAND = v.variant("kind", [
   ofKind("noteSource", SOURCE_PLAN.entries),
   ofKind("forgetSource", { feed: POSITIVE }),
 ]);
-export type SourceCommand = v.InferOutput<typeof SOURCE_COMMAND>;
+type SourceCommand = v.InferOutput<typeof SOURCE_COMMAND>;
 
 interface StoredSources {
   /** The source clusters. Absent until the first one is recorded. */

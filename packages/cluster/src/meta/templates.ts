@@ -30,7 +30,7 @@ export const TEMPLATE_COMMAND = v.variant("kind", [
   ofKind("setTemplate", { name: NAME, path: PATH }),
   ofKind("unsetTemplate", { name: NAME, path: PATH }),
 ]);
-export type TemplateCommand = v.InferOutput<typeof TEMPLATE_COMMAND>;
+type TemplateCommand = v.InferOutput<typeof TEMPLATE_COMMAND>;
 
 const MAX_TEMPLATES = 1000;
 const MAX_PATHS = 10_000;

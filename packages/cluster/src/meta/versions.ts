@@ -15,7 +15,7 @@ export const VERSION_COMMAND = v.variant("kind", [
   /** All members support this version, so they may use its features. */
   ofKind("setClusterVersion", { version: v.pipe(v.number(), v.transform(knownClusterVersion)) }),
 ]);
-export type VersionCommand = v.InferOutput<typeof VERSION_COMMAND>;
+type VersionCommand = v.InferOutput<typeof VERSION_COMMAND>;
 
 interface StoredVersions {
   /** The block encoder version. Old states omit it, which means 1. */

@@ -5,7 +5,7 @@ import type { MetaPart } from "./part.ts";
 
 /** Requires the feature `widening`. */
 export const WIDENING_NOTE = v.variant("kind", [ofKind("noteWidening", {})]);
-export type WideningNote = v.InferOutput<typeof WIDENING_NOTE>;
+type WideningNote = v.InferOutput<typeof WIDENING_NOTE>;
 
 interface StoredWidenings {
   readonly widenings?: number;
