@@ -177,7 +177,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
       : {
           ok: false,
           code: "OVERLOADED",
-          message: `${busy} is still being deleted (${this.#drops.size} storage groups in total): retry shortly`,
+          message: `${busy} is still being deleted (${this.#drops.size} databases in total): retry shortly`,
         };
   }
 
