@@ -1,5 +1,5 @@
 import {
-  type FEATURES,
+  type Feature,
   groupName,
   knows,
   META_GROUP,
@@ -129,7 +129,7 @@ export class MetaGroup implements GroupReplica {
   }
 
   /** Only a leader that has applied all earlier entries knows the cluster version. */
-  #requireKnown(feature: keyof typeof FEATURES, refusal: string): void {
+  #requireKnown(feature: Feature, refusal: string): void {
     if (knows(this.state, feature)) return;
     const { leaderReady, leader, self } = this.raft.status();
     if (!leaderReady)
