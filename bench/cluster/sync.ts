@@ -77,7 +77,7 @@ async function backlog(edge: LocalClusterState, centre: LocalClusterState) {
   const data = generate();
   const here = await Loader.open("ingest", data, addressesOf(edge));
   const there = await Loader.open("query", data, addressesOf(centre));
-  const doors = centre.nodes.map(({ sync = "" }) => addressOf(sync).port);
+  const endpoints = centre.nodes.map(({ sync = "" }) => addressOf(sync).port);
   const shares: number[] = [];
   const memory: number[] = [];
   let rate = 0;
@@ -89,8 +89,8 @@ async function backlog(edge: LocalClusterState, centre: LocalClusterState) {
     const before = there.points;
     for (let pass = 0; pass < PASSES; pass++) await there.pass(turn * PASSES + pass);
     const seconds = (performance.now() - sinceMs) / 1000;
-    const link = turn === 0 ? await Link.to(doors) : undefined;
-    const sent = await sendAll(edge, link?.port ?? doors[0] ?? 0);
+    const link = turn === 0 ? await Link.to(endpoints) : undefined;
+    const sent = await sendAll(edge, link?.port ?? endpoints[0] ?? 0);
     memory.push(sent.mb);
     if (link === undefined) {
       shares.push(seconds / sent.seconds);

@@ -12,7 +12,7 @@ export interface Violation {
 
 /** Code that may import `node:` modules. All other code uses the environment interfaces, so that it can be simulated. */
 const ADAPTERS =
-  /^packages\/((common\/src\/node|backup|iotdb-files|object-store|parquet|rpc|http|server|program|bulk|shell|cli|nodetool|tables|testkit)\/|iotdb\/src\/door\.ts$|ingest\/src\/mqtt\/door\.ts$)/;
+  /^packages\/((common\/src\/node|backup|iotdb-files|object-store|parquet|rpc|http|server|program|bulk|shell|cli|nodetool|tables|testkit)\/|iotdb\/src\/endpoint\.ts$|ingest\/src\/mqtt\/endpoint\.ts$)/;
 
 /** Returns a file's package and, for source files, the folder or file directly in `src`. */
 function placeOf(path: string): { readonly name: string | undefined; readonly folder: string | undefined } {

@@ -30,7 +30,7 @@ export function throughSession(session: Session): Ask {
 }
 
 /** As a program made for IoTDB does. */
-export function throughDoor(client: IotdbClient): Ask {
+export function throughEndpoint(client: IotdbClient): Ask {
   return async (sql) => {
     const answer = await client.execute(sql, 100_000);
     const { status, columns = [], types = [], rows, unaligned, places, ignoresTime } = answer;

@@ -11,7 +11,7 @@ import {
   encodeMessage,
   JsonResponse,
   OperateRequest,
-  type OwnerDoor,
+  type OwnerEndpoint,
 } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
 import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
@@ -25,7 +25,7 @@ export async function askToCopy<T>(
   as: Readonly<Record<string, string>> = {},
 ): Promise<T> {
   const read = (name: string) => readFileSync(`${dataDirectory}/${name}`, "utf8").trim();
-  const { address } = JSON.parse(read("owner-door.json")) as OwnerDoor;
+  const { address } = JSON.parse(read("owner-door.json")) as OwnerEndpoint;
   const connection = net.connect(addressOf(address), {
     service: CLIENT_SERVICE,
     metadata: { "ringtide-user": "root", "ringtide-password": read("owner-key"), ...as },

@@ -25,8 +25,8 @@ export class Sites {
   }
 
   static async between(edge: LocalClusterState, centre: LocalClusterState, options: LinkOptions = {}): Promise<Sites> {
-    const doors = centre.nodes.map(({ sync = "" }) => addressOf(sync).port);
-    return new Sites(edge, centre, await Link.to(doors, { ...options, localAddress: LINK_ADDRESS }));
+    const endpoints = centre.nodes.map(({ sync = "" }) => addressOf(sync).port);
+    return new Sites(edge, centre, await Link.to(endpoints, { ...options, localAddress: LINK_ADDRESS }));
   }
 
   #flags(node: number): string[] {

@@ -2,7 +2,7 @@ import { DATA_SERVICE, Forwarder, type NodeAddresses, RequestKind } from "@ringt
 import { type Connection, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { createNet } from "@ringtide/rpc";
-import { MAX_MESSAGE_BYTES } from "./doors.ts";
+import { MAX_MESSAGE_BYTES } from "./peer-services.ts";
 
 const TIMEOUT_MS = 30_000;
 

@@ -19,7 +19,7 @@ import { RaftLog } from "@ringtide/raftlog";
 import { createNet } from "@ringtide/rpc";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { CountingNet } from "./counting-net.ts";
-import { MAX_MESSAGE_BYTES, openDoors } from "./doors.ts";
+import { MAX_MESSAGE_BYTES, openPeerServices } from "./peer-services.ts";
 import { groupNumbers, type NodeReport, type NodeStart, raftOptions } from "./settings.ts";
 
 /** The host stores only the log. */
@@ -116,7 +116,7 @@ export class RaftHost {
     const options = raftOptions(start.flags);
     const host = new RaftHost(start, options, await openPorts(start, options));
     for (const group of groupNumbers(start.groups)) await host.#openGroup(group);
-    await host.#openDoors();
+    await host.#openPeerServices();
     host.#startTicking();
     return host;
   }
@@ -162,7 +162,7 @@ export class RaftHost {
     this.#groups.set(group, { raft, machine });
   }
 
-  async #openDoors(): Promise<void> {
+  async #openPeerServices(): Promise<void> {
     const { self, members } = this.#start;
     const { maxConnections, writeTimeoutMs } = this.#options;
     const own = members.find(({ id }) => id === self);
@@ -172,7 +172,7 @@ export class RaftHost {
       if (found === undefined) throw new RingtideError("NOT_LEADER", `this node does not host group ${group}`);
       return found.raft.propose({ kind: EntryKind.PHYSICAL_PLAN, session, sequence, payload }, writeTimeoutMs);
     };
-    await openDoors(this.#ports.net.port, own.addresses, maxConnections, this.#transport, serve);
+    await openPeerServices(this.#ports.net.port, own.addresses, maxConnections, this.#transport, serve);
   }
 
   #startTicking(): void {

@@ -10,7 +10,7 @@ import {
   sleep,
   yieldTurn,
 } from "@ringtide/common";
-import type { OpenDoorPort, Port } from "@ringtide/rpc";
+import type { OpenEndpointPort, Port } from "@ringtide/rpc";
 import { Access, type AccessRules } from "./access.ts";
 import type { BodyBudget } from "./body-budget.ts";
 import { type Connection, Connections } from "./connections.ts";
@@ -38,7 +38,7 @@ import { type Target, targetOf } from "./target.ts";
 
 export interface HttpServerOptions<Caller> {
   readonly clock: Clock;
-  readonly openPort: OpenDoorPort;
+  readonly openPort: OpenEndpointPort;
   /** Called once, if the port opens. */
   readonly routes: () => readonly Route<Caller>[];
   readonly logIn: (request: HttpRequest, hasDeadline: boolean) => Promise<LoggedIn<Caller>>;

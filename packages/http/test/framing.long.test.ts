@@ -6,7 +6,7 @@ import { RingtideError } from "@ringtide/common";
 import { textResponse } from "@ringtide/http";
 import { eventually } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
-import { HOST } from "../../../test/support/doors.ts";
+import { HOST } from "../../../test/support/endpoints.ts";
 import { authority, certificatesOf } from "../../../test/support/tls.ts";
 import { ask, headOf, MIB, route, serve, until, Wire } from "./support.ts";
 

@@ -4,7 +4,7 @@ import { gzipSync } from "node:zlib";
 import { textResponse } from "@ringtide/http";
 import { amount, letTimePass } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { HOST } from "../../../test/support/doors.ts";
+import { HOST } from "../../../test/support/endpoints.ts";
 import { authority, certificatesOf } from "../../../test/support/tls.ts";
 import { ask, headOf, MIB, route, serve, UNREAD_MS, until, Wire } from "./support.ts";
 

@@ -5,7 +5,7 @@ import { BodyBudget, credentialsOf, HttpServer, type Route, textResponse, type U
 import type { PortRules } from "@ringtide/rpc";
 import { eventually, freePort } from "@ringtide/testkit/testing";
 import { onTestFinished } from "vitest";
-import { HOST, unformedNode } from "../../../test/support/doors.ts";
+import { HOST, unformedNode } from "../../../test/support/endpoints.ts";
 import { keepLines } from "../../../test/support/tls.ts";
 
 export const MIB = 1_048_576;

@@ -1,6 +1,6 @@
 import type { Pacer, Precision } from "@ringtide/common";
 import type { FieldSeries, PartitionedBatch, QueryStatement, ResultSet } from "@ringtide/query";
-import type { Caller, DoorHost, Session, StatementResult } from "@ringtide/session";
+import type { Caller, EndpointHost, Session, StatementResult } from "@ringtide/session";
 import type { Statement as SqlStatement, TypeName } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { MeasurementSource, Pattern } from "./ast.ts";
@@ -22,7 +22,7 @@ export interface Context {
 
 /** The context of a client's statement, which may also write. */
 export interface StatementContext extends Context {
-  readonly host: DoorHost;
+  readonly host: EndpointHost;
   readonly caller: Caller;
   readonly session: Session;
   /** The statement as lists and logs show it, without a password. */

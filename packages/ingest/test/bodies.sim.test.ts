@@ -17,7 +17,7 @@ let caller: Caller;
 beforeAll(async () => {
   node = await TestNode.start(3, { default_replica_num: "1", enable_auto_create_schema: "false" });
   const serving = node.host.serving();
-  const logIn = serving.sessions.logIn({ user: "root", password: "root", from: "client:1", door: "influx" });
+  const logIn = serving.sessions.logIn({ user: "root", password: "root", from: "client:1", endpoint: "influx" });
   caller = { node: serving, principal: await node.run(logIn) };
   await node.sql("CREATE DATABASE root.db");
   for (let i = 0; i < 6; i++) await node.sql(`CREATE TIMESERIES root.db.m${i}.v WITH DATATYPE=DOUBLE`);

@@ -7,7 +7,9 @@ import { parsed } from "./parsed.ts";
 it("a batch with a refused value waits for commit_delay_ms only once", async () => {
   const node = await TestNode.start(1, { commit_delay_ms: "2000" });
   const serving = node.host.serving();
-  const principal = await node.run(serving.sessions.logIn({ user: "root", password: "root", from: "", door: "http" }));
+  const principal = await node.run(
+    serving.sessions.logIn({ user: "root", password: "root", from: "", endpoint: "http" }),
+  );
   const writer = new BatchWriter(node.host, "line");
   const write = (lines: string) =>
     node.run(writer.write({ principal, node: serving }, parsed(new TextEncoder().encode(lines)).batch));

@@ -18,7 +18,9 @@ async function* chunksOf(lines: string): AsyncGenerator<Uint8Array> {
 async function logIn(node: TestNode): Promise<Write> {
   const host = { ...node.host };
   const serving = host.serving();
-  const principal = await node.run(serving.sessions.logIn({ user: "root", password: "root", from: "", door: "http" }));
+  const principal = await node.run(
+    serving.sessions.logIn({ user: "root", password: "root", from: "", endpoint: "http" }),
+  );
   const writer = new BatchWriter(host, "line");
   const parts = { host, cache: nameCacheOf(host), recentLines: () => new RecentLines(), writer };
   return async (lines) => {

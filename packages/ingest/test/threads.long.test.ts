@@ -24,7 +24,7 @@ let inline: Compute;
 beforeAll(async () => {
   node = await TestNode.start();
   const serving = node.host.serving();
-  const logIn = serving.sessions.logIn({ user: "root", password: "root", from: "client:1", door: "influx" });
+  const logIn = serving.sessions.logIn({ user: "root", password: "root", from: "client:1", endpoint: "influx" });
   caller = { node: serving, principal: await node.run(logIn) };
   inline = createInlineCompute({} as TaskPorts);
   // The first task loads its module, which takes real time.

@@ -18,7 +18,7 @@ let writer: BatchWriter;
 beforeAll(async () => {
   node = await TestNode.start(3, { default_replica_num: "1" });
   const serving = node.host.serving();
-  const logIn = serving.sessions.logIn({ user: "root", password: "root", from: "client:1", door: "influx" });
+  const logIn = serving.sessions.logIn({ user: "root", password: "root", from: "client:1", endpoint: "influx" });
   caller = { node: serving, principal: await node.run(logIn) };
   writer = new BatchWriter(node.host, "line");
 });

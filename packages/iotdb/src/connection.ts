@@ -1,9 +1,9 @@
-import { type DoorName, knows, RingtideError } from "@ringtide/common";
+import { type EndpointName, knows, RingtideError } from "@ringtide/common";
 import {
   DIALECTS,
   type Dialect,
   type DialectName,
-  type DoorHost,
+  type EndpointHost,
   type Principal,
   type WriteSender,
 } from "@ringtide/session";
@@ -11,9 +11,9 @@ import { ClientSession } from "./client-session.ts";
 import type { OpenSessionRequest } from "./generated/messages.ts";
 import { notLoggedIn, Statuses } from "./status.ts";
 
-export interface DoorOptions extends Pick<DoorHost, "clock" | "random" | "logger" | "calls" | "serving"> {
+export interface EndpointOptions extends Pick<EndpointHost, "clock" | "random" | "logger" | "calls" | "serving"> {
   /** The port that the client connected to. Default: the IoTDB port. */
-  readonly door?: DoorName;
+  readonly endpoint?: EndpointName;
   /** Whether the response to a write may name the leader of the device. Default: true. */
   readonly redirects?: boolean;
   readonly maxConnections: number;
@@ -35,7 +35,7 @@ const NAMES = { V_0_12: "iotdb-0.12", V_0_13: "iotdb-0.13", V_1_0: "iotdb-1" } a
 
 /** One client's connection. It has one session at a time, which ends with it. */
 export class ClientConnection {
-  readonly options: DoorOptions;
+  readonly options: EndpointOptions;
   readonly #from: string;
   readonly #gone = new AbortController();
   readonly #sender: WriteSender = { protocol: "iotdb", abandoned: () => this.#gone.signal };
@@ -46,7 +46,7 @@ export class ClientConnection {
   #sinceMs = 0;
 
   /** `from` is the client's address, as `host:port`. */
-  constructor(options: DoorOptions, from: string) {
+  constructor(options: EndpointOptions, from: string) {
     this.options = options;
     this.#from = from;
   }
@@ -59,8 +59,8 @@ export class ClientConnection {
     // Clients of 1.x and 2.x report the same version, but only 2.x sends `sql_dialect`.
     this.#knowsLaterTypes = configuration?.has("sql_dialect") === true;
     const { sessions } = this.options.serving();
-    const { door = "iotdb" } = this.options;
-    const principal = await sessions.logIn({ user, password, from: this.#from, door, servedBy: "iotdb" });
+    const { endpoint = "iotdb" } = this.options;
+    const principal = await sessions.logIn({ user, password, from: this.#from, endpoint, servedBy: "iotdb" });
     this.#sinceMs = Math.floor(this.options.clock.wallMs());
     return BigInt(this.#start(principal, ownZone(zone), this.#asked).session.id);
   }

@@ -1,3 +1,3 @@
-export { iotdbDoor } from "./door.ts";
+export { iotdbEndpoint } from "./endpoint.ts";
 export { METHODS } from "./generated/messages.ts";
 export { restRoutes } from "./rest/routes.ts";

@@ -15,7 +15,7 @@ it("reopens an idle session for a user who changed the password earlier", () => 
     isOpen: (id: number) => opened.has(id),
     session: (id: number) => opened.get(id),
   } as unknown as SessionService;
-  const principal = { name: "ann", credential: "old", from: "10.0.0.1:5000", door: "iotdb" } as const;
+  const principal = { name: "ann", credential: "old", from: "10.0.0.1:5000", endpoint: "iotdb" } as const;
   const client = new ClientSession({
     sessions,
     cluster: () => ({ precision: "ms", hasLaterTypes: true }),
@@ -39,7 +39,7 @@ it("retries a query for the current query_timeout_ms, which LOAD CONFIGURATION m
     random: systemRandom,
     clock: systemClock,
     request: {
-      principal: { name: "ann", credential: "", from: "", door: "iotdb" },
+      principal: { name: "ann", credential: "", from: "", endpoint: "iotdb" },
       zone: "UTC",
       dialect: "iotdb-1",
     },

@@ -5,9 +5,9 @@ import { type Network, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { createNet, type Guests, type PortRules } from "@ringtide/rpc";
 import { expect, it, onTestFinished } from "vitest";
-import { HOST, unformedNode } from "../../../test/support/doors.ts";
+import { HOST, unformedNode } from "../../../test/support/endpoints.ts";
 import { authority, certificatesOf } from "../../../test/support/tls.ts";
-import { iotdbDoor } from "../src/index.ts";
+import { iotdbEndpoint } from "../src/index.ts";
 import { logIn } from "./log-in.ts";
 
 /** Opens a port for another protocol that also accepts IoTDB clients ("guests"), and returns its number. */
@@ -18,13 +18,13 @@ async function openPort(rules: PortRules, maxConnections = 5): Promise<number> {
     admit = guests;
     return undefined;
   };
-  const door = await iotdbDoor.open({ ...unformedNode("iotdb", { maxConnections }), serveGuests });
+  const endpoint = await iotdbEndpoint.open({ ...unformedNode("iotdb", { maxConnections }), serveGuests });
   const net = createNet({ ...environment, rulesOf: () => rules, guestsOf: () => admit });
   const listener = await net.listen(
     { host: HOST, port: 0 },
     { service: "other", handlers: {}, maxConnections, maxMessageBytes: 1000 },
   );
-  onTestFinished(async () => void (await Promise.all([listener.close(100), door.close(100)])));
+  onTestFinished(async () => void (await Promise.all([listener.close(100), endpoint.close(100)])));
   return listener.address.port;
 }
 

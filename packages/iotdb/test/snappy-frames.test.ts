@@ -5,9 +5,9 @@ import { freePort } from "@ringtide/testkit/testing";
 import { encodeCall } from "@ringtide/thrift";
 import fc from "fast-check";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { unformedNode } from "../../../test/support/doors.ts";
+import { unformedNode } from "../../../test/support/endpoints.ts";
 import { IotdbClient } from "../../../test/support/iotdb-client.ts";
-import { iotdbDoor, METHODS } from "../src/index.ts";
+import { iotdbEndpoint, METHODS } from "../src/index.ts";
 import { compressFrame, decompressFrame, isSnappy } from "../src/snappy-frames.ts";
 
 /* test/compat checks the format against IoTDB's Java clients. */
@@ -48,9 +48,9 @@ describe("the port", () => {
   async function open() {
     const lines: LogFields[] = [];
     const logger = { ...nullLogger, warn: (_: string, fields: LogFields = {}) => void lines.push(fields) };
-    const door = await iotdbDoor.open(unformedNode("iotdb", { port: await freePort(), logger }));
-    onTestFinished(() => door.close(0));
-    const client = async (): Promise<IotdbClient> => IotdbClient.open(`127.0.0.1:${door.port}`);
+    const endpoint = await iotdbEndpoint.open(unformedNode("iotdb", { port: await freePort(), logger }));
+    onTestFinished(() => endpoint.close(0));
+    const client = async (): Promise<IotdbClient> => IotdbClient.open(`127.0.0.1:${endpoint.port}`);
     return { lines, client };
   }
 

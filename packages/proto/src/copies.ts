@@ -136,7 +136,7 @@ export interface CopyRefusal {
  * The contents of `owner-door.json`, which tells the programs of the data directory's owner how to reach the node. They
  * log in as root with the password in `owner-key`, next to it.
  */
-export interface OwnerDoor {
+export interface OwnerEndpoint {
   /** The client port, as `host:port`. */
   readonly address: string;
   /** The file with the certificate authorities to trust. Absent if the port does not use TLS. */

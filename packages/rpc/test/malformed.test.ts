@@ -18,7 +18,7 @@ const handlers: ServiceHandlers = {
 };
 
 /** A listener. The test reads its metrics and log lines, and checks that it still answers afterwards. */
-class Door {
+class Endpoint {
   readonly lines: LogFields[] = [];
   readonly metrics = createMetrics();
   readonly net;
@@ -66,11 +66,11 @@ class Door {
   }
 }
 
-let door = new Door();
+let endpoint = new Endpoint();
 afterEach(async () => {
   vi.useRealTimers();
-  await door.listener?.close(0);
-  door = new Door();
+  await endpoint.listener?.close(0);
+  endpoint = new Endpoint();
 });
 
 /** Sends the bytes, ends this side if asked, and resolves when the node has closed the connection. */
@@ -89,8 +89,8 @@ function send(port: number, bytes: Uint8Array, end: boolean): Promise<Socket> {
 }
 
 async function reported(count: number): Promise<void> {
-  await eventually("the malformed input is counted", async () => (await door.garbage()) >= count);
-  expect(await door.garbage()).toBe(count);
+  await eventually("the malformed input is counted", async () => (await endpoint.garbage()) >= count);
+  expect(await endpoint.garbage()).toBe(count);
 }
 
 describe("malformed input on a port", () => {
@@ -102,18 +102,18 @@ describe("malformed input on a port", () => {
     ["frames of garbage after the preface", Buffer.concat([PREFACE, Buffer.alloc(4000, 0xa5)]), false],
     ["a cut frame after the preface", Buffer.concat([PREFACE, EMPTY_SETTINGS, Buffer.from([0, 1, 0, 1])]), true],
   ])("closes, counts and logs %s", async (_, bytes, end) => {
-    const port = await door.open();
+    const port = await endpoint.open();
     await send(port, bytes, end);
     await reported(1);
-    expect(door.lines).toHaveLength(1);
-    expect(door.lines[0]).toMatchObject({ code: "FRAME_MALFORMED", port });
-    expect(String(door.lines[0]?.["remote"])).toMatch(/^127\.0\.0\.1:\d+$/);
-    await door.stillAnswers();
-    expect(await door.garbage()).toBe(1);
+    expect(endpoint.lines).toHaveLength(1);
+    expect(endpoint.lines[0]).toMatchObject({ code: "FRAME_MALFORMED", port });
+    expect(String(endpoint.lines[0]?.["remote"])).toMatch(/^127\.0\.0\.1:\d+$/);
+    await endpoint.stillAnswers();
+    expect(await endpoint.garbage()).toBe(1);
   });
 
   it("counts and logs a message that is truncated", async () => {
-    const port = await door.open();
+    const port = await endpoint.open();
     const socket = connect(port, "127.0.0.1");
     const session = connectHttp2(`http://127.0.0.1:${port}`, { createConnection: () => socket });
     const call = session.request({
@@ -126,17 +126,17 @@ describe("malformed input on a port", () => {
     session.on("error", () => undefined);
     // The head announces 1000 bytes, but only 12 follow.
     await deliver(session, call, Buffer.concat([Buffer.from([0, 0, 0, 3, 232]), Buffer.alloc(12)]));
-    expect(await door.garbage()).toBe(0);
+    expect(await endpoint.garbage()).toBe(0);
     socket.destroy();
     await reported(1);
-    expect(door.lines[0]).toMatchObject({ code: "FRAME_MALFORMED" });
-    await door.stillAnswers();
+    expect(endpoint.lines[0]).toMatchObject({ code: "FRAME_MALFORMED" });
+    await endpoint.stillAnswers();
   });
 
   it("does not count connections that end in order or send nothing", async () => {
-    const port = await door.open();
-    await door.stillAnswers();
-    const connection = door.dial();
+    const port = await endpoint.open();
+    await endpoint.stillAnswers();
+    const connection = endpoint.dial();
     const stream = connection.duplex("Talk");
     const answered = new Promise<void>((resolve) => stream.onMessage(() => resolve()));
     stream.write(new Uint8Array(5000));
@@ -144,26 +144,26 @@ describe("malformed input on a port", () => {
     stream.close();
     connection.close();
     await send(port, new Uint8Array(0), true);
-    await door.allClosed();
-    expect(await door.garbage()).toBe(0);
-    expect(door.lines).toEqual([]);
+    await endpoint.allClosed();
+    expect(await endpoint.garbage()).toBe(0);
+    expect(endpoint.lines).toEqual([]);
   });
 
   it("closes a connection that stays silent", async () => {
-    const port = await door.open();
+    const port = await endpoint.open();
     vi.useFakeTimers({ toFake: ["setTimeout"] });
     const closed = send(port, new Uint8Array(0), false);
     // The port sets its timer when it accepts the connection.
-    while (!/^ringtide_net_connections\{.*\} 1$/m.test(await door.metrics.render())) await setImmediate();
+    while (!/^ringtide_net_connections\{.*\} 1$/m.test(await endpoint.metrics.render())) await setImmediate();
     vi.advanceTimersByTime(HANG_LIMIT_MS);
     vi.useRealTimers();
     await closed;
-    await door.stillAnswers();
+    await endpoint.stillAnswers();
   });
 
   it("refuses calls on connections above the limit, and closes connections far above it without an answer", async () => {
-    const port = await door.open(2);
-    const connections = Array.from({ length: 3 }, () => door.dial());
+    const port = await endpoint.open(2);
+    const connections = Array.from({ length: 3 }, () => endpoint.dial());
     const calls = connections.map((connection) =>
       connection.unary("Echo", Uint8Array.of(1), { timeoutMs: HANG_LIMIT_MS }),
     );
@@ -177,7 +177,7 @@ describe("malformed input on a port", () => {
     await expect.poll(() => closed).toBeGreaterThanOrEqual(20);
     for (const socket of sockets) socket.destroy();
     for (const connection of connections) connection.close();
-    await door.allClosed();
-    await door.stillAnswers();
+    await endpoint.allClosed();
+    await endpoint.stillAnswers();
   });
 });

@@ -20,13 +20,13 @@ import { type CallTls, createNet, type PortRules } from "../src/index.ts";
 const SERVICE = "test.Echo";
 const HOST = "127.0.0.1";
 
-interface Door {
+interface Endpoint {
   readonly listener: Listener;
   readonly lines: ReturnType<typeof keepLines>["lines"];
   readonly metrics: ReturnType<typeof createMetrics>;
 }
 
-async function open(rules: PortRules): Promise<Door> {
+async function open(rules: PortRules): Promise<Endpoint> {
   const { logger, lines } = keepLines();
   const metrics = createMetrics();
   const net = createNet({ logger, metrics, clock: systemClock, rulesOf: () => rules });
@@ -39,7 +39,7 @@ async function open(rules: PortRules): Promise<Door> {
   return { listener, lines, metrics };
 }
 
-function connect({ listener }: Door, tls?: CallTls, host = HOST, logger = nullLogger): Connection {
+function connect({ listener }: Endpoint, tls?: CallTls, host = HOST, logger = nullLogger): Connection {
   const net = createNet({ logger, metrics: createMetrics(), clock: systemClock, ...(tls && { tls }) });
   const connection = net.connect(
     { host, port: listener.address.port },
@@ -72,35 +72,37 @@ describe("a port for clients", () => {
     ["required", CLIENT, "ok"],
   ])("with tls=%s answers a caller with TLS %o: %s", async (mode, tls, expected) => {
     const certificates = await certificatesOf();
-    const door = await open(
+    const endpoint = await open(
       mode === "off" ? {} : { tls: { certificates, isRequired: mode === "required", asksCertificate: false } },
     );
-    for (const host of [HOST, "localhost"]) expect(await outcome(connect(door, tls, host))).toMatch(expected);
+    for (const host of [HOST, "localhost"]) expect(await outcome(connect(endpoint, tls, host))).toMatch(expected);
   });
 
   it("logs and counts a plain caller of a port that requires TLS", async () => {
     const certificates = await certificatesOf();
-    const door = await open({ tls: { certificates, isRequired: true, asksCertificate: false } });
-    await outcome(connect(door));
-    expect(door.lines).toEqual([
+    const endpoint = await open({ tls: { certificates, isRequired: true, asksCertificate: false } });
+    await outcome(connect(endpoint));
+    expect(endpoint.lines).toEqual([
       {
         level: "warn",
         message: "refused a connection",
         fields: expect.objectContaining({ code: "TLS_FAILED", reason: expect.stringContaining("does not use TLS") }),
       },
     ]);
-    expect(await door.metrics.render()).toMatch(/^ringtide_net_tls_failures_total\{.*\} 1$/m);
+    expect(await endpoint.metrics.render()).toMatch(/^ringtide_net_tls_failures_total\{.*\} 1$/m);
   });
 
   it("is verified by its callers", async () => {
     const certificates = await certificatesOf({ hosts: ["db1.example.org"] });
-    const door = await open({ tls: { certificates, isRequired: true, asksCertificate: false } });
-    expect(await outcome(connect(door, CLIENT))).toMatch(/^TLS_FAILED: .*for DNS:db1.example.org, not for 127.0.0.1/);
-    expect(await outcome(connect(door, { ...CLIENT, serverName: "db1.example.org" }))).toBe("ok");
+    const endpoint = await open({ tls: { certificates, isRequired: true, asksCertificate: false } });
+    expect(await outcome(connect(endpoint, CLIENT))).toMatch(
+      /^TLS_FAILED: .*for DNS:db1.example.org, not for 127.0.0.1/,
+    );
+    expect(await outcome(connect(endpoint, { ...CLIENT, serverName: "db1.example.org" }))).toBe("ok");
     const unknown = /^TLS_FAILED: .*not signed by a trusted authority.*subject CN=db1.example.org.*valid from/;
-    expect(await outcome(connect(door, {}))).toMatch(unknown);
-    expect(await outcome(connect(door, { authorities: foreignAuthority.certificate }))).toMatch(unknown);
-    expect(await outcome(connect(door, { isUnverified: true }))).toBe("ok");
+    expect(await outcome(connect(endpoint, {}))).toMatch(unknown);
+    expect(await outcome(connect(endpoint, { authorities: foreignAuthority.certificate }))).toMatch(unknown);
+    expect(await outcome(connect(endpoint, { isUnverified: true }))).toBe("ok");
   });
 });
 
@@ -120,17 +122,17 @@ it("a caller hears that the certificate of a node has expired, and whose it is",
 describe("a port for nodes", () => {
   it("takes TLS only from callers with a certificate of its authorities", async () => {
     const certificates = await certificatesOf();
-    const door = await open({ tls: { certificates, isRequired: true, asksCertificate: true } });
-    expect(await outcome(connect(door, { certificates: await certificatesOf(), isOptional: false }))).toBe("ok");
-    expect(await outcome(connect(door, CLIENT))).toMatch(/^TLS_FAILED: .*certificate required/);
+    const endpoint = await open({ tls: { certificates, isRequired: true, asksCertificate: true } });
+    expect(await outcome(connect(endpoint, { certificates: await certificatesOf(), isOptional: false }))).toBe("ok");
+    expect(await outcome(connect(endpoint, CLIENT))).toMatch(/^TLS_FAILED: .*certificate required/);
     const foreign = await certificatesOf({
       signedBy: foreignAuthority,
       trusts: foreignAuthority.certificate + authority.certificate,
     });
-    expect(await outcome(connect(door, { certificates: foreign, isOptional: false }))).toMatch(
+    expect(await outcome(connect(endpoint, { certificates: foreign, isOptional: false }))).toMatch(
       /^NET_UNREACHABLE: \S+ (closed the connection after the TLS handshake|cannot be reached)/,
     );
-    expect(door.lines.map(({ fields }) => fields["reason"])).toEqual([
+    expect(endpoint.lines.map(({ fields }) => fields["reason"])).toEqual([
       "peer did not return a certificate",
       expect.stringContaining("no certificate signed by tls_authorities"),
     ]);
@@ -148,26 +150,26 @@ describe("a connection between nodes", () => {
     ["required", "required", "ok"],
   ])("from tls=%s to tls=%s works and causes no line in a log", async (from, to, expected) => {
     const certificates = await certificatesOf();
-    const door = await open(
+    const endpoint = await open(
       to === "off" ? {} : { tls: { certificates, isRequired: to === "required", asksCertificate: true } },
     );
     const { logger, lines } = keepLines();
     const tls = from === "off" ? undefined : { certificates: await certificatesOf(), isOptional: from === "optional" };
-    const connection = connect(door, tls, HOST, logger);
+    const connection = connect(endpoint, tls, HOST, logger);
     expect(await outcome(connection)).toBe(expected);
     connection.close();
-    await door.listener.close(100);
-    expect([...lines, ...door.lines]).toEqual([]);
-    expect(await door.metrics.render()).not.toMatch(/^ringtide_net_(garbage|tls_failures)_total\{.*\} [1-9]/m);
+    await endpoint.listener.close(100);
+    expect([...lines, ...endpoint.lines]).toEqual([]);
+    expect(await endpoint.metrics.render()).not.toMatch(/^ringtide_net_(garbage|tls_failures)_total\{.*\} [1-9]/m);
   });
 
   it("falls back to a plain connection while the other node allows it", async () => {
-    const door = await open({
+    const endpoint = await open({
       tls: { certificates: await certificatesOf({ hosts: ["elsewhere"] }), isRequired: false, asksCertificate: true },
     });
     const { logger, lines } = keepLines();
     const tls = { certificates: await certificatesOf(), isOptional: true };
-    expect(await outcome(connect(door, tls, HOST, logger))).toBe("ok");
+    expect(await outcome(connect(endpoint, tls, HOST, logger))).toBe("ok");
     expect(lines).toEqual([
       expect.objectContaining({
         fields: expect.objectContaining({ reason: expect.stringContaining("DNS:elsewhere") }),

@@ -1,15 +1,15 @@
 import type { ClusterOptions, ClusterVersion, Ports } from "@ringtide/cluster";
-import type { Compression, Compute, Config, DoorName, HttpClient, Mailer, Passwords } from "@ringtide/common";
+import type { Compression, Compute, Config, EndpointName, HttpClient, Mailer, Passwords } from "@ringtide/common";
 import type { ScanThreads } from "@ringtide/query";
-import type { Certificates, Guests, OpenDoorPort } from "@ringtide/rpc";
+import type { Certificates, Guests, OpenEndpointPort } from "@ringtide/rpc";
 import type { Audit, ReceiversConfig } from "@ringtide/session";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { OpenFileBudget } from "./open-file-budget.ts";
 import type { ConfigReload } from "./reload.ts";
 
 /** Network access for the listeners that do not use Ringtide's own protocol. */
-export interface DoorSockets {
-  portOf(door: DoorName): OpenDoorPort;
+export interface EndpointSockets {
+  portOf(endpoint: EndpointName): OpenEndpointPort;
   /** Registers the handler for other protocols on the client port, and returns that port. */
   serveGuests(guests: Guests): number;
 }
@@ -53,7 +53,7 @@ export interface NodeOptions {
   /** Checks whether a host name resolves. With it, the node waits for its own name and those of its seeds. */
   readonly resolves?: (host: string) => Promise<boolean>;
   /** Without it, only Ringtide's own protocol is served. */
-  readonly sockets?: DoorSockets;
+  readonly sockets?: EndpointSockets;
   readonly certificates?: Certificates | undefined;
   readonly openFiles?: OpenFileBudget | undefined;
   /** The newest block encoder that this node advertises, to simulate an older release. Default: the newest. */

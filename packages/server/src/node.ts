@@ -5,7 +5,7 @@ import { zstdCompression } from "@ringtide/common/node";
 import { influxqlTranslator } from "@ringtide/influxql";
 import { FragmentMemory } from "@ringtide/query";
 import { NodeReceivers, SessionService, type SessionServiceOptions } from "@ringtide/session";
-import { Doors } from "./doors/doors.ts";
+import { Endpoints } from "./endpoints/endpoints.ts";
 import { setFirstPassword } from "./first-password.ts";
 import { WriteCheck } from "./health/write-check.ts";
 import { NodeMetrics } from "./monitoring/node-metrics.ts";
@@ -43,7 +43,7 @@ export class Node {
     const readiness = new Readiness(ports.clock);
     const metrics = new NodeMetrics({ ...ports, config, queryMemory, readiness });
     const dataDirectory = resolve(options.home, config.dataDirs[0] ?? "data");
-    const doors = new Doors(options, { net: ports.net, compression, readiness, metrics, dataDirectory });
+    const endpoints = new Endpoints(options, { net: ports.net, compression, readiness, metrics, dataDirectory });
     const names = new NameWait(options, readiness);
     let node: ClusterNode | undefined;
     let sessions: SessionService | undefined;
@@ -52,25 +52,25 @@ export class Node {
     const stop = async (graceMs: number) => {
       readiness.stops();
       await node?.cluster.drain();
-      await doors.close("clients", graceMs);
+      await endpoints.close("clients", graceMs);
       sessions?.shutdown();
       await node?.close();
-      await doors.close("early", graceMs);
+      await endpoints.close("early", graceMs);
     };
     try {
       await names.until(bindHostOf(config));
-      await doors.open("early");
+      await endpoints.open("early");
       await names.until(config.clusterRpcIp);
       const onWait: ClusterOptions["onWait"] = async (wait) => {
         readiness.waitsFor(wait);
-        await doors.open("clients");
+        await endpoints.open("clients");
         await names.unresolvedOf(wait.missing);
       };
       const unresolvedOf: ClusterOptions["unresolvedOf"] = (seeds) => names.unresolvedOf(seeds);
       const reports = {
-        doorAddresses: () => doors.addresses,
-        doorsStatus: () => doors.status,
-        history: () => doors.activity.history,
+        endpointAddresses: () => endpoints.addresses,
+        endpointsStatus: () => endpoints.status,
+        history: () => endpoints.activity.history,
         alertReceivers: () => receivers.status(),
       };
       node = await ClusterNode.start(
@@ -78,12 +78,12 @@ export class Node {
         signal,
       );
       const { cluster } = node;
-      cluster.whileRunning({ tick: () => doors.activity.tick(() => cluster.localStatus().diskFreeBytes) });
+      cluster.whileRunning({ tick: () => endpoints.activity.tick(() => cluster.localStatus().diskFreeBytes) });
       names.end();
       readiness.waitsFor(undefined);
       await setFirstPassword(cluster, options, readiness);
       reload?.follow((now) => cluster.changeLimits(clusterLimits(now, options.heapLimitBytes)));
-      sessions = openSessions(options, cluster, receivers, doors);
+      sessions = openSessions(options, cluster, receivers, endpoints);
       const writes = new WriteCheck(cluster, ports.clock, config);
       cluster.whileRunning(writes);
       readiness.serves({
@@ -94,7 +94,7 @@ export class Node {
         settings: () => reload?.settings ?? [],
         writeProblem: () => writes.problem(),
       });
-      await doors.open("clients");
+      await endpoints.open("clients");
       return new Node(node.cluster, sessions, queryMemory, () => stop(config.shutdownGraceMs));
     } catch (error) {
       await stop(0);
@@ -130,7 +130,7 @@ function openSessions(
   { config, home, ports, parsing = ports.compute, passwords, audit, issueOwnerKey, reload }: NodeOptions,
   cluster: RunningCluster,
   receivers: NodeReceivers,
-  doors: Doors,
+  endpoints: Endpoints,
 ): SessionService {
   const options: SessionServiceOptions = {
     cluster,
@@ -146,7 +146,7 @@ function openSessions(
     queryMemoryBytes: config.queryMemoryBytes,
     allQueriesMemoryBytes: memoryShares(config).queryBytes,
     writesInFlightBytes: memoryShares(config).writesInFlightBytes,
-    onShed: (protocol, reason, isOverloaded) => doors.countShed(protocol, reason, isOverloaded),
+    onShed: (protocol, reason, isOverloaded) => endpoints.countShed(protocol, reason, isOverloaded),
     ...sessionLimits(config),
     maxSessions: config.maxConcurrentClientNum,
     passwords,

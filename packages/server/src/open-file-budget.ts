@@ -1,5 +1,13 @@
 import { DataFileDescriptors, type OpenFilesStatus } from "@ringtide/cluster";
-import { type Clock, type Config, type Disk, DOORS, type DoorName, doorSettings, type Logger } from "@ringtide/common";
+import {
+  type Clock,
+  type Config,
+  type Disk,
+  ENDPOINTS,
+  type EndpointName,
+  endpointSettings,
+  type Logger,
+} from "@ringtide/common";
 import { threadCounts } from "@ringtide/common/node";
 import { ConnectionBudget, SPARE_CONNECTIONS_PER_PORT } from "@ringtide/rpc";
 
@@ -51,6 +59,6 @@ export class OpenFileBudget {
 
 /** The numbers of all enabled ports except the internal ones. */
 export function clientPortsOf(config: Config): number[] {
-  const doors = Object.keys(DOORS) as DoorName[];
-  return doors.map((door) => doorSettings(config, door).address.port).filter((port) => port !== 0);
+  const endpoints = Object.keys(ENDPOINTS) as EndpointName[];
+  return endpoints.map((endpoint) => endpointSettings(config, endpoint).address.port).filter((port) => port !== 0);
 }

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { type Config, doorSettings, isUnspecified } from "@ringtide/common";
-import type { OwnerDoor } from "@ringtide/proto";
+import { type Config, endpointSettings, isUnspecified } from "@ringtide/common";
+import type { OwnerEndpoint } from "@ringtide/proto";
 
 /* The files in the data directory with which its owner's programs find this node and authenticate. */
 
@@ -16,8 +16,8 @@ export function issueOwnerKey(dataDirectory: string): string {
 }
 
 /** Call this when all ports are open: `ringtide setup` takes the new file as the sign that the node has started. */
-export function writeOwnerDoor(dataDirectory: string, door: OwnerDoor): void {
-  writePrivate(join(dataDirectory, "owner-door.json"), JSON.stringify(door));
+export function writeOwnerEndpoint(dataDirectory: string, endpoint: OwnerEndpoint): void {
+  writePrivate(join(dataDirectory, "owner-door.json"), JSON.stringify(endpoint));
 }
 
 /** The file is readable only by the owner, who can read the data anyway. */
@@ -27,8 +27,8 @@ function writePrivate(path: string, text: string): void {
 }
 
 /** Returns how local programs reach the client port. Relative paths are resolved against `home`. */
-export function ownerDoor(config: Config, home: string): OwnerDoor {
-  const { address, allowed } = doorSettings(config, "client");
+export function ownerEndpoint(config: Config, home: string): OwnerEndpoint {
+  const { address, allowed } = endpointSettings(config, "client");
   const isSecured = config.tls === "required";
   // The certificate and the allowlist apply to the advertised address, not to loopback.
   const host = isSecured || allowed.length > 0 ? config.clusterRpcIp : loopbackOf(address.host);

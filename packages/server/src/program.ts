@@ -42,14 +42,14 @@ import { type Arguments, readArguments, textFor } from "./arguments.ts";
 import { auditTo } from "./audit-log.ts";
 import { consoleUrl } from "./console/files.ts";
 import { checkDirectories, hasCluster } from "./directories.ts";
-import { openDoorRules } from "./doors/door-rules.ts";
-import { RealSockets } from "./doors/sockets.ts";
+import { openEndpointRules } from "./endpoints/endpoint-rules.ts";
+import { RealSockets } from "./endpoints/sockets.ts";
 import { firstPasswordOption } from "./first-password-file.ts";
 import { Node } from "./node.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { OpenFileBudget } from "./open-file-budget.ts";
 import { OPEN_TO_ALL } from "./operator/reports.ts";
-import { issueOwnerKey, ownerDoor, writeOwnerDoor } from "./owner-files.ts";
+import { issueOwnerKey, ownerEndpoint, writeOwnerEndpoint } from "./owner-files.ts";
 import { stayAliveUntil, stopBySignal } from "./process.ts";
 import { ReceiversFile } from "./receivers-file.ts";
 import { ConfigReload } from "./reload.ts";
@@ -144,7 +144,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const { cluster } = await node;
   if (connections.openFiles !== undefined) connections.openFiles.nodeCount = () => cluster.members.length;
   giveUp?.cancel();
-  writeOwnerDoor(dataDirectory, ownerDoor(config, args.home));
+  writeOwnerEndpoint(dataDirectory, ownerEndpoint(config, args.home));
   warnWhenOpen(cluster, config, logger);
   releaseUnusedMemory(config.memoryBudgetBytes);
   announceReady(cluster, config);
@@ -163,7 +163,7 @@ async function openResources(
     limit === undefined ? undefined : new OpenFileBudget(limit, config, { ...environment, disk: MACHINE.disk });
   if (openFiles !== undefined)
     environment.logger.info("open file limit", { limit, maxClientConnections: openFiles.connections.limit() });
-  const rules = await openDoorRules(config, home, environment, openFiles?.connections);
+  const rules = await openEndpointRules(config, home, environment, openFiles?.connections);
   const sockets = new RealSockets(config, rules, environment);
   const guestsOf = (service: string) => (service === CLIENT_SERVICE ? sockets.admit : undefined);
   const net = createNet({ ...environment, ...rules.net, guestsOf });

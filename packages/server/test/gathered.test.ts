@@ -1,6 +1,6 @@
 import { blockBatch, type ColumnBatch, columnFromValues, DataType, encodeBlock, timeAt } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { gathered } from "../src/doors/gathered.ts";
+import { gathered } from "../src/endpoints/gathered.ts";
 
 function batch(first: number, rows: number, base = 0n): ColumnBatch {
   const numbers = Array.from({ length: rows }, (_, row) => first + row);

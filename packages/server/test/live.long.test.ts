@@ -30,7 +30,7 @@ async function started(nodes = 1) {
   const route = new LiveRoute({ clock, config, calls });
   /** Returns a function that reads the next event, as its name and data. */
   const live = async (q = LAST, user = "", password = "") => {
-    const principal = await during(node.sessions.logIn({ user, password, from: "test:1", door: "http" }));
+    const principal = await during(node.sessions.logIn({ user, password, from: "test:1", endpoint: "http" }));
     const query = new URLSearchParams({ q, time_format: "ms" });
     const request = { query, signal: new AbortController().signal, header: (_) => undefined } as HttpRequest;
     const { body } = await during(route.handle(request, { node: node as unknown as ServingNode, principal }));

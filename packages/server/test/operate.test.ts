@@ -10,7 +10,7 @@ const sessions = {
 };
 /** The parts that these commands use before they are rejected. */
 const serving = { cluster: { members }, sessions } as unknown as Serving;
-const root = { name: "root", credential: undefined, from: "127.0.0.1:1", door: "client" } as const;
+const root = { name: "root", credential: undefined, from: "127.0.0.1:1", endpoint: "client" } as const;
 
 it.each([
   ["no JSON", "{", "FRAME_MALFORMED", "a JSON object"],

@@ -1,6 +1,6 @@
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { describe, expect, it } from "vitest";
-import { ProtocolCounters } from "../src/doors/protocol-counters.ts";
+import { ProtocolCounters } from "../src/endpoints/protocol-counters.ts";
 import { problemsOf } from "../src/operator/doctor.ts";
 import { mqttRemarks } from "../src/operator/mqtt-problems.ts";
 import { protocolRemarks } from "../src/operator/protocol-problems.ts";

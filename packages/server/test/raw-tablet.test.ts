@@ -4,7 +4,7 @@ import { systemClock } from "@ringtide/common/node";
 import { decodeMessage, encodeMessage, type Init, RawTablet } from "@ringtide/proto";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { encodeRaw } from "../src/doors/insert-stream.ts";
+import { encodeRaw } from "../src/endpoints/insert-stream.ts";
 
 const DEVICE = "root.sg.d";
 

@@ -1,7 +1,7 @@
 import { decodeMessage, ExecuteResponse } from "@ringtide/proto";
 import { type ColumnBatch, columnFromValues, DataType, ERA_SPAN, openBlock, valuesIn } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { sendRows } from "../src/doors/results.ts";
+import { sendRows } from "../src/endpoints/results.ts";
 
 function batchOf(devices: readonly string[], offsets: readonly number[], base = 0n, width = 1): ColumnBatch {
   const values = columnFromValues(DataType.DOUBLE, offsets);

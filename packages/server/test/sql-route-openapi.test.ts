@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { loadConfig } from "@ringtide/common";
-import type { DoorHost } from "@ringtide/session";
+import type { EndpointHost } from "@ringtide/session";
 import { expect, it } from "vitest";
-import { httpPortRoutes } from "../src/doors/http/routes.ts";
+import { httpPortRoutes } from "../src/endpoints/http/routes.ts";
 import type { NodeMetrics } from "../src/monitoring/node-metrics.ts";
 import { monitoringPages } from "../src/monitoring/pages.ts";
 import type { Readiness } from "../src/readiness.ts";
@@ -17,7 +17,7 @@ const DESCRIBED_ELSEWHERE = /^\/(?:rest\/|grafana\/|ping$|api\/v2\/query$|api\/v
 it("describes exactly the mounted routes and their methods", () => {
   // The routes are only listed, so they need no node. The console's routes are mounted apart: they are no public API.
   const { config } = loadConfig({ clusterText: "", engineText: "", clusterFile: "", engineFile: "", flags: {} });
-  const routes = httpPortRoutes({ config } as DoorHost, monitoringPages({} as NodeMetrics, {} as Readiness));
+  const routes = httpPortRoutes({ config } as EndpointHost, monitoringPages({} as NodeMetrics, {} as Readiness));
   const mounted = routes
     .filter(({ path }) => !DESCRIBED_ELSEWHERE.test(path))
     .flatMap(({ path, methods }) => methods.map((method) => `${method.toLowerCase()} ${path}`));

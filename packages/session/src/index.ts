@@ -11,19 +11,19 @@ export { asBatch, type ColumnsWritten, type DeviceRows, type Encoded, type SentR
 export type { ContinuousState } from "./continuous/states.ts";
 export type { Dialect, DialectName } from "./dialects/dialect.ts";
 export { DIALECTS } from "./dialects/index.ts";
+export { withEarlierTypes } from "./earlier-types.ts";
 export type {
   Adjustment,
   CallCounts,
   Caller,
-  Door,
-  DoorHost,
-  OpenDoor,
+  Endpoint,
+  EndpointHost,
+  OpenEndpoint,
   Protocol,
   ProtocolCounts,
   ServingNode,
   TopicCount,
-} from "./door.ts";
-export { withEarlierTypes } from "./earlier-types.ts";
+} from "./endpoint.ts";
 export { addExpired } from "./expired-rows.ts";
 export { IMPORT, needsOfImport, type SentImport } from "./imports.ts";
 export type { ReloadedKey, SessionServiceOptions } from "./options.ts";

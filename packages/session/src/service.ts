@@ -191,7 +191,7 @@ export class SessionService {
   /** Creates a root session for one internal query. It is not registered, so no client can use it. */
   ownSession(): Session {
     const credential = this.#options.cluster.metaState.access.credentialOf(ROOT_USER);
-    const principal = { name: ROOT_USER, credential, from: "", door: "client" } as const;
+    const principal = { name: ROOT_USER, credential, from: "", endpoint: "client" } as const;
     return new Session({ session: 0, principal, zone: "UTC" }, this.#options.clock.monotonicMs());
   }
 

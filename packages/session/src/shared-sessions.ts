@@ -70,7 +70,7 @@ export class SharedSessions {
   sessionOf(principal: Principal, dialect: DialectName = "ringtide"): Session {
     const { clock, random, guard, open } = this.#parts;
     guard.requireCurrent(principal);
-    const key = `${principal.door} ${dialect} ${principal.name}`;
+    const key = `${principal.endpoint} ${dialect} ${principal.name}`;
     const id = this.#ids.get(key) ?? randomId(random);
     if (this.#ids.size >= MAX_IDS) this.#ids.clear();
     this.#ids.set(key, id);

@@ -27,7 +27,7 @@ const HOSTS = POINTS.map((points) => points.replace(/\(.*/, ""));
 
 const { signal } = new AbortController();
 const request = { sql: "", statementId: 1, numbering: undefined, timeoutMs: 0, consistency: undefined, signal };
-const principal = { name: "root", credential: undefined, from: "", door: "client" } as const;
+const principal = { name: "root", credential: undefined, from: "", endpoint: "client" } as const;
 const session = new Session({ session: 1, principal, zone: "UTC" }, 0);
 let site: Awaited<ReturnType<typeof backingUp>>;
 let options: SessionServiceOptions;

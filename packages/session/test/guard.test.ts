@@ -12,7 +12,7 @@ it("the audit log names the port of a login by its key, as in all other events",
     audit: (event) => events.push(event),
     perUser: { sessions: 0, statements: 0, bytes: 0 },
   });
-  const ann = { name: "ann", credential: "c", from: "10.0.0.1:5000", door: "iotdb" } as const;
+  const ann = { name: "ann", credential: "c", from: "10.0.0.1:5000", endpoint: "iotdb" } as const;
   guard.noteLogIn(ann);
   await guard.recorded(ann, "order", "an order", async () => undefined);
   expect(events.map(({ event, door }) => [event, door])).toEqual([

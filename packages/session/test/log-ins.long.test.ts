@@ -48,7 +48,7 @@ function logIns(users: Readonly<Record<string, string>>, passwords = PLAIN) {
       user,
       password,
       from: "10.0.0.1:5000",
-      door: "client",
+      endpoint: "client",
       ...(isIotdb && { servedBy: "iotdb" as const }),
     });
   return { as, events };
@@ -71,7 +71,7 @@ it("tells only a client with a deadline to retry while the node catches up", asy
   });
   const cluster = { ...clusterWith(new Access()), metaFreshness };
   const subject = new LogIns({ cluster, clock, passwords: PLAIN, audit: () => undefined, ownerKey: undefined });
-  const request = { user: "", password: "", from: "10.0.0.1:5000", door: "http" } as const;
+  const request = { user: "", password: "", from: "10.0.0.1:5000", endpoint: "http" } as const;
   const patient = subject.logIn(request);
   await expect(subject.logIn({ ...request, hasDeadline: true })).rejects.toMatchObject({ code: "NET_UNREACHABLE" });
   caughtUp.resolve();
@@ -187,7 +187,7 @@ it("a node that was down checks with the others before it treats anyone as root"
     audit: () => undefined,
     ownerKey: undefined,
   });
-  const nobody = { user: "", password: "", from: "10.0.0.1:5000", door: "client" } as const;
+  const nobody = { user: "", password: "", from: "10.0.0.1:5000", endpoint: "client" } as const;
   // no other node responds, and the operator must be able to log in to see that
   expect((await logIns.logIn(nobody)).name).toBe("root");
   hasLeader = true;
@@ -217,7 +217,7 @@ it("a login upgrades an old credential to the stronger form, and nobody has to l
   const cluster = { metaState, coordinator, metaFreshness: NEVER_AWAY };
   const audit = () => undefined;
   const logIns = new LogIns({ cluster, clock: systemClock, passwords: scryptPasswords, audit, ownerKey: undefined });
-  const as = (password: string) => logIns.logIn({ user: "ann", password, from: "10.0.0.1:5000", door: "client" });
+  const as = (password: string) => logIns.logIn({ user: "ann", password, from: "10.0.0.1:5000", endpoint: "client" });
   const early = await as("secret");
   expect(access.credentialOf("ann")).toBe(before); // nodes of 0.2.0 do not know the command
   metaState.clusterVersion = 3;

@@ -6,7 +6,7 @@ import type { Rights } from "../src/access/rights.ts";
 import { UserLimits } from "../src/access/user-limits.ts";
 import { OpenSessions } from "../src/open-sessions.ts";
 
-const ANN: Principal = { name: "ann", credential: "c", from: "10.0.0.1:5000", door: "iotdb" };
+const ANN: Principal = { name: "ann", credential: "c", from: "10.0.0.1:5000", endpoint: "iotdb" };
 
 /** Allows one session per user. `current` lists the users who need not log in again. */
 function openSessions(current: Set<string>) {

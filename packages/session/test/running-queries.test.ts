@@ -6,7 +6,7 @@ import { DIALECTS } from "../src/dialects/index.ts";
 import { nodeOfQuery, RunningQueries } from "../src/upkeep/running-queries.ts";
 
 const SESSION = {
-  principal: { name: "ada", credential: undefined, from: "10.0.0.7:4711", door: "http" },
+  principal: { name: "ada", credential: undefined, from: "10.0.0.7:4711", endpoint: "http" },
   dialect: DIALECTS.ringtide,
 } as const;
 

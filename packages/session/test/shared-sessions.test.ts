@@ -9,7 +9,7 @@ import { UserLimits } from "../src/access/user-limits.ts";
 import { OpenSessions } from "../src/open-sessions.ts";
 import { SharedSessions } from "../src/shared-sessions.ts";
 
-const ANN: Principal = { name: "ann", credential: "c", from: "10.0.0.1:5000", door: "http" };
+const ANN: Principal = { name: "ann", credential: "c", from: "10.0.0.1:5000", endpoint: "http" };
 
 /** Allows one session per user, and considers every session idle. */
 function start(clock: Clock = systemClock): { readonly sessions: OpenSessions; readonly shared: SharedSessions } {

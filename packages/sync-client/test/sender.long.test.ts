@@ -311,8 +311,8 @@ it("reports which cluster is not running", async () => {
     code: "NET_UNREACHABLE",
     message: expect.stringContaining("is_sync_enable"),
   });
-  const door = JSON.stringify({ address: `${closed.host}:${closed.port}` });
-  writeFileSync(`${edge.dataDirectory}/owner-door.json`, door);
+  const endpoint = JSON.stringify({ address: `${closed.host}:${closed.port}` });
+  writeFileSync(`${edge.dataDirectory}/owner-door.json`, endpoint);
   await expect(sendOnce(settings)).rejects.toMatchObject({
     code: "NET_UNREACHABLE",
     message: expect.stringContaining(`the node of ${edge.dataDirectory} is not running`),

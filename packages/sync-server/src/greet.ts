@@ -12,14 +12,14 @@ import {
   VERSION,
 } from "@ringtide/common";
 import { type Init, SYNC_PROTOCOL, type SyncGreeting, type SyncWelcome } from "@ringtide/proto";
-import { type DoorHost, IMPORT, needsOfImport, type Principal, type ServingNode } from "@ringtide/session";
+import { type EndpointHost, IMPORT, needsOfImport, type Principal, type ServingNode } from "@ringtide/session";
 import { limitsOf } from "./limits.ts";
 
 /** Handles the handshake: rejects an unusable client before it sends rows, and creates missing storage groups. */
 export async function greet(
   greeting: SyncGreeting,
   principal: Principal,
-  { config, serving }: DoorHost,
+  { config, serving }: EndpointHost,
   windowBytes: number,
 ): Promise<Init<SyncWelcome>> {
   const protocol = protocolFor(greeting);

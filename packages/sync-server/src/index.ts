@@ -1,2 +1,2 @@
-export { syncDoor } from "./door.ts";
+export { syncEndpoint } from "./endpoint.ts";
 export { answerSums } from "./sums.ts";

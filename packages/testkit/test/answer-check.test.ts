@@ -8,7 +8,7 @@ const ADDRESS = { host: "server", port: 7000 };
 const LIMITS = { maxConnections: 10, maxMessageBytes: 1e6 };
 
 /** Starts a client and a node that answers statements and inserts only when the test releases them. */
-async function openDoor(answers: AnswerCheck) {
+async function openEndpoint(answers: AnswerCheck) {
   const world = new World(1);
   const [server, client] = [world.addMachine("server").start(), world.addMachine("client").start()];
   const due: (() => void)[] = [];
@@ -38,7 +38,7 @@ async function openDoor(answers: AnswerCheck) {
 
 it("notices a request that a node leaves unanswered, whatever kind it is", async () => {
   const answers = new AnswerCheck(2000);
-  const { connection, run, due } = await openDoor(answers);
+  const { connection, run, due } = await openEndpoint(answers);
   const request = encodeMessage(ExecuteRequest, { session: 1, statementId: 1, sql: "FLUSH" });
   const asks = [
     () => connection.serverStream("Execute", request, { timeoutMs: 60_000 })[Symbol.asyncIterator]().next(),

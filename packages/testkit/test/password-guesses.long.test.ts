@@ -12,7 +12,7 @@ async function withCachedPassword() {
     const sinceMs = cluster.world.nowMs;
     const outcome = await cluster
       .node(0)
-      .node?.sessions.logIn({ user, password, from: `${host}:5000`, door: "http" })
+      .node?.sessions.logIn({ user, password, from: `${host}:5000`, endpoint: "http" })
       .then(
         () => "accepted",
         (error: unknown) => asRingtideError(error).code,

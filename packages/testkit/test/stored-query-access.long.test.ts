@@ -46,7 +46,7 @@ describe.each([
     const { node } = at.cluster.node(0);
     assert(node !== undefined, "the node is running");
     const credential = node.cluster.metaState.access.credentialOf("anna");
-    const principal = { name: "anna", credential, from: "", door: "client" } as const;
+    const principal = { name: "anna", credential, from: "", endpoint: "client" } as const;
     const session = node.sessions.open({ session: 1_000_000 + kind.length, principal, zone: "UTC" });
     const { signal } = new AbortController();
     const request = { sql: `DROP ${kind} again`, statementId: 1, timeoutMs: 0, consistency: undefined, signal };

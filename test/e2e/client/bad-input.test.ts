@@ -20,8 +20,8 @@ import { START_CASES } from "../../support/bad-input/start-cases.ts";
 import { removeTemporaryDirectories } from "../../support/bad-input/starts.ts";
 import { TABLET_CASES } from "../../support/bad-input/tablet-cases.ts";
 import {
-  DOORS,
-  type Door,
+  ENDPOINTS,
+  type Endpoint,
   type LogPositions,
   MAX_CONNECTIONS,
   MAX_WRITE_BYTES,
@@ -48,7 +48,7 @@ const GOOD_ROWS = [
 const SELECT_ALL = "select i,f,l,b,t,s from root.ok.d where time < 1000";
 
 /** One method per port: a server stream if the port has one. */
-const METHOD: Record<Door, string> = {
+const METHOD: Record<Endpoint, string> = {
   meta: "LocalStatus",
   "meta heartbeat": "Beats",
   data: "Read",
@@ -75,7 +75,9 @@ beforeAll(async () => {
   await target.settle();
   positions = positionsOf(await fullStatus());
   heldOpen = Promise.all(
-    DOORS.map((door) => sendRaw(target.address(1, door).port, HALF_FRAME_KEPT_OPEN, false).catch((error) => error)),
+    ENDPOINTS.map((endpoint) =>
+      sendRaw(target.address(1, endpoint).port, HALF_FRAME_KEPT_OPEN, false).catch((error) => error),
+    ),
   );
 });
 
@@ -123,7 +125,7 @@ describe("bad input to a running cluster", () => {
   it.each([...SQL_CASES, ...TABLET_CASES, ...CALL_CASES])(
     "$name",
     async ({ code, says, entries, metaEntries, logs: at, send }) => {
-      const port = at === undefined ? 0 : target.address(at.node, at.door).port;
+      const port = at === undefined ? 0 : target.address(at.node, at.endpoint).port;
       const before = at === undefined ? 0 : target.malformedLines(at.node, port);
       const error: unknown = await send(target).then(
         () => "no error",
@@ -136,33 +138,33 @@ describe("bad input to a running cluster", () => {
     },
   );
 
-  it.each(DOORS.flatMap((door) => RAW_GARBAGE.map(([what, bytes, end]) => [what, door, bytes, end] as const)))(
-    "%s on the %s port",
-    async (_what, door, bytes, end) => {
-      const { port } = target.address(3, door);
-      const before = target.malformedLines(3, port);
-      await sendRaw(port, bytes, end);
-      await logs(3, port, before);
-      await livesOn(0);
-    },
-  );
+  it.each(
+    ENDPOINTS.flatMap((endpoint) => RAW_GARBAGE.map(([what, bytes, end]) => [what, endpoint, bytes, end] as const)),
+  )("%s on the %s port", async (_what, endpoint, bytes, end) => {
+    const { port } = target.address(3, endpoint);
+    const before = target.malformedLines(3, port);
+    await sendRaw(port, bytes, end);
+    await logs(3, port, before);
+    await livesOn(0);
+  });
 
-  it.each(DOORS.flatMap((door) => RAW_MESSAGES.map(([what, bytes, isCut]) => [what, door, bytes, isCut] as const)))(
-    "%s on the %s port",
-    async (_what, door, bytes, isCut) => {
-      const { port } = target.address(3, door);
-      const before = target.malformedLines(3, port);
-      await sendMessage(port, `/${SERVICES[door]}/${METHOD[door]}`, bytes, isCut);
-      if (isCut) await logs(3, port, before);
-      await livesOn(0);
-    },
-  );
+  it.each(
+    ENDPOINTS.flatMap((endpoint) =>
+      RAW_MESSAGES.map(([what, bytes, isCut]) => [what, endpoint, bytes, isCut] as const),
+    ),
+  )("%s on the %s port", async (_what, endpoint, bytes, isCut) => {
+    const { port } = target.address(3, endpoint);
+    const before = target.malformedLines(3, port);
+    await sendMessage(port, `/${SERVICES[endpoint]}/${METHOD[endpoint]}`, bytes, isCut);
+    if (isCut) await logs(3, port, before);
+    await livesOn(0);
+  });
 
-  it.each<Door>(["client", "data"])("more connections than allowed on the %s port", async (door) => {
-    const address = target.address(3, door);
+  it.each<Endpoint>(["client", "data"])("more connections than allowed on the %s port", async (endpoint) => {
+    const address = target.address(3, endpoint);
     const ask = () =>
-      withConnection(dial(address, SERVICES[door], target.metadata(1)), (connection) =>
-        collect(connection, METHOD[door], encodeMessage(Nothing, {})),
+      withConnection(dial(address, SERVICES[endpoint], target.metadata(1)), (connection) =>
+        collect(connection, METHOD[endpoint], encodeMessage(Nothing, {})),
       );
     const leave = await occupy(address.port, MAX_CONNECTIONS);
     await expect(ask()).rejects.toMatchObject({ code: "TOO_MANY_CONNECTIONS" });
@@ -177,8 +179,8 @@ describe("bad input to a running cluster", () => {
   });
 
   it("a truncated frame from a client that stays connected", async () => {
-    expect(await heldOpen).toEqual(DOORS.map(() => undefined));
-    for (const door of DOORS) await logs(1, target.address(1, door).port, 0);
+    expect(await heldOpen).toEqual(ENDPOINTS.map(() => undefined));
+    for (const endpoint of ENDPOINTS) await logs(1, target.address(1, endpoint).port, 0);
     await livesOn(0);
   });
 });

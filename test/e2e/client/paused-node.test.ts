@@ -1,7 +1,7 @@
 import { connect } from "@ringtide/client";
 import { letTimePass } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
-import { throughDoor } from "../../manuals/answers.ts";
+import { throughEndpoint } from "../../manuals/answers.ts";
 import { endTestCluster, ledAtHome, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { runScript } from "../../support/scripts.ts";
@@ -35,7 +35,7 @@ it("a node that was paused answers all kinds of clients with the rows that were 
   const count = (path: string) => `SELECT count(v) FROM ${path}.* GROUP BY LEVEL = 1`;
   const answers = Promise.all([
     reader.execute(count("root.plant")).then((result) => result.toArray()),
-    throughDoor(iotdb)(count("root.plant")),
+    throughEndpoint(iotdb)(count("root.plant")),
     runScript("start-cli.sh", ["-p", last.rpc.split(":")[1] ?? "", "--format", "csv", "-e", count("root.plant")]),
     reader.execute(`SELECT v INTO root.copy.\${2}(::) FROM root.plant.*`).then((result) => result.toArray()),
   ]);

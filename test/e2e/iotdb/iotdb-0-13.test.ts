@@ -6,7 +6,7 @@ import { createDisk } from "@ringtide/common/node";
 import { propertiesIn } from "@ringtide/iotdb-files";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { throughDoor } from "../../manuals/answers.ts";
+import { throughEndpoint } from "../../manuals/answers.ts";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
@@ -29,7 +29,7 @@ afterAll(() => endTestCluster(state));
 async function connect(version = "V_0_13", who?: typeof ADA) {
   const client = await IotdbClient.connect(state?.nodes[0]?.iotdb ?? "", version, who);
   onTestFinished(() => client.close());
-  const ask = throughDoor(client);
+  const ask = throughEndpoint(client);
   /** Returns the first `columns` columns of each row, or the error. */
   const rows = async (sql: string, columns = 1) => {
     const answer = await ask(sql);

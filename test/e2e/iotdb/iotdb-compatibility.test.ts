@@ -3,7 +3,7 @@ import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type Answer, type Ask, throughDoor, throughSession } from "../../manuals/answers.ts";
+import { type Answer, type Ask, throughEndpoint, throughSession } from "../../manuals/answers.ts";
 import { REFUSED, readExamples } from "../../manuals/read.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
@@ -52,12 +52,12 @@ beforeAll(async () => {
   for (const [release, version] of Object.entries(RELEASES)) {
     const client = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", version);
     clients.push(client);
-    askers.set(release, throughDoor(client));
+    askers.set(release, throughEndpoint(client));
   }
   const berlin = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", "V_0_13");
   await berlin.call("setTimeZone", { request: { zone: "Europe/Berlin" } });
   clients.push(berlin);
-  askers.set("berlin", throughDoor(berlin));
+  askers.set("berlin", throughEndpoint(berlin));
 });
 
 afterAll(async () => {

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Ask, throughDoor, throughSession } from "../../manuals/answers.ts";
+import { type Ask, throughEndpoint, throughSession } from "../../manuals/answers.ts";
 import { difference } from "../../manuals/differences.ts";
 import { makeData } from "../../manuals/plant.ts";
 import { type Example, FILES, REFUSED, readExamples } from "../../manuals/read.ts";
@@ -32,7 +32,7 @@ beforeAll(async () => {
     const client = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", version);
     await client.call("setTimeZone", { request: { zone: ZONE } });
     clients.push(client);
-    askers.set(release, throughDoor(client));
+    askers.set(release, throughEndpoint(client));
   }
 });
 

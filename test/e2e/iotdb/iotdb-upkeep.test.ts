@@ -2,7 +2,7 @@ import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { type Ask, throughDoor } from "../../manuals/answers.ts";
+import { type Ask, throughEndpoint } from "../../manuals/answers.ts";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
@@ -22,7 +22,7 @@ let later: Ask;
 async function client(release: string): Promise<Ask> {
   const opened = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", release);
   clients.push(opened);
-  return throughDoor(opened);
+  return throughEndpoint(opened);
 }
 
 async function table(ask: Ask, sql: string): Promise<readonly (readonly string[])[]> {

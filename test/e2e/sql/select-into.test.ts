@@ -3,7 +3,7 @@ import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { type Ask, throughDoor, throughSession } from "../../manuals/answers.ts";
+import { type Ask, throughEndpoint, throughSession } from "../../manuals/answers.ts";
 import { RawClient } from "../../support/bad-input/raw-client.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
@@ -41,7 +41,7 @@ async function lines(sql: string, ask = own): Promise<readonly string[] | string
 async function asRelease(version: string): Promise<Ask> {
   const client = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", version);
   onTestFinished(() => client.close());
-  return throughDoor(client);
+  return throughEndpoint(client);
 }
 
 async function userWith(name: string, ...grants: readonly string[]): Promise<Ask> {

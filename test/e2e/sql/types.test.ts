@@ -1,7 +1,7 @@
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, rawTabletFromArrays, type Session, sql, tabletFromArrays, type WriteFailure } from "@ringtide/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { type Ask, throughDoor } from "../../manuals/answers.ts";
+import { type Ask, throughEndpoint } from "../../manuals/answers.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { ReleasedPrograms } from "../../upgrade/support/released-programs.ts";
@@ -307,7 +307,7 @@ describe("IoTDB clients", () => {
     const client = await clientWith({ version });
     const select = "SELECT due, date, blob, string FROM root.a.d2";
     expect((await client.execute(select)).types).toEqual(["INT64", "INT32", "TEXT", "TEXT"]);
-    const ask = throughDoor(client);
+    const ask = throughEndpoint(client);
     expect(await rowsOf(ask, select)).toEqual(["1 7 19990102 0xcafe A"]);
     expect(await rowsOf(ask, "SELECT LAST date FROM root.a.d2")).toEqual(["1 root.a.d2.date 19990102 INT32"]);
     expect(await rowsOf(ask, "SHOW TIMESERIES root.a.d2.due")).toEqual([expect.stringContaining(" INT64 ")]);

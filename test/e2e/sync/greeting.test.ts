@@ -17,12 +17,12 @@ afterAll(async () => {
   await endTestCluster(state);
 });
 
-function door(node: number) {
+function endpoint(node: number) {
   return addressOf(state.nodes[node - 1]?.sync ?? "");
 }
 
 function as(user: string, password: string): Connection {
-  const connection = syncConnection(door(1), user, password);
+  const connection = syncConnection(endpoint(1), user, password);
   onTestFinished(() => connection.close());
   return connection;
 }

@@ -14,7 +14,7 @@ beforeAll(async () => {
 });
 afterAll(() => endTestCluster(state));
 
-const door = () => addressOf(state.nodes[0]?.sync ?? "");
+const endpoint = () => addressOf(state.nodes[0]?.sync ?? "");
 const log = () => readFileSync(state.nodes[0]?.logFile ?? "", "utf8");
 
 it.each([
@@ -22,7 +22,7 @@ it.each([
   ["with unframed messages", [0x80, 1, 0, 1, 0, 0, 0, 5]],
 ])("disconnects an Apache IoTDB sync client %s, and logs what to do", async (_, bytes) => {
   const before = log().length;
-  const { host, port } = door();
+  const { host, port } = endpoint();
   const socket = connect(port, host);
   socket.resume();
   socket.write(Uint8Array.from(bytes));
@@ -32,7 +32,7 @@ it.each([
 
 it("disconnects a caller whose address is not in the allowlist, and logs the address", async () => {
   const before = log().length;
-  const socket = connect({ ...door(), localAddress: LINK_ADDRESS });
+  const socket = connect({ ...endpoint(), localAddress: LINK_ADDRESS });
   socket.on("error", () => undefined).resume(); // it may be reset
   await new Promise((resolve) => socket.on("close", resolve));
   await expect.poll(() => log().slice(before)).toContain("its address is not in the port's allowlist");
@@ -40,7 +40,7 @@ it("disconnects a caller whose address is not in the allowlist, and logs the add
 });
 
 it("keeps serving Ringtide sync clients", async () => {
-  const connection = syncConnection(door());
+  const connection = syncConnection(endpoint());
   expect((await greet(connection)).clusterName).not.toBe("");
   connection.close();
 });

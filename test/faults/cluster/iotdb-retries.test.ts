@@ -14,9 +14,9 @@ const MIB = 1024 * 1024;
 function clientsOf(
   { nodes }: LocalClusterState,
   count: number,
-  door: "iotdb" | "rpc" = "iotdb",
+  endpoint: "iotdb" | "rpc" = "iotdb",
 ): Promise<readonly IotdbClient[]> {
-  const addresses = nodes.map((node) => node[door] ?? "");
+  const addresses = nodes.map((node) => node[endpoint] ?? "");
   return Promise.all(
     Array.from({ length: count }, (_, i) => IotdbClient.connect(addresses[i % addresses.length] ?? "", "V_0_13")),
   );
@@ -67,9 +67,9 @@ describe("an IoTDB client loses no rows", { timeout: 300_000 }, () => {
     for (const client of clients) client.close();
   });
 
-  it.each(["iotdb", "rpc"] as const)("while its user is at the statement limit, on the %s port", async (door) => {
+  it.each(["iotdb", "rpc"] as const)("while its user is at the statement limit, on the %s port", async (endpoint) => {
     state = await startTestCluster({ nodes: 1, flags: { max_statements_per_user: "2" } });
-    const clients = await clientsOf(state, 8, door);
+    const clients = await clientsOf(state, 8, endpoint);
     const outcomes = await Promise.all(
       clients.flatMap(async (client, i) => {
         const { code } = await client.call("insertTablet", { request: tablet(`root.many.d${i}`, 0, 1000) });

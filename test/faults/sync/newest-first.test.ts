@@ -57,8 +57,8 @@ it("sends new rows within two periods, ahead of most of the backlog from an outa
   const newest = () => countOf(` WHERE time > ${ROWS}`);
   await expect.poll(newest, { timeout: 2000 * PERIOD_SECONDS }).toBe(DEVICES.length);
   expect(await countOf("")).toBeLessThan((DEVICES.length * ROWS) / 2);
-  const { host, port: door } = addressOf(edge.nodes[0]?.rpc ?? "");
-  const report = await runScript("nodetool.sh", ["-h", host, "-p", `${door}`, "sync", "--json"]);
+  const { host, port: endpoint } = addressOf(edge.nodes[0]?.rpc ?? "");
+  const report = await runScript("nodetool.sh", ["-h", host, "-p", `${endpoint}`, "sync", "--json"]);
   expect((JSON.parse(report.out) as SyncReport).copies).toMatchObject([{ state: "sends" }]);
   // Send the rest without the slow link, to save time.
   await client.end();

@@ -18,13 +18,13 @@ import {
   SYNC_SERVICE,
 } from "@ringtide/proto";
 import { call, collect, dial, exchange, newSessionId, Refused, withConnection } from "./raw-client.ts";
-import { type Door, MAX_CONNECTIONS, type Target } from "./target.ts";
+import { type Endpoint, MAX_CONNECTIONS, type Target } from "./target.ts";
 import type { OnlineCase } from "./types.ts";
 
 const META = "ringtide.v1.Meta";
 const DATA = "ringtide.v1.Data";
 const BEAT = "ringtide.v1.Beat";
-export const SERVICES: Record<Door, string> = {
+export const SERVICES: Record<Endpoint, string> = {
   meta: META,
   "meta heartbeat": BEAT,
   data: DATA,
@@ -35,7 +35,7 @@ export const SERVICES: Record<Door, string> = {
 
 type Send = (connection: Connection, method: string, message: Uint8Array) => Promise<unknown>;
 
-const METHODS: readonly (readonly [door: Door, method: string, send: Send])[] = [
+const METHODS: readonly (readonly [endpoint: Endpoint, method: string, send: Send])[] = [
   ["client", "OpenSession", call],
   ["client", "CloseSession", call],
   ["client", "Cancel", call],
@@ -69,16 +69,16 @@ const GARBAGE = new Uint8Array(64).fill(0xff);
 /** Calls a port of node 2 as node 1 would. */
 function asPeer<T>(
   target: Target,
-  door: Door,
+  endpoint: Endpoint,
   work: (connection: Connection) => Promise<T>,
   metadata = {},
 ): Promise<T> {
   const all = { ...target.metadata(1), ...metadata };
-  return withConnection(dial(target.address(2, door), SERVICES[door], all), work);
+  return withConnection(dial(target.address(2, endpoint), SERVICES[endpoint], all), work);
 }
 
-async function forward(target: Target, door: Door, request: Init<ForwardRequest>): Promise<void> {
-  await asPeer(target, door, async (connection) => {
+async function forward(target: Target, endpoint: Endpoint, request: Init<ForwardRequest>): Promise<void> {
+  await asPeer(target, endpoint, async (connection) => {
     const answer = await exchange(connection, "Forward", encodeMessage(ForwardRequest, { id: 1, ...request }));
     const { errorCode, errorMessage } = decodeMessage(ForwardResponse, answer, "answer");
     if (errorCode !== "") throw new Refused(errorCode, errorMessage);
@@ -90,7 +90,7 @@ function raft(name: string, message: (target: Target) => Init<RaftBatch>, says: 
     name: `raft: ${name}`,
     code: "FRAME_MALFORMED",
     says,
-    logs: { node: 2, door: "data" },
+    logs: { node: 2, endpoint: "data" },
     send: (target) => asPeer(target, "data", (c) => exchange(c, "Raft", encodeMessage(RaftBatch, message(target)))),
   };
 }
@@ -109,7 +109,7 @@ function metaPayload(json: string): Uint8Array {
   return bytes;
 }
 
-const FORWARDS: readonly (readonly [string, Door, ErrorCode, Init<ForwardRequest>])[] = [
+const FORWARDS: readonly (readonly [string, Endpoint, ErrorCode, Init<ForwardRequest>])[] = [
   ["garbage as a command", "data", "FORMAT_UNKNOWN", { group: GROUP, kind: PLAN, payload: GARBAGE }],
   ["half of a command", "data", "FRAME_MALFORMED", { group: GROUP, kind: PLAN, payload: Uint8Array.of(1, 0, 1, 9) }],
   ["no command", "data", "FRAME_MALFORMED", { group: GROUP, kind: PLAN }],
@@ -154,32 +154,32 @@ const STRANGERS: readonly (readonly [string, ErrorCode, Record<string, string>])
 
 /** The methods that only members may call. Hello and Join are also open to nodes outside the cluster. */
 const PEER_METHODS = METHODS.filter(
-  ([door, method]) => door !== "client" && door !== "sync" && method !== "Hello" && method !== "Join",
+  ([endpoint, method]) => endpoint !== "client" && endpoint !== "sync" && method !== "Hello" && method !== "Join",
 );
 
 export const CALL_CASES: readonly OnlineCase[] = [
   ...METHODS.map(
-    ([door, method, send]): OnlineCase => ({
-      name: `garbage in a message to ${method} on the ${door} port`,
+    ([endpoint, method, send]): OnlineCase => ({
+      name: `garbage in a message to ${method} on the ${endpoint} port`,
       code: "FRAME_MALFORMED",
-      logs: { node: 2, door },
-      send: (target) => asPeer(target, door, (connection) => send(connection, method, GARBAGE)),
+      logs: { node: 2, endpoint },
+      send: (target) => asPeer(target, endpoint, (connection) => send(connection, method, GARBAGE)),
     }),
   ),
-  ...PEER_METHODS.flatMap(([door, method, send]) =>
+  ...PEER_METHODS.flatMap(([endpoint, method, send]) =>
     STRANGERS.map(
       ([who, code, metadata]): OnlineCase => ({
-        name: `${method} on the ${door} port from ${who}`,
+        name: `${method} on the ${endpoint} port from ${who}`,
         code,
-        send: (target) => asPeer(target, door, (c) => send(c, method, encodeMessage(Nothing, {})), metadata),
+        send: (target) => asPeer(target, endpoint, (c) => send(c, method, encodeMessage(Nothing, {})), metadata),
       }),
     ),
   ),
   ...FORWARDS.map(
-    ([name, door, code, request]): OnlineCase => ({
+    ([name, endpoint, code, request]): OnlineCase => ({
       name: `forward: ${name}`,
       code,
-      send: (target) => forward(target, door, request),
+      send: (target) => forward(target, endpoint, request),
     }),
   ),
   ...META_FORWARDS.map(
@@ -300,11 +300,11 @@ export const CALL_CASES: readonly OnlineCase[] = [
       return asPeer(target, "meta", (c) => call(c, "Hello", encodeMessage(HelloMessage, { ...hello, agreement })));
     },
   },
-  ...(Object.keys(SERVICES) as Door[]).map(
-    (door): OnlineCase => ({
-      name: `an unknown method on the ${door} port`,
+  ...(Object.keys(SERVICES) as Endpoint[]).map(
+    (endpoint): OnlineCase => ({
+      name: `an unknown method on the ${endpoint} port`,
       code: "UNSUPPORTED",
-      send: (target) => asPeer(target, door, (connection) => call(connection, "Explode", GARBAGE)),
+      send: (target) => asPeer(target, endpoint, (connection) => call(connection, "Explode", GARBAGE)),
     }),
   ),
 ];

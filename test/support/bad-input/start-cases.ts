@@ -87,7 +87,9 @@ function add(
 
 /** Returns the `seed_nodes` entry for a node of the running cluster. */
 function seedOf(target: Target, node: number): string {
-  const [meta, data, client] = (["meta", "data", "client"] as const).map((door) => target.address(node, door).port);
+  const [meta, data, client] = (["meta", "data", "client"] as const).map(
+    (endpoint) => target.address(node, endpoint).port,
+  );
   return `127.0.0.1:${meta}:${data}:${client}`;
 }
 

@@ -10,8 +10,8 @@ export const MAX_CONNECTIONS = 20;
 /** The value of raft_log_buffer_size in this test. */
 export const MAX_WRITE_BYTES = 128 * 1024;
 
-export const DOORS = ["meta", "meta heartbeat", "data", "data heartbeat", "client", "sync"] as const;
-export type Door = (typeof DOORS)[number];
+export const ENDPOINTS = ["meta", "meta heartbeat", "data", "data heartbeat", "client", "sync"] as const;
+export type Endpoint = (typeof ENDPOINTS)[number];
 
 /** The cluster that receives the bad input. */
 export class Target {
@@ -50,9 +50,9 @@ export class Target {
     return client;
   }
 
-  address(number: number, door: Door): Address {
+  address(number: number, endpoint: Endpoint): Address {
     const { meta, data, rpc, sync = "" } = this.node(number);
-    switch (door) {
+    switch (endpoint) {
       case "meta":
         return addressOf(meta);
       case "meta heartbeat":

@@ -1,5 +1,5 @@
 import type { ErrorCode } from "@ringtide/common";
-import type { Door, Target } from "./target.ts";
+import type { Endpoint, Target } from "./target.ts";
 
 /** Bad input for a running cluster. */
 export interface OnlineCase {
@@ -16,6 +16,6 @@ export interface OnlineCase {
   /** The maximum number of entries that the input adds to the log of the meta group. */
   readonly metaEntries?: number;
   /** The node and port for which a FRAME_MALFORMED line must be logged. */
-  readonly logs?: { readonly node: number; readonly door: Door };
+  readonly logs?: { readonly node: number; readonly endpoint: Endpoint };
   readonly send: (target: Target) => Promise<unknown>;
 }

@@ -15,7 +15,7 @@ import {
 import { Collector, type CollectorStatus } from "@ringtide/export";
 import { netToNode, runService, type ServiceArguments, statusServer, takeLock } from "@ringtide/program";
 import { Certificates, createNet, type Guests, type PortRules } from "@ringtide/rpc";
-import { ownerDoorOf } from "../owner-door.ts";
+import { ownerEndpointOf } from "../owner-endpoint.ts";
 import { directoriesOf, requireSameDisk } from "./directories.ts";
 
 /* Entry point of start-data-collector.sh. */
@@ -71,12 +71,12 @@ async function rulesOf(config: CollectorConfig, home: string, logger: Logger): P
 
 /** Filters the status to the tasks that the visitor may see, according to a node. */
 async function shownTo(visitor: Credentials | undefined, status: CollectorStatus): Promise<CollectorStatus> {
-  const doors = status.nodes
+  const endpoints = status.nodes
     .filter(({ trouble }) => trouble === undefined)
-    .map(({ directory }) => ownerDoorOf(directory));
-  const net = netToNode(doors[0]?.authorities);
+    .map(({ directory }) => ownerEndpointOf(directory));
+  const net = netToNode(endpoints[0]?.authorities);
   const { tasks } = await askInTurn(
-    doors.map(({ address }) => parseAddress(address)),
+    endpoints.map(({ address }) => parseAddress(address)),
     () => undefined,
     (address) => operate(address, { do: "exports" }, { net, ...visitor }),
   );

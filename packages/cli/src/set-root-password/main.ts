@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { RingtideError } from "@ringtide/common";
 import { asDiskError, nodesToAsk, readTls, requireFirstDataDirectory, TLS_FLAGS } from "@ringtide/common/node";
 import { checkPort, commandLine, runProgram, withHelpLast } from "@ringtide/program";
-import { ownerDoorFile, ownerDoorOf } from "../owner-door.ts";
+import { ownerEndpointFile, ownerEndpointOf } from "../owner-endpoint.ts";
 import { newPassword } from "./new-password.ts";
 import { setRootPassword } from "./set-root-password.ts";
 
@@ -39,7 +39,7 @@ function parse(argv: readonly string[]) {
 /** Releases before 0.3.0 record no address. */
 function recordedAddress(dataDirectory: string): string {
   try {
-    return existsSync(ownerDoorFile(dataDirectory)) ? ownerDoorOf(dataDirectory).address : "127.0.0.1";
+    return existsSync(ownerEndpointFile(dataDirectory)) ? ownerEndpointOf(dataDirectory).address : "127.0.0.1";
   } catch (error) {
     throw asDiskError(error);
   }

@@ -9,7 +9,7 @@ import { addressText, type Config, checkSeeds, hasCode, isLoopback, RingtideErro
 import { askSecret, hasTerminal, holdingClock, readPasswordFile } from "@ringtide/common/node";
 import { abortOnInterrupt, print, say } from "@ringtide/program";
 import { HOME } from "../installation.ts";
-import { ownerDoorFile } from "../owner-door.ts";
+import { ownerEndpointFile } from "../owner-endpoint.ts";
 import { placeOf } from "../restore/node.ts";
 import { newPassword } from "../set-root-password/new-password.ts";
 import {
@@ -211,7 +211,7 @@ function installService(
 
 /** Starts the service and waits until the node serves clients, which is when it writes its address file. */
 async function start(dataDirectory: string, signal: AbortSignal): Promise<void> {
-  const writtenAt = () => statSync(ownerDoorFile(dataDirectory), { throwIfNoEntry: false })?.mtimeMs;
+  const writtenAt = () => statSync(ownerEndpointFile(dataDirectory), { throwIfNoEntry: false })?.mtimeMs;
   const before = writtenAt();
   command("systemctl", "enable", "--now", UNIT);
   const invocation = propertyOf(UNIT, "InvocationID");

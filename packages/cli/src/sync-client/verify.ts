@@ -4,7 +4,7 @@ import { connect } from "@ringtide/client";
 import { RingtideError, type Ttl, ttlFinder } from "@ringtide/common";
 import { ownerOf } from "@ringtide/program";
 import { type Difference, readNoted, type Sender, type SenderPorts, type SenderSettings } from "@ringtide/sync-client";
-import { ownerDoorOf } from "../owner-door.ts";
+import { ownerEndpointOf } from "../owner-endpoint.ts";
 
 const DAY_MS = 86_400_000;
 const MAX_LINES = 1000;
@@ -76,7 +76,7 @@ export async function verifyRows(options: VerifyOptions): Promise<boolean> {
 }
 
 async function ttlsOfOwner(dataDirectory: string): Promise<readonly Ttl[]> {
-  const { address, authorities } = ownerDoorOf(dataDirectory);
+  const { address, authorities } = ownerEndpointOf(dataDirectory);
   const tls = authorities === undefined ? false : { authorities: readFileSync(authorities, "utf8") };
   const session = await connect({ addresses: [address], tls, ...ownerOf(dataDirectory) });
   try {

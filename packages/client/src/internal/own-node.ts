@@ -22,7 +22,7 @@ import {
   callJson,
   type ExportTask,
   jsonRequest,
-  type OwnerDoor,
+  type OwnerEndpoint,
   type SyncSums,
 } from "@ringtide/proto";
 import { askForSums } from "./sums.ts";
@@ -138,11 +138,11 @@ export class OwnNode {
   async #connect(): Promise<Connection> {
     // If `close` is called during the read, the closed connection ends the call.
     const kept = this.#connection;
-    const [door, key] = await Promise.all([this.#read("owner-door.json"), this.#read("owner-key")]);
+    const [json, key] = await Promise.all([this.#read("owner-door.json"), this.#read("owner-key")]);
     const connection = this.#connection ?? kept;
     if (connection !== undefined && key === this.#key) return connection;
     this.close();
-    const { address, authorities } = JSON.parse(door) as OwnerDoor;
+    const { address, authorities } = JSON.parse(json) as OwnerEndpoint;
     this.#key = key;
     this.#connection = this.#ports.netToNode(authorities).connect(parseAddress(address), {
       service: CLIENT_SERVICE,

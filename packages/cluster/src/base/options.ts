@@ -14,7 +14,7 @@ import type {
 import type { EngineReader, TagTest } from "@ringtide/engine";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { NodeAddresses } from "./members.ts";
-import type { DoorAddresses, DoorsStatus, NodeHistory, NodeSettings, ReceiversStatus } from "./status.ts";
+import type { EndpointAddresses, EndpointsStatus, NodeHistory, NodeSettings, ReceiversStatus } from "./status.ts";
 import type { ClusterVersion } from "./version.ts";
 
 /** The environment interfaces, through which a node accesses its machine. */
@@ -47,8 +47,8 @@ export interface ClusterOptions {
   readonly weight?: number;
   readonly bindHost: string;
   /** Returns the addresses of the node's open ports. */
-  readonly doorAddresses?: () => DoorAddresses;
-  readonly doorsStatus?: () => DoorsStatus;
+  readonly endpointAddresses?: () => EndpointAddresses;
+  readonly endpointsStatus?: () => EndpointsStatus;
   readonly alertReceivers?: () => ReceiversStatus;
   readonly history?: () => NodeHistory;
   readonly seeds: readonly NodeAddresses[];

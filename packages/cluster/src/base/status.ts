@@ -1,4 +1,4 @@
-import type { Address, DoorName, GroupNumber, NodeId } from "@ringtide/common";
+import type { Address, EndpointName, GroupNumber, NodeId } from "@ringtide/common";
 import type { StateDigest } from "@ringtide/engine";
 import type { CopyBorder, CopyNotices, CopyRefusal, ProtocolStatus, ToolProgress } from "@ringtide/proto";
 import type { BlockCause, GroupPort } from "./group-port.ts";
@@ -130,7 +130,7 @@ export interface NodeSettings {
 }
 
 /** The addresses of a node's open ports. */
-export type DoorAddresses = Readonly<Partial<Record<DoorName, Address>>>;
+export type EndpointAddresses = Readonly<Partial<Record<EndpointName, Address>>>;
 
 /** A node's receivers of alerts, without their paths and headers. */
 export interface ReceiversStatus {
@@ -144,7 +144,7 @@ export interface ReceiversStatus {
 }
 
 /** What a node's listeners report. Nodes of 0.3 and earlier send none of it. */
-export interface DoorsStatus {
+export interface EndpointsStatus {
   /** The counters of the HTTP and MQTT protocols. Absent until one of them is used. */
   readonly protocols?: readonly ProtocolStatus[];
   /** The same for the client port (`client`) and the IoTDB port (`iotdb`). Their `points` count rows. */
@@ -152,7 +152,7 @@ export interface DoorsStatus {
   /** The writes that admission control has shed since the node started. Absent until an overload, which `agoMs` dates. */
   readonly shedWrites?: { readonly rejected: number; readonly abandoned: number; readonly agoMs: number };
   /** The configured port numbers that the node could not open. Absent if there are none. */
-  readonly unopenedPorts?: Readonly<Partial<Record<DoorName, number>>>;
+  readonly unopenedPorts?: Readonly<Partial<Record<EndpointName, number>>>;
   /** Absent without TLS, and before 0.6. */
   readonly certificates?: CertificatesStatus | undefined;
   /** Absent if the system does not report its limit, and before 0.6. */
@@ -319,7 +319,7 @@ export interface TimeDoubt {
 }
 
 /** A node's report on itself. Older nodes may omit the optional fields. */
-export interface NodeStatus extends DoorsStatus, DisksStatus, TrashStatus {
+export interface NodeStatus extends EndpointsStatus, DisksStatus, TrashStatus {
   readonly node: NodeId;
   /** The node's release. Nodes before 0.2 do not send it. */
   readonly version?: string;
@@ -347,7 +347,7 @@ export interface NodeStatus extends DoorsStatus, DisksStatus, TrashStatus {
   readonly settings?: NodeSettings;
   /** Nodes of 0.3 and earlier do not send it. */
   readonly series?: SeriesStatus;
-  readonly doors?: DoorAddresses;
+  readonly doors?: EndpointAddresses;
   /** The address of the IoTDB port. Nodes of 0.2 use this field, because they do not know `doors`. */
   readonly iotdb?: Address;
   /** The clusters that have sent rows to the node since it started. Absent if there are none. */
@@ -376,8 +376,8 @@ export interface NodeStatus extends DoorsStatus, DisksStatus, TrashStatus {
 }
 
 /** Returns the address of one of a node's ports, or undefined if the node did not respond or the port is not open. */
-export function doorAddress(status: NodeStatus | undefined, door: DoorName): Address | undefined {
-  return status?.doors?.[door] ?? (door === "iotdb" ? status?.iotdb : undefined);
+export function endpointAddress(status: NodeStatus | undefined, endpoint: EndpointName): Address | undefined {
+  return status?.doors?.[endpoint] ?? (endpoint === "iotdb" ? status?.iotdb : undefined);
 }
 
 /** Returns a node's report on a group, or undefined if the node did not respond or has no replica of it. */

@@ -120,7 +120,7 @@ async function meetAll(
   return answers;
 }
 
-/** Builds the Hello of a node without a formation record. InternalDoors adds the cluster UUID and the record. */
+/** Builds the Hello of a node without a formation record. PeerServices adds the cluster UUID and the record. */
 export function helloOf(self: SelfDescription): Init<HelloMessage> {
   return {
     nodeUuid: self.nodeUuid,

@@ -38,9 +38,9 @@ import { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
 import { TimeFile } from "../health/time-file.ts";
 import { MetaState } from "../meta/state.ts";
 import { checkPlace } from "./address-book.ts";
-import { InternalDoors } from "./doors.ts";
 import type { ClusterStart } from "./node-services.ts";
 import { NodeStore } from "./node-store.ts";
+import { PeerServices } from "./peer-services.ts";
 import { setAside } from "./replaced-directory.ts";
 import { RunningCluster } from "./running-cluster.ts";
 import { ensureWholeStore } from "./store-rebuild.ts";
@@ -53,14 +53,14 @@ const VERSION_COMMITTED_WITHIN_MS = 30_000;
 /** Starts and stops the cluster side of a node: its data directory, its replicas and its internal ports. */
 export class ClusterNode {
   readonly cluster: RunningCluster;
-  readonly #doors: InternalDoors;
+  readonly #peerServices: PeerServices;
   readonly #store: NodeStore;
   readonly #options: ClusterOptions;
 
-  private constructor(options: ClusterOptions, cluster: RunningCluster, doors: InternalDoors, store: NodeStore) {
+  private constructor(options: ClusterOptions, cluster: RunningCluster, peerServices: PeerServices, store: NodeStore) {
     this.#options = options;
     this.cluster = cluster;
-    this.#doors = doors;
+    this.#peerServices = peerServices;
     this.#store = store;
   }
 
@@ -91,7 +91,7 @@ export class ClusterNode {
     await checkFirstDirectory(options);
     await makeDirectory(disk, options.dataDirectory);
     const store = await NodeStore.open({ ...ports, dataDirectory: options.dataDirectory }); // locks the directory
-    let doors: InternalDoors | undefined;
+    let peerServices: PeerServices | undefined;
     let log: RaftLog | undefined;
     try {
       if (store.damage !== undefined) await requireIdentity(disk, options.dataDirectory, store.damage);
@@ -105,24 +105,24 @@ export class ClusterNode {
       const loss = store.damage === undefined ? await lossOf(store.kv, options.dataDirectory, found) : undefined;
       if (loss !== undefined) await store.distrust(loss);
       const disks = await openDisks(options, identity, diskWatch);
-      doors = new InternalDoors(options, self, ages, identity);
-      if (found.formation !== undefined) doors.formed(found.formation);
-      await doors.open();
+      peerServices = new PeerServices(options, self, ages, identity);
+      if (found.formation !== undefined) peerServices.formed(found.formation);
+      await peerServices.open();
       const record = await enterCluster(options, self, identity, ages, signal);
       if (found.formation === undefined) ages.met(0);
       await ages.rise();
-      doors.formed(record);
+      peerServices.formed(record);
       const member = memberOf(membersIn(identity.now), found.nodeUuid);
       if (member === undefined)
         throw new RingtideError("DATA_DIR_FOREIGN", "the identity file does not list its own node as a member");
       log = await openLog(options, diskWatch.disk, identity.now);
       const start = { options, record, self: member.id, disks, log };
-      await ensureWholeStore({ ...start, identity: identity.now, signal }, store, doors).catch((error: unknown) =>
-        rethrowRecordingRemoval(options, identity, error),
+      await ensureWholeStore({ ...start, identity: identity.now, signal }, store, peerServices).catch(
+        (error: unknown) => rethrowRecordingRemoval(options, identity, error),
       );
       if (!found.storesMade) await finishFirstStart({ ...start, identity, kv: store.kv });
       const cluster = await RunningCluster.open({ ...start, identity, ages, timeFile, kv: store.kv, diskWatch, syncs });
-      doors.run(cluster);
+      peerServices.run(cluster);
       cluster.start();
       if (found.formation === undefined) await versionAgreed(cluster, options, signal);
       await store.keepDamagedUntil(() => cluster.localStatus().replicas.every(({ serves }) => serves));
@@ -131,9 +131,9 @@ export class ClusterNode {
         cluster: record.clusterUuid,
         addresses: addressText(options.addresses),
       });
-      return new ClusterNode(options, cluster, doors, store);
+      return new ClusterNode(options, cluster, peerServices, store);
     } catch (error) {
-      await doors?.close(0);
+      await peerServices?.close(0);
       await log?.close();
       await store.close();
       throw error;
@@ -143,7 +143,7 @@ export class ClusterNode {
   /** Transfers leaderships, stops accepting calls, waits for running ones, and then closes everything. */
   async close(): Promise<void> {
     await this.cluster.drain();
-    await this.#doors.close(this.#options.shutdownGraceMs);
+    await this.#peerServices.close(this.#options.shutdownGraceMs);
     await this.cluster.close();
     await this.#store.close();
   }
@@ -158,16 +158,16 @@ async function reviewFence(
 ): Promise<void> {
   const uuids = membersIn(identity.now).map(({ uuid }) => uuid);
   const ages = await Ages.load({ ...options, ...options.ports }, self.nodeUuid, uuids);
-  const doors = new InternalDoors(options, self, ages, identity);
-  if (identity.now.formation !== undefined) doors.formed(identity.now.formation);
+  const peerServices = new PeerServices(options, self, ages, identity);
+  if (identity.now.formation !== undefined) peerServices.formed(identity.now.formation);
   try {
-    await doors.open();
+    await peerServices.open();
     const undecided = await liftUnconfirmedFence(options, identity, signal).catch((error: unknown) =>
       rethrowRecordingRemoval(options, identity, error),
     );
     if (undecided !== undefined) throw undecided;
   } finally {
-    await doors.close(0);
+    await peerServices.close(0);
   }
 }
 

@@ -58,7 +58,7 @@ export class NodeStatuses {
     const timeDoubt = this.#services.time.doubt;
     const { freeBytes } = diskWatch;
     const spaceShortages = files.space.shortages;
-    const doors = options.doorAddresses?.() ?? {};
+    const doors = options.endpointAddresses?.() ?? {};
     return {
       node: self,
       version: VERSION,
@@ -77,7 +77,7 @@ export class NodeStatuses {
       series: this.#services.series.status,
       ...(doors.iotdb !== undefined && { iotdb: doors.iotdb }),
       doors,
-      ...options.doorsStatus?.(),
+      ...options.endpointsStatus?.(),
       alertReceivers: options.alertReceivers?.(),
       ...(sources.length > 0 && { sources }),
       ...(senderTroubles.list.length > 0 && { senderTroubles: senderTroubles.list }),

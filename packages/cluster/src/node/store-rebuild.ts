@@ -25,8 +25,8 @@ import { MetaState } from "../meta/state.ts";
 import { SnapshotPuller } from "../snapshot/puller.ts";
 import { RENEW_MS } from "../snapshot/snapshots.ts";
 import { callMetadata, MAX_MESSAGE_BYTES, RECEIVER_KEY } from "../transport/call-options.ts";
-import { type InternalDoors, isLostReplica } from "./doors.ts";
 import type { NodeStore } from "./node-store.ts";
+import { isLostReplica, type PeerServices } from "./peer-services.ts";
 
 interface StoreRebuildOptions {
   readonly options: ClusterOptions;
@@ -220,7 +220,11 @@ type RebuildContext = Pick<
 >;
 
 /** Rebuilds the store if it is damaged, or if it ends before this node's log begins. */
-export async function ensureWholeStore(context: RebuildContext, store: NodeStore, doors: InternalDoors): Promise<void> {
+export async function ensureWholeStore(
+  context: RebuildContext,
+  store: NodeStore,
+  peerServices: PeerServices,
+): Promise<void> {
   const gap = store.damage === undefined ? await gapBehind(context, store.kv) : undefined;
   if (gap !== undefined) await store.distrust(gap);
   const { damage } = store;
@@ -229,7 +233,7 @@ export async function ensureWholeStore(context: RebuildContext, store: NodeStore
   const members = new MemberConnections(context);
   try {
     const rebuild = new StoreRebuild({ ...context, kv: store.kv, damage, members });
-    doors.lack(rebuild.lost);
+    peerServices.lack(rebuild.lost);
     await rebuild.run();
     await ownStore(store.kv, identity.nodeUuid);
     await store.replaceDamaged();

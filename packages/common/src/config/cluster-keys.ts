@@ -1,6 +1,6 @@
 import { MAX_GROUPS_PER_HEADER } from "../names.ts";
 import { isHost, parseSeed, type Seed } from "./addresses.ts";
-import { ALLOW_KEYS, PORT_KEYS, whiteList } from "./doors.ts";
+import { ALLOW_KEYS, PORT_KEYS, whiteList } from "./endpoints.ts";
 import { ANY_DELAY, ANY_SIZE, boolean, choice, integer, list, PORT_PAIR, special, text } from "./key.ts";
 
 const anyText = (): boolean => true;

@@ -1,6 +1,6 @@
 import { RingtideError } from "../errors.ts";
-import { doorSettings } from "./door-settings.ts";
-import { DOOR_NAMES, DOORS } from "./doors.ts";
+import { endpointSettings } from "./endpoint-settings.ts";
+import { ENDPOINT_NAMES, ENDPOINTS } from "./endpoints.ts";
 import type { Config } from "./schema.ts";
 
 /**
@@ -63,7 +63,9 @@ function checkPorts(config: Config): void {
     ["internal_meta_port + 1", config.internalMetaPort + 1],
     ["internal_data_port", config.internalDataPort],
     ["internal_data_port + 1", config.internalDataPort + 1],
-    ...DOOR_NAMES.map((door) => [DOORS[door].port, doorSettings(config, door).address.port] as const),
+    ...ENDPOINT_NAMES.map(
+      (endpoint) => [ENDPOINTS[endpoint].port, endpointSettings(config, endpoint).address.port] as const,
+    ),
   ];
   const taken = new Map<number, string>();
   for (const [name, port] of uses) {

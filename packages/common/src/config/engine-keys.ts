@@ -1,6 +1,6 @@
 import { FOREVER_MS, parseTtl } from "../ttls.ts";
 import { isHost } from "./addresses.ts";
-import { ADVERTISED, ALLOW_KEYS, DOORS, PORT_KEYS, parseAdvertised } from "./doors.ts";
+import { ADVERTISED, ALLOW_KEYS, ENDPOINTS, PORT_KEYS, parseAdvertised } from "./endpoints.ts";
 import { ANY_DELAY, ANY_SIZE, boolean, choice, derivedSize, integer, list, special, text } from "./key.ts";
 import { parseOrigins } from "./origins.ts";
 
@@ -193,7 +193,7 @@ const SERVING = {
     },
   ),
   rpc_address: text("", "a host name or IP address, or empty", optionalHost, {
-    help: `Listen address for ${DOORS.iotdb.port}. Empty: bind_address.`,
+    help: `Listen address for ${ENDPOINTS.iotdb.port}. Empty: bind_address.`,
   }),
   rpc_redirect_enable: boolean(true, {
     help: "Tell IoTDB clients which node leads a device, so that they write there directly. false: clients stay at the node that they connected to, and so never wait for another machine that has gone silent.",

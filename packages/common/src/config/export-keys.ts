@@ -1,6 +1,6 @@
 import type { Address } from "../ports/index.ts";
 import { isHost, parseAddress } from "./addresses.ts";
-import { whiteList } from "./doors.ts";
+import { whiteList } from "./endpoints.ts";
 import { ANY_DELAY, boolean, choice, integer, list, PORT, special, text } from "./key.ts";
 import { anyText, CALLER_KEYS } from "./sync-client-keys.ts";
 

@@ -11,8 +11,8 @@ export {
 export * from "./agreement.ts";
 export * from "./check-start.ts";
 export { CLUSTER_KEYS } from "./cluster-keys.ts";
-export { bindHostOf, type DoorSettings, doorSettings } from "./door-settings.ts";
-export { DOOR_NAMES, DOORS, type DoorName } from "./doors.ts";
+export { bindHostOf, type EndpointSettings, endpointSettings } from "./endpoint-settings.ts";
+export { ENDPOINT_NAMES, ENDPOINTS, type EndpointName } from "./endpoints.ts";
 export * from "./load.ts";
 export { memoryShares } from "./memory.ts";
 export type { Network } from "./networks.ts";

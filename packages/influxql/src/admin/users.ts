@@ -78,7 +78,9 @@ async function hasPassword(
   { caller: { principal, node } }: StatementContext,
 ): Promise<boolean> {
   try {
-    return (await node.sessions.logIn({ user, password, from: principal.from, door: principal.door })).name === user;
+    return (
+      (await node.sessions.logIn({ user, password, from: principal.from, endpoint: principal.endpoint })).name === user
+    );
   } catch (error) {
     if (hasCode(error, "UNAUTHENTICATED")) return false;
     throw error;

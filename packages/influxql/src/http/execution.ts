@@ -1,7 +1,7 @@
 import { requireFeature } from "@ringtide/cluster";
 import { asRingtideError, hasCode, knows, Pacer, type RingtideError } from "@ringtide/common";
 import { statusOf } from "@ringtide/http";
-import type { Caller, DoorHost, Session } from "@ringtide/session";
+import type { Caller, EndpointHost, Session } from "@ringtide/session";
 import type { Statement } from "../ast.ts";
 import type { Context, StatementContext } from "../context.ts";
 import type { NamesCache } from "../names/index.ts";
@@ -12,7 +12,7 @@ import { StatementRun } from "./statement-run.ts";
 import type { Writer } from "./writer.ts";
 
 interface ExecutionParts {
-  readonly host: DoorHost;
+  readonly host: EndpointHost;
   readonly names: NamesCache;
   readonly caller: Caller;
   readonly asked: QueryRequest;
@@ -21,7 +21,7 @@ interface ExecutionParts {
 }
 
 /** Counts a failed request or statement. */
-export function countFailure({ calls, protocols }: DoorHost, error: RingtideError): void {
+export function countFailure({ calls, protocols }: EndpointHost, error: RingtideError): void {
   calls.failed(error);
   if (error.code !== "QUERY_CANCELLED") protocols.refused("influxql", error.code, 1, error.message);
 }

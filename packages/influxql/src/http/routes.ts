@@ -7,7 +7,7 @@ import {
   notesHeader,
   type Route,
 } from "@ringtide/http";
-import type { Caller, DoorHost } from "@ringtide/session";
+import type { Caller, EndpointHost } from "@ringtide/session";
 import { NamesCache } from "../names/index.ts";
 import { parseQuery } from "../syntax/parse.ts";
 import { NO_FLUX, NO_PROMETHEUS } from "../syntax/refusals.ts";
@@ -24,14 +24,14 @@ const LONG_QUERY = 16_384;
 const MAX_WHOLE_BYTES = 128 * 1024;
 
 interface Shared {
-  readonly host: DoorHost;
+  readonly host: EndpointHost;
   readonly names: NamesCache;
   readonly longQueries: Exclusive;
   readonly memory: ResponseMemory;
 }
 
 /** Returns InfluxDB's `/query`, and the routes that refuse Flux and Prometheus. */
-export function influxqlRoutes(host: DoorHost): readonly Route<Caller>[] {
+export function influxqlRoutes(host: EndpointHost): readonly Route<Caller>[] {
   const shared = {
     host,
     names: new NamesCache(host.clock),

@@ -1,5 +1,5 @@
 import { type Compute, RingtideError } from "@ringtide/common";
-import type { Caller, DoorHost, WriteProgress, WriteSender } from "@ringtide/session";
+import type { Caller, EndpointHost, WriteProgress, WriteSender } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import { ParsedRows } from "../rows/parsed-rows.ts";
 import { ThreadRows } from "../rows/thread-rows.ts";
@@ -33,7 +33,7 @@ const SLOW_SENDER_MS = 1000;
 
 /** What the requests of one port share. */
 export interface LineParts {
-  readonly host: DoorHost;
+  readonly host: EndpointHost;
   readonly cache: NameCache;
   /** Allocates its memory at the first call. */
   readonly recentLines: () => RecentLines;

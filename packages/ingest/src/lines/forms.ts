@@ -1,6 +1,6 @@
 import type { RingtideError } from "@ringtide/common";
 import { type HttpResponse, influxResponse } from "@ringtide/http";
-import type { DoorHost } from "@ringtide/session";
+import type { EndpointHost } from "@ringtide/session";
 import { finalText, transientText } from "./phrases.ts";
 
 /** The codes of version 2, by status. */
@@ -20,7 +20,7 @@ export const V2_ERROR: ErrorForm = (message, status) => ({ code: V2_CODES[status
 export const V3_ERROR: ErrorForm = (error) => ({ error, data: null });
 
 /** Counts a request that failed as a whole, and returns its response. */
-export function failure(host: DoorHost, form: ErrorForm, error: RingtideError, status: number): HttpResponse {
+export function failure(host: EndpointHost, form: ErrorForm, error: RingtideError, status: number): HttpResponse {
   const { code, message } = error;
   host.calls.failed(error);
   host.protocols.refused("line", code, 1, message);

@@ -1,5 +1,5 @@
 import { type Config, memoryShares, utf8Bytes } from "@ringtide/common";
-import type { DoorHost } from "@ringtide/session";
+import type { EndpointHost } from "@ringtide/session";
 import type { Layout } from "../rows/parsed-rows.ts";
 import { LF } from "./bytes.ts";
 
@@ -203,7 +203,7 @@ export class NameCache {
 const nodeCaches = new WeakMap<Config, NameCache>();
 
 /** Returns the cache that all ports of a node share. Each write thread has another one of the same size. */
-export function nameCacheOf({ config, writeThreads }: DoorHost): NameCache {
+export function nameCacheOf({ config, writeThreads }: EndpointHost): NameCache {
   const cache =
     nodeCaches.get(config) ?? new NameCache(memoryShares(config).nameCacheBytes / (1 + (writeThreads?.count ?? 0)));
   nodeCaches.set(config, cache);

@@ -9,7 +9,7 @@ import {
   type PublicRoute,
   type Route,
 } from "@ringtide/http";
-import type { Caller, DoorHost } from "@ringtide/session";
+import type { Caller, EndpointHost } from "@ringtide/session";
 import { BatchWriter } from "../rows/batch-writer.ts";
 import { BodyWrite, type LineParts } from "./body.ts";
 import { ExportFile } from "./export-file.ts";
@@ -65,7 +65,7 @@ const UNITS = new Map<string, TimeUnit>([
 ]);
 
 /** Returns the routes that write line protocol. */
-export function lineRoutes(host: DoorHost): readonly Route<Caller>[] {
+export function lineRoutes(host: EndpointHost): readonly Route<Caller>[] {
   const cache = nameCacheOf(host);
   let recent: RecentLines | undefined;
   const recentLines = (): RecentLines => {
@@ -136,7 +136,7 @@ function invalid(message: string): RingtideError {
  * Returns InfluxDB's `/ping` and `/health`. Both fail with 503 while the node does not serve clients, and with `?writes`
  * also while it cannot accept writes.
  */
-export function influxProbes(host: DoorHost): readonly Route<Caller>[] {
+export function influxProbes(host: EndpointHost): readonly Route<Caller>[] {
   const probe = (path: string, respond: (request: HttpRequest) => HttpResponse): PublicRoute => ({
     path,
     methods: ["GET"],

@@ -1,6 +1,6 @@
 import {
   ByteCache,
-  DOORS,
+  ENDPOINTS,
   hasCode,
   hexText,
   isTransient,
@@ -8,7 +8,7 @@ import {
   RingtideError,
   type Timer,
 } from "@ringtide/common";
-import type { Caller, DoorHost } from "@ringtide/session";
+import type { Caller, EndpointHost } from "@ringtide/session";
 import type { IConnectPacket } from "mqtt-packet";
 import { nameCacheOf } from "../lines/name-cache.ts";
 import { BatchWriter } from "../rows/batch-writer.ts";
@@ -33,7 +33,7 @@ type ClientKey = string;
 
 /** All MQTT connections of a node, without their sockets. */
 export class MqttListener {
-  readonly #host: DoorHost;
+  readonly #host: EndpointHost;
   readonly #reports: Reports;
   readonly #connections = new Map<Connection, { readonly key: ClientKey; readonly client: Client } | undefined>();
   readonly #byKey = new Map<ClientKey, Connection>();
@@ -47,7 +47,7 @@ export class MqttListener {
   #check: Timer | undefined;
   #onEmpty: (() => void) | undefined;
 
-  constructor(host: DoorHost, reports: Reports) {
+  constructor(host: EndpointHost, reports: Reports) {
     this.#host = host;
     this.#reports = reports;
     this.#sessions = new ClientSessions(host.clock);
@@ -83,11 +83,11 @@ export class MqttListener {
     const { from, isLocal } = connection.link;
     const node = this.#host.serving();
     const password = UTF8.decode(packet.password);
-    const principal = await node.sessions.logIn({ user: packet.username ?? "", password, from, door: "mqtt" });
+    const principal = await node.sessions.logIn({ user: packet.username ?? "", password, from, endpoint: "mqtt" });
     if (principal.credential === undefined && !isLocal && this.#host.config.httpNeedsPassword)
       throw new RingtideError(
         "NO_PERMISSION",
-        `root has its initial password, so ${DOORS.mqtt.port} serves only this machine: set a password with ALTER USER root SET PASSWORD '…', or set http_needs_password=false`,
+        `root has its initial password, so ${ENDPOINTS.mqtt.port} serves only this machine: set a password with ALTER USER root SET PASSWORD '…', or set http_needs_password=false`,
       );
     node.sessions.noteLogIn(principal);
     return () => this.#admit(connection, packet, { node, principal });

@@ -1,6 +1,6 @@
 import { asRingtideError, hasCode, type RingtideError, sleep, type Timer } from "@ringtide/common";
 import type { Port } from "@ringtide/rpc";
-import type { Caller, DoorHost } from "@ringtide/session";
+import type { Caller, EndpointHost } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import type { Reason } from "../rows/device-values.ts";
 import { EventCounts } from "../rows/event-counts.ts";
@@ -20,7 +20,7 @@ export type Reports = Pick<Port["reports"], "log" | "garbage">;
 
 /** What all queues of a node share. */
 export interface QueueParts {
-  readonly host: DoorHost;
+  readonly host: EndpointHost;
   readonly reports: Reports;
   readonly payloads: Payloads;
   readonly writer: BatchWriter;

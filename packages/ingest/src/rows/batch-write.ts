@@ -17,8 +17,8 @@ import {
   type Adjustment,
   addExpired,
   type Caller,
-  type DoorHost,
   type Encoded,
+  type EndpointHost,
   refusedSeries,
   type SharedWrite,
 } from "@ringtide/session";
@@ -69,7 +69,7 @@ export interface BatchOutcome {
 }
 
 interface BatchWriteParts extends SharedWrite {
-  readonly host: DoorHost;
+  readonly host: EndpointHost;
   readonly caller: Caller;
   readonly learned: ByteCache<LearnedTypes>;
   readonly adjustments: EventCounts<Adjustment>;

@@ -1,5 +1,5 @@
 import { ByteCache, type ErrorCode } from "@ringtide/common";
-import type { Adjustment, Caller, DoorHost, Protocol } from "@ringtide/session";
+import type { Adjustment, Caller, EndpointHost, Protocol } from "@ringtide/session";
 import { type BatchOutcome, BatchWrite, type LearnedTypes } from "./batch-write.ts";
 import { EventCounts } from "./event-counts.ts";
 import { expiredTopics } from "./expired-rows.ts";
@@ -10,11 +10,11 @@ const LEARNED_BYTES = 16 * 1024 * 1024;
 
 /** Writes the batches of one protocol, and counts what they wrote, refused and found expired. */
 export class BatchWriter {
-  readonly #host: DoorHost;
+  readonly #host: EndpointHost;
   readonly #protocol: Protocol;
   readonly #learned = new ByteCache<LearnedTypes>(LEARNED_BYTES);
 
-  constructor(host: DoorHost, protocol: Protocol) {
+  constructor(host: EndpointHost, protocol: Protocol) {
     this.#host = host;
     this.#protocol = protocol;
   }

@@ -1,5 +1,5 @@
 /** A simulated node with an MQTT listener, and clients that speak the protocol to it in virtual time. */
-import { type DoorHost, SessionService, type SessionServiceOptions } from "@ringtide/session";
+import { type EndpointHost, SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { SimCluster } from "@ringtide/testkit";
 import mqtt, { type IConnectPacket, type IPublishPacket, type Packet } from "mqtt-packet";
 import type { Connection } from "../../src/mqtt/connection.ts";
@@ -15,7 +15,7 @@ export class TestNode {
   readonly examples = new Map<string, string>();
   readonly logged: string[] = [];
   listener!: MqttListener;
-  host!: DoorHost;
+  host!: EndpointHost;
   #client!: Awaited<ReturnType<SimCluster["connect"]>>;
 
   private constructor(nodes: number, flags: Readonly<Record<string, string>>) {
@@ -46,7 +46,7 @@ export class TestNode {
     this.logged.length = 0;
   }
 
-  #createHost(): DoorHost {
+  #createHost(): EndpointHost {
     const { node, machine, config } = this.cluster.node(0);
     // The node does not expose its own service.
     const sessions = new SessionService({
@@ -79,9 +79,9 @@ export class TestNode {
         written: (_, points) => add("written", points),
         refused: (_, code, count, example) => add(code, count, example),
         adjusted: (_, how, count, example) => add(how, count, example),
-      } satisfies DoorHost["protocols"],
+      } satisfies EndpointHost["protocols"],
       serving: () => ({ sessions, cluster: node?.cluster }),
-    } as unknown as DoorHost;
+    } as unknown as EndpointHost;
   }
 
   get nowMs(): number {

@@ -1,6 +1,6 @@
 import { assert, inTurns, randomId } from "@ringtide/common";
 import type { HttpRequest, HttpResponse } from "@ringtide/http";
-import type { Caller, DoorHost, Session, StatementResult, WriteSender } from "@ringtide/session";
+import type { Caller, EndpointHost, Session, StatementResult, WriteSender } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { ClientNames } from "../client-names.ts";
 import { Cursor } from "../cursor.ts";
@@ -26,7 +26,7 @@ interface Query {
 
 /** One request of a client that has logged in. */
 export class Call {
-  readonly host: DoorHost;
+  readonly host: EndpointHost;
   readonly request: HttpRequest;
   readonly caller: Caller;
   readonly sender: WriteSender = {
@@ -37,7 +37,7 @@ export class Call {
   #session: Session | undefined;
   #statements = 0;
 
-  constructor(host: DoorHost, memory: ResultMemory, request: HttpRequest, caller: Caller) {
+  constructor(host: EndpointHost, memory: ResultMemory, request: HttpRequest, caller: Caller) {
     this.host = host;
     this.#memory = memory;
     this.request = request;

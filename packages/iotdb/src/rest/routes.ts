@@ -7,7 +7,7 @@ import {
   type Route,
   type UserRoute,
 } from "@ringtide/http";
-import type { Caller, DoorHost } from "@ringtide/session";
+import type { Caller, EndpointHost } from "@ringtide/session";
 import { Call } from "./call.ts";
 import { expression, node, variable } from "./grafana.ts";
 import { insert } from "./inserts.ts";
@@ -41,7 +41,7 @@ const HANDLERS: readonly (readonly [Method, string, Handler])[] = [
 ];
 
 /** IoTDB's REST API, and the routes of its Grafana plugin. */
-export function restRoutes(host: DoorHost): readonly Route<Caller>[] {
+export function restRoutes(host: EndpointHost): readonly Route<Caller>[] {
   const memory = new ResultMemory();
   const errorResponse = (error: RingtideError, status: number) => {
     host.calls.failed(error);

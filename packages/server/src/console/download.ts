@@ -3,7 +3,7 @@
 import { RingtideError } from "@ringtide/common";
 import type { HttpRequest, UserRoute } from "@ringtide/http";
 import type { ConsoleDownload } from "@ringtide/proto";
-import type { Caller, DoorHost, Principal } from "@ringtide/session";
+import type { Caller, EndpointHost, Principal } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { requestOfFields, type SqlRequest } from "../sql-route/request.ts";
 import { prepareDownload, SqlRoute } from "../sql-route/sql-route.ts";
@@ -28,12 +28,12 @@ interface Ticket {
 }
 
 export class Downloads {
-  readonly #host: DoorHost;
+  readonly #host: EndpointHost;
   readonly #logins: ConsoleLogins;
   readonly #sql: SqlRoute;
   readonly #tickets = new Map<string, Ticket>();
 
-  constructor(host: DoorHost, logins: ConsoleLogins) {
+  constructor(host: EndpointHost, logins: ConsoleLogins) {
     this.#host = host;
     this.#logins = logins;
     this.#sql = new SqlRoute(host);

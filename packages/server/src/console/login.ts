@@ -4,7 +4,7 @@ import { ROOT_USER } from "@ringtide/cluster";
 import { RingtideError, VERSION, within } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, isFromConsole, type LoggedIn, type UserRoute } from "@ringtide/http";
 import type { ConsoleSession } from "@ringtide/proto";
-import type { Caller, DoorHost, Principal, ServingNode } from "@ringtide/session";
+import type { Caller, EndpointHost, Principal, ServingNode } from "@ringtide/session";
 import type { Readiness } from "../readiness.ts";
 import { bodyOf, errorResponse, jsonResponse } from "./call.ts";
 import { cookieHeader, tokensOf } from "./cookie.ts";
@@ -18,10 +18,10 @@ const CATCH_UP_MS = 2000;
 const LOGGED_OUT: ConsoleSession = { release: VERSION };
 
 export class ConsoleLogins {
-  readonly #host: DoorHost;
+  readonly #host: EndpointHost;
   readonly #tokens: Tokens;
 
-  constructor(host: DoorHost, dataDirectory: string) {
+  constructor(host: EndpointHost, dataDirectory: string) {
     this.#host = host;
     // By this machine's clock, a boot in 1970 or years ahead would end all logins, also those of wall screens.
     const clock = { wallMs: (): number => Math.floor(host.serving().cluster.time.nowMs) };
@@ -38,7 +38,7 @@ export class ConsoleLogins {
     if (found === undefined) throw notLoggedIn();
     // This confirms with the other nodes that root still has no password, as for every other client.
     if (!found.hasPassword)
-      await node.sessions.logIn({ user: "", password: "", from: request.from, door: "http", hasDeadline: true });
+      await node.sessions.logIn({ user: "", password: "", from: request.from, endpoint: "http", hasDeadline: true });
     return found;
   }
 
@@ -102,7 +102,7 @@ export class ConsoleLogins {
   async #find(request: HttpRequest, node: ServingNode): Promise<LoggedIn<Caller> | undefined> {
     const { access } = node.cluster.metaState;
     const as = (name: string): LoggedIn<Caller> =>
-      loggedIn(node, { name, credential: access.credentialOf(name), from: request.from, door: "http" });
+      loggedIn(node, { name, credential: access.credentialOf(name), from: request.from, endpoint: "http" });
     const user = await this.userOf(tokensOf(request), node);
     if (user !== undefined) return as(user);
     if (!access.isOpen) return undefined;
@@ -119,7 +119,7 @@ export class ConsoleLogins {
         "a login needs the header ringtide-console, and the strings user and password",
       );
     // No name begins or ends with a space, and the keyboards of phones add one.
-    const given = { user: user.trim(), password, from: request.from, door: "http", hasDeadline: true } as const;
+    const given = { user: user.trim(), password, from: request.from, endpoint: "http", hasDeadline: true } as const;
     return loggedIn(node, await node.sessions.logIn(given));
   }
 

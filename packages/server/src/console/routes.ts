@@ -1,5 +1,5 @@
 import type { Route } from "@ringtide/http";
-import type { Caller, DoorHost } from "@ringtide/session";
+import type { Caller, EndpointHost } from "@ringtide/session";
 import type { Readiness } from "../readiness.ts";
 import { type ConsoleCall, callRoute } from "./call.ts";
 import { dashboardCalls } from "./dashboards/calls.ts";
@@ -10,7 +10,11 @@ import type { ConsoleLogins } from "./login.ts";
 import { reportCalls } from "./reports.ts";
 
 /** Returns the routes of the web console, which only `http_port` serves. */
-export function consoleRoutes(host: DoorHost, readiness: Readiness, logins: ConsoleLogins): readonly Route<Caller>[] {
+export function consoleRoutes(
+  host: EndpointHost,
+  readiness: Readiness,
+  logins: ConsoleLogins,
+): readonly Route<Caller>[] {
   const calls: readonly ConsoleCall[] = [...EDITOR_CALLS, ...dashboardCalls(host.calls), ...reportCalls()];
   return [
     ...consoleFileRoutes(),

@@ -1,6 +1,6 @@
 /* What the console learns about its login. Every open tab polls this, so it does not depend on other nodes. */
 
-import type { DoorAddresses, RunningCluster } from "@ringtide/cluster";
+import type { EndpointAddresses, RunningCluster } from "@ringtide/cluster";
 import { knows, type NodeId, sleep, VERSION } from "@ringtide/common";
 import type { ConsoleAddresses, ConsoleAlerts, ConsolePort, ConsoleSession } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
@@ -35,7 +35,7 @@ function alertsOf({ cluster, sessions }: Serving, principal: Principal, mayMonit
 
 export class SessionReports {
   /** The ports that each member had open when it last responded. */
-  #ports = new Map<NodeId, DoorAddresses>();
+  #ports = new Map<NodeId, EndpointAddresses>();
   #askedMs = Number.NEGATIVE_INFINITY;
 
   async of(serving: Serving, principal: Principal, isTls: boolean): Promise<ConsoleSession> {
@@ -75,7 +75,7 @@ export class SessionReports {
 
   /** Never rejects: a node that does not respond has no status. */
   async #refresh(cluster: RunningCluster): Promise<void> {
-    const ports = new Map<NodeId, DoorAddresses>();
+    const ports = new Map<NodeId, EndpointAddresses>();
     for (const [node, status] of await cluster.clusterStatus()) {
       const open = status === undefined ? this.#ports.get(node) : (status.doors ?? {});
       if (open !== undefined) ports.set(node, open);

@@ -5,7 +5,7 @@ import { rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { asRingtideError, type Clock, readSealedJson, saltOf, sealedJson } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
-import type { DoorHost } from "@ringtide/session";
+import type { EndpointHost } from "@ringtide/session";
 
 const HOUR_MS = 3_600_000;
 const IDLE_MS = 24 * HOUR_MS;
@@ -26,7 +26,7 @@ interface Login {
   renewedMs?: number;
 }
 
-interface Environment extends Pick<DoorHost, "random" | "logger"> {
+interface Environment extends Pick<EndpointHost, "random" | "logger"> {
   readonly clock: Pick<Clock, "wallMs">;
 }
 

@@ -1,7 +1,7 @@
 import { ROOT_USER } from "@ringtide/cluster";
 import { asRingtideError, assert, hasCode, RingtideError } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, isFromConsole, type UserRoute } from "@ringtide/http";
-import type { Caller, DoorHost } from "@ringtide/session";
+import type { Caller, EndpointHost } from "@ringtide/session";
 import { type LastResult, watchLast } from "@ringtide/tsfile";
 import { errorJson } from "../sql-route/formats.ts";
 import { type LiveRequest, readLiveRequest } from "../sql-route/request.ts";
@@ -14,7 +14,7 @@ const USER_SHARE = 0.75;
 /** The second header keeps nginx from buffering the events. */
 const HEADERS = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
 
-type LiveHost = Pick<DoorHost, "calls" | "clock" | "config">;
+type LiveHost = Pick<EndpointHost, "calls" | "clock" | "config">;
 
 /** `/live`: repeats a SELECT LAST, and sends what changed as server-sent events. */
 export class LiveRoute implements UserRoute<Caller> {

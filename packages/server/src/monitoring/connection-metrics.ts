@@ -1,4 +1,4 @@
-import type { DoorsStatus } from "@ringtide/cluster";
+import type { EndpointsStatus } from "@ringtide/cluster";
 import type { Gauge, Metrics } from "@ringtide/common";
 
 /** Metrics for what new connections depend on: valid certificates and free file descriptors. */
@@ -25,7 +25,7 @@ export class ConnectionMetrics {
     );
   }
 
-  read({ certificates, openFiles }: DoorsStatus, wallMs: number): void {
+  read({ certificates, openFiles }: EndpointsStatus, wallMs: number): void {
     for (const gauge of [this.#expiry, this.#validFrom, this.#connections, this.#limit]) gauge.clear();
     if (certificates !== undefined) {
       this.#expiry.set(Math.min(...certificates.chain.map(({ untilMs }) => untilMs)) / 1000);

@@ -1,4 +1,4 @@
-import { DOORS, durationText } from "@ringtide/common";
+import { durationText, ENDPOINTS } from "@ringtide/common";
 import type { AdvisedEvents, Problem, Remark } from "@ringtide/proto";
 import { nodetool, onHost } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
@@ -72,10 +72,10 @@ function lostTimes(evidence: Evidence): readonly Problem[] {
 
 function unopenedPorts(evidence: Evidence): readonly Problem[] {
   return Array.from(evidence.statuses).flatMap(([node, status]) =>
-    (["http", "influx", "mqtt"] as const).flatMap((door) => {
-      const port = status?.unopenedPorts?.[door];
+    (["http", "influx", "mqtt"] as const).flatMap((endpoint) => {
+      const port = status?.unopenedPorts?.[endpoint];
       if (port === undefined) return [];
-      const key = DOORS[door].port;
+      const key = ENDPOINTS[endpoint].port;
       return {
         problem: "port-not-open",
         text: `node ${node} could not open ${key} (${port}), and runs without it`,

@@ -1,5 +1,5 @@
 import { type PublicRoute, type Route, textResponse } from "@ringtide/http";
-import type { Caller, DoorHost } from "@ringtide/session";
+import type { Caller, EndpointHost } from "@ringtide/session";
 import { OPENAPI } from "./openapi.ts";
 import { SqlRoute } from "./sql-route.ts";
 
@@ -11,6 +11,6 @@ const openapiRoute: PublicRoute = {
   errorResponse: ({ message }, status) => textResponse(status, message),
 };
 
-export function sqlRoutes(host: DoorHost): readonly Route<Caller>[] {
+export function sqlRoutes(host: EndpointHost): readonly Route<Caller>[] {
   return [new SqlRoute(host), openapiRoute];
 }

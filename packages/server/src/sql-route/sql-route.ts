@@ -1,6 +1,6 @@
 import { RingtideError, randomId } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, isFromConsole, type UserRoute } from "@ringtide/http";
-import { type Caller, changesNothing, type DoorHost, type StatementResult } from "@ringtide/session";
+import { type Caller, changesNothing, type EndpointHost, type StatementResult } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { errorJson } from "./formats.ts";
 import { readRequest, type SqlRequest } from "./request.ts";
@@ -40,11 +40,11 @@ interface Numbers {
 export class SqlRoute implements UserRoute<Caller> {
   readonly path = "/sql";
   readonly methods = ["GET", "POST"] as const;
-  readonly #host: DoorHost;
+  readonly #host: EndpointHost;
   /** Groups remember a limited number of session ids, so a statement continues the numbers of a finished one. */
   readonly #unusedNumbers: Numbers[] = [];
 
-  constructor(host: DoorHost) {
+  constructor(host: EndpointHost) {
     this.#host = host;
   }
 

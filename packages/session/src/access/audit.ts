@@ -1,4 +1,4 @@
-import { DOORS, type DoorName } from "@ringtide/common";
+import { ENDPOINTS, type EndpointName } from "@ringtide/common";
 import type { Principal } from "./principal.ts";
 
 /** An audit log record of who did what. Field names and event names are a public interface. */
@@ -7,7 +7,7 @@ export interface AuditEvent {
   readonly user: string;
   readonly from: string;
   /** The configuration key of the port that the client connected to. */
-  readonly door: (typeof DOORS)[DoorName]["port"];
+  readonly door: (typeof ENDPOINTS)[EndpointName]["port"];
   /** The statement without passwords, or the operator's command. */
   readonly what?: string;
   /** Why it was refused or failed. */
@@ -21,11 +21,18 @@ const MAX_LENGTH = 2000;
 
 /** Builds an event for an action of a logged-in user. */
 export function eventOf(
-  { name, from, door }: Principal,
+  { name, from, endpoint }: Principal,
   event: AuditEvent["event"],
   what: string,
   reason?: string,
 ): AuditEvent {
   const shown = what.length > MAX_LENGTH ? `${what.slice(0, MAX_LENGTH)}…` : what;
-  return { event, user: name, from, door: DOORS[door].port, what: shown, ...(reason !== undefined && { reason }) };
+  return {
+    event,
+    user: name,
+    from,
+    door: ENDPOINTS[endpoint].port,
+    what: shown,
+    ...(reason !== undefined && { reason }),
+  };
 }

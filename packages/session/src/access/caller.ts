@@ -1,13 +1,13 @@
-import { type Caller, type DoorName, RingtideError } from "@ringtide/common";
+import { type Caller, type EndpointName, RingtideError } from "@ringtide/common";
 import type { LogInRequest } from "./log-ins.ts";
 
 /** Reads the percent-encoded credentials from the metadata of a call that has no session. */
-export function callerOf({ metadata, remote }: Caller, door: DoorName): LogInRequest {
+export function callerOf({ metadata, remote }: Caller, endpoint: EndpointName): LogInRequest {
   return {
     user: textOf(metadata["ringtide-user"]),
     password: textOf(metadata["ringtide-password"]),
     from: remote,
-    door,
+    endpoint,
   };
 }
 

@@ -1,5 +1,5 @@
 import type { ClusterFront } from "@ringtide/cluster";
-import { asRingtideError, DOORS, RingtideError, requireKnownNames, sleep } from "@ringtide/common";
+import { asRingtideError, ENDPOINTS, RingtideError, requireKnownNames, sleep } from "@ringtide/common";
 import type { QueryStatement } from "@ringtide/query";
 import { withoutPasswords } from "@ringtide/sql";
 import type { Session } from "../session.ts";
@@ -43,8 +43,8 @@ export class Guard {
   }
 
   /** Audits a login, except while the cluster requires no passwords, when the user name means nothing. */
-  noteLogIn({ name: user, credential, from, door }: Principal): void {
-    if (credential !== undefined) this.#audit({ event: "log-in", user, from, door: DOORS[door].port });
+  noteLogIn({ name: user, credential, from, endpoint }: Principal): void {
+    if (credential !== undefined) this.#audit({ event: "log-in", user, from, door: ENDPOINTS[endpoint].port });
   }
 
   note(principal: Principal, event: AuditEvent["event"], what: string, reason?: string): void {

@@ -2,8 +2,8 @@ import { type Access, type ClusterFront, ROOT_USER } from "@ringtide/cluster";
 import {
   type Clock,
   Deadline,
-  DOORS,
-  type DoorName,
+  ENDPOINTS,
+  type EndpointName,
   hasCode,
   knows,
   type Passwords,
@@ -30,9 +30,9 @@ export interface LogInRequest {
   readonly password: string;
   readonly from: string;
   /** The port that the client connected to. */
-  readonly door: DoorName;
-  /** The listener that serves the client, if that differs from `door`. */
-  readonly servedBy?: DoorName;
+  readonly endpoint: EndpointName;
+  /** The listener that serves the client, if that differs from `endpoint`. */
+  readonly servedBy?: EndpointName;
   /** Set if the client would rather be told to retry than wait until this node has caught up. */
   readonly hasDeadline?: boolean;
 }
@@ -110,13 +110,13 @@ export class LogIns {
     return user === ROOT_USER && ownerKey !== undefined && passwords.markOf(password) === passwords.markOf(ownerKey);
   }
 
-  #welcome(name: string, { from, door }: LogInRequest): Principal {
-    return { name, credential: this.#options.cluster.metaState.access.credentialOf(name), from, door };
+  #welcome(name: string, { from, endpoint }: LogInRequest): Principal {
+    return { name, credential: this.#options.cluster.metaState.access.credentialOf(name), from, endpoint };
   }
 
-  #auditRefusal({ user, from, door }: LogInRequest, cause = "wrong user or password"): void {
+  #auditRefusal({ user, from, endpoint }: LogInRequest, cause = "wrong user or password"): void {
     const reason = user === "" ? "names no user" : cause;
-    this.#options.audit({ event: "log-in refused", user, from, door: DOORS[door].port, reason });
+    this.#options.audit({ event: "log-in refused", user, from, door: ENDPOINTS[endpoint].port, reason });
   }
 
   #refuse(request: LogInRequest): never {
@@ -226,7 +226,7 @@ function stillBehind(): RingtideError {
  * Clients from before Ringtide had users send no user name, or an arbitrary one. They count as root until users exist
  * or root's password is set. IoTDB clients always had to log in as root.
  */
-function countsAsRoot({ user, password, door, servedBy = door }: LogInRequest, access: Access): boolean {
-  if (DOORS[servedBy].namesUser || !access.isOpen) return false;
+function countsAsRoot({ user, password, endpoint, servedBy = endpoint }: LogInRequest, access: Access): boolean {
+  if (ENDPOINTS[servedBy].namesUser || !access.isOpen) return false;
   return user === "" || (user === ROOT_USER && password === "") || !access.hasUsers;
 }

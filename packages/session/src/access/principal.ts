@@ -1,4 +1,4 @@
-import type { DoorName } from "@ringtide/common";
+import type { EndpointName } from "@ringtide/common";
 
 /** The authenticated user on whose behalf calls are made. */
 export interface Principal {
@@ -8,5 +8,5 @@ export interface Principal {
   /** The client's address, as `host:port`. */
   readonly from: string;
   /** The port that the client connected to. */
-  readonly door: DoorName;
+  readonly endpoint: EndpointName;
 }

@@ -146,7 +146,7 @@ export function creatorOf(
 ): { readonly session: Session; readonly request: StatementRequest } {
   const { user: name, zone, sql } = assignment.query.order;
   const credential = options.cluster.metaState.access.credentialOf(name);
-  const principal = { name, credential, from: "", door: "client" } as const;
+  const principal = { name, credential, from: "", endpoint: "client" } as const;
   const session = new Session({ session: assignment.session, principal, zone, dialect: dialect.name }, 0);
   const { signal } = assignment.over;
   const how = { statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong" } as const;

@@ -139,7 +139,7 @@ export function undoable<S>(
       const { cluster, session, request } = execution;
       const deleter = new Deleter(cluster, {
         request: id,
-        mayBeRetried: clientId !== undefined && session.principal.door === "client",
+        mayBeRetried: clientId !== undefined && session.principal.endpoint === "client",
         user: session.principal.name,
         statement: request.sql.trim(),
       });

@@ -1,7 +1,7 @@
 import {
   type ClusterFront,
   type Consistency,
-  doorAddress,
+  endpointAddress,
   type NodeRecord,
   type NodeStatus,
   replicaIn,
@@ -41,7 +41,7 @@ async function membersOf(cluster: ClusterFront): Promise<readonly Member[]> {
   });
 }
 
-const rpcOf = ({ status }: Member) => doorAddress(status, "iotdb");
+const rpcOf = ({ status }: Member) => endpointAddress(status, "iotdb");
 const roleOf = (role: string | undefined) => role && (role === "leader" ? "Leader" : "Follower");
 
 const NODE_ID: Column<Member> = ["NodeID", INT32, ({ id }) => id];

@@ -1,5 +1,5 @@
 import type { ListedQuery, OwnQueries, QueriesQuestion } from "@ringtide/cluster";
-import { asRingtideError, DOORS, type NodeId, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { asRingtideError, ENDPOINTS, type NodeId, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { withoutPasswords } from "@ringtide/sql";
 import { DataType, eraOf } from "@ringtide/tsfile";
@@ -109,8 +109,8 @@ export class RunningQueries {
   }
 
   #described(query: RunningQuery) {
-    const { name: user, from, door } = query.principal;
-    const client = from === "" ? { from: query.origin ?? "internal" } : { port: DOORS[door].port, from };
+    const { name: user, from, endpoint } = query.principal;
+    const client = from === "" ? { from: query.origin ?? "internal" } : { port: ENDPOINTS[endpoint].port, from };
     return { node: this.#node, sql: shownSql(query) + progressOf(query), user, ...client };
   }
 

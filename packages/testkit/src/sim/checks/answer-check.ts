@@ -38,7 +38,7 @@ export class AnswerCheck {
       connect: (address, options) => net.connect(address, options),
       resolves: (host) => net.resolves(host),
       listen: (address, options) =>
-        net.listen(address, options.service === CLIENT_SERVICE ? this.#watchDoor(options) : options),
+        net.listen(address, options.service === CLIENT_SERVICE ? this.#watchEndpoint(options) : options),
     };
   }
 
@@ -59,7 +59,7 @@ export class AnswerCheck {
     }
   }
 
-  #watchDoor(options: ListenOptions): ListenOptions {
+  #watchEndpoint(options: ListenOptions): ListenOptions {
     const { serverStream = {}, duplex = {} } = options.handlers;
     const { Execute, ...otherStreams } = serverStream;
     const { Insert, ...otherDuplex } = duplex;

@@ -1,35 +1,35 @@
-import type { DoorAddresses, DoorsStatus } from "@ringtide/cluster";
-import { type DoorName, doorSettings } from "@ringtide/common";
-import type { Door, DoorHost, OpenDoor, ShedReason, WriteProtocol } from "@ringtide/session";
+import type { EndpointAddresses, EndpointsStatus } from "@ringtide/cluster";
+import { type EndpointName, endpointSettings } from "@ringtide/common";
+import type { Endpoint, EndpointHost, OpenEndpoint, ShedReason, WriteProtocol } from "@ringtide/session";
 import { Activity } from "../monitoring/activity.ts";
 import type { NodeOptions } from "../node-options.ts";
 import { CallMetrics } from "./call-metrics.ts";
-import { KnownDoors } from "./known-doors.ts";
-import { type DoorParts, doorsOf } from "./list.ts";
+import { KnownEndpoints } from "./known-endpoints.ts";
+import { type EndpointParts, endpointsOf } from "./list.ts";
 import { isClientPort, ProtocolCounters } from "./protocol-counters.ts";
 
 /** Opens and closes a node's listeners, except the internal ports, which belong to the cluster package. */
-export class Doors {
+export class Endpoints {
   readonly activity: Activity;
   readonly #options: NodeOptions;
-  readonly #parts: DoorParts;
-  readonly #doors: readonly (readonly [DoorName, Door])[];
-  readonly #open = new Map<DoorName, OpenDoor>();
+  readonly #parts: EndpointParts;
+  readonly #endpoints: readonly (readonly [EndpointName, Endpoint])[];
+  readonly #open = new Map<EndpointName, OpenEndpoint>();
   /** The configured port numbers that could not be opened. */
-  readonly #unopened = new Map<DoorName, number>();
+  readonly #unopened = new Map<EndpointName, number>();
   readonly #protocols: ProtocolCounters;
-  #known: KnownDoors | undefined;
+  #known: KnownEndpoints | undefined;
 
-  constructor(options: NodeOptions, parts: DoorParts) {
+  constructor(options: NodeOptions, parts: EndpointParts) {
     this.#options = options;
     this.#parts = parts;
     this.activity = new Activity(options.ports.clock);
     this.#protocols = new ProtocolCounters(options.ports.metrics, options.ports.clock);
-    this.#doors = Object.entries(doorsOf(parts)) as [DoorName, Door][];
+    this.#endpoints = Object.entries(endpointsOf(parts)) as [EndpointName, Endpoint][];
   }
 
   /** The advertised addresses of the open listeners. */
-  get addresses(): DoorAddresses {
+  get addresses(): EndpointAddresses {
     const host = this.#options.config.clusterRpcIp;
     return Object.fromEntries(
       Array.from(this.#open).flatMap(([name, { port }]) => (port === undefined ? [] : [[name, { host, port }]])),
@@ -37,7 +37,7 @@ export class Doors {
   }
 
   /** The listeners' part of the node's status. */
-  get status(): DoorsStatus {
+  get status(): EndpointsStatus {
     const { certificates, openFiles } = this.#options;
     const { clientPorts = [], protocols = [] } = Object.groupBy(this.#protocols.status, ({ protocol }) =>
       isClientPort(protocol) ? "clientPorts" : "protocols",
@@ -59,25 +59,25 @@ export class Doors {
 
   /** Opens the early listeners (monitoring) or the client-facing ones. Skips those that are already open. */
   async open(which: "early" | "clients"): Promise<void> {
-    for (const [name, door] of this.#doors)
-      if (door.isEarly === (which === "early") && !this.#open.has(name))
-        this.#open.set(name, await door.open(this.#hostOf(name)));
+    for (const [name, endpoint] of this.#endpoints)
+      if (endpoint.isEarly === (which === "early") && !this.#open.has(name))
+        this.#open.set(name, await endpoint.open(this.#hostOf(name)));
   }
 
   /** Gives running calls `graceMs` to finish. */
   async close(which: "early" | "clients", graceMs: number): Promise<void> {
-    const closing = this.#doors.filter(([, door]) => door.isEarly === (which === "early"));
+    const closing = this.#endpoints.filter(([, endpoint]) => endpoint.isEarly === (which === "early"));
     await Promise.all([
       ...closing.map(async ([name]) => this.#open.get(name)?.close(graceMs)),
       ...Array.from(this.#open.values(), async (open) => open.drain?.(graceMs)),
     ]);
   }
 
-  #hostOf(door: DoorName): DoorHost {
+  #hostOf(endpoint: EndpointName): EndpointHost {
     const { config, ports, sockets } = this.#options;
     const { clock, random, logger } = ports;
     const { activity } = this;
-    const port = isClientPort(door) ? this.#protocols.ofPort(door) : undefined;
+    const port = isClientPort(endpoint) ? this.#protocols.ofPort(endpoint) : undefined;
     let calls: CallMetrics | undefined;
     return {
       config,
@@ -91,33 +91,33 @@ export class Doors {
       },
       writeThreads: ports.writeThreads,
       protocols: this.#protocols,
-      openPort: this.#portOf(door),
+      openPort: this.#portOf(endpoint),
       serveGuests: (guests) => sockets?.serveGuests(guests),
       writeProblem: () => this.#parts.readiness.writeProblem(),
       serving: () => {
         const { cluster, sessions } = this.#parts.readiness.requireForSession();
-        this.#known ??= new KnownDoors(cluster, clock);
+        this.#known ??= new KnownEndpoints(cluster, clock);
         const known = this.#known;
         return {
           cluster,
           sessions,
-          addressOf: (node) => known.of(door, node),
-          otherAddresses: () => known.others(door),
+          addressOf: (node) => known.of(endpoint, node),
+          otherAddresses: () => known.others(endpoint),
         };
       },
     };
   }
 
   /** Returns the function that opens a listener's port, and records it if that fails. */
-  #portOf(door: DoorName): DoorHost["openPort"] {
+  #portOf(endpoint: EndpointName): EndpointHost["openPort"] {
     const { config, sockets } = this.#options;
     if (sockets === undefined) return async () => undefined;
-    const open = sockets.portOf(door);
+    const open = sockets.portOf(endpoint);
     return async (server, protocol) => {
       const opened = await open(server, protocol);
       server.on("connection", () => this.#parts.readiness.serving?.sessions.writeGate.noteConnection());
-      const { port } = doorSettings(config, door).address;
-      if (opened === undefined && port !== 0) this.#unopened.set(door, port);
+      const { port } = endpointSettings(config, endpoint).address;
+      if (opened === undefined && port !== 0) this.#unopened.set(endpoint, port);
       return opened;
     };
   }

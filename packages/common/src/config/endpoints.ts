@@ -4,7 +4,7 @@ import { integer, type Key, PORT, special } from "./key.ts";
 import { type Network, parseNetworks } from "./networks.ts";
 
 /** An external port of a node: one that serves clients, monitoring or other clusters rather than peer nodes. */
-interface DoorEntry {
+interface EndpointEntry {
   /** The key that sets the port number. Log lines use it as the port's name. */
   readonly port: string;
   readonly portKey: Key<number>;
@@ -26,7 +26,7 @@ interface DoorEntry {
  * All external ports. Configuration keys, login, audit, allowlists and the addresses that nodes exchange are derived
  * from this table.
  */
-export const DOORS = {
+export const ENDPOINTS = {
   client: {
     port: "cluster_rpc_port",
     portKey: integer(55560, PORT, { help: "Port for client sessions." }),
@@ -93,11 +93,11 @@ export const DOORS = {
     callers: "other clusters",
     namesUser: false,
   },
-} as const satisfies Readonly<Record<string, DoorEntry>>;
+} as const satisfies Readonly<Record<string, EndpointEntry>>;
 
-export type DoorName = keyof typeof DOORS;
+export type EndpointName = keyof typeof ENDPOINTS;
 
-export const DOOR_NAMES = Object.keys(DOORS) as readonly DoorName[];
+export const ENDPOINT_NAMES = Object.keys(ENDPOINTS) as readonly EndpointName[];
 
 /** Defines the key of a port that can be disabled with 0. */
 function optionalPort(initial: number, what: string): Key<number> {
@@ -111,18 +111,17 @@ function optionalPort(initial: number, what: string): Key<number> {
 }
 
 type KeysOf<Field extends "port" | "allow", T> = {
-  readonly [D in DoorName as (typeof DOORS)[D][Field]]: Key<T>;
+  readonly [D in EndpointName as (typeof ENDPOINTS)[D][Field]]: Key<T>;
 };
 
 /** The keys of all ports. */
-export const PORT_KEYS = Object.fromEntries(Object.values(DOORS).map(({ port, portKey }) => [port, portKey])) as KeysOf<
-  "port",
-  number
->;
+export const PORT_KEYS = Object.fromEntries(
+  Object.values(ENDPOINTS).map(({ port, portKey }) => [port, portKey]),
+) as KeysOf<"port", number>;
 
 /** The keys of all allowlists. */
 export const ALLOW_KEYS = Object.fromEntries(
-  Object.values(DOORS).map(({ allow, port, everybody }) => [allow, whiteList(port, everybody)]),
+  Object.values(ENDPOINTS).map(({ allow, port, everybody }) => [allow, whiteList(port, everybody)]),
 ) as KeysOf<"allow", readonly Network[]>;
 
 export function whiteList(ports: string, everybody = ""): Key<readonly Network[]> {
@@ -136,7 +135,7 @@ export function whiteList(ports: string, everybody = ""): Key<readonly Network[]
 }
 
 /** The ports for which a node may advertise an address other than its listen address. */
-export const ADVERTISED = ["meta", "data", ...DOOR_NAMES] as const;
+export const ADVERTISED = ["meta", "data", ...ENDPOINT_NAMES] as const;
 type Advertised = (typeof ADVERTISED)[number];
 
 /** Parses `NAME=host:port,…`. An empty string means that the node advertises its listen addresses. */
@@ -145,11 +144,11 @@ export function parseAdvertised(text: string): ReadonlyMap<Advertised, Address> 
   if (text === "") return advertised;
   for (const part of text.split(",")) {
     const match = /^\s*([a-z]+)=(.+):(\d{1,5})\s*$/.exec(part);
-    const door = ADVERTISED.find((each) => each === match?.[1]);
+    const endpoint = ADVERTISED.find((each) => each === match?.[1]);
     const host = parseHost(match?.[2] ?? "");
     const port = Number(match?.[3]);
-    if (door === undefined || host === undefined || !isPort(port) || advertised.has(door)) return undefined;
-    advertised.set(door, { host, port });
+    if (endpoint === undefined || host === undefined || !isPort(port) || advertised.has(endpoint)) return undefined;
+    advertised.set(endpoint, { host, port });
   }
   return advertised;
 }

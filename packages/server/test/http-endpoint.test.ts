@@ -4,8 +4,8 @@ import { type Logger, nullLogger, RingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
-import { HOST, unformedNode } from "../../../test/support/doors.ts";
-import { httpDoors } from "../src/doors/http/doors.ts";
+import { HOST, unformedNode } from "../../../test/support/endpoints.ts";
+import { httpEndpoints } from "../src/endpoints/http/endpoints.ts";
 import type { NodeMetrics } from "../src/monitoring/node-metrics.ts";
 import { monitoringPages, textPage } from "../src/monitoring/pages.ts";
 import { Readiness } from "../src/readiness.ts";
@@ -19,27 +19,27 @@ it("stays closed with a warning while another program has the port, and can stil
   const { port } = other.address() as AddressInfo;
   const warnings: unknown[] = [];
   const logger: Logger = { ...nullLogger, warn: (_, fields) => warnings.push(fields) };
-  const door = await httpDoors({}, readiness, tmpdir()).http.open(unformedNode("http", { port, logger }));
+  const endpoint = await httpEndpoints({}, readiness, tmpdir()).http.open(unformedNode("http", { port, logger }));
   expect(warnings).toEqual([
     { host: HOST, port, reason: expect.stringContaining("in use by another program") as string },
   ]);
-  await door.close(0);
+  await endpoint.close(0);
   await new Promise((resolve) => other.close(resolve));
 });
 
-async function openDoor(): Promise<number> {
+async function openEndpoint(): Promise<number> {
   const port = await freePort();
   const pages = {
     "/works": () => textPage(200, "yes"),
     "/fails": () => Promise.reject(new Error("a page that fails")),
   };
-  const door = await httpDoors(pages, readiness, tmpdir()).http.open(unformedNode("http", { port }));
-  onTestFinished(() => door.close(0));
+  const endpoint = await httpEndpoints(pages, readiness, tmpdir()).http.open(unformedNode("http", { port }));
+  onTestFinished(() => endpoint.close(0));
   return port;
 }
 
 it("answers 500 for a page that fails, and keeps running", async () => {
-  const port = await openDoor();
+  const port = await openEndpoint();
   const failed = await fetch(`http://${HOST}:${port}/fails`);
   expect([failed.status, await failed.text()]).toEqual([500, "failed to render this page: see the node's log\n"]);
   expect((await fetch(`http://${HOST}:${port}/works`)).status).toBe(200);
@@ -57,7 +57,7 @@ it("tells a client why /metrics is refused, without logging an error", async () 
 });
 
 it("does not read the body of a request, and refuses what is not HTTP", async () => {
-  const port = await openDoor();
+  const port = await openEndpoint();
   const answerTo = async (request: string): Promise<string> => {
     const socket = connect(port, HOST);
     socket.write(request);

@@ -1,11 +1,11 @@
-import { doorAddress, type NodeStatus, type RunningCluster } from "@ringtide/cluster";
-import type { Address, Clock, DoorName, NodeId } from "@ringtide/common";
+import { endpointAddress, type NodeStatus, type RunningCluster } from "@ringtide/cluster";
+import type { Address, Clock, EndpointName, NodeId } from "@ringtide/common";
 
 /** How long the addresses are cached. */
 const KNOWN_MS = 10_000;
 
 /** Caches all nodes' listener addresses. It fills in the background, so the first writes get no redirect. */
-export class KnownDoors {
+export class KnownEndpoints {
   readonly #cluster: RunningCluster;
   readonly #clock: Clock;
   #statuses: ReadonlyMap<NodeId, NodeStatus | undefined> = new Map();
@@ -17,17 +17,17 @@ export class KnownDoors {
     this.#clock = clock;
   }
 
-  of(door: DoorName, node: NodeId): Address | undefined {
+  of(endpoint: EndpointName, node: NodeId): Address | undefined {
     void this.#ask();
-    return doorAddress(this.#statuses.get(node), door);
+    return endpointAddress(this.#statuses.get(node), endpoint);
   }
 
-  /** Returns the address of `door` on every other node that responds. */
-  async others(door: DoorName): Promise<ReadonlyMap<NodeId, Address>> {
+  /** Returns the address of `endpoint` on every other node that responds. */
+  async others(endpoint: EndpointName): Promise<ReadonlyMap<NodeId, Address>> {
     await this.#ask();
     const others = new Map<NodeId, Address>();
     for (const [node, status] of this.#statuses) {
-      const address = doorAddress(status, door);
+      const address = endpointAddress(status, endpoint);
       if (node !== this.#cluster.self && address !== undefined) others.set(node, address);
     }
     return others;

@@ -4,8 +4,8 @@ import { nullLogger } from "@ringtide/common";
 import { eventually, freePort, letTimePass } from "@ringtide/testkit/testing";
 import { Frames } from "@ringtide/thrift";
 import { expect, it } from "vitest";
-import { unformedNode } from "../../../test/support/doors.ts";
-import { iotdbDoor } from "../src/index.ts";
+import { unformedNode } from "../../../test/support/endpoints.ts";
+import { iotdbEndpoint } from "../src/index.ts";
 
 it("large answers leave nothing behind on their connection", async () => {
   const warnings: Error[] = [];
@@ -13,7 +13,7 @@ it("large answers leave nothing behind on their connection", async () => {
   const note = (warning: Error) => warning.name === "MaxListenersExceededWarning" && warnings.push(warning);
   process.on("warning", note);
   const port = await freePort();
-  const door = await iotdbDoor.open(unformedNode("iotdb", { port, maxConnections: 1 }));
+  const endpoint = await iotdbEndpoint.open(unformedNode("iotdb", { port, maxConnections: 1 }));
   const socket = connect(port, "127.0.0.1");
   await once(socket, "connect");
   const frames = new Frames(1_000_000);
@@ -37,7 +37,7 @@ it("large answers leave nothing behind on their connection", async () => {
     await eventually("all calls are answered", () => answers >= 100 * round);
   }
   socket.destroy();
-  await door.close(0);
+  await endpoint.close(0);
   process.off("warning", note);
   expect(warnings).toEqual([]);
 });
@@ -52,12 +52,12 @@ it("a port that is in use disables the listener, but does not stop the node", as
     warn: (message: string, fields?: object) => void warnings.push({ message, ...fields }),
   };
   const node = unformedNode("iotdb", { port, logger });
-  const door = await iotdbDoor.open(node);
-  expect(door.port).toBe(undefined);
+  const endpoint = await iotdbEndpoint.open(node);
+  expect(endpoint.port).toBe(undefined);
   expect(warnings).toEqual([expect.objectContaining({ message: expect.stringContaining("rpc_port"), port })]);
-  await door.close(0);
+  await endpoint.close(0);
   await new Promise((resolve) => other.close(resolve));
-  const second = await iotdbDoor.open(node);
+  const second = await iotdbEndpoint.open(node);
   expect(second.port).toBe(port);
   await second.close(0);
 });

@@ -3,9 +3,9 @@ import { connect as connectPlain } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
-import { HOST, unformedNode } from "../../../test/support/doors.ts";
+import { HOST, unformedNode } from "../../../test/support/endpoints.ts";
 import { authority, certificatesOf, keepLines } from "../../../test/support/tls.ts";
-import { iotdbDoor } from "../src/index.ts";
+import { iotdbEndpoint } from "../src/index.ts";
 import { logIn } from "./log-in.ts";
 
 it.each([
@@ -20,8 +20,8 @@ it.each([
   const { logger, lines } = keepLines();
   const tls = { certificates: await certificatesOf(), isRequired: mode === "required", asksCertificate: false };
   const rules = mode === "off" ? {} : { tls };
-  const door = await iotdbDoor.open(unformedNode("iotdb", { port, rules, logger }));
-  onTestFinished(() => door.close(0));
+  const endpoint = await iotdbEndpoint.open(unformedNode("iotdb", { port, rules, logger }));
+  onTestFinished(() => endpoint.close(0));
   const socket = isTls ? connectTls({ host: HOST, port, ca: authority.certificate }) : connectPlain(port, HOST);
   onTestFinished(() => void socket.destroy());
   expect(await logIn(socket)).toMatch(expected);

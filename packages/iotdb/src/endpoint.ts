@@ -1,10 +1,10 @@
 import { createServer, type Socket } from "node:net";
-import { asRingtideError, type DoorName, RingtideError, type Timer } from "@ringtide/common";
+import { asRingtideError, type EndpointName, RingtideError, type Timer } from "@ringtide/common";
 import { type Guest, type Port, remoteOf, TLS_ONLY } from "@ringtide/rpc";
-import type { Door, DoorHost } from "@ringtide/session";
+import type { Endpoint, EndpointHost } from "@ringtide/session";
 import { Frames } from "@ringtide/thrift";
 import { answer } from "./calls.ts";
-import { ClientConnection, type DoorOptions, type LogIn } from "./connection.ts";
+import { ClientConnection, type EndpointOptions, type LogIn } from "./connection.ts";
 import { compressFrame, decompressedBytes, decompressFrame, isSnappy } from "./snappy-frames.ts";
 
 /** The message size limit before login. */
@@ -22,7 +22,7 @@ const FIRST_BYTE_MS = 10_000;
 const MESSAGE_FACTOR = 4;
 
 /** The listener for IoTDB clients. They may also connect to Ringtide's own client port. */
-export const iotdbDoor: Door = {
+export const iotdbEndpoint: Endpoint = {
   isEarly: false,
   async open(host) {
     const { config } = host;
@@ -33,12 +33,14 @@ export const iotdbDoor: Door = {
       maxMessageBytes: config.raftLogBufferSize * MESSAGE_FACTOR,
     });
     const port = await openPort(host, clients);
-    const guestPort = host.serveGuests((socket, guest) => void clients.accept(socket, { door: "client", ...guest }));
+    const guestPort = host.serveGuests(
+      (socket, guest) => void clients.accept(socket, { endpoint: "client", ...guest }),
+    );
     return { port: port?.address.port ?? guestPort, close: (graceMs) => clients.close(port, graceMs) };
   },
 };
 
-async function openPort(host: DoorHost, clients: Clients): Promise<Port | undefined> {
+async function openPort(host: EndpointHost, clients: Clients): Promise<Port | undefined> {
   let port: Port | undefined;
   let count = 0;
   const accept = (socket: Socket, refusal?: RingtideError) => {
@@ -46,7 +48,7 @@ async function openPort(host: DoorHost, clients: Clients): Promise<Port | undefi
     const { reports, budget } = port;
     reports.connections(++count);
     socket.on("close", () => reports.connections(--count));
-    clients.accept(socket, { door: "iotdb", refusal: refusal ?? budget?.refusalOf(remoteOf(socket)), reports });
+    clients.accept(socket, { endpoint: "iotdb", refusal: refusal ?? budget?.refusalOf(remoteOf(socket)), reports });
   };
   const server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS }, (socket) =>
     accept(socket),
@@ -66,31 +68,31 @@ async function openPort(host: DoorHost, clients: Clients): Promise<Port | undefi
 
 /** The port through which a client connected. */
 interface Arrival extends Guest {
-  readonly door: DoorName;
+  readonly endpoint: EndpointName;
 }
 
 /** The connections of all IoTDB clients, on either port. */
 class Clients {
-  readonly #options: DoorOptions;
+  readonly #options: EndpointOptions;
   readonly #connections = new Set<Connection>();
   readonly #unfinished = { bytes: 0 };
   /** Called during shutdown, when the last connection has ended. */
   #onEmpty: () => void = () => undefined;
 
-  constructor(options: Omit<DoorOptions, "logIns">) {
+  constructor(options: Omit<EndpointOptions, "logIns">) {
     const logIns = () =>
       [...this.#connections].flatMap(({ logIn }) => logIn ?? []).sort((a, b) => a.sinceMs - b.sinceMs);
     this.#options = { ...options, logIns };
   }
 
-  accept(socket: Socket, { door, refusal, reports }: Arrival): void {
+  accept(socket: Socket, { endpoint, refusal, reports }: Arrival): void {
     const serving =
       refusal === undefined
         ? this.#options.serving
         : () => {
             throw refusal;
           };
-    const connection = new Connection(socket, { ...this.#options, serving, door }, this.#unfinished, {
+    const connection = new Connection(socket, { ...this.#options, serving, endpoint }, this.#unfinished, {
       refused: (remote, error) => reports.garbage(remote, { code: error.code, problem: error.message }),
       closed: () => {
         this.#connections.delete(connection);
@@ -126,7 +128,7 @@ interface ConnectionEvents {
 /** One client's socket. Its calls are handled one at a time. */
 class Connection {
   readonly #socket: Socket;
-  readonly #options: DoorOptions;
+  readonly #options: EndpointOptions;
   readonly #client: ClientConnection;
   readonly #frames: Frames;
   /** The bytes of partly received messages, across all connections. */
@@ -140,7 +142,7 @@ class Connection {
   #isBusy = false;
   #isEnding = false;
 
-  constructor(socket: Socket, options: DoorOptions, unfinished: { bytes: number }, events: ConnectionEvents) {
+  constructor(socket: Socket, options: EndpointOptions, unfinished: { bytes: number }, events: ConnectionEvents) {
     this.#socket = socket;
     this.#options = options;
     this.#client = new ClientConnection(options, remoteOf(socket));

@@ -2,7 +2,7 @@ import { createServer, type Socket } from "node:net";
 import { type Clock, RingtideError } from "@ringtide/common";
 import { isSameMachine } from "@ringtide/http";
 import { remoteOf, TLS_ONLY } from "@ringtide/rpc";
-import type { Door, DoorHost, OpenDoor } from "@ringtide/session";
+import type { Endpoint, EndpointHost, OpenEndpoint } from "@ringtide/session";
 import type { Connection, Link } from "./connection.ts";
 import { CONNECT_MS } from "./message.ts";
 
@@ -11,15 +11,15 @@ const KEEP_ALIVE_MS = 30_000;
 /** How long a client has to read the last packets. Closing a socket with unread input would discard them. */
 const LINGER_MS = 1000;
 
-const CLOSED: OpenDoor = { port: undefined, close: async () => undefined };
+const CLOSED: OpenEndpoint = { port: undefined, close: async () => undefined };
 
 /** The listener for MQTT clients. */
-export const mqttDoor: Door = {
+export const mqttEndpoint: Endpoint = {
   isEarly: false,
   open: async (host) => (host.config.mqttPort === 0 ? CLOSED : open(host)),
 };
 
-async function open(host: DoorHost): Promise<OpenDoor> {
+async function open(host: EndpointHost): Promise<OpenEndpoint> {
   // Most nodes have no MQTT port, and need not load mqtt-packet.
   const { MqttListener } = await import("./listener.ts");
   const sockets = new Set<Socket>();

@@ -1,7 +1,7 @@
-import type { Clock, Config, DoorName, Logger, Metrics } from "@ringtide/common";
-import { doorPort, type Guests, PortOpener } from "@ringtide/rpc";
-import type { DoorSockets } from "../node-options.ts";
-import type { DoorRules } from "./door-rules.ts";
+import type { Clock, Config, EndpointName, Logger, Metrics } from "@ringtide/common";
+import { endpointPort, type Guests, PortOpener } from "@ringtide/rpc";
+import type { EndpointSockets } from "../node-options.ts";
+import type { EndpointRules } from "./endpoint-rules.ts";
 
 interface Environment {
   readonly clock: Clock;
@@ -10,21 +10,21 @@ interface Environment {
 }
 
 /** Provides real TCP ports to the listeners that do not use Ringtide's own protocol. */
-export class RealSockets implements DoorSockets {
+export class RealSockets implements EndpointSockets {
   readonly #config: Config;
-  readonly #rules: DoorRules;
+  readonly #rules: EndpointRules;
   readonly #environment: Environment;
   #guests: Guests | undefined;
 
-  constructor(config: Config, rules: DoorRules, environment: Environment) {
+  constructor(config: Config, rules: EndpointRules, environment: Environment) {
     this.#config = config;
     this.#rules = rules;
     this.#environment = environment;
   }
 
-  portOf(door: DoorName) {
-    const ports = new PortOpener(this.#rules.of(door), this.#environment);
-    return doorPort(this.#config, door, ports, this.#environment.logger);
+  portOf(endpoint: EndpointName) {
+    const ports = new PortOpener(this.#rules.of(endpoint), this.#environment);
+    return endpointPort(this.#config, endpoint, ports, this.#environment.logger);
   }
 
   serveGuests(guests: Guests): number {

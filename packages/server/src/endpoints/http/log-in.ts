@@ -1,6 +1,6 @@
-import { type DoorName, hasCode, RingtideError } from "@ringtide/common";
+import { type EndpointName, hasCode, RingtideError } from "@ringtide/common";
 import { credentialsOf, type HttpRequest, type LoggedIn } from "@ringtide/http";
-import type { Caller, DoorHost, Principal } from "@ringtide/session";
+import type { Caller, EndpointHost, Principal } from "@ringtide/session";
 
 /** Every request logs in, so a user's logins from one host are audited only once in this period. */
 const AUDIT_PERIOD_MS = 3_600_000;
@@ -9,14 +9,14 @@ const MAX_AUDITED = 100_000;
 
 /** Authenticates the requests of one HTTP port. */
 export class HttpLogIns {
-  readonly #host: DoorHost;
-  readonly #door: DoorName;
+  readonly #host: EndpointHost;
+  readonly #endpoint: EndpointName;
   readonly #audited = new Set<string>();
   #periodEndMs = Number.NEGATIVE_INFINITY;
 
-  constructor(host: DoorHost, door: DoorName) {
+  constructor(host: EndpointHost, endpoint: EndpointName) {
     this.#host = host;
-    this.#door = door;
+    this.#endpoint = endpoint;
   }
 
   async logIn(request: HttpRequest, hasDeadline: boolean): Promise<LoggedIn<Caller>> {
@@ -29,7 +29,7 @@ export class HttpLogIns {
         user,
         password,
         from: request.from,
-        door: this.#door,
+        endpoint: this.#endpoint,
         hasDeadline,
       });
       const hasPassword = principal.credential !== undefined;

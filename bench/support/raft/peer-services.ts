@@ -13,7 +13,7 @@ import type { Caller, Net, ServiceHandlers } from "@ringtide/common";
 export const MAX_MESSAGE_BYTES = 20 * 1024 * 1024;
 
 /** Opens the four internal ports of a node, with the methods that Raft uses. */
-export async function openDoors(
+export async function openPeerServices(
   net: Net,
   { host, metaPort, dataPort }: NodeAddresses,
   maxConnections: number,

@@ -1,17 +1,17 @@
 import type { ClusterFront } from "@ringtide/cluster";
 import type { Address, Clock, Config, ErrorCode, Logger, NodeId, Random, ThreadPool } from "@ringtide/common";
-import type { Guests, OpenDoorPort } from "@ringtide/rpc";
+import type { Guests, OpenEndpointPort } from "@ringtide/rpc";
 import type { Principal } from "./access/principal.ts";
 import type { SessionService } from "./service.ts";
 
 /** A listener for one client protocol, which translates its requests to calls of `SessionService`. */
-export interface Door {
+export interface Endpoint {
   /** True if it opens before the node knows its cluster, and closes last. */
   readonly isEarly: boolean;
-  open(host: DoorHost): Promise<OpenDoor>;
+  open(host: EndpointHost): Promise<OpenEndpoint>;
 }
 
-export interface OpenDoor {
+export interface OpenEndpoint {
   /** The port on which it listens, if any. */
   readonly port: number | undefined;
   /** For an early listener: ends the calls that use sessions, before these shut down. Gives them `graceMs` to finish. */
@@ -21,7 +21,7 @@ export interface OpenDoor {
 }
 
 /** The services that a node provides to a listener. */
-export interface DoorHost {
+export interface EndpointHost {
   readonly config: Config;
   readonly clock: Clock;
   readonly random: Random;
@@ -30,7 +30,7 @@ export interface DoorHost {
   readonly calls: CallCounts;
   readonly protocols: ProtocolCounts;
   /** Opens the listener's configured port, with its allowlist and TLS settings. */
-  readonly openPort: OpenDoorPort;
+  readonly openPort: OpenEndpointPort;
   /** Registers a handler for other protocols ("guests") on the client port. Returns that port, if there is one. */
   readonly serveGuests: (guests: Guests) => number | undefined;
   /** Throws while the node cannot serve clients. */

@@ -121,7 +121,7 @@ export function isLostReplica(error: RingtideError, group: GroupNumber): boolean
  * The four internal ports of a node. They listen from startup, so that a port in use is noticed immediately. Until the
  * cluster has formed, they serve only Hello.
  */
-export class InternalDoors {
+export class PeerServices {
   readonly #options: ClusterOptions;
   readonly #self: SelfDescription;
   readonly #ages: Pick<Ages, "heardOf" | "hear" | "known">;

@@ -1,7 +1,7 @@
 import { asRingtideError, type Caller, type Compression, type Net, type ServiceHandlers } from "@ringtide/common";
 import { decodeMessage, encodeMessage, SYNC_SERVICE, SyncGreeting, SyncWelcome } from "@ringtide/proto";
 import { openOptional } from "@ringtide/rpc";
-import { callerOf, type Door, type DoorHost, type Principal } from "@ringtide/session";
+import { callerOf, type Endpoint, type EndpointHost, type Principal } from "@ringtide/session";
 import { greet } from "./greet.ts";
 import { limitsOf } from "./limits.ts";
 import { SendStream } from "./send-stream.ts";
@@ -19,7 +19,7 @@ const IOTDB_SENDER =
   "the client speaks Thrift, like Apache IoTDB's sync client and pipes, but this port accepts only Ringtide clusters: have IoTDB clients write to rpc_port instead (docs/sync.md)";
 
 /** The sync port, which receives rows from other clusters. */
-export function syncDoor(net: Net, compression: Compression): Door {
+export function syncEndpoint(net: Net, compression: Compression): Endpoint {
   return {
     isEarly: false,
     async open(host) {
@@ -40,7 +40,7 @@ export function syncDoor(net: Net, compression: Compression): Door {
   };
 }
 
-function handlers(host: DoorHost, compression: Compression): ServiceHandlers {
+function handlers(host: EndpointHost, compression: Compression): ServiceHandlers {
   const { chunkBytes, joinedBytes, sharedBytes, sharedWindowBytes } = limitsOf(host.config);
   const retryTimeoutMs = Math.min(MAX_RETRY_TIMEOUT_MS, host.config.writeOperationTimeoutMs);
   const memory = new SharedMemory(sharedBytes);
@@ -81,6 +81,6 @@ function handlers(host: DoorHost, compression: Compression): ServiceHandlers {
   };
 }
 
-async function logIn({ serving }: DoorHost, caller: Caller): Promise<Principal> {
+async function logIn({ serving }: EndpointHost, caller: Caller): Promise<Principal> {
   return serving().sessions.logIn(callerOf(caller, "sync"));
 }

@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
-import { DOORS } from "@ringtide/common";
+import { ENDPOINTS } from "@ringtide/common";
 import { BodyBudget, HttpServer, isFromConsole, type Route } from "@ringtide/http";
-import type { Caller, Door, DoorHost } from "@ringtide/session";
+import type { Caller, Endpoint, EndpointHost } from "@ringtide/session";
 import { consoleUrl } from "../../console/files.ts";
 import { ConsoleLogins } from "../../console/login.ts";
 import { consoleRoutes } from "../../console/routes.ts";
@@ -13,24 +13,24 @@ import { httpPortRoutes, influxPortRoutes } from "./routes.ts";
 /** The request bodies in progress may take this share of `memory_budget_bytes`, in addition to it. */
 const BODY_SHARE = 1 / 8;
 
-type HttpDoorName = "http" | "influx";
+type HttpEndpointName = "http" | "influx";
 
 /** Returns the listeners of `http_port` and `influx_port`. They open early, and answer 503 until the node serves. */
-export function httpDoors(
+export function httpEndpoints(
   pages: Pages,
   readiness: Readiness,
   dataDirectory: string,
-): Readonly<Record<HttpDoorName, Door>> {
+): Readonly<Record<HttpEndpointName, Endpoint>> {
   let budget: BodyBudget | undefined;
-  const doorOf = (
-    door: HttpDoorName,
-    routes: (host: DoorHost, browsers: ConsoleLogins) => readonly Route<Caller>[],
-  ): Door => ({
+  const endpointOf = (
+    endpoint: HttpEndpointName,
+    routes: (host: EndpointHost, browsers: ConsoleLogins) => readonly Route<Caller>[],
+  ): Endpoint => ({
     isEarly: true,
     async open(host) {
       const { config, clock, logger, openPort } = host;
       budget ??= new BodyBudget(config.memoryBudgetBytes * BODY_SHARE);
-      const logIns = new HttpLogIns(host, door);
+      const logIns = new HttpLogIns(host, endpoint);
       const browsers = new ConsoleLogins(host, dataDirectory);
       const server = await HttpServer.open({
         clock,
@@ -38,7 +38,7 @@ export function httpDoors(
         budget,
         routes: () => routes(host, browsers),
         logIn: (request, hasDeadline) =>
-          door === "http" && isFromConsole(request) ? browsers.logIn(request) : logIns.logIn(request, hasDeadline),
+          endpoint === "http" && isFromConsole(request) ? browsers.logIn(request) : logIns.logIn(request, hasDeadline),
         limits: { maxRequests: config.maxConcurrentClientNum, unreadMs: config.sessionTimeoutMs },
         access: {
           origins: config.httpOrigins,
@@ -46,8 +46,8 @@ export function httpDoors(
           nodeNames: [hostname(), config.clusterRpcIp, config.bindAddress, ...config.seedNodes.map(({ host }) => host)],
         },
       });
-      if (server !== undefined) logger.info(`serving HTTP on ${DOORS[door].port}`, { ...server.address });
-      if (server !== undefined && door === "http")
+      if (server !== undefined) logger.info(`serving HTTP on ${ENDPOINTS[endpoint].port}`, { ...server.address });
+      if (server !== undefined && endpoint === "http")
         logger.info("serving the web console", { url: consoleUrl(server.address, config) });
       return {
         port: server?.address.port,
@@ -57,10 +57,10 @@ export function httpDoors(
     },
   });
   return {
-    http: doorOf("http", (host, browsers) => [
+    http: endpointOf("http", (host, browsers) => [
       ...httpPortRoutes(host, pages),
       ...consoleRoutes(host, readiness, browsers).map((route) => ({ ...route, isUnlisted: route.path !== "/" })),
     ]),
-    influx: doorOf("influx", influxPortRoutes),
+    influx: endpointOf("influx", influxPortRoutes),
   };
 }

@@ -1,36 +1,40 @@
 import { resolve } from "node:path";
-import { type Clock, type Config, type DoorName, doorSettings, type Logger } from "@ringtide/common";
+import { type Clock, type Config, type EndpointName, endpointSettings, type Logger } from "@ringtide/common";
 import { CLIENT_SERVICE, SYNC_SERVICE } from "@ringtide/proto";
 import { Certificates, type ConnectionBudget, type NetOptions, type PortRules, type PortTls } from "@ringtide/rpc";
 import { clientPortsOf } from "../open-file-budget.ts";
 
 /** Which connections each port accepts, and the settings for calls to other nodes. */
-export interface DoorRules {
+export interface EndpointRules {
   readonly net: Pick<NetOptions, "rulesOf" | "tls" | "compresses" | "ownPorts">;
   readonly certificates: Certificates | undefined;
-  readonly of: (door: DoorName) => PortRules;
+  readonly of: (endpoint: EndpointName) => PortRules;
 }
 
 /** Reads the allowlists and, if TLS is on, the certificates. Throws CONFIG_INVALID_VALUE if they are unusable. */
-export async function openDoorRules(
+export async function openEndpointRules(
   config: Config,
   home: string,
   environment: { readonly clock: Clock; readonly logger: Logger },
   budget?: ConnectionBudget,
-): Promise<DoorRules> {
+): Promise<EndpointRules> {
   const { tls, internalAllow } = config;
   const certificates = tls === "off" ? undefined : await openCertificates(config, home, environment);
   const tlsOf = (asksCertificate: boolean): { readonly tls?: PortTls } =>
     certificates === undefined ? {} : { tls: { certificates, isRequired: tls === "required", asksCertificate } };
   const internal = { allowed: internalAllow, ...tlsOf(true) };
-  const rulesOf = (door: DoorName) => ({ allowed: doorSettings(config, door).allowed, budget, ...tlsOf(false) });
-  const doors = new Map([
+  const rulesOf = (endpoint: EndpointName) => ({
+    allowed: endpointSettings(config, endpoint).allowed,
+    budget,
+    ...tlsOf(false),
+  });
+  const endpoints = new Map([
     [CLIENT_SERVICE, rulesOf("client")],
     [SYNC_SERVICE, rulesOf("sync")],
   ]);
   return {
     net: {
-      rulesOf: (service) => doors.get(service) ?? internal,
+      rulesOf: (service) => endpoints.get(service) ?? internal,
       // The node connects to its peers before it opens its client ports.
       ownPorts: clientPortsOf(config),
       compresses: config.rpcCompressionEnable,

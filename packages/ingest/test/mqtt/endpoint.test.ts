@@ -5,14 +5,14 @@ import type { PortRules } from "@ringtide/rpc";
 import { freePort } from "@ringtide/testkit/testing";
 import mqtt, { type Packet } from "mqtt-packet";
 import { expect, it, onTestFinished } from "vitest";
-import { HOST, unformedNode } from "../../../../test/support/doors.ts";
+import { HOST, unformedNode } from "../../../../test/support/endpoints.ts";
 import { authority, certificatesOf } from "../../../../test/support/tls.ts";
-import { mqttDoor } from "../../src/index.ts";
+import { mqttEndpoint } from "../../src/index.ts";
 
 async function open(rules: PortRules): Promise<number> {
   const port = await freePort();
-  const door = await mqttDoor.open(unformedNode("mqtt", { port, rules }));
-  onTestFinished(() => door.close(0));
+  const endpoint = await mqttEndpoint.open(unformedNode("mqtt", { port, rules }));
+  onTestFinished(() => endpoint.close(0));
   return port;
 }
 

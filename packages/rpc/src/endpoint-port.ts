@@ -3,19 +3,25 @@ import {
   type Address,
   asRingtideError,
   type Config,
-  DOORS,
-  type DoorName,
-  doorSettings,
+  ENDPOINTS,
+  type EndpointName,
+  endpointSettings,
   hasCode,
   type Logger,
 } from "@ringtide/common";
 import type { Port, PortOpener, PortProtocol } from "./port.ts";
 
 /** Makes the server listen on an external port. Returns undefined if the port is disabled or cannot be opened. */
-export type OpenDoorPort = (server: Server, protocol: PortProtocol) => Promise<Port | undefined>;
+export type OpenEndpointPort = (server: Server, protocol: PortProtocol) => Promise<Port | undefined>;
 
-export function doorPort(config: Config, door: DoorName, ports: PortOpener, logger: Logger): OpenDoorPort {
-  return (server, protocol) => openOptional(config, door, logger, (address) => ports.open(server, address, protocol));
+export function endpointPort(
+  config: Config,
+  endpoint: EndpointName,
+  ports: PortOpener,
+  logger: Logger,
+): OpenEndpointPort {
+  return (server, protocol) =>
+    openOptional(config, endpoint, logger, (address) => ports.open(server, address, protocol));
 }
 
 /**
@@ -23,17 +29,17 @@ export function doorPort(config: Config, door: DoorName, ports: PortOpener, logg
  */
 export async function openOptional<T>(
   config: Config,
-  door: DoorName,
+  endpoint: EndpointName,
   logger: Logger,
   open: (address: Address) => Promise<T>,
 ): Promise<T | undefined> {
-  const { address } = doorSettings(config, door);
+  const { address } = endpointSettings(config, endpoint);
   if (address.port === 0) return undefined;
   try {
     return await open(address);
   } catch (error) {
     if (hasCode(error, "SHUTTING_DOWN")) throw error;
-    const { port, callers } = DOORS[door];
+    const { port, callers } = ENDPOINTS[endpoint];
     const fields = { ...address, reason: asRingtideError(error).message };
     logger.warn(`not listening for ${callers}: cannot open ${port}; choose another port`, fields);
     return undefined;

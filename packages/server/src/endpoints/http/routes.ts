@@ -2,7 +2,7 @@ import { checksWrites, INFLUX_HEADERS, type PublicRoute, type Route, textRespons
 import { influxqlRoutes, withWriteErrorFormats } from "@ringtide/influxql";
 import { influxProbes, lineRoutes } from "@ringtide/ingest";
 import { restRoutes } from "@ringtide/iotdb";
-import type { Caller, DoorHost } from "@ringtide/session";
+import type { Caller, EndpointHost } from "@ringtide/session";
 import { LiveRoute } from "../../live/live-route.ts";
 import type { Pages } from "../../monitoring/pages.ts";
 import { sqlRoutes } from "../../sql-route/index.ts";
@@ -10,7 +10,7 @@ import { sqlRoutes } from "../../sql-route/index.ts";
 type Routes = readonly Route<Caller>[];
 
 /** Returns the routes that both HTTP ports serve. */
-function dataRoutes(host: DoorHost): Routes {
+function dataRoutes(host: EndpointHost): Routes {
   return [
     ...sqlRoutes(host),
     ...restRoutes(host),
@@ -19,7 +19,7 @@ function dataRoutes(host: DoorHost): Routes {
   ];
 }
 
-export function httpPortRoutes(host: DoorHost, pages: Pages): Routes {
+export function httpPortRoutes(host: EndpointHost, pages: Pages): Routes {
   return [
     ...Object.entries(pages).map(([path, page]) => pageRoute(path, page)),
     ...dataRoutes(host).map((route) => (route.path === "/ping" && route.isPublic ? withInfluxVersion(route) : route)),
@@ -39,7 +39,7 @@ function withInfluxVersion(ping: PublicRoute): PublicRoute {
 }
 
 /** InfluxDB's probes replace those of the same path. */
-export function influxPortRoutes(host: DoorHost): Routes {
+export function influxPortRoutes(host: EndpointHost): Routes {
   const probes = influxProbes(host);
   return [...probes, ...dataRoutes(host).filter(({ path }) => !probes.some((probe) => probe.path === path))];
 }

@@ -1,7 +1,7 @@
 import { asClientError, type Consistency } from "@ringtide/cluster";
 import {
   type Caller,
-  doorSettings,
+  endpointSettings,
   hasCode,
   type Net,
   RingtideError,
@@ -30,7 +30,7 @@ import {
 import {
   type CallCounts,
   callerOf,
-  type Door,
+  type Endpoint,
   type Principal,
   type Session,
   type SessionService,
@@ -51,11 +51,11 @@ import { sendRows } from "./results.ts";
 const FRAMING_ROOM_BYTES = 1024 * 1024;
 
 /** The client port, for Ringtide's own protocol. It only translates between that protocol and the session service. */
-export function clientDoor(net: Net, readiness: Readiness): Door {
+export function clientEndpoint(net: Net, readiness: Readiness): Endpoint {
   return {
     isEarly: false,
     async open({ config, calls }) {
-      const { address } = doorSettings(config, "client");
+      const { address } = endpointSettings(config, "client");
       const listener = await net.listen(address, {
         service: CLIENT_SERVICE,
         handlers: handlers({ readiness, calls }),
@@ -68,13 +68,13 @@ export function clientDoor(net: Net, readiness: Readiness): Door {
   };
 }
 
-interface ClientDoorParts {
+interface ClientEndpointParts {
   /** Supplies the error with which calls fail until the node serves clients. */
   readonly readiness: Readiness;
   readonly calls: CallCounts;
 }
 
-function handlers({ readiness, calls }: ClientDoorParts): ServiceHandlers {
+function handlers({ readiness, calls }: ClientEndpointParts): ServiceHandlers {
   return {
     unary: {
       OpenSession: (bytes, caller) =>
@@ -175,7 +175,7 @@ async function openSession(readiness: Readiness, bytes: Uint8Array, caller: Call
   const { cluster, sessions, config } = readiness.requireForSession();
   const { record, self, members } = cluster;
   const { user, password } = request;
-  const principal = await sessions.logIn({ user, password, from: caller.remote, door: "client" });
+  const principal = await sessions.logIn({ user, password, from: caller.remote, endpoint: "client" });
   sessions.open({ session: request.session, principal, zone: request.zone });
   return encodeMessage(OpenSessionResponse, {
     clusterUuid: record.clusterUuid,
@@ -196,7 +196,7 @@ async function openSession(readiness: Readiness, bytes: Uint8Array, caller: Call
 }
 
 async function* execute(
-  { readiness, calls }: ClientDoorParts,
+  { readiness, calls }: ClientEndpointParts,
   bytes: Uint8Array,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {

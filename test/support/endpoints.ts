@@ -1,6 +1,6 @@
 import {
-  DOORS,
-  type DoorName,
+  ENDPOINTS,
+  type EndpointName,
   type Logger,
   loadConfig,
   type Metrics,
@@ -8,8 +8,8 @@ import {
   RingtideError,
 } from "@ringtide/common";
 import { createMetrics, systemClock, systemRandom } from "@ringtide/common/node";
-import { doorPort, PortOpener, type PortRules } from "@ringtide/rpc";
-import type { DoorHost } from "@ringtide/session";
+import { endpointPort, PortOpener, type PortRules } from "@ringtide/rpc";
+import type { EndpointHost } from "@ringtide/session";
 
 export const HOST = "127.0.0.1";
 
@@ -22,12 +22,12 @@ interface NodeSettings {
   readonly metrics?: Metrics;
 }
 
-/** Returns the `DoorHost` that a listener gets from a node whose cluster has not formed yet. */
+/** Returns the `EndpointHost` that a listener gets from a node whose cluster has not formed yet. */
 export function unformedNode(
-  door: DoorName,
+  endpoint: EndpointName,
   { port = 0, maxConnections = 5, rules = {}, logger = nullLogger, metrics = createMetrics() }: NodeSettings,
-): DoorHost {
-  const flags = { [DOORS[door].port]: String(port), max_concurrent_client_num: String(maxConnections) };
+): EndpointHost {
+  const flags = { [ENDPOINTS[endpoint].port]: String(port), max_concurrent_client_num: String(maxConnections) };
   const { config } = loadConfig({ clusterText: "", engineText: "", clusterFile: "", engineFile: "", flags });
   // Freeze the port's clock, so that the whole test falls into one period of its log rate limit.
   const opener = new PortOpener(rules, { logger, metrics, clock: { ...systemClock, monotonicMs: () => 0 } });
@@ -38,7 +38,7 @@ export function unformedNode(
     logger,
     calls: { nowMs: 0, inserted: () => undefined, done: () => undefined, failed: () => undefined },
     protocols: { written: () => undefined, refused: () => undefined, adjusted: () => undefined },
-    openPort: doorPort(config, door, opener, logger),
+    openPort: endpointPort(config, endpoint, opener, logger),
     serveGuests: () => undefined,
     writeProblem: () => "no cluster",
     serving: () => {

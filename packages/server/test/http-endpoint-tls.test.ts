@@ -5,9 +5,9 @@ import { text } from "node:stream/consumers";
 import { systemClock } from "@ringtide/common/node";
 import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
-import { HOST, unformedNode } from "../../../test/support/doors.ts";
+import { HOST, unformedNode } from "../../../test/support/endpoints.ts";
 import { authority, certificatesOf, keepLines } from "../../../test/support/tls.ts";
-import { httpDoors } from "../src/doors/http/doors.ts";
+import { httpEndpoints } from "../src/endpoints/http/endpoints.ts";
 import { textPage } from "../src/monitoring/pages.ts";
 import { Readiness } from "../src/readiness.ts";
 
@@ -36,12 +36,12 @@ it.each([
   const { logger, lines } = keepLines();
   const tls = { certificates: await certificatesOf(), isRequired: mode === "required", asksCertificate: false };
   const rules = mode === "off" ? {} : { tls };
-  const door = await httpDoors(
+  const endpoint = await httpEndpoints(
     { "/works": () => textPage(200, "yes") },
     new Readiness(systemClock),
     tmpdir(),
   ).http.open(unformedNode("http", { port, rules, logger }));
-  onTestFinished(() => door.close(0));
+  onTestFinished(() => endpoint.close(0));
   for (let i = 0; i < 3; i++) expect(await get(port, isTls)).toMatch(expected);
   const refusals = lines.filter(({ level }) => level === "warn").map(({ fields }) => fields["code"]);
   expect(refusals).toEqual(typeof expected === "string" ? [] : Array(3).fill(isTls ? "REQUEST_INVALID" : "TLS_FAILED"));
