@@ -23,13 +23,13 @@ import { type NewerPart, newerFunctionOf } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { QueryWatch } from "./access/guard.ts";
 import { notesOn } from "./access/view.ts";
+import { RunningQueries } from "./admin/running-queries.ts";
 import type { SessionServiceOptions } from "./options.ts";
 import type { QueryGate, QueryPlace } from "./query-gate.ts";
 import { queryLog } from "./query-log.ts";
 import { ReadPlaces } from "./read-places.ts";
 import type { StatementRequest, StatementResult } from "./requests.ts";
 import type { Session } from "./session.ts";
-import { RunningQueries } from "./upkeep/running-queries.ts";
 
 export interface QueryTimeLimits {
   readonly clock: Clock;

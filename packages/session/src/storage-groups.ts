@@ -20,6 +20,7 @@ import type { PathText } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import type { StatementOf } from "./access/needs.ts";
 import type { View } from "./access/view.ts";
+import { knownEverywhere } from "./admin/known-everywhere.ts";
 import type { Deleter } from "./deleter.ts";
 import type { Dialect } from "./dialects/dialect.ts";
 import { showRows } from "./show-rows.ts";
@@ -27,7 +28,6 @@ import type { SearchOptions } from "./templates/search.ts";
 import { findNoEffect } from "./ttl/no-effect.ts";
 import { notesOnSet, notesOnUnset } from "./ttl/notes.ts";
 import { scopeOf, type TtlChange } from "./ttl/scope.ts";
-import { knownEverywhere } from "./upkeep/known-everywhere.ts";
 import { patternsOf } from "./writes.ts";
 
 const DROP_POLL_MS = 50;

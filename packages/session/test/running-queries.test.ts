@@ -2,8 +2,8 @@ import { RingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { timeAt, valueAt } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { nodeOfQuery, RunningQueries } from "../src/admin/running-queries.ts";
 import { DIALECTS } from "../src/dialects/index.ts";
-import { nodeOfQuery, RunningQueries } from "../src/upkeep/running-queries.ts";
 
 const SESSION = {
   principal: { name: "ada", credential: undefined, from: "10.0.0.7:4711", endpoint: "http" },

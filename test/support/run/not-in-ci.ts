@@ -60,7 +60,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "test/e2e/influxql/policy-coverage.test.ts", packages: ["influxql", "session", "sync-client", "cli"] },
   { files: "test/e2e/import-influxdb/{access,interrupted,losses,versions}.test.ts", packages: ["bulk"] },
   {
-    files: "test/e2e/iotdb/{iotdb-endpoint,iotdb-manuals,iotdb-upkeep,moving-from-iotdb,undo}.test.ts",
+    files: "test/e2e/iotdb/{iotdb-endpoint,iotdb-manuals,iotdb-admin,moving-from-iotdb,undo}.test.ts",
     packages: ["iotdb", "iotdb-files", "thrift"],
   },
   {

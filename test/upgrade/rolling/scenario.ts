@@ -10,6 +10,7 @@ import { Exporter } from "../support/exporter.ts";
 import { fileFormatsIn } from "../support/file-formats.ts";
 import { HOSTS } from "../support/hosts.ts";
 import { linesAreWritten } from "../support/line-protocol.ts";
+import { becomesReadOnly, refusesNewMaintenance } from "../support/maintenance.ts";
 import { isBefore } from "../support/releases.ts";
 import { SyncPartner } from "../support/sync-partner.ts";
 import { tagSetsAreRefused, tagSetsWork } from "../support/tag-sets.ts";
@@ -23,7 +24,6 @@ import {
   wordsAreFound,
 } from "../support/tags.ts";
 import { setTemplate, templatesAreRefused, templateWorks } from "../support/templates.ts";
-import { becomesReadOnly, refusesNewUpkeep } from "../support/upkeep.ts";
 import { usageIsRefused, usageWorks } from "../support/usage.ts";
 import type { MixedCluster } from "./mixed-cluster.ts";
 
@@ -52,7 +52,7 @@ async function refusesVersion3({ cluster, first, second, partner, exporter }: Si
   expect(await comparedFrom(first)).toBe("not compared");
   // Old replicas cannot filter results by a user's privileges.
   if (hasUsers) expect(await groupsFor("early", first)).toBe("NO_PERMISSION");
-  await refusesNewUpkeep(first);
+  await refusesNewMaintenance(first);
   await expect(CountingQuery.create([first.rpc])).rejects.toThrow(
     /^continuous queries can be created once .*node 2 (runs 0\.[12]\.0|does not answer)/,
   );

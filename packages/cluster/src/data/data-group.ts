@@ -52,7 +52,7 @@ import type { DataMachine } from "./data-machine.ts";
 import { dataSnapshot } from "./data-snapshot.ts";
 import type { AgreedExports } from "./expiry-task.ts";
 import { FeedRanges } from "./feed-ranges.ts";
-import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep.ts";
+import { FileMaintenance, type FileMaintenanceParts, type FilePolicy } from "./file-maintenance.ts";
 import type { FilterOptions } from "./filtered-deletions.ts";
 import type { KnownTemplates } from "./first-use.ts";
 import { LeaderWrites, type LeaderWritesParts } from "./leader-writes.ts";
@@ -93,7 +93,7 @@ export interface Replica extends OpenedStorage {
   readonly core: RaftCore;
 }
 
-export interface DataGroupParts extends Omit<FileUpkeepParts, "storage" | "leaderLog"> {
+export interface DataGroupParts extends Omit<FileMaintenanceParts, "storage" | "leaderLog"> {
   readonly shares: GroupShares;
   readonly machine: DataMachine;
   /** The replica's files and records while its storage is closed. */
@@ -125,7 +125,7 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage" | "leade
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
 }
 
-const UPKEEP_INTERVAL_MS = 200;
+const MAINTENANCE_INTERVAL_MS = 200;
 
 /** This node's replica of a data group: its consensus, its storage, and the maintenance of both. */
 export class DataGroup implements GroupReplica {
@@ -138,7 +138,7 @@ export class DataGroup implements GroupReplica {
   /** The data files that were verified for a snapshot. Cleared when any file turns out to be damaged. */
   readonly #known = new Set<string>();
   readonly #retention: LogRetention;
-  readonly #files: FileUpkeep;
+  readonly #files: FileMaintenance;
   readonly #feeds: FeedRanges;
   readonly #writes: LeaderWrites;
   readonly #seriesExpiry: SeriesExpiry;
@@ -147,7 +147,7 @@ export class DataGroup implements GroupReplica {
   readonly #forgetDisk: () => void;
   /** As of the last check. */
   #isDamaged = false;
-  #nextUpkeepMs = 0;
+  #nextMaintenanceMs = 0;
   /** Settles when the current snapshot installation has finished or failed. */
   #replacing: Promise<void> = Promise.resolve();
 
@@ -169,7 +169,11 @@ export class DataGroup implements GroupReplica {
       voters: () => raft.status().configuration.voters,
     });
     this.#retention = retentionByRoom(policy, diskWatch);
-    this.#files = new FileUpkeep({ ...parts, storage: () => this.storage, leaderLog: () => this.#writes.ownLog() });
+    this.#files = new FileMaintenance({
+      ...parts,
+      storage: () => this.storage,
+      leaderLog: () => this.#writes.ownLog(),
+    });
     this.#feeds = new FeedRanges({
       ...parts,
       storage: () => this.storage,
@@ -388,8 +392,8 @@ export class DataGroup implements GroupReplica {
     if (!this.raft.isQuiet) this.raft.tick();
     this.#splitting.tick(this.#machine.split);
     const nowMs = this.#parts.clock.monotonicMs();
-    if (nowMs < this.#nextUpkeepMs || this.raft.stopped !== undefined) return;
-    this.#nextUpkeepMs = nowMs + UPKEEP_INTERVAL_MS;
+    if (nowMs < this.#nextMaintenanceMs || this.raft.stopped !== undefined) return;
+    this.#nextMaintenanceMs = nowMs + MAINTENANCE_INTERVAL_MS;
     this.#truncatePrefix();
     if (this.#isDamaged) this.#noteDamage();
     this.#parts.leadership.tick();

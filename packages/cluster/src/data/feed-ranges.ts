@@ -8,12 +8,12 @@ import type { FeedStatus } from "../base/status.ts";
 import { CopyTurns } from "./copy-turns.ts";
 import { FeedProgress } from "./feed-progress.ts";
 import { answerOf, decodeFeedQuestion } from "./feed-question.ts";
-import type { FileUpkeep } from "./file-upkeep.ts";
+import type { FileMaintenance } from "./file-maintenance.ts";
 
 interface FeedRangesParts extends TaskPorts {
   readonly self: NodeId;
   readonly storage: () => ReplicaStorage;
-  readonly files: Pick<FileUpkeep, "flushFor">;
+  readonly files: Pick<FileMaintenance, "flushFor">;
   /** Throws if this replica is not the leader. */
   readonly requireLeader: () => Pick<RaftStatus, "leaderReady">;
   readonly agreed: {

@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, groupName, RingtideError } from "@ringtide/comm
 import { encodeCompaction, type ReplicaStorage } from "@ringtide/engine";
 import { EntryKind } from "@ringtide/raft";
 import type { Applied } from "../base/request.ts";
-import type { FileUpkeepParts } from "./file-upkeep.ts";
+import type { FileMaintenanceParts } from "./file-maintenance.ts";
 
 /** Other compactions and splits get their turn between two requests. */
 const FILES_AT_ONCE = 16;
@@ -19,7 +19,15 @@ export function encodeRewrite(indexes: readonly number[]): Uint8Array {
  * split is pending, so the caller repeats the request until the files are gone.
  */
 export async function rewriteFiles(
-  { raft, agreed, diskWatch, peers, policy, logger, writeTimeoutMs }: Omit<FileUpkeepParts, "storage" | "leaderLog">,
+  {
+    raft,
+    agreed,
+    diskWatch,
+    peers,
+    policy,
+    logger,
+    writeTimeoutMs,
+  }: Omit<FileMaintenanceParts, "storage" | "leaderLog">,
   storage: ReplicaStorage,
   request: Uint8Array,
 ): Promise<Applied> {

@@ -5,14 +5,14 @@ import type { EncoderVersion } from "@ringtide/tsfile";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { Unchanged } from "../base/unchanged.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
-import type { FileUpkeep } from "./file-upkeep.ts";
+import type { FileMaintenance } from "./file-maintenance.ts";
 import { agreedDigestVersion } from "./flush-entry.ts";
 import { encodeSplit } from "./split-entry.ts";
 
 interface SplitProposerParts extends TaskPorts {
   readonly raft: RaftGroup;
   readonly storage: () => ReplicaStorage;
-  readonly files: Pick<FileUpkeep, "flushMemtable">;
+  readonly files: Pick<FileMaintenance, "flushMemtable">;
   readonly agreed: {
     readonly encoderVersion: EncoderVersion;
     readonly clusterVersion: number;

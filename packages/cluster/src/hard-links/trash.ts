@@ -14,7 +14,7 @@ import type { ListedDeletions } from "../base/deletion-record.ts";
 import { type GroupDisks, isInside, TRASH_FOLDER } from "../base/group-disks.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { TrashStatus } from "../base/status.ts";
-import { PLENTY } from "../data/file-upkeep.ts";
+import { PLENTY } from "../data/file-maintenance.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Fitness } from "../health/fitness.ts";

@@ -22,7 +22,7 @@ import { decodeMetaCommand, type MetaCommand, PARTS } from "./command.ts";
 import { MetaStore, SMALL_SNAPSHOT } from "./meta-store.ts";
 import type { MetaState } from "./state.ts";
 
-const UPKEEP_INTERVAL_MS = 1000;
+const MAINTENANCE_INTERVAL_MS = 1000;
 /** A change reaches a checkpoint within this time. */
 const CHECKPOINT_INTERVAL_MS = 30_000;
 
@@ -42,7 +42,7 @@ export class MetaGroup implements GroupReplica {
   readonly #leadership: Leadership;
   readonly #room: DiskRoom;
   readonly #retention: LogRetention;
-  #nextUpkeepMs = 0;
+  #nextMaintenanceMs = 0;
   #nextCheckpointMs = 0;
 
   private constructor(host: GroupHost, store: MetaStore, core: RaftCore) {
@@ -150,7 +150,7 @@ export class MetaGroup implements GroupReplica {
 
   tick(): void {
     if (!this.raft.isQuiet) this.raft.tick();
-    this.#upkeep();
+    this.#maintenance();
     this.#leadership.tick();
   }
 
@@ -160,11 +160,11 @@ export class MetaGroup implements GroupReplica {
   }
 
   /** Writes a checkpoint when one is due, and truncates the log before it. */
-  #upkeep(): void {
+  #maintenance(): void {
     const { log, snapshots, options } = this.#host;
     const nowMs = options.ports.clock.monotonicMs();
-    if (nowMs < this.#nextUpkeepMs) return;
-    this.#nextUpkeepMs = nowMs + UPKEEP_INTERVAL_MS;
+    if (nowMs < this.#nextMaintenanceMs) return;
+    this.#nextMaintenanceMs = nowMs + MAINTENANCE_INTERVAL_MS;
     const pinsSegments = log.bytesPinnedBy(META_GROUP, this.#store.checkpointIndex + 1) > rotateBytesOf(options);
     if (nowMs >= this.#nextCheckpointMs || pinsSegments) {
       this.#nextCheckpointMs = nowMs + CHECKPOINT_INTERVAL_MS;

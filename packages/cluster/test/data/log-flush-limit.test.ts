@@ -1,7 +1,7 @@
 import { systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
 import type { DiskLevel } from "../../src/base/proof-of-life.ts";
-import { LogFlushLimit } from "../../src/data/file-upkeep.ts";
+import { LogFlushLimit } from "../../src/data/file-maintenance.ts";
 
 const MIB = 1024 * 1024;
 const peer = (id: number, recentActive = true) => ({ id, recentActive });

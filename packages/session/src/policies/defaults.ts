@@ -17,7 +17,7 @@ import {
 import type { Guard } from "../access/guard.ts";
 import { on } from "../access/needs.ts";
 import type { Principal } from "../access/principal.ts";
-import { knownEverywhere } from "../upkeep/known-everywhere.ts";
+import { knownEverywhere } from "../admin/known-everywhere.ts";
 
 const MAX_LISTED = 20;
 

@@ -1,12 +1,12 @@
 /* Statements about the cluster, its nodes, sessions and running queries. */
 
 import { RingtideError } from "@ringtide/common";
+import { killQueries, showAllQueries } from "../admin/all-queries.ts";
+import { showCluster, showRegions, showSession } from "../admin/cluster-shows.ts";
+import { setMode } from "../admin/mode.ts";
+import { showUsage } from "../admin/usage.ts";
 import { type Extension, showExtensions } from "../extensions.ts";
 import { showDataNodes, showReloaded, showVersion } from "../show-rows.ts";
-import { killQueries, showAllQueries } from "../upkeep/all-queries.ts";
-import { showCluster, showRegions, showSession } from "../upkeep/cluster-shows.ts";
-import { setMode } from "../upkeep/mode.ts";
-import { showUsage } from "../upkeep/usage.ts";
 import {
   done,
   type Entries,

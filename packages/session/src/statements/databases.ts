@@ -3,7 +3,7 @@
 import { databasePath, policyOfPath } from "@ringtide/common";
 import { EVERYTHING, lists, type Need, needsToQuery, on, type StatementOf, textsOf } from "../access/needs.ts";
 import { notesOn } from "../access/view.ts";
-import { withExpiry, withSettings } from "../upkeep/cluster-shows.ts";
+import { withExpiry, withSettings } from "../admin/cluster-shows.ts";
 import { type Changed, type Entries, type Execution, fromMeta, numbered, query, read, undoable } from "./entry.ts";
 
 function needsToShowTtl({ paths }: StatementOf<"showTtl">): readonly Need[] {

@@ -26,11 +26,11 @@ import type { TemplateChange, TemplateColumn } from "@ringtide/sql";
 import { SeriesType, storedType } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import type { Need, StatementOf } from "../access/needs.ts";
+import { knownEverywhere } from "../admin/known-everywhere.ts";
 import type { Deleter } from "../deleter.ts";
 import type { Dialect } from "../dialects/dialect.ts";
 import { checkEncoding } from "../series.ts";
 import type { Session } from "../session.ts";
-import { knownEverywhere } from "../upkeep/known-everywhere.ts";
 import { patternsOf } from "../writes.ts";
 import { devicesUsing, firstFound, ownersIn, pathsFound, type SearchOptions, seriesBelow } from "./search.ts";
 

@@ -22,12 +22,12 @@ import { DataType } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import { type Need, on, type StatementOf } from "../access/needs.ts";
 import { noPermission } from "../access/rights.ts";
+import type { RunningQueries } from "../admin/running-queries.ts";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
-import type { RunningQueries } from "../upkeep/running-queries.ts";
 import { notesOnCluster, notesOnPoints, summaryOf } from "./notes.ts";
 import { needsToUndo } from "./privileges.ts";
 

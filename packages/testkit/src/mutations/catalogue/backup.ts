@@ -35,7 +35,7 @@ const ALL: readonly Mutation[] = [
   },
   {
     name: "newest-rows-left-out-of-a-backup",
-    file: "packages/cluster/src/data/file-upkeep.ts",
+    file: "packages/cluster/src/data/file-maintenance.ts",
     pattern: "if (oldestIndexInMemory === 0 && checkpointIndex > 0) return",
     replacement: "if (oldestIndexInMemory <= checkpointIndex + 1 && checkpointIndex > 0) return",
     what: "a group with unflushed rows reports that all its rows are in files",

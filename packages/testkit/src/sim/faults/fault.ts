@@ -46,7 +46,7 @@ export const FAULT_KINDS = [
   "burst of senders",
 ] as const;
 /** Every seed has this fault. It waits for moments so rare that other faults hardly ever hit them. */
-export const UPKEEP_KIND = "crash in background work";
+export const MAINTENANCE_KIND = "crash in background work";
 /** A third of the seeds have this fault, once or a few times. */
 export const STATE_KIND = "differing replica";
 /** Faults of the seeds in which nodes join and leave. */
@@ -55,7 +55,7 @@ export const ELASTIC_KINDS = ["node joins", "node leaves", "group moves", "lost 
 export const SPLIT_KINDS = ["voter lost in a split", "answers lost in a split"] as const;
 export type FaultKind =
   | (typeof FAULT_KINDS)[number]
-  | typeof UPKEEP_KIND
+  | typeof MAINTENANCE_KIND
   | typeof STATE_KIND
   | (typeof ELASTIC_KINDS)[number]
   | (typeof SPLIT_KINDS)[number];

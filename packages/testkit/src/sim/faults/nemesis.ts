@@ -22,12 +22,12 @@ import {
   FAULT_KINDS,
   type FaultKind,
   type FaultUnderWay,
+  MAINTENANCE_KIND,
   type Scene,
   SPLIT_KINDS,
   STATE_KIND,
   type StartFault,
   shuffled,
-  UPKEEP_KIND,
 } from "./fault.ts";
 import { burstOfSenders } from "./load-faults.ts";
 import {
@@ -43,7 +43,15 @@ import {
   slowLink,
   smallMtu,
 } from "./network-faults.ts";
-import { cleanRestart, crashInUpkeep, emptyDisk, kill, losePower, losePowerOfAll, pause } from "./process-faults.ts";
+import {
+  cleanRestart,
+  crashInMaintenance,
+  emptyDisk,
+  kill,
+  losePower,
+  losePowerOfAll,
+  pause,
+} from "./process-faults.ts";
 import { answersLostInSplit, voterLostInSplit } from "./split-faults.ts";
 import { differingReplica } from "./state-faults.ts";
 
@@ -85,7 +93,7 @@ const STARTS: Readonly<Record<FaultKind, StartFault>> = {
   "stale host names": staleHostNames,
   "swapped addresses": swappedAddresses,
   "burst of senders": burstOfSenders,
-  [UPKEEP_KIND]: crashInUpkeep,
+  [MAINTENANCE_KIND]: crashInMaintenance,
   [STATE_KIND]: differingReplica,
   "node joins": nodeJoins,
   "node leaves": nodeLeaves,
@@ -112,7 +120,7 @@ export interface FaultPlan {
 const ELASTIC_SHARE = 0.4;
 const LONGEST_ELASTIC_GAP_MS = 2500;
 
-const UPKEEP_EVERY_MS = 10_000;
+const MAINTENANCE_EVERY_MS = 10_000;
 /** Polling interval for injecting a difference, which needs all nodes to be healthy. That is rare. */
 const LOOK_FOR_PEACE_MS = 500;
 const NEXT_DIFFERENCE_MS = 20_000;
@@ -163,7 +171,7 @@ export class Nemesis {
 
   start(): void {
     this.#next();
-    this.#nextInUpkeep();
+    this.#nextInMaintenance();
     if (this.#plan.isElastic) this.#awaitGrowth();
     if (this.#plan.hasDifferences) this.#nextDifference(LOOK_FOR_PEACE_MS);
   }
@@ -204,11 +212,11 @@ export class Nemesis {
     });
   }
 
-  #nextInUpkeep(): void {
-    this.#owner.after(UPKEEP_EVERY_MS, "fault", () => {
+  #nextInMaintenance(): void {
+    this.#owner.after(MAINTENANCE_EVERY_MS, "fault", () => {
       if (this.#stopped) return;
-      if (!this.#isCalm) this.begin(UPKEEP_KIND);
-      this.#nextInUpkeep();
+      if (!this.#isCalm) this.begin(MAINTENANCE_KIND);
+      this.#nextInMaintenance();
     });
   }
 

@@ -53,15 +53,15 @@ export const losePowerOfAll: StartFault = (scene) => {
  * Maintenance steps so rare that a random crash hardly ever hits them: removing a log segment, and removing the
  * incoming files of an installed snapshot.
  */
-const UPKEEP = [
+const MAINTENANCE = [
   { step: "unlink", path: "/log/segment", crashes: [KILL, POWER_LOSS], counts: "crash as a log segment was removed" },
   { step: "rm", path: "/incoming/", crashes: [POWER_LOSS], counts: "crash as a snapshot was installed" },
 ] as const;
 
 /** Crashes whichever node takes such a step first. */
-export const crashInUpkeep: StartFault = (scene) => {
+export const crashInMaintenance: StartFault = (scene) => {
   const { random, say, count } = scene;
-  const { step, path, crashes, counts } = random.pick(UPKEEP);
+  const { step, path, crashes, counts } = random.pick(MAINTENANCE);
   const crash = random.pick<Crash>(crashes);
   let victim: SimNode | undefined;
   const undo = together(

@@ -17,7 +17,7 @@ async function outcomeOf({ rpc }: NodeProcess, sql: string): Promise<string> {
 }
 
 /** `node` must be current, node 2 must run a release before 0.3.0, and `root.iotdb` must be a storage group. */
-export async function refusesNewUpkeep(node: NodeProcess): Promise<void> {
+export async function refusesNewMaintenance(node: NodeProcess): Promise<void> {
   for (const sql of [
     "SET SYSTEM TO READONLY",
     "SET TTL TO root.iotdb.early INF",

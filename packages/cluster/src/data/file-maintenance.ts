@@ -51,7 +51,7 @@ export interface FilePolicy extends PlannerPolicy {
   readonly expiryIntervalMs: number;
 }
 
-export interface FileUpkeepParts {
+export interface FileMaintenanceParts {
   readonly raft: RaftGroup;
   /** Returns the current storage, which a snapshot may replace. */
   readonly storage: () => ReplicaStorage;
@@ -97,8 +97,8 @@ const IDLE_MS = 60_000;
  * Maintains a group's data files on its leader: flushes memtables, compacts files and deletes expired points. All of
  * this goes through the log, so that all replicas have identical files.
  */
-export class FileUpkeep {
-  readonly #parts: FileUpkeepParts;
+export class FileMaintenance {
+  readonly #parts: FileMaintenanceParts;
   readonly #flushLimit: LogFlushLimit;
   readonly #expiry: ExpiryTask;
   readonly #planner: CompactionPlanner;
@@ -116,7 +116,7 @@ export class FileUpkeep {
   #lastComparison: Promise<Applied> | undefined;
   #compacting: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: FileUpkeepParts) {
+  constructor(parts: FileMaintenanceParts) {
     const { raft, policy, diskWatch, peers, clock, logger, writeTimeoutMs, expired } = parts;
     const { group } = raft;
     this.#parts = parts;
