@@ -102,7 +102,7 @@ export class RaftHost {
       maxMessageBytes: MAX_MESSAGE_BYTES,
       maxQueuedBytesPerPeer: options.maxEntryBytes * 4,
       peers: this.#peers,
-      proofOfLife: () => this.#health.proof(),
+      livenessReport: () => this.#health.liveness(),
       onWallTime: () => undefined,
       onMessage: (message) => this.#groups.get(message.group)?.raft.step(message),
       onLoss: (peer, port) => this.#eachDataGroup(port, (raft) => raft.reportUnreachable(peer)),

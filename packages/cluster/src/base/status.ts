@@ -2,8 +2,8 @@ import type { Address, EndpointName, GroupNumber, NodeId } from "@ringtide/commo
 import type { StateDigest } from "@ringtide/engine";
 import type { CopyBorder, CopyNotices, CopyRefusal, ProtocolStatus, ToolProgress } from "@ringtide/proto";
 import type { BlockCause, GroupPort } from "./group-port.ts";
+import type { DiskLevel } from "./liveness-report.ts";
 import type { ProgressNote } from "./progress.ts";
-import type { DiskLevel } from "./proof-of-life.ts";
 
 /** A node's report on its replica of one group. Older nodes may omit the optional fields. */
 export interface ReplicaStatus {

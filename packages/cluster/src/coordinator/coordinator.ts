@@ -24,8 +24,8 @@ import { encodeFeedQuestion, type RangeState, stateIn } from "../data/feed-quest
 import type { RaftGroup } from "../group/raft-group.ts";
 import { committedMembers } from "../group/read-barrier.ts";
 import type { Replicas } from "../group/replicas.ts";
-import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 import { encodeMetaCommand, isOfCopies, type MetaCommand } from "../meta/command.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
@@ -44,7 +44,7 @@ export interface CoordinatorParts {
   readonly metaState: MetaState;
   readonly replicas: Replicas;
   readonly peers: Peers;
-  readonly fitness: Fitness;
+  readonly replicaHealth: ReplicaHealth;
   readonly transport: Transport;
 }
 

@@ -17,8 +17,8 @@ import type { ReplicaStorage } from "@ringtide/engine";
 import { encodeMessage, ReadRequest } from "@ringtide/proto";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Replicas } from "../group/replicas.ts";
-import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { AppliedIndexes } from "./applied-indexes.ts";
@@ -87,7 +87,7 @@ interface GroupReaderParts {
   readonly fallbacks: Counter;
   readonly resumptions: Counter;
   readonly replicas: Replicas;
-  readonly fitness: Pick<Fitness, "requireTrue">;
+  readonly replicaHealth: Pick<ReplicaHealth, "requireTrue">;
   readonly transport: Transport;
 }
 
@@ -349,7 +349,7 @@ export class GroupReader {
       const why = raft.awaitsSnapshot ? "is waiting for a snapshot" : "has not caught up since its start";
       throw new RingtideError("NO_LEADER", `${groupName(group)} on node ${this.#parts.self} ${why}`);
     }
-    this.#parts.fitness.requireTrue(group);
+    this.#parts.replicaHealth.requireTrue(group);
     // After a split, the parts may already have newer rows.
     const isOver = storage.epoch > epoch || (isSplitting && storage.epoch === epoch);
     if (isOver) throw new RingtideError("SLOT_NOT_OWNED", `${groupName(group)} has split`);

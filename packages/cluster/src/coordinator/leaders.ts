@@ -1,15 +1,15 @@
 import { type GroupNumber, hasCode, META_GROUP, type NodeId, type RingtideError } from "@ringtide/common";
 import { portOf } from "../base/group-port.ts";
 import type { Replicas } from "../group/replicas.ts";
-import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { MetaState } from "../meta/state.ts";
 
 interface LeadersParts {
   readonly metaState: Pick<MetaState, "members" | "membersOf">;
   readonly replicas: Replicas;
   readonly peers: Peers;
-  readonly fitness: Fitness;
+  readonly replicaHealth: ReplicaHealth;
 }
 
 /** Tracks this node's view of who leads each group and which nodes are up. */
@@ -81,7 +81,7 @@ export class Leaders {
   /** False for a peer that has stopped sending heartbeats. A peer that never sent one counts as alive, unless it is dead. */
   isAlive(node: NodeId): boolean {
     const { peers, metaState } = this.#parts;
-    const isNeverHeard = peers.proofOf(node) === undefined && peers.silentMs(node) > 0;
+    const isNeverHeard = peers.livenessOf(node) === undefined && peers.silentMs(node) > 0;
     return peers.isAlive(node) && !(isNeverHeard && metaState.members.some(({ id, isDead }) => id === node && isDead));
   }
 
@@ -92,13 +92,13 @@ export class Leaders {
 
   /** Orders the members for a read: reachable ones first, the fittest in front. */
   bestFirst(group: GroupNumber, members: readonly NodeId[]): readonly NodeId[] {
-    const unfitReasons = (node: NodeId) => this.#parts.fitness.unfitReasonsOf(node, group);
+    const unfitReasons = (node: NodeId) => this.#parts.replicaHealth.unfitReasonsOf(node, group);
     const up = members.filter((node) => this.reaches(node, group)).sort((a, b) => unfitReasons(a) - unfitReasons(b));
     return [...up, ...members.filter((node) => !this.reaches(node, group))];
   }
 
   isFit(node: NodeId, group: GroupNumber): boolean {
-    return this.#parts.fitness.unfitReasonsOf(node, group) === 0;
+    return this.#parts.replicaHealth.unfitReasonsOf(node, group) === 0;
   }
 
   /** Records the node that has served a write or a confirmed read. */

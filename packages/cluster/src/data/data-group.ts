@@ -47,7 +47,7 @@ import { firstIndexToKeep, type LogRetention, retentionByRoom } from "../group/l
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import { DiskRoom } from "../health/disk-watch.ts";
-import type { Fitness } from "../health/fitness.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { DataMachine } from "./data-machine.ts";
 import { dataSnapshot } from "./data-snapshot.ts";
 import type { AgreedExports } from "./expiry-task.ts";
@@ -108,7 +108,7 @@ export interface DataGroupParts extends Omit<FileMaintenanceParts, "storage" | "
   readonly requestRepair: (group: GroupNumber) => void;
   readonly self: NodeId;
   readonly leadership: Leadership;
-  readonly fitness: Fitness;
+  readonly replicaHealth: ReplicaHealth;
   readonly agreed: Agreed & LeaderWritesParts["agreed"] & SeriesExpiryParts["agreed"];
   readonly series: LeaderWritesParts["series"];
   readonly metrics: SeriesExpiryParts["metrics"];
@@ -467,12 +467,12 @@ export class DataGroup implements GroupReplica {
 
   #noteDamage(): void {
     this.#isDamaged = this.storage.damagedFiles().length > 0;
-    this.#parts.fitness.note(this.group, UnfitReason.DAMAGED, this.#isDamaged);
+    this.#parts.replicaHealth.note(this.group, UnfitReason.DAMAGED, this.#isDamaged);
   }
 
   async close(): Promise<void> {
     this.#forgetDisk();
-    this.#parts.fitness.forget(this.group);
+    this.#parts.replicaHealth.forget(this.group);
     this.raft.stop(new RingtideError("SHUTTING_DOWN", `${groupName(this.group)} is closed on this node`));
     await Promise.allSettled([this.#replacing]);
     await this.raft.idle();

@@ -3,8 +3,8 @@ import type { RaftLog } from "@ringtide/raftlog";
 import type { FormationRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
-import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { GroupState } from "./group-state.ts";
 import type { SnapshotOffer } from "./raft-group-options.ts";
@@ -21,7 +21,7 @@ export interface GroupHost {
   readonly diskWatch: DiskWatch;
   readonly transport: Transport;
   readonly peers: Peers;
-  readonly fitness: Fitness;
+  readonly replicaHealth: ReplicaHealth;
   readonly snapshots: SnapshotNeeds;
 }
 
@@ -35,13 +35,13 @@ export interface SnapshotNeeds {
 
 /** The options of RaftGroup and Leadership that are the same for all groups of a node. */
 export function partsOf({ options, snapshots, ...host }: GroupHost) {
-  const { self, log, turns, diskWatch, transport, peers, fitness } = host;
+  const { self, log, turns, diskWatch, transport, peers, replicaHealth } = host;
   const { clock, logger } = options.ports;
   const { onFatal, electionMaxMs } = options;
   const onSnapshotOffer = snapshots.offered.bind(snapshots);
   return {
     ...{ clock, logger, onFatal, electionMaxMs, onSnapshotOffer },
-    ...{ self, log, turns, diskWatch, transport, peers, fitness },
+    ...{ self, log, turns, diskWatch, transport, peers, replicaHealth },
   };
 }
 

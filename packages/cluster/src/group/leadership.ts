@@ -2,8 +2,8 @@ import { type Clock, Deadline, groupName, headerOf, knows, type Logger, type Nod
 import type { PeerStatus, RaftStatus } from "@ringtide/raft";
 import { portOf } from "../base/group-port.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
-import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { RaftGroup } from "./raft-group.ts";
 
 /** The part of the meta state that decides where leaders should be. */
@@ -21,7 +21,7 @@ export interface LeadershipParts {
   readonly agreed: LeaderRules;
   readonly diskWatch: DiskWatch;
   readonly peers: Peers;
-  readonly fitness: Fitness;
+  readonly replicaHealth: ReplicaHealth;
   readonly electionMaxMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -31,14 +31,14 @@ export interface LeadershipParts {
 const MOVE_INTERVAL_MS = 3000;
 /** After a stall or a broken link, a node must be healthy for this long before a working leader hands over to it. */
 const AFTER_STALL_MS = 30_000;
-/** The weights of the parts of a burden. Each outweighs all smaller ones together. */
+/** The weights of the parts of a penalty. Each outweighs all smaller ones together. */
 const WEIGHT = { site: 1, slow: 2, brokenLink: 4, diskLevel: 4096, unfit: 4 * 4096 } as const;
 /** A replica that is unfit or lacks disk space refrains from campaigning for this many maximum election timeouts. */
 const HELD_BACK_ELECTIONS = 2;
 
 /**
  * Transfers a group's leadership to the best node: the preferred leader (`home`), if it is healthy and up to date. A
- * leader with a burden hands over to a replica with a smaller one. If all burdens are equal, one replica still leads,
+ * leader with a penalty hands over to a replica with a smaller one. If all penalties are equal, one replica still leads,
  * because reads need a leader.
  */
 export class Leadership {
@@ -72,22 +72,22 @@ export class Leadership {
   }
 
   /** Rates how unsuitable a node is as leader. 0 is best. */
-  #burdenOf(node: NodeId): number {
+  #penaltyOf(node: NodeId): number {
     const { peers, agreed } = this.#parts;
-    // A leader of an older release knows no other burden, and would hand the leadership back.
-    if (!knows(agreed, "linkReports")) return this.#storageBurdenOf(node);
+    // A leader of an older release knows no other penalty, and would hand the leadership back.
+    if (!knows(agreed, "linkReports")) return this.#storagePenaltyOf(node);
     return (
-      this.#storageBurdenOf(node) +
+      this.#storagePenaltyOf(node) +
       this.#brokenLinksOf(node) * WEIGHT.brokenLink +
       (peers.isSlow(node) ? WEIGHT.slow : 0) +
       (agreed.isInLeaderSite(node) ? 0 : WEIGHT.site)
     );
   }
 
-  #storageBurdenOf(node: NodeId): number {
-    const { self, raft, diskWatch, peers, fitness } = this.#parts;
+  #storagePenaltyOf(node: NodeId): number {
+    const { self, raft, diskWatch, peers, replicaHealth } = this.#parts;
     const diskLevel = node === self ? diskWatch.level : peers.diskLevelOf(node);
-    return fitness.unfitReasonsOf(node, raft.group) * WEIGHT.unfit + diskLevel * WEIGHT.diskLevel;
+    return replicaHealth.unfitReasonsOf(node, raft.group) * WEIGHT.unfit + diskLevel * WEIGHT.diskLevel;
   }
 
   /** Links to nodes outside the group count too, because every node forwards requests to the leader. */
@@ -97,28 +97,28 @@ export class Leadership {
   }
 
   /**
-   * Transfers leadership from a burdened leader to a replica with a smaller burden. Returns true during the transfer.
+   * Transfers leadership from a penalized leader to a replica with a smaller penalty. Returns true during the transfer.
    */
   handOver(): boolean {
     const { self, raft, clock } = this.#parts;
-    const burden = this.#burdenOf(self);
-    if (burden === 0) return false;
+    const penalty = this.#penaltyOf(self);
+    if (penalty === 0) return false;
     const status = raft.status();
     if (status.transferTo !== 0) return true;
     if (status.role !== "leader" || clock.monotonicMs() < this.#nextHandOverMs) return false;
     // Speed and site are not worth the outage of a fault that returns.
-    const isUrgent = burden >= WEIGHT.brokenLink;
+    const isUrgent = penalty >= WEIGHT.brokenLink;
     const better = status.peers
-      .filter((peer) => this.#burdenOf(peer.id) < burden && this.#mayLead(peer, status))
+      .filter((peer) => this.#penaltyOf(peer.id) < penalty && this.#mayLead(peer, status))
       .filter((peer) => isUrgent || !this.#hadRecentFault(peer.id));
-    const least = Math.min(...better.map(({ id }) => this.#burdenOf(id)));
-    const best = better.filter(({ id }) => this.#burdenOf(id) === least);
+    const least = Math.min(...better.map(({ id }) => this.#penaltyOf(id)));
+    const best = better.filter(({ id }) => this.#penaltyOf(id) === least);
     // Spreads the leaderships of one node over the others. The numbers of the first groups are all multiples of 16.
     const turn = raft.group + headerOf(raft.group);
     const target = best.find(({ id }) => id === this.#parts.home()) ?? best[turn % best.length];
     if (target === undefined) return false;
     this.#nextHandOverMs = clock.monotonicMs() + MOVE_INTERVAL_MS;
-    this.#move(target.id, `handing leadership to ${advantageOf(least, burden)}`);
+    this.#move(target.id, `handing leadership to ${advantageOf(least, penalty)}`);
     return true;
   }
 
@@ -128,7 +128,7 @@ export class Leadership {
     if (home === 0 || home === self) return;
     const peer = status.peers.find(({ id }) => id === home);
     if (peer === undefined || this.#hadRecentFault(home)) return;
-    if (this.#storageBurdenOf(home) > 0 || this.#burdenOf(home) > this.#burdenOf(self)) return;
+    if (this.#storagePenaltyOf(home) > 0 || this.#penaltyOf(home) > this.#penaltyOf(self)) return;
     if (!this.#mayLead(peer, status)) return;
     this.#move(home, "transferring leadership to the preferred leader");
   }
@@ -157,8 +157,8 @@ export class Leadership {
   }
 
   /**
-   * Keeps a replica from campaigning while one with a smaller storage burden could win. This ends after
-   * HELD_BACK_ELECTIONS, in case no such replica wins. The other burdens are not worth that wait: a replica with one of
+   * Keeps a replica from campaigning while one with a smaller storage penalty could win. This ends after
+   * HELD_BACK_ELECTIONS, in case no such replica wins. The other penalties are not worth that wait: a replica with one of
    * them may win, and then hands over.
    */
   #holdBack(status: RaftStatus): void {
@@ -166,16 +166,16 @@ export class Leadership {
     const nowMs = clock.monotonicMs();
     if (status.leader !== 0) this.#leaderlessSinceMs = undefined;
     else this.#leaderlessSinceMs ??= nowMs;
-    const burden = this.#storageBurdenOf(self);
-    if (burden === 0 || status.quiet) return;
+    const penalty = this.#storagePenaltyOf(self);
+    if (penalty === 0 || status.quiet) return;
     if (nowMs - (this.#leaderlessSinceMs ?? nowMs) > HELD_BACK_ELECTIONS * electionMaxMs) return;
     const { voters } = status.configuration;
-    if (voters.some((peer) => peer !== self && peers.isAlive(peer) && this.#storageBurdenOf(peer) < burden))
+    if (voters.some((peer) => peer !== self && peers.isAlive(peer) && this.#storagePenaltyOf(peer) < penalty))
       raft.stepDown();
   }
 }
 
-/** Names the heaviest part in which a burden is smaller than another. */
+/** Names the heaviest part in which a penalty is smaller than another. */
 function advantageOf(smaller: number, greater: number): string {
   const differsIn = (weight: number) => Math.floor(smaller / weight) < Math.floor(greater / weight);
   if (differsIn(WEIGHT.unfit)) return "a replica without damage";

@@ -80,12 +80,12 @@ export class BackupLinks {
   }
 
   async #storageAt({ group, epoch, index }: LinkRequest, deadline: Deadline): Promise<ReplicaStorage> {
-    const { replicas, fitness, clock } = this.#options;
+    const { replicas, replicaHealth, clock } = this.#options;
     for (;;) {
       const { storage, raft } = replicas.require(group);
       if (storage === undefined) throw new RingtideError("UNSUPPORTED", "the meta group has no files to link");
       if (raft.stopped !== undefined) throw raft.stopped;
-      fitness.requireTrue(group);
+      replicaHealth.requireTrue(group);
       if (storage.epoch > epoch) throw new RingtideError("SLOT_NOT_OWNED", `${groupName(group)} has split`);
       if (storage.epoch === epoch && storage.checkpointIndex >= index) return storage;
       if (deadline.isOver)
@@ -190,10 +190,10 @@ export class BackupLinks {
 
   /** Releases links that are no longer needed, or that keep obsolete files while disk space is low. */
   tick(): void {
-    const { fitness } = this.#options;
+    const { replicaHealth } = this.#options;
     for (const held of this.#held.all) {
       if (this.#held.isExpired(held)) this.#drop(held, "the backup program stopped renewing them");
-      else if (fitness.differs(held.group)) this.#drop(held, "the replica differs from the others");
+      else if (replicaHealth.differs(held.group)) this.#drop(held, "the replica differs from the others");
     }
     for (const held of linksWithoutRoom(this.#held.all, this.#options))
       this.#drop(held, "disk space is low and the group no longer uses the files");

@@ -1,8 +1,8 @@
 import type { Clock, Disk, GroupNumber, Logger } from "@ringtide/common";
 import { type GroupDisks, isInside } from "../base/group-disks.ts";
-import type { DiskLevel } from "../base/proof-of-life.ts";
+import type { DiskLevel } from "../base/liveness-report.ts";
 import type { Replicas } from "../group/replicas.ts";
-import type { Fitness } from "../health/fitness.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 
 interface Links {
   readonly group: GroupNumber;
@@ -18,7 +18,7 @@ export interface LinksOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly replicas: Replicas;
-  readonly fitness: Pick<Fitness, "requireTrue" | "differs">;
+  readonly replicaHealth: Pick<ReplicaHealth, "requireTrue" | "differs">;
   /** See `StateWatch.confirm`. */
   readonly confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean>;
   readonly diskLevel: () => DiskLevel;

@@ -86,8 +86,8 @@ export class RangeLinks {
    */
   async link(request: RangeRequest, timeoutMs: number): Promise<LinkedRange> {
     checkCopyName(request.copy);
-    const { clock, replicas, fitness } = this.#options;
-    fitness.requireTrue(request.group);
+    const { clock, replicas, replicaHealth } = this.#options;
+    replicaHealth.requireTrue(request.group);
     const deadline = new Deadline(clock, timeoutMs);
     if (request.damaged !== undefined) await this.#distrust(request, request.damaged);
     for (;;) {
@@ -197,12 +197,12 @@ export class RangeLinks {
 
   #reasonToDrop(held: Held): string | undefined {
     const { group, storage, epoch } = held;
-    const { replicas, fitness } = this.#options;
+    const { replicas, replicaHealth } = this.#options;
     const now = replicas.get(group)?.storage;
     if (now === undefined) return "this node no longer has a replica of the group";
     if (now.epoch !== epoch) return "the group has split";
     if (held.directory !== this.#pathOf(held)) return "the replica has moved to another disk";
-    if (now !== storage || fitness.differs(group)) return "the replica's state is being replaced";
+    if (now !== storage || replicaHealth.differs(group)) return "the replica's state is being replaced";
     return this.#held.isExpired(held) ? "not requested for 10 minutes" : undefined;
   }
 

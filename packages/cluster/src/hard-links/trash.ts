@@ -17,7 +17,7 @@ import type { TrashStatus } from "../base/status.ts";
 import { PLENTY } from "../data/file-maintenance.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
-import type { Fitness } from "../health/fitness.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 import {
   type DiskMarks,
   type FolderSize,
@@ -36,7 +36,7 @@ interface TrashParts extends TaskPorts {
   readonly options: DiskMarks;
   readonly diskWatch: DiskWatch;
   readonly replicas: Replicas;
-  readonly fitness: Pick<Fitness, "differs" | "own">;
+  readonly replicaHealth: Pick<ReplicaHealth, "differs" | "own">;
   readonly confirmMeta: () => Promise<unknown>;
 }
 
@@ -117,14 +117,14 @@ export class Trash {
 
   /** See `EngineOptions.saveTrash`. */
   async save(header: TrashHeader, write: (directory: string) => Promise<TrashContent>): Promise<void> {
-    const { disk, disks, logger, diskWatch, fitness } = this.#parts;
+    const { disk, disks, logger, diskWatch, replicaHealth } = this.#parts;
     const dataDirectory = disks.directoryOf(header.group);
     const directory = `${dataDirectory}/${TRASH_FOLDER}/${folderName(header)}`;
     // A replay finds the folder that was saved before the crash.
     if (this.#isObsolete(header) || this.#folders.has(directory)) return;
     try {
       if (diskWatch.levelOf(dataDirectory) > 0) throw new RingtideError("DISK_FULL", LOW_SPACE);
-      if (fitness.differs(header.group)) throw new RingtideError("DISK_CORRUPT", DIFFERS);
+      if (replicaHealth.differs(header.group)) throw new RingtideError("DISK_CORRUPT", DIFFERS);
       if (this.#unremoved.delete(directory)) {
         await this.#removing;
         await disk.removeDir(directory);
@@ -228,10 +228,11 @@ export class Trash {
   }
 
   tick(): void {
-    const { fitness } = this.#parts;
+    const { replicaHealth } = this.#parts;
     // At every tick, because a small replica is replaced within a second.
-    if (fitness.own.size > 0)
-      for (const folder of this.#folders.values()) if (fitness.differs(folder.group)) this.#release(folder, DIFFERS);
+    if (replicaHealth.own.size > 0)
+      for (const folder of this.#folders.values())
+        if (replicaHealth.differs(folder.group)) this.#release(folder, DIFFERS);
     this.#task.tick();
   }
 

@@ -6,7 +6,7 @@ import type { Peers } from "./peers.ts";
 interface AbsencesParts {
   readonly self: NodeId;
   readonly members: () => readonly NodeRecord[];
-  readonly peers: Pick<Peers, "silentMs" | "proofOf">;
+  readonly peers: Pick<Peers, "silentMs" | "livenessOf">;
   readonly options: { readonly electionMaxMs: number; readonly deadNodeAfterMs: number };
   readonly clock: Pick<Clock, "monotonicMs">;
 }
@@ -70,7 +70,7 @@ export class Absences {
   isPresent(node: NodeId): boolean {
     const { self, peers } = this.#parts;
     if (node === self) return true;
-    return peers.proofOf(node) !== undefined && !this.isSilent(node) && this.#majorityVerdict(node) === "heard";
+    return peers.livenessOf(node) !== undefined && !this.isSilent(node) && this.#majorityVerdict(node) === "heard";
   }
 
   /** More than a third is more likely a network fault than dead machines, and the rest may not have room for the data. */
@@ -93,7 +93,7 @@ export class Absences {
   #hears(observer: NodeId, node: NodeId): boolean | undefined {
     const { self, peers } = this.#parts;
     if (observer === self) return !this.isSilent(node);
-    const links = this.isSilent(observer) ? undefined : peers.proofOf(observer)?.links;
+    const links = this.isSilent(observer) ? undefined : peers.livenessOf(observer)?.links;
     return links && GROUP_PORTS.some((port) => !links[port].unheard.includes(node));
   }
 }

@@ -7,7 +7,7 @@ import {
   type Precision,
   ticksOf,
 } from "@ringtide/common";
-import type { TimeReport } from "../base/proof-of-life.ts";
+import type { TimeReport } from "../base/liveness-report.ts";
 import type { TimeDoubt } from "../base/status.ts";
 import type { TimeFile } from "./time-file.ts";
 

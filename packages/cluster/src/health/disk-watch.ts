@@ -12,7 +12,7 @@ import {
   wrapFile,
 } from "@ringtide/common";
 import { isInside } from "../base/group-disks.ts";
-import type { DiskLevel } from "../base/proof-of-life.ts";
+import type { DiskLevel } from "../base/liveness-report.ts";
 import type { Peers } from "./peers.ts";
 import { RecentDurations } from "./recent-durations.ts";
 

@@ -1,7 +1,7 @@
 import type { Logger, NodeId } from "@ringtide/common";
 import { type BlockCause, GROUP_PORTS, type GroupPort } from "../base/group-port.ts";
+import type { LinkReport } from "../base/liveness-report.ts";
 import { areSame } from "../base/members.ts";
-import type { LinkReport } from "../base/proof-of-life.ts";
 import type { BrokenLink } from "../base/status.ts";
 
 export interface LinksOptions {

@@ -1,7 +1,7 @@
 import type { Clock, Histogram, Metrics } from "@ringtide/common";
 import type { RaftLog } from "@ringtide/raftlog";
 import type { EncoderVersion } from "@ringtide/tsfile";
-import type { ProofOfLife } from "../base/proof-of-life.ts";
+import type { LivenessReport } from "../base/liveness-report.ts";
 import type { ClusterVersion } from "../base/version.ts";
 import type { DiskWatch, SyncWatch } from "./disk-watch.ts";
 
@@ -59,7 +59,7 @@ export class NodeHealth {
   }
 
   /** Returns the liveness report. It also counts log appends that are still queued or waiting for disk space. */
-  proof(): ProofOfLife {
+  liveness(): LivenessReport {
     const { log, syncs, diskWatch, encoderVersion, clusterVersion } = this.#options;
     return {
       oldestPendingSyncMs: Math.max(log.oldestPendingSyncMs(), syncs.oldestPendingMs()),

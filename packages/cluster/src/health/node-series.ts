@@ -10,7 +10,7 @@ interface NodeSeriesParts {
   readonly options: { readonly maxSeries: number };
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly peers: Pick<Peers, "isAlive" | "proofOf">;
+  readonly peers: Pick<Peers, "isAlive" | "livenessOf">;
   readonly replicas: Iterable<{ readonly storage?: { readonly schema: OwnSchema } | undefined }>;
 }
 
@@ -70,7 +70,7 @@ export class NodeSeries {
     const own = this.reachedLimit;
     if (own !== undefined) return { node: self, maxSeries: own };
     for (const { id } of others) {
-      const maxSeries = peers.proofOf(id)?.reachedMaxSeries;
+      const maxSeries = peers.livenessOf(id)?.reachedMaxSeries;
       if (maxSeries !== undefined && peers.isAlive(id)) return { node: id, maxSeries };
     }
     return undefined;

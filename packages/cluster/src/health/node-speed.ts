@@ -1,5 +1,5 @@
 import type { Clock, Logger } from "@ringtide/common";
-import type { Latencies, SpeedReport } from "../base/proof-of-life.ts";
+import type { Latencies, SpeedReport } from "../base/liveness-report.ts";
 import type { Slowness } from "../base/status.ts";
 
 /** A node is slow if a latency exceeds SLOW_MS, and TIMES_SLOWER times that of the other nodes, for SLOW_FOR_MS. */

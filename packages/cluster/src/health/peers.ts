@@ -1,6 +1,6 @@
 import type { Clock, NodeId } from "@ringtide/common";
 import { GROUP_PORTS, type GroupPort } from "../base/group-port.ts";
-import type { DiskLevel, ProofOfLife } from "../base/proof-of-life.ts";
+import type { DiskLevel, LivenessReport } from "../base/liveness-report.ts";
 import { HungDisks } from "./hung-disks.ts";
 import { Links, type LinksOptions } from "./links.ts";
 import { NodeSpeed } from "./node-speed.ts";
@@ -47,7 +47,7 @@ export class Peers {
   readonly #options: PeersOptions;
   /** When the last heartbeat of each peer arrived, by port. */
   readonly #lastHeartbeatMs = { meta: new Map<NodeId, number>(), data: new Map<NodeId, number>() };
-  readonly #proofs = new Map<NodeId, ProofOfLife>();
+  readonly #livenessReports = new Map<NodeId, LivenessReport>();
   readonly #hungDisks: HungDisks;
   readonly #missingDirectories = new Map<NodeId, string>();
   #ownPendingSyncMs = 0;
@@ -61,11 +61,11 @@ export class Peers {
   }
 
   /** Records a heartbeat that arrived on this port. */
-  heard(peer: NodeId, port: GroupPort, proof: ProofOfLife, sparseIntervalMs: number): void {
+  heard(peer: NodeId, port: GroupPort, liveness: LivenessReport, sparseIntervalMs: number): void {
     this.#lastHeartbeatMs[port].set(peer, this.#options.clock.monotonicMs());
-    this.links.heard(peer, port, proof.links, sparseIntervalMs);
-    this.#proofs.set(peer, proof);
-    this.#hungDisks.note(peer, proof.oldestPendingSyncMs, proof.speed?.syncMs);
+    this.links.heard(peer, port, liveness.links, sparseIntervalMs);
+    this.#livenessReports.set(peer, liveness);
+    this.#hungDisks.note(peer, liveness.oldestPendingSyncMs, liveness.speed?.syncMs);
     this.#missingDirectories.delete(peer);
   }
 
@@ -81,8 +81,8 @@ export class Peers {
   }
 
   /** The liveness report in the peer's last heartbeat. */
-  proofOf(peer: NodeId): ProofOfLife | undefined {
-    return this.#proofs.get(peer);
+  livenessOf(peer: NodeId): LivenessReport | undefined {
+    return this.#livenessReports.get(peer);
   }
 
   /**
@@ -110,7 +110,7 @@ export class Peers {
 
   /** A peer that never sent a heartbeat counts as alive, because this node may have just started. */
   isAlive(node: NodeId): boolean {
-    return node === this.#options.self || this.sendsHeartbeats(node) || !this.#proofs.has(node);
+    return node === this.#options.self || this.sendsHeartbeats(node) || !this.#livenessReports.has(node);
   }
 
   /** Whether the peer is silent or unreachable on this port, or its disk hangs. */
@@ -132,7 +132,7 @@ export class Peers {
 
   /** The time since a peer's last heartbeat, for display. Undefined before the first. */
   downtimeMs(peer: NodeId): number | undefined {
-    return this.#proofs.has(peer) ? Math.round(this.#sinceAnyHeartbeatMs(peer)) : undefined;
+    return this.#livenessReports.has(peer) ? Math.round(this.#sinceAnyHeartbeatMs(peer)) : undefined;
   }
 
   /** How long a node has sent no heartbeat, excluding the time in which this node itself was paused. */
@@ -152,7 +152,7 @@ export class Peers {
   compareSpeed(syncMs: number | undefined, others: readonly NodeId[], isInLeaderSite: (node: NodeId) => boolean): void {
     const reached = others.filter((peer) => this.reaches(peer, "data"));
     const reports = reached.map((peer) => {
-      const speed = this.proofOf(peer)?.speed;
+      const speed = this.livenessOf(peer)?.speed;
       return { syncMs: speed?.syncMs, roundTripMs: isInLeaderSite(peer) ? speed?.roundTripMs : undefined };
     });
     this.speed.judge({ syncMs, roundTripMs: this.roundTrips.medianMs(reached) }, reports);
@@ -160,12 +160,12 @@ export class Peers {
 
   /** Whether a node reports that it is much slower than the others. */
   isSlow(node: NodeId): boolean {
-    return (node === this.#options.self ? this.speed.report : this.proofOf(node)?.speed)?.isSlow === true;
+    return (node === this.#options.self ? this.speed.report : this.livenessOf(node)?.speed)?.isSlow === true;
   }
 
   /** Whether the peer's last heartbeat reported a hung disk. */
   hasHungDisk(peer: NodeId): boolean {
-    return this.#hungDisks.hangs(peer, this.proofOf(peer)?.oldestPendingSyncMs ?? 0);
+    return this.#hungDisks.hangs(peer, this.livenessOf(peer)?.oldestPendingSyncMs ?? 0);
   }
 
   /** Called periodically. Records the age of this node's oldest pending sync, and returns whether its disk hangs. */
@@ -182,7 +182,7 @@ export class Peers {
   canReplace(leader: NodeId, voters: readonly NodeId[]): boolean {
     const { self, diskStallLimitMs, electionMinMs } = this.#options;
     const pendingMs = (node: NodeId) =>
-      node === self ? this.#ownPendingSyncMs : (this.proofOf(node)?.oldestPendingSyncMs ?? 0);
+      node === self ? this.#ownPendingSyncMs : (this.livenessOf(node)?.oldestPendingSyncMs ?? 0);
     const working = voters.filter(
       (node) => node !== leader && this.silentMs(node) < electionMinMs && pendingMs(node) < diskStallLimitMs / 2,
     );
@@ -191,23 +191,23 @@ export class Peers {
 
   /** Whether the peer's last heartbeat reported a stalled disk or event loop. */
   isStalled(peer: NodeId): boolean {
-    const { oldestPendingSyncMs = 0, longestTurnMs = 0 } = this.proofOf(peer) ?? {};
+    const { oldestPendingSyncMs = 0, longestTurnMs = 0 } = this.livenessOf(peer) ?? {};
     const { diskStallLimitMs, loopStallLimitMs } = this.#options;
     return oldestPendingSyncMs >= diskStallLimitMs || longestTurnMs >= loopStallLimitMs;
   }
 
   /** Whether the peer's last heartbeat showed that its disk and event loop work. */
   provesLife(peer: NodeId): boolean {
-    return this.proofOf(peer) !== undefined && !this.isStalled(peer);
+    return this.livenessOf(peer) !== undefined && !this.isStalled(peer);
   }
 
   /** Whether the peer is transferring its leaderships to others and accepts none. */
   drains(peer: NodeId): boolean {
-    return this.proofOf(peer)?.drains === true;
+    return this.livenessOf(peer)?.drains === true;
   }
 
   /** The peer's disk level, or 0 before its first heartbeat. */
   diskLevelOf(peer: NodeId): DiskLevel {
-    return this.proofOf(peer)?.diskLevel ?? 0;
+    return this.livenessOf(peer)?.diskLevel ?? 0;
   }
 }

@@ -308,7 +308,7 @@ async function versionAgreed(cluster: RunningCluster, options: ClusterOptions, s
   const { clock } = options.ports;
   const startMs = clock.monotonicMs();
   const knowsNewer = (id: NodeId) =>
-    ((id === cluster.self ? options : cluster.peers.proofOf(id))?.clusterVersion ?? 1) > 1;
+    ((id === cluster.self ? options : cluster.peers.livenessOf(id))?.clusterVersion ?? 1) > 1;
   while (cluster.metaState.clusterVersion === 1 && !signal.aborted) {
     const isDue = cluster.members.every(({ id }) => knowsNewer(id));
     if (clock.monotonicMs() - startMs >= (isDue ? VERSION_COMMITTED_WITHIN_MS : VERSION_AGREED_WITHIN_MS)) return;

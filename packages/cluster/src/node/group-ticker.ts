@@ -101,7 +101,7 @@ export class GroupTicker {
    */
   #stepDownIfStalled(lateMs: number): void {
     const { replicas, logger, health, pace, peers } = this.#options;
-    const hasHungDisk = peers.ownDiskHangs(health.proof().oldestPendingSyncMs);
+    const hasHungDisk = peers.ownDiskHangs(health.liveness().oldestPendingSyncMs);
     if (!hasHungDisk && lateMs <= pace.loopStallLimitMs) return;
     for (const { raft } of replicas) {
       const status = raft.status();
@@ -109,7 +109,10 @@ export class GroupTicker {
       const successor = successorIn(status, (id) => peers.provesLife(id) && !peers.drains(id));
       const isTransferring = status.transferTo !== 0;
       if (!isTransferring)
-        logger.warn("stepping down: the disk or the event loop is stalled", { group: raft.group, ...health.proof() });
+        logger.warn("stepping down: the disk or the event loop is stalled", {
+          group: raft.group,
+          ...health.liveness(),
+        });
       // A transfer needs no disk on this node, and saves the election timeout. It has until the next tick.
       if (hasHungDisk && !isTransferring && successor !== undefined) raft.transferLeadership(successor);
       else raft.stepDown();

@@ -14,10 +14,10 @@ import { Absences } from "../health/absences.ts";
 import { ClusterTime } from "../health/cluster-time.ts";
 import type { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
 import { ExportPrograms } from "../health/export-programs.ts";
-import { Fitness } from "../health/fitness.ts";
 import { NodeHealth } from "../health/node-health.ts";
 import { NodeSeries } from "../health/node-series.ts";
 import { Peers } from "../health/peers.ts";
+import { ReplicaHealth } from "../health/replica-health.ts";
 import { SenderTroubles } from "../health/sender-troubles.ts";
 import { SourceContacts } from "../health/source-contacts.ts";
 import type { TimeFile } from "../health/time-file.ts";
@@ -59,7 +59,7 @@ export function createServices(
   const peers = new Peers({ ...options, ...ports, self });
   const clocks = (): readonly NodeId[] => membersWithClocks(self, membership, peers);
   const absences = new Absences({ self, options, peers, clock: ports.clock, members: () => membership.list });
-  const fitness = new Fitness(self, peers);
+  const replicaHealth = new ReplicaHealth(self, peers);
   const replicas = new Replicas(self, peers);
   const metaVoters = (): readonly NodeId[] => replicas.metaVoters;
   const time = new ClusterTime({ ...options, ...ports, self, members: clocks, metaVoters, file: timeFile });
@@ -80,15 +80,15 @@ export function createServices(
     maxMessageBytes: MAX_MESSAGE_BYTES,
     maxQueuedBytesPerPeer: maxEntryBytes * 4,
     peers,
-    proofOfLife: () => ({
-      ...health.proof(),
-      unfitReasons: fitness.own,
+    livenessReport: () => ({
+      ...health.liveness(),
+      unfitReasons: replicaHealth.own,
       reachedMaxSeries: series.reachedLimit,
       links: peers.links.report,
       speed: peers.speed.report,
       time: time.report,
     }),
-    onWallTime: (peer, wallMs) => time.heard(peer, wallMs, peers.proofOf(peer)?.time),
+    onWallTime: (peer, wallMs) => time.heard(peer, wallMs, peers.livenessOf(peer)?.time),
     ages: agesOfPeers(ages, membership),
     onMessage: (message) => replicas.deliver(message),
     onLoss: (peer, port) => replicas.lost(peer, port),
@@ -96,7 +96,7 @@ export function createServices(
     onRemoved: ifProven(options, identity, onRemoved),
   });
   transport.setMembers(membership.list);
-  const files = new ReplicaFiles({ options, self, replicas, fitness, transport, disks, diskWatch, time }, guard);
+  const files = new ReplicaFiles({ options, self, replicas, replicaHealth, transport, disks, diskWatch, time }, guard);
   const turns = new TurnQueue(ports.clock);
   const sourceContacts = new SourceContacts(ports.clock);
   const senderTroubles = new SenderTroubles();
@@ -104,7 +104,7 @@ export function createServices(
     identity,
     onRemoved,
     absences,
-    ...{ membership, health, time, peers, fitness, replicas, series, transport, files, turns },
+    ...{ membership, health, time, peers, replicaHealth, replicas, series, transport, files, turns },
     ...{ sourceContacts, senderTroubles, exportPrograms: new ExportPrograms(ports.clock) },
   };
 }
@@ -115,7 +115,7 @@ export function createServices(
  */
 function membersWithClocks(self: NodeId, membership: Membership, peers: Peers): readonly NodeId[] {
   return membership.list
-    .filter(({ id, isDead, isLost }) => id === self || !(isLost || (isDead && peers.proofOf(id) === undefined)))
+    .filter(({ id, isDead, isLost }) => id === self || !(isLost || (isDead && peers.livenessOf(id) === undefined)))
     .map(({ id }) => id);
 }
 

@@ -45,7 +45,7 @@ export class NodeStatuses {
 
   own(): NodeStatus {
     const { self, diskWatch, log, options, ages } = this.#start;
-    const { health, replicas, files, fitness, membership, sourceContacts, senderTroubles } = this.#services;
+    const { health, replicas, files, replicaHealth, membership, sourceContacts, senderTroubles } = this.#services;
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (ages.olderCopies.has(uuid) ? [id] : []));
     const { wrongAddresses } = membership;
     const { missingDisks, links, speed } = this.#services.peers;
@@ -62,7 +62,7 @@ export class NodeStatuses {
     return {
       node: self,
       version: VERSION,
-      ...health.proof(),
+      ...health.liveness(),
       diskFreeBytes: Number.isFinite(freeBytes) ? freeBytes : null,
       ...this.#moves.status(),
       ...(spaceShortages.length > 0 && { spaceShortages }),
@@ -101,7 +101,7 @@ export class NodeStatuses {
           ...(this.#suspects.gaveUncompared(group) && { gaveUncompared: true }),
           ...(this.#suspects.since(group) !== undefined && { isSuspect: true }),
           ...(incoming !== undefined && { incoming }),
-          ...(fitness.differs(group) && { differs: files.aside.isOut(group) ? "out" : "mending" }),
+          ...(replicaHealth.differs(group) && { differs: files.aside.isOut(group) ? "out" : "mending" }),
         };
       }),
     };

@@ -6,7 +6,7 @@ import { BackupLinks } from "../hard-links/backup-links.ts";
 import { RangeLinks, type TrashFinder } from "../hard-links/range-links.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
-import type { Fitness } from "../health/fitness.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 import { TransferSpace } from "../health/transfer-space.ts";
 import { DataFileSource } from "../repair/data-file-source.ts";
 import { FileRepair, type FileRepairOptions } from "../repair/file-repair.ts";
@@ -36,7 +36,7 @@ interface ReplicaFilesParts {
   readonly self: NodeId;
   readonly time: ClusterTime;
   readonly replicas: Replicas;
-  readonly fitness: Fitness;
+  readonly replicaHealth: ReplicaHealth;
   readonly transport: Pick<Transport, "bulkConnection">;
   readonly disks: GroupDisks;
   readonly diskWatch: DiskWatch;
@@ -62,7 +62,7 @@ export class ReplicaFiles {
   constructor(parts: ReplicaFilesParts, guard: StateGuard) {
     const { confirmState, beforeGiving, allowsDamaged, withoutDiffering } = guard;
     this.#parts = parts;
-    const { options, self, replicas, fitness, transport, disks, diskWatch } = parts;
+    const { options, self, replicas, replicaHealth, transport, disks, diskWatch } = parts;
     const { dataDirectory, catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond, diskReserveBytes } = options;
     const { disk, clock, compute, logger, metrics } = options.ports;
     this.space = new TransferSpace({
@@ -80,7 +80,17 @@ export class ReplicaFiles {
     const passed = (bytes: number, signal: AbortSignal) => this.repairRate.passed(bytes, signal);
     const onRotten = (group: GroupNumber, name: string) => this.#verify(group, name);
     const leastRoomBytes = () => diskWatch.freeBytes - diskReserveBytes;
-    const links = { disk, disks, clock, logger, replicas, fitness, confirmState, diskLevel, roomBytes: leastRoomBytes };
+    const links = {
+      disk,
+      disks,
+      clock,
+      logger,
+      replicas,
+      replicaHealth,
+      confirmState,
+      diskLevel,
+      roomBytes: leastRoomBytes,
+    };
     this.rangeLinks = new RangeLinks(links, guard.trashFor);
     this.backupLinks = new BackupLinks({ ...links, snapshotBytesPerSecond, onRotten });
     this.aside = new SetAside({ disk, disks, clock, logger, metrics, diskLevel, dataDirectory, time: parts.time });

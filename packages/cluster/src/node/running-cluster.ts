@@ -1,8 +1,8 @@
 import { type GroupNumber, groupName, knows, type NodeId, RingtideError } from "@ringtide/common";
 import { CleaningTurns, FlushThread, IndexCache } from "@ringtide/engine";
+import type { LivenessReport } from "../base/liveness-report.ts";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
 import type { ClusterLimits } from "../base/options.ts";
-import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { NodeHistory, NodeStatus } from "../base/status.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
 import { DataRouter } from "../coordinator/data-router.ts";
@@ -111,7 +111,7 @@ export class RunningCluster implements ClusterFront {
     const { options, self, identity, kv, log } = start;
     const { state } = meta;
     const { disk, clock, logger, metrics, compute, random } = options.ports;
-    const { time, peers, transport, files, replicas, membership, fitness, health, absences } = services;
+    const { time, peers, transport, files, replicas, membership, replicaHealth, health, absences } = services;
     this.#start = start;
     this.#services = services;
     this.#replicas = replicas;
@@ -127,7 +127,7 @@ export class RunningCluster implements ClusterFront {
     this.dataFiles = files.source;
     this.metaState = state;
     membership.follow(state);
-    this.coordinator = new Coordinator({ self, options, metaState: state, replicas, peers, fitness, transport });
+    this.coordinator = new Coordinator({ self, options, metaState: state, replicas, peers, replicaHealth, transport });
     const statuses = () => this.clusterStatus();
     const common = { self, options, clock, logger, metrics, coordinator: this.coordinator, state, metaState: state };
     this.metaFreshness = new MetaFreshness({ ...common, peers, replicas });
@@ -159,7 +159,18 @@ export class RunningCluster implements ClusterFront {
     this.#moves = this.#createMoves();
     this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes, this.#moves, trash);
     const { snapshots, aside, fileRepair, repairRate, lostFiles } = files;
-    const repair = { ...common, disk, replicas, membership, transport, peers, fitness, suspects, snapshots, aside };
+    const repair = {
+      ...common,
+      disk,
+      replicas,
+      membership,
+      transport,
+      peers,
+      replicaHealth,
+      suspects,
+      snapshots,
+      aside,
+    };
     this.examination = new Examination(repair);
     this.losses = new Losses({ ...repair, lostFiles, statuses });
     this.comparison = new Comparison(repair);
@@ -169,7 +180,7 @@ export class RunningCluster implements ClusterFront {
     this.jobs = new Jobs({ ...repair, ...jobs, compareSoon: () => this.compareSoon() });
     this.#states = new StateWatch({ ...repair, reports, comparison: this.comparison });
     this.#tasks.push(
-      ...leaderTasks({ ...common, peers, absences, time, proofOf: (id) => this.#versionsOf(id), statuses }),
+      ...leaderTasks({ ...common, peers, absences, time, livenessOf: (id) => this.#versionsOf(id), statuses }),
     );
     this.#ticker = this.#createTicker();
   }
@@ -198,16 +209,16 @@ export class RunningCluster implements ClusterFront {
   #createMoves(): DiskMoves {
     const { metaState, trash } = this;
     const isBeingRepaired = (group: GroupNumber) =>
-      this.jobs.isRunningHere || this.#services.fitness.differs(group) || this.snapshots.isReplacing(group);
+      this.jobs.isRunningHere || this.#services.replicaHealth.differs(group) || this.snapshots.isReplacing(group);
     return new DiskMoves({ ...this.#start, ...this.#services, metaState, trash, guard: this.#guard, isBeingRepaired });
   }
 
   #createTrash(): Trash {
     const { options, disks, diskWatch } = this.#start;
-    const { replicas, fitness } = this.#services;
+    const { replicas, replicaHealth } = this.#services;
     const { deletions } = this.metaState;
     const confirmMeta = () => this.coordinator.confirmMeta();
-    return new Trash({ ...options.ports, disks, deletions, options, diskWatch, replicas, fitness, confirmMeta });
+    return new Trash({ ...options.ports, disks, deletions, options, diskWatch, replicas, replicaHealth, confirmMeta });
   }
 
   #createTicker(): GroupTicker {
@@ -233,9 +244,11 @@ export class RunningCluster implements ClusterFront {
   }
 
   /** A lost node never returns, so its release must not hold back the cluster version. */
-  #versionsOf(member: NodeId): ProofOfLife | undefined {
+  #versionsOf(member: NodeId): LivenessReport | undefined {
     const { membership, health, peers } = this.#services;
-    return member === this.self || membership.find(member)?.isLost === true ? health.proof() : peers.proofOf(member);
+    return member === this.self || membership.find(member)?.isLost === true
+      ? health.liveness()
+      : peers.livenessOf(member);
   }
 
   #dataGroupHost(start: ClusterStart, services: NodeServices, suspects: SuspectReplicas): DataGroupHost {
@@ -502,7 +515,7 @@ export class RunningCluster implements ClusterFront {
 
   /** Whether a sync on this node has been pending for so long that its leaders step down. */
   get hasHungDisk(): boolean {
-    return this.peers.ownDiskHangs(this.#services.health.proof().oldestPendingSyncMs);
+    return this.peers.ownDiskHangs(this.#services.health.liveness().oldestPendingSyncMs);
   }
 
   async close(): Promise<void> {
@@ -532,6 +545,18 @@ export class RunningCluster implements ClusterFront {
 }
 
 function groupHost({ options, record, self, kv, log, diskWatch }: ClusterStart, services: NodeServices): GroupHost {
-  const { turns, transport, peers, fitness, files } = services;
-  return { options, record, self, kv, log, diskWatch, turns, transport, peers, fitness, snapshots: files.snapshots };
+  const { turns, transport, peers, replicaHealth, files } = services;
+  return {
+    options,
+    record,
+    self,
+    kv,
+    log,
+    diskWatch,
+    turns,
+    transport,
+    peers,
+    replicaHealth,
+    snapshots: files.snapshots,
+  };
 }

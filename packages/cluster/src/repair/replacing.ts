@@ -11,8 +11,8 @@ import { UnfitReason } from "../base/unfit-reason.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
-import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Work } from "./job.ts";
 import type { SetAside } from "./set-aside.ts";
@@ -24,7 +24,7 @@ export interface ReplacingParts {
   readonly snapshots: Pick<Snapshots, "replaceState" | "incoming" | "pullTrouble">;
   readonly coordinator: Pick<Coordinator, "flush">;
   readonly aside: SetAside;
-  readonly fitness: Fitness;
+  readonly replicaHealth: ReplicaHealth;
   readonly peers: Pick<Peers, "isAlive">;
   readonly clock: Clock;
   /** Makes this node compare its replicas with the others within seconds. */
@@ -88,7 +88,7 @@ async function replace(
   replica: GroupReplica,
   onProgress: (missingBytes: number) => void,
 ): Promise<void> {
-  const { replicas, snapshots, fitness, clock } = parts;
+  const { replicas, snapshots, replicaHealth, clock } = parts;
   const { group } = replica.raft;
   let old = replica.storage;
   const bytes = sizeOf(replica);
@@ -104,7 +104,7 @@ async function replace(
       const source = sources[Math.floor((clock.monotonicMs() - sinceMs) / SOURCE_MS) % sources.length];
       // Other replicas lead and serve meanwhile. Once it has the new state, the replica may campaign, because a
       // quiescent group sends it nothing otherwise.
-      fitness.note(group, UnfitReason.REPLACED, source !== undefined && replica.storage === old);
+      replicaHealth.note(group, UnfitReason.REPLACED, source !== undefined && replica.storage === old);
       if (replica.storage === old) snapshots.replaceState(group, source, { isAnew: true });
       const { voters } = replica.raft.status().configuration;
       const tooFew = `${groupName(group)} would not have an intact majority of its ${voters.length} replicas without this one`;
@@ -116,16 +116,21 @@ async function replace(
       onProgress(snapshots.incoming(group)?.missingBytes ?? bytes);
     }
   } finally {
-    fitness.note(group, UnfitReason.REPLACED, false);
+    replicaHealth.note(group, UnfitReason.REPLACED, false);
   }
   work.waitsFor(undefined);
 }
 
 /** The nodes that may supply a group's state. Empty if the other intact replicas are not a majority. */
-function sourcesOf({ job }: Work, { self, fitness, peers }: ReplacingParts, { raft }: GroupReplica): readonly NodeId[] {
+function sourcesOf(
+  { job }: Work,
+  { self, replicaHealth, peers }: ReplacingParts,
+  { raft }: GroupReplica,
+): readonly NodeId[] {
   if (job.from !== undefined) return [job.from];
   const { voters, votersOutgoing } = raft.status().configuration;
-  const isWhole = (id: NodeId) => id !== self && peers.isAlive(id) && fitness.unfitReasonsOf(id, raft.group) === 0;
+  const isWhole = (id: NodeId) =>
+    id !== self && peers.isAlive(id) && replicaHealth.unfitReasonsOf(id, raft.group) === 0;
   const whole = voters.filter(isWhole);
   return votersOutgoing.length === 0 && whole.length > voters.length / 2 ? whole : [];
 }
@@ -163,9 +168,9 @@ async function acceptCopies(
  * verification right after the job then shows its outcome. State digests alone may not reveal the difference.
  */
 async function untilBack(work: Work, parts: ReplacingParts, { raft: { group } }: GroupReplica): Promise<void> {
-  const { fitness, snapshots, clock } = parts;
+  const { replicaHealth, snapshots, clock } = parts;
   let waitDeadline = new Deadline(clock, BACK_WITHIN_MS);
-  while (fitness.differs(group) && !waitDeadline.isOver) {
+  while (replicaHealth.differs(group) && !waitDeadline.isOver) {
     const trouble = snapshots.pullTrouble(group);
     const isComing = snapshots.incoming(group) !== undefined && trouble === undefined;
     if (isComing) waitDeadline = new Deadline(clock, BACK_WITHIN_MS);

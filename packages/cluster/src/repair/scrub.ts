@@ -23,7 +23,7 @@ interface ScrubOptions extends TaskPorts {
   /** The node reads each data file once in this period. 0 disables the scrub. */
   readonly scrubRoundMs: number;
   readonly replicas: Replicas;
-  readonly health: Pick<NodeHealth, "proof">;
+  readonly health: Pick<NodeHealth, "liveness">;
 }
 
 interface StoredPlace {
@@ -149,7 +149,7 @@ export class Scrub {
   /** Pauses the scrub if the disks or the event loop are busy, or the disks have no space for a repair. */
   #noteWork(): void {
     const { clock, health } = this.#options;
-    const { oldestPendingSyncMs, longestTurnMs, diskLevel } = health.proof();
+    const { oldestPendingSyncMs, longestTurnMs, diskLevel } = health.liveness();
     if (diskLevel > 0 || oldestPendingSyncMs >= BUSY_MS || longestTurnMs >= BUSY_MS)
       this.#busyUntilMs = clock.monotonicMs() + PAUSE_MS;
   }

@@ -9,8 +9,8 @@ import {
   utf8Bytes,
 } from "@ringtide/common";
 import type { GroupDisks } from "../base/group-disks.ts";
+import type { DiskLevel } from "../base/liveness-report.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
-import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { SnapshotExporter } from "../group/group-replica.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 

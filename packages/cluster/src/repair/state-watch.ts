@@ -13,8 +13,8 @@ import {
 } from "../base/state-difference.ts";
 import { UnfitReason } from "../base/unfit-reason.ts";
 import type { Replicas } from "../group/replicas.ts";
-import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
+import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Comparison } from "./comparison.ts";
@@ -28,7 +28,7 @@ interface StateWatchParts extends TaskPorts {
   readonly reports: Pick<StateReports, "own" | "ask">;
   readonly comparison: Pick<Comparison, "last">;
   readonly peers: Pick<Peers, "isAlive">;
-  readonly fitness: Fitness;
+  readonly replicaHealth: ReplicaHealth;
   readonly snapshots: Pick<Snapshots, "replaceState">;
   readonly aside: SetAside;
   readonly suspects: SuspectReplicas;
@@ -71,7 +71,7 @@ export class StateWatch {
   constructor(parts: StateWatchParts) {
     this.#parts = parts;
     this.#suspects = parts.suspects;
-    for (const group of parts.aside.unusable) parts.fitness.note(group, UnfitReason.DIFFERS, true);
+    for (const group of parts.aside.unusable) parts.replicaHealth.note(group, UnfitReason.DIFFERS, true);
     this.#task = new PeriodicTask(parts, {
       name: "compare_replicas",
       failureMessage: "failed to compare replicas",
@@ -170,19 +170,19 @@ export class StateWatch {
 
   /** Takes this node's replica out of service while it differs from the majority, and fetches the correct state. */
   async #judge(states: States, storage: ReplicaStorage, voters: readonly NodeId[]): Promise<void> {
-    const { fitness, snapshots, aside } = this.#parts;
+    const { replicaHealth, snapshots, aside } = this.#parts;
     const { group } = storage;
     const telling = this.#weigh(states, group, voters);
     await this.#suspects.save();
     const standing = await this.#standing(telling, storage, voters);
     if (standing.is === "agrees") {
       this.#suspects.forget(group);
-      fitness.note(group, UnfitReason.DIFFERS, false);
+      replicaHealth.note(group, UnfitReason.DIFFERS, false);
       await aside.finish(group);
       return;
     }
     if (standing.is === "unknown") return;
-    fitness.note(group, UnfitReason.DIFFERS, true);
+    replicaHealth.note(group, UnfitReason.DIFFERS, true);
     if (!(await aside.begin(group, storage))) return;
     this.#task.reschedule(SOON_MS);
     if (standing.from.length > 0) snapshots.replaceState(group, standing.from[this.#attempts++ % standing.from.length]);
@@ -190,16 +190,16 @@ export class StateWatch {
 
   /** The other voters, except those that a majority has found wrong, whose states prove nothing. */
   #comparablePeers(states: States, group: GroupNumber, voters: readonly NodeId[]): readonly NodeId[] {
-    const { self, fitness } = this.#parts;
+    const { self, replicaHealth } = this.#parts;
     const isWrong = (node: NodeId) =>
-      (fitness.unfitReasonsOf(node, group) & UnfitReason.DIFFERS) !== 0 ||
+      (replicaHealth.unfitReasonsOf(node, group) & UnfitReason.DIFFERS) !== 0 ||
       standingOf(node, states, group, voters).is === "differs";
     return voters.filter((node) => node !== self && !isWrong(node));
   }
 
   /** Updates whether this node's replica is suspect, and omits its digests from before the suspect index. */
   #weigh(states: States, group: GroupNumber, voters: readonly NodeId[]): States {
-    const { self, fitness } = this.#parts;
+    const { self, replicaHealth } = this.#parts;
     const suspects = this.#suspects;
     for (const node of this.#comparablePeers(states, group, voters)) {
       const index = firstContradiction([self, node], states, group);
@@ -208,7 +208,8 @@ export class StateWatch {
     const own = states.get(self)?.replicas.find((replica) => replica.group === group);
     const { stateDigests: all = [] } = own ?? {};
     // A replica that is out of service stays suspect, even if the nodes that contradicted it are unreachable now.
-    if (fitness.differs(group) && suspects.since(group) === undefined) suspects.raise(group, all.at(-1)?.index ?? 0);
+    if (replicaHealth.differs(group) && suspects.since(group) === undefined)
+      suspects.raise(group, all.at(-1)?.index ?? 0);
     suspects.allAgreed(group, lastAgreement(voters, states, group) ?? 0);
     // A contradiction by a majority is final.
     if (standingOf(self, states, group, voters).is === "differs") return states;
@@ -221,7 +222,7 @@ export class StateWatch {
    * splits, and ends atomically with the installation of a snapshot.
    */
   async #standing(states: States, storage: ReplicaStorage, voters: readonly NodeId[]): Promise<Standing> {
-    const { self, aside, comparison, fitness, logger } = this.#parts;
+    const { self, aside, comparison, replicaHealth, logger } = this.#parts;
     const { group } = storage;
     const standing = standingOf(self, states, group, voters, this.#suspects.since(group) !== undefined);
     if (standing.is === "differs") return standing;
@@ -235,7 +236,7 @@ export class StateWatch {
         differs: content.in.join(),
       });
     }
-    fitness.note(group, UnfitReason.DIFFERS, true);
+    replicaHealth.note(group, UnfitReason.DIFFERS, true);
     await storage.invalidateStateDigest(self);
     // The next comparison finds the sources. By then, other replicas with wrong content have invalidated theirs too.
     return { is: "differs", from: [] };
@@ -285,7 +286,7 @@ export class StateWatch {
 
   /** Waits for a majority to reach the newest checkpoint of this node's replica. */
   async #untilCompared(group: GroupNumber, timeoutMs: number): Promise<Compared> {
-    const { self, replicas, reports, peers, clock, fitness } = this.#parts;
+    const { self, replicas, reports, peers, clock, replicaHealth } = this.#parts;
     const newest = replicas.require(group).storage?.stateDigests.at(-1)?.index;
     // The meta group and the states of older clusters have no digests.
     if (newest === undefined) return { is: "agrees", peerCount: 0 };
@@ -294,7 +295,7 @@ export class StateWatch {
       const { voters } = replicas.require(group).raft.status().configuration;
       const asked = voters.filter((node) => node !== self && peers.isAlive(node));
       const others = await reports.ask(new Map(asked.map((node) => [node, [group]])));
-      fitness.requireTrue(group);
+      replicaHealth.requireTrue(group);
       const states: States = new Map([...others, [self, reports.own([group])]]);
       const isCleared = standingOf(self, this.#weigh(states, group, voters), group, voters, true).is === "agrees";
       if (isCleared) this.#suspects.forget(group);

@@ -1,7 +1,7 @@
 import type { NodeId } from "@ringtide/common";
+import type { LivenessReport } from "../base/liveness-report.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { TaskPorts } from "../base/periodic-task.ts";
-import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { NodeStatus } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { Absences } from "../health/absences.ts";
@@ -30,13 +30,13 @@ interface LeaderTasksParts extends TaskPorts {
   readonly absences: Absences;
   readonly state: MetaState;
   readonly coordinator: Coordinator;
-  readonly proofOf: (member: NodeId) => ProofOfLife | undefined;
+  readonly livenessOf: (member: NodeId) => LivenessReport | undefined;
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
   readonly time: ClusterTime;
 }
 
 export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
-  const { options, proofOf } = parts;
+  const { options, livenessOf } = parts;
   return [
     new AssignQueriesTask(parts),
     new DeadNodeTask(parts),
@@ -46,7 +46,7 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
     new PlacementTask({
       ...parts,
       minGroupsPerNode: options.minGroupsPerNode,
-      diskLevelOf: (node) => proofOf(node)?.diskLevel,
+      diskLevelOf: (node) => livenessOf(node)?.diskLevel,
     }),
     new SizeSplitTask({ ...parts, groupSplitBytes: options.minGroupsPerNode === 0 ? 0 : options.groupSplitBytes }),
     new VersionTask({
@@ -55,7 +55,7 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
       subject: "encoder",
       current: (state) => state.encoderVersion,
       knownBy: (member) => {
-        const newest = proofOf(member)?.encoderVersion;
+        const newest = livenessOf(member)?.encoderVersion;
         // Only the cluster version keeps nodes of earlier releases from joining, so it has to switch first.
         return newest !== undefined && newest > 2 && parts.state.clusterVersion < 4 ? 2 : newest;
       },
@@ -67,8 +67,8 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
       subject: "version of the cluster",
       current: (state) => state.clusterVersion,
       knownBy: (member) => {
-        const proof = proofOf(member);
-        return proof?.heldVersion ?? proof?.clusterVersion;
+        const liveness = livenessOf(member);
+        return liveness?.heldVersion ?? liveness?.clusterVersion;
       },
       command: (version) => ({ kind: "setClusterVersion", version }),
     }),

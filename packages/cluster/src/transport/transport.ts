@@ -24,15 +24,15 @@ import {
   META_SERVICE,
   portOf,
 } from "../base/group-port.ts";
+import type { LivenessReport } from "../base/liveness-report.ts";
 import { addressText, type MemberRecord, type NodeAddresses, type NodeRecord } from "../base/members.ts";
-import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { Peers } from "../health/peers.ts";
 import { RECEIVER_KEY } from "./call-options.ts";
 import { Forwarder } from "./forwarder.ts";
+import { livenessFromWire, livenessToWire } from "./liveness-wire.ts";
 import { Outbox } from "./outbox.ts";
 import { PeerConnection, wrongNodeError } from "./peer-connection.ts";
 import { type PeerCondition, PING_BYTES, PortProbe } from "./port-probe.ts";
-import { proofFromWire, proofToWire } from "./proof-wire.ts";
 import { fromWire, sizeOfMessage, toWire } from "./raft-wire.ts";
 import { RemoteReads } from "./remote-reads.ts";
 
@@ -64,7 +64,7 @@ export interface TransportOptions {
   readonly electionMinMs?: number;
   readonly maxMessageBytes: number;
   readonly maxQueuedBytesPerPeer: number;
-  readonly proofOfLife: () => ProofOfLife;
+  readonly livenessReport: () => LivenessReport;
   /** Receives the liveness reports in the peers' heartbeats. */
   readonly peers: Peers;
   readonly ages: PeerAges;
@@ -364,10 +364,10 @@ export class Transport {
   }
 
   #encodeHeartbeats(to: NodeId, batch: readonly Message[], sparseIntervalMs: number): Uint8Array {
-    const { ages, proofOfLife, peers } = this.#options;
+    const { ages, livenessReport, peers } = this.#options;
     const { sentMs, echoMs } = peers.roundTrips.timesFor(to);
     return encodeMessage(BeatBatch, {
-      ...proofToWire(proofOfLife()),
+      ...livenessToWire(livenessReport()),
       messages: batch.map(toWire),
       sentMs,
       echoMs,
@@ -397,7 +397,7 @@ export class Transport {
       this.#requireReceiver(batch.receiver);
       ages.exchange(from, batch.age, batch.heardAge);
       if (!ages.mayTakePart) return;
-      peers.heard(from, port, proofFromWire(batch), batch.sparseIntervalMs);
+      peers.heard(from, port, livenessFromWire(batch), batch.sparseIntervalMs);
       const roundTripMs = peers.roundTrips.heard(from, batch);
       this.#checkPorts(from, { roundTripMs, echoesPings: knows(batch, "echoedPings"), drains: batch.drains });
       if (batch.wallMs > 0) onWallTime(from, batch.wallMs);

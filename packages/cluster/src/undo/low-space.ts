@@ -1,5 +1,5 @@
 import { type NodeId, RingtideError } from "@ringtide/common";
-import type { DiskLevel } from "../base/proof-of-life.ts";
+import type { DiskLevel } from "../base/liveness-report.ts";
 import type { TrashCallsParts } from "./trash-calls.ts";
 
 export interface LowSpaceParts extends Pick<TrashCallsParts, "self" | "metaState" | "replicas" | "trash"> {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import type { DiskLevel } from "../../src/base/proof-of-life.ts";
+import type { DiskLevel } from "../../src/base/liveness-report.ts";
 import { Cleaning } from "../../src/data/cleaning.ts";
 
 function make(isSplitting: boolean) {

@@ -1,6 +1,6 @@
 import { systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
-import type { DiskLevel } from "../../src/base/proof-of-life.ts";
+import type { DiskLevel } from "../../src/base/liveness-report.ts";
 import { LogFlushLimit } from "../../src/data/file-maintenance.ts";
 
 const MIB = 1024 * 1024;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { DiskLevel } from "../../src/base/proof-of-life.ts";
+import type { DiskLevel } from "../../src/base/liveness-report.ts";
 import { firstIndexToKeep, retentionByRoom } from "../../src/group/log-retention.ts";
 
 const limits = { logRetainBytes: 1000, logRetainEntries: 100 };

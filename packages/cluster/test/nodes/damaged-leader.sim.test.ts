@@ -107,7 +107,7 @@ it("fails with DISK_CORRUPT within seconds when no replica is intact, and leader
     for (const id of [1, 2, 3]) nodes.files(id).flipBit(file);
     for (const id of [1, 2, 3]) await expect(count(nodes, id, "weak")).rejects.toMatchObject({ code: "DISK_CORRUPT" });
     const knows = (id: number, peer: number) =>
-      nodes.node(id).cluster.peers.proofOf(peer)?.unfitReasons?.has(GROUP) === true;
+      nodes.node(id).cluster.peers.livenessOf(peer)?.unfitReasons?.has(GROUP) === true;
     await nodes.until("all know it", () =>
       [1, 2, 3].every((id) => [1, 2, 3].every((peer) => peer === id || knows(id, peer))),
     );

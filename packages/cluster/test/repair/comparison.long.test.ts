@@ -111,7 +111,7 @@ it.each([0, 5, 20, 60])("resumes its repair after kill -9, %i ms after it went o
   await nodes.pass(ms);
   nodes.kill(2);
   await nodes.during(nodes.start(2));
-  const isOut = () => node(1).cluster.peers.proofOf(2)?.unfitReasons?.has(GROUP) === true;
+  const isOut = () => node(1).cluster.peers.livenessOf(2)?.unfitReasons?.has(GROUP) === true;
   await nodes.until("it is in service again", () => seriesAt(2) === "speed" && !isOut(), 300_000);
   expect(await compare()).toEqual(agrees);
 });

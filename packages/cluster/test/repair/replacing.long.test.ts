@@ -170,7 +170,7 @@ it("keeps a replica unchanged when the job is stopped, even if its node was down
 it("returns a replica to service that was out because it differed twice within a day", async () => {
   const { nodes, node, storage, write, part } = await withFiles();
   const states = () => new Set(ALL.map((id) => storage(id).stateDigests.at(-1)?.digest)).size;
-  const isOut = () => node(1).cluster.peers.proofOf(2)?.unfitReasons?.has(GROUP) === true;
+  const isOut = () => node(1).cluster.peers.livenessOf(2)?.unfitReasons?.has(GROUP) === true;
   const spoil = async () => {
     const apply = storage(2).apply.bind(storage(2));
     const values = [{ kind: "integer", value: 2n } as const];

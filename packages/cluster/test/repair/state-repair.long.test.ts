@@ -60,7 +60,7 @@ async function startThree(changes: Partial<ClusterOptions> = {}) {
   };
   /** The number of distinct states. */
   const states = () => new Set(storages().map(({ stateDigests }) => stateDigests.at(-1)?.digest)).size;
-  const isOut = () => node(1).cluster.peers.proofOf(3)?.unfitReasons?.has(GROUP) === true;
+  const isOut = () => node(1).cluster.peers.livenessOf(3)?.unfitReasons?.has(GROUP) === true;
   const isMended = () => nodes.until("it agrees with the others", () => states() === 1 && !isOut(), 120_000);
   /** Keeps node 2 down until the others have truncated the entries that it is missing. */
   const leaveBehind = async () => {

@@ -44,7 +44,7 @@ it("ignores acknowledgments from a process that was replaced by a newer one", as
       loopStallLimitMs: 1000,
     }),
     ages: { own: 0, mayTakePart: true, heardOf: () => 0, exchange: () => undefined },
-    proofOfLife: () => ({
+    livenessReport: () => ({
       oldestPendingSyncMs: 0,
       longestTurnMs: 0,
       diskLevel: 0,

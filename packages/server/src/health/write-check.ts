@@ -72,7 +72,7 @@ export class WriteCheck {
     if (!this.#cluster.peers.reaches(node, "data")) return "is unreachable";
     const isSelf = node === own.node;
     if (isSelf && (replicaIn(own, group)?.stopped ?? "") !== "") return "has stopped its replica";
-    const { diskLevel = 0, oldestPendingSyncMs = 0 } = (isSelf ? own : this.#cluster.peers.proofOf(node)) ?? {};
+    const { diskLevel = 0, oldestPendingSyncMs = 0 } = (isSelf ? own : this.#cluster.peers.livenessOf(node)) ?? {};
     if (diskLevel > 0) return "is low on disk space";
     return oldestPendingSyncMs > this.#config.diskStallLimitMs ? "has a stalled disk" : undefined;
   }

@@ -19,7 +19,7 @@ export async function removeNode(cluster: RunningCluster, node: NodeId, isTrial:
   const isConcurrent = knows(cluster.metaState, "deadNodes");
   if (!isConcurrent) requireNoOtherRemoval(facts, node);
   const report = { ...removalReport(facts, node), ...(await trashWarning(cluster, node)) };
-  requireOtherHolder(facts, node, (facts.statuses.get(node) ?? cluster.peers.proofOf(node))?.heldVersion);
+  requireOtherHolder(facts, node, (facts.statuses.get(node) ?? cluster.peers.livenessOf(node))?.heldVersion);
   if (isTrial) return { ...report, changed: false };
   const { affected } = await cluster.coordinator.writeMeta(undefined, {
     kind: "removeNode",

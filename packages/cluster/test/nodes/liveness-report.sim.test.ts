@@ -41,7 +41,8 @@ it("another node takes over from a leader whose disk hangs while its event loop 
     await write(second, 2);
     expect(statusOf(first)?.role).not.toBe("leader");
 
-    const toldAgeMs = (node: ClusterNode) => node.cluster.peers.proofOf(first.cluster.self)?.oldestPendingSyncMs ?? 0;
+    const toldAgeMs = (node: ClusterNode) =>
+      node.cluster.peers.livenessOf(first.cluster.self)?.oldestPendingSyncMs ?? 0;
     await nodes.until("the others know well how long it hangs", () =>
       [second, third].every((n) => toldAgeMs(n) > 2500),
     );

@@ -3,13 +3,13 @@ import { UnfitReason } from "../base/unfit-reason.ts";
 import type { Peers } from "./peers.ts";
 
 /** Tracks which replicas are fit to lead and serve reads: this node's own, and those of peers from their heartbeats. */
-export class Fitness {
+export class ReplicaHealth {
   readonly #self: NodeId;
-  readonly #peers: Pick<Peers, "proofOf">;
+  readonly #peers: Pick<Peers, "livenessOf">;
   /** Contains only unfit replicas. */
   readonly #own = new Map<GroupNumber, number>();
 
-  constructor(self: NodeId, peers: Pick<Peers, "proofOf">) {
+  constructor(self: NodeId, peers: Pick<Peers, "livenessOf">) {
     this.#self = self;
     this.#peers = peers;
   }
@@ -48,7 +48,7 @@ export class Fitness {
 
   /** The sum of a replica's known unfit reasons, or 0 if it is fit. Nodes before cluster version 3 report none. */
   unfitReasonsOf(node: NodeId, group: GroupNumber): number {
-    const unfitReasons = node === this.#self ? this.#own : this.#peers.proofOf(node)?.unfitReasons;
+    const unfitReasons = node === this.#self ? this.#own : this.#peers.livenessOf(node)?.unfitReasons;
     return unfitReasons?.get(group) ?? 0;
   }
 }

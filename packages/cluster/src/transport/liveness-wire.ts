@@ -1,22 +1,22 @@
 import { knows } from "@ringtide/common";
 import type { BeatBatch, Init } from "@ringtide/proto";
 import { commonEncoderVersion } from "@ringtide/tsfile";
-import type { ProofOfLife } from "../base/proof-of-life.ts";
+import type { LivenessReport } from "../base/liveness-report.ts";
 import { commonClusterVersion } from "../base/version.ts";
 
 /** Returns the fields of a heartbeat that carry the liveness report. */
-export function proofToWire(proof: ProofOfLife): Init<BeatBatch> {
-  const { links, speed } = proof;
+export function livenessToWire(liveness: LivenessReport): Init<BeatBatch> {
+  const { links, speed } = liveness;
   return {
-    oldestPendingSyncMs: Math.round(proof.oldestPendingSyncMs),
-    longestTurnMs: Math.round(proof.longestTurnMs),
-    diskLevel: proof.diskLevel,
-    encoderVersion: proof.encoderVersion,
-    clusterVersion: proof.clusterVersion,
-    heldVersion: proof.heldVersion ?? 0,
-    drains: proof.drains,
-    reachedMaxSeries: proof.reachedMaxSeries ?? 0,
-    flaws: Array.from(proof.unfitReasons ?? [], ([group, flaws]) => ({ group, flaws })),
+    oldestPendingSyncMs: Math.round(liveness.oldestPendingSyncMs),
+    longestTurnMs: Math.round(liveness.longestTurnMs),
+    diskLevel: liveness.diskLevel,
+    encoderVersion: liveness.encoderVersion,
+    clusterVersion: liveness.clusterVersion,
+    heldVersion: liveness.heldVersion ?? 0,
+    drains: liveness.drains,
+    reachedMaxSeries: liveness.reachedMaxSeries ?? 0,
+    flaws: Array.from(liveness.unfitReasons ?? [], ([group, flaws]) => ({ group, flaws })),
     metaUnheard: links?.meta.unheard ?? [],
     metaBroken: links?.meta.broken ?? [],
     dataUnheard: links?.data.unheard ?? [],
@@ -24,8 +24,8 @@ export function proofToWire(proof: ProofOfLife): Init<BeatBatch> {
     syncMs: latencyToWire(speed?.syncMs),
     roundTripMs: latencyToWire(speed?.roundTripMs),
     isSlow: speed?.isSlow ?? false,
-    trustedMs: Math.max(0, Math.floor(proof.time?.trustedMs ?? 0)),
-    isTimeConfirmed: proof.time?.isConfirmed ?? false,
+    trustedMs: Math.max(0, Math.floor(liveness.time?.trustedMs ?? 0)),
+    isTimeConfirmed: liveness.time?.isConfirmed ?? false,
   };
 }
 
@@ -33,7 +33,7 @@ function latencyToWire(ms: number | undefined): number {
   return ms === undefined ? 0 : Math.max(1, Math.round(ms));
 }
 
-export function proofFromWire(batch: BeatBatch): ProofOfLife {
+export function livenessFromWire(batch: BeatBatch): LivenessReport {
   const clusterVersion = commonClusterVersion(batch.clusterVersion);
   const links = {
     meta: { unheard: batch.metaUnheard, broken: batch.metaBroken },

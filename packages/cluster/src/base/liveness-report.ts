@@ -4,7 +4,7 @@ import type { GroupPort } from "./group-port.ts";
 import type { ClusterVersion } from "./version.ts";
 
 /** The liveness report in a heartbeat: the state of the sender's disks and event loop, and its versions. */
-export interface ProofOfLife {
+export interface LivenessReport {
   /** The age of the oldest unfinished disk write or sync. */
   readonly oldestPendingSyncMs: number;
   /** The longest recent iteration of the event loop. */
