@@ -96,7 +96,7 @@ export class RaftHost {
       ...ports,
       self: start.self,
       metadata: { "ringtide-node": String(start.self) },
-      ages: { own: 0, mayTakePart: true, heardOf: () => 0, exchange: () => undefined },
+      generations: { own: 0, mayTakePart: true, heardOf: () => 0, exchange: () => undefined },
       net: ports.net.port,
       connectTimeoutMs: options.connectTimeoutMs,
       maxMessageBytes: MAX_MESSAGE_BYTES,

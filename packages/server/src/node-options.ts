@@ -61,7 +61,7 @@ export interface NodeOptions {
   /** The newest cluster version that this node advertises. Default: the newest. */
   readonly clusterVersion?: ClusterVersion;
   /** How often the node's generation increases, for tests. Default: every hour. */
-  readonly ageIntervalMs?: number;
+  readonly generationIntervalMs?: number;
   /** The rows of a merged block, for tests. All nodes of a cluster need the same value. */
   readonly blockRows?: number | undefined;
 }

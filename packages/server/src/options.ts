@@ -165,12 +165,12 @@ function addressesOf({ clusterRpcIp, internalMetaPort, internalDataPort, cluster
 function membershipOptions({
   join,
   onRemoved,
-  ageIntervalMs,
-}: Pick<NodeOptions, "join" | "onRemoved" | "ageIntervalMs">) {
+  generationIntervalMs,
+}: Pick<NodeOptions, "join" | "onRemoved" | "generationIntervalMs">) {
   return {
     ...(join !== undefined && { join }),
     ...(onRemoved !== undefined && { onRemoved }),
-    ...(ageIntervalMs !== undefined && { ageIntervalMs }),
+    ...(generationIntervalMs !== undefined && { generationIntervalMs }),
   };
 }
 

@@ -144,7 +144,7 @@ export interface ClusterOptions {
   readonly heldVersion?: ClusterVersion | undefined;
   readonly shutdownGraceMs: number;
   /** For tests: how often the generation of a running node increases. The default is one hour. */
-  readonly ageIntervalMs?: number;
+  readonly generationIntervalMs?: number;
   /** For tests: the rows of a merged block. Data files depend on it, so all nodes need the same value. */
   readonly blockRows?: number | undefined;
 

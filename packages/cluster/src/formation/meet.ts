@@ -3,7 +3,7 @@ import { decodeMessage, encodeMessage, HelloMessage, type Init } from "@ringtide
 import { isFencedError, type RemovalEvidence } from "../base/fenced.ts";
 import { addressText, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
-import { Ages } from "./ages.ts";
+import { Generations } from "./generations.ts";
 import { type Identity, isFencedIn, membersIn } from "./identity.ts";
 import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts";
 
@@ -98,27 +98,28 @@ export function possibleAddresses({ seeds }: ClusterOptions, members: readonly N
  * but does not vote until another member's first heartbeat settles the question. Nodes that start together therefore
  * need not wait for each other.
  */
-export async function currentAges(options: ClusterOptions, identity: Identity): Promise<Ages> {
+export async function currentAges(options: ClusterOptions, identity: Identity): Promise<Generations> {
   const { formation, nodeUuid } = identity;
   const members = membersIn(identity);
   const uuids = members.map(({ uuid }) => uuid);
-  const ages = await Ages.load({ ...options, ...options.ports }, nodeUuid, uuids);
-  if (formation === undefined) return ages;
-  if (ages.isOlderCopy) throw ages.error();
+  const generations = await Generations.load({ ...options, ...options.ports }, nodeUuid, uuids);
+  if (formation === undefined) return generations;
+  if (generations.isOlderCopy) throw generations.error();
   const others = members.filter(({ uuid, isLost }) => uuid !== nodeUuid && isLost !== true);
-  if (others.length === 0) ages.met(0);
+  if (others.length === 0) generations.met(0);
   // The machine of a lost node is usually off, and would delay every start by the timeout.
   const lost = members.flatMap(({ addresses, isLost }) => (isLost === true ? [addressText(addresses)] : []));
   const skipped = new Set([addressText(options.addresses), ...lost]);
   for (const { addresses } of others) skipped.delete(addressText(addresses));
   const possible = others.length === 0 ? [] : possibleAddresses(options, members);
   const asked = possible.filter((addresses) => !skipped.has(addressText(addresses)));
-  const met = await Promise.all(asked.map((addresses) => meet(addresses, options, identity, { age: ages.own })));
-  for (const hello of met) if (memberOf(others, hello?.nodeUuid ?? "") !== undefined) ages.met(hello?.heardAge ?? 0);
-  if (!ages.isOlderCopy) return ages;
+  const met = await Promise.all(asked.map((addresses) => meet(addresses, options, identity, { age: generations.own })));
+  for (const hello of met)
+    if (memberOf(others, hello?.nodeUuid ?? "") !== undefined) generations.met(hello?.heardAge ?? 0);
+  if (!generations.isOlderCopy) return generations;
   // Remember it, because the next start may not reach a member that knows.
-  await ages.save();
-  throw ages.error();
+  await generations.save();
+  throw generations.error();
 }
 
 /** If a start failed because a disk is not mounted, tells the other members, so that `nodetool doctor` can name it. */

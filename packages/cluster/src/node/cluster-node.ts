@@ -16,8 +16,8 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { DataDisks } from "../disks/data-disks.ts";
 import { withDiskAdvice } from "../disks/failures.ts";
 import { checkFirstDirectory, openDataDisks } from "../disks/open-disks.ts";
-import { Ages } from "../formation/ages.ts";
-import { AGES_FILES } from "../formation/ages-file.ts";
+import { Generations } from "../formation/generations.ts";
+import { GENERATION_FILES } from "../formation/generations-file.ts";
 import {
   type Identity,
   IdentityFile,
@@ -101,16 +101,16 @@ export class ClusterNode {
       const identity = new IdentityFile(disk, options.dataDirectory, found);
       if (found.isFenced) await reviewFence(options, self, identity, signal);
       const timeFile = await openTimeFile(options, found);
-      const ages = await checkWithMembers(options, identity);
+      const generations = await checkWithMembers(options, identity);
       const loss = store.damage === undefined ? await lossOf(store.kv, options.dataDirectory, found) : undefined;
       if (loss !== undefined) await store.distrust(loss);
       const disks = await openDisks(options, identity, diskWatch);
-      peerServices = new PeerServices(options, self, ages, identity);
+      peerServices = new PeerServices(options, self, generations, identity);
       if (found.formation !== undefined) peerServices.formed(found.formation);
       await peerServices.open();
-      const record = await enterCluster(options, self, identity, ages, signal);
-      if (found.formation === undefined) ages.met(0);
-      await ages.rise();
+      const record = await enterCluster(options, self, identity, generations, signal);
+      if (found.formation === undefined) generations.met(0);
+      await generations.rise();
       peerServices.formed(record);
       const member = memberOf(membersIn(identity.now), found.nodeUuid);
       if (member === undefined)
@@ -121,7 +121,15 @@ export class ClusterNode {
         (error: unknown) => rethrowRecordingRemoval(options, identity, error),
       );
       if (!found.storesMade) await finishFirstStart({ ...start, identity, kv: store.kv });
-      const cluster = await RunningCluster.open({ ...start, identity, ages, timeFile, kv: store.kv, diskWatch, syncs });
+      const cluster = await RunningCluster.open({
+        ...start,
+        identity,
+        generations,
+        timeFile,
+        kv: store.kv,
+        diskWatch,
+        syncs,
+      });
       peerServices.run(cluster);
       cluster.start();
       if (found.formation === undefined) await versionAgreed(cluster, options, signal);
@@ -157,8 +165,8 @@ async function reviewFence(
   signal: AbortSignal,
 ): Promise<void> {
   const uuids = membersIn(identity.now).map(({ uuid }) => uuid);
-  const ages = await Ages.load({ ...options, ...options.ports }, self.nodeUuid, uuids);
-  const peerServices = new PeerServices(options, self, ages, identity);
+  const generations = await Generations.load({ ...options, ...options.ports }, self.nodeUuid, uuids);
+  const peerServices = new PeerServices(options, self, generations, identity);
   if (identity.now.formation !== undefined) peerServices.formed(identity.now.formation);
   try {
     await peerServices.open();
@@ -172,7 +180,7 @@ async function reviewFence(
 }
 
 /** Asks the other members whether this data directory may run, and returns the generations. */
-async function checkWithMembers(options: ClusterOptions, identity: IdentityFile): Promise<Ages> {
+async function checkWithMembers(options: ClusterOptions, identity: IdentityFile): Promise<Generations> {
   try {
     await checkPlace(options, identity.now);
     return await currentAges(options, identity.now);
@@ -199,7 +207,9 @@ async function rethrowRecordingRemoval(
 }
 
 /** Prepares a new node's log and disks, and records that it has its stores. */
-async function finishFirstStart(start: Omit<ClusterStart, "ages" | "timeFile" | "diskWatch" | "syncs">): Promise<void> {
+async function finishFirstStart(
+  start: Omit<ClusterStart, "generations" | "timeFile" | "diskWatch" | "syncs">,
+): Promise<void> {
   const { options, record, self, identity, disks, kv, log } = start;
   const { disk } = options.ports;
   // A joining node must not vote until it has caught up.
@@ -227,7 +237,7 @@ async function describeSelf(options: ClusterOptions, { nodeUuid, formation }: Id
 /** A node rewrites its generations every hour. The log stands in for the releases that had none. */
 function openTimeFile(options: ClusterOptions, found: Identity): Promise<TimeFile> {
   const { ports, dataDirectory, logDirectory, expiryIntervalMs } = options;
-  const activePaths = found.storesMade ? [`${dataDirectory}/${AGES_FILES[0]}`, logDirectory] : [];
+  const activePaths = found.storesMade ? [`${dataDirectory}/${GENERATION_FILES[0]}`, logDirectory] : [];
   return TimeFile.open({ ...ports, dataDirectory, expiryIntervalMs }, activePaths);
 }
 
@@ -321,7 +331,7 @@ async function enterCluster(
   options: ClusterOptions,
   self: OwnDescription,
   identity: IdentityFile,
-  ages: Ages,
+  generations: Generations,
   signal: AbortSignal,
 ): Promise<FormationRecord> {
   if (identity.now.formation !== undefined) return identity.now.formation;
@@ -332,9 +342,9 @@ async function enterCluster(
     await identity.change({ formation });
     return formation;
   }
-  const { formation, known, ages: knownAges = {} } = await joinCluster({ ...how, ...join });
+  const { formation, known, ages: knownGenerations = {} } = await joinCluster({ ...how, ...join });
   // Before the identity, because a node that has recorded its membership does not ask again after a crash.
-  await ages.inherit(knownAges);
+  await generations.inherit(knownGenerations);
   await identity.change({ formation, known, replicas: [] });
   return formation;
 }

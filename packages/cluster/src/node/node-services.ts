@@ -4,7 +4,7 @@ import { isFencedError } from "../base/fenced.ts";
 import type { FormationRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { DataDisks } from "../disks/data-disks.ts";
-import type { Ages } from "../formation/ages.ts";
+import type { Generations } from "../formation/generations.ts";
 import type { IdentityFile } from "../formation/identity.ts";
 import { provesRemoval } from "../formation/meet.ts";
 import { ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
@@ -22,7 +22,7 @@ import { SenderTroubles } from "../health/sender-troubles.ts";
 import { SourceContacts } from "../health/source-contacts.ts";
 import type { TimeFile } from "../health/time-file.ts";
 import { callMetadata, MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
-import { type PeerAges, Transport, type TransportOptions } from "../transport/transport.ts";
+import { type PeerGenerations, Transport, type TransportOptions } from "../transport/transport.ts";
 import { Membership } from "./membership.ts";
 import { ReplicaFiles, type StateGuard } from "./replica-files.ts";
 
@@ -33,7 +33,7 @@ export interface ClusterStart {
   readonly self: NodeId;
   readonly identity: IdentityFile;
   readonly disks: DataDisks;
-  readonly ages: Ages;
+  readonly generations: Generations;
   readonly timeFile: TimeFile;
   readonly kv: Kv;
   readonly log: RaftLog;
@@ -43,7 +43,7 @@ export interface ClusterStart {
 
 /** Creates what a node needs before it opens a replica: health checks, the transport, and file transfer. */
 export function createServices(
-  { options, record, self, identity, disks, ages, timeFile, log, diskWatch, syncs }: ClusterStart,
+  { options, record, self, identity, disks, generations, timeFile, log, diskWatch, syncs }: ClusterStart,
   guard: StateGuard,
 ) {
   const { ports, maxEntryBytes } = options;
@@ -89,7 +89,7 @@ export function createServices(
       time: time.report,
     }),
     onWallTime: (peer, wallMs) => time.heard(peer, wallMs, peers.livenessOf(peer)?.time),
-    ages: agesOfPeers(ages, membership),
+    generations: generationsOfPeers(generations, membership),
     onMessage: (message) => replicas.deliver(message),
     onLoss: (peer, port) => replicas.lost(peer, port),
     onRefusal: (peer, group) => replicas.refused(peer, group),
@@ -119,19 +119,19 @@ function membersWithClocks(self: NodeId, membership: Membership, peers: Peers): 
     .map(({ id }) => id);
 }
 
-function agesOfPeers(ages: Ages, membership: Membership): PeerAges {
+function generationsOfPeers(generations: Generations, membership: Membership): PeerGenerations {
   const uuidOf = (peer: NodeId) => membership.find(peer)?.uuid ?? "";
   return {
     get own() {
-      return ages.own;
+      return generations.own;
     },
     get mayTakePart() {
-      return ages.mayTakePart;
+      return generations.mayTakePart;
     },
-    heardOf: (peer) => ages.heardOf(uuidOf(peer)),
-    exchange: (peer, age, heardOfThis) => {
-      ages.hear(uuidOf(peer), age);
-      ages.met(heardOfThis);
+    heardOf: (peer) => generations.heardOf(uuidOf(peer)),
+    exchange: (peer, generation, heardOfThis) => {
+      generations.hear(uuidOf(peer), generation);
+      generations.met(heardOfThis);
     },
   };
 }

@@ -44,9 +44,9 @@ export class NodeStatuses {
   }
 
   own(): NodeStatus {
-    const { self, diskWatch, log, options, ages } = this.#start;
+    const { self, diskWatch, log, options, generations } = this.#start;
     const { health, replicas, files, replicaHealth, membership, sourceContacts, senderTroubles } = this.#services;
-    const olderCopies = membership.list.flatMap(({ id, uuid }) => (ages.olderCopies.has(uuid) ? [id] : []));
+    const olderCopies = membership.list.flatMap(({ id, uuid }) => (generations.olderCopies.has(uuid) ? [id] : []));
     const { wrongAddresses } = membership;
     const { missingDisks, links, speed } = this.#services.peers;
     const { unheard, broken: brokenLinks } = links;
@@ -84,7 +84,7 @@ export class NodeStatuses {
       ...(senderTroubles.omissions.length > 0 && { senderOmissions: senderTroubles.omissions }),
       ...(exportPrograms !== undefined && { exportPrograms }),
       scrubBehindMs: this.#scrub.behindMs,
-      ...(files.aside.count > 0 && { statesAside: files.aside.count }),
+      ...(files.quarantine.count > 0 && { statesAside: files.quarantine.count }),
       ...(olderCopies.length > 0 && { olderCopies }),
       ...(wrongAddresses.length > 0 && { wrongAddresses }),
       ...(missingDisks.length > 0 && { missingDisks }),
@@ -101,7 +101,7 @@ export class NodeStatuses {
           ...(this.#suspects.gaveUncompared(group) && { gaveUncompared: true }),
           ...(this.#suspects.since(group) !== undefined && { isSuspect: true }),
           ...(incoming !== undefined && { incoming }),
-          ...(replicaHealth.differs(group) && { differs: files.aside.isOut(group) ? "out" : "mending" }),
+          ...(replicaHealth.differs(group) && { differs: files.quarantine.isOut(group) ? "out" : "mending" }),
         };
       }),
     };

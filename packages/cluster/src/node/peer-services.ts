@@ -30,7 +30,7 @@ import { addressText, type FormationRecord, memberOf } from "../base/members.ts"
 import type { ClusterOptions } from "../base/options.ts";
 import { QUERIES_CALL } from "../coordinator/node-queries.ts";
 import { USAGE_CALL } from "../coordinator/usage.ts";
-import type { Ages } from "../formation/ages.ts";
+import type { Generations } from "../formation/generations.ts";
 import { type IdentityFile, isFencedIn, knownMembersIn, membersIn } from "../formation/identity.ts";
 import type { JoinAnswer } from "../formation/join.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
@@ -124,7 +124,7 @@ export function isLostReplica(error: RingtideError, group: GroupNumber): boolean
 export class PeerServices {
   readonly #options: ClusterOptions;
   readonly #self: SelfDescription;
-  readonly #ages: Pick<Ages, "heardOf" | "hear" | "known">;
+  readonly #generations: Pick<Generations, "heardOf" | "hear" | "known">;
   readonly #identity: IdentityFile;
   readonly #listeners: Listener[] = [];
   /** Aborts file transfers. Receivers continue with another node, so a shutdown does not wait for them. */
@@ -137,12 +137,12 @@ export class PeerServices {
   constructor(
     options: ClusterOptions,
     self: SelfDescription,
-    ages: Pick<Ages, "heardOf" | "hear" | "known">,
+    generations: Pick<Generations, "heardOf" | "hear" | "known">,
     identity: IdentityFile,
   ) {
     this.#options = options;
     this.#self = self;
-    this.#ages = ages;
+    this.#generations = generations;
     this.#identity = identity;
   }
 
@@ -264,7 +264,7 @@ export class PeerServices {
         Join: async (request, caller) => {
           if (this.#running === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
           const answer = await admitNode(this.#running, this.#self, request, caller.remote);
-          return encodeJson({ ...answer, ages: this.#ages.known } satisfies JoinAnswer);
+          return encodeJson({ ...answer, ages: this.#generations.known } satisfies JoinAnswer);
         },
       },
       duplex: this.#groupHandlers("meta"),
@@ -364,14 +364,14 @@ export class PeerServices {
     if (record === undefined) return encodeMessage(HelloMessage, helloOf(this.#self));
     const known = memberOf(record.members, other.nodeUuid) !== undefined;
     // A node with a stale data directory does not start, so it sends no heartbeat from which others could detect it.
-    if (other.clusterUuid === record.clusterUuid) this.#ages.hear(other.nodeUuid, other.age);
+    if (other.clusterUuid === record.clusterUuid) this.#generations.hear(other.nodeUuid, other.age);
     const member = memberOf(this.#running?.members ?? [], other.nodeUuid);
     if (member !== undefined) this.#running?.peers.heardHello(member.id, other.missingDirectory);
     return encodeMessage(HelloMessage, {
       ...helloOf(this.#self),
       clusterUuid: record.clusterUuid,
       formation: known ? JSON.stringify(record) : "",
-      heardAge: this.#ages.heardOf(other.nodeUuid),
+      heardAge: this.#generations.heardOf(other.nodeUuid),
       knownMembers: other.asksMembers ? JSON.stringify(knownMembersIn(this.#identity.now)) : "",
     });
   }

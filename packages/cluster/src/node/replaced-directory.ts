@@ -5,11 +5,11 @@ import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { replacedIn } from "../base/replaced.ts";
 import { MARKER_FILE, readMarker } from "../disks/marker.ts";
 import { temporaryLinksIn } from "../disks/temporary-links.ts";
-import { AGES_FILES } from "../formation/ages-file.ts";
+import { GENERATION_FILES } from "../formation/generations-file.ts";
 import { IDENTITY_FILE, readIdentity } from "../formation/identity.ts";
 
 /** What the new node can reuse, or an operator needs if no other node has a group. */
-const KEPT = ["kv", "kv.damaged", "groups", ...AGES_FILES];
+const KEPT = ["kv", "kv.damaged", "groups", ...GENERATION_FILES];
 const NEEDLESS = [
   "kv.new",
   "incoming",

@@ -12,8 +12,8 @@ import { DataFileSource } from "../repair/data-file-source.ts";
 import { FileRepair, type FileRepairOptions } from "../repair/file-repair.ts";
 import { askOfLosses } from "../repair/losses.ts";
 import { LostFiles } from "../repair/lost-files.ts";
+import { Quarantine } from "../repair/quarantine.ts";
 import { RepairRate } from "../repair/repair-rate.ts";
-import { SetAside } from "../repair/set-aside.ts";
 import { Snapshots } from "../snapshot/snapshots.ts";
 import type { Transport } from "../transport/transport.ts";
 
@@ -50,7 +50,7 @@ export class ReplicaFiles {
   readonly snapshots: Snapshots;
   readonly rangeLinks: RangeLinks;
   readonly backupLinks: BackupLinks;
-  readonly aside: SetAside;
+  readonly quarantine: Quarantine;
   readonly repairRate: RepairRate;
   readonly fileRepair: FileRepair;
   readonly lostFiles: LostFiles;
@@ -93,7 +93,16 @@ export class ReplicaFiles {
     };
     this.rangeLinks = new RangeLinks(links, guard.trashFor);
     this.backupLinks = new BackupLinks({ ...links, snapshotBytesPerSecond, onRotten });
-    this.aside = new SetAside({ disk, disks, clock, logger, metrics, diskLevel, dataDirectory, time: parts.time });
+    this.quarantine = new Quarantine({
+      disk,
+      disks,
+      clock,
+      logger,
+      metrics,
+      diskLevel,
+      dataDirectory,
+      time: parts.time,
+    });
     this.repairRate = new RepairRate(clock);
     const transfer = { disk: this.space.disk, disks, clock, logger, replicas, connectionTo, makeRoom, passed };
     const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };
@@ -102,7 +111,7 @@ export class ReplicaFiles {
       ...limits,
       beforeGiving,
       allowsDamaged,
-      aside: this.aside,
+      quarantine: this.quarantine,
       onRotten,
     });
     this.snapshots = snapshots;
@@ -123,7 +132,7 @@ export class ReplicaFiles {
   }
 
   async start(): Promise<void> {
-    for (const part of [this.snapshots, this.fileRepair, this.rangeLinks, this.aside]) await part.start();
+    for (const part of [this.snapshots, this.fileRepair, this.rangeLinks, this.quarantine]) await part.start();
   }
 
   /** Verifies a replica's data file after a link to it turned out to be damaged. Damage triggers a repair. */
@@ -142,7 +151,7 @@ export class ReplicaFiles {
     const nowMs = this.#parts.options.ports.clock.monotonicMs();
     if (nowMs < this.#nextMaintenanceMs) return;
     this.#nextMaintenanceMs = nowMs + MAINTENANCE_INTERVAL_MS;
-    for (const part of [this.fileRepair.task, this.snapshots, this.rangeLinks, this.backupLinks, this.aside.task])
+    for (const part of [this.fileRepair.task, this.snapshots, this.rangeLinks, this.backupLinks, this.quarantine.task])
       part.tick();
   }
 
@@ -152,6 +161,6 @@ export class ReplicaFiles {
     await this.fileRepair.task.close();
     await this.lostFiles.close();
     await this.snapshots.closeOutgoing();
-    for (const part of [this.rangeLinks, this.backupLinks, this.aside.task]) await part.close();
+    for (const part of [this.rangeLinks, this.backupLinks, this.quarantine.task]) await part.close();
   }
 }

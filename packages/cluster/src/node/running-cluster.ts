@@ -158,7 +158,7 @@ export class RunningCluster implements ClusterFront {
     this.#guard = new DiskGuard(options, start.syncs);
     this.#moves = this.#createMoves();
     this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes, this.#moves, trash);
-    const { snapshots, aside, fileRepair, repairRate, lostFiles } = files;
+    const { snapshots, quarantine, fileRepair, repairRate, lostFiles } = files;
     const repair = {
       ...common,
       disk,
@@ -169,7 +169,7 @@ export class RunningCluster implements ClusterFront {
       replicaHealth,
       suspects,
       snapshots,
-      aside,
+      quarantine,
     };
     this.examination = new Examination(repair);
     this.losses = new Losses({ ...repair, lostFiles, statuses });
@@ -418,7 +418,7 @@ export class RunningCluster implements ClusterFront {
     this.addressBook.tick();
     this.fence.task.tick();
     this.#replaced.tick();
-    this.#start.ages.task.tick();
+    this.#start.generations.task.tick();
     this.progressNotes.task.tick();
     for (const task of this.#ownTasks) task.tick();
     for (const replica of this.#replicas) replica.tick();
@@ -535,7 +535,7 @@ export class RunningCluster implements ClusterFront {
     await this.#own.idle();
     await this.#services.files.close();
     await this.#replaced.close();
-    await this.#start.ages.task.close();
+    await this.#start.generations.task.close();
     this.transport.close();
     await this.#start.timeFile.close();
     for (const replica of this.#replicas.all()) await replica.close();

@@ -15,7 +15,7 @@ import type { Peers } from "../health/peers.ts";
 import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Work } from "./job.ts";
-import type { SetAside } from "./set-aside.ts";
+import type { Quarantine } from "./quarantine.ts";
 import type { SuspectReplicas } from "./suspect-replicas.ts";
 
 export interface ReplacingParts {
@@ -23,7 +23,7 @@ export interface ReplacingParts {
   readonly replicas: Replicas;
   readonly snapshots: Pick<Snapshots, "replaceState" | "incoming" | "pullTrouble">;
   readonly coordinator: Pick<Coordinator, "flush">;
-  readonly aside: SetAside;
+  readonly quarantine: Quarantine;
   readonly replicaHealth: ReplicaHealth;
   readonly peers: Pick<Peers, "isAlive">;
   readonly clock: Clock;
@@ -147,7 +147,7 @@ export async function untilAgreed(work: Work, parts: ReplacingParts): Promise<vo
     const waitDeadline = new Deadline(parts.clock, COMPARABLE_WITHIN_MS);
     while (!(await isSettled(work, parts, replica, waitDeadline))) await sleep(parts.clock, COMPARE_MS, work.signal);
     if (work.job.from !== undefined) await acceptCopies(parts, group, work.job.from);
-    if (!parts.aside.isOut(group)) await untilBack(work, parts, replica);
+    if (!parts.quarantine.isOut(group)) await untilBack(work, parts, replica);
     work.waitsFor(undefined);
   }
 }
@@ -187,7 +187,7 @@ async function isSettled(
   replica: GroupReplica,
   waitDeadline: Deadline,
 ): Promise<boolean> {
-  const { self, aside, reports } = parts;
+  const { self, quarantine, reports } = parts;
   const { from } = work.job;
   const { group } = replica.raft;
   const { voters } = replica.raft.status().configuration;
@@ -201,7 +201,7 @@ async function isSettled(
   const difference = stateDifference(reported, group, voters);
   if (difference === undefined) return true;
   if (difference.hasMajority) {
-    if (standingOf(self, reported, group, voters).is !== "differs" || aside.isOut(group)) return true;
+    if (standingOf(self, reported, group, voters).is !== "differs" || quarantine.isOut(group)) return true;
     work.waitsFor(`${groupName(group)} is fetching the state of the majority`);
     return false;
   }
@@ -218,7 +218,7 @@ async function isSettled(
     work.waitsFor(`node ${earlier} fetches ${groupName(group)} from node ${from} first`);
     return false;
   }
-  await aside.keep(group, replica.snapshot.exporter);
+  await quarantine.keep(group, replica.snapshot.exporter);
   await replace(work, parts, replica, (missingBytes) => work.left(missingBytes));
   await untilBack(work, parts, replica);
   return true;

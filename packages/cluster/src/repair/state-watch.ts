@@ -18,7 +18,7 @@ import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Comparison } from "./comparison.ts";
-import type { SetAside } from "./set-aside.ts";
+import type { Quarantine } from "./quarantine.ts";
 import type { StateReports } from "./state-reports.ts";
 import type { SuspectReplicas } from "./suspect-replicas.ts";
 
@@ -30,7 +30,7 @@ interface StateWatchParts extends TaskPorts {
   readonly peers: Pick<Peers, "isAlive">;
   readonly replicaHealth: ReplicaHealth;
   readonly snapshots: Pick<Snapshots, "replaceState">;
-  readonly aside: SetAside;
+  readonly quarantine: Quarantine;
   readonly suspects: SuspectReplicas;
   readonly metaState: Pick<MetaState, "table" | "membersOf">;
 }
@@ -71,7 +71,7 @@ export class StateWatch {
   constructor(parts: StateWatchParts) {
     this.#parts = parts;
     this.#suspects = parts.suspects;
-    for (const group of parts.aside.unusable) parts.replicaHealth.note(group, UnfitReason.DIFFERS, true);
+    for (const group of parts.quarantine.unusable) parts.replicaHealth.note(group, UnfitReason.DIFFERS, true);
     this.#task = new PeriodicTask(parts, {
       name: "compare_replicas",
       failureMessage: "failed to compare replicas",
@@ -103,7 +103,7 @@ export class StateWatch {
   }
 
   async #compare(): Promise<void> {
-    const { replicas, aside, logger } = this.#parts;
+    const { replicas, quarantine, logger } = this.#parts;
     const differing = new Set<GroupNumber>();
     const groups = new Set(Array.from(replicas, ({ raft }) => raft.group));
     const comparable = Array.from(replicas).flatMap((replica) => {
@@ -127,7 +127,7 @@ export class StateWatch {
       if (replicas.get(group) === undefined && !this.#parts.metaState.membersOf(group).includes(this.#parts.self))
         this.#suspects.drop(group);
     await this.#suspects.save();
-    await aside.forgetOthers(groups);
+    await quarantine.forgetOthers(groups);
     this.#differing = differing;
   }
 
@@ -170,7 +170,7 @@ export class StateWatch {
 
   /** Takes this node's replica out of service while it differs from the majority, and fetches the correct state. */
   async #judge(states: States, storage: ReplicaStorage, voters: readonly NodeId[]): Promise<void> {
-    const { replicaHealth, snapshots, aside } = this.#parts;
+    const { replicaHealth, snapshots, quarantine } = this.#parts;
     const { group } = storage;
     const telling = this.#weigh(states, group, voters);
     await this.#suspects.save();
@@ -178,12 +178,12 @@ export class StateWatch {
     if (standing.is === "agrees") {
       this.#suspects.forget(group);
       replicaHealth.note(group, UnfitReason.DIFFERS, false);
-      await aside.finish(group);
+      await quarantine.finish(group);
       return;
     }
     if (standing.is === "unknown") return;
     replicaHealth.note(group, UnfitReason.DIFFERS, true);
-    if (!(await aside.begin(group, storage))) return;
+    if (!(await quarantine.begin(group, storage))) return;
     this.#task.reschedule(SOON_MS);
     if (standing.from.length > 0) snapshots.replaceState(group, standing.from[this.#attempts++ % standing.from.length]);
   }
@@ -222,13 +222,13 @@ export class StateWatch {
    * splits, and ends atomically with the installation of a snapshot.
    */
   async #standing(states: States, storage: ReplicaStorage, voters: readonly NodeId[]): Promise<Standing> {
-    const { self, aside, comparison, replicaHealth, logger } = this.#parts;
+    const { self, quarantine, comparison, replicaHealth, logger } = this.#parts;
     const { group } = storage;
     const standing = standingOf(self, states, group, voters, this.#suspects.since(group) !== undefined);
     if (standing.is === "differs") return standing;
     // Replicas copied from one state also have the same content, so comparing it would prove nothing.
     if (standing.is === "unknown" && stateDifference(states, group, voters)?.hasMajority === false) return standing;
-    if (!aside.hasOldMark(group)) {
+    if (!quarantine.hasOldMark(group)) {
       const content = await comparison.last(group, voters);
       if (content?.is !== "differs" || content.from.length === 0) return standing;
       logger.error("replica content differs from the majority", {

@@ -38,7 +38,7 @@ export interface SnapshotsOptions {
   readonly beforeGiving: (group: GroupNumber) => Promise<void>;
   /** Whether an operator has ordered this node's replica to be copied even if it has damaged files. */
   readonly allowsDamaged: (group: GroupNumber) => Promise<boolean>;
-  readonly aside: { keep(group: GroupNumber, exporter: SnapshotExporter): Promise<void> };
+  readonly quarantine: { keep(group: GroupNumber, exporter: SnapshotExporter): Promise<void> };
   /** Called when a sent file does not match the manifest. */
   readonly onRotten: (group: GroupNumber, name: string) => void;
 }
@@ -258,7 +258,7 @@ export class Snapshots {
     const state = decodeGroupState(hexBytes(manifest.groupState), `snapshot of ${groupName(group)}`);
     const found = this.#options.replicas.requireRunning(group);
     // The replica's own files may have rows that the snapshot has lost.
-    if (manifest.damaged !== undefined) await this.#options.aside.keep(group, found.snapshot.exporter);
+    if (manifest.damaged !== undefined) await this.#options.quarantine.keep(group, found.snapshot.exporter);
     // The replica may have caught up from the log meanwhile. The snapshot would then discard acknowledged entries.
     const { index } = manifest;
     if (state === undefined) return;

@@ -36,17 +36,17 @@ import { type PeerCondition, PING_BYTES, PortProbe } from "./port-probe.ts";
 import { fromWire, sizeOfMessage, toWire } from "./raft-wire.ts";
 import { RemoteReads } from "./remote-reads.ts";
 
-/** What the nodes know of each other's generations; see `Ages`. */
-export interface PeerAges {
+/** What the nodes know of each other's generations; see `Generations`. */
+export interface PeerGenerations {
   readonly own: number;
   /** While false, all Raft messages are ignored. */
   readonly mayTakePart: boolean;
   heardOf(peer: NodeId): number;
   /**
-   * Called for each heartbeat. `age` is the peer's generation, and `heardOfThis` is the latest generation of this node
+   * Called for each heartbeat. `generation` is that of the peer, and `heardOfThis` is the latest generation of this node
    * that the peer has seen.
    */
-  exchange(peer: NodeId, age: number, heardOfThis: number): void;
+  exchange(peer: NodeId, generation: number, heardOfThis: number): void;
 }
 
 export interface TransportOptions {
@@ -67,7 +67,7 @@ export interface TransportOptions {
   readonly livenessReport: () => LivenessReport;
   /** Receives the liveness reports in the peers' heartbeats. */
   readonly peers: Peers;
-  readonly ages: PeerAges;
+  readonly generations: PeerGenerations;
   readonly onMessage: (message: Message) => void;
   /** Called with the wall clock time in a peer's heartbeat. */
   readonly onWallTime: (peer: NodeId, wallMs: number) => void;
@@ -364,7 +364,7 @@ export class Transport {
   }
 
   #encodeHeartbeats(to: NodeId, batch: readonly Message[], sparseIntervalMs: number): Uint8Array {
-    const { ages, livenessReport, peers } = this.#options;
+    const { generations, livenessReport, peers } = this.#options;
     const { sentMs, echoMs } = peers.roundTrips.timesFor(to);
     return encodeMessage(BeatBatch, {
       ...livenessToWire(livenessReport()),
@@ -373,8 +373,8 @@ export class Transport {
       echoMs,
       sparseIntervalMs,
       wallMs: Math.max(0, this.#options.clock.wallMs()),
-      age: ages.own,
-      heardAge: ages.heardOf(to),
+      age: generations.own,
+      heardAge: generations.heardOf(to),
       receiver: to,
     });
   }
@@ -384,7 +384,7 @@ export class Transport {
     this.#accept(stream, from, `${port} raft ${from}`, caller, (bytes) => {
       const { messages } = decodeMessage(RaftBatch, bytes, "raft batch");
       this.#requireReceiver(messages[0]?.to ?? 0);
-      if (!this.#options.ages.mayTakePart) return;
+      if (!this.#options.generations.mayTakePart) return;
       for (const wire of messages) this.#deliver(fromWire(wire), from);
     });
   }
@@ -392,11 +392,11 @@ export class Transport {
   /** Serves the heartbeat stream of a peer at one port. */
   acceptHeartbeats(stream: MessageStream, from: NodeId, caller: Caller, port: GroupPort): void {
     this.#accept(stream, from, `${port} heartbeats ${from}`, caller, (bytes) => {
-      const { peers, onWallTime, ages } = this.#options;
+      const { peers, onWallTime, generations } = this.#options;
       const batch = decodeMessage(BeatBatch, bytes, "heartbeat batch");
       this.#requireReceiver(batch.receiver);
-      ages.exchange(from, batch.age, batch.heardAge);
-      if (!ages.mayTakePart) return;
+      generations.exchange(from, batch.age, batch.heardAge);
+      if (!generations.mayTakePart) return;
       peers.heard(from, port, livenessFromWire(batch), batch.sparseIntervalMs);
       const roundTripMs = peers.roundTrips.heard(from, batch);
       this.#checkPorts(from, { roundTripMs, echoesPings: knows(batch, "echoedPings"), drains: batch.drains });

@@ -10,13 +10,13 @@ class Copy {
   readonly #nodes: VirtualNodes;
   readonly #id: number;
   readonly #image: DiskImage;
-  readonly #age: number;
+  readonly #generation: number;
 
   constructor(nodes: VirtualNodes, id: number) {
     this.#nodes = nodes;
     this.#id = id;
     this.#image = new DiskImage(nodes.machine(id).disk);
-    this.#age = this.#json(id, "ages.json").age;
+    this.#generation = this.#json(id, "ages.json").age;
   }
 
   #json(id: number, name: string) {
@@ -28,7 +28,7 @@ class Copy {
     const { nodeUuid } = this.#json(this.#id, "identity.json");
     const others = [1, 2, 3].filter((id) => id !== this.#id);
     return this.#nodes.until("the others have heard of a later generation", () =>
-      others.every((id) => this.#json(id, "ages.json").heard[nodeUuid] > this.#age),
+      others.every((id) => this.#json(id, "ages.json").heard[nodeUuid] > this.#generation),
     );
   }
 
@@ -79,7 +79,7 @@ it("a stale copy of a data directory does not start, and rejoins with --replace"
 
 it("a copy that was made while the node ran is refused, though the node has not started since", () =>
   simulate(async (nodes) => {
-    await nodes.form(3, { runFragment: readLast, ageIntervalMs: 1000 });
+    await nodes.form(3, { runFragment: readLast, generationIntervalMs: 1000 });
     await write(nodes.node(1), 1);
     const copy = new Copy(nodes, 2);
     await copy.untilOutdated();
@@ -91,7 +91,7 @@ it("a copy that was made while the node ran is refused, though the node has not 
 
 it("a node that joined while another was down detects a stale copy of that node", () =>
   simulate(async (nodes) => {
-    await nodes.form(3, { runFragment: readLast, ageIntervalMs: 1000 });
+    await nodes.form(3, { runFragment: readLast, generationIntervalMs: 1000 });
     const copy = new Copy(nodes, 3);
     await copy.untilOutdated();
     copy.putBack();

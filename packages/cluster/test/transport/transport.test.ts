@@ -43,7 +43,7 @@ it("ignores acknowledgments from a process that was replaced by a newer one", as
       diskStallLimitMs: 1000,
       loopStallLimitMs: 1000,
     }),
-    ages: { own: 0, mayTakePart: true, heardOf: () => 0, exchange: () => undefined },
+    generations: { own: 0, mayTakePart: true, heardOf: () => 0, exchange: () => undefined },
     livenessReport: () => ({
       oldestPendingSyncMs: 0,
       longestTurnMs: 0,

@@ -1,4 +1,3 @@
-import { AGE_MUTATIONS } from "./catalogue/ages.ts";
 import { ALERT_MUTATIONS } from "./catalogue/alerts.ts";
 import { AVAILABILITY_MUTATIONS } from "./catalogue/availability.ts";
 import { BACKUP_MUTATIONS } from "./catalogue/backup.ts";
@@ -12,6 +11,7 @@ import { EXPIRY_MUTATIONS } from "./catalogue/expiry.ts";
 import { ARCHIVE_MUTATIONS, EXPORT_MUTATIONS } from "./catalogue/export.ts";
 import { FENCE_MUTATIONS } from "./catalogue/fence.ts";
 import { FOOTPRINT_MUTATIONS, FOOTPRINT_TEST_MUTATIONS } from "./catalogue/footprint.ts";
+import { GENERATION_MUTATIONS } from "./catalogue/generations.ts";
 import { GROWTH_MUTATIONS } from "./catalogue/growth.ts";
 import { HEAL_MUTATIONS } from "./catalogue/heal.ts";
 import { LIVE_MUTATIONS } from "./catalogue/live.ts";
@@ -46,7 +46,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...FLUSH_MUTATIONS,
   ...SNAPSHOT_MUTATIONS,
   ...CLUSTER_MUTATIONS,
-  ...AGE_MUTATIONS,
+  ...GENERATION_MUTATIONS,
   ...STRANGER_MUTATIONS,
   ...SYNC_MUTATIONS,
   ...EXPORT_MUTATIONS,

@@ -61,7 +61,7 @@ export class Traffic {
 
   watch(node: SimNode): void {
     // With the simulator's short interval, most syncs would be those of the peers' generations.
-    node.ageIntervalMs = HOUR_MS;
+    node.generationIntervalMs = HOUR_MS;
     node.portWrappers.push((ports) => {
       const net: Net = {
         listen: (address, options) => ports.net.listen(address, options),

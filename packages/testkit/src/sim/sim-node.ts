@@ -17,7 +17,7 @@ const PLAIN: Passwords = {
 export const OWNER_KEY = "owner";
 
 /** The generation interval. The real one, an hour, is longer than a run. */
-export const AGE_INTERVAL_MS = 2000;
+export const GENERATION_INTERVAL_MS = 2000;
 
 /** The format versions that each release supports, oldest release first. */
 export const RELEASES = {
@@ -61,7 +61,7 @@ export class SimNode {
   runningNodes: () => readonly string[] = () => [];
   /** The receivers of alerts. A change takes effect immediately. */
   receivers: ReceiversConfig["receivers"] = new Map();
-  ageIntervalMs = AGE_INTERVAL_MS;
+  generationIntervalMs = GENERATION_INTERVAL_MS;
   readonly blockRows: number | undefined;
   #isRemoved = false;
   #state: NodeState = "off";
@@ -133,7 +133,7 @@ export class SimNode {
       compression: simCompression,
       issueOwnerKey: () => OWNER_KEY,
       audit: () => undefined,
-      ageIntervalMs: this.ageIntervalMs,
+      generationIntervalMs: this.generationIntervalMs,
       blockRows: this.blockRows,
       scans: this.scansOf(process),
     };

@@ -12,7 +12,7 @@ export const ONE_NODE_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "age-rises-every-few-seconds",
-    file: "packages/cluster/src/formation/ages.ts",
+    file: "packages/cluster/src/formation/generations.ts",
     pattern: "const HOUR_MS = 3_600_000;",
     replacement: "const HOUR_MS = 3_000;",
     what: "a node's generation rises every 3 s, so that a test need not wait an hour",

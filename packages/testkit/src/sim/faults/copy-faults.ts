@@ -1,6 +1,6 @@
 import { META_GROUP, utf8Text } from "@ringtide/common";
 import { DiskImage } from "../../ports/disk/disk-image.ts";
-import { AGE_INTERVAL_MS, type SimNode } from "../sim-node.ts";
+import { GENERATION_INTERVAL_MS, type SimNode } from "../sim-node.ts";
 import { type Scene, type StartFault, spareNode, upNodes } from "./fault.ts";
 
 /** A node may write its generation one timer period (`tick_ms`) late. */
@@ -8,7 +8,7 @@ const SLACK_MS = 1500;
 const LOOK_MS = 200;
 
 /** Reads the generations recorded on a running node's disk: its own and those of its peers. */
-function agesOn({ machine }: SimNode): {
+function generationsOn({ machine }: SimNode): {
   readonly node: string;
   readonly age: number;
   readonly heard: Readonly<Record<string, number>>;
@@ -36,13 +36,18 @@ function takingPart({ node }: SimNode): SimNode["node"] {
  * True if the copy must be detected as stale, because the node has run for a full generation interval since. If its
  * generation has increased as it should, all peers must have seen that, because only they can detect the copy.
  */
-function isOutdated({ cluster, troubles }: Scene, node: SimNode, { age, atMs, servesSinceMs }: Copied): boolean {
+function isOutdated(
+  { cluster, troubles }: Scene,
+  node: SimNode,
+  { age: generation, atMs, servesSinceMs }: Copied,
+): boolean {
   const ranMs = cluster.world.nowMs - Math.max(atMs, servesSinceMs);
-  if (troubles.hadBadDisk(node, atMs) || ranMs < AGE_INTERVAL_MS + SLACK_MS) return false;
+  if (troubles.hadBadDisk(node, atMs) || ranMs < GENERATION_INTERVAL_MS + SLACK_MS) return false;
   if (cluster.nodes.some(({ state }) => state !== "runs")) return false;
-  const now = agesOn(node);
+  const now = generationsOn(node);
   return (
-    now.age === age || cluster.nodes.every((other) => other === node || (agesOn(other).heard[now.node] ?? 0) > age)
+    now.age === generation ||
+    cluster.nodes.every((other) => other === node || (generationsOn(other).heard[now.node] ?? 0) > generation)
   );
 }
 
@@ -59,7 +64,7 @@ export const olderCopy: StartFault = (scene) => {
   const { disk } = node.machine;
   const copy = new DiskImage(disk);
   const { nowMs } = cluster.world;
-  const copied: Copied = { age: agesOn(node).age, atMs: nowMs, servesSinceMs: nowMs };
+  const copied: Copied = { age: generationsOn(node).age, atMs: nowMs, servesSinceMs: nowMs };
   let running = takingPart(node);
   let newest: DiskImage | undefined;
   let isOver = false;
@@ -82,7 +87,7 @@ export const olderCopy: StartFault = (scene) => {
     olderCopies.add(node);
     node.start();
   };
-  owner.after(random.between(AGE_INTERVAL_MS, 8000), "older copy", look);
+  owner.after(random.between(GENERATION_INTERVAL_MS, 8000), "older copy", look);
   const end = () => {
     isOver = true;
     if (newest === undefined) return;

@@ -79,7 +79,7 @@ class RepairRun {
     this.#crashes = new StepCrashes(cluster, random, (event) => this.#note(event));
     this.#spread = new SpreadCheck(cluster, () => faults.outage !== undefined || this.#crashes.restartMs > 0);
     this.#operator = new Operator(cluster, (node) => this.#spread.accepted.add(stateOf(node)));
-    for (const node of cluster.nodes) node.ageIntervalMs = 3_600_000;
+    for (const node of cluster.nodes) node.generationIntervalMs = 3_600_000;
   }
 
   async run(crashPlan: CrashPlan): Promise<void> {

@@ -1,14 +1,14 @@
 import type { Mutation } from "../mutation.ts";
 
-const AGES = "packages/cluster/src/formation/ages.ts";
+const GENERATIONS = "packages/cluster/src/formation/generations.ts";
 
-export const AGE_MUTATIONS: readonly Mutation[] = [
+export const GENERATION_MUTATIONS: readonly Mutation[] = [
   {
     name: "age-not-synced",
-    file: "packages/cluster/src/formation/ages-file.ts",
+    file: "packages/cluster/src/formation/generations-file.ts",
     pattern: "for (const path of paths) await disk.replaceFile(path, bytes);",
     replacement: `const [path = ""] = paths;
-    const unsynced = path + ages.age;
+    const unsynced = path + generations.age;
     const file = await disk.open(unsynced, "create");
     await file.write([bytes], 0);
     await file.close();
@@ -17,7 +17,7 @@ export const AGE_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "age-rises-with-starts-alone",
-    file: AGES,
+    file: GENERATIONS,
     pattern: "return this.#hasMet && this.#options.clock.monotonicMs() >= this.#nextRiseMs;",
     replacement: "return this.#hasMet && this.#nextRiseMs === 0;",
     what: "the generation rises only at startup, so a directory copy made since then can rejoin and vote",

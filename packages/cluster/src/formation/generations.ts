@@ -1,12 +1,12 @@
 import { asRingtideError, type Disk, hasCode, RingtideError } from "@ringtide/common";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
-import { readAges, type StoredAges, writeAges } from "./ages-file.ts";
+import { readGenerations, type StoredGenerations, writeGenerations } from "./generations-file.ts";
 
-interface AgesOptions extends TaskPorts {
+interface GenerationsOptions extends TaskPorts {
   readonly disk: Disk;
   readonly dataDirectory: string;
   /** How often the generation of a running node increases. The default is one hour. */
-  readonly ageIntervalMs?: number | undefined;
+  readonly generationIntervalMs?: number | undefined;
   readonly onFatal: (error: Error) => void;
 }
 
@@ -21,9 +21,9 @@ const RETRY_MS = 1000;
  * The generation increases only after another member has responded, so that a stale copy cannot catch up by restarting
  * repeatedly in isolation.
  */
-export class Ages {
+export class Generations {
   readonly task: PeriodicTask;
-  readonly #options: AgesOptions;
+  readonly #options: GenerationsOptions;
   readonly #nodeUuid: string;
   #own: number;
   /** The highest generation seen, by node UUID. This node's own entry is set only if peers have seen a higher one. */
@@ -34,7 +34,12 @@ export class Ages {
   #isSaved = true;
   #nextRiseMs = 0;
 
-  private constructor(options: AgesOptions, nodeUuid: string, own: number, heard: Iterable<readonly [string, number]>) {
+  private constructor(
+    options: GenerationsOptions,
+    nodeUuid: string,
+    own: number,
+    heard: Iterable<readonly [string, number]>,
+  ) {
     this.#options = options;
     this.#nodeUuid = nodeUuid;
     this.#own = own;
@@ -49,9 +54,9 @@ export class Ages {
   }
 
   /** Loads the generations from the data directory, and drops those of nodes that are no longer `members`. */
-  static async load(options: AgesOptions, nodeUuid: string, members: readonly string[]): Promise<Ages> {
+  static async load(options: GenerationsOptions, nodeUuid: string, members: readonly string[]): Promise<Generations> {
     const isAlone = members.every((uuid) => uuid === nodeUuid);
-    const stored = await readAges(options).catch((error: unknown): StoredAges | undefined => {
+    const stored = await readGenerations(options).catch((error: unknown): StoredGenerations | undefined => {
       if (!isAlone || !hasCode(error, "DISK_CORRUPT")) throw error;
       options.logger.warn("node generation lost; resetting it, which is safe because there is no other member", {
         reason: asRingtideError(error).message,
@@ -59,9 +64,9 @@ export class Ages {
       return undefined;
     });
     // After a crash, the file may still be that of the node that this one replaced.
-    if (stored?.node !== nodeUuid) return new Ages(options, nodeUuid, 0, []);
+    if (stored?.node !== nodeUuid) return new Generations(options, nodeUuid, 0, []);
     const known = Object.entries(stored.heard).filter(([uuid]) => uuid === nodeUuid || members.includes(uuid));
-    return new Ages(options, nodeUuid, stored.age, known);
+    return new Generations(options, nodeUuid, stored.age, known);
   }
 
   /** This node's durable generation, which peers may see. */
@@ -75,13 +80,14 @@ export class Ages {
   }
 
   /** The highest known generation of each node, including this one, by node UUID. */
-  get known(): StoredAges["heard"] {
+  get known(): StoredGenerations["heard"] {
     return { [this.#nodeUuid]: this.#own, ...Object.fromEntries(this.#heard) };
   }
 
   /** Stores the generations that the admitting member knows, because members that are down cannot report their own. */
-  async inherit(known: StoredAges["heard"]): Promise<void> {
-    for (const [nodeUuid, age] of Object.entries(known)) if (nodeUuid !== this.#nodeUuid) this.hear(nodeUuid, age);
+  async inherit(known: StoredGenerations["heard"]): Promise<void> {
+    for (const [nodeUuid, generation] of Object.entries(known))
+      if (nodeUuid !== this.#nodeUuid) this.hear(nodeUuid, generation);
     await this.save();
   }
 
@@ -122,13 +128,13 @@ export class Ages {
    * Records the generation that a peer reports, possibly out of order. Ignores 0, which means that it reported none,
    * and an empty UUID, which means that it is no longer a member.
    */
-  hear(nodeUuid: string, age: number): void {
-    if (nodeUuid === "" || age === 0) return;
+  hear(nodeUuid: string, generation: number): void {
+    if (nodeUuid === "" || generation === 0) return;
     const known = this.heardOf(nodeUuid);
-    if (age < known) this.#olderCopies.add(nodeUuid);
+    if (generation < known) this.#olderCopies.add(nodeUuid);
     else this.#olderCopies.delete(nodeUuid);
-    if (age <= known) return;
-    this.#heard.set(nodeUuid, age);
+    if (generation <= known) return;
+    this.#heard.set(nodeUuid, generation);
     this.#isSaved = false;
   }
 
@@ -136,7 +142,7 @@ export class Ages {
   async rise(): Promise<void> {
     if (!this.#hasMet) return;
     await this.#write(this.#own + 1);
-    this.#nextRiseMs = this.#options.clock.monotonicMs() + (this.#options.ageIntervalMs ?? HOUR_MS);
+    this.#nextRiseMs = this.#options.clock.monotonicMs() + (this.#options.generationIntervalMs ?? HOUR_MS);
   }
 
   get #isRiseDue(): boolean {
@@ -165,7 +171,7 @@ export class Ages {
 
   async #write(own: number): Promise<void> {
     this.#isSaved = true;
-    await writeAges(this.#options, { node: this.#nodeUuid, age: own, heard: Object.fromEntries(this.#heard) });
+    await writeGenerations(this.#options, { node: this.#nodeUuid, age: own, heard: Object.fromEntries(this.#heard) });
     // Publish it only now. Otherwise the directory would look like a stale copy after a power failure.
     this.#own = own;
   }

@@ -12,14 +12,14 @@ import {
  * The stored generations (ages). They are not in the identity file, because released versions drop unknown fields when
  * they rewrite it.
  */
-export interface StoredAges {
+export interface StoredGenerations {
   readonly node: string;
   readonly age: number;
   readonly heard: Readonly<Record<string, number>>;
 }
 
 /** Two identical files, written one after the other, because a cluster member cannot start without its generations. */
-export const AGES_FILES = ["ages.json", "ages-copy.json"] as const;
+export const GENERATION_FILES = ["ages.json", "ages-copy.json"] as const;
 
 interface Place {
   readonly disk: Disk;
@@ -28,9 +28,9 @@ interface Place {
 }
 
 /** Writes both files durably. */
-export async function writeAges({ disk, dataDirectory }: Place, ages: StoredAges): Promise<void> {
-  const bytes = sealedJson({ format: 1, ...ages });
-  const paths = AGES_FILES.map((name) => `${dataDirectory}/${name}`);
+export async function writeGenerations({ disk, dataDirectory }: Place, generations: StoredGenerations): Promise<void> {
+  const bytes = sealedJson({ format: 1, ...generations });
+  const paths = GENERATION_FILES.map((name) => `${dataDirectory}/${name}`);
   for (const path of paths) await disk.replaceFile(path, bytes);
 }
 
@@ -38,9 +38,9 @@ export async function writeAges({ disk, dataDirectory }: Place, ages: StoredAges
  * Reads the first readable file. After a crash the second may be older, but it still has every generation that other
  * nodes have seen. Returns undefined if neither exists, and throws DISK_CORRUPT if neither is readable.
  */
-export async function readAges({ disk, logger, dataDirectory }: Place): Promise<StoredAges | undefined> {
+export async function readGenerations({ disk, logger, dataDirectory }: Place): Promise<StoredGenerations | undefined> {
   let damage: RingtideError | undefined;
-  for (const name of AGES_FILES) {
+  for (const name of GENERATION_FILES) {
     try {
       const found = await readOne(disk, `${dataDirectory}/${name}`);
       if (found === undefined) continue;
@@ -54,21 +54,22 @@ export async function readAges({ disk, logger, dataDirectory }: Place): Promise<
   if (!hasCode(damage, "DISK_CORRUPT")) throw damage;
   throw new RingtideError(
     "DISK_CORRUPT",
-    `${damage.message}, and ${AGES_FILES[1]} is unusable too: restore both from a copy that was made after the node's last stop, or delete both and start the node with add-node.sh --replace`,
+    `${damage.message}, and ${GENERATION_FILES[1]} is unusable too: restore both from a copy that was made after the node's last stop, or delete both and start the node with add-node.sh --replace`,
   );
 }
 
-async function readOne(disk: Disk, path: string): Promise<StoredAges | undefined> {
+async function readOne(disk: Disk, path: string): Promise<StoredGenerations | undefined> {
   const fields = await readSealedJson(disk, path);
   if (fields === undefined) return undefined;
-  const { format, node, age, heard } = fields;
+  const { format, node, age: generation, heard } = fields;
   if (format !== 1)
     throw new RingtideError("FORMAT_UNKNOWN", `${path} has format ${String(format)}; this release reads format 1`);
-  const isSound = typeof node === "string" && isAge(age) && typeof heard === "object" && heard !== null;
-  if (isSound && Object.values(heard).every(isAge)) return { node, age, heard: heard as StoredAges["heard"] };
+  const isSound = typeof node === "string" && isGeneration(generation) && typeof heard === "object" && heard !== null;
+  if (isSound && Object.values(heard).every(isGeneration))
+    return { node, age: generation, heard: heard as StoredGenerations["heard"] };
   throw new RingtideError("DISK_CORRUPT", `${path} has no valid generations`);
 }
 
-function isAge(value: unknown): value is number {
+function isGeneration(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }

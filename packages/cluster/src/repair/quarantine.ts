@@ -14,7 +14,7 @@ import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { SnapshotExporter } from "../group/group-replica.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 
-interface SetAsideParts extends TaskPorts {
+interface QuarantineParts extends TaskPorts {
   readonly disk: Disk;
   readonly time: Pick<ClusterTime, "nowMs" | "isSure">;
   readonly disks: GroupDisks;
@@ -46,14 +46,14 @@ const MARKS = "marks.json";
  * Records replicas that differed from the others, and keeps their former states as snapshots (hard links and one small
  * file), because the majority may have been wrong. A state is removed after 7 days, or when disk space is low.
  */
-export class SetAside {
+export class Quarantine {
   readonly task: PeriodicTask;
-  readonly #parts: SetAsideParts;
+  readonly #parts: QuarantineParts;
   #marks: ReadonlyMap<GroupNumber, Mark> = new Map();
   readonly #writing = new Exclusive();
   #count = 0;
 
-  constructor(parts: SetAsideParts) {
+  constructor(parts: QuarantineParts) {
     this.#parts = parts;
     this.task = new PeriodicTask(parts, {
       name: "prune_quarantine",
