@@ -3,9 +3,9 @@ import { addressOf } from "@ringtide/cli";
 import { hasCode, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import {
+  type ChangeFeed,
   CLIENT_SERVICE,
   type CopyCommand,
-  type CopyFeed,
   type CopySettings,
   decodeMessage,
   encodeMessage,
@@ -45,14 +45,14 @@ export async function askToCopy<T>(
 export const CENTRE: CopySettings = { kind: "sync", clusterName: "centre", targetPath: "root.f7" };
 
 /** Registers a sync target. Retries until the nodes of a new cluster know that all of them support sync. */
-export async function beginCopy(dataDirectory: string, name = "centre", settings = CENTRE): Promise<CopyFeed> {
-  let feed: CopyFeed | undefined;
+export async function beginCopy(dataDirectory: string, name = "centre", settings = CENTRE): Promise<ChangeFeed> {
+  let feed: ChangeFeed | undefined;
   await eventually("the cluster knows what copies are", async () => {
-    feed = await askToCopy<CopyFeed>(dataDirectory, { do: "begin", name, settings }).catch((error: unknown) => {
+    feed = await askToCopy<ChangeFeed>(dataDirectory, { do: "begin", name, settings }).catch((error: unknown) => {
       if (hasCode(error, "UNSUPPORTED")) return undefined;
       throw error;
     });
     return feed !== undefined;
   });
-  return feed as CopyFeed;
+  return feed as ChangeFeed;
 }

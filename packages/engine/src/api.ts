@@ -1,6 +1,6 @@
 import type { GroupNumber, PathPattern, RequestId } from "@ringtide/common";
 import type { EncoderVersion } from "@ringtide/tsfile";
-import type { Border, Feed, FeedUpdate, KnownBorder } from "./feeds/feed.ts";
+import type { Feed, FeedPosition, FeedUpdate, KnownPosition } from "./feeds/feed.ts";
 import type { PieceRequest, ReplicaUsage, SeriesPiece, TimeRange } from "./reads.ts";
 import type { DevicesRequest, LastVisitor, ScanCosts, ScanOutput, ScanPart, ScanRequest } from "./scans.ts";
 import type { EmptyDevices, EmptyDevicesRequest, OwnSchema, SchemaView } from "./series.ts";
@@ -14,7 +14,7 @@ import type {
   WrittenRow,
 } from "./writes.ts";
 
-export type { Border, Feed, FeedNews, FeedUpdate } from "./feeds/feed.ts";
+export type { Feed, FeedNews, FeedPosition, FeedUpdate } from "./feeds/feed.ts";
 export type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
 export type * from "./reads.ts";
 export type * from "./scans.ts";
@@ -351,7 +351,7 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
   /** A lower bound for the times of points written after this log index. Undefined if there are no such points. */
   oldestTimeAfter(index: number): bigint | undefined;
   /** False only if nothing was written, created or deleted after the feed position (undefined: ever). */
-  hasNewsAfter(border: KnownBorder | undefined): boolean;
+  hasNewsAfter(feedPosition: KnownPosition | undefined): boolean;
   /**
    * Applies COMPACT, whose payload comes from `encodeCompaction`. The files are compacted in the background once a
    * later FLUSH has written its checkpoint. If an input file is gone by then, the compaction has no effect.
@@ -414,7 +414,7 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
    */
   exportRange(
     feed: number,
-    end: Border,
+    end: FeedPosition,
     directory: string,
     options?: { readonly omitsDeviceTags?: boolean },
   ): Promise<void>;

@@ -28,7 +28,7 @@ import { checkPayload } from "./commands/check.ts";
 import { decodeCommand } from "./commands/commands.ts";
 import { findEmptyDevices } from "./commands/empty-devices.ts";
 import { missingOf } from "./commands/import.ts";
-import type { Border, Feed, KnownBorder } from "./feeds/feed.ts";
+import type { Feed, FeedPosition, KnownPosition } from "./feeds/feed.ts";
 import type { DataFile } from "./files/data-file.ts";
 import { DataFiles, findFault } from "./files/data-files.ts";
 import { identityOf, tidyDirectory } from "./files/directory.ts";
@@ -321,8 +321,8 @@ export class Engine implements ReplicaStorage {
     return oldestTimeAfter(index, this.#files.list, [this.#state.memtable, ...flushing]);
   }
 
-  hasNewsAfter(border: KnownBorder | undefined): boolean {
-    const { index = 0, nextSeriesId = 1 } = border ?? {};
+  hasNewsAfter(feedPosition: KnownPosition | undefined): boolean {
+    const { index = 0, nextSeriesId = 1 } = feedPosition ?? {};
     const isFlushing = this.#flusher.queue.some((one) => one.index > index && one.oldestIndex > 0);
     if (this.#oldestIndex > 0 || isFlushing || this.#state.schema.nextIds.series > nextSeriesId) return true;
     return this.#state.feeds.newestKept > index || this.#files.list.some(({ record }) => record.order > index);
@@ -382,7 +382,7 @@ export class Engine implements ReplicaStorage {
     return this.#activities.run(() => exportSnapshot({ ...this.#exportSource(), allowsDamaged }, directory));
   }
 
-  exportRange(id: number, end: Border, directory: string, { omitsDeviceTags = false } = {}): Promise<void> {
+  exportRange(id: number, end: FeedPosition, directory: string, { omitsDeviceTags = false } = {}): Promise<void> {
     const feed = () => this.feeds().find((one) => one.id === id);
     return this.#activities.run(() => exportRange(this.#exportSource(), feed, end, directory, omitsDeviceTags));
   }

@@ -47,8 +47,8 @@ export {
   type TestedValues,
 } from "./deleted-times.ts";
 export { Engine } from "./engine.ts";
-export { decodeFeedUpdate, encodeFeedUpdate, isSameBorder } from "./feeds/feed.ts";
-export { bordersOf, knownBorder } from "./feeds/feed-table.ts";
+export { decodeFeedUpdate, encodeFeedUpdate, isSamePosition } from "./feeds/feed.ts";
+export { knownPosition, positionsOf } from "./feeds/feed-table.ts";
 export { aheadNumber, PASSING_GROUPS, WHOLE_DEVICE } from "./feeds/origins.ts";
 export { VISIBLE_ROWS_BYTES, type VisibleRows } from "./feeds/visible-rows.ts";
 export { isDataFileName, positionOf, replacedBySalvaged, salvagedName } from "./files/directory.ts";

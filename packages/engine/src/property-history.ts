@@ -22,9 +22,9 @@ export interface PropertyHistory {
 }
 
 /** Records the properties of `series` before the change `at`, if a feed position needs them. */
-export function recordChange({ bySeries }: PropertyHistory, series: Series, at: number, newestBorder: number): void {
+export function recordChange({ bySeries }: PropertyHistory, series: Series, at: number, newestPosition: number): void {
   const earlier = bySeries.get(series.id) ?? [];
-  if (series.id >= newestBorder || (earlier.at(-1)?.at ?? -1) >= newestBorder) return;
+  if (series.id >= newestPosition || (earlier.at(-1)?.at ?? -1) >= newestPosition) return;
   const { alias, tags, attributes, settings, type } = series;
   const widenedFrom = type === DataType.INT64 && series.widenedFrom !== undefined ? type : series.widenedFrom;
   bySeries.set(series.id, [...earlier, { at, properties: { alias, tags, attributes, settings, widenedFrom } }]);
@@ -34,22 +34,22 @@ export function recordChange({ bySeries }: PropertyHistory, series: Series, at: 
 export function earlierAt(
   history: PropertyHistory | undefined,
   id: number,
-  border: number,
+  feedPosition: number,
 ): EarlierProperties | undefined {
-  return history?.bySeries.get(id)?.find(({ at }) => at >= border);
+  return history?.bySeries.get(id)?.find(({ at }) => at >= feedPosition);
 }
 
 /** Returns a copy with only the records that these series and feed positions need. */
 export function pruned(
   history: PropertyHistory,
   series: readonly Series[],
-  borders: readonly number[],
+  feedPositions: readonly number[],
 ): PropertyHistory {
   const bySeries: PropertyHistory["bySeries"] = new Map();
   for (const { id } of series) {
     const needed = history.bySeries
       .get(id)
-      ?.filter((one) => borders.some((border) => earlierAt(history, id, border) === one));
+      ?.filter((one) => feedPositions.some((feedPosition) => earlierAt(history, id, feedPosition) === one));
     if (needed !== undefined && needed.length > 0) bySeries.set(id, needed);
   }
   return { untrackedAt: history.untrackedAt, bySeries };

@@ -1,7 +1,7 @@
 import type { RequestId } from "@ringtide/common";
 import type { DataType, Meaning, PlainRow, RowBatch, TypeChange } from "@ringtide/tsfile";
 import type { DeletedTimes, TestedValues } from "./deleted-times.ts";
-import type { Border } from "./feeds/feed.ts";
+import type { FeedPosition } from "./feeds/feed.ts";
 import type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
 import type { VisibleRows } from "./feeds/visible-rows.ts";
 import type { Pairs, Series, SeriesExtras, SeriesProperties } from "./series.ts";
@@ -170,7 +170,7 @@ export type ImportItem = { readonly place: RangePlace } & (
       /** See `beginRange`. */
       readonly kind: "begin";
       /** The end of the previous range. Undefined for the first range. */
-      readonly done: Border | undefined;
+      readonly done: FeedPosition | undefined;
     })
   | (OfDevice & {
       readonly kind: "deletion";
@@ -202,7 +202,7 @@ export interface ImportCommand {
   readonly kind: "import";
   readonly origin: Origin;
   /** The feed position at which the range ends. */
-  readonly border: Border;
+  readonly feedPosition: FeedPosition;
   /** A fingerprint of how the range is divided into blocks. It changes whenever the division may have changed. */
   readonly cut: number;
   /**

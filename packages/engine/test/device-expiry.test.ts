@@ -31,8 +31,8 @@ function create(host: Host, path: string, extras: Partial<SeriesDefinition> = {}
   expect(host.apply({ kind: "createSeries", series }).ok).toBe(true);
 }
 
-async function flushForFeed(host: Host, border: number, has?: { index: number; name: number }): Promise<void> {
-  host.append({ close: { border, flushedMs: 0, news: [{ id: 7, has, note: undefined }], gone: [] } });
+async function flushForFeed(host: Host, feedPosition: number, has?: { index: number; name: number }): Promise<void> {
+  host.append({ close: { feedPosition, flushedMs: 0, news: [{ id: 7, has, note: undefined }], gone: [] } });
   await host.engine.settled();
 }
 
@@ -56,9 +56,9 @@ describe("the search for empty devices", () => {
     await host.flushMemtable();
     expect(await emptyPaths(host, [7])).toEqual([]);
     await flushForFeed(host, 5);
-    const border = { index: host.engine.checkpointIndex, name: 5 };
+    const feedPosition = { index: host.engine.checkpointIndex, name: 5 };
     expect(await emptyPaths(host)).toEqual([]);
-    await flushForFeed(host, 0, border);
+    await flushForFeed(host, 0, feedPosition);
     expect(await emptyPaths(host, [7])).toEqual([OLD]);
   });
 

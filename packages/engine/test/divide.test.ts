@@ -30,7 +30,7 @@ it("loses nothing when parts are resent with another division after an interrupt
       const sent = random.chance(50) || attempts > 5 ? parts.length : random.below(parts.length);
       for (const part of parts.slice(0, sent)) {
         const origin = { feed: 9, group: 3 };
-        const range = { origin, border: { index: 5, name: 1 }, cut: 1, splits: [] };
+        const range = { origin, feedPosition: { index: 5, name: 1 }, cut: 1, splits: [] };
         expect(host.apply({ kind: "import", ...range, items: [part] })).toMatchObject({ ok: true });
       }
       isWhole = sent === parts.length;

@@ -46,22 +46,22 @@ class World {
   merge(): void {
     const { engine } = this.leader;
     if (engine.pendingCompactions > 0) return;
-    const borders = engine.feeds().flatMap(({ done, end }) => [done?.index ?? 0, end?.index ?? 0]);
-    const border = Math.max(0, ...borders);
-    const newest = this.random.chance(80) ? border : 0;
-    const stretchOf = (order: number) => borders.filter((index) => index < order).length;
+    const feedPositions = engine.feeds().flatMap(({ done, end }) => [done?.index ?? 0, end?.index ?? 0]);
+    const feedPosition = Math.max(0, ...feedPositions);
+    const newest = this.random.chance(80) ? feedPosition : 0;
+    const stretchOf = (order: number) => feedPositions.filter((index) => index < order).length;
     const files = engine.files();
     const first = this.random.pick(files);
     if (first === undefined) return;
     const inputs = files.filter(({ order }) => newest === 0 || stretchOf(order) === stretchOf(first.order));
-    this.append({ compact: inputs.map(({ index }) => index), border: newest });
+    this.append({ compact: inputs.map(({ index }) => index), feedPosition: newest });
   }
 
   /** Sends the sync target its missing changes, from any replica. */
   async round({ isInterrupted = false } = {}): Promise<void> {
     const { random, copy, replicas } = this;
     const news = [{ id: FEED, has: copy.has, note: undefined }];
-    this.append({ close: { border: 1 + random.below(1e9), news, flushedMs: 0, gone: [] } });
+    this.append({ close: { feedPosition: 1 + random.below(1e9), news, flushedMs: 0, gone: [] } });
     const replica = random.pick(replicas);
     await replica.engine.settled();
     const end = replica.engine.feeds()[0]?.end;

@@ -1,7 +1,7 @@
 import { systemClock } from "@ringtide/common/node";
 import { DataType, NEWEST_ENCODER_VERSION, openBlock } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
-import type { Border, DeviceBlock, ImportItem, KnownSplit } from "../src/api.ts";
+import type { DeviceBlock, FeedPosition, ImportItem, KnownSplit } from "../src/api.ts";
 import { recoded } from "../src/commands/check.ts";
 import { decodeCommand, encodeCommand } from "../src/commands/commands.ts";
 import { beginRange, decodeItems, encodeItems, itemBytes } from "../src/commands/import.ts";
@@ -10,18 +10,18 @@ import { DEVICE, expectedRows, rows, rowsFrom, useHosts } from "./support/fixtur
 import { GROUP, type Host } from "./support/host.ts";
 
 const start = useHosts();
-const FIRST: Border = { index: 100, name: 1 };
+const FIRST: FeedPosition = { index: 100, name: 1 };
 
 interface Sent {
-  readonly border?: Border;
+  readonly feedPosition?: FeedPosition;
   readonly cut?: number;
   readonly group?: number;
   readonly splits?: readonly KnownSplit[];
 }
 
 function send(host: Host, items: readonly ImportItem[], sent: Sent = {}) {
-  const { border = FIRST, cut = 1, group = 3, splits = [] } = sent;
-  return host.apply({ kind: "import", origin: { feed: 9, group }, border, cut, splits, items });
+  const { feedPosition = FIRST, cut = 1, group = 3, splits = [] } = sent;
+  return host.apply({ kind: "import", origin: { feed: 9, group }, feedPosition, cut, splits, items });
 }
 
 function rowsAt(minor: number, rows: DeviceBlock, major = 2): ImportItem {
@@ -70,13 +70,13 @@ describe("rows that another cluster sends", () => {
   it("are refused when their source sent another range at that position", async () => {
     const host = await start();
     send(host, [TEN]);
-    for (const border of [
+    for (const feedPosition of [
       { index: 100, name: 2 },
       { index: 99, name: 1 },
     ])
-      expect(send(host, [TEN], { border })).toMatchObject({ ok: false, code: "SOURCE_MISMATCH" });
-    expect(send(host, [TEN], { border: { index: 99, name: 1 }, group: 4 })).toMatchObject({ ok: true });
-    expect(send(host, [TEN], { border: { index: 101, name: 5 } })).toEqual({ ok: true, affected: 10 });
+      expect(send(host, [TEN], { feedPosition })).toMatchObject({ ok: false, code: "SOURCE_MISMATCH" });
+    expect(send(host, [TEN], { feedPosition: { index: 99, name: 1 }, group: 4 })).toMatchObject({ ok: true });
+    expect(send(host, [TEN], { feedPosition: { index: 101, name: 5 } })).toEqual({ ok: true, affected: 10 });
   });
 
   it("do not replace what another part of their split group has sent since", async () => {
@@ -87,8 +87,10 @@ describe("rows that another cluster sends", () => {
     ];
     // Nothing of the range was read after the split yet, so nothing is newer.
     expect(send(host, [TEN])).toEqual({ ok: true, affected: 10 });
-    const newer: Border = { index: 160, name: 2 };
-    expect(send(host, [rowsAt(1, rowsFrom(0, 3))], { group: 4, border: newer, splits })).toMatchObject({ ok: true });
+    const newer: FeedPosition = { index: 160, name: 2 };
+    expect(send(host, [rowsAt(1, rowsFrom(0, 3))], { group: 4, feedPosition: newer, splits })).toMatchObject({
+      ok: true,
+    });
     for (const prepare of [() => undefined, () => host.restart(), () => host.flushMemtable(), () => host.restart()]) {
       await prepare();
       expect(send(host, [rowsAt(2, rowsFrom(0, 10))])).toMatchObject({ ok: false, code: "SOURCE_SPLIT" });
@@ -136,8 +138,8 @@ describe("rows that another cluster sends", () => {
       const place = { major: 0, minor };
       return { kind: "deletion", place, device: DEVICE, measurements: ["s"], dropsSeries: false, from, to };
     };
-    const border = { index: 200, name: 2 };
-    send(host, [deletion(1, 0n, 1n), deletion(2, 5n, 5n), deletion(3, 0n, 2n)], { border });
+    const feedPosition = { index: 200, name: 2 };
+    send(host, [deletion(1, 0n, 1n), deletion(2, 5n, 5n), deletion(3, 0n, 2n)], { feedPosition });
     const left = [3, 4, 6, 7, 8, 9].map((time) => [BigInt(time), time]);
     for (const prepare of [() => undefined, () => host.flushMemtable(), () => host.restart()]) {
       await prepare();
@@ -170,7 +172,7 @@ describe("rows that another cluster sends", () => {
     const repeat = encodeCommand(undefined, {
       kind: "import",
       origin,
-      border: FIRST,
+      feedPosition: FIRST,
       cut: 1,
       splits: [],
       items: [TEN],
@@ -188,7 +190,14 @@ describe("rows that another cluster sends", () => {
     };
     const items = [series, TEN];
     const origin = { feed: 9, group: 3 };
-    const payload = encodeCommand(undefined, { kind: "import", origin, border: FIRST, cut: 1, splits: [], items });
+    const payload = encodeCommand(undefined, {
+      kind: "import",
+      origin,
+      feedPosition: FIRST,
+      cut: 1,
+      splits: [],
+      items,
+    });
     expect(await recoded(payload, NEWEST_ENCODER_VERSION, systemClock)).toBe(payload);
     const { command } = decodeCommand(await recoded(payload, 1, systemClock));
     const [first, second] = command.kind === "import" ? command.items : [];
@@ -214,10 +223,10 @@ it("an item's encoding never exceeds its estimated size, whatever its names are"
 });
 
 describe("ranges of one source", () => {
-  const SECOND: Border = { index: 200, name: 2 };
-  const THIRD: Border = { index: 300, name: 3 };
-  const begin = (host: Host, done: Border | undefined, border: Border, group = 3) =>
-    send(host, [beginRange({ feed: 9, group }, done)], { border, group });
+  const SECOND: FeedPosition = { index: 200, name: 2 };
+  const THIRD: FeedPosition = { index: 300, name: 3 };
+  const begin = (host: Host, done: FeedPosition | undefined, feedPosition: FeedPosition, group = 3) =>
+    send(host, [beginRange({ feed: 9, group }, done)], { feedPosition, group });
   const TAKEN = { ok: true, affected: 0 };
   const REFUSED = { ok: false, code: "SOURCE_MISMATCH" };
 
@@ -247,8 +256,8 @@ describe("ranges of one source", () => {
     const host = await start();
     begin(host, undefined, FIRST);
     begin(host, FIRST, SECOND);
-    for (const border of [THIRD, { index: 200, name: 7 }, { index: 150, name: 7 }])
-      expect(begin(host, FIRST, border)).toMatchObject(REFUSED);
+    for (const feedPosition of [THIRD, { index: 200, name: 7 }, { index: 150, name: 7 }])
+      expect(begin(host, FIRST, feedPosition)).toMatchObject(REFUSED);
     expect(begin(host, undefined, THIRD)).toMatchObject(REFUSED);
     expect(begin(host, THIRD, { index: 400, name: 4 })).toMatchObject({
       message: expect.stringContaining("this cluster has lost the changes after entry 200"),
@@ -265,7 +274,7 @@ describe("ranges of one source", () => {
     await host.flushMemtable();
     expect(host.engine.sources()).toEqual([9]);
     expect(begin(host, SECOND, THIRD)).toMatchObject(REFUSED);
-    host.append({ close: { border: 0, flushedMs: 0, news: [], gone: [9] } });
+    host.append({ close: { feedPosition: 0, flushedMs: 0, news: [], gone: [9] } });
     await host.engine.settled();
     for (const prepare of [() => undefined, () => host.restart()]) {
       await prepare();
@@ -289,11 +298,11 @@ describe("ranges of one source", () => {
     ]);
     const origin = { feed: 9, group: 3 };
     for (const part of parts) {
-      const apply = (index: number, done: Border) => {
+      const apply = (index: number, done: FeedPosition) => {
         const command = {
           kind: "import",
           origin,
-          border: THIRD,
+          feedPosition: THIRD,
           cut: 1,
           splits: [],
           items: [beginRange(origin, done)],
@@ -313,7 +322,7 @@ describe("ranges of one source", () => {
     const command = {
       kind: "import",
       origin,
-      border: THIRD,
+      feedPosition: THIRD,
       cut: 1,
       splits: [],
       items: [beginRange(origin, SECOND)],

@@ -187,7 +187,7 @@ it("carries over to change ranges", async () => {
   const host = await start({ blockRows: 40 });
   insert(host, rowsFrom(0, 200));
   const news = [{ id: 1, has: undefined, note: undefined }];
-  host.append({ close: { border: 9, news, flushedMs: 0, gone: [] } });
+  host.append({ close: { feedPosition: 9, news, flushedMs: 0, gone: [] } });
   const end = { index: host.log.length, name: 9 };
   await host.engine.settled();
   flipByte(pathOf(host, 0), 60);

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { type KnownSplit, Origins, PASSING_GROUPS, WHOLE_DEVICE } from "../src/feeds/origins.ts";
 
 const note = (index: number, minor: number) => ({
-  border: { index, name: 2 ** 52 + index },
+  feedPosition: { index, name: 2 ** 52 + index },
   cut: 2 ** 50 + 1,
   place: { major: 2 ** 45, minor },
   epoch: 0,
@@ -18,8 +18,8 @@ it("keeps the notes of many origins apart, in little memory", () => {
   origins.note({ feed: 1, group: 7 }, note(13, 4));
   origins.note({ feed: 1, group: 5 }, note(14, 5));
   const noted = (feed: number, group: number, index: number, minor: number) => {
-    const { border, cut, place } = note(index, minor);
-    const missing = origins.missing({ feed, group }, { border, cut, splits: [] });
+    const { feedPosition, cut, place } = note(index, minor);
+    const missing = origins.missing({ feed, group }, { feedPosition, cut, splits: [] });
     if (missing === "mismatch") return "mismatch";
     return [minor - 1, minor, minor + 1].map((at) => missing({ ...place, minor: at }));
   };
@@ -44,9 +44,9 @@ it("keeps the notes of many origins apart, in little memory", () => {
 
 it("restarts a partly imported device when the files differ, but never a complete one", () => {
   const origins = new Origins([{ feed: 1, group: 5, note: note(10, 2) }]);
-  const { border, cut, place } = note(10, 1);
+  const { feedPosition, cut, place } = note(10, 1);
   const misses = (minor: number, itsCut: number) => {
-    const missing = origins.missing({ feed: 1, group: 5 }, { border, cut: itsCut, splits: [] });
+    const missing = origins.missing({ feed: 1, group: 5 }, { feedPosition, cut: itsCut, splits: [] });
     return missing !== "mismatch" && missing({ ...place, minor });
   };
   expect([misses(1, cut), misses(1, cut + 1)]).toEqual([false, true]);
@@ -57,7 +57,7 @@ it("restarts a partly imported device when the files differ, but never a complet
 it("refuses a feed that claims more groups than a cluster has", () => {
   const known = Array.from({ length: 16_384 }, (_, group) => ({ feed: 1, group, note: note(1, 1) }));
   const origins = new Origins(known);
-  const range = { border: { index: 1, name: 1 }, cut: 1, splits: [] };
+  const range = { feedPosition: { index: 1, name: 1 }, cut: 1, splits: [] };
   expect(origins.missing({ feed: 1, group: 20_000 }, range)).toBe("mismatch");
   expect(origins.missing({ feed: 2, group: 20_000 }, range)).not.toBe("mismatch");
 });
@@ -88,13 +88,13 @@ it("keeps few notes of finished transfers, the same ones on each replica", () =>
 });
 
 describe("parts of a group that has split", () => {
-  const { border, cut, place } = note(10, 4);
+  const { feedPosition, cut, place } = note(10, 4);
   const at = (minor: number) => ({ ...place, minor });
   /** Group 5 has split at 100 into itself, 6 and 7, and again at 200 into itself and 8. */
   const FIRST = { group: 5, epoch: 100, parts: [6, 7] };
   const SECOND = { group: 5, epoch: 200, parts: [8] };
   const takes = (origins: Origins, group: number, splits: readonly KnownSplit[]) => {
-    const missing = origins.missing({ feed: 1, group }, { border, cut, splits });
+    const missing = origins.missing({ feed: 1, group }, { feedPosition, cut, splits });
     return missing !== "mismatch" && [4, 5, 6].map((minor) => missing(at(minor)));
   };
 
@@ -107,11 +107,11 @@ describe("parts of a group that has split", () => {
     expect(takes(origins, 6, [FIRST])).toEqual([false, true, true]);
     expect(takes(origins, 6, [])).toEqual([true, true, true]);
     origins.noteSplits(1, [FIRST]);
-    origins.note({ feed: 1, group: 5 }, { border, cut, place: at(5) });
+    origins.note({ feed: 1, group: 5 }, { feedPosition, cut, place: at(5) });
     for (const group of [6, 7]) expect(takes(origins, group, [FIRST])).toEqual([false, true, true]);
     // The second part has what the group has sent since the first split.
     origins.noteSplits(1, [FIRST, SECOND]);
-    origins.note({ feed: 1, group: 5 }, { border, cut, place: at(6) });
+    origins.note({ feed: 1, group: 5 }, { feedPosition, cut, place: at(6) });
     expect(takes(origins, 8, [FIRST, SECOND])).toEqual([false, false, true]);
     expect(takes(origins, 7, [FIRST])).toEqual([false, true, true]);
   });
@@ -124,7 +124,7 @@ describe("parts of a group that has split", () => {
     expect([5, 7, 9].map((group) => origins.isTooOld({ feed: 1, group }, 99))).toEqual([true, true, true]);
     // The recorded progress is inherited, not the part's own, so its first range may begin anywhere.
     expect(origins.lastRange({ feed: 1, group: 6 })).toBeUndefined();
-    origins.note({ feed: 1, group: 6 }, { border, cut, place });
-    expect(origins.lastRange({ feed: 1, group: 6 })).toEqual(border);
+    origins.note({ feed: 1, group: 6 }, { feedPosition, cut, place });
+    expect(origins.lastRange({ feed: 1, group: 6 })).toEqual(feedPosition);
   });
 });

@@ -3,7 +3,7 @@ import { type Disk, wrapDisk, wrapFile } from "@ringtide/common";
 import { createDisk, systemClock } from "@ringtide/common/node";
 import { DataType, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import type { Border, ImportItem } from "../src/api.ts";
+import type { FeedPosition, ImportItem } from "../src/api.ts";
 import { divideItem, ITEM_ROOM } from "../src/commands/divide.ts";
 import { RangeReader } from "../src/snapshot/range-reader.ts";
 import { insert, rowsFrom, useDirectories, useHosts } from "./support/fixtures.ts";
@@ -14,8 +14,8 @@ const directories = useDirectories();
 const FEED = 7;
 
 /** Flushes with a new feed position, and reports the consumer's position to the group. */
-async function close(host: Host, name: number, has?: Border): Promise<Border> {
-  host.append({ close: { border: name, news: [{ id: FEED, has, note: undefined }], flushedMs: 0, gone: [] } });
+async function close(host: Host, name: number, has?: FeedPosition): Promise<FeedPosition> {
+  host.append({ close: { feedPosition: name, news: [{ id: FEED, has, note: undefined }], flushedMs: 0, gone: [] } });
   await host.engine.settled();
   return { index: host.log.length, name };
 }

@@ -88,7 +88,7 @@ const news = (id: number) => ({ id, has: undefined, note: undefined });
 
 async function closeBoth(hosts: readonly Host[], update: Partial<FeedUpdate>): Promise<void> {
   for (const host of hosts) {
-    host.append({ close: { border: 0, flushedMs: 1, news: [], gone: [], ...update } });
+    host.append({ close: { feedPosition: 0, flushedMs: 1, news: [], gone: [], ...update } });
     await host.engine.settled();
   }
   expect(newest(hosts[1] as Host)).toBe(newest(hosts[0] as Host));
@@ -97,16 +97,16 @@ async function closeBoth(hosts: readonly Host[], update: Partial<FeedUpdate>): P
 it("is the same after a restart, whatever order feeds came in", async () => {
   const hosts = [await start(), await start()];
   for (const host of hosts) insert(host, rowsFrom(0, 5));
-  for (const id of [900, 500, 100]) await closeBoth(hosts, { border: id, news: [news(id)] });
+  for (const id of [900, 500, 100]) await closeBoth(hosts, { feedPosition: id, news: [news(id)] });
   await hosts[1]?.restart();
   const expiry = { kind: "expireData", devices: ["root.sg.d"], from: 0n, to: 2n, lackedBy: [900, 500] } as const;
   for (const host of hosts) expect(host.append(encodeCommand(undefined, expiry))).toMatchObject({ ok: true });
-  await closeBoth(hosts, { border: 77, news: [news(500)] });
+  await closeBoth(hosts, { feedPosition: 77, news: [news(500)] });
 });
 
 it("is the same after a restart when a source is forgotten, whatever order its groups came in", async () => {
   const hosts = [await start(), await start()];
-  const common = { kind: "import", border: { index: 100, name: 1 }, cut: 1, splits: [] } as const;
+  const common = { kind: "import", feedPosition: { index: 100, name: 1 }, cut: 1, splits: [] } as const;
   const rows = { kind: "rows", place: { major: 2, minor: 1 }, ...rowsFrom(0, 3) } as const;
   for (const host of hosts)
     for (const group of [16, 2 ** 31 + 16, 17])

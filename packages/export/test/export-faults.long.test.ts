@@ -221,8 +221,8 @@ describe("a task continues", () => {
     await follows();
     site.toolMachines[0]?.kill();
     // As after a forced quorum, the table is ahead of the group.
-    const border = { txn: { appId: `ringtide:${feed}:0-9999`, version: 1_000_000 } };
-    store.objects.set(`${LAKE}/root.a/_delta_log/00000000000000000001.json`, utf8Bytes(JSON.stringify(border)));
+    const feedPosition = { txn: { appId: `ringtide:${feed}:0-9999`, version: 1_000_000 } };
+    store.objects.set(`${LAKE}/root.a/_delta_log/00000000000000000001.json`, utf8Bytes(JSON.stringify(feedPosition)));
     await sql(insert("root.a.d", 1, 10), insert("root.a.d", 2, 2));
     site.startTool(0);
     await task("it has another feed", (now) => now.feed !== feed && now.start === "compared");

@@ -1,7 +1,7 @@
 import type { PolicyPaths } from "@ringtide/common";
 
 /** A feed position: a point in a group's log at which a memtable was flushed. */
-export interface CopyBorder {
+export interface ChangeFeedPosition {
   readonly index: number;
   readonly name: number;
 }
@@ -26,7 +26,7 @@ export interface CopySettings {
   readonly of?: string;
 }
 
-export interface CopyFeed {
+export interface ChangeFeed {
   readonly id: number;
   readonly name: string;
   readonly settings: CopySettings;
@@ -49,7 +49,7 @@ export interface CopySource {
   readonly droppedStorageGroups?: readonly string[];
   /** The entries of the `PolicyMap`. Absent if the node runs release 0.5.0 or earlier. */
   readonly policies?: readonly (readonly [database: string, paths: PolicyPaths])[];
-  readonly feeds: readonly CopyFeed[];
+  readonly feeds: readonly ChangeFeed[];
   /** The data groups of which this node has a replica. */
   readonly groups: readonly { readonly group: number; readonly leads: boolean }[];
   /** The clusters that sync to this one, each with its target path. */
@@ -60,9 +60,9 @@ export interface CopyNext {
   /** `idle`: there are no new changes. `elsewhere`: another node's program has claimed this group. */
   readonly state: "range" | "idle" | "elsewhere";
   /** The consumer has everything up to this position. Absent if it has nothing yet. */
-  readonly done?: CopyBorder;
+  readonly done?: ChangeFeedPosition;
   /** The end of the range, if there is one. */
-  readonly end?: CopyBorder;
+  readonly end?: ChangeFeedPosition;
   /** The last note stored from any node, or "". */
   readonly note: string;
   /** Changes with each split of the group. Files linked before a split contain rows that other groups now send. */
@@ -95,7 +95,7 @@ export interface CopyLinks {
  */
 export interface CopyNote {
   /** The end of the range in progress, which the target has up to `place`. Absent if no range is in progress. */
-  readonly end?: CopyBorder;
+  readonly end?: ChangeFeedPosition;
   /** The storage engine's `RangePlace`. */
   readonly place?: { readonly major: number; readonly minor: number };
   /** The `cut` of the `RangeReader` that read the rows. */
@@ -120,9 +120,9 @@ export interface CopyNotices {
 /** The state of an `ahead` feed. */
 export interface AheadNote {
   /** The feed's start, which is the end of a range of the main feed. */
-  readonly from: CopyBorder;
+  readonly from: ChangeFeedPosition;
   /** The end of the last range for which the waiting devices were chosen. */
-  readonly end: CopyBorder;
+  readonly end: ChangeFeedPosition;
   /** The devices that wait for the main feed, each with the log index up to which its changes have arrived. */
   readonly waiting: Readonly<Record<string, number>>;
 }

@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import type { CopyBorder } from "./copies.ts";
+import type { ChangeFeedPosition } from "./copies.ts";
 
 /* The JSON messages of exports, which keep Delta Lake tables up to date with the cluster. See docs/export.md. */
 
@@ -210,13 +210,13 @@ export interface CollectorCall {
 
 /** The request of `Next`, which returns a `CopyNext`. */
 export interface NextCall extends CollectorCall {
-  readonly finished?: CopyBorder;
+  readonly finished?: ChangeFeedPosition;
   readonly note?: string;
 }
 
 /** The request of `Rows`, which streams a slot batch: the changes of a range in some slots, as packs. */
 export interface RowsCall extends CollectorCall {
-  readonly end: CopyBorder;
+  readonly end: ChangeFeedPosition;
   readonly epoch: number;
   /** True for the first range of a feed, which has all rows and no deletions. */
   readonly isFirst: boolean;

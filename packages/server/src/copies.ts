@@ -11,7 +11,7 @@ import {
   utf8Text,
   VERSION,
 } from "@ringtide/common";
-import type { CopyBorder, CopyFeed, CopyLinks, CopyNext, CopyRequest, CopySource } from "@ringtide/proto";
+import type { ChangeFeed, ChangeFeedPosition, CopyLinks, CopyNext, CopyRequest, CopySource } from "@ringtide/proto";
 import { COPY_COMMAND, parseFields, readCommand } from "@ringtide/proto/commands";
 import { collecting, ticket } from "./exports/collectors.ts";
 import { otherDirectoriesOf } from "./other-directories.ts";
@@ -80,7 +80,7 @@ async function greet({ cluster }: Serving): Promise<CopySource> {
   };
 }
 
-async function begin({ cluster, random }: Serving, { name, settings }: CopyRequest<"begin">): Promise<CopyFeed> {
+async function begin({ cluster, random }: Serving, { name, settings }: CopyRequest<"begin">): Promise<ChangeFeed> {
   // The meta group validates the settings.
   await cluster.coordinator.writeMeta(undefined, { kind: "createFeed", id: randomId(random), name, settings });
   const feed = cluster.metaState.feeds.find((one) => one.name === name);
@@ -131,7 +131,7 @@ async function appliedHere(cluster: RunningCluster, group: GroupNumber, index: n
   }
 }
 
-function plain({ index, name }: CopyBorder): CopyBorder {
+function plain({ index, name }: ChangeFeedPosition): ChangeFeedPosition {
   return { index, name };
 }
 

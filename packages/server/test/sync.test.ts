@@ -1,5 +1,5 @@
 import type { FeedStatus } from "@ringtide/cluster";
-import type { CopyFeed } from "@ringtide/proto";
+import type { ChangeFeed } from "@ringtide/proto";
 import { expect, it } from "vitest";
 import { problemsOf } from "../src/operator/doctor.ts";
 import type { Evidence } from "../src/operator/facts.ts";
@@ -7,7 +7,7 @@ import { syncReport } from "../src/operator/sync.ts";
 import { soundCluster } from "./support/cluster-facts.ts";
 
 const DAY = 86_400;
-const centre: CopyFeed = {
+const centre: ChangeFeed = {
   id: 7,
   name: "centre",
   settings: { kind: "sync", clusterName: "centre", targetPath: "root.f7" },

@@ -1,6 +1,6 @@
 import { type GroupNumber, hasCode, RingtideError, utf8Bytes } from "@ringtide/common";
 import { aheadNumber, RangeReader } from "@ringtide/engine";
-import type { AheadNote, CopyBorder, CopyFeed, CopyNext } from "@ringtide/proto";
+import type { AheadNote, ChangeFeed, ChangeFeedPosition, CopyNext } from "@ringtide/proto";
 import { chooseWaiting, type Waiting } from "./ahead-choice.ts";
 import { aheadIn, GroupNote } from "./notes.ts";
 import { isSent } from "./paths.ts";
@@ -22,7 +22,7 @@ interface Joined {
 
 /** An ahead feed and its progress file. */
 interface Known {
-  readonly feed: CopyFeed;
+  readonly feed: ChangeFeed;
   readonly log: SyncLog;
 }
 
@@ -69,7 +69,7 @@ export class Ahead {
    * Finishes sending ahead, before the main feed sends the range `usual`. Returns undefined if the group has moved to
    * other nodes, so that this node cannot tell what was sent ahead.
    */
-  async join(usual: CopyNext, feeds: readonly CopyFeed[]): Promise<Joined | undefined> {
+  async join(usual: CopyNext, feeds: readonly ChangeFeed[]): Promise<Joined | undefined> {
     const { done, end } = usual;
     const feed = await this.#find(feeds, usual);
     if (feed === undefined || done === undefined) return { next: usual };
@@ -106,13 +106,13 @@ export class Ahead {
   }
 
   /** Releases the ahead feed once the main feed has caught up. */
-  async rest(usual: CopyNext, feeds: readonly CopyFeed[]): Promise<void> {
+  async rest(usual: CopyNext, feeds: readonly ChangeFeed[]): Promise<void> {
     const feed = feeds.find((one) => this.#isOwn(one));
     if (feed !== undefined) await this.#leave(feed, usual);
   }
 
   /** Finds the group's ahead feed. A part of a split group inherits the one of its parent. */
-  async #find(feeds: readonly CopyFeed[], { splits, done, end }: CopyNext): Promise<CopyFeed | undefined> {
+  async #find(feeds: readonly ChangeFeed[], { splits, done, end }: CopyNext): Promise<ChangeFeed | undefined> {
     const own = feeds.find((one) => this.#isOwn(one));
     if (own !== undefined) return own;
     for (const { group } of splits) {
@@ -124,7 +124,7 @@ export class Ahead {
     return undefined;
   }
 
-  #isOwn({ name }: CopyFeed): boolean {
+  #isOwn({ name }: ChangeFeed): boolean {
     return name.startsWith(this.#prefixOf(this.#group));
   }
 
@@ -133,12 +133,12 @@ export class Ahead {
   }
 
   /** Releases the feed for this group, and ends it unless parts that have since split off still need it. */
-  async #leave(feed: CopyFeed, { splits }: CopyNext): Promise<void> {
+  async #leave(feed: ChangeFeed, { splits }: CopyNext): Promise<void> {
     if (!this.#isOwn(feed)) await this.#parts.ports.disk.removeDir(this.#directory);
     else if (!(await this.#isNeeded(feed, this.#group, splits))) await this.#end(feed);
   }
 
-  async #isNeeded(feed: CopyFeed, group: GroupNumber, splits: CopyNext["splits"]): Promise<boolean> {
+  async #isNeeded(feed: ChangeFeed, group: GroupNumber, splits: CopyNext["splits"]): Promise<boolean> {
     const { feed: usual, ports } = this.#parts;
     if (ports.clock.wallMs() - Date.parse(feed.settings.since ?? "") > LONGEST_INHERITED_MS) return false;
     for (const part of splits.flatMap((split) => (split.group === group ? split.parts : []))) {
@@ -152,17 +152,17 @@ export class Ahead {
     return false;
   }
 
-  #look({ id }: CopyFeed, group: GroupNumber): Promise<CopyNext> {
+  #look({ id }: ChangeFeed, group: GroupNumber): Promise<CopyNext> {
     return this.#parts.node.next({ feed: id, group, everyMs: 0 });
   }
 
   /** The name differs from those of earlier ahead feeds, which a client with stale state may still try to end. */
-  #begin(from: CopyBorder): Promise<CopyFeed> {
+  #begin(from: ChangeFeedPosition): Promise<ChangeFeed> {
     const { node, feed } = this.#parts;
     return node.begin(`${this.#prefixOf(this.#group)}${from.name}`, { kind: "ahead", of: String(feed.id) });
   }
 
-  async #end({ name }: CopyFeed): Promise<void> {
+  async #end({ name }: ChangeFeed): Promise<void> {
     await this.#parts.node.end(name);
     await this.#parts.ports.disk.removeDir(this.#directory);
   }
@@ -176,14 +176,14 @@ export class Ahead {
     return `${this.#parts.settings.dataDirectory}/sync-client/${this.#centre}/${this.#group}`;
   }
 
-  async #open(feed: CopyFeed): Promise<Known> {
+  async #open(feed: ChangeFeed): Promise<Known> {
     const log = await SyncLog.open(this.#parts.ports, this.#directory);
     log.use(feed.id);
     return { feed, log };
   }
 
   /** `from` is the position at which a new feed starts. */
-  async #next({ feed, log }: Known, from?: CopyBorder): Promise<CopyNext> {
+  async #next({ feed, log }: Known, from?: ChangeFeedPosition): Promise<CopyNext> {
     const { node } = this.#parts;
     const own = log.of(this.#group);
     const finished = own?.isWhole === true ? own.end : from;
@@ -197,14 +197,14 @@ export class Ahead {
     }
   }
 
-  #request(feed: CopyFeed) {
+  #request(feed: ChangeFeed) {
     return { feed: feed.id, group: this.#group, everyMs: this.#parts.settings.periodMs };
   }
 
   /** Records the waiting devices before any of the range is sent. Returns undefined if none of it may be sent. */
   async #choose(
     { feed }: Known,
-    from: CopyBorder,
+    from: ChangeFeedPosition,
     next: CopyNext,
     noted: AheadNote | undefined,
   ): Promise<CopyNext | undefined> {
@@ -232,7 +232,7 @@ export class Ahead {
     return told.state === "range" && isSame(told.end, end) ? told : undefined;
   }
 
-  async #read({ id }: CopyFeed, end: CopyBorder, centre: string): Promise<RangeReader> {
+  async #read({ id }: ChangeFeed, end: ChangeFeedPosition, centre: string): Promise<RangeReader> {
     const { node, source, ports } = this.#parts;
     const { disk, clock } = ports;
     const { directory } = await node.link({ feed: id, group: this.#group, end, centre });
@@ -258,11 +258,11 @@ export class Ahead {
   }
 }
 
-function isPaused(feeds: readonly CopyFeed[], { id }: CopyFeed): boolean {
+function isPaused(feeds: readonly ChangeFeed[], { id }: ChangeFeed): boolean {
   return feeds.find((feed) => feed.id === id)?.isPaused !== false;
 }
 
-function isSame(a: CopyBorder | undefined, b: CopyBorder | undefined): boolean {
+function isSame(a: ChangeFeedPosition | undefined, b: ChangeFeedPosition | undefined): boolean {
   return a !== undefined && a.index === b?.index && a.name === b.name;
 }
 
@@ -270,7 +270,7 @@ function waitingIn(noted: AheadNote | undefined): Waiting {
   return new Map(Object.entries(noted?.waiting ?? {}));
 }
 
-function sentUpTo(noted: AheadNote, done: CopyBorder | undefined): (device: string) => number {
+function sentUpTo(noted: AheadNote, done: ChangeFeedPosition | undefined): (device: string) => number {
   const waiting = waitingIn(noted);
   return (device) => waiting.get(device) ?? done?.index ?? 0;
 }

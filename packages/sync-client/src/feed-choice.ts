@@ -1,6 +1,6 @@
 import type { OwnNode } from "@ringtide/client/internal";
 import { type Address, addressText, RingtideError } from "@ringtide/common";
-import type { CopyFeed, CopySource, SyncWelcome } from "@ringtide/proto";
+import type { ChangeFeed, CopySource, SyncWelcome } from "@ringtide/proto";
 import type { SenderSettings } from "./settings.ts";
 
 type Goal = Pick<SenderSettings, "addresses" | "targetPath">;
@@ -15,7 +15,7 @@ export async function feedFor(
   { feeds }: CopySource,
   centre: TargetCluster,
   goal: Goal,
-): Promise<CopyFeed> {
+): Promise<ChangeFeed> {
   const known = feedsTo(feeds, centre)[0];
   if (known !== undefined) {
     const { targetPath = "root" } = known.settings;
@@ -40,7 +40,7 @@ export async function restartFromScratch(
   { feeds }: CopySource,
   centre: TargetCluster,
   goal: Goal,
-): Promise<CopyFeed> {
+): Promise<ChangeFeed> {
   const old = new Set([...feedsTo(feeds, centre), ...feedsAt(feeds, goal.addresses)]);
   for (const { name } of old) await node.end(name);
   return beginFeed(
@@ -51,11 +51,11 @@ export async function restartFromScratch(
   );
 }
 
-function feedsTo(feeds: readonly CopyFeed[], { clusterUuid }: TargetCluster): readonly CopyFeed[] {
+function feedsTo(feeds: readonly ChangeFeed[], { clusterUuid }: TargetCluster): readonly ChangeFeed[] {
   return feeds.filter(({ settings }) => settings.kind === "sync" && settings.clusterUuid === clusterUuid);
 }
 
-export function feedsAt(feeds: readonly CopyFeed[], addresses: readonly Address[]): readonly CopyFeed[] {
+export function feedsAt(feeds: readonly ChangeFeed[], addresses: readonly Address[]): readonly ChangeFeed[] {
   const given = new Set(addresses.map(addressText));
   return feeds.filter(
     ({ settings: { kind, address = "" } }) => kind === "sync" && address.split(",").some((each) => given.has(each)),
@@ -65,10 +65,10 @@ export function feedsAt(feeds: readonly CopyFeed[], addresses: readonly Address[
 /** Names the feed after the target. Other nodes' clients may do this concurrently, and get the same feed. */
 async function beginFeed(
   node: OwnNode,
-  feeds: readonly CopyFeed[],
+  feeds: readonly ChangeFeed[],
   { clusterUuid, clusterName }: TargetCluster,
   { addresses, targetPath }: Goal,
-): Promise<CopyFeed> {
+): Promise<ChangeFeed> {
   const address = addresses.map(addressText).join(",");
   const settings = { kind: "sync", clusterUuid, clusterName, address, targetPath } as const;
   const taken = new Set(feeds.map(({ name }) => name));

@@ -10,7 +10,7 @@ import {
   uncopiedDefaultText,
 } from "@ringtide/common";
 import {
-  type CopyFeed,
+  type ChangeFeed,
   type CopySource,
   type Init,
   SYNC_PROTOCOL,
@@ -52,7 +52,7 @@ export class Meeting {
   }
 
   /** Reads the local node's state and finds the feed. Contacts the target only if the feed is not known yet. */
-  async begin(signal: AbortSignal): Promise<{ readonly source: CopySource; readonly feed: CopyFeed }> {
+  async begin(signal: AbortSignal): Promise<{ readonly source: CopySource; readonly feed: ChangeFeed }> {
     const source = await this.#node.greet();
     const known = source.feeds.find(({ id }) => id === this.#feed);
     if (known !== undefined) return { source, feed: known };
@@ -65,7 +65,7 @@ export class Meeting {
   }
 
   /** Names the retention policies that are not sent, and passes on a changed default even if there are no new rows. */
-  async followPolicies(source: CopySource, { id, settings }: CopyFeed, signal: AbortSignal): Promise<void> {
+  async followPolicies(source: CopySource, { id, settings }: ChangeFeed, signal: AbortSignal): Promise<void> {
     const omissions = omittedPolicies(this.#settings.storageGroups, policiesOf(source));
     const aliased = Array.from(policiesOf(source).values()).flatMap((database) => database.aliased ?? []);
     const sentAliased = this.#settings.targetPath === "root" ? storageGroupsThere(aliased, this.#settings) : [];
@@ -89,7 +89,7 @@ export class Meeting {
   }
 
   /** Opens a stream to the target. With `elsewhere`, prefers another node than the last one. */
-  async connect({ id, settings }: CopyFeed, elsewhere: boolean, signal: AbortSignal): Promise<Connected> {
+  async connect({ id, settings }: ChangeFeed, elsewhere: boolean, signal: AbortSignal): Promise<Connected> {
     if (elsewhere) this.#centre.avoid();
     const source = await this.#node.greet();
     const welcome = await this.#greet(source, id, signal, settings.clusterUuid);

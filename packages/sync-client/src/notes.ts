@@ -1,4 +1,4 @@
-import type { AheadNote, CopyBorder, CopyNote, CopyNotices, CopyRefusal } from "@ringtide/proto";
+import type { AheadNote, ChangeFeedPosition, CopyNote, CopyNotices, CopyRefusal } from "@ringtide/proto";
 import type { NoticeKind } from "./report.ts";
 import type { Place } from "./sync-log.ts";
 
@@ -36,7 +36,7 @@ export class GroupNote {
   }
 
   /** Returns the recorded progress of the range that ends at `end`. */
-  placeIn(end: CopyBorder): Place | undefined {
+  placeIn(end: ChangeFeedPosition): Place | undefined {
     const { end: noted, place, cut } = this.#before;
     if (noted?.index !== end.index || noted.name !== end.name) return undefined;
     return { end, ...(cut !== undefined && { cut }), place };

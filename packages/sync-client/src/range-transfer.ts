@@ -9,8 +9,8 @@ import {
   WHOLE_DEVICE,
 } from "@ringtide/engine";
 import type {
-  CopyBorder,
-  CopyFeed,
+  ChangeFeed,
+  ChangeFeedPosition,
   CopyNext,
   CopyRefusal,
   CopySource,
@@ -43,7 +43,7 @@ export interface TransferParts {
   readonly settings: SenderSettings;
   readonly node: OwnNode;
   readonly source: CopySource;
-  readonly feed: CopyFeed;
+  readonly feed: ChangeFeed;
   readonly log: SyncLog;
   readonly attempts: Attempts;
   readonly delivery: Delivery;
@@ -74,8 +74,8 @@ const MAX_LOGGED = 100;
 export class RangeTransfer {
   readonly #parts: TransferParts;
   readonly #group: number;
-  readonly #end: CopyBorder;
-  readonly #done: CopyBorder | undefined;
+  readonly #end: ChangeFeedPosition;
+  readonly #done: ChangeFeedPosition | undefined;
   readonly #note: GroupNote;
   readonly #paths: Paths;
   #hasNewRefusals = false;
@@ -98,7 +98,7 @@ export class RangeTransfer {
   /** The rest of the range waits for a later call. */
   #isCutShort = false;
 
-  constructor(parts: TransferParts, group: number, end: CopyBorder, { done, note, epoch, splits }: CopyNext) {
+  constructor(parts: TransferParts, group: number, end: ChangeFeedPosition, { done, note, epoch, splits }: CopyNext) {
     this.#parts = parts;
     this.#group = group;
     this.#end = end;

@@ -1,6 +1,6 @@
 import { type GroupNumber, type PathPattern, randomBelow, splitPath } from "@ringtide/common";
 import { PASSING_GROUPS, type Selection } from "@ringtide/engine";
-import type { CopyBorder, CopyFeed } from "@ringtide/proto";
+import type { ChangeFeed, ChangeFeedPosition } from "@ringtide/proto";
 import { cleaningUp } from "./clean-up.ts";
 import { GroupNote } from "./notes.ts";
 import { RangeTransfer, type TransferParts } from "./range-transfer.ts";
@@ -33,9 +33,9 @@ export async function sendAgain(parts: ResendParts, path: PathPattern): Promise<
   await cleaningUp(ports.logger, sendAll, () => node.end(name));
 }
 
-async function sendGroup(parts: ResendParts, feed: CopyFeed, group: GroupNumber): Promise<void> {
+async function sendGroup(parts: ResendParts, feed: ChangeFeed, group: GroupNumber): Promise<void> {
   const { ports, node, settings, tally, attempts, feed: usual } = parts;
-  let finished: CopyBorder | undefined;
+  let finished: ChangeFeedPosition | undefined;
   // The target accepts only feeds that it was greeted with, so send these ranges as an extra group of the main feed.
   const alias = PASSING_GROUPS.first + randomBelow(ports.random, PASSING_GROUPS.count);
   const sentAs = { feed: usual.id, group: alias };

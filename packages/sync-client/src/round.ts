@@ -1,5 +1,5 @@
 import { asRingtideError, type GroupNumber, groupName, hasCode, RingtideError } from "@ringtide/common";
-import type { CopyBorder, CopyNext } from "@ringtide/proto";
+import type { ChangeFeedPosition, CopyNext } from "@ringtide/proto";
 import { Ahead } from "./ahead.ts";
 import { isForPeople } from "./attempts.ts";
 import type { Meeting } from "./meeting.ts";
@@ -88,12 +88,12 @@ export class Round {
     }
   }
 
-  #finished(group: number): CopyBorder | undefined {
+  #finished(group: number): ChangeFeedPosition | undefined {
     const known = this.#parts.log.of(group);
     return known?.isWhole === true ? known.end : undefined;
   }
 
-  async #next(group: number, finished?: CopyBorder): Promise<CopyNext> {
+  async #next(group: number, finished?: ChangeFeedPosition): Promise<CopyNext> {
     const { node, feed, settings, log } = this.#parts;
     const request = { feed: feed.id, group, everyMs: settings.periodMs };
     if (finished === undefined) return node.next(request);
@@ -107,7 +107,12 @@ export class Round {
     }
   }
 
-  async #sendRange(group: number, end: CopyBorder, next: CopyNext, interruption: Interruption): Promise<boolean> {
+  async #sendRange(
+    group: number,
+    end: ChangeFeedPosition,
+    next: CopyNext,
+    interruption: Interruption,
+  ): Promise<boolean> {
     const { node, meeting, delivery, attempts } = this.#parts;
     // With a stale list of feeds, the rows that were sent ahead would be sent again.
     const source = await attempts.run(() => node.greetSurely());

@@ -9,12 +9,12 @@ import {
   sealedJson,
 } from "@ringtide/common";
 import type { RangePlace } from "@ringtide/engine";
-import type { CopyBorder } from "@ringtide/proto";
+import type { ChangeFeedPosition } from "@ringtide/proto";
 import type { SenderSettings } from "./settings.ts";
 
 /** The progress within a range. */
 export interface Place {
-  readonly end: CopyBorder;
+  readonly end: ChangeFeedPosition;
   /** Identifies the block boundaries; see `RangeReader`. */
   readonly cut?: number;
   /** The target has everything up to this position. Absent if it has nothing yet. */

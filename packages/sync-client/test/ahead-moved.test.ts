@@ -60,7 +60,7 @@ it("loses no row of a device that is partly sent when the ahead feed is dropped"
   // Write later rows into separate files.
   for (let i = 0; i < 14; i++) {
     edge.group.write(device, 6000 + 600 * i, 600);
-    await edge.group.close({ border: 0, news: [], gone: [], flushedMs: 0 });
+    await edge.group.close({ feedPosition: 0, news: [], gone: [], flushedMs: 0 });
   }
   let count = 0;
   let index = 0;

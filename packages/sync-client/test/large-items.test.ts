@@ -26,7 +26,7 @@ it.each(["the same", "other"])(
     centre.fault = () => undefined;
     if (which === "other") {
       edge.group.apply({ kind: "deleteData", patterns: [`${DEVICE}.s`], from: 0n, to: 0n });
-      await edge.group.close({ border: 0, news: [], gone: [], flushedMs: 0 });
+      await edge.group.close({ feedPosition: 0, news: [], gone: [], flushedMs: 0 });
     }
     const second = await Sender.open(portsOf(), settings);
     expect(await second.round(signal)).toMatchObject({ rows: which === "other" ? ROWS - 1 : ROWS - taken, refused: 0 });

@@ -49,7 +49,7 @@ it("completes a device even though the hard links are released repeatedly", asyn
     expect(edge.group.apply({ kind: "expireData", devices: [device], from: 0n, to, lackedBy: [] })).toMatchObject({
       ok: true,
     });
-    await edge.group.close({ border: 0, news: [], gone: [], flushedMs: 0 });
+    await edge.group.close({ feedPosition: 0, news: [], gone: [], flushedMs: 0 });
     return undefined;
   };
   let rows = 0;

@@ -89,7 +89,7 @@ it("continues after a first range that ended before its request", async () => {
     edge.intercept = () => undefined;
     // Recording a loss creates the feed in the group, and another feed ends a range.
     edge.group.apply({ kind: "expireData", devices: ["root.sg.other"], from: 0n, to: 0n, lackedBy: [command.feed] });
-    await edge.group.close({ border: 777, news: [], gone: [], flushedMs: 0 });
+    await edge.group.close({ feedPosition: 777, news: [], gone: [], flushedMs: 0 });
     edge.group.write(DEVICE, 0, 10);
   };
   await sender.resend(new PathPattern(DEVICE), () => ALWAYS, signal);

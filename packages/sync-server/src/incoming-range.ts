@@ -1,7 +1,7 @@
 import { isPrefixPath, RingtideError, splitPath } from "@ringtide/common";
 import {
-  type Border,
   beginRange,
+  type FeedPosition,
   guardedSeriesOf,
   type ImportItem,
   itemBytes,
@@ -29,7 +29,7 @@ export interface Piece {
 /** A change range of a source cluster, as received from one sync client. */
 export class IncomingRange {
   readonly origin: Origin;
-  readonly border: Border;
+  readonly feedPosition: FeedPosition;
   readonly cut: number;
   readonly splits: readonly KnownSplit[];
   /** All items must be below this path. */
@@ -42,19 +42,19 @@ export class IncomingRange {
    * make the failed part look applied.
    */
   failure: RingtideError | undefined;
-  readonly #done: Border | undefined;
+  readonly #done: FeedPosition | undefined;
   #last: RangePlace = { major: -1, minor: 0 };
 
   constructor({ feed, group, done, end, cut, targetPath, splits, protocol }: SyncRange) {
-    const border = borderOf(end);
-    this.#done = borderOf(done);
-    if (feed === 0 || border === undefined || border.index <= (this.#done?.index ?? 0))
-      throw malformed(`feed ${feed}, from log index ${this.#done?.index ?? 0} to ${border?.index ?? 0}`);
+    const feedPosition = positionOf(end);
+    this.#done = positionOf(done);
+    if (feed === 0 || feedPosition === undefined || feedPosition.index <= (this.#done?.index ?? 0))
+      throw malformed(`feed ${feed}, from log index ${this.#done?.index ?? 0} to ${feedPosition?.index ?? 0}`);
     const splitCount = splits.reduce((count, { parts }) => count + 1 + parts.length, 0);
     if (splitCount > MAX_SPLITS) throw malformed(`${splitCount} group splits and parts`);
     splitPath(targetPath);
     this.origin = { feed, group };
-    this.border = border;
+    this.feedPosition = feedPosition;
     this.cut = cut;
     this.splits = splits.map(({ group: of, epoch, parts }) => ({ group: of, epoch, parts }));
     this.targetPath = targetPath;
@@ -120,8 +120,10 @@ function decodedBytesOf({ device, measurements, block }: Extract<ImportItem, { k
   throw malformed(`${measurements.length} measurements of ${device} with ${view.columnCount} columns`);
 }
 
-function borderOf(border: SyncBorder | null): Border | undefined {
-  return border === null || border.index === 0 ? undefined : { index: border.index, name: border.name };
+function positionOf(feedPosition: SyncBorder | null): FeedPosition | undefined {
+  return feedPosition === null || feedPosition.index === 0
+    ? undefined
+    : { index: feedPosition.index, name: feedPosition.name };
 }
 
 function malformed(what: string): RingtideError {

@@ -80,8 +80,8 @@ async function takeItems(
     const { cluster, sessions } = serving();
     const items = range.rejectedColumns.fit(all, cluster.metaState.encoderVersion, taken.refused);
     if (items.length === 0) return;
-    const { origin, border, cut, splits, targetPath: path } = range;
-    const command = { kind: "import", origin, border, cut, splits, items } as const;
+    const { origin, feedPosition, cut, splits, targetPath: path } = range;
+    const command = { kind: "import", origin, feedPosition, cut, splits, items } as const;
     const take = () => sessions.import({ principal, path, command, signal });
     try {
       const { affected, expired } = await withRetries(take, clock, retryTimeoutMs, signal);

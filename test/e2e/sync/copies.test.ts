@@ -3,7 +3,7 @@ import { type LocalClusterState, restartNode } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { createDisk, systemClock } from "@ringtide/common/node";
 import { RangeReader } from "@ringtide/engine";
-import type { CopyCommand, CopyFeed, CopyLinks, CopyNext, CopySource } from "@ringtide/proto";
+import type { ChangeFeed, CopyCommand, CopyLinks, CopyNext, CopySource } from "@ringtide/proto";
 import { openBlock } from "@ringtide/tsfile";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
@@ -71,7 +71,7 @@ it("gives the owner's programs the changes that a sync target is missing, betwee
     expect(statSync(`${directory()}/${name}`).mode & 0o777).toBe(0o600);
   await beginCopy(directory());
   const settings = { kind: "sync", clusterName: "centre", targetPath: "root.f7" } as const;
-  const feed = await ask<CopyFeed>({ do: "begin", name: "other", settings });
+  const feed = await ask<ChangeFeed>({ do: "begin", name: "other", settings });
   expect(feed).toEqual({ id: expect.any(Number) as number, name: "other", settings, isPaused: false });
   expect(await ask({ do: "begin", name: "other", settings: { kind: "sync" } })).toEqual(feed);
   await write("1, 1", "2, 2", "3, 3");
@@ -111,13 +111,13 @@ it("rejects invalid commands, and creates no hard links outside its directory", 
 });
 
 it("leaves a group that has moved away to the sync clients of other nodes", async () => {
-  const feed = await ask<CopyFeed>({ do: "begin", name: "moved", settings: { kind: "sync" } });
+  const feed = await ask<ChangeFeed>({ do: "begin", name: "moved", settings: { kind: "sync" } });
   const answer = await ask<CopyNext>({ do: "next", feed: feed.id, group: 77, ...EVERY });
   expect(answer).toMatchObject({ state: "elsewhere" });
 });
 
 it("releases hard links when the node restarts", async () => {
-  const feed = await ask<CopyFeed>({ do: "begin", name: "late", settings: { kind: "sync" } });
+  const feed = await ask<ChangeFeed>({ do: "begin", name: "late", settings: { kind: "sync" } });
   await write("5, 5");
   const { groups } = await ask<CopySource>({ do: "greet" });
   let linked = "";

@@ -32,8 +32,8 @@ async function sender(user = "root", password = "root", node = 0, targetPath = "
 let feeds = 100;
 /** Returns a change range of the current feed. Each test uses a new feed. */
 function range(index: number, done = 0) {
-  const border = (at: number) => (at === 0 ? null : { index: at, name: at * 7 });
-  return { feed: feeds, group: 1, done: border(done), end: border(index), cut: 5 };
+  const feedPosition = (at: number) => (at === 0 ? null : { index: at, name: at * 7 });
+  return { feed: feeds, group: 1, done: feedPosition(done), end: feedPosition(index), cut: 5 };
 }
 
 async function rows(sql: string): Promise<unknown[]> {

@@ -104,16 +104,16 @@ function chunksOf(items: readonly ImportItem[]): readonly (readonly ImportItem[]
 }
 
 interface Sending {
-  readonly border: { readonly index: number; readonly name: number };
+  readonly feedPosition: { readonly index: number; readonly name: number };
   readonly done: { readonly index: number; readonly name: number } | null;
   readonly cut: number;
 }
 
 /** Sends the items, and may disconnect at any point. Returns the number of acknowledged items and of new rows. */
-async function send({ border, done, cut }: Sending, items: readonly ImportItem[], mayBreak: boolean) {
+async function send({ feedPosition, done, cut }: Sending, items: readonly ImportItem[], mayBreak: boolean) {
   const connection = syncConnection(addressOf(random.pick(state.nodes).sync ?? ""));
   const sender = new Sender(connection);
-  const begun = sender.range({ feed: FEED, group: 3, done, end: border, cut });
+  const begun = sender.range({ feed: FEED, group: 3, done, end: feedPosition, cut });
   const answers = chunksOf(items).map((chunk) => ({ count: chunk.length, answer: sender.items(chunk) }));
   const breaksAfter = mayBreak && random.chance(0.6) ? random.below(answers.length + 1) : answers.length;
   let acknowledged = 0;
@@ -152,7 +152,7 @@ it(`stores every row once, however often sync clients disconnect and resend (SEE
   let killed: Promise<unknown> = Promise.resolve();
   for (let r = 1; r <= RANGES; r++) {
     const range = makeRange();
-    const border = { index: r * 10, name: 1 + random.below(1e9) };
+    const feedPosition = { index: r * 10, name: 1 + random.below(1e9) };
     let cut = 1;
     let items = itemsOf(range);
     if (r % 10 === 0) {
@@ -168,7 +168,7 @@ it(`stores every row once, however often sync clients disconnect and resend (SEE
         from = items.findIndex(({ place }) => place.major === major);
       }
       from = Math.max(0, from - random.below(4));
-      from += (await send({ border, done, cut }, items.slice(from), true)).acknowledged;
+      from += (await send({ feedPosition, done, cut }, items.slice(from), true)).acknowledged;
     }
     await killed;
     applyTo(expected, range);
@@ -184,8 +184,8 @@ it(`stores every row once, however often sync clients disconnect and resend (SEE
     }
     // If the block boundaries have changed, the group cannot tell whether it has all of the last device.
     const again = cut === 1 ? items.slice(random.below(items.length + 1)) : [];
-    expect((await send({ border, done, cut }, again, false)).affected).toBe(0);
-    done = border;
+    expect((await send({ feedPosition, done, cut }, again, false)).affected).toBe(0);
+    done = feedPosition;
     if (r % 5 === 0 || r === RANGES) expect(await pointsThere()).toEqual(expected);
   }
 });

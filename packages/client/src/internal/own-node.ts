@@ -9,11 +9,11 @@ import {
   readTextIfThere,
 } from "@ringtide/common";
 import {
+  type ChangeFeed,
+  type ChangeFeedPosition,
   CLIENT_SERVICE,
   type Collecting,
-  type CopyBorder,
   type CopyCommand,
-  type CopyFeed,
   type CopyLinks,
   type CopyNext,
   type CopySettings,
@@ -35,7 +35,7 @@ const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 export interface NextRequest {
   readonly feed: number;
   readonly group: number;
-  readonly finished?: CopyBorder;
+  readonly finished?: ChangeFeedPosition;
   readonly note?: string;
   readonly everyMs: number;
 }
@@ -76,7 +76,7 @@ export class OwnNode {
     throw new RingtideError("NO_LEADER", "the node cannot list the change feeds: the meta group has no leader");
   }
 
-  begin(name: string, settings: CopySettings): Promise<CopyFeed> {
+  begin(name: string, settings: CopySettings): Promise<ChangeFeed> {
     const since = new Date(this.#ports.clock.wallMs()).toISOString();
     return this.#ask({ do: "begin", name, settings: { ...settings, since } });
   }

@@ -1,6 +1,6 @@
 import type { Address, EndpointName, GroupNumber, NodeId } from "@ringtide/common";
 import type { StateDigest } from "@ringtide/engine";
-import type { CopyBorder, CopyNotices, CopyRefusal, ProtocolStatus, ToolProgress } from "@ringtide/proto";
+import type { ChangeFeedPosition, CopyNotices, CopyRefusal, ProtocolStatus, ToolProgress } from "@ringtide/proto";
 import type { BlockCause, GroupPort } from "./group-port.ts";
 import type { DiskLevel } from "./liveness-report.ts";
 import type { ProgressNote } from "./progress.ts";
@@ -68,12 +68,12 @@ export interface ReplicaStatus {
 
 /** The progress of one change feed of a group. Its consumer is a sync target or an export. */
 export interface FeedStatus {
-  /** The `id` of a `CopyFeed`. */
+  /** The `id` of a `ChangeFeed`. */
   readonly feed: number;
   /** The consumer has everything up to this feed position. Absent if it has nothing yet. */
-  readonly done?: CopyBorder;
+  readonly done?: ChangeFeedPosition;
   /** The end of the change range in transfer. Absent if there is none. */
-  readonly end?: CopyBorder;
+  readonly end?: ChangeFeedPosition;
   /** The size of the files and memtable rows that the consumer has not received. */
   readonly bytesBehind: number;
   /** An upper bound on the time since the consumer was last up to date. Absent while it has nothing. */

@@ -385,7 +385,7 @@ export class Coordinator {
     this.#requireFeeds();
     if (metaState.feeds.every(({ id }) => id !== news.id))
       throw new RingtideError("BORDER_UNKNOWN", "this sync target or export is unknown to the cluster, or was removed");
-    const payload = encodeFeedQuestion({ node: self, everyMs, border: randomId(options.ports.random), news });
+    const payload = encodeFeedQuestion({ node: self, everyMs, feedPosition: randomId(options.ports.random), news });
     const applied = await this.write(group, undefined, () => payload, { kind: RequestKind.NEXT_RANGE, isOnce: true });
     return { state: stateIn(applied), index: applied.index };
   }

@@ -1,5 +1,5 @@
 import { FOREVER_MS, type GroupNumber, groupName, type Ttl } from "@ringtide/common";
-import { bordersOf, type DeadFile, type ReplicaStorage, type SlowFiles } from "@ringtide/engine";
+import { type DeadFile, positionsOf, type ReplicaStorage, type SlowFiles } from "@ringtide/engine";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import { Cleaning } from "./cleaning.ts";
@@ -204,7 +204,7 @@ export class CompactionPlanner {
 
   #stretches(): readonly ReturnType<ReplicaStorage["files"]>[] {
     const storage = this.#parts.storage();
-    return stretchesOf(storage.files(), bordersOf(storage.feeds()));
+    return stretchesOf(storage.files(), positionsOf(storage.feeds()));
   }
 
   #limit(): number {

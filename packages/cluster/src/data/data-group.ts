@@ -25,7 +25,7 @@ import {
   withAliases,
   withoutAliases,
 } from "@ringtide/engine";
-import type { CopyFeed } from "@ringtide/proto";
+import type { ChangeFeed } from "@ringtide/proto";
 import type { RaftCore, RaftStatus } from "@ringtide/raft";
 import { type EncoderVersion, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { type Applied, type GroupRequest, RequestKind } from "../base/request.ts";
@@ -84,7 +84,7 @@ interface Agreed extends LeaderRules {
   membersOf(group: GroupNumber): readonly NodeId[];
   foundersOf(group: GroupNumber): readonly NodeId[];
   homeOf(group: GroupNumber): NodeId;
-  readonly feeds: readonly CopyFeed[];
+  readonly feeds: readonly ChangeFeed[];
   readonly sources: ReadonlyMap<number, unknown>;
 }
 

@@ -17,7 +17,7 @@ import {
   encodeCommand,
   type ReplicaStorage,
 } from "@ringtide/engine";
-import type { CopyFeed, DeletedExport, ExportTask } from "@ringtide/proto";
+import type { ChangeFeed, DeletedExport, ExportTask } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type LeaderLog, NO_EFFECTS } from "./log-watch.ts";
@@ -37,7 +37,7 @@ interface ExpiryTaskParts extends TaskPorts {
   readonly storage: () => ReplicaStorage;
   readonly agreed: {
     readonly clusterVersion: number;
-    readonly feeds: readonly Pick<CopyFeed, "id" | "settings">[];
+    readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[];
     readonly exports: AgreedExports;
   };
   /** True while there is plenty of disk space. Expired points then stay until sync targets and archives have them. */
@@ -216,7 +216,7 @@ export function overlapWith(pattern: string): (path: string) => boolean {
   return (path) => isPrefixPath(prefix, path) || isPrefixPath(path, prefix);
 }
 
-function isSync({ settings }: Pick<CopyFeed, "settings">): boolean {
+function isSync({ settings }: Pick<ChangeFeed, "settings">): boolean {
   return settings.kind === "sync";
 }
 

@@ -1,11 +1,11 @@
 import { type Clock, utf8Text } from "@ringtide/common";
 import type { Feed, ReplicaStorage } from "@ringtide/engine";
-import type { CopyBorder, CopyFeed, CopyNote, CopySettings } from "@ringtide/proto";
+import type { ChangeFeed, ChangeFeedPosition, CopyNote, CopySettings } from "@ringtide/proto";
 import type { FeedStatus } from "../base/status.ts";
 
 interface FeedProgressParts {
   readonly storage: () => ReplicaStorage;
-  readonly agreed: { readonly feeds: readonly Pick<CopyFeed, "id" | "settings">[] };
+  readonly agreed: { readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[] };
   /** Returns the time since the last request for a feed, or undefined if this leader has received none. */
   readonly silentMs: (feed: number) => number | undefined;
   readonly clock: Pick<Clock, "monotonicMs" | "wallMs">;
@@ -63,7 +63,7 @@ export class FeedProgress {
     return agreed.feeds.map((feed) => this.#statusOf(feed, known.get(feed.id)));
   }
 
-  #statusOf({ id, settings }: Pick<CopyFeed, "id" | "settings">, feed: Feed | undefined): FeedStatus {
+  #statusOf({ id, settings }: Pick<ChangeFeed, "id" | "settings">, feed: Feed | undefined): FeedStatus {
     const { done, end, lost, note } = feed ?? {};
     const isComplete = this.#isComplete({ done, end });
     const completeMs = Math.max(done?.flushedMs ?? 0, this.#completeMs.get(id) ?? 0);
@@ -120,7 +120,7 @@ function secondsOf(ms: number): number {
   return Math.round(ms / 1000);
 }
 
-function plain({ index, name }: CopyBorder): CopyBorder {
+function plain({ index, name }: ChangeFeedPosition): ChangeFeedPosition {
   return { index, name };
 }
 

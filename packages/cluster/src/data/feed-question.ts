@@ -9,7 +9,7 @@ export interface FeedQuestion {
   /** The consumer's polling interval while there are no changes. */
   readonly everyMs: number;
   /** A random name for the feed position that ends a new range. */
-  readonly border: number;
+  readonly feedPosition: number;
   readonly news: FeedNews;
 }
 
@@ -19,20 +19,20 @@ export type RangeState = "idle" | "range" | "elsewhere";
 /** The leader returns a state's index in this list as the number of affected rows. */
 const STATES: readonly RangeState[] = ["idle", "range", "elsewhere"];
 
-export function encodeFeedQuestion({ node, everyMs, border, news }: FeedQuestion): Uint8Array {
-  const update = encodeFeedUpdate({ border, flushedMs: 0, news: [news], gone: [] });
+export function encodeFeedQuestion({ node, everyMs, feedPosition, news }: FeedQuestion): Uint8Array {
+  const update = encodeFeedUpdate({ feedPosition, flushedMs: 0, news: [news], gone: [] });
   return new ByteWriter(update.length + 32).u53(node).u53(everyMs).bytes(update).finish();
 }
 
 export function decodeFeedQuestion(bytes: Uint8Array): FeedQuestion {
   const reader = new ByteReader(bytes, "change range request");
   const [node, everyMs] = [reader.u53(), reader.u53()];
-  const { border, news, gone } = decodeFeedUpdate(reader.bytes());
+  const { feedPosition, news, gone } = decodeFeedUpdate(reader.bytes());
   reader.end();
   const [first] = news;
-  if (first === undefined || news.length > 1 || gone.length > 0 || border === 0)
+  if (first === undefined || news.length > 1 || gone.length > 0 || feedPosition === 0)
     return reader.fail("the request needs exactly one feed and a name for the range's end");
-  return { node, everyMs, border, news: first };
+  return { node, everyMs, feedPosition, news: first };
 }
 
 export function answerOf(state: RangeState, index: number): Applied {

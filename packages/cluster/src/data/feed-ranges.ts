@@ -1,11 +1,11 @@
 import { equalBytes, groupName, type NodeId, RingtideError } from "@ringtide/common";
-import { type Border, type FeedNews, isSameBorder, knownBorder, type ReplicaStorage } from "@ringtide/engine";
-import type { CopyFeed } from "@ringtide/proto";
+import { type FeedNews, type FeedPosition, isSamePosition, knownPosition, type ReplicaStorage } from "@ringtide/engine";
+import type { ChangeFeed } from "@ringtide/proto";
 import type { RaftStatus } from "@ringtide/raft";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Applied } from "../base/request.ts";
 import type { FeedStatus } from "../base/status.ts";
-import { CopyTurns } from "./copy-turns.ts";
+import { FeedLeases } from "./feed-leases.ts";
 import { FeedProgress } from "./feed-progress.ts";
 import { answerOf, decodeFeedQuestion } from "./feed-question.ts";
 import type { FileMaintenance } from "./file-maintenance.ts";
@@ -17,7 +17,7 @@ interface FeedRangesParts extends TaskPorts {
   /** Throws if this replica is not the leader. */
   readonly requireLeader: () => Pick<RaftStatus, "leaderReady">;
   readonly agreed: {
-    readonly feeds: readonly Pick<CopyFeed, "id" | "isPaused" | "settings">[];
+    readonly feeds: readonly Pick<ChangeFeed, "id" | "isPaused" | "settings">[];
     readonly sources: ReadonlyMap<number, unknown>;
   };
   /** Returns the ids of all feeds from a meta state that a majority has confirmed, or rejects. */
@@ -32,13 +32,13 @@ const FORGET_INTERVAL_MS = 60_000;
 export class FeedRanges {
   readonly #parts: FeedRangesParts;
   readonly #forgetTask: PeriodicTask;
-  readonly #turns: CopyTurns;
+  readonly #leases: FeedLeases;
   readonly #progress: FeedProgress;
 
   constructor(parts: FeedRangesParts) {
     this.#parts = parts;
-    this.#turns = new CopyTurns(parts.self, parts.clock);
-    this.#progress = new FeedProgress({ ...parts, silentMs: (feed) => this.#turns.silentMs(feed) });
+    this.#leases = new FeedLeases(parts.self, parts.clock);
+    this.#progress = new FeedProgress({ ...parts, silentMs: (feed) => this.#leases.silentMs(feed) });
     this.#forgetTask = new PeriodicTask(parts, {
       name: "forget_feeds",
       failureMessage: "cleaning up a removed change feed failed; retrying later",
@@ -65,9 +65,9 @@ export class FeedRanges {
     if (known.every((id) => feeds.has(id) || agreed.sources.has(id))) return;
     // After `knownFeeds`, `agreed` is up to date.
     const alive = new Set([...(await knownFeeds()), ...agreed.sources.keys()]);
-    this.#turns.retain(alive);
+    this.#leases.retain(alive);
     const gone = known.filter((id) => !alive.has(id));
-    if (gone.length > 0) await files.flushFor({ border: 0, flushedMs: 0, news: [], gone }, writeTimeoutMs);
+    if (gone.length > 0) await files.flushFor({ feedPosition: 0, flushedMs: 0, news: [], gone }, writeTimeoutMs);
   }
 
   /**
@@ -76,34 +76,34 @@ export class FeedRanges {
    * names a feed position that the group does not have.
    */
   async next(payload: Uint8Array, timeoutMs: number): Promise<Applied> {
-    const { node, everyMs, border, news } = decodeFeedQuestion(payload);
+    const { node, everyMs, feedPosition, news } = decodeFeedQuestion(payload);
     if (news.acknowledgesLosses === true || news.lost !== undefined) return this.#changeLosses(news, timeoutMs);
     const storage = this.#parts.storage();
     // A new leader must first apply the feed updates of earlier leaders.
     if (!this.#parts.requireLeader().leaderReady)
       throw new RingtideError("NO_LEADER", `${groupName(storage.group)} has a new leader, which is not ready yet`);
     if (everyMs === 0) return this.#look(news, storage, timeoutMs);
-    const isHere = this.#turns.take(news.id, node, everyMs);
+    const isHere = this.#leases.take(news.id, node, everyMs);
     const feeds = storage.feeds();
     const known = feeds.find(({ id }) => id === news.id);
-    const { done, end } = known ?? { done: knownBorder(feeds, news.has) };
-    const isDone = end !== undefined && isSameBorder(news.has, end);
-    if (!isDone && news.has !== undefined && !isSameBorder(news.has, done)) {
+    const { done, end } = known ?? { done: knownPosition(feeds, news.has) };
+    const isDone = end !== undefined && isSamePosition(news.has, end);
+    if (!isDone && news.has !== undefined && !isSamePosition(news.has, done)) {
       if (!isHere) return answerOf("elsewhere", storage.appliedIndex);
-      throw unknownBorder(storage, news.has);
+      throw unknownPosition(storage, news.has);
     }
     const isCopied = isHere && !this.#isPaused(news.id);
     const hasRange = !isDone && end !== undefined;
     const isNew = isCopied && !hasRange && storage.hasNewsAfter(isDone ? end : done);
     const state = isCopied && (isNew || hasRange) ? "range" : isHere ? "idle" : "elsewhere";
-    if (state === "idle") this.#turns.rest(news.id);
+    if (state === "idle") this.#leases.rest(news.id);
     // Only the consumer that is copying the group has a current note.
     const isNoted = news.note !== undefined && known !== undefined && equalBytes(news.note, known.note);
     const note = isHere && !isNoted ? news.note : undefined;
     // Log nothing unless something changed, so that an idle group stays quiescent.
     if (!isNew && !isDone && note === undefined) return answerOf(state, storage.appliedIndex);
     const flushedMs = this.#parts.clock.wallMs();
-    const update = { border: isNew ? border : 0, flushedMs, news: [{ ...news, note }], gone: [] };
+    const update = { feedPosition: isNew ? feedPosition : 0, flushedMs, news: [{ ...news, note }], gone: [] };
     const { index } = await this.#parts.files.flushFor(update, timeoutMs);
     return answerOf(state, index);
   }
@@ -114,7 +114,7 @@ export class FeedRanges {
     const state = known?.end !== undefined || storage.hasNewsAfter(known?.done) ? "range" : "idle";
     if (known === undefined || note === undefined || equalBytes(note, known.note))
       return answerOf(state, storage.appliedIndex);
-    const update = { border: 0, flushedMs: 0, news: [{ id, has: undefined, note }], gone: [] };
+    const update = { feedPosition: 0, flushedMs: 0, news: [{ id, has: undefined, note }], gone: [] };
     return answerOf(state, (await this.#parts.files.flushFor(update, timeoutMs)).index);
   }
 
@@ -124,7 +124,7 @@ export class FeedRanges {
     const feed = storage.feeds().find(({ id }) => id === news.id);
     if (feed === undefined || (news.lost === undefined && feed.lost === undefined && feed.missedDeletions === 0))
       return answerOf("idle", storage.appliedIndex);
-    const update = { border: 0, flushedMs: 0, news: [news], gone: [] };
+    const update = { feedPosition: 0, flushedMs: 0, news: [news], gone: [] };
     return answerOf("idle", (await this.#parts.files.flushFor(update, timeoutMs)).index);
   }
 
@@ -133,7 +133,7 @@ export class FeedRanges {
   }
 }
 
-function unknownBorder({ group }: ReplicaStorage, { index }: Border): RingtideError {
+function unknownPosition({ group }: ReplicaStorage, { index }: FeedPosition): RingtideError {
   return new RingtideError(
     "BORDER_UNKNOWN",
     `${groupName(group)}: a sync target or export refers to log position ${index}, which is unknown to this group`,

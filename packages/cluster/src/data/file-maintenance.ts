@@ -15,14 +15,14 @@ import {
   within,
 } from "@ringtide/common";
 import {
-  bordersOf,
   type Expired,
   encodeCompaction,
   type FeedUpdate,
   type FlushOrder,
+  positionsOf,
   type ReplicaStorage,
 } from "@ringtide/engine";
-import type { CopyFeed } from "@ringtide/proto";
+import type { ChangeFeed } from "@ringtide/proto";
 import { EntryKind, type PeerStatus } from "@ringtide/raft";
 import type { RaftLog } from "@ringtide/raftlog";
 import type { EncoderVersion } from "@ringtide/tsfile";
@@ -66,7 +66,7 @@ export interface FileMaintenanceParts {
     readonly clusterVersion: number;
     readonly isSplitting: boolean;
     readonly ttls: readonly Ttl[];
-    readonly feeds: readonly CopyFeed[];
+    readonly feeds: readonly ChangeFeed[];
     readonly exports: AgreedExports;
     partsOf(group: GroupNumber): readonly unknown[] | undefined;
   };
@@ -327,17 +327,17 @@ export class FileMaintenance {
     }
     const due = all ? this.#planner.all() : this.#planner.due();
     // A feed position that is added after the choice must void the compaction.
-    const border = bordersOf(storage.feeds()).at(-1) ?? 0;
-    for (const compaction of due) await this.#proposeCompaction(compaction, border);
+    const feedPosition = positionsOf(storage.feeds()).at(-1) ?? 0;
+    for (const compaction of due) await this.#proposeCompaction(compaction, feedPosition);
     return due.length > 0;
   }
 
-  async #proposeCompaction(compaction: PlannedCompaction, border: number): Promise<void> {
+  async #proposeCompaction(compaction: PlannedCompaction, feedPosition: number): Promise<void> {
     const { storage, agreed, logger, raft, writeTimeoutMs } = this.#parts;
     const { reason, inputs } = compaction;
     const files = storage().files();
     const sizeBytes = sizeOf(files.filter((file) => inputs.includes(file.index)));
-    const payload = encodeCompaction({ inputs, encoderVersion: agreed.encoderVersion, border });
+    const payload = encodeCompaction({ inputs, encoderVersion: agreed.encoderVersion, feedPosition });
     const { index } = await this.#propose(EntryKind.COMPACT, payload, writeTimeoutMs);
     this.#planner.proposed(compaction, sizeBytes);
     this.#compactions.add(1, { reason });

@@ -35,10 +35,12 @@ export function sizeOf(files: readonly Pick<CompactableFile, "sizeBytes">[]): nu
  */
 export function stretchesOf<File extends { readonly order: number }>(
   files: readonly File[],
-  borders: readonly number[],
+  feedPositions: readonly number[],
 ): readonly (readonly File[])[] {
-  if (borders.length === 0) return [files];
-  return Array.from(Map.groupBy(files, ({ order }) => borders.filter((border) => border < order).length).values());
+  if (feedPositions.length === 0) return [files];
+  return Array.from(
+    Map.groupBy(files, ({ order }) => feedPositions.filter((feedPosition) => feedPosition < order).length).values(),
+  );
 }
 
 /** All files up to this size are in the lowest tier. */

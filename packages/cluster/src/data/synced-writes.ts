@@ -29,7 +29,7 @@ import {
   type TimeRange,
   withVisibleRows,
 } from "@ringtide/engine";
-import type { CopyFeed } from "@ringtide/proto";
+import type { ChangeFeed } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
@@ -47,7 +47,7 @@ export interface SyncedWritesParts {
   readonly options: { readonly maxEntryBytes: number; readonly precision: Precision };
   readonly agreed: {
     readonly clusterVersion: number;
-    readonly feeds: readonly Pick<CopyFeed, "id" | "settings">[];
+    readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[];
     readonly exports: AgreedExports;
     readonly ttls: readonly Ttl[];
     readonly drops: readonly { readonly ttls?: readonly Ttl[] }[];

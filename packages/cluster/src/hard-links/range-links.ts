@@ -1,5 +1,11 @@
 import { Deadline, type GroupNumber, groupName, hasCode, RingtideError, sleep } from "@ringtide/common";
-import { type ArchivedTrash, type Border, isSameBorder, linkTrash, type ReplicaStorage } from "@ringtide/engine";
+import {
+  type ArchivedTrash,
+  type FeedPosition,
+  isSamePosition,
+  linkTrash,
+  type ReplicaStorage,
+} from "@ringtide/engine";
 import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
 import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
@@ -7,7 +13,7 @@ import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 export interface RangeRequest {
   readonly feed: number;
   readonly group: GroupNumber;
-  readonly end: Border;
+  readonly end: FeedPosition;
   /** The name of the reader's subdirectory. */
   readonly copy: string;
   /** A file of the previous links that the reader found damaged. */
@@ -136,7 +142,7 @@ export class RangeLinks {
     const known = this.#held.get(directory);
     const isSameState = known?.storage === storage && known.epoch === storage.epoch;
     const isSameFormat = known?.omitsDeviceTags === request.omitsDeviceTags;
-    if (isSameState && isSameFormat && known.feed === feed && isSameBorder(known.end, end)) {
+    if (isSameState && isSameFormat && known.feed === feed && isSamePosition(known.end, end)) {
       this.#held.touch(known);
       return known;
     }

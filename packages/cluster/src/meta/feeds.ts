@@ -1,5 +1,5 @@
 import type { ApplyOutcome } from "@ringtide/engine";
-import type { CopyFeed, CopySettings } from "@ringtide/proto";
+import type { ChangeFeed, CopySettings } from "@ringtide/proto";
 import * as v from "valibot";
 import { fields, NAME, ofKind, POSITIVE, type Schema, textUpTo } from "../base/command-schema.ts";
 import type { MetaPart } from "./part.ts";
@@ -35,14 +35,14 @@ type FeedCommand = v.InferOutput<typeof FEED_COMMAND>;
 
 interface StoredFeeds {
   /** The change feeds. Absent until the first one is created. */
-  readonly feeds?: readonly CopyFeed[];
+  readonly feeds?: readonly ChangeFeed[];
 }
 
 /** The cluster's change feeds, for sync targets and exports. Each data group tracks their progress. */
 export class Feeds implements MetaPart<FeedCommand, StoredFeeds> {
-  #list: readonly CopyFeed[] | undefined;
+  #list: readonly ChangeFeed[] | undefined;
 
-  get list(): readonly CopyFeed[] {
+  get list(): readonly ChangeFeed[] {
     return this.#list ?? [];
   }
 
@@ -70,7 +70,7 @@ export class Feeds implements MetaPart<FeedCommand, StoredFeeds> {
     }
   }
 
-  #change(list: readonly CopyFeed[]): ApplyOutcome {
+  #change(list: readonly ChangeFeed[]): ApplyOutcome {
     this.#list = list;
     return { ok: true, affected: 1 };
   }

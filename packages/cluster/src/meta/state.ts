@@ -12,7 +12,7 @@ import {
   utf8Text,
 } from "@ringtide/common";
 import type { ApplyOutcome, SplitPart, WriteRules } from "@ringtide/engine";
-import type { CopyFeed, MqttRule } from "@ringtide/proto";
+import type { ChangeFeed, MqttRule } from "@ringtide/proto";
 import { type Entry, EntryKind } from "@ringtide/raft";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { ListedDeletions } from "../base/deletion-record.ts";
@@ -129,7 +129,7 @@ export class MetaState {
   }
 
   /** The change feeds of sync targets and exports. */
-  get feeds(): readonly CopyFeed[] {
+  get feeds(): readonly ChangeFeed[] {
     return this.#parts.feeds.list;
   }
 

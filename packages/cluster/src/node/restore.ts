@@ -190,7 +190,7 @@ export class RestoredDirectory {
       if (patterns.length > 0)
         storage.apply(index + 1, encodeCommand(undefined, { kind: "deleteSeries", patterns }, storage.epoch));
       const configuration = { voters: members, votersOutgoing: [], learners: [] };
-      const feeds = { border: 0, flushedMs: 0, news: [], gone: storage.feeds().map(({ id }) => id) };
+      const feeds = { feedPosition: 0, flushedMs: 0, news: [], gone: storage.feeds().map(({ id }) => id) };
       const order = { encoderVersion: meta.encoderVersion, digestVersion: NEWEST_DIGEST_VERSION, feeds };
       storage.flushMemtable(index + 2, encodeGroupState({ term: TERM, configuration }), order);
       await storage.settled();

@@ -107,14 +107,14 @@ export class ClusterDeletions {
   }
 
   /** Lists the deletions of a sync source before they apply, if undoing an earlier deletion could restore their points. */
-  async listSynced({ origin, border, items }: ImportCommand, user: string): Promise<void> {
+  async listSynced({ origin, feedPosition, items }: ImportCommand, user: string): Promise<void> {
     const { coordinator, metaState, options, time } = this.#parts;
     await coordinator.catchUpMetaForWrite();
     const source = metaState.sources.get(origin.feed);
     if (source === undefined || !knows(metaState, "deletionOwners")) return;
     const statement = `synced from ${source.clusterName}`;
     for (const target of syncedTargets(items, metaState.deletions.list)) {
-      const name = murmur3(JSON.stringify([origin, border, target]), 0) >>> 0;
+      const name = murmur3(JSON.stringify([origin, feedPosition, target]), 0) >>> 0;
       // A retry needs no second record, unless a local deletion has come in between.
       const newest = metaState.deletions.list.findLast((record) => !record.isSynced || record.name === name);
       if (newest?.isSynced) continue;

@@ -40,10 +40,10 @@ function waitingAfter(progress: FeedProgress, fromMs: number, toMs: number): num
   return seconds === undefined ? undefined : seconds * 1000;
 }
 
-function feedWith(borders: Partial<Pick<Feed, "done" | "end">>): Feed {
+function feedWith(feedPositions: Partial<Pick<Feed, "done" | "end">>): Feed {
   return {
     ...{ id: 1, done: undefined, end: undefined, missedDeletions: 0, lost: undefined },
-    ...borders,
+    ...feedPositions,
     note: new Uint8Array(0),
   };
 }

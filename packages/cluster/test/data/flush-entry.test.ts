@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { decodeFlush, encodeFlush } from "../../src/data/flush-entry.ts";
 
-const feeds = { border: 7, flushedMs: 1, news: [], gone: [3] };
+const feeds = { feedPosition: 7, flushedMs: 1, news: [], gone: [3] };
 
 it.each([
   { encoderVersion: 2, digestVersion: 0 },

@@ -1,7 +1,7 @@
 import type { ClusterNode } from "@ringtide/cluster";
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { type Clock, type Disk, type GroupNumber, slotOf, wrapDisk } from "@ringtide/common";
-import { type Border, encodeCommand, RangeReader } from "@ringtide/engine";
+import { encodeCommand, type FeedPosition, RangeReader } from "@ringtide/engine";
 import { expect, it } from "vitest";
 import { replicaOf, writeCommand } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
@@ -44,16 +44,16 @@ async function start(options: { readonly diskReserveBytes?: number } = {}) {
     const rows = devices.map((device) => ({ device, time: BigInt(time), measurements: ["s"], values }));
     await nodes.during(writeCommand(node(1), GROUP, { kind: "insertRows", rows }));
   };
-  const ask = (has: Border | undefined) =>
+  const ask = (has: FeedPosition | undefined) =>
     coordinator.nextRange({ group: GROUP, id: FEED, has, note: undefined, everyMs: 10_000 });
   /** Waits for the group's next change range, and returns its end. */
-  const next = async (has: Border | undefined): Promise<Border> => {
+  const next = async (has: FeedPosition | undefined): Promise<FeedPosition> => {
     expect(await nodes.during(ask(has))).toMatchObject({ state: "range" });
     const ends = () => IDS.map((id) => replicaOf(node(id), GROUP).storage.feeds()[0]?.end);
     await nodes.until("all replicas know the range", () => ends().every((end) => end && end.index !== has?.index));
-    return ends()[0] as Border;
+    return ends()[0] as FeedPosition;
   };
-  const link = (id: number, end: Border, copy = "centre") =>
+  const link = (id: number, end: FeedPosition, copy = "centre") =>
     node(id).cluster.rangeLinks.link({ feed: FEED, group: GROUP, end, copy }, 10_000);
   /** The devices of a range, read from its links as a sync client does. */
   const devicesIn = async (group: GroupNumber, directory: string) => {
@@ -100,7 +100,7 @@ it("waits for a lagging replica, and links nothing of a group that has moved awa
   await expect(nodes.during(link(slow, first))).rejects.toMatchObject({ code: "NOT_LEADER" });
   await write(2);
   await nodes.during(ask(first));
-  const second = replicaOf(node(leader), GROUP).storage.feeds()[0]?.end as Border;
+  const second = replicaOf(node(leader), GROUP).storage.feeds()[0]?.end as FeedPosition;
   const opened = node(slow).cluster.openReplica(GROUP);
   await nodes.during(opened);
   expect(replicaOf(node(slow), GROUP).storage.feeds()[0]?.end).not.toEqual(second);

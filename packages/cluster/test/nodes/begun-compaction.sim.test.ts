@@ -25,7 +25,11 @@ it("finishes a compaction whose leader died before the flush for it, although ro
     await nodes.during(leader().cluster.coordinator.flush(GROUP));
   }
   const { raft, storage } = replicaOf(leader(), GROUP);
-  const payload = encodeCompaction({ inputs: storage.files().map(({ index }) => index), encoderVersion: 1, border: 0 });
+  const payload = encodeCompaction({
+    inputs: storage.files().map(({ index }) => index),
+    encoderVersion: 1,
+    feedPosition: 0,
+  });
   await nodes.during(raft.propose({ kind: EntryKind.COMPACT, session: 0, sequence: 0, payload }, 5000));
   await nodes.during(write(3n));
   await nodes.until("the files are one", () => replicaOf(leader(), GROUP).storage.pendingCompactions === 0, 120_000);

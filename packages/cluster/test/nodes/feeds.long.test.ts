@@ -1,6 +1,6 @@
 import { type ClusterNode, type ClusterVersion, NEWEST_CLUSTER_VERSION, replicaIn } from "@ringtide/cluster";
 import { type Clock, type Disk, PathPattern, sleep, utf8Bytes } from "@ringtide/common";
-import { type Border, type ImportItem, RangeReader } from "@ringtide/engine";
+import { type FeedPosition, type ImportItem, RangeReader } from "@ringtide/engine";
 import { DataType, encodeBlock, openBlock } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { replicaOf, writeCommand } from "../support/nodes.ts";
@@ -14,7 +14,7 @@ const IDS = [1, 2, 3];
 class World {
   readonly nodes: VirtualNodes;
   readonly #ports = new Map<number, { readonly disk: Disk; readonly clock: Clock }>();
-  has: Border | undefined;
+  has: FeedPosition | undefined;
 
   constructor(clusterVersion: ClusterVersion = NEWEST_CLUSTER_VERSION) {
     this.nodes = new VirtualNodes({ clusterVersion });
@@ -75,7 +75,7 @@ class World {
   }
 
   /** The end of the current range and its rows, read from a node's replica. */
-  async read(id: number): Promise<{ readonly end: Border; readonly rows: number }> {
+  async read(id: number): Promise<{ readonly end: FeedPosition; readonly rows: number }> {
     const { storage } = replicaOf(this.node(id), GROUP);
     const end = storage.feeds()[0]?.end;
     if (end === undefined) throw new Error(`node ${id} knows no range`);
@@ -239,7 +239,14 @@ it("ingests what another cluster sends in all groups exactly once, whatever dies
     world
       .node(by)
       .cluster.data.write(
-        { kind: "import", origin: { feed: FEED, group: 7 }, border: { index: 9, name: 8 }, cut: 1, splits: [], items },
+        {
+          kind: "import",
+          origin: { feed: FEED, group: 7 },
+          feedPosition: { index: 9, name: 8 },
+          cut: 1,
+          splits: [],
+          items,
+        },
         undefined,
       );
   await expect(nodes.during(send(1, rows))).rejects.toMatchObject({ code: "SESSION_UNKNOWN" });

@@ -13,7 +13,14 @@ function importOf(measurements: readonly string[]): ImportCommand {
   const columns = measurements.map(() => columnFromValues(DataType.DOUBLE, [1]));
   const block = encodeBlock({ rows: 1, times: timesFromNumbers([1]), columns });
   const items = [{ kind: "rows", place: { major: 2, minor: 1 }, device: DEVICE, measurements, block }] as const;
-  return { kind: "import", origin: { feed: 9, group: 3 }, border: { index: 9, name: 1 }, cut: 1, splits: [], items };
+  return {
+    kind: "import",
+    origin: { feed: 9, group: 3 },
+    feedPosition: { index: 9, name: 1 },
+    cut: 1,
+    splits: [],
+    items,
+  };
 }
 
 it("reports a column of another type even when the retry reaches a newly elected leader", async () => {

@@ -181,9 +181,9 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
     : mergeSeries(state, series, { pathsNest, inherits, isTracked: visible !== undefined });
   const blocks = missing.flatMap((item) => (item.kind === "rows" ? [item] : []));
   affected += insertBlocks(state, index, blocks, { autoCreate: true, pathsNest, inherits, takesAliases: true });
-  const { origin, border, cut, splits } = command;
+  const { origin, feedPosition, cut, splits } = command;
   state.origins.noteSplits(origin.feed, splits);
-  state.origins.note(origin, { border, cut, place: last.place });
+  state.origins.note(origin, { feedPosition, cut, place: last.place });
   return affected;
 }
 

@@ -1,8 +1,8 @@
 import { ByteReader, ByteWriter, RingtideError } from "@ringtide/common";
 import { DataType, MIN_TIME } from "@ringtide/tsfile";
 import type {
-  Border,
   DeletionItem,
+  FeedPosition,
   ImportCommand,
   ImportItem,
   Origin,
@@ -10,7 +10,7 @@ import type {
   RangePlace,
   SeriesProperties,
 } from "../api.ts";
-import { isSameBorder } from "../feeds/feed.ts";
+import { isSamePosition } from "../feeds/feed.ts";
 import { isAheadNumber, type Origins } from "../feeds/origins.ts";
 import { readExtras, writeExtras } from "../store/extras.ts";
 
@@ -19,7 +19,7 @@ import { readExtras, writeExtras } from "../store/extras.ts";
  * the origin, so one group checks it for the whole cluster. That group rejects an origin that was cloned or rolled
  * back, before any row arrives.
  */
-export function beginRange({ feed, group }: Origin, done: Border | undefined): ImportItem {
+export function beginRange({ feed, group }: Origin, done: FeedPosition | undefined): ImportItem {
   return { kind: "begin", place: { major: 0, minor: 0 }, device: `root.f${feed}.g${group}`, measurements: [], done };
 }
 
@@ -28,27 +28,32 @@ export function beginRange({ feed, group }: Origin, done: Border | undefined): I
  * parts have sent data since, and SOURCE_MISMATCH if the group has recorded a conflicting change range.
  */
 export function missingOf(command: ImportCommand, origins: Origins): readonly ImportItem[] {
-  const { origin, border, splits, items } = command;
+  const { origin, feedPosition, splits, items } = command;
   const epoch = Math.max(0, ...splits.filter(({ group }) => group === origin.group).map((split) => split.epoch));
   if (origins.isTooOld(origin, epoch))
     throw new RingtideError(
       "SOURCE_SPLIT",
       `group ${origin.group} of the source has split since these changes were read`,
     );
-  for (const item of items) if (item.kind === "begin") requireNext(origin, border, item.done, origins);
+  for (const item of items) if (item.kind === "begin") requireNext(origin, feedPosition, item.done, origins);
   const isMissing = origins.missing(origin, command);
   if (isMissing === "mismatch")
     throw new RingtideError(
       "SOURCE_MISMATCH",
-      `group ${origin.group} of the source already sent a different change range at or after its log entry ${border.index}`,
+      `group ${origin.group} of the source already sent a different change range at or after its log entry ${feedPosition.index}`,
     );
   return items.filter(({ place }) => isMissing(place));
 }
 
 /** Checks that a change range follows the last one received, or is that same range. */
-function requireNext({ feed, group }: Origin, border: Border, done: Border | undefined, origins: Origins): void {
+function requireNext(
+  { feed, group }: Origin,
+  feedPosition: FeedPosition,
+  done: FeedPosition | undefined,
+  origins: Origins,
+): void {
   const last = origins.lastRange({ feed, group });
-  if (last === undefined || isSameBorder(last, done) || isSameBorder(last, border)) return;
+  if (last === undefined || isSamePosition(last, done) || isSamePosition(last, feedPosition)) return;
   const from = done?.index ?? 0;
   // The changes in between arrived under the group's regular number.
   if (isAheadNumber(group) && from > last.index) return;
@@ -96,8 +101,8 @@ export function guardedSeriesOf(item: ImportItem): number {
   return codeOf(item) === GUARDED_DELETION ? item.measurements.length : 0;
 }
 
-export function writeImport(writer: ByteWriter, { origin, border, cut, splits, items }: ImportCommand): void {
-  writer.u53(origin.feed).u32(origin.group).u53(border.index).u53(border.name).u53(cut).u32(splits.length);
+export function writeImport(writer: ByteWriter, { origin, feedPosition, cut, splits, items }: ImportCommand): void {
+  writer.u53(origin.feed).u32(origin.group).u53(feedPosition.index).u53(feedPosition.name).u53(cut).u32(splits.length);
   for (const { group, epoch, parts } of splits) {
     writer.u32(group).u53(epoch).u32(parts.length);
     for (const part of parts) writer.u32(part);
@@ -201,14 +206,14 @@ export function decodeItems(bytes: Uint8Array): readonly ImportItem[] {
 /** The blocks are views of the reader's bytes. Throws FRAME_MALFORMED if these are not an import. */
 export function readImport(reader: ByteReader): ImportCommand {
   const origin = { feed: reader.u53(), group: reader.u32() };
-  const border = { index: reader.u53(), name: reader.u53() };
+  const feedPosition = { index: reader.u53(), name: reader.u53() };
   const cut = reader.u53();
   const splits = Array.from({ length: reader.count(16) }, () => ({
     group: reader.u32(),
     epoch: reader.u53(),
     parts: Array.from({ length: reader.count(4) }, () => reader.u32()),
   }));
-  return { kind: "import", origin, border, cut, splits, items: readItems(reader) };
+  return { kind: "import", origin, feedPosition, cut, splits, items: readItems(reader) };
 }
 
 function readItems(reader: ByteReader): readonly ImportItem[] {

@@ -1,5 +1,12 @@
 import { concatBytes } from "@ringtide/common";
-import { type Border, type Feed, type FeedUpdate, isSameBorder, type KnownBorder, type LostTimes } from "./feed.ts";
+import {
+  type Feed,
+  type FeedPosition,
+  type FeedUpdate,
+  isSamePosition,
+  type KnownPosition,
+  type LostTimes,
+} from "./feed.ts";
 
 /** Limits the size of the deletions that a group retains for its feeds. Beyond it, the oldest are dropped. */
 const MAX_KEPT_BYTES = 64 * 1024 * 1024;
@@ -52,28 +59,30 @@ export class FeedTable {
   }
 
   /** The log index of the newest feed position in use, or 0. Files are never compacted across a feed position. */
-  get newestBorder(): number {
-    return bordersOf(this.list).at(-1) ?? 0;
+  get newestPosition(): number {
+    return positionsOf(this.list).at(-1) ?? 0;
   }
 
   /** The `nextSeriesId` of each feed position in use. */
-  get seriesBorders(): readonly number[] {
-    return this.list.flatMap(({ done, end }) => [done, end].flatMap((border) => border?.nextSeriesId ?? []));
+  get seriesPositions(): readonly number[] {
+    return this.list.flatMap(({ done, end }) =>
+      [done, end].flatMap((feedPosition) => feedPosition?.nextSeriesId ?? []),
+    );
   }
 
   /** Applies the feed update of the FLUSH at `index`. `nextSeriesId` is the id of the next new series. */
-  flush(index: number, { border, flushedMs, news, gone }: FeedUpdate, nextSeriesId: number): void {
+  flush(index: number, { feedPosition, flushedMs, news, gone }: FeedUpdate, nextSeriesId: number): void {
     for (const id of gone) if (this.#feeds.delete(id)) this.#changedFeeds.set(id, undefined);
     for (const { id, has, note, lost, acknowledgesLosses } of news) {
-      const known = this.#feeds.get(id) ?? newFeed(id, knownBorder(this.list, has));
-      const isThere = known.end !== undefined && isSameBorder(has, known.end);
+      const known = this.#feeds.get(id) ?? newFeed(id, knownPosition(this.list, has));
+      const isThere = known.end !== undefined && isSamePosition(has, known.end);
       const place = isThere ? { done: known.end, end: undefined } : {};
       const losses = acknowledgesLosses === true ? { missedDeletions: 0, lost: undefined } : {};
       this.#put({ ...known, ...place, ...losses, note: note ?? known.note });
       if (lost !== undefined) this.lose([id], lost);
     }
-    const end: KnownBorder = { index, name: border, nextSeriesId, flushedMs };
-    if (border !== 0) for (const feed of this.list) if (feed.end === undefined) this.#put({ ...feed, end });
+    const end: KnownPosition = { index, name: feedPosition, nextSeriesId, flushedMs };
+    if (feedPosition !== 0) for (const feed of this.list) if (feed.end === undefined) this.#put({ ...feed, end });
     const needed = this.#neededAfter();
     this.#forgetWhile(({ index: at }) => at <= needed);
   }
@@ -152,15 +161,18 @@ export class FeedTable {
 }
 
 /** Returns the log indexes of all feed positions in use, ascending. */
-export function bordersOf(feeds: readonly Feed[]): readonly number[] {
+export function positionsOf(feeds: readonly Feed[]): readonly number[] {
   const all = feeds.flatMap(({ done, end }) => [done?.index ?? 0, end?.index ?? 0]).filter((index) => index > 0);
   return Array.from(new Set(all)).sort((a, b) => a - b);
 }
 
 /** Looks up a feed position among the feeds. Returns undefined if none of them uses it. */
-export function knownBorder(feeds: readonly Feed[], border: Border | undefined): KnownBorder | undefined {
-  if (border === undefined) return undefined;
-  return feeds.flatMap(({ done, end }) => [done, end]).find((known) => isSameBorder(known, border));
+export function knownPosition(
+  feeds: readonly Feed[],
+  feedPosition: FeedPosition | undefined,
+): KnownPosition | undefined {
+  if (feedPosition === undefined) return undefined;
+  return feeds.flatMap(({ done, end }) => [done, end]).find((known) => isSamePosition(known, feedPosition));
 }
 
 /**
@@ -172,6 +184,6 @@ function keptAfter({ done, end }: Feed): number {
 }
 
 /** A new feed may start at a position of another feed (`done`), if its consumer has the same data. */
-function newFeed(id: number, done: KnownBorder | undefined): Feed {
+function newFeed(id: number, done: KnownPosition | undefined): Feed {
   return { id, done, end: undefined, missedDeletions: 0, lost: undefined, note: new Uint8Array(0) };
 }

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from "@ringtide/common";
-import { type Border, isSameBorder } from "./feed.ts";
+import { type FeedPosition, isSamePosition } from "./feed.ts";
 
 /** An origin is a source cluster's data group from which this group imports: its feed id and group number there. */
 export interface Origin {
@@ -40,9 +40,9 @@ export interface RangePlace {
  */
 export const WHOLE_DEVICE = Number.MAX_SAFE_INTEGER;
 
-/** The import progress for an origin: the group has applied the range that ends at `border`, up to `place`. */
+/** The import progress for an origin: the group has applied the range that ends at `feedPosition`, up to `place`. */
 export interface OriginNote {
-  readonly border: Border;
+  readonly feedPosition: FeedPosition;
   /** See `ImportCommand.cut`. Positions with the same `major` are comparable only if their `cut` is equal. */
   readonly cut: number;
   readonly place: RangePlace;
@@ -54,8 +54,8 @@ export interface OriginNote {
 
 const VERSION = 1;
 
-export function encodeOriginNote({ border, cut, place, epoch, isInherited }: OriginNote): Uint8Array {
-  const writer = new ByteWriter(56).u8(VERSION).u53(border.index).u53(border.name);
+export function encodeOriginNote({ feedPosition, cut, place, epoch, isInherited }: OriginNote): Uint8Array {
+  const writer = new ByteWriter(56).u8(VERSION).u53(feedPosition.index).u53(feedPosition.name);
   return writer
     .u53(cut)
     .u53(place.major)
@@ -69,9 +69,9 @@ export function decodeOriginNote(bytes: Uint8Array): OriginNote {
   const reader = new ByteReader(bytes, "import progress record");
   const version = reader.u8();
   if (version !== VERSION) reader.fail(`unknown version ${version}`);
-  const border = { index: reader.u53(), name: reader.u53() };
+  const feedPosition = { index: reader.u53(), name: reader.u53() };
   const note = {
-    ...{ border, cut: reader.u53(), place: { major: reader.u53(), minor: reader.u53() } },
+    ...{ feedPosition, cut: reader.u53(), place: { major: reader.u53(), minor: reader.u53() } },
     epoch: reader.u53(),
     isInherited: reader.u8() === 1,
   };
@@ -99,7 +99,7 @@ export const PASSING_GROUPS = { first: 2 ** 31 + 2 ** 29, count: 2 ** 29 } as co
 const MAX_PASSING_GROUPS = 1000;
 /** The progress of an origin that has sent nothing yet. */
 const NOTHING: OriginNote = {
-  ...{ border: { index: 0, name: 0 }, cut: 0, place: { major: 0, minor: 0 } },
+  ...{ feedPosition: { index: 0, name: 0 }, cut: 0, place: { major: 0, minor: 0 } },
   ...{ epoch: 0, isInherited: false },
 };
 
@@ -132,12 +132,16 @@ export class Origins {
    */
   missing(
     origin: Origin,
-    { border, cut, splits }: { readonly border: Border; readonly cut: number; readonly splits: readonly KnownSplit[] },
+    {
+      feedPosition,
+      cut,
+      splits,
+    }: { readonly feedPosition: FeedPosition; readonly cut: number; readonly splits: readonly KnownSplit[] },
   ): ((place: RangePlace) => boolean) | "mismatch" {
     const noted = this.#newsOf(origin.feed, splits).get(origin.group) ?? this.#noteOf(origin);
     if (noted === undefined) return this.#countOf(origin.feed) < MAX_GROUPS ? () => true : "mismatch";
-    if (noted.border.index < border.index) return () => true;
-    if (!isSameBorder(noted.border, border)) return "mismatch";
+    if (noted.feedPosition.index < feedPosition.index) return () => true;
+    if (!isSamePosition(noted.feedPosition, feedPosition)) return "mismatch";
     const { major, minor } = noted.place;
     // With a different `cut`, a partly imported device starts from scratch.
     const isHalf = minor < WHOLE_DEVICE && cut !== noted.cut;
@@ -145,9 +149,9 @@ export class Origins {
   }
 
   /** Returns the end of the last range received, or undefined if there is none. */
-  lastRange(origin: Origin): Border | undefined {
-    const { border, isInherited } = this.#noteOf(origin) ?? NOTHING;
-    return border.index === 0 || isInherited ? undefined : border;
+  lastRange(origin: Origin): FeedPosition | undefined {
+    const { feedPosition, isInherited } = this.#noteOf(origin) ?? NOTHING;
+    return feedPosition.index === 0 || isInherited ? undefined : feedPosition;
   }
 
   /** True when the origin has split since `epoch` and its parts have already sent data. */
@@ -179,7 +183,7 @@ export class Origins {
       const note = noteOf(group) ?? NOTHING;
       for (const part of parts) {
         const known = noteOf(part) ?? NOTHING;
-        if (known.border.index === 0 && note.border.index > 0)
+        if (known.feedPosition.index === 0 && note.feedPosition.index > 0)
           set(part, { ...note, epoch: known.epoch, isInherited: true });
       }
       set(group, { ...note, epoch });
@@ -263,13 +267,13 @@ function isPassing(group: number): boolean {
   return group >= PASSING_GROUPS.first && group < PASSING_GROUPS.first + PASSING_GROUPS.count;
 }
 
-function numbersOf(group: number, { border, cut, place, epoch, isInherited }: OriginNote): readonly number[] {
-  return [group, border.index, border.name, cut, place.major, place.minor, epoch, isInherited ? 1 : 0];
+function numbersOf(group: number, { feedPosition, cut, place, epoch, isInherited }: OriginNote): readonly number[] {
+  return [group, feedPosition.index, feedPosition.name, cut, place.major, place.minor, epoch, isInherited ? 1 : 0];
 }
 
 function noteFrom(numbers: Iterable<number>): OriginNote {
   const [index = 0, name = 0, cut = 0, major = 0, minor = 0, epoch = 0, inherited = 0] = numbers;
-  return { border: { index, name }, cut, place: { major, minor }, epoch, isInherited: inherited === 1 };
+  return { feedPosition: { index, name }, cut, place: { major, minor }, epoch, isInherited: inherited === 1 };
 }
 
 /** Returns the offset of a group's note, or -1 if there is none. */

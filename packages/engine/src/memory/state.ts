@@ -358,7 +358,7 @@ export class ReplicaState {
     const history = device.history ?? { untrackedAt: device.alteredAt, bySeries: new Map() };
     const at = this.schema.noteAltered(device);
     device.history = before === undefined ? undefined : history;
-    if (before !== undefined) recordChange(history, before, at, Math.max(...this.feeds.seriesBorders));
+    if (before !== undefined) recordChange(history, before, at, Math.max(...this.feeds.seriesPositions));
   }
 
   deleteSeries(device: Device, ids: SeriesIds): void {
@@ -380,9 +380,9 @@ export class ReplicaState {
   }
 
   /** Schedules a compaction, which runs once the next checkpoint is durable. */
-  compact({ border = 0, ...compaction }: Compaction): void {
+  compact({ feedPosition = 0, ...compaction }: Compaction): void {
     // The proposer may not have known the newest feed position, and files must never be compacted across one.
-    if (compaction.inputs.length > 1 && border !== this.feeds.newestBorder) return;
+    if (compaction.inputs.length > 1 && feedPosition !== this.feeds.newestPosition) return;
     this.#compactions.push(this.schema.hasWidenedInt64 ? { ...compaction, keepsIntegers: true } : compaction);
   }
 
@@ -425,7 +425,7 @@ export class ReplicaState {
     const { id, isGone } = device;
     device.isChanged = false;
     if (isGone) return { id, isGone };
-    const history = device.history && pruned(device.history, device.series(), this.feeds.seriesBorders);
+    const history = device.history && pruned(device.history, device.series(), this.feeds.seriesPositions);
     // The record is written later, and must not see later changes.
     device.history = history && { ...history, bySeries: new Map(history.bySeries) };
     return new CapturedDevice(device, history);

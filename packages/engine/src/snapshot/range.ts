@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import { type Border, type Feed, isSameBorder } from "../feeds/feed.ts";
+import { type Feed, type FeedPosition, isSamePosition } from "../feeds/feed.ts";
 import type { DataFile } from "../files/data-file.ts";
 import { withoutDevicePairs } from "../schema/device-pairs.ts";
 import { decodeDevice, decodeFile, encodeDevice } from "../store/records.ts";
@@ -16,7 +16,7 @@ import { STATE_KEYS } from "./state-records.ts";
 export async function exportRange(
   source: ExportSource,
   feedNow: () => Feed | undefined,
-  end: Border,
+  end: FeedPosition,
   directory: string,
   omitsDeviceTags: boolean,
 ): Promise<void> {
@@ -24,7 +24,7 @@ export async function exportRange(
   // The callback runs under the checkpoint lock. Once the feed has advanced, the range's deletions may be gone.
   await exportSnapshot(source, directory, (files) => {
     const feed = feedNow();
-    if (feed?.end === undefined || !isSameBorder(feed.end, end))
+    if (feed?.end === undefined || !isSamePosition(feed.end, end))
       throw new RingtideError(
         "BORDER_UNKNOWN",
         `group ${group}: the feed has no change range that ends at entry ${end.index}`,

@@ -253,28 +253,28 @@ export interface Compaction {
   readonly inputs: readonly number[];
   readonly encoderVersion: EncoderVersion;
   /** The log index of the newest feed position that the proposer knew, or 0. Omitted once the entry is applied. */
-  readonly border?: number;
+  readonly feedPosition?: number;
   /** See `FileInput.keepsIntegers`. Set when the entry is applied. */
   readonly keepsIntegers?: true;
 }
 
 /** The record version for compactions that include a feed position. */
-const BORDER_RECORD_VERSION = 3;
+const POSITION_RECORD_VERSION = 3;
 /** The same layout, for compactions with `keepsIntegers`. */
 const INTEGERS_RECORD_VERSION = 4;
 
 export function encodeCompaction({
   inputs,
   encoderVersion,
-  border = 0,
+  feedPosition = 0,
   keepsIntegers,
 }: Omit<Compaction, "index">): Uint8Array {
-  let version = border === 0 ? recordVersion(encoderVersion) : BORDER_RECORD_VERSION;
+  let version = feedPosition === 0 ? recordVersion(encoderVersion) : POSITION_RECORD_VERSION;
   if (keepsIntegers) version = INTEGERS_RECORD_VERSION;
   const writer = new ByteWriter(32 + inputs.length * 8).u8(version).u32(inputs.length);
   for (const input of inputs) writer.u53(input);
-  if (version < BORDER_RECORD_VERSION) return withEncoderVersion(writer, encoderVersion).finish();
-  return writer.u8(encoderVersion).u53(border).finish();
+  if (version < POSITION_RECORD_VERSION) return withEncoderVersion(writer, encoderVersion).finish();
+  return writer.u8(encoderVersion).u53(feedPosition).finish();
 }
 
 export function decodeCompaction(index: number, bytes: Uint8Array): Compaction {
@@ -283,9 +283,15 @@ export function decodeCompaction(index: number, bytes: Uint8Array): Compaction {
   if (version < VERSION || version > INTEGERS_RECORD_VERSION) reader.fail(`unknown version ${version}`);
   const inputs = Array.from({ length: reader.count(8) }, () => reader.u53());
   const encoderVersion = version === VERSION ? 1 : knownEncoderVersion(reader.u8());
-  const border = version >= BORDER_RECORD_VERSION ? reader.u53() : 0;
+  const feedPosition = version >= POSITION_RECORD_VERSION ? reader.u53() : 0;
   reader.end();
-  return { index, inputs, encoderVersion, border, ...(version === INTEGERS_RECORD_VERSION && { keepsIntegers: true }) };
+  return {
+    index,
+    inputs,
+    encoderVersion,
+    feedPosition,
+    ...(version === INTEGERS_RECORD_VERSION && { keepsIntegers: true }),
+  };
 }
 
 export function encodeDeletion({ seriesIds, from, to }: Deletion): Uint8Array {

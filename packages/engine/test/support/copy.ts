@@ -1,8 +1,8 @@
 import { createDisk, systemClock } from "@ringtide/common/node";
 import { NEWEST_ENCODER_VERSION, openBlock, typeChangeFor } from "@ringtide/tsfile";
-import type { Border, ImportItem, RangePlace } from "../../src/api.ts";
+import type { FeedPosition, ImportItem, RangePlace } from "../../src/api.ts";
 import { encodeCommand } from "../../src/commands/commands.ts";
-import { isSameBorder } from "../../src/feeds/feed.ts";
+import { isSamePosition } from "../../src/feeds/feed.ts";
 import { RangeReader } from "../../src/snapshot/range-reader.ts";
 import { GROUP, Host, SLOT_STRATEGY } from "./host.ts";
 import { partsOf } from "./parts.ts";
@@ -14,9 +14,9 @@ export class Copy {
   readonly #random: SeededRandom;
   readonly #feed: number;
   /** The feed position up to which the target has everything. */
-  has: Border | undefined;
+  has: FeedPosition | undefined;
   /** Where the last range was interrupted. */
-  #noted: { readonly end: Border; readonly cut: number; readonly place: RangePlace } | undefined;
+  #noted: { readonly end: FeedPosition; readonly cut: number; readonly place: RangePlace } | undefined;
 
   private constructor(host: Host, random: SeededRandom, feed: number) {
     this.host = host;
@@ -29,7 +29,7 @@ export class Copy {
   }
 
   /** Imports a range that a replica has written to `directory`. With `breaksOff`, imports only part of it. */
-  async take(directory: string, end: Border, { breaksOff = false } = {}): Promise<void> {
+  async take(directory: string, end: FeedPosition, { breaksOff = false } = {}): Promise<void> {
     const options = { disk: createDisk(), clock: systemClock, group: GROUP, directory, slotStrategy: SLOT_STRATEGY };
     const reader = await RangeReader.open({ ...options, blockRows: 32, encoderVersion: NEWEST_ENCODER_VERSION });
     const { cut } = reader;
@@ -52,13 +52,13 @@ export class Copy {
   }
 
   /** Returns the position to resume at. A partly imported device restarts if its blocks may differ. */
-  #placeIn(end: Border, cut: number): RangePlace | undefined {
-    if (this.#noted === undefined || !isSameBorder(this.#noted.end, end)) return undefined;
+  #placeIn(end: FeedPosition, cut: number): RangePlace | undefined {
+    if (this.#noted === undefined || !isSamePosition(this.#noted.end, end)) return undefined;
     const { place } = this.#noted;
     return cut === this.#noted.cut ? place : { ...place, minor: 0 };
   }
 
-  #import(border: Border, cut: number, items: readonly ImportItem[]): void {
+  #import(feedPosition: FeedPosition, cut: number, items: readonly ImportItem[]): void {
     const { schema, appliedIndex: examinedIndex } = this.host.engine;
     for (const item of items) {
       if (item.kind !== "series" && item.kind !== "rows") continue;
@@ -71,7 +71,7 @@ export class Copy {
     }
     const origin = { feed: this.#feed, group: GROUP };
     const outcome = this.host.append(
-      encodeCommand(undefined, { kind: "import", origin, border, cut, splits: [], items }),
+      encodeCommand(undefined, { kind: "import", origin, feedPosition, cut, splits: [], items }),
     );
     if (outcome?.ok !== true) throw new Error(`the copy refuses what the group has: ${outcome?.message}`);
   }

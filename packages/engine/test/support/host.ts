@@ -75,7 +75,7 @@ export type LogEntry =
   | "close"
   | "compare"
   | { readonly close: FeedUpdate }
-  | { readonly compact: readonly number[]; readonly border?: number };
+  | { readonly compact: readonly number[]; readonly feedPosition?: number };
 
 /** The state that the host stores with the checkpoint at an entry. */
 export function hostStateAt(index: number): Uint8Array {
@@ -207,8 +207,8 @@ export class Host {
       this.engine.flushMemtable(at + 1, hostStateAt(at + 1), { ...order, contentVersion: 1 });
     else if ("close" in entry) this.engine.flushMemtable(at + 1, hostStateAt(at + 1), { ...order, feeds: entry.close });
     else {
-      const { compact: inputs, border = 0 } = entry;
-      this.engine.compact(at + 1, encodeCompaction({ inputs, encoderVersion, border }));
+      const { compact: inputs, feedPosition = 0 } = entry;
+      this.engine.compact(at + 1, encodeCompaction({ inputs, encoderVersion, feedPosition }));
     }
     return undefined;
   }

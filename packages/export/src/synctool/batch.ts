@@ -1,10 +1,10 @@
 import { RingtideError } from "@ringtide/common";
-import type { CopyBorder, Slots } from "@ringtide/proto";
+import type { ChangeFeedPosition, Slots } from "@ringtide/proto";
 import type { Entry, SlotBatchEnd } from "../packs.ts";
 import { isSeriesTable } from "../series-table.ts";
 import type { Changes } from "../table/changes.ts";
 import type { TableExport } from "../table/table-export.ts";
-import { type Reached, rowCounterOf, slotsWithin, transactionsOf } from "./borders.ts";
+import { type Reached, rowCounterOf, slotsWithin, transactionsOf } from "./feed-positions.ts";
 import type { Tables } from "./tables.ts";
 
 /** Identifies the slots and the feed position that a slot batch covers. */
@@ -13,7 +13,7 @@ interface SlotBatch {
   /** All slots of the group. */
   readonly slots: Slots;
   readonly fromSlot: number;
-  readonly border: CopyBorder;
+  readonly feedPosition: ChangeFeedPosition;
 }
 
 interface Planned {
@@ -52,7 +52,7 @@ export class Batch {
           for (const [{ changes, reached, rows }, added] of touched) {
             changes.keep();
             if (added > 0) rows.set(slotBatch.group, (rows.get(slotBatch.group) ?? 0) + added);
-            reached.push(...runs.map(([from, to]) => ({ from, to, border: slotBatch.border })));
+            reached.push(...runs.map(([from, to]) => ({ from, to, feedPosition: slotBatch.feedPosition })));
           }
           return entry;
         }

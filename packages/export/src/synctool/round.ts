@@ -1,6 +1,6 @@
 import { groupName, hasCode, RingtideError, randomId } from "@ringtide/common";
-import { isSameBorder } from "@ringtide/engine";
-import type { CopyBorder, CopyNext, ExportGroup, ExportTask } from "@ringtide/proto";
+import { isSamePosition } from "@ringtide/engine";
+import type { ChangeFeedPosition, CopyNext, ExportGroup, ExportTask } from "@ringtide/proto";
 import { Batch } from "./batch.ts";
 import { CollectorCalls, SourceTrouble } from "./collector-calls.ts";
 import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
@@ -97,7 +97,7 @@ export class Round {
     const state = isFull ? "SUCCESS" : "RUNNING";
     const { finished } = subtask;
     const askedMs = ports.clock.monotonicMs();
-    const news = finished && { finished: finished.border, note: finished.note };
+    const news = finished && { finished: finished.feedPosition, note: finished.note };
     // A deposed leader may wrongly report that there are no changes. Committing a note proves that it still leads.
     const next = await this.#next(calls, group, news ?? {}, isFull && news === undefined);
     subtask.finished = undefined;
@@ -107,10 +107,11 @@ export class Round {
       return;
     }
     await this.#takeRange(subtask, group, calls, { end, isFirst: next.done === undefined });
-    const isFresh = isOnce || (finished === undefined ? subtask.hasCaughtUp : isSameBorder(finished.border, next.done));
+    const isFresh =
+      isOnce || (finished === undefined ? subtask.hasCaughtUp : isSamePosition(finished.feedPosition, next.done));
     this.#batch.afterCommit(() => {
       const note = this.#noteOf({ ...versionsIn(next.note), ...tables.versions(group.slots) });
-      if (!isOnce) subtask.finished = { border: end, note };
+      if (!isOnce) subtask.finished = { feedPosition: end, note };
       subtask.succeeded(isFresh ? askedMs : undefined, this.#nextMs, isFresh ? state : "RUNNING");
     });
   }
@@ -141,7 +142,7 @@ export class Round {
     subtask: Subtask,
     { group, slots, epoch }: ExportGroup,
     calls: CollectorCalls,
-    range: { readonly end: CopyBorder; readonly isFirst: boolean },
+    range: { readonly end: ChangeFeedPosition; readonly isFirst: boolean },
   ): Promise<void> {
     const { tables, settings, signal } = this.#parts;
     const batch = this.#batch;
@@ -151,7 +152,7 @@ export class Round {
         { ...range, epoch, fromSlot, maxBytes, has: tables.having(slots, range.end) },
         signal,
       );
-      const slotBatch = await batch.take(entries, { group, slots, fromSlot, border: range.end });
+      const slotBatch = await batch.take(entries, { group, slots, fromSlot, feedPosition: range.end });
       subtask.runs();
       subtask.underWay = { doneBytes: slotBatch.doneBytes, totalBytes: slotBatch.totalBytes };
       batch.afterCommit(() => subtask.advanced(tables.rowsOf(group)));

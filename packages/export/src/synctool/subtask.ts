@@ -1,5 +1,5 @@
 import { type Clock, groupName } from "@ringtide/common";
-import type { CopyBorder, ExportGroup, SubtaskProgress, SubtaskState } from "@ringtide/proto";
+import type { ChangeFeedPosition, ExportGroup, SubtaskProgress, SubtaskState } from "@ringtide/proto";
 
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 60_000;
@@ -13,7 +13,7 @@ export class Subtask {
   /** When the group is next polled. */
   dueMs = 0;
   /** The end of a range that the tables have. The next request confirms it to the group. */
-  finished: { readonly border: CopyBorder; readonly note: string } | undefined;
+  finished: { readonly feedPosition: ChangeFeedPosition; readonly note: string } | undefined;
   rows = 0;
   underWay: { readonly doneBytes: number; readonly totalBytes: number } | undefined;
   #collector: string | undefined;

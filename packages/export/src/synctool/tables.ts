@@ -1,8 +1,8 @@
 import { isPrefixPath, murmur3, PathPattern, type Precision, RingtideError } from "@ringtide/common";
-import { isSameBorder } from "@ringtide/engine";
+import { isSamePosition } from "@ringtide/engine";
 import { type BrowsableStore, isSafeName } from "@ringtide/object-store";
 import {
-  type CopyBorder,
+  type ChangeFeedPosition,
   type CopyNext,
   type ExportTask,
   exportScope,
@@ -12,7 +12,7 @@ import {
 } from "@ringtide/proto";
 import { isSeriesTable, seriesTableOf } from "../series-table.ts";
 import { TableExport, type TableExportOptions } from "../table/table-export.ts";
-import { type Reached, reachedIn, rowCounterOf } from "./borders.ts";
+import { type Reached, reachedIn, rowCounterOf } from "./feed-positions.ts";
 import { storageGroupAt } from "./find-tables.ts";
 import { Layout } from "./layout.ts";
 import type { LayoutSettings } from "./ports.ts";
@@ -198,16 +198,20 @@ export class Tables {
 
   /** Returns false if a table has a feed position that the group does not know. */
   follow(slots: Slots, { done, end }: Pick<CopyNext, "done" | "end">): boolean {
-    const isKnown = ({ border }: Reached) =>
-      border.index < (done?.index ?? 0) || isSameBorder(border, done) || isSameBorder(border, end);
+    const isKnown = ({ feedPosition }: Reached) =>
+      feedPosition.index < (done?.index ?? 0) ||
+      isSamePosition(feedPosition, done) ||
+      isSamePosition(feedPosition, end);
     return this.all.every((table) => this.#reached(table, slots).every(isKnown));
   }
 
   /** Returns, per table, which of these slots already have the range that ends at `end`. */
-  having(slots: Slots, end: CopyBorder): RowsCall["has"] {
+  having(slots: Slots, end: ChangeFeedPosition): RowsCall["has"] {
     return this.#existing().map(([name, table]) => [
       name,
-      this.#reached(table, slots).flatMap(({ from, to, border }) => (isSameBorder(border, end) ? [[from, to]] : [])),
+      this.#reached(table, slots).flatMap(({ from, to, feedPosition }) =>
+        isSamePosition(feedPosition, end) ? [[from, to]] : [],
+      ),
     ]);
   }
 

@@ -11,7 +11,7 @@ const FEED_POSITION = v.object({ index: POSITIVE_INTEGER, name: POSITIVE_INTEGER
 export const COPY_COMMAND = v.variant("do", [
   /** Describes the cluster and this node. Returns `CopySource`. */
   v.object({ do: v.literal("greet") }),
-  /** Creates a change feed, unless one with that name exists. Returns the feed as `CopyFeed`. */
+  /** Creates a change feed, unless one with that name exists. Returns the feed as `ChangeFeed`. */
   v.object({ do: v.literal("begin"), name: TEXT, settings: unchecked<CopySettings>() }),
   /** Deletes the feed with that name, if it exists, so that a new one can start from scratch. Returns `Changed`. */
   v.object({ do: v.literal("end"), name: TEXT }),

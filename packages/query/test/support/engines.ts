@@ -104,7 +104,7 @@ export class Engines {
       if (inputs.length > 1)
         engine.compact(
           this.#next(engine),
-          encodeCompaction({ inputs, encoderVersion: this.encoderVersion, border: 0 }),
+          encodeCompaction({ inputs, encoderVersion: this.encoderVersion, feedPosition: 0 }),
         );
     }
     await this.flush();

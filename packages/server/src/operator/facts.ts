@@ -16,7 +16,7 @@ import {
   type Precision,
   RingtideError,
 } from "@ringtide/common";
-import type { CopyFeed, DeletedExport, ExportTask, LastBackup, MqttRule, NodeNotice } from "@ringtide/proto";
+import type { ChangeFeed, DeletedExport, ExportTask, LastBackup, MqttRule, NodeNotice } from "@ringtide/proto";
 import type { AffectedObject, AlertState, ContinuousState } from "@ringtide/session";
 import { nodeNotices } from "../health/node-notices.ts";
 import { wantedMetaVoters } from "../health/replication.ts";
@@ -33,13 +33,13 @@ export interface ClusterFacts extends PlannedCluster {
   readonly wantedMetaVoters?: readonly NodeId[] | undefined;
   readonly notices: readonly NodeNotice[];
   /** The change feeds of sync targets. */
-  readonly copies: readonly CopyFeed[];
+  readonly copies: readonly ChangeFeed[];
   /** The source clusters that sync their rows to this one. */
   readonly sources: readonly SourcePlan[];
   readonly exports: readonly ExportTask[];
   readonly pausedArchives?: readonly DeletedExport[];
   /** The change feeds of exports. They are not included in `copies`. */
-  readonly exportFeeds: readonly CopyFeed[];
+  readonly exportFeeds: readonly ChangeFeed[];
   readonly ttls: readonly { readonly path: string; readonly ttlMs: number }[];
   readonly nowMs: number;
   readonly precision: Precision;

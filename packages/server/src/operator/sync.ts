@@ -3,7 +3,7 @@ import { groupName, RingtideError } from "@ringtide/common";
 import type {
   AcknowledgedSync,
   Changed,
-  CopyFeed,
+  ChangeFeed,
   CopyNotices,
   CopyReport,
   CopyState,
@@ -26,7 +26,7 @@ export function syncReport(facts: SyncFacts): SyncReport {
   return { copies: facts.copies.map((copy) => copyReport(copy, facts)), troubles, sources: sourceReports(facts) };
 }
 
-export function copyReport({ id, name, settings, isPaused }: CopyFeed, facts: SyncFacts): CopyReport {
+export function copyReport({ id, name, settings, isPaused }: ChangeFeed, facts: SyncFacts): CopyReport {
   const found = facts.groups.map(({ group }) => ({ group, status: statusOf(id, group, facts) }));
   const known = found.flatMap(({ status }) => status ?? []);
   const bytesBehind = known.reduce((sum, one) => sum + one.bytesBehind, 0);
@@ -136,11 +136,11 @@ export async function forgetLosses({ coordinator, metaState }: RunningCluster, i
 }
 
 /** Excludes the change feeds of exports, which end with their tasks. */
-function isOfSync({ settings }: CopyFeed): boolean {
+function isOfSync({ settings }: ChangeFeed): boolean {
   return settings.kind !== "table";
 }
 
-function copyNamed(feeds: readonly CopyFeed[], given: string): CopyFeed {
+function copyNamed(feeds: readonly ChangeFeed[], given: string): ChangeFeed {
   return only(
     feeds.filter(isOfSync).filter(({ id, name }) => given === name || given === String(id)),
     given,

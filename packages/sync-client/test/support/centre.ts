@@ -109,10 +109,10 @@ export class CentreServer {
     this.chunks.push(chunk);
     const { items, decompressedBytes } = chunk;
     const encoded = decompressedBytes === 0 ? items : await zstdCompression.decompress(items, decompressedBytes);
-    const border = { index: end.index, name: end.name };
+    const feedPosition = { index: end.index, name: end.name };
     const origin = { feed, group };
     const decoded = decodeItems(encoded);
-    const outcome = this.group.apply({ kind: "import", origin, border, cut, splits, items: decoded });
+    const outcome = this.group.apply({ kind: "import", origin, feedPosition, cut, splits, items: decoded });
     if (!outcome.ok) throw new Error(`the centre refuses an import: ${outcome.message}`);
     return outcome.affected;
   }

@@ -1,12 +1,12 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Listener, type Net, RingtideError } from "@ringtide/common";
-import { knownBorder } from "@ringtide/engine";
+import { knownPosition } from "@ringtide/engine";
 import {
+  type ChangeFeed,
+  type ChangeFeedPosition,
   CLIENT_SERVICE,
-  type CopyBorder,
   type CopyCommand,
-  type CopyFeed,
   type CopyLinks,
   type CopyNext,
   type CopySource,
@@ -27,7 +27,7 @@ export class Edge {
   /** Keyed by group number. */
   readonly groups: Map<number, Group>;
   readonly #listener: Listener;
-  feeds: readonly CopyFeed[] = [];
+  feeds: readonly ChangeFeed[] = [];
   storageGroups: readonly string[] = ["root.sg"];
   /** The commands received. */
   readonly asked: CopyCommand["do"][] = [];
@@ -103,7 +103,7 @@ export class Edge {
         const gone = this.feeds.flatMap(({ id, name }) => (name === command.name ? [id] : []));
         this.feeds = this.feeds.filter(({ name }) => name !== command.name);
         for (const group of gone.length > 0 ? this.groups.values() : [])
-          await group.close({ border: 0, news: [], gone, flushedMs: 0 });
+          await group.close({ feedPosition: 0, news: [], gone, flushedMs: 0 });
         return { changed: true };
       }
       case "next":
@@ -153,14 +153,19 @@ export class Edge {
     if (note !== undefined) this.note(id, group, note);
     if (everyMs === 0) return this.#range(id, group);
     const feeds = engine.feeds();
-    const { done, end } = feeds.find((feed) => feed.id === id) ?? { done: knownBorder(feeds, finished) };
+    const { done, end } = feeds.find((feed) => feed.id === id) ?? { done: knownPosition(feeds, finished) };
     const isDone = finished !== undefined && finished.name === end?.name;
     if (finished !== undefined && !isDone && finished.name !== done?.name)
       throw new RingtideError("BORDER_UNKNOWN", `the feed knows no entry ${finished.index}`);
     const isNew = (end === undefined || isDone) && engine.hasNewsAfter(isDone ? end : done);
     if (isNew || isDone) {
       const news = [{ id, has: isDone ? finished : done, note: undefined }];
-      await this.#groupOf(group).close({ border: isNew ? ++this.#names : 0, news, gone: [], flushedMs: Date.now() });
+      await this.#groupOf(group).close({
+        feedPosition: isNew ? ++this.#names : 0,
+        news,
+        gone: [],
+        flushedMs: Date.now(),
+      });
     }
     return this.#range(id, group);
   }
@@ -182,11 +187,11 @@ export class Edge {
       this.#groupOf(group)
         .engine.feeds()
         .find((feed) => feed.id === id) ?? {};
-    const border = ({ index, name }: CopyBorder) => ({ index, name });
+    const feedPosition = ({ index, name }: ChangeFeedPosition) => ({ index, name });
     return {
       state: end === undefined && !this.#groupOf(group).engine.hasNewsAfter(done) ? "idle" : "range",
-      ...(done !== undefined && { done: border(done) }),
-      ...(end !== undefined && { end: border(end) }),
+      ...(done !== undefined && { done: feedPosition(done) }),
+      ...(end !== undefined && { end: feedPosition(end) }),
       note: this.#notes.get(`${id} ${group}`) ?? "",
       epoch: Math.max(this.epoch, this.#groupOf(group).engine.epoch),
       splits: this.#splits,

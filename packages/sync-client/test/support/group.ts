@@ -76,7 +76,7 @@ export class Group {
 
   /** Gives half of the slots to a new group, which is on the same disk. */
   async split(number: number): Promise<Group> {
-    await this.close({ border: 0, news: [], gone: [], flushedMs: 0 });
+    await this.close({ feedPosition: 0, news: [], gone: [], flushedMs: 0 });
     await this.engine.close();
     const placeOf = (group: number) => Group.#optionsOf(this.directory, group, this.#kv);
     const half = SLOT_STRATEGY.slotCount / 2;

@@ -23,15 +23,15 @@ const ALL: readonly Mutation[] = [
   {
     name: "exported-files-merged-across-a-border",
     file: "packages/cluster/src/data/files-to-compact.ts",
-    pattern: "  if (borders.length === 0) return [files];\n",
-    replacement: "  if (borders.length >= 0) return [files];\n",
+    pattern: "  if (feedPositions.length === 0) return [files];\n",
+    replacement: "  if (feedPositions.length >= 0) return [files];\n",
     what: "compaction crosses a feed position, mixing exported and unexported rows",
   },
   {
     name: "range-done-before-its-commit",
     file: ROUND,
     pattern: "    this.#batch.afterCommit(() => {\n",
-    replacement: '    subtask.finished = { border: end, note: "{}" };\n    this.#batch.afterCommit(() => {\n',
+    replacement: '    subtask.finished = { feedPosition: end, note: "{}" };\n    this.#batch.afterCommit(() => {\n',
     what: "a change range is reported as exported although its commit failed",
   },
   {

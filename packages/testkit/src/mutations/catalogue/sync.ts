@@ -6,7 +6,7 @@ const ALL: readonly Mutation[] = [
   {
     name: "place-of-a-range-not-noted",
     file: APPLY,
-    pattern: "  state.origins.note(origin, { border, cut, place: last.place });\n",
+    pattern: "  state.origins.note(origin, { feedPosition, cut, place: last.place });\n",
     replacement: "",
     what: "applying synced rows does not record the feed position, so a retry is applied again",
   },
@@ -43,14 +43,14 @@ const ALL: readonly Mutation[] = [
   {
     name: "files-merged-across-a-border",
     file: "packages/cluster/src/data/files-to-compact.ts",
-    pattern: "  if (borders.length === 0) return [files];\n",
-    replacement: "  if (borders.length >= 0) return [files];\n",
+    pattern: "  if (feedPositions.length === 0) return [files];\n",
+    replacement: "  if (feedPositions.length >= 0) return [files];\n",
     what: "compaction crosses a feed position, mixing synced and unsynced rows",
   },
   {
     name: "feed-moves-on-before-its-copy",
     file: "packages/engine/src/feeds/feed-table.ts",
-    pattern: "const isThere = known.end !== undefined && isSameBorder(has, known.end);",
+    pattern: "const isThere = known.end !== undefined && isSamePosition(has, known.end);",
     replacement: "const isThere = known.end !== undefined;",
     what: "any progress report completes the change range, so the rest of it is never sent",
   },
@@ -64,8 +64,8 @@ const ALL: readonly Mutation[] = [
   {
     name: "parts-of-a-split-group-begin-anew",
     file: "packages/engine/src/feeds/origins.ts",
-    pattern: "if (known.border.index === 0 && note.border.index > 0)",
-    replacement: "if (known.border.index < 0)",
+    pattern: "if (known.feedPosition.index === 0 && note.feedPosition.index > 0)",
+    replacement: "if (known.feedPosition.index < 0)",
     what: "after a split, the new groups sync from scratch and overwrite later changes in the target cluster",
   },
 ];

@@ -27,13 +27,13 @@ function findViolation({ name, node }: SimNode, { group, index, inputs }: MergeI
   if (storage === undefined || storage.checkpointIndex < index) return undefined;
   const merged = storage.files().filter((file) => inputs.some((input) => input.name === file.name));
   for (const { done, end } of storage.feeds())
-    for (const border of [done, end]) {
-      if (border === undefined) continue;
-      const isBehind = merged.map(({ order }) => order > border.index);
+    for (const feedPosition of [done, end]) {
+      if (feedPosition === undefined) continue;
+      const isBehind = merged.map(({ order }) => order > feedPosition.index);
       if (!isBehind.includes(true) || !isBehind.includes(false)) continue;
       return new Violation(
         "no compaction across a feed position",
-        `${name}, ${groupName(group)}: files up to entries ${merged.map(({ order }) => order).join(", ")} span the feed position ${border.index}`,
+        `${name}, ${groupName(group)}: files up to entries ${merged.map(({ order }) => order).join(", ")} span the feed position ${feedPosition.index}`,
       );
     }
   return undefined;

@@ -1,5 +1,5 @@
 import type { Transaction } from "@ringtide/delta";
-import type { CopyBorder, Slots } from "@ringtide/proto";
+import type { ChangeFeedPosition, Slots } from "@ringtide/proto";
 
 /*
  * A table records its progress in its commits, as a feed position per range of slots. It is not recorded per group,
@@ -10,16 +10,16 @@ import type { CopyBorder, Slots } from "@ringtide/proto";
 export interface Reached {
   readonly from: number;
   readonly to: number;
-  readonly border: CopyBorder;
+  readonly feedPosition: ChangeFeedPosition;
 }
 
 const NAME = /^ringtide:(\d+):(\d+)-(\d+)$/;
 
-export function transactionsOf(feed: number, { from, to, border }: Reached): readonly Transaction[] {
+export function transactionsOf(feed: number, { from, to, feedPosition }: Reached): readonly Transaction[] {
   const appId = `ringtide:${feed}:${from}-${to - 1}`;
   return [
-    { appId, version: border.index },
-    { appId: `${appId}:name`, version: border.name },
+    { appId, version: feedPosition.index },
+    { appId: `${appId}:name`, version: feedPosition.name },
   ];
 }
 
@@ -33,8 +33,8 @@ export function reachedIn(transactions: ReadonlyMap<string, number>, feed: numbe
   return Array.from(transactions).flatMap(([appId, index]) => {
     const [, of, first, last] = NAME.exec(appId) ?? [];
     if (Number(of) !== feed) return [];
-    const border = { index, name: transactions.get(`${appId}:name`) ?? 0 };
-    return slotsWithin(slots, Number(first), Number(last) + 1).map(([from, to]) => ({ from, to, border }));
+    const feedPosition = { index, name: transactions.get(`${appId}:name`) ?? 0 };
+    return slotsWithin(slots, Number(first), Number(last) + 1).map(([from, to]) => ({ from, to, feedPosition }));
   });
 }
 
