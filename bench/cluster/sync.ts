@@ -49,16 +49,16 @@ async function start(directory: string, name: string, nodes: number): Promise<Lo
 const addressesOf = ({ nodes }: LocalClusterState) => nodes.map(({ rpc }) => rpc);
 const cpuOf = ({ nodes }: LocalClusterState) => cpuSecondsOfAll(nodes.map(({ pid }) => pid));
 
-function startSender(edge: LocalClusterState, port: number, ...flags: readonly string[]): ChildProcess {
-  const own = ["--home", edge.directory, "--data_dirs", edge.nodes[0]?.dataDirectory ?? ""];
-  const centre = ["--server_ip", "127.0.0.1", "--server_port", String(port), "--target_path", "root.far"];
-  return spawn(`${PROJECT}/sbin/start-sync-client.sh`, [...own, ...centre, ...flags], { stdio: "ignore" });
+function startSender(source: LocalClusterState, port: number, ...flags: readonly string[]): ChildProcess {
+  const own = ["--home", source.directory, "--data_dirs", source.nodes[0]?.dataDirectory ?? ""];
+  const target = ["--server_ip", "127.0.0.1", "--server_port", String(port), "--target_path", "root.far"];
+  return spawn(`${PROJECT}/sbin/start-sync-client.sh`, [...own, ...target, ...flags], { stdio: "ignore" });
 }
 
 /** Syncs all pending changes once. Returns the duration and the sync client's peak memory. */
-async function sendAll(edge: LocalClusterState, port: number): Promise<{ seconds: number; mb: number }> {
+async function sendAll(source: LocalClusterState, port: number): Promise<{ seconds: number; mb: number }> {
   const sinceMs = performance.now();
-  const sender = startSender(edge, port, "--once");
+  const sender = startSender(source, port, "--once");
   let mb = 0;
   const timer = setInterval(() => {
     if (sender.exitCode === null) mb = Math.max(mb, rssMb(sender.pid ?? 0));
@@ -73,30 +73,30 @@ async function sendAll(edge: LocalClusterState, port: number): Promise<{ seconds
 const PASSES = 4;
 
 /** Sends the same rows alternately with the client library and with a sync client. */
-async function backlog(edge: LocalClusterState, centre: LocalClusterState) {
+async function backlog(source: LocalClusterState, target: LocalClusterState) {
   const data = generate();
-  const here = await Loader.open("ingest", data, addressesOf(edge));
-  const there = await Loader.open("query", data, addressesOf(centre));
-  const endpoints = centre.nodes.map(({ sync = "" }) => addressOf(sync).port);
+  const here = await Loader.open("ingest", data, addressesOf(source));
+  const there = await Loader.open("query", data, addressesOf(target));
+  const endpoints = target.nodes.map(({ sync = "" }) => addressOf(sync).port);
   const shares: number[] = [];
   const memory: number[] = [];
   let rate = 0;
   let byteShare = 0;
   for (let turn = 0; turn < turns; turn++) {
-    const filesBefore = fileBytes(edge);
+    const filesBefore = fileBytes(source);
     for (let pass = 0; pass < PASSES; pass++) await here.pass(turn * PASSES + pass);
     const sinceMs = performance.now();
     const before = there.points;
     for (let pass = 0; pass < PASSES; pass++) await there.pass(turn * PASSES + pass);
     const seconds = (performance.now() - sinceMs) / 1000;
     const link = turn === 0 ? await Link.to(endpoints) : undefined;
-    const sent = await sendAll(edge, link?.port ?? endpoints[0] ?? 0);
+    const sent = await sendAll(source, link?.port ?? endpoints[0] ?? 0);
     memory.push(sent.mb);
     if (link === undefined) {
       shares.push(seconds / sent.seconds);
       rate = (there.points - before) / sent.seconds;
     } else {
-      byteShare = link.sentBytes / (fileBytes(edge) - filesBefore);
+      byteShare = link.sentBytes / (fileBytes(source) - filesBefore);
       await link.close();
     }
   }
@@ -109,19 +109,19 @@ function fileBytes({ nodes }: LocalClusterState): number {
 }
 
 /** Writes single rows to the source cluster, alternately without and with a running sync client. */
-async function singleRows(edge: LocalClusterState, port: number) {
-  const session = await connect({ addresses: addressesOf(edge) });
+async function singleRows(source: LocalClusterState, port: number) {
+  const session = await connect({ addresses: addressesOf(source) });
   const results: Record<"with" | "without", { cpuMicros: number; loop: LoopResult }[]> = { with: [], without: [] };
   for (let turn = 0; turn < 2 * turns; turn++) {
     const name = turn % 2 === 0 ? "without" : "with";
-    const sender = name === "with" ? startSender(edge, port, "--sync_period_in_second", "10") : undefined;
-    const before = cpuOf(edge);
+    const sender = name === "with" ? startSender(source, port, "--sync_period_in_second", "10") : undefined;
+    const before = cpuOf(source);
     const put = async (i: number) => {
       await session.execute(`INSERT INTO root.rows.d${i % 50}(time, a, b) VALUES (${Date.now() - 1e9 + i}, ${i}, 1.5)`);
     };
     // The warm-up excludes the sync client's startup.
     const loop = await closedLoop({ outstanding: 16, warmUpMs: 6000, measureMs, put });
-    results[name].push({ cpuMicros: ((cpuOf(edge) - before) * 1e6) / loop.acknowledged, loop });
+    results[name].push({ cpuMicros: ((cpuOf(source) - before) * 1e6) / loop.acknowledged, loop });
     if (sender !== undefined) {
       sender.kill("SIGTERM");
       await once(sender, "exit");
@@ -155,11 +155,11 @@ async function bytesByPeriod(directory: string, port: number): Promise<Record<nu
 }
 
 async function run(directory: string): Promise<void> {
-  const edge = await start(directory, "edge", 1);
-  const centre = await start(directory, "centre", 3);
-  const sent = await backlog(edge, centre);
-  const { port } = addressOf(centre.nodes[0]?.sync ?? "");
-  const rows = await singleRows(edge, port);
+  const source = await start(directory, "edge", 1);
+  const target = await start(directory, "centre", 3);
+  const sent = await backlog(source, target);
+  const { port } = addressOf(target.nodes[0]?.sync ?? "");
+  const rows = await singleRows(source, port);
   const bytesPerPoint = await bytesByPeriod(directory, port);
   printTable([
     ["backlog rate, relative to the client library", String(sent.speedToClient)],

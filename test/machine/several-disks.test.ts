@@ -191,15 +191,15 @@ describe.runIf(canTest("nodes with several file systems", "mounts"))(
     });
 
     it("syncs the replicas of all disks", async () => {
-      const centre = await startTestCluster({ nodes: 1, flags: { cluster_name: "centre" } });
-      onTestFinished(() => endTestCluster(centre));
+      const target = await startTestCluster({ nodes: 1, flags: { cluster_name: "centre" } });
+      onTestFinished(() => endTestCluster(target));
       const { spec, dataDirectories } = cluster.node(3);
       const flags = [
         ...["--home", spec.directory, "--data_dirs", dataDirectories.join(), "--sync_storage_groups", "root.load"],
-        ...["--server_port", String(addressOf(centre.nodes[0]?.sync ?? "").port), "--target_path", "root.far"],
+        ...["--server_port", String(addressOf(target.nodes[0]?.sync ?? "").port), "--target_path", "root.far"],
       ];
       await succeeded(runScript("start-sync-client.sh", [...flags, "--verify"]));
-      expect(await rowCounts(rpcAddresses(centre), "root.far")).toEqual(await rowCounts(cluster.addresses));
+      expect(await rowCounts(rpcAddresses(target), "root.far")).toEqual(await rowCounts(cluster.addresses));
     });
 
     it("exports the replicas of all disks, also after one has moved", async () => {

@@ -36,31 +36,31 @@ const isPossible = isFull && canTest("an edge whose disk fills up while it canno
 const random = new SeededRandom(SEED);
 
 let disk: SmallDisk;
-let edge: LocalClusterState;
-let centre: LocalClusterState;
+let source: LocalClusterState;
+let target: LocalClusterState;
 let sites: Sites;
 let from: Session;
 let to: Session;
 beforeAll(async () => {
   if (!isPossible) return;
   disk = await SmallDisk.mount("ext4", DISK_MIB);
-  [edge, centre] = await Promise.all([
+  [source, target] = await Promise.all([
     startTestCluster({ nodes: 1, flags: FLAGS, within: disk.directory }),
     startTestCluster({ nodes: 1, flags: { cluster_name: "centre", ip_white_list: `${LINK_ADDRESS}/32` } }),
   ]);
-  sites = await Sites.between(edge, centre);
-  from = await connect({ addresses: [edge.nodes[0]?.rpc ?? ""] });
-  to = await connect({ addresses: [centre.nodes[0]?.rpc ?? ""] });
+  sites = await Sites.between(source, target);
+  from = await connect({ addresses: [source.nodes[0]?.rpc ?? ""] });
+  to = await connect({ addresses: [target.nodes[0]?.rpc ?? ""] });
 });
 afterAll(async () => {
   for (const session of [from, to]) await session?.close();
   await sites?.end();
-  for (const state of [edge, centre]) await endTestCluster(state);
+  for (const state of [source, target]) await endTestCluster(state);
   await disk?.unmount();
 });
 
 async function copy(): Promise<CopyReport | undefined> {
-  return (await operate<SyncReport>(addressOf(edge.nodes[0]?.rpc ?? ""), { do: "sync" })).copies[0];
+  return (await operate<SyncReport>(addressOf(source.nodes[0]?.rpc ?? ""), { do: "sync" })).copies[0];
 }
 
 /** Writes one row per millisecond from `since` until now. Returns the next timestamp. */
@@ -104,7 +104,7 @@ it.runIf(isPossible)(
     const lostAt = async () => Date.parse((await copy())?.lost?.to ?? "");
     // Only expired rows are lost.
     expect(await lostAt()).toBeLessThan(Date.now() - TTL_MS);
-    const { host, port } = addressOf(edge.nodes[0]?.rpc ?? "");
+    const { host, port } = addressOf(source.nodes[0]?.rpc ?? "");
     const shown = await runScript("nodetool.sh", ["-h", host, "-p", `${port}`, "sync"]);
     expect(shown.out).toContain(`points expired before they were sent:\n  ${new Date(begin).toISOString()} to `);
     console.log(

@@ -37,7 +37,7 @@ async function happens(sites: Sites, fault: Fault, random: SeededRandom): Promis
       return;
     case "edge node":
     case "centre node": {
-      const { directory } = fault === "edge node" ? sites.edge : sites.centre;
+      const { directory } = fault === "edge node" ? sites.source : sites.target;
       await killNode(directory, number);
       await pause(random.below(2 * DOWN_MS));
       await restartNode(directory, number);
@@ -47,7 +47,7 @@ async function happens(sites: Sites, fault: Fault, random: SeededRandom): Promis
 
 /** Writes until `points` are written and `faults` have happened. Returns the writers, which track the expected rows. */
 async function writeUnderFaults(sites: Sites, points: number, faults: number, random: SeededRandom) {
-  const addresses = rpcAddresses(sites.edge);
+  const addresses = rpcAddresses(sites.source);
   const devices = Array.from({ length: DEVICES }, (_, i) => `root.line${i % 3}.d${i}`);
   const writers = await Promise.all(devices.map((device) => SyncWriter.open(device, addresses, random.fork())));
   const counts: Partial<Record<Fault, number>> = {};
@@ -100,19 +100,19 @@ runCommand(async () => {
   const seed = numberOf(args.values["seed"], 1 + Math.floor(Math.random() * 1e6), "seed");
   const before = machineLoad();
   console.log(`seed ${seed}`);
-  const edge = await startTestCluster({ flags: args.settings });
+  const source = await startTestCluster({ flags: args.settings });
   const flags = { ...args.settings, cluster_name: "centre", ip_white_list: `${LINK_ADDRESS}/32` };
-  const centre = await startTestCluster({ flags });
+  const target = await startTestCluster({ flags });
   const settled = atExit(() => {
-    for (const { directory } of [edge, centre]) endNow(directory);
+    for (const { directory } of [source, target]) endNow(directory);
   });
-  const sites = await Sites.between(edge, centre);
+  const sites = await Sites.between(source, target);
   await mustHold(async () => {
-    for (const { number } of edge.nodes) sites.startSender(number, PERIOD_SECONDS);
+    for (const { number } of source.nodes) sites.startSender(number, PERIOD_SECONDS);
     const random = new SeededRandom(seed);
     const writers = await writeUnderFaults(sites, points, faults, random);
-    for (const { number } of edge.nodes) await sites.killSender(number);
-    for (const state of [edge, centre]) await caughtUp(rpcAddresses(state));
+    for (const { number } of source.nodes) await sites.killSender(number);
+    for (const state of [source, target]) await caughtUp(rpcAddresses(state));
     const rows = writers.reduce((sum, writer) => sum + writer.rows, 0);
     const written = writers.reduce((sum, writer) => sum + writer.written, 0);
     await compare(sites, writers);
@@ -120,7 +120,7 @@ runCommand(async () => {
     console.log(`${sites.link.sentBytes} bytes went over the link`);
   });
   await sites.end();
-  for (const state of [edge, centre]) await endTestCluster(state);
+  for (const state of [source, target]) await endTestCluster(state);
   settled();
   console.log(`load of the machine: ${before.load1} before, ${machineLoad().load1} after, on ${before.cores} cores`);
 });

@@ -42,10 +42,10 @@ export async function askToCopy<T>(
 }
 
 /** The settings of the sync target named `centre`. */
-export const CENTRE: CopySettings = { kind: "sync", clusterName: "centre", targetPath: "root.f7" };
+export const TARGET: CopySettings = { kind: "sync", clusterName: "centre", targetPath: "root.f7" };
 
 /** Registers a sync target. Retries until the nodes of a new cluster know that all of them support sync. */
-export async function beginCopy(dataDirectory: string, name = "centre", settings = CENTRE): Promise<ChangeFeed> {
+export async function beginCopy(dataDirectory: string, name = "centre", settings = TARGET): Promise<ChangeFeed> {
   let feed: ChangeFeed | undefined;
   await eventually("the cluster knows what copies are", async () => {
     feed = await askToCopy<ChangeFeed>(dataDirectory, { do: "begin", name, settings }).catch((error: unknown) => {

@@ -10,29 +10,33 @@ export const LINK_ADDRESS = "127.0.0.2";
 /** The path in the target cluster under which the synced rows are stored. */
 export const TARGET = "root.far";
 
-/** A source cluster (`edge`) with sync clients, linked to a target cluster (`centre`) that allows `LINK_ADDRESS`. */
+/** A source cluster with sync clients, linked to a target cluster that allows `LINK_ADDRESS`. */
 export class Sites {
   /** Reassign this after adding or removing nodes. */
-  edge: LocalClusterState;
-  readonly centre: LocalClusterState;
+  source: LocalClusterState;
+  readonly target: LocalClusterState;
   readonly link: Link;
   readonly #senders = new Map<number, Script>();
 
-  private constructor(edge: LocalClusterState, centre: LocalClusterState, link: Link) {
-    this.edge = edge;
-    this.centre = centre;
+  private constructor(source: LocalClusterState, target: LocalClusterState, link: Link) {
+    this.source = source;
+    this.target = target;
     this.link = link;
   }
 
-  static async between(edge: LocalClusterState, centre: LocalClusterState, options: LinkOptions = {}): Promise<Sites> {
-    const endpoints = centre.nodes.map(({ sync = "" }) => addressOf(sync).port);
-    return new Sites(edge, centre, await Link.to(endpoints, { ...options, localAddress: LINK_ADDRESS }));
+  static async between(
+    source: LocalClusterState,
+    target: LocalClusterState,
+    options: LinkOptions = {},
+  ): Promise<Sites> {
+    const endpoints = target.nodes.map(({ sync = "" }) => addressOf(sync).port);
+    return new Sites(source, target, await Link.to(endpoints, { ...options, localAddress: LINK_ADDRESS }));
   }
 
   #flags(node: number): string[] {
-    const directory = this.edge.nodes.find(({ number }) => number === node)?.dataDirectory ?? "";
+    const directory = this.source.nodes.find(({ number }) => number === node)?.dataDirectory ?? "";
     const address = ["--server_ip", "127.0.0.1", "--server_port", String(this.link.port), "--target_path", TARGET];
-    return ["--home", this.edge.directory, "--data_dirs", directory, ...address];
+    return ["--home", this.source.directory, "--data_dirs", directory, ...address];
   }
 
   startSender(node: number, periodSeconds: number): Script {
@@ -54,8 +58,8 @@ export class Sites {
   /** Compares the row counts of both clusters with the writers' records. Returns the first difference, or "". */
   async missing(writers: readonly SyncWriter[]): Promise<string> {
     for (const { device, rows } of writers) {
-      const here = await countAt(this.edge, device);
-      const there = await countAt(this.centre, device.replace("root", TARGET));
+      const here = await countAt(this.source, device);
+      const there = await countAt(this.target, device.replace("root", TARGET));
       if (here !== rows || there !== rows)
         return `${device} should have ${rows} rows, the edge has ${here}, the centre ${there}`;
     }

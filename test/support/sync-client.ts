@@ -30,7 +30,7 @@ import { type Column, columnFromValues, DataType, encodeBlock, timesFromBigints,
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
 
 /** The greeting of a made-up source cluster with one change feed. */
-export const EDGE = {
+export const SOURCE = {
   ...{ protocolMin: 1, protocolMax: 1, version: "0" },
   ...{ clusterUuid: "00000000-0000-4000-8000-000000000001", clusterName: "edge" },
   ...{ precision: "ms", feed: 1, targetPath: "root" },
@@ -47,7 +47,7 @@ export function syncConnection(address: Address, user = "root", password = "root
 }
 
 export async function greet(connection: Connection, greeting: Init<SyncGreeting> = {}): Promise<SyncWelcome> {
-  const request = encodeMessage(SyncGreeting, { ...EDGE, ...greeting });
+  const request = encodeMessage(SyncGreeting, { ...SOURCE, ...greeting });
   return decodeMessage(SyncWelcome, await connection.unary("Greet", request, { timeoutMs: HANG_LIMIT_MS }), "welcome");
 }
 
@@ -84,7 +84,7 @@ export class Sender {
 
   /** Starts a change range of a group. */
   range(range: Init<SyncRange>): Promise<SyncAnswer> {
-    return this.part({ range: { group: 1, cut: 1, feed: EDGE.feed, targetPath: EDGE.targetPath, ...range } });
+    return this.part({ range: { group: 1, cut: 1, feed: SOURCE.feed, targetPath: SOURCE.targetPath, ...range } });
   }
 
   items(items: readonly ImportItem[]): Promise<SyncAnswer> {

@@ -15,8 +15,8 @@ import { portsFor } from "../support/ports.ts";
 import { runScript } from "../support/scripts.ts";
 import {
   ALL_ROWS,
-  AT_CENTRE,
-  DELETED_AT_CENTRE,
+  AT_TARGET,
+  DELETED_AT_TARGET,
   DELETED_ROWS,
   DESTINATION,
   DEVICES,
@@ -53,8 +53,8 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
   const released = `${VERSIONS}/${version}/pipelines`;
   const facts = JSON.parse(readFileSync(`${released}/facts.json`, "utf8")) as PipelineFacts;
   const opened: Site[] = [];
-  let edge: Site;
-  let centre: Site;
+  let source: Site;
+  let targetCluster: Site;
 
   async function open(name: string): Promise<Site> {
     const directory = copyOf({ archive: `${released}/${name}.tar.br` }, await portsFor(1));
@@ -75,8 +75,8 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
   }
 
   beforeAll(async () => {
-    [edge, centre] = [await open("edge"), await open("centre")];
-    expect(await readLine(edge.session, STORAGE_GROUP)).toHaveLength(DEVICES.length * ALL_ROWS - DELETED_ROWS);
+    [source, targetCluster] = [await open("edge"), await open("centre")];
+    expect(await readLine(source.session, STORAGE_GROUP)).toHaveLength(DEVICES.length * ALL_ROWS - DELETED_ROWS);
   });
 
   afterAll(async () => {
@@ -88,9 +88,9 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
 
   it("resumes: continuous queries start at their saved position, and skip no window", async () => {
     // Otherwise `sums` would keep the node busy computing every window since the release.
-    onTestFinished(async () => void (await edge.session.execute("DROP CQ sums")));
+    onTestFinished(async () => void (await source.session.execute("DROP CQ sums")));
     const startedMs = Date.now();
-    const rowsOf = async (target: string) => (await answerOf(edge.session, `SELECT * FROM root.runs.${target}`)).rows;
+    const rowsOf = async (target: string) => (await answerOf(source.session, `SELECT * FROM root.runs.${target}`)).rows;
     const reaches = (target: string, timeMs: number) =>
       eventually(`${target} reaches ${timeMs}`, async () => Number((await rowsOf(target)).at(-1)?.[0]) >= timeMs);
 
@@ -102,53 +102,55 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
   });
 
   it("resumes: sync sends the rest of the backlog and new rows, each once", async () => {
-    const write = `INSERT INTO ${AT_CENTRE}.m0(time, v) VALUES (-1, 1)`;
-    await expect(centre.session.execute(write)).rejects.toMatchObject({ code: "READ_ONLY" });
-    await centre.session.execute("SET SYSTEM TO WRITABLE");
-    const { port } = addressOf(centre.node.sync ?? "");
-    const clients = `${edge.node.dataDirectory}/sync-client`;
+    const write = `INSERT INTO ${AT_TARGET}.m0(time, v) VALUES (-1, 1)`;
+    await expect(targetCluster.session.execute(write)).rejects.toMatchObject({ code: "READ_ONLY" });
+    await targetCluster.session.execute("SET SYSTEM TO WRITABLE");
+    const { port } = addressOf(targetCluster.node.sync ?? "");
+    const clients = `${source.node.dataDirectory}/sync-client`;
     renameSync(`${clients}/${facts.syncClient}`, `${clients}/127.0.0.1-${port}`);
     const identities = async () => ({
-      targets: (await syncReportOf(edge)).copies.filter(({ settings }) => settings.kind === "sync").map(({ id }) => id),
-      sources: (await syncReportOf(centre)).sources.map(({ id }) => id),
+      targets: (await syncReportOf(source)).copies
+        .filter(({ settings }) => settings.kind === "sync")
+        .map(({ id }) => id),
+      sources: (await syncReportOf(targetCluster)).sources.map(({ id }) => id),
     });
     const before = await identities();
     expect(before).toEqual({ targets: [expect.any(String)], sources: [expect.any(String)] });
 
     /** Runs one sync round, and returns how many rows the target was missing. */
     const round = async (): Promise<number> => {
-      const expected = (await readLine(edge.session, STORAGE_GROUP)).filter(({ time }) => time !== DELETED_AT_CENTRE);
-      const present = new Set((await readLine(centre.session, AT_CENTRE)).map(({ value }) => value));
+      const expected = (await readLine(source.session, STORAGE_GROUP)).filter(({ time }) => time !== DELETED_AT_TARGET);
+      const present = new Set((await readLine(targetCluster.session, AT_TARGET)).map(({ value }) => value));
       const missing = expected.filter(({ value }) => !present.has(value)).length;
-      const flags = [...syncFlags(edge.state.directory, port), "--once"];
+      const flags = [...syncFlags(source.state.directory, port), "--once"];
       const { err } = await succeeded(runScript("start-sync-client.sh", flags));
       expect(err).toContain(` ${missing.toLocaleString("en")} rows`);
       expect(err).not.toContain("warning");
-      const arrived = await readLine(centre.session, AT_CENTRE);
+      const arrived = await readLine(targetCluster.session, AT_TARGET);
       expect(arrived).toHaveLength(expected.length);
       expect(arrived.find((row, i) => !isDeepStrictEqual(row, expected[i]))).toBeUndefined();
       return missing;
     };
     expect(await round()).toBeGreaterThan(0);
-    await edge.session.insert(DEVICES.map((device) => lineRows(device, ALL_ROWS, ALL_ROWS + 5)));
+    await source.session.insert(DEVICES.map((device) => lineRows(device, ALL_ROWS, ALL_ROWS + 5)));
     expect(await round()).toBe(5 * DEVICES.length);
     expect(await identities()).toEqual(before);
-    expect(firstColumn(await answerOf(centre.session, "SHOW TIMESERIES WHERE hall = '7'"))).toEqual([
-      `${AT_CENTRE}.m0.v`,
+    expect(firstColumn(await answerOf(targetCluster.session, "SHOW TIMESERIES WHERE hall = '7'"))).toEqual([
+      `${AT_TARGET}.m0.v`,
     ]);
   });
 
   it("resumes: the export continues the tables of the release", async () => {
-    const programs = await ExportPrograms.of(edge.state);
+    const programs = await ExportPrograms.of(source.state);
     onTestFinished(() => programs.end());
     const feeds = await feedsOf(programs.lake);
     expect(feeds.size).toBe(1);
-    await edge.session.execute(`ALTER TIMESERIES ${STORAGE_GROUP}.m0.v ADD TAGS unit='rpm'`);
-    await edge.session.insert(lineRows(0, 2 * ALL_ROWS, 2 * ALL_ROWS + 5));
-    const expected = ascending((await readLine(edge.session, STORAGE_GROUP)).map(({ value }) => value));
+    await source.session.execute(`ALTER TIMESERIES ${STORAGE_GROUP}.m0.v ADD TAGS unit='rpm'`);
+    await source.session.insert(lineRows(0, 2 * ALL_ROWS, 2 * ALL_ROWS + 5));
+    const expected = ascending((await readLine(source.session, STORAGE_GROUP)).map(({ value }) => value));
 
-    programs.collector(0, "--data_dirs", edge.node.dataDirectory);
-    programs.tool(1, { destinations: DESTINATION }, { cwd: edge.state.directory });
+    programs.collector(0, "--data_dirs", source.node.dataDirectory);
+    programs.tool(1, { destinations: DESTINATION }, { cwd: source.state.directory });
     const exported = () => columnOf(programs.lake, STORAGE_GROUP, "v");
     await eventually("the table has the newest row", async () => (await exported()).includes(expected.at(-1)));
     await eventually(
@@ -164,8 +166,8 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
   });
 
   it("resumes: the release's store takes a new backup, and its old backup restores continuous queries", async () => {
-    const store = `${edge.state.directory}/backups`;
-    await succeeded(runScript("backup.sh", ["--to", store, "-h", edge.node.rpc]));
+    const store = `${source.state.directory}/backups`;
+    await succeeded(runScript("backup.sh", ["--to", store, "-h", source.node.rpc]));
     await succeeded(runScript("backup.sh", ["verify", "--deep", "--from", store]));
     const restored = await restoreCluster({ nodes: 1, words: ["--from", store, "--backup", "1"] });
     onTestFinished(() => endTestCluster(restored));

@@ -67,17 +67,17 @@ async function send(from: Site, to: Site, group: string): Promise<string> {
  * The source syncs three rows per device, sets a TTL of one day, deletes in every way, and syncs again. The target has
  * a tag of its own.
  */
-async function story(edge: Site, centre: Site, group: string, meanwhile: () => Promise<void> = async () => {}) {
+async function story(source: Site, target: Site, group: string, meanwhile: () => Promise<void> = async () => {}) {
   const each = (sql: (device: string) => string) => DEVICES.map((device) => sql(`${group}.${device}`));
   const create = each((device) => `CREATE TIMESERIES root.far.${device}.s WITH DATATYPE=DOUBLE TAGS(hall=7)`);
-  await run(centre, `SET STORAGE GROUP TO root.far.${group}`, ...create);
+  await run(target, `SET STORAGE GROUP TO root.far.${group}`, ...create);
   await run(
-    edge,
+    source,
     ...each((device) => `INSERT INTO root.${device}(time, s) VALUES (1, 1), (${NOW - 1}, 1), (${NOW}, 1)`),
   );
-  await send(edge, centre, group);
+  await send(source, target, group);
   await run(
-    edge,
+    source,
     `SET TTL TO root.${group} ${DAY}`,
     `DELETE FROM root.${group}.** WHERE time = ${NOW}`,
     `DELETE FROM root.${group}.d0.s`,
@@ -85,9 +85,9 @@ async function story(edge: Site, centre: Site, group: string, meanwhile: () => P
     `ALTER TIMESERIES root.${group}.d2.s ADD TAGS unit=rpm`,
   );
   await meanwhile();
-  const said = await send(edge, centre, group);
-  const counts = await run(centre, `SELECT count(s) FROM root.far.${group}.*`);
-  const tags = (await run(centre, `SHOW TIMESERIES root.far.${group}`)).map(({ values }) => values[6]);
+  const said = await send(source, target, group);
+  const counts = await run(target, `SELECT count(s) FROM root.far.${group}.*`);
+  const tags = (await run(target, `SHOW TIMESERIES root.far.${group}`)).map(({ values }) => values[6]);
   return { said, counts: counts[0]?.values.map(Number), tags: tags.slice(0, 3) };
 }
 

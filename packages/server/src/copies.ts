@@ -50,7 +50,7 @@ export async function answerCopy(serving: Serving, json: string): Promise<object
       return { changed: await cluster.rangeLinks.unlink({ group: command.group, copy: command.centre }) };
     case "tell": {
       const { centre, code, text = "" } = command;
-      cluster.senderTroubles.tell(centre, code === undefined ? undefined : { code, text });
+      cluster.syncClientErrors.tell(centre, code === undefined ? undefined : { code, text });
       return { changed: true };
     }
   }

@@ -7,7 +7,7 @@ import { syncReport } from "../src/operator/sync.ts";
 import { soundCluster } from "./support/cluster-facts.ts";
 
 const DAY = 86_400;
-const centre: ChangeFeed = {
+const target: ChangeFeed = {
   id: 7,
   name: "centre",
   settings: { kind: "sync", clusterName: "centre", targetPath: "root.f7" },
@@ -18,7 +18,7 @@ const COMPLETE = { feed: 7, bytesBehind: 0, secondsBehind: 0 };
 /** A cluster whose nodes 1 to 4 each lead one group and report these statuses for the sync target. */
 function clusterWith(statuses: readonly (FeedStatus | undefined)[], plan: Partial<Evidence> = {}): Evidence {
   const changed = statuses.map((status, i) => [i + 1, status && { replicas: { feeds: [status] } }] as const);
-  return soundCluster(Object.fromEntries(changed), { copies: [centre], ...plan });
+  return soundCluster(Object.fromEntries(changed), { copies: [target], ...plan });
 }
 
 function reportOf(...statuses: readonly (FeedStatus | undefined)[]) {
@@ -27,7 +27,7 @@ function reportOf(...statuses: readonly (FeedStatus | undefined)[]) {
 
 it("combines what the leaders of all groups report on a sync target", () => {
   expect(reportOf(COMPLETE, COMPLETE, COMPLETE, COMPLETE)).toEqual({
-    ...{ id: "7", name: "centre", settings: centre.settings, state: "complete" },
+    ...{ id: "7", name: "centre", settings: target.settings, state: "complete" },
     ...{ bytesBehind: 0, secondsBehind: 0, missesDeletions: false, silentGroups: [] },
     refused: { count: 0, newest: [] },
   });
@@ -62,7 +62,7 @@ it("reports when a source cluster last contacted any node, and its rate", () => 
 });
 
 it("makes doctor report sync targets that are stalled for a week, and their permanent losses", () => {
-  const found = (status: Partial<FeedStatus>, copies = [centre]) =>
+  const found = (status: Partial<FeedStatus>, copies = [target]) =>
     problemsOf(clusterWith([{ ...COMPLETE, ...status }, COMPLETE, COMPLETE, COMPLETE], { copies })).map(
       ({ problem }) => problem,
     );
@@ -70,7 +70,7 @@ it("makes doctor report sync targets that are stalled for a week, and their perm
   const old = { bytesBehind: 5, secondsBehind: 8 * DAY, secondsSilent: 8 * DAY };
   expect(found(old)).toEqual(["copy-stands-still"]);
   expect(found({ ...old, secondsSilent: 3 })).toEqual([]);
-  expect(found({ ...old, secondsSilent: 3 }, [{ ...centre, isPaused: true }])).toEqual(["copy-stands-still"]);
+  expect(found({ ...old, secondsSilent: 3 }, [{ ...target, isPaused: true }])).toEqual(["copy-stands-still"]);
   expect(found({ ...old, secondsBehind: 6 * DAY })).toEqual([]);
   // Other groups are being sent, but no sync client runs on the nodes of this one.
   expect(found({ bytesBehind: 5, secondsWaiting: 8 * DAY })).toEqual(["copy-stands-still"]);

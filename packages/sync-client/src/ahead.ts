@@ -168,12 +168,12 @@ export class Ahead {
   }
 
   /** The name of the directory for the hard links, next to that of the main feed. */
-  get #centre(): string {
+  get #target(): string {
     return `${this.#parts.settings.centre}.ahead`;
   }
 
   get #directory(): string {
-    return `${this.#parts.settings.dataDirectory}/sync-client/${this.#centre}/${this.#group}`;
+    return `${this.#parts.settings.dataDirectory}/sync-client/${this.#target}/${this.#group}`;
   }
 
   async #open(feed: ChangeFeed): Promise<Known> {
@@ -211,7 +211,7 @@ export class Ahead {
     const { node, feed: usual, settings, ports } = this.#parts;
     const { end, done } = next;
     if (end === undefined || done === undefined) return undefined;
-    const news = await this.#read(feed, end, this.#centre);
+    const news = await this.#read(feed, end, this.#target);
     const backlog = await this.#read(usual, from, settings.centre);
     const takes = (device: string) => isSent(device, settings.storageGroups);
     const waiting = await chooseWaiting({
@@ -246,7 +246,7 @@ export class Ahead {
     const waiting = waitingIn(aheadIn(next.note));
     const parts: TransferParts = {
       ...this.#parts,
-      ...{ feed, log, settings: { ...settings, centre: this.#centre } },
+      ...{ feed, log, settings: { ...settings, centre: this.#target } },
       sentAs: { feed: usual.id, group: aheadNumber(this.#group) },
       selection: { takes: (device) => !waiting.has(device), partOf: (item) => item },
       onProgress: () => undefined,

@@ -13,40 +13,40 @@ const MAX_NAMES = 100;
 export async function feedFor(
   node: OwnNode,
   { feeds }: CopySource,
-  centre: TargetCluster,
+  target: TargetCluster,
   goal: Goal,
 ): Promise<ChangeFeed> {
-  const known = feedsTo(feeds, centre)[0];
+  const known = feedsTo(feeds, target)[0];
   if (known !== undefined) {
     const { targetPath = "root" } = known.settings;
     if (targetPath === goal.targetPath) return known;
     throw new RingtideError(
       "CONFIG_CONFLICT",
-      `rows for ${centre.clusterName} have been synced to ${targetPath}, but target_path is now ${goal.targetPath}: use --from-start to send everything to the new path`,
+      `rows for ${target.clusterName} have been synced to ${targetPath}, but target_path is now ${goal.targetPath}: use --from-start to send everything to the new path`,
     );
   }
   const other = feedsAt(feeds, goal.addresses)[0];
   if (other !== undefined)
     throw new RingtideError(
       "CLUSTER_MISMATCH",
-      `another cluster responds at the target's address: ${centre.clusterName} (${centre.clusterUuid}) instead of ${other.settings.clusterName} (${other.settings.clusterUuid}). Correct server_ip, or send everything to the new one with --from-start`,
+      `another cluster responds at the target's address: ${target.clusterName} (${target.clusterUuid}) instead of ${other.settings.clusterName} (${other.settings.clusterUuid}). Correct server_ip, or send everything to the new one with --from-start`,
     );
-  return beginFeed(node, feeds, centre, goal);
+  return beginFeed(node, feeds, target, goal);
 }
 
 /** Ends the feeds for the target or its address, and creates a new one, so that everything is sent again. */
 export async function restartFromScratch(
   node: OwnNode,
   { feeds }: CopySource,
-  centre: TargetCluster,
+  target: TargetCluster,
   goal: Goal,
 ): Promise<ChangeFeed> {
-  const old = new Set([...feedsTo(feeds, centre), ...feedsAt(feeds, goal.addresses)]);
+  const old = new Set([...feedsTo(feeds, target), ...feedsAt(feeds, goal.addresses)]);
   for (const { name } of old) await node.end(name);
   return beginFeed(
     node,
     feeds.filter((feed) => !old.has(feed)),
-    centre,
+    target,
     goal,
   );
 }

@@ -32,7 +32,7 @@ const NO_FEED = 0;
 export class Meeting {
   readonly #settings: SenderSettings;
   readonly #node: OwnNode;
-  readonly #centre: TargetCluster;
+  readonly #target: TargetCluster;
   readonly #logger: SenderPorts["logger"];
   #beginsAnew: boolean;
   #feed = NO_FEED;
@@ -47,7 +47,7 @@ export class Meeting {
     this.#settings = settings;
     this.#node = node;
     this.#logger = logger;
-    this.#centre = new TargetCluster(net, settings);
+    this.#target = new TargetCluster(net, settings);
     this.#beginsAnew = settings.fromStart;
   }
 
@@ -90,7 +90,7 @@ export class Meeting {
 
   /** Opens a stream to the target. With `elsewhere`, prefers another node than the last one. */
   async connect({ id, settings }: ChangeFeed, elsewhere: boolean, signal: AbortSignal): Promise<Connected> {
-    if (elsewhere) this.#centre.avoid();
+    if (elsewhere) this.#target.avoid();
     const source = await this.#node.greet();
     const welcome = await this.#greet(source, id, signal, settings.clusterUuid);
     if (welcome.clusterUuid !== settings.clusterUuid) {
@@ -98,7 +98,7 @@ export class Meeting {
       throw new RingtideError("NET_CLOSED", "another cluster now responds at the target's address");
     }
     const { maxChunkBytes, windowBytes: maxWindowBytes, protocol } = welcome;
-    return { stream: this.#centre.open(), maxChunkBytes, maxWindowBytes, protocol };
+    return { stream: this.#target.open(), maxChunkBytes, maxWindowBytes, protocol };
   }
 
   /** Yields the target's daily sums for a source path, with series paths translated back to the source's. */
@@ -106,16 +106,16 @@ export class Meeting {
     const { targetPath } = this.#settings;
     await this.#greet(await this.#node.greet(), NO_FEED, signal);
     const request = { targetPath, path: pathThere(path, targetPath) };
-    for await (const { series, day, count, first, last, sum, largest, firstTime } of this.#centre.sums(request, signal))
+    for await (const { series, day, count, first, last, sum, largest, firstTime } of this.#target.sums(request, signal))
       yield { ...{ day, count, first, last, sum, largest, firstTime }, series: pathHere(series, targetPath) };
   }
 
   /** Returns the UUID of the responding cluster, without changing anything there. */
-  async centreUuid(source: CopySource, signal: AbortSignal): Promise<string> {
+  async targetUuid(source: CopySource, signal: AbortSignal): Promise<string> {
     return (await this.#greet(source, NO_FEED, signal)).clusterUuid;
   }
 
-  /** `centreUuid` is the cluster that the feed belongs to. Any other cluster records and creates nothing. */
+  /** `targetUuid` is the cluster that the feed belongs to. Any other cluster records and creates nothing. */
   async #greet(source: CopySource, feed: number, signal: AbortSignal, centreUuid = ""): Promise<SyncWelcome> {
     const { clusterUuid, clusterName, precision, version } = source;
     const { targetPath } = this.#settings;
@@ -135,7 +135,7 @@ export class Meeting {
       passesOn,
       defaultPolicies: [...defaultPoliciesThere(source, this.#settings)],
     };
-    const welcome = await this.#centre.greet(greeting, signal);
+    const welcome = await this.#target.greet(greeting, signal);
     if (feed === NO_FEED) return welcome;
     const chosen = this.#chosenDefaults(source);
     this.#defaults = chosen.join();
@@ -151,6 +151,6 @@ export class Meeting {
   }
 
   close(): void {
-    this.#centre.close();
+    this.#target.close();
   }
 }

@@ -36,7 +36,7 @@ async function targetPathOf(ports: SenderPorts, settings: SenderSettings, node: 
     if (kind !== "sync") continue;
     const meeting = new Meeting(ports, { ...settings, targetPath }, node);
     try {
-      if ((await meeting.centreUuid(source, signal)) === clusterUuid) return targetPath;
+      if ((await meeting.targetUuid(source, signal)) === clusterUuid) return targetPath;
     } catch (error) {
       if (!hasCode(error, "NO_PERMISSION", "CONFIG_CONFLICT")) throw error;
     } finally {

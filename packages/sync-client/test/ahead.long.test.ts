@@ -17,25 +17,25 @@ async function rowsOf(group: Group, device: string) {
 }
 
 it("sends the newest rows while most of a long backlog waits", async () => {
-  const { edge, centre, settings } = await start();
-  for (const device of DEVICES) edge.group.write(device, 0, 2000, Math.sin);
+  const { source, target, settings } = await start();
+  for (const device of DEVICES) source.group.write(device, 0, 2000, Math.sin);
   const newest = DEVICES.at(-1) ?? "";
   /** The group number of each chunk, in arrival order. */
   const groups: number[] = [];
   let group = 0;
-  centre.fault = ({ range, chunk }) => {
+  target.fault = ({ range, chunk }) => {
     group = range?.group ?? group;
-    if (chunk !== null && groups.push(group) === 3) edge.group.write(newest, 5000, 1);
+    if (chunk !== null && groups.push(group) === 3) source.group.write(newest, 5000, 1);
     return undefined;
   };
   const sender = await Sender.open(pacedPorts(), { ...settings, ...SLOW });
   await sender.round(signal);
-  expect(await centre.group.rows(newest)).toContainEqual([5000n, 5000]);
+  expect(await target.group.rows(newest)).toContainEqual([5000n, 5000]);
   expect(groups.indexOf(aheadNumber(GROUP))).toBeGreaterThan(2);
   expect(groups.indexOf(aheadNumber(GROUP))).toBeLessThan(6);
   for (let round = 0; round < 2; round++) await sender.round(signal);
-  for (const device of DEVICES) expect(await rowsOf(centre.group, device)).toEqual(await rowsOf(edge.group, device));
-  expect(edge.feeds.map(({ settings: { kind } }) => kind)).toEqual(["sync"]);
+  for (const device of DEVICES) expect(await rowsOf(target.group, device)).toEqual(await rowsOf(source.group, device));
+  expect(source.feeds.map(({ settings: { kind } }) => kind)).toEqual(["sync"]);
   sender.close();
 });
 
@@ -69,24 +69,25 @@ function change(group: Group, random: SeededRandom, now: number): void {
 
 describe.each(seeds(amount(3, 50)))("rows that are sent ahead, seed %i", (seed) => {
   it("leave the target equal to the source in the end", async () => {
-    const { edge, centre, settings } = await start();
+    const { source, target, settings } = await start();
     const random = new SeededRandom(seed);
     let now = 1000;
-    for (const device of DEVICES) edge.group.write(device, 0, 1000, () => random.below(2 ** 32) / 7);
+    for (const device of DEVICES) source.group.write(device, 0, 1000, () => random.below(2 ** 32) / 7);
     let rangesAhead = 0;
-    centre.fault = ({ range, chunk }) => {
+    target.fault = ({ range, chunk }) => {
       if (range?.group === aheadNumber(GROUP)) rangesAhead++;
       for (let count = chunk === null ? 0 : random.below(4); count > 0; count--) {
         now += 20;
-        change(edge.group, random, now);
+        change(source.group, random, now);
       }
       return random.below(100) < 2 ? "breaks before" : random.below(100) < 2 ? "breaks after" : undefined;
     };
     const sender = await Sender.open(pacedPorts(), { ...settings, ...SLOW, maxFailures: 1000 });
     for (let round = 0; round < 3; round++) await sender.round(signal);
-    centre.fault = () => undefined;
+    target.fault = () => undefined;
     for (let round = 0; round < 4; round++) await sender.round(signal);
-    for (const device of DEVICES) expect(await rowsOf(centre.group, device)).toEqual(await rowsOf(edge.group, device));
+    for (const device of DEVICES)
+      expect(await rowsOf(target.group, device)).toEqual(await rowsOf(source.group, device));
     expect(rangesAhead).toBeGreaterThan(0);
     sender.close();
   });

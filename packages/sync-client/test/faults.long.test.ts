@@ -15,9 +15,9 @@ const noise = (random: SeededRandom) => () => random.below(2 ** 32) / 7;
 
 it("never resends an acknowledged chunk, whatever breaks", async () => {
   const random = new SeededRandom(SEED);
-  const { edge, centre, settings } = await start();
+  const { source, target, settings } = await start();
   const answered = new Set<number>();
-  centre.fault = ({ chunk }) => {
+  target.fault = ({ chunk }) => {
     if (chunk === null) return random.below(100) < 5 ? "breaks before" : undefined;
     expect(answered.has(chunk.checksum), `SEED=${SEED}`).toBe(false);
     if (random.below(100) < 15) return "breaks before";
@@ -29,59 +29,59 @@ it("never resends an acknowledged chunk, whatever breaks", async () => {
   const sender = await Sender.open(portsOf(), { ...settings, maxFailures: 1000 });
   for (let round = 0; round < 2; round++) {
     for (let device = 0; device < 6; device++)
-      edge.group.write(`root.sg.d${device}`, round * 10_000, 20_000, noise(random));
+      source.group.write(`root.sg.d${device}`, round * 10_000, 20_000, noise(random));
     await sender.round(signal);
-    for (let device = 0; device < 6; device++) await expectSameRows(centre.group, edge.group, `root.sg.d${device}`);
+    for (let device = 0; device < 6; device++) await expectSameRows(target.group, source.group, `root.sg.d${device}`);
   }
   expect(answered.size).toBeGreaterThan(5);
   sender.close();
 });
 
 it("resumes from sync.log after a restart, even within a device", async () => {
-  const { edge, centre, settings } = await start();
+  const { source, target, settings } = await start();
   const random = new SeededRandom(1);
-  for (let from = 0; from < 200_000; from += 50_000) edge.group.write(DEVICE, from, 50_000, noise(random));
+  for (let from = 0; from < 200_000; from += 50_000) source.group.write(DEVICE, from, 50_000, noise(random));
   const isGone = new RingtideError("OVERLOADED", "busy");
-  centre.fault = () => (centre.chunks.length >= 4 ? { refuses: isGone } : undefined);
+  target.fault = () => (target.chunks.length >= 4 ? { refuses: isGone } : undefined);
   const first = await Sender.open(portsOf(), { ...settings, maxFailures: 2 });
   await expect(first.round(signal)).rejects.toMatchObject({ code: "OVERLOADED" });
   first.close();
-  expect(centre.chunks).toHaveLength(4);
-  centre.fault = () => undefined;
+  expect(target.chunks).toHaveLength(4);
+  target.fault = () => undefined;
   const second = await Sender.open(portsOf(), settings);
   await second.round(signal);
-  expect(new Set(centre.chunks.map(({ checksum }) => checksum)).size).toBe(centre.chunks.length);
-  await expectSameRows(centre.group, edge.group, DEVICE);
+  expect(new Set(target.chunks.map(({ checksum }) => checksum)).size).toBe(target.chunks.length);
+  await expectSameRows(target.group, source.group, DEVICE);
   second.close();
 });
 
 it("ends a round after too many consecutive failures, and resumes in the next", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(DEVICE, 0, 10);
+  const { source, target, settings } = await start();
+  source.group.write(DEVICE, 0, 10);
   let attempts = 0;
-  centre.fault = () => {
+  target.fault = () => {
     attempts++;
     return "breaks before";
   };
   const sender = await Sender.open(portsOf(), { ...settings, maxFailures: 3 });
   await expect(sender.round(signal)).rejects.toMatchObject({ code: "NET_CLOSED" });
   expect(attempts).toBe(3);
-  centre.fault = () => undefined;
+  target.fault = () => undefined;
   expect(await sender.round(signal)).toMatchObject({ rows: 10 });
   sender.close();
 });
 
 it("continues with the other groups when the target rejects data of one, and reports that group", async () => {
-  const { edge, centre, settings } = await start();
+  const { source, target, settings } = await start();
   const others = [GROUP + 1, GROUP + 2];
-  for (const number of others) edge.groups.set(number, await Group.start(number));
+  for (const number of others) source.groups.set(number, await Group.start(number));
   const write = (round: number) =>
-    edge.groups.forEach((group, number) => {
+    source.groups.forEach((group, number) => {
       group.write(`${DEVICE}${number}`, round * 10, 10);
     });
   let refusals = 0;
   let refused: number | undefined;
-  centre.fault = ({ range, chunk }) => {
+  target.fault = ({ range, chunk }) => {
     if (range !== null) refused = range.group === GROUP + 1 ? range.group : undefined;
     if (refused === undefined || chunk === null) return undefined;
     refusals++;
@@ -95,35 +95,35 @@ it("continues with the other groups when the target rejects data of one, and rep
       message: "data(1,1) is stalled, other groups continue: no such value",
     });
     for (const number of [GROUP, GROUP + 2])
-      expect(await centre.group.rows(`${DEVICE}${number}`)).toHaveLength(10 * (round + 1));
+      expect(await target.group.rows(`${DEVICE}${number}`)).toHaveLength(10 * (round + 1));
   }
   // A rejected part is retried once, in case it was corrupted in transit.
   expect(refusals).toBe(4);
-  centre.fault = () => undefined;
+  target.fault = () => undefined;
   expect(await sender.round(signal)).toMatchObject({ rows: 20 });
   sender.close();
 });
 
 it("moves to the next range when another node's client has advanced the feed", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(DEVICE, 0, 10);
+  const { source, target, settings } = await start();
+  source.group.write(DEVICE, 0, 10);
   const here = await Sender.open(portsOf(), settings);
   await here.round(signal);
   const there = await Sender.open(portsOf(), { ...settings, centre: "there" });
   for (let round = 1; round < 4; round++) {
-    edge.group.write(DEVICE, round * 10, 10);
+    source.group.write(DEVICE, round * 10, 10);
     await there.round(signal);
   }
-  edge.group.write(DEVICE, 40, 10);
+  source.group.write(DEVICE, 40, 10);
   await here.round(signal);
-  await expectSameRows(centre.group, edge.group, DEVICE);
+  await expectSameRows(target.group, source.group, DEVICE);
   here.close();
   there.close();
 });
 
 it("sends from a full disk, where sync.log cannot be written", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(DEVICE, 0, 10);
+  const { source, target, settings } = await start();
+  source.group.write(DEVICE, 0, 10);
   const ports = portsOf();
   let refused = 0;
   const disk = wrapDisk(ports.disk, {
@@ -135,33 +135,33 @@ it("sends from a full disk, where sync.log cannot be written", async () => {
   const sender = await Sender.open({ ...ports, disk }, settings);
   expect(await sender.round(signal)).toMatchObject({ rows: 10 });
   expect(refused).toBeGreaterThan(0);
-  expect(await centre.group.rows(DEVICE)).toHaveLength(10);
+  expect(await target.group.rows(DEVICE)).toHaveLength(10);
   sender.close();
 });
 
 it("relinks the files when the group splits while a range is sent", async () => {
-  const { edge, centre, settings } = await start();
-  for (let device = 0; device < 100; device++) edge.group.write(`${DEVICE}${device}`, 0, 2000, Math.sin);
-  edge.onLink = () => {
-    edge.epoch = 7;
+  const { source, target, settings } = await start();
+  for (let device = 0; device < 100; device++) source.group.write(`${DEVICE}${device}`, 0, 2000, Math.sin);
+  source.onLink = () => {
+    source.epoch = 7;
   };
   const sender = await Sender.open(portsOf(), { ...settings, maxBytesPerSecond: 40_000 });
   expect(await sender.round(signal)).toMatchObject({ ranges: 1 });
   sender.close();
-  expect(edge.asked.filter((command) => command === "link")).toHaveLength(2);
-  for (let device = 0; device < 100; device++) await expectSameRows(centre.group, edge.group, `${DEVICE}${device}`);
+  expect(source.asked.filter((command) => command === "link")).toHaveLength(2);
+  for (let device = 0; device < 100; device++) await expectSameRows(target.group, source.group, `${DEVICE}${device}`);
 });
 
 it("drops queued chunks when the group splits during an outage", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(`${DEVICE}0`, 0, 2000, Math.sin);
+  const { source, target, settings } = await start();
+  source.group.write(`${DEVICE}0`, 0, 2000, Math.sin);
   let linksOfFirst = 0;
-  const links = () => edge.asked.filter((command) => command === "link").length;
-  centre.fault = ({ chunk }) => {
+  const links = () => source.asked.filter((command) => command === "link").length;
+  target.fault = ({ chunk }) => {
     if (chunk === null) return undefined;
-    edge.epoch = 7;
+    source.epoch = 7;
     // The connection stays down until the node has reported the split.
-    if (edge.notes.length === 0) return "breaks before";
+    if (source.notes.length === 0) return "breaks before";
     linksOfFirst ||= links();
     return undefined;
   };
@@ -169,18 +169,18 @@ it("drops queued chunks when the group splits during an outage", async () => {
   expect(await sender.round(signal)).toMatchObject({ ranges: 1 });
   sender.close();
   expect(linksOfFirst).toBe(2);
-  expect(await centre.group.rows(`${DEVICE}0`)).toHaveLength(2000);
+  expect(await target.group.rows(`${DEVICE}0`)).toHaveLength(2000);
 });
 
 it("reads a range again when the target reports that its group has split", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(`${DEVICE}0`, 0, 2000, Math.sin);
+  const { source, target, settings } = await start();
+  source.group.write(`${DEVICE}0`, 0, 2000, Math.sin);
   let refusals = 2;
-  centre.fault = ({ chunk }) =>
+  target.fault = ({ chunk }) =>
     chunk !== null && refusals-- > 0 ? { refuses: new RingtideError("SOURCE_SPLIT", "read too early") } : undefined;
   const sender = await Sender.open(portsOf(), settings);
   expect(await sender.round(signal)).toMatchObject({ ranges: 1 });
   sender.close();
-  expect(edge.asked.filter((command) => command === "link")).toHaveLength(3);
-  expect(await centre.group.rows(`${DEVICE}0`)).toHaveLength(2000);
+  expect(source.asked.filter((command) => command === "link")).toHaveLength(3);
+  expect(await target.group.rows(`${DEVICE}0`)).toHaveLength(2000);
 });

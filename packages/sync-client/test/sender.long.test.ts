@@ -22,41 +22,41 @@ async function sendOnce(settings: SenderSettings) {
 }
 
 it("sends rows, updates and deletions to the target, round by round", async () => {
-  const { edge, centre, settings } = await start();
+  const { source, target, settings } = await start();
   const sender = await Sender.open(portsOf(), { ...settings, periodMs: 10_000 });
-  edge.group.write(DEVICE, 0, 1000);
+  source.group.write(DEVICE, 0, 1000);
   expect(await sender.round(signal)).toMatchObject({ rows: 1000, ranges: 1, refused: 0 });
-  edge.group.write(DEVICE, 500, 1000, (time) => -time);
-  edge.group.apply({ kind: "deleteData", patterns: ["root.**"], from: 0n, to: 9n });
+  source.group.write(DEVICE, 500, 1000, (time) => -time);
+  source.group.apply({ kind: "deleteData", patterns: ["root.**"], from: 0n, to: 9n });
   await sender.round(signal);
-  await expectSameRows(centre.group, edge.group, DEVICE);
-  expect((await centre.group.rows(DEVICE)).length).toBe(1490);
-  const flushes = edge.group.flushes;
-  edge.group.write(DEVICE, 2000, 1);
+  await expectSameRows(target.group, source.group, DEVICE);
+  expect((await target.group.rows(DEVICE)).length).toBe(1490);
+  const flushes = source.group.flushes;
+  source.group.write(DEVICE, 2000, 1);
   await sender.round(signal);
-  expect(edge.group.flushes, "one file per round").toBe(flushes + 1);
-  expect(centre.callers[0]?.metadata).toMatchObject({ "ringtide-user": "edge", "ringtide-password": "secret" });
+  expect(source.group.flushes, "one file per round").toBe(flushes + 1);
+  expect(target.callers[0]?.metadata).toMatchObject({ "ringtide-user": "edge", "ringtide-password": "secret" });
   sender.close();
 });
 
 it("sends nothing when there is nothing new", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(DEVICE, 0, 10);
+  const { source, target, settings } = await start();
+  source.group.write(DEVICE, 0, 10);
   const sender = await Sender.open(portsOf(), settings);
   await sender.round(signal);
   await sender.round(signal);
-  const greetings = centre.greetings.length;
+  const greetings = target.greetings.length;
   expect(await sender.round(signal)).toMatchObject({ rows: 0, ranges: 0, sentBytes: 0 });
-  expect(centre.greetings.length).toBe(greetings);
+  expect(target.greetings.length).toBe(greetings);
   sender.close();
 });
 
 it("leaves nothing behind after a round", async () => {
-  const { edge, settings } = await start();
+  const { source, settings } = await start();
   const running = new AbortController();
   const sender = await Sender.open(portsOf(), settings);
   for (let round = 0; round < 3; round++) {
-    edge.group.write(DEVICE, round * 10, 10);
+    source.group.write(DEVICE, round * 10, 10);
     await sender.round(running.signal);
   }
   expect(getEventListeners(running.signal, "abort")).toEqual([]);
@@ -64,12 +64,12 @@ it("leaves nothing behind after a round", async () => {
 });
 
 it("rereads its node's key when the node has restarted between two rounds", async () => {
-  const { edge, settings } = await start();
+  const { source, settings } = await start();
   const ports = portsOf();
   const connect = vi.spyOn(ports.net, "connect");
   const sender = await Sender.open(ports, settings);
   await sender.round(signal);
-  edge.group.write(DEVICE, 0, 10);
+  source.group.write(DEVICE, 0, 10);
   const [toNode] = connect.mock.results;
   vi.spyOn(toNode?.value as Connection, "unary").mockRejectedValue(new RingtideError("UNAUTHENTICATED", "another key"));
   expect(await sender.round(signal)).toMatchObject({ rows: 10 });
@@ -77,10 +77,10 @@ it("rereads its node's key when the node has restarted between two rounds", asyn
 });
 
 it("reports an unreadable file to its node, and continues with an intact copy", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(DEVICE, 0, 1000);
+  const { source, target, settings } = await start();
+  source.group.write(DEVICE, 0, 1000);
   const told: (string | undefined)[] = [];
-  edge.onLink = (directory, damaged) => {
+  source.onLink = (directory, damaged) => {
     told.push(damaged);
     const file = readdirSync(directory).find((name) => name.endsWith(".tsfile")) ?? "";
     // Flips a bit the first time. The second flip restores the file.
@@ -91,87 +91,87 @@ it("reports an unreadable file to its node, and continues with an intact copy", 
   };
   expect(await sendOnce(settings)).toMatchObject({ ranges: 1 });
   expect(told).toEqual([undefined, expect.stringMatching(/^\d+-\d+\.tsfile$/)]);
-  expect(await centre.group.rows(DEVICE)).toHaveLength(1000);
+  expect(await target.group.rows(DEVICE)).toHaveLength(1000);
 });
 
 it("puts rows below the target path, and leaves out other storage groups and deletions", async () => {
-  const { edge, centre, settings } = await start();
-  edge.storageGroups = ["root.a", "root.b"];
-  edge.group.write("root.a.d", 0, 10);
-  edge.group.write("root.b.d", 0, 10);
+  const { source, target, settings } = await start();
+  source.storageGroups = ["root.a", "root.b"];
+  source.group.write("root.a.d", 0, 10);
+  source.group.write("root.b.d", 0, 10);
   const chosen = { ...settings, targetPath: "root.f7", storageGroups: ["root.a"], sendsDeletions: false };
   await sendOnce(chosen);
-  edge.group.apply({ kind: "deleteData", patterns: ["root.a.**"], from: 0n, to: 4n });
-  edge.group.write("root.a.d", 10, 5);
+  source.group.apply({ kind: "deleteData", patterns: ["root.a.**"], from: 0n, to: 4n });
+  source.group.write("root.a.d", 10, 5);
   await sendOnce(chosen);
-  expect(await centre.group.rows("root.f7.a.d")).toHaveLength(15);
-  const series = centre.group.engine.schema.match(new PathPattern("root"), { prefix: true });
+  expect(await target.group.rows("root.f7.a.d")).toHaveLength(15);
+  const series = target.group.engine.schema.match(new PathPattern("root"), { prefix: true });
   expect(Array.from(series, ({ device }) => device)).toEqual(["root.f7.a.d"]);
-  expect(centre.greetings.at(-1)).toMatchObject({ targetPath: "root.f7", storageGroups: ["root.f7.a"] });
+  expect(target.greetings.at(-1)).toMatchObject({ targetPath: "root.f7", storageGroups: ["root.f7.a"] });
 });
 
 it("leaves out series whose paths are too long on the target, and records them", async () => {
-  const { edge, centre, settings } = await start();
+  const { source, target, settings } = await start();
   const long = "x".repeat(1000);
-  edge.group.write(DEVICE, 0, 3, undefined, ["s", long]);
+  source.group.write(DEVICE, 0, 3, undefined, ["s", long]);
   const report = await sendOnce({ ...settings, targetPath: `root.${"f".repeat(30)}` });
   expect(report).toMatchObject({ rows: 3, refused: 1 });
-  expect(JSON.parse(edge.notes.at(-1) ?? "").refused).toMatchObject([{ path: `root.sg.d.${long}` }]);
-  expect(await centre.group.rows(`root.${"f".repeat(30)}.sg.d`)).toHaveLength(3);
+  expect(JSON.parse(source.notes.at(-1) ?? "").refused).toMatchObject([{ path: `root.sg.d.${long}` }]);
+  expect(await target.group.rows(`root.${"f".repeat(30)}.sg.d`)).toHaveLength(3);
 });
 
 it("records rejected series even when the round ends early", async () => {
-  const { edge, centre, settings } = await start();
+  const { source, target, settings } = await start();
   const long = "x".repeat(1000);
-  edge.group.write(DEVICE, 0, 3, undefined, ["s", long]);
-  centre.fault = ({ chunk }) => (chunk !== null && centre.chunks.length > 0 ? "breaks before" : undefined);
+  source.group.write(DEVICE, 0, 3, undefined, ["s", long]);
+  target.fault = ({ chunk }) => (chunk !== null && target.chunks.length > 0 ? "breaks before" : undefined);
   const round = sendOnce({ ...settings, targetPath: `root.${"f".repeat(30)}`, maxFailures: 1 });
   await expect(round).rejects.toMatchObject({ code: "NET_CLOSED" });
-  expect(JSON.parse(edge.notes.at(-1) ?? "{}").refused).toMatchObject([{ path: `root.sg.d.${long}` }]);
+  expect(JSON.parse(source.notes.at(-1) ?? "{}").refused).toMatchObject([{ path: `root.sg.d.${long}` }]);
 });
 
 it("sends a storage group from when it is added to the list, and the rest when it is told to", async () => {
-  const { edge, centre, settings } = await start();
-  edge.storageGroups = ["root.a", "root.b"];
-  for (const device of ["root.a.d", "root.b.d"]) edge.group.write(device, 0, 10);
+  const { source, target, settings } = await start();
+  source.storageGroups = ["root.a", "root.b"];
+  for (const device of ["root.a.d", "root.b.d"]) source.group.write(device, 0, 10);
   await sendOnce({ ...settings, storageGroups: ["root.a"] });
-  edge.group.write("root.b.d", 10, 5);
+  source.group.write("root.b.d", 10, 5);
   const both = { ...settings, storageGroups: ["root.a", "root.b"] };
   await sendOnce(both);
-  const rows = await edge.group.rows("root.b.d");
-  expect(await centre.group.rows("root.b.d")).toEqual(rows.slice(10));
+  const rows = await source.group.rows("root.b.d");
+  expect(await target.group.rows("root.b.d")).toEqual(rows.slice(10));
   const sender = await Sender.open(portsOf(), both);
   await sender.resend(new PathPattern("root.b"), () => ({ from: 0n, to: 99n }), signal);
   sender.close();
-  expect(await centre.group.rows("root.b.d")).toEqual(rows);
+  expect(await target.group.rows("root.b.d")).toEqual(rows);
 });
 
 it("announces new storage groups to the target", async () => {
-  const { edge, centre, settings } = await start();
+  const { source, target, settings } = await start();
   const sender = await Sender.open(portsOf(), settings);
-  edge.group.write(DEVICE, 0, 10);
+  source.group.write(DEVICE, 0, 10);
   await sender.round(signal);
-  edge.storageGroups = ["root.sg", "root.other"];
-  edge.group.write("root.other.d", 0, 10);
+  source.storageGroups = ["root.sg", "root.other"];
+  source.group.write("root.other.d", 0, 10);
   await sender.round(signal);
-  expect(centre.greetings.at(-1)?.storageGroups).toEqual(["root.sg", "root.other"]);
+  expect(target.greetings.at(-1)?.storageGroups).toEqual(["root.sg", "root.other"]);
   sender.close();
 });
 
 it("starts from scratch only on request", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(DEVICE, 0, 10);
+  const { source, target, settings } = await start();
+  source.group.write(DEVICE, 0, 10);
   await sendOnce(settings);
-  const [first] = edge.feeds;
-  centre.clusterUuid = "another";
+  const [first] = source.feeds;
+  target.clusterUuid = "another";
   await expect(sendOnce(settings)).rejects.toMatchObject({
     code: "CLUSTER_MISMATCH",
     message: expect.stringContaining("--from-start"),
   });
-  expect(edge.feeds).toEqual([first]);
+  expect(source.feeds).toEqual([first]);
   expect(await sendOnce({ ...settings, fromStart: true })).toMatchObject({ ranges: 1 });
-  expect(edge.feeds).toMatchObject([{ name: "centre", settings: { clusterUuid: "another" } }]);
-  expect(edge.feeds[0]?.id).not.toBe(first?.id);
+  expect(source.feeds).toMatchObject([{ name: "centre", settings: { clusterUuid: "another" } }]);
+  expect(source.feeds[0]?.id).not.toBe(first?.id);
   await expect(sendOnce({ ...settings, targetPath: "root.b" })).rejects.toMatchObject({ code: "CONFIG_CONFLICT" });
 });
 
@@ -180,18 +180,18 @@ it.each([
   ["NO_PERMISSION", "grant"],
   ["CONFIG_MISMATCH", "precision"],
 ] as const)("ends the round at once when the centre refuses it with %s", async (code, advice) => {
-  const { centre, settings } = await start();
-  centre.greet = () => {
+  const { target, settings } = await start();
+  target.greet = () => {
     throw new RingtideError(code, "another precision");
   };
   await expect(sendOnce(settings)).rejects.toMatchObject({ code, message: expect.stringContaining(advice) });
-  expect(centre.greetings).toHaveLength(1);
+  expect(target.greetings).toHaveLength(1);
 });
 
 it("needs operator action when the target knows another range at this position", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(DEVICE, 0, 10);
-  centre.fault = () => ({ refuses: new RingtideError("SOURCE_MISMATCH", "another range") });
+  const { source, target, settings } = await start();
+  source.group.write(DEVICE, 0, 10);
+  target.fault = () => ({ refuses: new RingtideError("SOURCE_MISMATCH", "another range") });
   await expect(sendOnce(settings)).rejects.toMatchObject({
     code: "SOURCE_MISMATCH",
     message: expect.stringContaining("--from-start"),
@@ -199,43 +199,43 @@ it("needs operator action when the target knows another range at this position",
 });
 
 it("does nothing while the sync target is paused", async () => {
-  const { edge, settings } = await start();
-  edge.group.write(DEVICE, 0, 10);
+  const { source, settings } = await start();
+  source.group.write(DEVICE, 0, 10);
   await sendOnce(settings);
-  edge.feeds = edge.feeds.map((feed) => ({ ...feed, isPaused: true }));
-  edge.group.write(DEVICE, 10, 10);
+  source.feeds = source.feeds.map((feed) => ({ ...feed, isPaused: true }));
+  source.group.write(DEVICE, 10, 10);
   expect(await sendOnce(settings)).toMatchObject({ ranges: 0, isPaused: true });
 });
 
 it("logs a failure, a pause and a recovery once each, however many rounds they last", async () => {
-  const { edge, centre, settings } = await start();
+  const { source, target, settings } = await start();
   const lines: string[] = [];
   const note = (message: string) => lines.push(message);
   const logger: Logger = { ...nullLogger, info: note, warn: note, error: note };
   const sender = await Sender.open(portsOf({ logger }), { ...settings, periodMs: 200, maxFailures: 2 });
   const stop = new AbortController();
   const running = sender.run(stop.signal);
-  const arrived = async () => expect.poll(() => centre.group.rows(DEVICE)).toEqual(await edge.group.rows(DEVICE));
-  edge.group.write(DEVICE, 0, 10);
+  const arrived = async () => expect.poll(() => target.group.rows(DEVICE)).toEqual(await source.group.rows(DEVICE));
+  source.group.write(DEVICE, 0, 10);
   await arrived();
   let refusals = 0;
-  centre.greet = () => {
+  target.greet = () => {
     refusals++;
     throw new RingtideError("OVERLOADED", "busy");
   };
   await eventually("the target has rejected several attempts", () => {
     // The stream of a round in progress needs no greeting.
-    edge.group.write(DEVICE, 10, 10);
+    source.group.write(DEVICE, 10, 10);
     return refusals > 6;
   });
-  expect(edge.trouble).toBe("OVERLOADED");
+  expect(source.trouble).toBe("OVERLOADED");
   const pause = (isPaused: boolean) => {
-    edge.feeds = edge.feeds.map((feed) => ({ ...feed, isPaused }));
+    source.feeds = source.feeds.map((feed) => ({ ...feed, isPaused }));
   };
   pause(true);
-  const asked = edge.asked.length;
-  await expect.poll(() => edge.asked.length).toBeGreaterThan(asked + 10);
-  centre.greet = () => undefined;
+  const asked = source.asked.length;
+  await expect.poll(() => source.asked.length).toBeGreaterThan(asked + 10);
+  target.greet = () => undefined;
   pause(false);
   await arrived();
   await expect.poll(() => lines).toHaveLength(3);
@@ -250,27 +250,27 @@ it("logs a failure, a pause and a recovery once each, however many rounds they l
 });
 
 it("clears its error at the node when it is stopped", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(DEVICE, 0, 10);
-  centre.greet = () => {
+  const { source, target, settings } = await start();
+  source.group.write(DEVICE, 0, 10);
+  target.greet = () => {
     throw new RingtideError("NO_PERMISSION", "nothing for you");
   };
   const sender = await Sender.open(portsOf(), settings);
   const stop = new AbortController();
   const running = sender.run(stop.signal);
-  await expect.poll(() => edge.trouble).toBe("NO_PERMISSION");
+  await expect.poll(() => source.trouble).toBe("NO_PERMISSION");
   stop.abort();
   await running;
-  expect(edge.trouble).toBeUndefined();
+  expect(source.trouble).toBeUndefined();
   sender.close();
 });
 
 it("reports why a resend failed, even when it cannot end its feed", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(DEVICE, 0, 10);
+  const { source, target, settings } = await start();
+  source.group.write(DEVICE, 0, 10);
   await sendOnce(settings);
-  centre.fault = () => {
-    edge.refusesToEnd = true;
+  target.fault = () => {
+    source.refusesToEnd = true;
     return { refuses: new RingtideError("NO_PERMISSION", "nothing for you") };
   };
   const sender = await Sender.open(portsOf(), settings);
@@ -300,7 +300,7 @@ it("mentions the allowlist when the target disconnects immediately", async () =>
 });
 
 it("reports which cluster is not running", async () => {
-  const { edge, settings } = await start();
+  const { source, settings } = await start();
   const listener = await portsOf().net.listen(
     { host: "127.0.0.1", port: 0 },
     { service: "none", maxConnections: 1, maxMessageBytes: 1, handlers: {} },
@@ -312,25 +312,25 @@ it("reports which cluster is not running", async () => {
     message: expect.stringContaining("is_sync_enable"),
   });
   const endpoint = JSON.stringify({ address: `${closed.host}:${closed.port}` });
-  writeFileSync(`${edge.dataDirectory}/owner-door.json`, endpoint);
+  writeFileSync(`${source.dataDirectory}/owner-door.json`, endpoint);
   await expect(sendOnce(settings)).rejects.toMatchObject({
     code: "NET_UNREACHABLE",
-    message: expect.stringContaining(`the node of ${edge.dataDirectory} is not running`),
+    message: expect.stringContaining(`the node of ${source.dataDirectory} is not running`),
   });
 });
 
 it("sends some series and times again, as they are now, and only once", async () => {
-  const { edge, centre, settings } = await start();
-  edge.group.write(DEVICE, 0, 5000, undefined, ["s", "t"]);
-  edge.group.write("root.sg.other", 0, 100);
+  const { source, target, settings } = await start();
+  source.group.write(DEVICE, 0, 5000, undefined, ["s", "t"]);
+  source.group.write("root.sg.other", 0, 100);
   await sendOnce({ ...settings, storageGroups: ["root.sg.other"] });
-  edge.group.write(DEVICE, 1000, 10, (time) => -time, ["s"]);
+  source.group.write(DEVICE, 1000, 10, (time) => -time, ["s"]);
   const sender = await Sender.open(portsOf(), settings);
   const report = await sender.resend(new PathPattern(`${DEVICE}.s`), () => ({ from: 1000n, to: 4499n }), signal);
   expect(report).toMatchObject({ rows: 3500 });
-  const expected = (await edge.group.rows(DEVICE)).filter(([time]) => time >= 1000n && time < 4500n);
-  expect(await centre.group.rows(DEVICE)).toEqual(expected);
-  expect(edge.feeds, "its feed is gone").toHaveLength(1);
+  const expected = (await source.group.rows(DEVICE)).filter(([time]) => time >= 1000n && time < 4500n);
+  expect(await target.group.rows(DEVICE)).toEqual(expected);
+  expect(source.feeds, "its feed is gone").toHaveLength(1);
   expect(await sender.resend(new PathPattern("root.none"), () => ({ from: 0n, to: 9n }), signal)).toMatchObject({
     rows: 0,
   });
@@ -338,14 +338,14 @@ it("sends some series and times again, as they are now, and only once", async ()
 });
 
 it("names the feed's target cluster in each greeting that has a feed", async () => {
-  const { edge, centre, settings } = await start();
+  const { source, target, settings } = await start();
   const sender = await Sender.open(portsOf(), settings);
-  edge.group.write(DEVICE, 0, 10);
+  source.group.write(DEVICE, 0, 10);
   await sender.round(signal);
-  centre.clusterUuid = "another";
-  edge.group.write(DEVICE, 10, 10);
+  target.clusterUuid = "another";
+  source.group.write(DEVICE, 10, 10);
   await expect(sender.round(signal)).rejects.toThrow("another cluster now responds");
   sender.close();
-  const meant = centre.greetings.filter(({ feed }) => feed > 0).map(({ centreUuid }) => centreUuid);
+  const meant = target.greetings.filter(({ feed }) => feed > 0).map(({ centreUuid }) => centreUuid);
   expect(new Set(meant)).toEqual(new Set(["centre-uuid"]));
 });

@@ -174,13 +174,13 @@ describe("rows that are already expired when they are written", () => {
       onRound,
     });
     await both.form();
-    const run = (cluster: typeof both.edge, sql: string) =>
+    const run = (cluster: typeof both.source, sql: string) =>
       cluster.runFor(
         cluster.connect().then(({ session }) => session.execute(sql)),
         60_000,
       );
-    await run(both.centre, `SET TTL TO root.** ${DAY_MS}`);
-    await run(both.edge, "INSERT INTO root.a.d(time, s) VALUES (1, 1), (2, 1), (now(), 1)");
+    await run(both.target, `SET TTL TO root.** ${DAY_MS}`);
+    await run(both.source, "INSERT INTO root.a.d(time, s) VALUES (1, 1), (2, 1), (now(), 1)");
     both.startSenders();
     await both.world.scheduler.runUntil(() => reports.some(({ rows }) => rows > 0), both.world.nowMs + 60_000);
     expect(reports.filter(({ rows }) => rows > 0)).toMatchObject([{ rows: 3, expired: 2 }]);

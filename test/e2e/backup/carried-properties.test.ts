@@ -218,9 +218,9 @@ it("a partial restore below a template activates the template again", async () =
 });
 
 it("sync sends the properties to the target cluster, and later changes by ALTER", async () => {
-  const centre = await startTestCluster({ nodes: 1, flags: { cluster_name: "centre" } });
-  const there = await sessionOf(centre);
-  const { host, port } = addressOf(centre.nodes[0]?.sync ?? "");
+  const target = await startTestCluster({ nodes: 1, flags: { cluster_name: "centre" } });
+  const there = await sessionOf(target);
+  const { host, port } = addressOf(target.nodes[0]?.sync ?? "");
   const own = ["--data_dirs", state.nodes[0]?.dataDirectory ?? "", "--home", state.directory];
   const flags = [...own, "--server_ip", host, "--server_port", `${port}`, "--sync_period_in_second", "1"];
   const sender = new Script("start-sync-client.sh", flags);

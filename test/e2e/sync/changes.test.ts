@@ -9,29 +9,29 @@ import { greet, Sender, syncConnection } from "../../support/sync-client.ts";
 
 /* Tests what the source cluster's operators see when the target cluster has its own rows and properties. */
 
-let edge: LocalClusterState;
-let centre: LocalClusterState;
+let source: LocalClusterState;
+let target: LocalClusterState;
 let from: Session;
 let to: Session;
 
 beforeAll(async () => {
-  [edge, centre] = await Promise.all([
+  [source, target] = await Promise.all([
     startTestCluster({ nodes: 1 }),
     startTestCluster({ nodes: 1, flags: { cluster_name: "centre" } }),
   ]);
-  [from, to] = [await connect({ addresses: rpcAddresses(edge) }), await connect({ addresses: rpcAddresses(centre) })];
+  [from, to] = [await connect({ addresses: rpcAddresses(source) }), await connect({ addresses: rpcAddresses(target) })];
   await to.execute("SET STORAGE GROUP TO root.f7.line");
 });
 afterAll(async () => {
   for (const session of [from, to]) await session.close();
-  await Promise.all([edge, centre].map(endTestCluster));
+  await Promise.all([source, target].map(endTestCluster));
 });
 
 const SENT = ["--target_path", "root.f7", "--sync_storage_groups", "root.line"];
 
 function client(...flags: string[]) {
-  const own = ["--data_dirs", edge.nodes[0]?.dataDirectory ?? "", "--home", edge.directory];
-  const { port } = addressOf(centre.nodes[0]?.sync ?? "");
+  const own = ["--data_dirs", source.nodes[0]?.dataDirectory ?? "", "--home", source.directory];
+  const { port } = addressOf(target.nodes[0]?.sync ?? "");
   return runScript("start-sync-client.sh", [...own, "--server_port", `${port}`, ...flags]);
 }
 
@@ -72,7 +72,7 @@ it("widens a series on the target when the source has widened it", async () => {
 it("follows series that the source creates again with other numeric types, or alters", async () => {
   const post = async (route: string, body: string) =>
     expect(
-      (await fetch(`http://${edge.nodes[0]?.influx}/${route}&db=line&u=root&p=root`, { method: "POST", body })).ok,
+      (await fetch(`http://${source.nodes[0]?.influx}/${route}&db=line&u=root&p=root`, { method: "POST", body })).ok,
     ).toBe(true);
   await post("write?precision=ms", "again w=1i,x=0.5 1");
   await from.execute("ALTER DATABASE root.line WITH EXPIRE_SERIES=true");
@@ -118,7 +118,7 @@ it("reports held-back deletions and conflicts in the client and in nodetool", as
   expect([code, await timesOf("root.f7.line.m2")], err).toEqual([0, [1, 2, 11]]);
   expect(err).toContain("the target cluster keeps 2 rows in the deleted time range");
   expect(err).toContain("the target cluster also has 2 points");
-  const { out } = await runScript("nodetool.sh", ["-p", `${addressOf(edge.nodes[0]?.rpc ?? "").port}`, "sync"]);
+  const { out } = await runScript("nodetool.sh", ["-p", `${addressOf(source.nodes[0]?.rpc ?? "").port}`, "sync"]);
   expect(out).toContain(`root.line.m2.s: ${conflict}`);
   expect(out).toContain("series in which a deletion was held back: 1 so far");
 });
@@ -127,7 +127,7 @@ it("the target keeps its own rows and properties when the sync client is release
   const device = "root.old.d";
   await to.execute(`CREATE TIMESERIES ${device}.s(speed) WITH DATATYPE=DOUBLE TAGS(hall=7, unit=rpm)`);
   await to.execute(`INSERT INTO ${device}(time, s) VALUES (1, 1), (2, 2), (3, 3)`);
-  const connection = syncConnection(addressOf(centre.nodes[0]?.sync ?? ""));
+  const connection = syncConnection(addressOf(target.nodes[0]?.sync ?? ""));
   onTestFinished(() => connection.close());
   expect(await greet(connection)).toMatchObject({ protocol: 1 });
   const sender = new Sender(connection);

@@ -10,26 +10,26 @@ import { authority, localCertificateFiles } from "../../support/tls.ts";
 it("sends over TLS as a user who may only write below one path", async () => {
   const files = await localCertificateFiles();
   const flags = { tls: "required", ...files };
-  const edge = await startTestCluster({ nodes: 1, flags });
-  onTestFinished(() => endTestCluster(edge));
-  const centre = await sharedCluster({ profile: "secured" });
+  const source = await startTestCluster({ nodes: 1, flags });
+  onTestFinished(() => endTestCluster(source));
+  const target = await sharedCluster({ profile: "secured" });
   const tls = { authorities: authority.certificate };
-  const from = await connect({ addresses: [edge.nodes[0]?.rpc ?? ""], tls });
+  const from = await connect({ addresses: [source.nodes[0]?.rpc ?? ""], tls });
   onTestFinished(() => from.close());
-  const to = await connect({ addresses: [centre.nodes[0]?.rpc ?? ""], ...SECURED_ROOT });
+  const to = await connect({ addresses: [target.nodes[0]?.rpc ?? ""], ...SECURED_ROOT });
   onTestFinished(() => to.close());
   await from.execute("INSERT INTO root.line1.m1(time, s) VALUES (1, 1.5)");
   await to.execute("CREATE USER factory7 'seven-7'");
   for (const privilege of ["INSERT_TIMESERIES", "CREATE_TIMESERIES", "SET_STORAGE_GROUP"])
     await to.execute(`GRANT USER factory7 PRIVILEGES ${privilege} ON root.f7`);
 
-  const password = `${edge.directory}/password`;
+  const password = `${source.directory}/password`;
   writeFileSync(password, "seven-7\n", { mode: 0o600 });
-  const { host, port } = addressOf(centre.nodes[0]?.sync ?? "");
+  const { host, port } = addressOf(target.nodes[0]?.sync ?? "");
   const run = (...more: string[]) =>
     runScript("start-sync-client.sh", [
-      ...["--server_ip", host, "--server_port", `${port}`, "--home", edge.directory, "--once"],
-      ...["--data_dirs", edge.nodes[0]?.dataDirectory ?? "", "--user", "factory7", "--password_file", password],
+      ...["--server_ip", host, "--server_port", `${port}`, "--home", source.directory, "--once"],
+      ...["--data_dirs", source.nodes[0]?.dataDirectory ?? "", "--user", "factory7", "--password_file", password],
       ...more,
     ]);
   const encrypted = ["--tls_ca", files.tls_authorities];

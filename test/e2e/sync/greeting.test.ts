@@ -3,7 +3,7 @@ import { connect, type Session } from "@ringtide/client";
 import type { Connection } from "@ringtide/common";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
-import { EDGE, greet, syncConnection } from "../../support/sync-client.ts";
+import { greet, SOURCE, syncConnection } from "../../support/sync-client.ts";
 
 let state: LocalClusterState;
 let session: Session;
@@ -91,6 +91,6 @@ it("rejects incompatible source clusters, and says why", async () => {
     await expect(greet(connection, greeting)).rejects.toMatchObject({ code, message });
   }
   // Clusters may back each other up, if each sends only its own data.
-  await greet(connection, { ...EDGE, ...below, storageGroups: ["root.a"] });
+  await greet(connection, { ...SOURCE, ...below, storageGroups: ["root.a"] });
   expect(await storageGroups()).not.toContain("root.centre.x");
 });

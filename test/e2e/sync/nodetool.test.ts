@@ -2,7 +2,7 @@ import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, type SyncReport } from "@ringtide/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
-import { beginCopy, CENTRE } from "../../support/copy-client.ts";
+import { beginCopy, TARGET } from "../../support/copy-client.ts";
 import { runScript } from "../../support/scripts.ts";
 import { greet, syncConnection } from "../../support/sync-client.ts";
 
@@ -37,7 +37,7 @@ it("lists, pauses and forgets sync targets and sources while no sync client is r
 
   const { copies, sources } = await report();
   expect(copies).toMatchObject([
-    { name: "centre", settings: CENTRE, state: "waits", bytesBehind: expect.any(Number) as number },
+    { name: "centre", settings: TARGET, state: "waits", bytesBehind: expect.any(Number) as number },
   ]);
   expect(copies[0]?.bytesBehind).toBeGreaterThan(0);
   expect(sources).toMatchObject([{ clusterName: "edge", targetPath: "root.edge", bytesPerSecond: 0 }]);

@@ -27,16 +27,16 @@ async function sites() {
     onTestFinished(() => session.close());
     return { session, sync, dataDirectory, directory: state.directory };
   };
-  const edge = await open({});
-  const centre = await open({ ip_white_list: LINK_ADDRESS });
-  const link = await Link.to(addressOf(centre.sync).port, { localAddress: LINK_ADDRESS });
+  const source = await open({});
+  const target = await open({ ip_white_list: LINK_ADDRESS });
+  const link = await Link.to(addressOf(target.sync).port, { localAddress: LINK_ADDRESS });
   onTestFinished(() => link.close());
   const login = { user: "edge", password: PASSWORD };
-  const proxy = await Tinyproxy.create({ directory: edge.directory, ...login, connectPort: link.port });
+  const proxy = await Tinyproxy.create({ directory: source.directory, ...login, connectPort: link.port });
   onTestFinished(() => proxy.kill());
   await proxy.start();
   const client = (env: Readonly<Record<string, string>>, ...flags: string[]): Script => {
-    const own = ["--home", edge.directory, "--data_dirs", edge.dataDirectory, "--target_path", "root.far"];
+    const own = ["--home", source.directory, "--data_dirs", source.dataDirectory, "--target_path", "root.far"];
     const port = flags.includes("--server_port") ? [] : ["--server_port", `${link.port}`];
     const tls = ["--tls_ca", certificates.files.tls_authorities];
     const script = new Script("start-sync-client.sh", [...own, ...port, ...tls, ...flags], { env });
@@ -44,16 +44,16 @@ async function sites() {
     return script;
   };
   const url = (user: string): string => `http://${user}@127.0.0.1:${proxy.port}`;
-  return { edge, centre, link, proxy, client, url };
+  return { source, target, link, proxy, client, url };
 }
 
 it.runIf(hasTinyproxy)("syncs every row once through a proxy that is killed during the transfer", async () => {
-  const { edge, centre, link, proxy, client, url } = await sites();
+  const { source, target, link, proxy, client, url } = await sites();
   for (let device = 0; device < DEVICES; device++) {
     const rows = Array.from({ length: ROWS }, (_, i) => `(${i}, ${Math.sin(device * ROWS + i)})`);
-    await edge.session.execute(`INSERT INTO root.line.d${device}(time, s) VALUES ${rows.join(", ")}`);
+    await source.session.execute(`INSERT INTO root.line.d${device}(time, s) VALUES ${rows.join(", ")}`);
   }
-  await edge.session.execute("FLUSH");
+  await source.session.execute("FLUSH");
   const flags = [
     "--max_bytes_per_second",
     "150000",
@@ -64,7 +64,7 @@ it.runIf(hasTinyproxy)("syncs every row once through a proxy that is killed duri
   ];
   const sender = client({ https_proxy: url(`edge:${PASSWORD}`) }, ...flags);
   const arrived = async (): Promise<number> => {
-    const [row] = await (await centre.session.execute("SELECT count(s) FROM root.far.line.*")).toArray();
+    const [row] = await (await target.session.execute("SELECT count(s) FROM root.far.line.*")).toArray();
     return (row?.values ?? []).reduce((sum: number, count) => sum + Number(count), 0);
   };
   await eventually("the transfer has begun", () => link.sentBytes > 50_000 || sender.child.exitCode !== null);
@@ -79,7 +79,7 @@ it.runIf(hasTinyproxy)("syncs every row once through a proxy that is killed duri
   expect(err).toContain(`through the proxy 127.0.0.1:${proxy.port}`);
   expect(err).not.toContain(PASSWORD);
 
-  const file = `${edge.directory}/proxy-password`;
+  const file = `${source.directory}/proxy-password`;
   writeFileSync(file, `${PASSWORD}\n`, { mode: 0o600 });
   const keys = ["--proxy", url("edge"), "--proxy_password_file", file];
   const verified = await client({ https_proxy: url("edge:wrong") }, ...keys, "--verify").finished();
@@ -88,8 +88,8 @@ it.runIf(hasTinyproxy)("syncs every row once through a proxy that is killed duri
 });
 
 it.runIf(hasTinyproxy)("says why a proxy refuses, without the password, and can bypass it", async () => {
-  const { edge, centre, client, url } = await sites();
-  await edge.session.execute("INSERT INTO root.line.d(time, s) VALUES (1, 1.5)");
+  const { source, target, client, url } = await sites();
+  await source.session.execute("INSERT INTO root.line.d(time, s) VALUES (1, 1.5)");
   const once = async (env: Readonly<Record<string, string>>, ...flags: string[]): Promise<string> => {
     const { code, out, err } = await client(env, "--once", ...flags).finished();
     expect(out + err).not.toContain("secret");
@@ -99,7 +99,7 @@ it.runIf(hasTinyproxy)("says why a proxy refuses, without the password, and can 
   expect(await once(wrong)).toMatch(
     /^1 .*PROXY_REFUSED: the proxy \S+ \(from https_proxy\) rejects the user or password/s,
   );
-  expect(await once({}, "--proxy", url(`edge:${PASSWORD}`), "--server_port", `${addressOf(centre.sync).port}`)).toMatch(
+  expect(await once({}, "--proxy", url(`edge:${PASSWORD}`), "--server_port", `${addressOf(target.sync).port}`)).toMatch(
     /^1 .*PROXY_REFUSED: .* refuses a tunnel to \S+ \(HTTP 403 Forbidden\)/s,
   );
   expect(await once({}, "--proxy", "socks5://edge:secret@127.0.0.1")).toMatch(/^1 CONFIG_INVALID_VALUE: proxy /);

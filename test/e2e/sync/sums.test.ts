@@ -65,12 +65,12 @@ it("returns count, first, last and sum per series and day, however far apart the
 
 it("requires the privilege to read, and reads only below the target path", async () => {
   await session.execute("CREATE USER edge 'edge-7'");
-  const [edge, wanted] = [as("edge", "edge-7"), { targetPath: "root.f7", path: "root.f7.b" }];
-  await expect(sumsOf(edge, wanted)).rejects.toMatchObject({ code: "NO_PERMISSION" });
+  const [source, wanted] = [as("edge", "edge-7"), { targetPath: "root.f7", path: "root.f7.b" }];
+  await expect(sumsOf(source, wanted)).rejects.toMatchObject({ code: "NO_PERMISSION" });
   await session.execute("GRANT USER edge PRIVILEGES READ_TIMESERIES ON root.f7");
-  expect(await sumsOf(edge, wanted)).toHaveLength(1);
+  expect(await sumsOf(source, wanted)).toHaveLength(1);
   for (const path of ["root.f8", "root.*", "f7"])
-    await expect(sumsOf(edge, { ...wanted, path })).rejects.toMatchObject({ code: "PATH_INVALID" });
+    await expect(sumsOf(source, { ...wanted, path })).rejects.toMatchObject({ code: "PATH_INVALID" });
 });
 
 it("reads devices of many series", async () => {

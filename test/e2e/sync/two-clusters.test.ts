@@ -10,18 +10,18 @@ import { runScript, Script } from "../../support/scripts.ts";
 
 const scripts: Script[] = [];
 const sessions: Session[] = [];
-let edge: LocalClusterState;
-let centre: LocalClusterState;
+let source: LocalClusterState;
+let target: LocalClusterState;
 let from: Session;
 let to: Session;
 
 beforeAll(async () => {
-  [edge, centre] = await Promise.all([
+  [source, target] = await Promise.all([
     startTestCluster({ nodes: 1 }),
     startTestCluster({ nodes: 3, flags: { cluster_name: "centre" } }),
   ]);
-  from = await connect({ addresses: edge.nodes.map(({ rpc }) => rpc) });
-  to = await connect({ addresses: centre.nodes.map(({ rpc }) => rpc) });
+  from = await connect({ addresses: source.nodes.map(({ rpc }) => rpc) });
+  to = await connect({ addresses: target.nodes.map(({ rpc }) => rpc) });
   sessions.push(from, to);
 });
 afterEach(async () => {
@@ -29,15 +29,15 @@ afterEach(async () => {
 });
 afterAll(async () => {
   for (const session of sessions) await session.close();
-  await Promise.all([edge, centre].map(endTestCluster));
+  await Promise.all([source, target].map(endTestCluster));
 });
 
 /** The path in the target cluster under which all synced rows are stored. */
 const TARGET = ["--target_path", "root.f7"];
 
 function startClient(...flags: string[]): Script {
-  const { host, port } = addressOf(centre.nodes[0]?.sync ?? "");
-  const own = ["--data_dirs", edge.nodes[0]?.dataDirectory ?? "", "--home", edge.directory];
+  const { host, port } = addressOf(target.nodes[0]?.sync ?? "");
+  const own = ["--data_dirs", source.nodes[0]?.dataDirectory ?? "", "--home", source.directory];
   const script = new Script("start-sync-client.sh", [
     ...own,
     "--server_ip",
@@ -86,10 +86,10 @@ it("keeps its rows while the target is read-only, and sends them afterward", asy
 
 it("shows the source cluster's operators why it cannot send", async () => {
   await to.execute("CREATE USER wary 'right-7'");
-  const password = `${edge.directory}/wrong`;
+  const password = `${source.directory}/wrong`;
   writeFileSync(password, "wrong-7\n", { mode: 0o600 });
   const shown = async () => {
-    const { host, port } = addressOf(edge.nodes[0]?.rpc ?? "");
+    const { host, port } = addressOf(source.nodes[0]?.rpc ?? "");
     return (await runScript("nodetool.sh", ["-h", host, "-p", `${port}`, "sync"])).out;
   };
   const stranger = startClient(
@@ -120,21 +120,21 @@ it("delivers every row once although the sync client is killed repeatedly", asyn
     const answer = await session.execute(`SELECT count(s), max_value(s) FROM ${path}.*`);
     return (await answer.toArray()).map(({ values }) => values);
   };
-  const rowsAtCentre = async () => {
+  const rowsAtTarget = async () => {
     const [row] = await (await to.execute("SELECT count(s) FROM root.f7.line2.*")).toArray();
     return (row?.values ?? []).reduce<number>((sum, count) => sum + Number(count), 0);
   };
   const random = new SeededRandom(SEED);
   for (let kill = 0; kill < amount(3, 8); kill++) {
-    const before = await rowsAtCentre();
+    const before = await rowsAtTarget();
     // At this rate all rows take more than 10 s, so the kill interrupts the transfer.
     const client = startClient(...TARGET, "--max_bytes_per_second", "400000");
-    await eventually("more rows arrive", async () => before === devices * rows || (await rowsAtCentre()) > before);
+    await eventually("more rows arrive", async () => before === devices * rows || (await rowsAtTarget()) > before);
     await letTimePass(random.below(300));
     client.child.kill("SIGKILL");
     const { code, err } = await client.finished();
     expect(code, err).toBe(null);
-    if (checksSpeed && kill < 2) expect(await rowsAtCentre()).toBeLessThan(devices * rows);
+    if (checksSpeed && kill < 2) expect(await rowsAtTarget()).toBeLessThan(devices * rows);
   }
   expect(await startClient(...TARGET, "--once").finished()).toMatchObject({ code: 0 });
   expect(await counts(to, "root.f7.line2"), `SEED=${SEED}`).toEqual(await counts(from, "root.line2"));
@@ -155,7 +155,7 @@ it("--verify reports whether both clusters have the same data, and what differs"
   await to.execute("CREATE USER blind 'blind-7'");
   for (const privilege of ["INSERT_TIMESERIES", "CREATE_TIMESERIES", "SET_STORAGE_GROUP", "DELETE_TIMESERIES"])
     await to.execute(`GRANT USER blind PRIVILEGES ${privilege} ON root.f7`);
-  const password = `${edge.directory}/password`;
+  const password = `${source.directory}/password`;
   writeFileSync(password, "blind-7\n", { mode: 0o600 });
   expect(await verify("--user", "blind", "--password_file", password)).toMatchObject({
     code: 2,

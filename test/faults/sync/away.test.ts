@@ -14,28 +14,28 @@ const PERIOD_SECONDS = 2;
 const SETTLED_MS = 60_000;
 const ARRIVED_MS = amount(120_000, 600_000);
 
-let edge: LocalClusterState;
-let centre: LocalClusterState;
+let source: LocalClusterState;
+let target: LocalClusterState;
 let sites: Sites;
 let from: Session;
 let to: Session;
 beforeAll(async () => {
-  [edge, centre] = await Promise.all([
+  [source, target] = await Promise.all([
     startTestCluster(),
     startTestCluster({ nodes: 1, flags: { cluster_name: "centre", ip_white_list: `${LINK_ADDRESS}/32` } }),
   ]);
-  sites = await Sites.between(edge, centre, { bytesPerSecond: BYTES_PER_SECOND, delayMs: 20 });
-  from = await connect({ addresses: rpcAddresses(edge) });
-  to = await connect({ addresses: rpcAddresses(centre) });
+  sites = await Sites.between(source, target, { bytesPerSecond: BYTES_PER_SECOND, delayMs: 20 });
+  from = await connect({ addresses: rpcAddresses(source) });
+  to = await connect({ addresses: rpcAddresses(target) });
 });
 afterAll(async () => {
   for (const session of [from, to]) await session?.close();
   await sites?.end();
-  for (const state of [edge, centre]) await endTestCluster(state);
+  for (const state of [source, target]) await endTestCluster(state);
 });
 
 async function groups(): Promise<GroupsReport["groups"]> {
-  return (await operate<GroupsReport>(addressOf(edge.nodes[0]?.rpc ?? ""), { do: "groups" })).groups;
+  return (await operate<GroupsReport>(addressOf(source.nodes[0]?.rpc ?? ""), { do: "groups" })).groups;
 }
 
 async function write(writers: readonly SyncWriter[], rows: number): Promise<void> {
@@ -48,14 +48,14 @@ async function write(writers: readonly SyncWriter[], rows: number): Promise<void
 /** Compacts all files. Returns their total size afterward, counting one replica per group. */
 async function merge(): Promise<number> {
   await from.execute("FULL MERGE");
-  await caughtUp(rpcAddresses(edge));
+  await caughtUp(rpcAddresses(source));
   return (await groups()).reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** Drains the nodes one at a time, so that their groups change leaders. Returns the number of leader changes. */
 async function changeLeaders(): Promise<number> {
   let changes = 0;
-  for (const { rpc } of edge.nodes) {
+  for (const { rpc } of source.nodes) {
     const before = await groups();
     await operate(addressOf(rpc), { do: "drain" });
     await eventually(
@@ -76,9 +76,9 @@ async function changeLeaders(): Promise<number> {
 /** Adds a node, so that groups split and replicas move. Returns the number of additional groups. */
 async function split(): Promise<number> {
   const before = (await groups()).length;
-  edge = await addNode(edge.directory);
-  sites.edge = edge;
-  sites.startSender(edge.nodes.length, PERIOD_SECONDS);
+  source = await addNode(source.directory);
+  sites.source = source;
+  sites.startSender(source.nodes.length, PERIOD_SECONDS);
   return (await groups()).length - before;
 }
 
@@ -90,14 +90,14 @@ async function rowsOf(session: Session, path: string) {
 it(`sends each row once, whatever the source cluster does while the link is down (SEED=${SEED})`, async () => {
   const random = new SeededRandom(SEED);
   const writers = await Promise.all(
-    DEVICES.map((device) => SyncWriter.open(device, rpcAddresses(edge), random.fork())),
+    DEVICES.map((device) => SyncWriter.open(device, rpcAddresses(source), random.fork())),
   );
   onTestFinished(async () => {
     for (const writer of writers) await writer.close();
   });
   await from.execute("INSERT INTO root.line0.other(time, a, b) VALUES (1, 1, 1.5), (2, 2, 2.5)");
   await write(writers, ROWS);
-  for (const { number } of edge.nodes) sites.startSender(number, PERIOD_SECONDS);
+  for (const { number } of source.nodes) sites.startSender(number, PERIOD_SECONDS);
   await eventually("ranges are being sent", async () => sites.link.sentBytes > BYTES_PER_SECOND / 2, {
     limitMs: SETTLED_MS,
   });
@@ -138,6 +138,6 @@ it(`sends each row once, whatever the source cluster does while the link is down
       `${seconds} s later all were there: ${sentBytes} bytes sent, data files of ${fileBytes} bytes, ${(sentBytes / fileBytes).toFixed(2)} x`,
   );
   // Up to 2 s of traffic was in flight when the link broke, plus each client's initial window.
-  const window = 2 * BYTES_PER_SECOND + edge.nodes.length * 128 * 1024;
+  const window = 2 * BYTES_PER_SECOND + source.nodes.length * 128 * 1024;
   expect(sentBytes).toBeLessThan(1.05 * fileBytes + window);
 }, 1_200_000);

@@ -9,20 +9,20 @@ import { type Finished, runScript } from "../../support/scripts.ts";
 
 /* Tests of the sync client over links that are slow, lossy or broken. */
 
-let edge: LocalClusterState;
-let centre: LocalClusterState;
+let source: LocalClusterState;
+let target: LocalClusterState;
 let from: Session;
 let to: Session;
 beforeAll(async () => {
-  edge = await startTestCluster({ nodes: 1 });
+  source = await startTestCluster({ nodes: 1 });
   // The target has one node, because the sync client would connect to other nodes directly, bypassing the link.
-  centre = await startTestCluster({ nodes: 1 });
-  from = await connect({ addresses: [edge.nodes[0]?.rpc ?? ""] });
-  to = await connect({ addresses: [centre.nodes[0]?.rpc ?? ""] });
+  target = await startTestCluster({ nodes: 1 });
+  from = await connect({ addresses: [source.nodes[0]?.rpc ?? ""] });
+  to = await connect({ addresses: [target.nodes[0]?.rpc ?? ""] });
 });
 afterAll(async () => {
   for (const session of [from, to]) await session?.close();
-  for (const state of [edge, centre]) await endTestCluster(state);
+  for (const state of [source, target]) await endTestCluster(state);
 });
 
 /** Rows per block. The link must carry at least one block between two outages. */
@@ -41,15 +41,15 @@ async function write(device: string, rows: number): Promise<void> {
 }
 
 async function linkTo(options: Parameters<typeof Link.to>[1]): Promise<Link> {
-  const link = await Link.to(addressOf(centre.nodes[0]?.sync ?? "").port, options);
+  const link = await Link.to(addressOf(target.nodes[0]?.sync ?? "").port, options);
   onTestFinished(() => link.close());
   return link;
 }
 
 function send(link: Pick<Link, "port">, ...more: string[]): Promise<Finished> {
   return runScript("start-sync-client.sh", [
-    ...["--server_port", `${link.port}`, "--target_path", "root", "--home", edge.directory, "--once"],
-    ...["--data_dirs", edge.nodes[0]?.dataDirectory ?? "", ...more],
+    ...["--server_port", `${link.port}`, "--target_path", "root", "--home", source.directory, "--once"],
+    ...["--data_dirs", source.nodes[0]?.dataDirectory ?? "", ...more],
   ]);
 }
 

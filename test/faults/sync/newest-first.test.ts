@@ -6,20 +6,20 @@ import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { Link } from "../../support/link.ts";
 import { runScript, Script } from "../../support/scripts.ts";
 
-let edge: LocalClusterState;
-let centre: LocalClusterState;
+let source: LocalClusterState;
+let target: LocalClusterState;
 let from: Session;
 let to: Session;
 beforeAll(async () => {
-  edge = await startTestCluster({ nodes: 1 });
+  source = await startTestCluster({ nodes: 1 });
   // The target has one node, because the sync client would connect to other nodes directly, bypassing the link.
-  centre = await startTestCluster({ nodes: 1 });
-  from = await connect({ addresses: [edge.nodes[0]?.rpc ?? ""] });
-  to = await connect({ addresses: [centre.nodes[0]?.rpc ?? ""] });
+  target = await startTestCluster({ nodes: 1 });
+  from = await connect({ addresses: [source.nodes[0]?.rpc ?? ""] });
+  to = await connect({ addresses: [target.nodes[0]?.rpc ?? ""] });
 });
 afterAll(async () => {
   for (const session of [from, to]) await session?.close();
-  for (const state of [edge, centre]) await endTestCluster(state);
+  for (const state of [source, target]) await endTestCluster(state);
 });
 
 const DEVICES = Array.from({ length: 100 }, (_, i) => `root.line.d${i}`);
@@ -42,13 +42,13 @@ async function countOf(condition: string): Promise<number> {
 
 it("sends new rows within two periods, ahead of most of the backlog from an outage", async () => {
   for (const device of DEVICES) await from.insert(backlogOf(device));
-  const { port } = addressOf(centre.nodes[0]?.sync ?? "");
+  const { port } = addressOf(target.nodes[0]?.sync ?? "");
   const link = await Link.to(port, { bytesPerSecond: 20_000, delayMs: 20 });
   onTestFinished(() => link.close());
   const start = (port: number, ...more: string[]) =>
     new Script("start-sync-client.sh", [
-      ...["--server_port", `${port}`, "--target_path", "root", "--home", edge.directory],
-      ...["--data_dirs", edge.nodes[0]?.dataDirectory ?? "", ...more],
+      ...["--server_port", `${port}`, "--target_path", "root", "--home", source.directory],
+      ...["--data_dirs", source.nodes[0]?.dataDirectory ?? "", ...more],
     ]);
   const client = start(link.port, "--sync_period_in_second", `${PERIOD_SECONDS}`);
   onTestFinished(() => client.end());
@@ -57,7 +57,7 @@ it("sends new rows within two periods, ahead of most of the backlog from an outa
   const newest = () => countOf(` WHERE time > ${ROWS}`);
   await expect.poll(newest, { timeout: 2000 * PERIOD_SECONDS }).toBe(DEVICES.length);
   expect(await countOf("")).toBeLessThan((DEVICES.length * ROWS) / 2);
-  const { host, port: endpoint } = addressOf(edge.nodes[0]?.rpc ?? "");
+  const { host, port: endpoint } = addressOf(source.nodes[0]?.rpc ?? "");
   const report = await runScript("nodetool.sh", ["-h", host, "-p", `${endpoint}`, "sync", "--json"]);
   expect((JSON.parse(report.out) as SyncReport).copies).toMatchObject([{ state: "sends" }]);
   // Send the rest without the slow link, to save time.

@@ -81,7 +81,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
     packages: ["sync-client", "sync-server"],
   },
   {
-    files: "test/e2e/sync/{sync-client,three-clusters,two-clusters,waiting-centre}.test.ts",
+    files: "test/e2e/sync/{sync-client,three-clusters,two-clusters,waiting-target}.test.ts",
     packages: ["sync-client", "sync-server"],
   },
   {

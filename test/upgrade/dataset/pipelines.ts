@@ -6,7 +6,7 @@ import type { Session, TabletInput } from "@ringtide/client";
  */
 
 export const STORAGE_GROUP = "root.line";
-export const AT_CENTRE = "root.edge.line";
+export const AT_TARGET = "root.edge.line";
 export const DEVICES = Array.from({ length: 8 }, (_, i) => i);
 /** Rows per device that the release has synced, exported and backed up. Later rows are the backlog. */
 export const FIRST_ROWS = 100;
@@ -20,7 +20,7 @@ export const DELETED_ROWS = 10;
 export const DESTINATION = "file:///proc/self/cwd/lake";
 
 /** The target has deleted each device's row at this time. The rows would reappear if sync restarted from scratch. */
-export const DELETED_AT_CENTRE = 1;
+export const DELETED_AT_TARGET = 1;
 
 /** The values that differ each time the directories are generated. */
 export interface PipelineFacts {
@@ -68,10 +68,10 @@ export async function readLine(session: Session, path: string): Promise<LineRow[
 }
 
 /** The flags of the sync client. They work for both the release and the current version. */
-export function syncFlags(edgeDirectory: string, centrePort: number): string[] {
+export function syncFlags(sourceDirectory: string, targetPort: number): string[] {
   return [
-    ...["--home", edgeDirectory, "--data_dirs", `${edgeDirectory}/node-1/data`],
-    ...["--server_ip", "127.0.0.1", "--server_port", String(centrePort)],
+    ...["--home", sourceDirectory, "--data_dirs", `${sourceDirectory}/node-1/data`],
+    ...["--server_ip", "127.0.0.1", "--server_port", String(targetPort)],
     ...["--sync_storage_groups", STORAGE_GROUP, "--target_path", "root.edge"],
   ];
 }

@@ -7,8 +7,8 @@ import { columnOf } from "../../support/export/programs.ts";
 import type { LocalCluster } from "../../support/local-cluster.ts";
 import {
   ALL_ROWS,
-  AT_CENTRE,
-  DELETED_AT_CENTRE,
+  AT_TARGET,
+  DELETED_AT_TARGET,
   DELETED_ROWS,
   DESTINATION,
   DEVICES,
@@ -74,18 +74,18 @@ async function deleteFirstWindow({ session }: Site): Promise<number> {
   return firstMs;
 }
 
-async function exportFirstRows(edge: Site): Promise<void> {
-  const { directory, addresses } = edge.cluster;
+async function exportFirstRows(source: Site): Promise<void> {
+  const { directory, addresses } = source.cluster;
   const collector = ["--home", directory, "--data_dirs", directory, "--endpoint", `127.0.0.1:${await freePort()}`];
   const tool = [
     ...["--home", directory, "--nodes", addresses.join(), "--server.port", `${await freePort()}`],
     ...["--destinations", DESTINATION, "--commit_interval_ms", "500"],
   ];
   const rowsOf = async (table: string) => (await columnOf(`${directory}/lake`, table, "v")).length;
-  await whileRunning(edge, "start-data-collector.sh", collector, () =>
-    whileRunning(edge, "start-synctool.sh", tool, async () => {
+  await whileRunning(source, "start-data-collector.sh", collector, () =>
+    whileRunning(source, "start-synctool.sh", tool, async () => {
       const task = ["-t", `${STORAGE_GROUP}.**`, "-m", "2", "-d", DESTINATION];
-      await edge.cluster.script("synctool-helper.sh", "-h", addresses.join(), "create", ...task);
+      await source.cluster.script("synctool-helper.sh", "-h", addresses.join(), "create", ...task);
       await eventually(
         "the table has all rows",
         async () => (await rowsOf(STORAGE_GROUP)) === DEVICES.length * FIRST_ROWS,
@@ -95,14 +95,14 @@ async function exportFirstRows(edge: Site): Promise<void> {
   );
 }
 
-async function syncPartOfBacklog(edge: Site, centre: Site, flags: readonly string[]): Promise<void> {
+async function syncPartOfBacklog(source: Site, targetCluster: Site, flags: readonly string[]): Promise<void> {
   const arrived = async () => {
-    const [counts = []] = (await answerOf(centre.session, `SELECT count(v) FROM ${AT_CENTRE}.*`)).rows;
+    const [counts = []] = (await answerOf(targetCluster.session, `SELECT count(v) FROM ${AT_TARGET}.*`)).rows;
     return counts.reduce((sum: number, count) => sum + Number(count), 0);
   };
-  const logs = () => globSync(`${edge.cluster.directory}/node-1/data/sync-client/*/sync.log`);
+  const logs = () => globSync(`${source.cluster.directory}/node-1/data/sync-client/*/sync.log`);
   await whileRunning(
-    edge,
+    source,
     "start-sync-client.sh",
     [...flags, "--max_bytes_per_second", `${SYNC_BYTES_PER_SECOND}`],
     () =>
@@ -114,26 +114,26 @@ async function syncPartOfBacklog(edge: Site, centre: Site, flags: readonly strin
   if ((await arrived()) > (DEVICES.length - 1) * ALL_ROWS) throw new Error("the sync client was killed too late");
 }
 
-async function write(edge: Site, centre: Site): Promise<Omit<PipelineFacts, "stoppedMs">> {
-  const { directory, addresses } = edge.cluster;
-  const flags = syncFlags(directory, parseAddress(centre.cluster.node(1).sync ?? "").port);
-  await createContinuousQueries(edge);
-  await edge.session.execute(`CREATE TIMESERIES ${STORAGE_GROUP}.m0.v WITH DATATYPE=DOUBLE TAGS(hall='7')`);
-  await edge.session.insert(DEVICES.map((device) => lineRows(device, 0, FIRST_ROWS)));
-  await edge.cluster.script("start-sync-client.sh", ...flags, "--once");
-  await centre.session.execute(`DELETE FROM ${AT_CENTRE}.*.* WHERE time = ${DELETED_AT_CENTRE}`);
-  await exportFirstRows(edge);
-  await edge.cluster.script("backup.sh", "--to", `${directory}/backups`, "-h", addresses.join());
+async function write(source: Site, targetCluster: Site): Promise<Omit<PipelineFacts, "stoppedMs">> {
+  const { directory, addresses } = source.cluster;
+  const flags = syncFlags(directory, parseAddress(targetCluster.cluster.node(1).sync ?? "").port);
+  await createContinuousQueries(source);
+  await source.session.execute(`CREATE TIMESERIES ${STORAGE_GROUP}.m0.v WITH DATATYPE=DOUBLE TAGS(hall='7')`);
+  await source.session.insert(DEVICES.map((device) => lineRows(device, 0, FIRST_ROWS)));
+  await source.cluster.script("start-sync-client.sh", ...flags, "--once");
+  await targetCluster.session.execute(`DELETE FROM ${AT_TARGET}.*.* WHERE time = ${DELETED_AT_TARGET}`);
+  await exportFirstRows(source);
+  await source.cluster.script("backup.sh", "--to", `${directory}/backups`, "-h", addresses.join());
   // These leave digests in the log and a job state on disk.
   for (const depth of ["--advanced", "--deep"])
-    await edge.cluster.script("nodetool.sh", "-h", addresses.join(), "verify", depth);
+    await source.cluster.script("nodetool.sh", "-h", addresses.join(), "verify", depth);
 
-  await edge.session.insert(DEVICES.map((device) => lineRows(device, FIRST_ROWS, ALL_ROWS)));
-  await edge.session.execute(`DELETE FROM ${STORAGE_GROUP}.m1.* WHERE time >= 10 AND time < ${10 + DELETED_ROWS}`);
-  await syncPartOfBacklog(edge, centre, flags);
-  await centre.session.execute("SET SYSTEM TO READONLY");
+  await source.session.insert(DEVICES.map((device) => lineRows(device, FIRST_ROWS, ALL_ROWS)));
+  await source.session.execute(`DELETE FROM ${STORAGE_GROUP}.m1.* WHERE time >= 10 AND time < ${10 + DELETED_ROWS}`);
+  await syncPartOfBacklog(source, targetCluster, flags);
+  await targetCluster.session.execute("SET SYSTEM TO READONLY");
   const [syncClient = ""] = readdirSync(`${directory}/node-1/data/sync-client`);
-  return { syncClient, deletedWindowMs: await deleteFirstWindow(edge) };
+  return { syncClient, deletedWindowMs: await deleteFirstWindow(source) };
 }
 
 /** Runs continuous queries, sync, an export and a backup on the release. Then kills it all and packs both clusters. */
@@ -147,8 +147,10 @@ export async function writePipelines(checkout: string, temporary: string, target
   };
   let facts: Omit<PipelineFacts, "stoppedMs">;
   try {
-    const [edge, centre] = [await start("edge"), await start("centre")];
-    facts = await write(edge, centre).finally(() => Promise.all([edge.session.close(), centre.session.close()]));
+    const [source, targetCluster] = [await start("edge"), await start("centre")];
+    facts = await write(source, targetCluster).finally(() =>
+      Promise.all([source.session.close(), targetCluster.session.close()]),
+    );
   } finally {
     for (const cluster of clusters.values()) await killAll(cluster);
   }

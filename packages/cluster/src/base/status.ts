@@ -201,7 +201,7 @@ export interface NodeHistory {
 }
 
 /** The error that prevents a node's sync client from sending to a target cluster. */
-export interface SenderTrouble {
+export interface SyncClientError {
   /** The address of the target cluster, as the sync client names it. */
   readonly centre: string;
   readonly code: string;
@@ -363,9 +363,9 @@ export interface NodeStatus extends EndpointsStatus, DisksStatus, TrashStatus {
   /** The members that have told this node that they cannot start without a disk. Absent if there are none. */
   readonly missingDisks?: readonly { readonly node: NodeId; readonly directory: string }[];
   /** The errors that keep this node's sync clients from sending, if there are any. */
-  readonly senderTroubles?: readonly SenderTrouble[];
+  readonly senderTroubles?: readonly SyncClientError[];
   /** The default retention policies that they omit. Release 0.5.0 ignores this field, so its `doctor` does not fail. */
-  readonly senderOmissions?: readonly SenderTrouble[];
+  readonly senderOmissions?: readonly SyncClientError[];
   /** The status of the collector and the SyncTools. Absent until one of them has contacted the node. */
   readonly exportPrograms?: ExportProgramsStatus;
   /** The progress of the node's continuous queries that the meta group has not stored yet. Absent if there is none. */

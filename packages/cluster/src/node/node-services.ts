@@ -18,8 +18,8 @@ import { NodeHealth } from "../health/node-health.ts";
 import { NodeSeries } from "../health/node-series.ts";
 import { Peers } from "../health/peers.ts";
 import { ReplicaHealth } from "../health/replica-health.ts";
-import { SenderTroubles } from "../health/sender-troubles.ts";
 import { SourceContacts } from "../health/source-contacts.ts";
+import { SyncClientErrors } from "../health/sync-client-errors.ts";
 import type { TimeFile } from "../health/time-file.ts";
 import { callMetadata, MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
 import { type PeerGenerations, Transport, type TransportOptions } from "../transport/transport.ts";
@@ -99,13 +99,13 @@ export function createServices(
   const files = new ReplicaFiles({ options, self, replicas, replicaHealth, transport, disks, diskWatch, time }, guard);
   const turns = new TurnQueue(ports.clock);
   const sourceContacts = new SourceContacts(ports.clock);
-  const senderTroubles = new SenderTroubles();
+  const syncClientErrors = new SyncClientErrors();
   return {
     identity,
     onRemoved,
     absences,
     ...{ membership, health, time, peers, replicaHealth, replicas, series, transport, files, turns },
-    ...{ sourceContacts, senderTroubles, exportPrograms: new ExportPrograms(ports.clock) },
+    ...{ sourceContacts, syncClientErrors, exportPrograms: new ExportPrograms(ports.clock) },
   };
 }
 

@@ -45,7 +45,7 @@ export class NodeStatuses {
 
   own(): NodeStatus {
     const { self, diskWatch, log, options, generations } = this.#start;
-    const { health, replicas, files, replicaHealth, membership, sourceContacts, senderTroubles } = this.#services;
+    const { health, replicas, files, replicaHealth, membership, sourceContacts, syncClientErrors } = this.#services;
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (generations.olderCopies.has(uuid) ? [id] : []));
     const { wrongAddresses } = membership;
     const { missingDisks, links, speed } = this.#services.peers;
@@ -80,8 +80,8 @@ export class NodeStatuses {
       ...options.endpointsStatus?.(),
       alertReceivers: options.alertReceivers?.(),
       ...(sources.length > 0 && { sources }),
-      ...(senderTroubles.list.length > 0 && { senderTroubles: senderTroubles.list }),
-      ...(senderTroubles.omissions.length > 0 && { senderOmissions: senderTroubles.omissions }),
+      ...(syncClientErrors.list.length > 0 && { senderTroubles: syncClientErrors.list }),
+      ...(syncClientErrors.omissions.length > 0 && { senderOmissions: syncClientErrors.omissions }),
       ...(exportPrograms !== undefined && { exportPrograms }),
       scrubBehindMs: this.#scrub.behindMs,
       ...(files.quarantine.count > 0 && { statesAside: files.quarantine.count }),

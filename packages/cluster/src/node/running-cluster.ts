@@ -25,8 +25,8 @@ import type { ClusterTime } from "../health/cluster-time.ts";
 import type { ExportPrograms } from "../health/export-programs.ts";
 import { isIsolated } from "../health/isolation.ts";
 import type { Peers } from "../health/peers.ts";
-import type { SenderTroubles } from "../health/sender-troubles.ts";
 import type { SourceContacts } from "../health/source-contacts.ts";
+import type { SyncClientErrors } from "../health/sync-client-errors.ts";
 import { MetaGroup } from "../meta/meta-group.ts";
 import type { MetaState } from "../meta/state.ts";
 import { Comparison } from "../repair/comparison.ts";
@@ -337,8 +337,8 @@ export class RunningCluster implements ClusterFront {
     return this.#services.sourceContacts;
   }
 
-  get senderTroubles(): SenderTroubles {
-    return this.#services.senderTroubles;
+  get syncClientErrors(): SyncClientErrors {
+    return this.#services.syncClientErrors;
   }
 
   get exportPrograms(): ExportPrograms {

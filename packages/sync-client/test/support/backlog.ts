@@ -13,23 +13,23 @@ export const BUSY = { refuses: new RingtideError("OVERLOADED", "busy") };
  * busy, and the client gives up.
  */
 export async function passBacklog(
-  { edge, centre, settings }: Awaited<ReturnType<ReturnType<typeof useClusters>>>,
+  { source, target, settings }: Awaited<ReturnType<ReturnType<typeof useClusters>>>,
   writeNewest: () => void,
 ): Promise<Sender> {
-  for (const device of DEVICES) edge.group.write(device, 0, 2000, Math.sin);
+  for (const device of DEVICES) source.group.write(device, 0, 2000, Math.sin);
   let group = 0;
   let isOver = false;
-  centre.fault = ({ range, chunk }) => {
+  target.fault = ({ range, chunk }) => {
     const before = group;
     group = range?.group ?? group;
     // The newest rows have arrived, and the backlog has resumed.
     isOver ||= before === aheadNumber(GROUP) && group === GROUP;
-    if (chunk !== null && centre.chunks.length === 3) writeNewest();
+    if (chunk !== null && target.chunks.length === 3) writeNewest();
     return isOver ? BUSY : undefined;
   };
   const slow = { periodMs: 20, chunkBytes: 2000, maxBytesPerSecond: 5000 };
   const sender = await Sender.open(pacedPorts(), { ...settings, ...slow, maxFailures: 1 });
   await expect(sender.round(new AbortController().signal)).rejects.toMatchObject({ code: "OVERLOADED" });
-  centre.fault = () => undefined;
+  target.fault = () => undefined;
   return sender;
 }

@@ -3,8 +3,8 @@ import { createDisk, createMetrics, systemClock, systemRandom, zstdCompression }
 import { createNet } from "@ringtide/rpc";
 import { afterEach } from "vitest";
 import type { SenderPorts, SenderSettings } from "../../src/index.ts";
-import { CentreServer } from "./centre.ts";
-import { Edge } from "./edge.ts";
+import { Source } from "./source.ts";
+import { TargetServer } from "./target.ts";
 
 /** Returns a clock whose timers fire `times` times sooner. */
 export function fasterClock(times: number): Clock {
@@ -49,20 +49,20 @@ export function pacedPorts(): SenderPorts {
 
 /** Starts a source (`edge`) and a target (`centre`), and stops both after the test. */
 export function useClusters() {
-  const started: (Edge | CentreServer)[] = [];
+  const started: (Source | TargetServer)[] = [];
   afterEach(async () => {
     for (const one of started.splice(0)) await one.stop();
   });
   return async () => {
     const { net } = portsOf();
-    const edge = await Edge.start(net);
-    started.push(edge);
-    const centre = await CentreServer.start(net);
-    started.push(centre);
+    const source = await Source.start(net);
+    started.push(source);
+    const target = await TargetServer.start(net);
+    started.push(target);
     const settings: SenderSettings = {
-      dataDirectory: edge.dataDirectory,
+      dataDirectory: source.dataDirectory,
       centre: "centre",
-      addresses: [centre.address],
+      addresses: [target.address],
       credentials: () => ({ user: "edge", password: "secret" }),
       targetPath: "root",
       storageGroups: [],
@@ -73,6 +73,6 @@ export function useClusters() {
       periodMs: 600_000,
       fromStart: false,
     };
-    return { edge, centre, settings };
+    return { source, target, settings };
   };
 }

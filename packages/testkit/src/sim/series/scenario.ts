@@ -31,9 +31,9 @@ export async function runSeries({ seed, world, random, coverage, say }: SeedCont
   const onRound = ({ heldBack }: RoundReport) => coverage.add("deletion held back", heldBack ?? 0);
   const changes = { ...SMALL_SIZES, expiryIntervalMs: 500 };
   const clusters = new TwoClusters({ seed, world, random, isElastic: true, flags: {}, changes, onRound });
-  const { edge, centre } = clusters;
-  if (seed % 2 === 0) setMaxSeries(edge.node(0), DEVICE_COUNT - 4);
-  if (seed % 3 === 0) setMaxSeries(centre.node(0), DEVICE_COUNT / 2);
+  const { source, target: targetCluster } = clusters;
+  if (seed % 2 === 0) setMaxSeries(source.node(0), DEVICE_COUNT - 4);
+  if (seed % 3 === 0) setMaxSeries(targetCluster.node(0), DEVICE_COUNT / 2);
   const plan = { kinds: KINDS, meanGapMs: random.between(10_000, 30_000) };
   await story(clusters, random, { coverage, say, plan, isElastic: seed % ELASTIC_EVERY === 3 });
   return coverage.get("live row read");
@@ -52,48 +52,48 @@ function countRemovals(cluster: SimCluster, coverage: Coverage): void {
 }
 
 async function story(clusters: TwoClusters, random: SeededRandom, options: PlainFaultsOptions): Promise<void> {
-  const { edge, centre } = clusters;
+  const { source, target: targetCluster } = clusters;
   const { coverage } = options;
-  countRemovals(edge, coverage);
+  countRemovals(source, coverage);
   await clusters.form();
-  await untilNewestVersion(edge, RECOVERY_LIMIT_MS);
-  const { session, process } = await edge.runFor(edge.connect(), RECOVERY_LIMIT_MS);
+  await untilNewestVersion(source, RECOVERY_LIMIT_MS);
+  const { session, process } = await source.runFor(source.connect(), RECOVERY_LIMIT_MS);
   const client = new ChurningClient({ session, clock: process.clock, random: random.fork(), coverage });
-  await edge.runFor(client.prepare(), RECOVERY_LIMIT_MS);
+  await source.runFor(client.prepare(), RECOVERY_LIMIT_MS);
   clusters.startSenders();
   const hasFeed = ({ node }: SimNode) => node?.cluster.metaState.feeds.length === 1;
-  await edge.runUntil(() => edge.nodes.every(hasFeed), RECOVERY_LIMIT_MS, "the sync target is registered");
+  await source.runUntil(() => source.nodes.every(hasFeed), RECOVERY_LIMIT_MS, "the sync target is registered");
   // Slow commits leave rows and flushes in the log that the leader has not seen when it proposes a removal.
-  new Troubles(edge).delayAll(random.pick([20, 60, 100]));
+  new Troubles(source).delayAll(random.pick([20, 60, 100]));
   const stop = new AbortController();
   const work = client.run(stop.signal);
   work.catch(() => undefined); // its errors are handled below
   const faults = new SyncFaults(clusters, random.fork(), options);
   faults.start();
-  await edge.run(FAULTS_MS);
+  await source.run(FAULTS_MS);
   faults.stop();
   stop.abort();
-  for (const cluster of [edge, centre]) await settle(cluster);
-  await edge.runFor(work, RECOVERY_LIMIT_MS);
-  for (const node of centre.nodes) setMaxSeries(node, 2 * DEVICE_COUNT);
+  for (const cluster of [source, targetCluster]) await settle(cluster);
+  await source.runFor(work, RECOVERY_LIMIT_MS);
+  for (const node of targetCluster.nodes) setMaxSeries(node, 2 * DEVICE_COUNT);
   await awaitExpiry(clusters, client);
-  await edge.run(SYNC_AFTER_MS);
+  await source.run(SYNC_AFTER_MS);
   if (coverage.get("deletion held back") > 0)
     throw new Violation("expiry of series is not synced", "a sync client had to hold back a deletion");
-  const target = await centre.runFor(centre.connect(), RECOVERY_LIMIT_MS);
-  await centre.runFor(client.checkCopy(target.session, clusters.targetPath), RECOVERY_LIMIT_MS);
+  const target = await targetCluster.runFor(targetCluster.connect(), RECOVERY_LIMIT_MS);
+  await targetCluster.runFor(client.checkCopy(target.session, clusters.targetPath), RECOVERY_LIMIT_MS);
   for (const sender of clusters.senders) sender.kill();
-  await requireEqualReplicas(edge, session);
+  await requireEqualReplicas(source, session);
 }
 
 async function awaitExpiry(clusters: TwoClusters, client: ChurningClient): Promise<void> {
-  const { edge, world } = clusters;
+  const { source, world } = clusters;
   const untilMs = world.nowMs + EXPIRED_LIMIT_MS;
   for (;;) {
     clusters.startSenders();
-    const remaining = await edge.runFor(client.remainingSeries(), RECOVERY_LIMIT_MS);
+    const remaining = await source.runFor(client.remainingSeries(), RECOVERY_LIMIT_MS);
     if (remaining === undefined) return;
     if (world.nowMs > untilMs) throw new Violation("series without points expire", remaining);
-    await edge.run(2000);
+    await source.run(2000);
   }
 }

@@ -10,19 +10,19 @@ const DEVICES = Array.from({ length: 4 }, (_, i) => `archive.d${i}`);
 const OLD_TIMES = [1, 2, 3];
 const FIRST_TIME = 100;
 const TIMES = 200;
-const CENTRE_TAG = '"owner":"target"';
+const TARGET_TAG = '"owner":"target"';
 
 /*
  * Series for which the target cluster has older rows and its own tag. Both must survive whatever the source cluster
  * deletes or alters.
  */
 
-export async function prepareArchive(centre: WorkloadSession, targetPath: string): Promise<void> {
-  await centre.execute(`SET STORAGE GROUP TO ${targetPath}.archive`);
+export async function prepareArchive(target: WorkloadSession, targetPath: string): Promise<void> {
+  await target.execute(`SET STORAGE GROUP TO ${targetPath}.archive`);
   for (const device of DEVICES) {
-    await centre.execute(`CREATE TIMESERIES ${targetPath}.${device}.v WITH DATATYPE=DOUBLE TAGS(owner=target)`);
+    await target.execute(`CREATE TIMESERIES ${targetPath}.${device}.v WITH DATATYPE=DOUBLE TAGS(owner=target)`);
     const rows = OLD_TIMES.map((time) => `(${time}, 0)`).join(", ");
-    await centre.execute(`INSERT INTO ${targetPath}.${device}(time, v) VALUES ${rows}`);
+    await target.execute(`INSERT INTO ${targetPath}.${device}(time, v) VALUES ${rows}`);
   }
 }
 
@@ -50,7 +50,7 @@ function statement(random: SeededRandom): string {
  * Throws if it has lost any of its own data.
  */
 export async function archiveDifference(
-  { edge, centre }: Readonly<Record<"edge" | "centre", WorkloadSession>>,
+  { source, target }: Readonly<Record<"source" | "target", WorkloadSession>>,
   { targetPath, hasHeldBack }: { readonly targetPath: string; readonly hasHeldBack: boolean },
 ): Promise<string | undefined> {
   const rowsOf = async (session: WorkloadSession, sql: string) => (await session.execute(sql)).toArray();
@@ -59,11 +59,11 @@ export async function archiveDifference(
       Number((row as unknown as { readonly time: bigint }).time),
     );
   for (const device of DEVICES) {
-    const [here, there] = [await timesOf(edge, `root.${device}`), await timesOf(centre, `${targetPath}.${device}`)];
-    const series = (await rowsOf(centre, `SHOW TIMESERIES ${targetPath}.${device}`))
+    const [here, there] = [await timesOf(source, `root.${device}`), await timesOf(target, `${targetPath}.${device}`)];
+    const series = (await rowsOf(target, `SHOW TIMESERIES ${targetPath}.${device}`))
       .flatMap(({ values }) => values)
       .join();
-    if (!OLD_TIMES.every((time) => there.includes(time)) || !series.includes(CENTRE_TAG))
+    if (!OLD_TIMES.every((time) => there.includes(time)) || !series.includes(TARGET_TAG))
       throw new Violation(
         "the target keeps its older rows and its tags",
         `${device} has the times ${there}, and is ${series}`,

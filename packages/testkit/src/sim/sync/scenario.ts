@@ -11,8 +11,8 @@ import { SMALL_SIZES } from "../sim-config.ts";
 import { drawFlags, drawSizes } from "../simulation.ts";
 import { archiveDifference, changeArchive, prepareArchive } from "./archive.ts";
 import { Corrections } from "./corrections.ts";
-import { writeAtEdge } from "./edge-writer.ts";
 import { KeptRows } from "./kept-rows.ts";
+import { writeAtSource } from "./source-writer.ts";
 import { SyncFaults } from "./sync-faults.ts";
 import { becomeEqual, TwoClusters } from "./two-clusters.ts";
 
@@ -25,7 +25,7 @@ const WRITERS = 3;
 const ELASTIC_EVERY = 3;
 
 /**
- * Runs a source cluster (`edge`), its sync clients and a target cluster (`centre`), and injects faults into all of
+ * Runs a source cluster, its sync clients and a target cluster, and injects faults into all of
  * them. In the end the target must have the source's data plus its own older rows, and the replicas of each cluster
  * must agree.
  */
@@ -42,14 +42,14 @@ export async function runSync({ seed, world, random, coverage, say }: SeedContex
   const changes = { ...drawSizes(random), undoHours: 0.001, raftLogBufferSize: SMALL_SIZES.raftLogBufferSize ?? 0 };
   const isElastic = seed % ELASTIC_EVERY === 1;
   const clusters = new TwoClusters({ seed, world, random, isElastic, flags: drawFlags(random), changes, onRound });
-  watchLogs(clusters.edge, ({ message }) => {
+  watchLogs(clusters.source, ({ message }) => {
     if (!message.endsWith("sync targets keep some rows")) return;
     clusters.hasHeldBack = true;
     coverage.add("deletion held back by the source");
   });
   await story(clusters, random, new SyncFaults(clusters, random.fork(), { coverage, say, isElastic }), coverage);
-  coverage.add("group that has split at the edge", splitGroups(clusters.edge));
-  coverage.add("group split at the target", splitGroups(clusters.centre));
+  coverage.add("group that has split at the edge", splitGroups(clusters.source));
+  coverage.add("group split at the target", splitGroups(clusters.target));
   return rounds;
 }
 
@@ -59,9 +59,9 @@ async function story(
   faults: SyncFaults,
   coverage: Coverage,
 ): Promise<void> {
-  const { edge, centre, targetPath } = clusters;
+  const { source, target, targetPath } = clusters;
   await clusters.form();
-  await centre.runFor(prepareArchive(await open(centre), targetPath), RECOVERY_LIMIT_MS);
+  await target.runFor(prepareArchive(await open(target), targetPath), RECOVERY_LIMIT_MS);
   const stop = new AbortController();
   const [kept, corrections] = [new KeptRows(), new Corrections()];
   const client = async (cluster: SimCluster, run: (options: BesidesOptions) => Promise<void>) => {
@@ -70,33 +70,33 @@ async function story(
     await run({ session, random: own, clock: process.clock, stop: stop.signal, timeoutMs: REQUEST_TIMEOUT_MS });
   };
   const work = Promise.all([
-    ...Array.from({ length: WRITERS }, () => client(edge, (options) => writeAtEdge(options, 300))),
-    client(edge, changeArchive),
-    client(edge, (options) => kept.write(options)),
-    client(edge, (options) => corrections.write(options)),
-    client(centre, (options) => corrections.correct(options, targetPath)),
+    ...Array.from({ length: WRITERS }, () => client(source, (options) => writeAtSource(options, 300))),
+    client(source, changeArchive),
+    client(source, (options) => kept.write(options)),
+    client(source, (options) => corrections.write(options)),
+    client(target, (options) => corrections.correct(options, targetPath)),
   ]);
   work.catch(() => undefined); // its errors are handled below
   clusters.startSenders();
   faults.start();
-  await edge.run(FAULTS_MS);
+  await source.run(FAULTS_MS);
   faults.stop();
   stop.abort();
-  await edge.runFor(work, RECOVERY_LIMIT_MS);
-  for (const cluster of [edge, centre]) await settle(cluster);
+  await source.runFor(work, RECOVERY_LIMIT_MS);
+  for (const cluster of [source, target]) await settle(cluster);
   clusters.startSenders();
-  const sessions = { edge: await open(edge), centre: await open(centre) };
+  const sessions = { source: await open(source), target: await open(target) };
   // On a full disk, the oldest rows are deleted before they are sent.
   const isRoomy = coverage.get("fault: disk full") === 0;
   const missing = async () =>
     (await archiveDifference(sessions, clusters)) ??
-    (isRoomy ? kept.missing({ session: sessions.centre }, targetPath) : undefined);
-  await edge.runFor(becomeEqual(clusters, sessions, missing, EQUAL_LIMIT_MS), EQUAL_LIMIT_MS * 2);
+    (isRoomy ? kept.missing({ session: sessions.target }, targetPath) : undefined);
+  await source.runFor(becomeEqual(clusters, sessions, missing, EQUAL_LIMIT_MS), EQUAL_LIMIT_MS * 2);
   coverage.add("point corrected at the target", corrections.count);
-  await edge.runFor(corrections.check({ session: sessions.centre }, targetPath), REQUEST_TIMEOUT_MS);
+  await source.runFor(corrections.check({ session: sessions.target }, targetPath), REQUEST_TIMEOUT_MS);
   for (const sender of clusters.senders) sender.kill();
-  for (const cluster of [edge, centre])
-    await requireEqualReplicas(cluster, cluster === edge ? sessions.edge : sessions.centre);
+  for (const cluster of [source, target])
+    await requireEqualReplicas(cluster, cluster === source ? sessions.source : sessions.target);
 }
 
 async function open(cluster: SimCluster): Promise<Session> {

@@ -24,8 +24,8 @@ export class SyncFaults {
     this.#random = random;
     this.#coverage = options.coverage;
     this.#say = options.say;
-    this.#troubles = new Troubles(clusters.centre);
-    this.#nemeses = [clusters.edge, clusters.centre].map((cluster) =>
+    this.#troubles = new Troubles(clusters.target);
+    this.#nemeses = [clusters.source, clusters.target].map((cluster) =>
       plainNemesis(cluster, random.fork(), (node, how) => clusters.join(cluster, node, how), options),
     );
   }
@@ -56,12 +56,12 @@ export class SyncFaults {
   }
 
   #cutLink(): void {
-    const { edge, centre, world } = this.#clusters;
+    const { source, target, world } = this.#clusters;
     this.#repair();
     const namesOf = ({ nodes }: SimCluster) => nodes.map(({ name }) => name);
     this.#say("source and target are partitioned");
     this.#coverage.add("link cut");
-    this.#repair = this.#troubles.part(namesOf(edge), namesOf(centre));
+    this.#repair = this.#troubles.part(namesOf(source), namesOf(target));
     const { random, repair } = { random: this.#random, repair: this.#repair };
     world.network.owner.after(random.between(100, 15_000), "link is back", () => repair());
   }

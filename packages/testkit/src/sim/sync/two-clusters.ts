@@ -7,8 +7,8 @@ import { Violation } from "../checks/violation.ts";
 import { SimCluster, type SimClusterOptions, TASK_MODULES } from "../sim-cluster.ts";
 import { drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
-import { DEVICES } from "./edge-writer.ts";
 import { SimSender, type SimSenderSettings } from "./sim-sender.ts";
+import { DEVICES } from "./source-writer.ts";
 
 const SYNC_PORT = 5555;
 
@@ -24,11 +24,11 @@ export interface TwoClustersOptions {
   readonly onRound: (report: RoundReport) => void;
 }
 
-/** A source cluster (`edge`) with a sync client per node, and its target cluster (`centre`), in one world. */
+/** A source cluster with a sync client per node, and its target cluster, in one world. */
 export class TwoClusters {
   readonly world: World;
-  readonly edge: SimCluster;
-  readonly centre: SimCluster;
+  readonly source: SimCluster;
+  readonly target: SimCluster;
   readonly targetPath: string;
   /** The source has logged that it holds back a deletion, as it does when its disk hangs. It names no series. */
   hasHeldBack = false;
@@ -44,13 +44,13 @@ export class TwoClusters {
     // A machine whose node was removed needs other nodes to rejoin through.
     const nodes = isElastic ? 3 : random.pick([1, 3]);
     const replicas = { default_replica_num: String(nodes), expiry_interval_ms: "5000" };
-    this.edge = new SimCluster({ ...common, machineName: "edge", nodes, flags: { ...flags, ...replicas } });
+    this.source = new SimCluster({ ...common, machineName: "edge", nodes, flags: { ...flags, ...replicas } });
     const receives = { is_sync_enable: "true", sync_server_port: String(SYNC_PORT) };
-    this.centre = new SimCluster({ ...common, machineName: "centre", flags: { ...flags, ...receives } });
+    this.target = new SimCluster({ ...common, machineName: "centre", flags: { ...flags, ...receives } });
     this.targetPath = random.pick(["root", "root.far.f7"]);
     const periodMs = random.pick([1000, 4000]);
     this.#settings = () => ({
-      addresses: this.centre.nodes.map(({ name }) => ({ host: name, port: SYNC_PORT })),
+      addresses: this.target.nodes.map(({ name }) => ({ host: name, port: SYNC_PORT })),
       credentials: () => undefined,
       targetPath: this.targetPath,
       storageGroups: [],
@@ -62,12 +62,12 @@ export class TwoClusters {
       fromStart: false,
     });
     this.#onRound = onRound;
-    for (const cluster of [this.edge, this.centre]) for (const node of cluster.nodes) this.#equip(cluster, node);
+    for (const cluster of [this.source, this.target]) for (const node of cluster.nodes) this.#equip(cluster, node);
   }
 
   /** Gives a node a sync client if it belongs to the source cluster. */
   #equip(cluster: SimCluster, node: SimNode): void {
-    if (cluster === this.edge) this.#senders.set(node, new SimSender(node, this.#settings, this.#onRound));
+    if (cluster === this.source) this.#senders.set(node, new SimSender(node, this.#settings, this.#onRound));
   }
 
   get senders(): readonly SimSender[] {
@@ -83,8 +83,8 @@ export class TwoClusters {
   }
 
   async form(): Promise<void> {
-    await this.edge.form();
-    await this.centre.form();
+    await this.source.form();
+    await this.target.form();
   }
 
   /** Starts the sync clients that have exited, as their supervisor would. */
@@ -93,11 +93,11 @@ export class TwoClusters {
   }
 
   /** Describes the first difference between source and target. Undefined if there is none. */
-  async difference(edge: Session, centre: Session): Promise<string | undefined> {
+  async difference(source: Session, targetCluster: Session): Promise<string | undefined> {
     if (this.hasHeldBack) return undefined;
     for (const device of DEVICES) {
       const target = device.replace(/^root/, this.targetPath);
-      const [here, there] = await Promise.all([contentOf(edge, device), contentOf(centre, target)]);
+      const [here, there] = await Promise.all([contentOf(source, device), contentOf(targetCluster, target)]);
       if (here !== there) return `${device} is ${here} at the source and ${there} at the target`;
     }
     return undefined;
@@ -126,14 +126,14 @@ async function contentOf(session: Session, device: string): Promise<string> {
 /** Waits until both clusters have the same data and `alsoMissing` reports nothing. */
 export async function becomeEqual(
   clusters: TwoClusters,
-  sessions: { readonly edge: Session; readonly centre: Session },
+  sessions: { readonly source: Session; readonly target: Session },
   alsoMissing: () => Promise<string | undefined>,
   limitMs: number,
 ): Promise<void> {
   const untilMs = clusters.world.nowMs + limitMs;
-  const { clock } = clusters.centre.addClientProcess();
+  const { clock } = clusters.target.addClientProcess();
   for (;;) {
-    const difference = (await clusters.difference(sessions.edge, sessions.centre)) ?? (await alsoMissing());
+    const difference = (await clusters.difference(sessions.source, sessions.target)) ?? (await alsoMissing());
     if (difference === undefined) return;
     if (clusters.world.nowMs > untilMs) throw new Violation("the target receives all source data", difference);
     await sleep(clock, 1000);

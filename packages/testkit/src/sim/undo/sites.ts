@@ -44,14 +44,14 @@ export function syncedSite({ seed, world, random }: SeedContext): Site {
   let session: Session | undefined;
   const copy: Copy = {
     name: "sync target",
-    create: () => clusters.centre.form(),
+    create: () => clusters.target.form(),
     supervise: () => clusters.startSenders(),
     read: async () => {
-      session ??= (await clusters.centre.connect()).session;
+      session ??= (await clusters.target.connect()).session;
       return readPoints(session, clusters.targetPath);
     },
   };
-  return { cluster: clusters.edge, copy };
+  return { cluster: clusters.source, copy };
 }
 
 export function exportedSite({ seed, world }: SeedContext): Site {

@@ -21,7 +21,7 @@ import { GROUP, Group, SLOT_STRATEGY } from "./group.ts";
 const HOST = "127.0.0.1";
 
 /** A source cluster with one or more groups, which serves the `Copy` call like a node. */
-export class Edge {
+export class Source {
   /** The first group. */
   readonly group: Group;
   /** Keyed by group number. */
@@ -53,7 +53,7 @@ export class Edge {
     this.#listener = listener;
   }
 
-  static async start(net: Net): Promise<Edge> {
+  static async start(net: Net): Promise<Source> {
     const group = await Group.start();
     const listener = await net.listen(
       { host: HOST, port: 0 },
@@ -67,17 +67,17 @@ export class Edge {
               if (metadata["ringtide-password"] !== "the-key")
                 throw new RingtideError("UNAUTHENTICATED", "another key");
               const command = JSON.parse(decodeMessage(OperateRequest, bytes, "copy").json) as CopyCommand;
-              return encodeMessage(JsonResponse, { json: JSON.stringify(await edge.#answer(command)) });
+              return encodeMessage(JsonResponse, { json: JSON.stringify(await source.#answer(command)) });
             },
           },
         },
       },
     );
-    const edge = new Edge(group, listener);
-    writeFileSync(join(edge.dataDirectory, "owner-key"), "the-key\n");
+    const source = new Source(group, listener);
+    writeFileSync(join(source.dataDirectory, "owner-key"), "the-key\n");
     const address = `${HOST}:${listener.address.port}`;
-    writeFileSync(join(edge.dataDirectory, "owner-door.json"), JSON.stringify({ address }));
-    return edge;
+    writeFileSync(join(source.dataDirectory, "owner-door.json"), JSON.stringify({ address }));
+    return source;
   }
 
   get dataDirectory(): string {

@@ -22,7 +22,7 @@ const MAX_MESSAGE_BYTES = 8 << 20;
 export type Fault = "breaks before" | "breaks after" | { readonly refuses: RingtideError };
 
 /** A target cluster with one group. */
-export class CentreServer {
+export class TargetServer {
   readonly group: Group;
   readonly #listener: Listener;
   clusterUuid = "centre-uuid";
@@ -39,7 +39,7 @@ export class CentreServer {
     this.#listener = listener;
   }
 
-  static async start(net: Net): Promise<CentreServer> {
+  static async start(net: Net): Promise<TargetServer> {
     const group = await Group.start();
     const listener = await net.listen(
       { host: HOST, port: 0 },
@@ -53,7 +53,7 @@ export class CentreServer {
         },
       },
     );
-    const server = new CentreServer(group, listener);
+    const server = new TargetServer(group, listener);
     return server;
   }
 

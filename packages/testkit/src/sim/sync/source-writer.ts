@@ -14,7 +14,7 @@ const MAX_ROWS = 8;
  * Writes, overwrites and deletes rows, and alters, deletes and recreates series with any type, until `stop` is aborted.
  * Each statement may be rejected or lost.
  */
-export async function writeAtEdge(options: BesidesOptions, thinkMs: number): Promise<void> {
+export async function writeAtSource(options: BesidesOptions, thinkMs: number): Promise<void> {
   const { clock, random, stop } = options;
   while (!stop.aborted) {
     await besides(options, statement(random));
