@@ -59,7 +59,7 @@ export { asClientError } from "./coordinator/client-error.ts";
 export type { Coordinator } from "./coordinator/coordinator.ts";
 export type { ExpiredRows, PatternDeletion, Written } from "./coordinator/device-write.ts";
 export type { Consistency, OnServed, Served } from "./coordinator/group-reader.ts";
-export type { ListedQuery, OwnQueries, QueriesQuestion } from "./coordinator/node-queries.ts";
+export type { ListedQuery, OwnQueries, QueriesRequest } from "./coordinator/node-queries.ts";
 export type { VisiblePart } from "./coordinator/read-view.ts";
 export { widenTargets } from "./coordinator/widening.ts";
 export type { RestoreReport } from "./data/restore-request.ts";
@@ -95,7 +95,7 @@ export {
 } from "./meta/alerts.ts";
 export { decodeMetaCommand, type MetaCommand } from "./meta/command.ts";
 export {
-  type ContinuousOrder,
+  type ContinuousDefinition,
   MAX_CONTINUOUS_SQL_LENGTH,
   type ReplacedPart,
 } from "./meta/continuous-command.ts";

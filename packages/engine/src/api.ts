@@ -201,7 +201,7 @@ export interface ContentDigest {
 }
 
 /** The parameters of a FLUSH entry. */
-export interface FlushOrder {
+export interface FlushCommand {
   /** The encoder for new blocks of this file and for rows that arrive later. */
   readonly encoderVersion: EncoderVersion;
   readonly digestVersion: DigestVersion;
@@ -329,7 +329,7 @@ export interface ReplicaStorage extends EngineReader, PieceReader {
    * Applies FLUSH. In the background, everything before `index` is written to one immutable file, then the checkpoint
    * advances to `index`. The host's `groupState` (at most 64 KiB) is stored with the checkpoint.
    */
-  flushMemtable(index: number, groupState: Uint8Array, order: FlushOrder): void;
+  flushMemtable(index: number, groupState: Uint8Array, order: FlushCommand): void;
   /** The state digests of up to 8 recent checkpoints, oldest first. After opening, only the stored one is known. */
   readonly stateDigests: readonly StateDigest[];
   /**

@@ -14,7 +14,7 @@ import type {
   CheckedWrite,
   ContentDigest,
   FileIdentity,
-  FlushOrder,
+  FlushCommand,
   ImportCommand,
   OwnSchema,
   ReplicaStorage,
@@ -293,7 +293,7 @@ export class Engine implements ReplicaStorage {
     this.#advance(index);
   }
 
-  flushMemtable(index: number, groupState: Uint8Array, order: FlushOrder): void {
+  flushMemtable(index: number, groupState: Uint8Array, order: FlushCommand): void {
     assert(groupState.length <= MAX_GROUP_STATE_BYTES, `a group state of ${groupState.length} bytes is too large`);
     this.#advance(index);
     if (order.feeds !== undefined) this.#state.flushFeeds(index, order.feeds);

@@ -1,5 +1,5 @@
 import { RingtideError } from "@ringtide/common";
-import { type HttpAnswer, isTransient } from "@ringtide/common/node/http";
+import { type HttpCallResponse, isTransient } from "@ringtide/common/node/http";
 
 interface RemoteException {
   readonly exception?: string;
@@ -7,7 +7,7 @@ interface RemoteException {
 }
 
 /** Extracts the exception from the error response of a name node or data node. */
-export function exceptionIn({ bytes }: Pick<HttpAnswer, "bytes">): RemoteException {
+export function exceptionIn({ bytes }: Pick<HttpCallResponse, "bytes">): RemoteException {
   try {
     const answer = JSON.parse(new TextDecoder().decode(bytes)) as { readonly RemoteException?: RemoteException };
     return answer.RemoteException ?? {};
@@ -17,7 +17,7 @@ export function exceptionIn({ bytes }: Pick<HttpAnswer, "bytes">): RemoteExcepti
 }
 
 /** Converts an error response to a RingtideError. */
-export function hdfsRefusal(what: string, answer: HttpAnswer): RingtideError {
+export function hdfsRefusal(what: string, answer: HttpCallResponse): RingtideError {
   const { exception = `status ${answer.status}`, message = "" } = exceptionIn(answer);
   const text = `${what}: ${exception}${message === "" ? "" : `: ${message.split("\n")[0]}`}`;
   if (exception === "StandbyException" || exception === "RetriableException" || exception === "SafeModeException")

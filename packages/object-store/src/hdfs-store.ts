@@ -1,5 +1,5 @@
 import { type Clock, equalBytes, hasCode, type Random, RingtideError, randomId, utf8Text } from "@ringtide/common";
-import { callHttp, type HttpAnswer, type HttpCall } from "@ringtide/common/node/http";
+import { callHttp, type HttpCall, type HttpCallResponse } from "@ringtide/common/node/http";
 import { type BrowsableStore, type Content, checkedName, type StoredObject } from "./api.ts";
 import { withAttempts } from "./attempts.ts";
 import { exceptionIn, hdfsRefusal } from "./hdfs-answers.ts";
@@ -163,7 +163,7 @@ export class HdfsStore implements BrowsableStore {
     return `${this.#folder}/${checkedName(name)}`;
   }
 
-  #call(method: string, path: string, parameters: Parameters, options: CallOptions): Promise<HttpAnswer> {
+  #call(method: string, path: string, parameters: Parameters, options: CallOptions): Promise<HttpCallResponse> {
     return withAttempts(this.#options, options.signal, () => this.#once(method, path, parameters, options));
   }
 
@@ -193,7 +193,7 @@ export class HdfsStore implements BrowsableStore {
   }
 }
 
-async function callRedirected(method: string, url: URL, options: CallOptions): Promise<HttpAnswer> {
+async function callRedirected(method: string, url: URL, options: CallOptions): Promise<HttpCallResponse> {
   const { body, wantedBytes, signal } = options;
   const first = await callHttp({ method, url, headers: {}, wantedBytes, signal });
   const { location } = first.headers;

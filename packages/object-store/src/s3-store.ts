@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { type Clock, equalBytes, hasCode, type Random, RingtideError, utf8Bytes, utf8Text } from "@ringtide/common";
-import { callHttp, type HttpAnswer, type HttpCall } from "@ringtide/common/node/http";
+import { callHttp, type HttpCall, type HttpCallResponse } from "@ringtide/common/node/http";
 import { AwsV4Signer } from "aws4fetch";
 import { type BrowsableStore, type Content, checkedName, type StoredObject } from "./api.ts";
 import { withAttempts } from "./attempts.ts";
@@ -42,7 +42,7 @@ interface Call extends Pick<HttpCall, "wantedBytes"> {
   readonly signal?: AbortSignal | undefined;
 }
 
-interface Answer extends HttpAnswer {
+interface Answer extends HttpCallResponse {
   /** An earlier attempt whose response was lost may have taken effect. */
   readonly isRepeat: boolean;
 }

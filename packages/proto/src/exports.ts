@@ -15,7 +15,7 @@ export function exportScope(path: string): string {
   return path.replace(/(?:\.\*\*)+$/, "");
 }
 
-export interface ExportOrder {
+export interface ExportDefinition {
   readonly path: string;
   readonly mode: ExportMode;
   /** The earliest time to export, in ticks. Absent to export all rows. */
@@ -31,7 +31,7 @@ export interface ExportOrder {
 }
 
 /** A task, as all nodes store it. */
-export interface ExportTask extends ExportOrder {
+export interface ExportTask extends ExportDefinition {
   /** A random positive number. */
   readonly id: number;
   readonly feed: number;
@@ -48,7 +48,7 @@ export interface DeletedExport extends ExportTask {
   readonly isPaused?: true;
 }
 
-export interface EndedExport extends ExportOrder {
+export interface EndedExport extends ExportDefinition {
   readonly outcome: "SUCCESS" | "DELETED" | "REFUSED";
   readonly endedMs: number;
   readonly reason?: string;

@@ -1,12 +1,12 @@
 import { RingtideError, shellQuoted } from "@ringtide/common";
-import { type CreatedExport, type ExportOrder, type ExportsReport, exportScope } from "@ringtide/proto";
+import { type CreatedExport, type ExportDefinition, type ExportsReport, exportScope } from "@ringtide/proto";
 import type { Cluster } from "./cluster.ts";
 import type { Flags } from "./flags.ts";
 import { TOOL_PREFIX } from "./programs.ts";
 
 /* The export task of one run. It exists only while the program runs; an archive is paused between runs. */
 
-export type Order = Pick<ExportOrder, "path" | "destination" | "isArchive">;
+export type Order = Pick<ExportDefinition, "path" | "destination" | "isArchive">;
 
 /** A cluster has one active SyncTool, and a permanent one would never give way to this program's. */
 export function requireNoSyncTool({ tools }: ExportsReport, { path, archive }: Pick<Flags, "path" | "archive">): void {

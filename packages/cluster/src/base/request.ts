@@ -10,7 +10,7 @@ export const RequestKind = {
   FLUSH: 2,
   /** Compact data files. The payload is one byte: 1 for all files, 0 for the files that are due. */
   COMPACT: 6,
-  /** Report the position of a change feed, and request its next change range. The payload is a `FeedQuestion`. */
+  /** Report the position of a change feed, and request its next change range. The payload is a `FeedRequest`. */
   NEXT_RANGE: 7,
   /** Flush the memtable, and make all replicas compute content digests at that log position. */
   COMPARE: 8,

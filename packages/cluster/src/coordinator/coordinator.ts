@@ -20,7 +20,7 @@ import { decodeMessage, encodeMessage, JsonText, MembersRequest } from "@ringtid
 import type { GroupPort } from "../base/group-port.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { type Applied, COMPARE_INTERVAL_MS, type GroupRequest, MERGE_WAIT_MS, RequestKind } from "../base/request.ts";
-import { encodeFeedQuestion, type RangeState, stateIn } from "../data/feed-question.ts";
+import { encodeFeedRequest, type RangeState, stateIn } from "../data/feed-request.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import { committedMembers } from "../group/read-barrier.ts";
 import type { Replicas } from "../group/replicas.ts";
@@ -385,7 +385,7 @@ export class Coordinator {
     this.#requireFeeds();
     if (metaState.feeds.every(({ id }) => id !== news.id))
       throw new RingtideError("BORDER_UNKNOWN", "this sync target or export is unknown to the cluster, or was removed");
-    const payload = encodeFeedQuestion({ node: self, everyMs, feedPosition: randomId(options.ports.random), news });
+    const payload = encodeFeedRequest({ node: self, everyMs, feedPosition: randomId(options.ports.random), news });
     const applied = await this.write(group, undefined, () => payload, { kind: RequestKind.NEXT_RANGE, isOnce: true });
     return { state: stateIn(applied), index: applied.index };
   }

@@ -16,7 +16,7 @@ export interface ListedQuery {
   readonly database?: string;
 }
 
-export interface QueriesQuestion {
+export interface QueriesRequest {
   /** If absent, the request applies to all queries. */
   readonly id?: string;
   readonly kills: boolean;
@@ -44,9 +44,9 @@ interface NodeReport extends OwnQueries {
   readonly fragments: readonly (readonly [node: NodeId, query: number, bytes: number])[];
 }
 
-type Answer = readonly ListedQuery[] | NodeReport;
+type QueriesResponse = readonly ListedQuery[] | NodeReport;
 
-export const QUERIES_CALL = new JsonCall<QueriesQuestion, Answer>("Queries");
+export const QUERIES_CALL = new JsonCall<QueriesRequest, QueriesResponse>("Queries");
 
 interface NodeQueriesParts {
   readonly self: NodeId;
@@ -62,7 +62,7 @@ const REPORT_TIMEOUT_MS = 1000;
 /** Lists and kills the queries of all nodes. */
 export class NodeQueries {
   /** The queries of this node. The layer that runs them sets it. */
-  own: { answer(question: QueriesQuestion): readonly ListedQuery[]; report(maxSlow: number): OwnQueries } = {
+  own: { answer(request: QueriesRequest): readonly ListedQuery[]; report(maxSlow: number): OwnQueries } = {
     answer: () => [],
     report: () => ({ running: [], runningCount: 0, slow: [], slowCount: 0 }),
   };
@@ -73,26 +73,26 @@ export class NodeQueries {
   }
 
   /** Handles a request for this node. */
-  answer(question: QueriesQuestion): Answer {
-    if (question.maxSlow === undefined) return this.own.answer(question);
+  answer(request: QueriesRequest): QueriesResponse {
+    if (request.maxSlow === undefined) return this.own.answer(request);
     const { running } = this.#parts.coordinator.reader;
     const fragments = Array.from(running, ({ node, query, heldBytes }) => [node, query, heldBytes()] as const);
-    return { ...this.own.report(question.maxSlow), fragments };
+    return { ...this.own.report(request.maxSlow), fragments };
   }
 
   /** Returns the matching queries of each member, or of `only` one, or the reason why it did not report them. */
   ask(
-    question: Omit<QueriesQuestion, "maxSlow">,
+    request: Omit<QueriesRequest, "maxSlow">,
     only?: NodeId,
   ): Promise<ReadonlyMap<NodeId, readonly ListedQuery[] | string>> {
-    return this.#askAll((node) => this.#askAt<readonly ListedQuery[]>(node, question, TIMEOUT_MS), only);
+    return this.#askAll((node) => this.#askAt<readonly ListedQuery[]>(node, request, TIMEOUT_MS), only);
   }
 
   /** Like `ask`, with details and slow queries from the nodes that have them. */
-  report(maxSlow: number): Promise<ReadonlyMap<NodeId, Answer | string>> {
+  report(maxSlow: number): Promise<ReadonlyMap<NodeId, QueriesResponse | string>> {
     return this.#askAll(async (node) =>
       this.#parts.coordinator.isAlive(node)
-        ? this.#askAt<Answer>(node, { kills: false, maxSlow }, REPORT_TIMEOUT_MS)
+        ? this.#askAt<QueriesResponse>(node, { kills: false, maxSlow }, REPORT_TIMEOUT_MS)
         : "it does not respond",
     );
   }
@@ -102,12 +102,16 @@ export class NodeQueries {
     return new Map(await Promise.all(members.map(async ({ id }) => [id, await ask(id)] as const)));
   }
 
-  async #askAt<T extends Answer>(node: NodeId, question: QueriesQuestion, timeoutMs: number): Promise<T | string> {
+  async #askAt<T extends QueriesResponse>(
+    node: NodeId,
+    request: QueriesRequest,
+    timeoutMs: number,
+  ): Promise<T | string> {
     const { self, metaState, transport } = this.#parts;
-    if (node === self) return this.answer(question) as T;
+    if (node === self) return this.answer(request) as T;
     if (!knows(metaState, "nodeQueries")) return "not all nodes have this version";
     try {
-      return (await QUERIES_CALL.send(transport.readConnection(node), question, timeoutMs)) as T;
+      return (await QUERIES_CALL.send(transport.readConnection(node), request, timeoutMs)) as T;
     } catch (error) {
       return asRingtideError(error).message;
     }

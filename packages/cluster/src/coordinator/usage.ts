@@ -20,14 +20,14 @@ import type { Transport } from "../transport/transport.ts";
 import type { GroupReader } from "./group-reader.ts";
 import type { Leaders } from "./leaders.ts";
 
-interface UsageQuestion {
+interface UsageRequest {
   readonly group: GroupNumber;
   readonly epoch: number;
   /** All storage groups. The replica's own node may not know the newest ones yet. */
   readonly storageGroups: readonly string[];
 }
 
-export const USAGE_CALL = new JsonCall<UsageQuestion, ReplicaUsage>("Usage");
+export const USAGE_CALL = new JsonCall<UsageRequest, ReplicaUsage>("Usage");
 
 interface UsageParts {
   readonly self: NodeId;
@@ -54,7 +54,7 @@ export class ClusterUsage {
   }
 
   /** Counts this node's replica. */
-  async answer({ group, epoch, storageGroups }: UsageQuestion): Promise<ReplicaUsage> {
+  async answer({ group, epoch, storageGroups }: UsageRequest): Promise<ReplicaUsage> {
     return this.#parts.reader.storageOf(group, epoch).usage(storageGroups);
   }
 
@@ -130,13 +130,13 @@ export class ClusterUsage {
   }
 
   /** A count may take long, so the wait ends early only if the node stops sending heartbeats. */
-  #askAt(node: NodeId, question: UsageQuestion): Promise<ReplicaUsage> {
+  #askAt(node: NodeId, request: UsageRequest): Promise<ReplicaUsage> {
     const { self, clock, leaders, transport } = this.#parts;
     const deadline = new Deadline(clock, COUNT_TIMEOUT_MS);
     const answer =
       node === self
-        ? this.answer(question)
-        : USAGE_CALL.send(transport.readConnection(node), question, COUNT_TIMEOUT_MS + 2 * POLL_MS);
+        ? this.answer(request)
+        : USAGE_CALL.send(transport.readConnection(node), request, COUNT_TIMEOUT_MS + 2 * POLL_MS);
     let timer: Timer | undefined;
     const givenUp = new Promise<never>((_, reject) => {
       const watch = () => {

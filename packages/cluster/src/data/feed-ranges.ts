@@ -7,7 +7,7 @@ import type { Applied } from "../base/request.ts";
 import type { FeedStatus } from "../base/status.ts";
 import { FeedLeases } from "./feed-leases.ts";
 import { FeedProgress } from "./feed-progress.ts";
-import { answerOf, decodeFeedQuestion } from "./feed-question.ts";
+import { answerOf, decodeFeedRequest } from "./feed-request.ts";
 import type { FileMaintenance } from "./file-maintenance.ts";
 
 interface FeedRangesParts extends TaskPorts {
@@ -71,12 +71,12 @@ export class FeedRanges {
   }
 
   /**
-   * Handles a `FeedQuestion`; `answerOf` encodes the result. If there is a range to copy, each replica's feed has it
+   * Handles a `FeedRequest`; `answerOf` encodes the result. If there is a range to copy, each replica's feed has it
    * from the result's log index on. A repeated request returns the same range. Throws BORDER_UNKNOWN if the consumer
    * names a feed position that the group does not have.
    */
   async next(payload: Uint8Array, timeoutMs: number): Promise<Applied> {
-    const { node, everyMs, feedPosition, news } = decodeFeedQuestion(payload);
+    const { node, everyMs, feedPosition, news } = decodeFeedRequest(payload);
     if (news.acknowledgesLosses === true || news.lost !== undefined) return this.#changeLosses(news, timeoutMs);
     const storage = this.#parts.storage();
     // A new leader must first apply the feed updates of earlier leaders.

@@ -18,7 +18,7 @@ import {
   type Expired,
   encodeCompaction,
   type FeedUpdate,
-  type FlushOrder,
+  type FlushCommand,
   positionsOf,
   type ReplicaStorage,
 } from "@ringtide/engine";
@@ -293,7 +293,7 @@ export class FileMaintenance {
     return this.#lastComparison;
   }
 
-  #flush(timeoutMs: number, news: Pick<FlushOrder, "feeds" | "contentVersion"> = {}): Promise<Applied> {
+  #flush(timeoutMs: number, news: Pick<FlushCommand, "feeds" | "contentVersion"> = {}): Promise<Applied> {
     const { agreed } = this.#parts;
     const { encoderVersion } = agreed;
     const payload = encodeFlush({ encoderVersion, digestVersion: agreedDigestVersion(agreed), ...news });

@@ -3,7 +3,7 @@ import {
   type DigestVersion,
   decodeFeedUpdate,
   encodeFeedUpdate,
-  type FlushOrder,
+  type FlushCommand,
   knownDigestVersion,
   NEWEST_DIGEST_VERSION,
 } from "@ringtide/engine";
@@ -15,7 +15,7 @@ export function agreedDigestVersion(agreed: { readonly clusterVersion: number })
 }
 
 /** Encodes the payload of a FLUSH. Nodes that predate the other fields read only its first byte. */
-export function encodeFlush({ encoderVersion, digestVersion, contentVersion = 0, feeds }: FlushOrder): Uint8Array {
+export function encodeFlush({ encoderVersion, digestVersion, contentVersion = 0, feeds }: FlushCommand): Uint8Array {
   const writer = new ByteWriter(64).u8(encoderVersion);
   if (digestVersion === 0 && contentVersion === 0 && feeds === undefined) return writer.finish();
   writer.u8(digestVersion).u8(contentVersion);
@@ -23,7 +23,7 @@ export function encodeFlush({ encoderVersion, digestVersion, contentVersion = 0,
 }
 
 /** Old entries have no payload, which means encoder version 1. */
-export function decodeFlush(index: number, payload: Uint8Array, newestEncoder: EncoderVersion): FlushOrder {
+export function decodeFlush(index: number, payload: Uint8Array, newestEncoder: EncoderVersion): FlushCommand {
   if (payload.length === 0) return { encoderVersion: 1, digestVersion: 0 };
   const reader = new ByteReader(payload, `entry ${index}`);
   const version = reader.u8();

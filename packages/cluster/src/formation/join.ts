@@ -18,7 +18,7 @@ import { checkFormation, checkKnownMembers, type KnownMembers } from "./identity
 import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts";
 
 /** The data that a node needs to start as a member of a running cluster. Sent as JSON. */
-export interface JoinAnswer {
+export interface JoinResponse {
   readonly formation: FormationRecord;
   readonly node: NodeId;
   readonly known: KnownMembers;
@@ -52,7 +52,7 @@ const MAX_WAIT_MS = 10_000;
  * Asks the members of a running cluster to admit this node, one at a time, starting with a random one. Throws a
  * member's rejection, which names the problem, or the last error if no member could respond.
  */
-export async function joinCluster(options: JoinOptions): Promise<JoinAnswer> {
+export async function joinCluster(options: JoinOptions): Promise<JoinResponse> {
   const { clock, logger, signal, random } = options;
   const own = addressText(options.selfAddresses);
   const seeds = options.seeds.filter((seed) => addressText(seed) !== own);
@@ -87,13 +87,13 @@ export async function joinCluster(options: JoinOptions): Promise<JoinAnswer> {
 async function ask(
   seed: NodeAddresses,
   { self, selfAddresses, location, replace, net, signal }: JoinOptions,
-): Promise<JoinAnswer> {
+): Promise<JoinResponse> {
   const connection = connectMeta(net, seed, self);
   try {
     const addresses = JSON.stringify({ ...selfAddresses, location });
     const request = encodeMessage(JoinRequest, { hello: helloOf(self), addresses, replace });
     const reply = await connection.unary("Join", request, { timeoutMs: ASK_TIMEOUT_MS, signal });
-    const answer = JSON.parse(decodeMessage(JsonText, reply, "join response").json) as JoinAnswer;
+    const answer = JSON.parse(decodeMessage(JsonText, reply, "join response").json) as JoinResponse;
     const source = `response of ${addressText(seed)}`;
     checkFormation(answer.formation, source);
     checkKnownMembers(answer.known, source);

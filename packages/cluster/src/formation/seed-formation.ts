@@ -53,7 +53,7 @@ const HELLO_TIMEOUT_MS = 1000;
 /** The wait for other seeds is logged once per this many rounds. */
 const REPORT_EVERY_ROUNDS = 20;
 
-interface Answer {
+interface SeedResponse {
   readonly seed: NodeAddresses;
   readonly hello: HelloMessage;
 }
@@ -101,9 +101,9 @@ export function connectMeta(net: Net, seed: NodeAddresses, self: SelfDescription
 async function meetAll(
   connections: ReadonlyMap<NodeAddresses, Connection>,
   options: FormationOptions,
-): Promise<Answer[]> {
+): Promise<SeedResponse[]> {
   const request = encodeMessage(HelloMessage, helloOf(options.self));
-  const answers: Answer[] = [];
+  const answers: SeedResponse[] = [];
   const meetings = Array.from(connections, async ([seed, connection]) => {
     try {
       const reply = await connection.unary("Hello", request, { timeoutMs: HELLO_TIMEOUT_MS, signal: options.signal });
@@ -167,7 +167,7 @@ export function checkAgreement(
   }
 }
 
-function recordFrom(answer: Answer, options: FormationOptions): FormationRecord | undefined {
+function recordFrom(answer: SeedResponse, options: FormationOptions): FormationRecord | undefined {
   const { hello, seed } = answer;
   if (hello.clusterUuid === "") return undefined;
   if (hello.formation === "") {
@@ -189,7 +189,7 @@ function recordFrom(answer: Answer, options: FormationOptions): FormationRecord 
   return record;
 }
 
-function mint(options: FormationOptions, answers: readonly Answer[]): FormationRecord {
+function mint(options: FormationOptions, answers: readonly SeedResponse[]): FormationRecord {
   const uuids = new Map(answers.map((answer) => [addressText(answer.seed), answer.hello.nodeUuid]));
   uuids.set(addressText(options.selfAddresses), options.self.nodeUuid);
   if (new Set(uuids.values()).size !== options.seeds.length) {
@@ -215,7 +215,7 @@ function mint(options: FormationOptions, answers: readonly Answer[]): FormationR
   return record;
 }
 
-function waitOf(others: readonly NodeAddresses[], answers: readonly Answer[]): SeedWait {
+function waitOf(others: readonly NodeAddresses[], answers: readonly SeedResponse[]): SeedWait {
   const heard = new Set(answers.map((answer) => answer.seed));
   return { heard: [...heard], missing: others.filter((seed) => !heard.has(seed)) };
 }

@@ -1,6 +1,6 @@
 /* The episodes that alert rules no longer store, because they have ended and nothing remains to be sent. */
 import { bytesOf, type Episode, type EpisodeEnd, isAmong, type StoredAlert } from "./alerts.ts";
-import type { ContinuousOrder } from "./continuous-command.ts";
+import type { ContinuousDefinition } from "./continuous-command.ts";
 
 // All nodes must evict the same episodes, so a change of these limits needs a new cluster version.
 const MAX_RULE_EPISODES = 1000;
@@ -24,7 +24,7 @@ export interface Evicted {
 }
 
 interface Owned {
-  readonly order: ContinuousOrder;
+  readonly order: ContinuousDefinition;
   readonly isOrphan?: true;
 }
 
@@ -42,7 +42,7 @@ export interface StoredHistory {
 }
 
 interface Entry {
-  order: ContinuousOrder;
+  order: ContinuousDefinition;
   readonly episodes: EpisodeRecord[];
   isOrphan: true | undefined;
   evicted: Evicted | undefined;
@@ -109,7 +109,7 @@ export class AlertHistory {
    * Continues a history under a definition that covers its paths, so that it is not evicted as that of a former rule.
    * It stays separate if it has another owner or inherited episodes, because those decide who may see it.
    */
-  continueAs(former: ContinuousOrder, order: ContinuousOrder): void {
+  continueAs(former: ContinuousDefinition, order: ContinuousDefinition): void {
     const entry = this.#entries.find((one) => isSameDefinition(one.order, former));
     if (entry === undefined || entry.isOrphan || former.user !== order.user || former.formerPaths !== undefined) return;
     entry.bytes += bytesOf(order) - bytesOf(entry.order);
@@ -178,7 +178,7 @@ function entryOf({ order, isOrphan, episodes, evicted }: RuleHistory): Entry {
   return { order, isOrphan, episodes: [...episodes], evicted, bytes: bytesOf(order) + sum(episodes, bytesOf) };
 }
 
-function isSameDefinition(a: ContinuousOrder, b: ContinuousOrder): boolean {
+function isSameDefinition(a: ContinuousDefinition, b: ContinuousDefinition): boolean {
   return a.created === b.created && a.name === b.name && a.user === b.user && a.sql === b.sql;
 }
 

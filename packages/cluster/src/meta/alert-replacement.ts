@@ -10,7 +10,7 @@ import {
   withPauses,
   withPending,
 } from "./alerts.ts";
-import type { ContinuousOrder, ReplacedPart } from "./continuous-command.ts";
+import type { ContinuousDefinition, ReplacedPart } from "./continuous-command.ts";
 
 interface Replacement extends Pick<StoredAlert, "receiver" | "labels"> {
   readonly part: ReplacedPart;
@@ -59,7 +59,10 @@ export function replacedAlert(before: StoredAlert, { receiver, labels, part, at 
 }
 
 /** The former definition runs until the command is applied, so an inherited episode may start after `created`. */
-export function withInheritance({ formerPaths = [], ...order }: ContinuousOrder, alert: StoredAlert): ContinuousOrder {
+export function withInheritance(
+  { formerPaths = [], ...order }: ContinuousDefinition,
+  alert: StoredAlert,
+): ContinuousDefinition {
   const starts = startsOf(alert);
   if (formerPaths.length === 0 || starts.length === 0) return order;
   return { ...order, formerPaths, inheritedUntil: starts.reduce(latest) };
@@ -72,7 +75,7 @@ export function startsOf({ episodes, pauses = [] }: StoredAlert): readonly strin
 }
 
 /** True if an episode or pause with this start may be about the rule's `formerPaths`. */
-export function isInherited({ inheritedUntil }: ContinuousOrder, start: string): boolean {
+export function isInherited({ inheritedUntil }: ContinuousDefinition, start: string): boolean {
   return inheritedUntil !== undefined && BigInt(start) <= BigInt(inheritedUntil);
 }
 

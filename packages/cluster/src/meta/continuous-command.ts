@@ -31,7 +31,7 @@ const DEFINITION = fields({
   formerPaths: ifValid(listOf(TEXT)),
 });
 
-export interface ContinuousOrder extends v.InferOutput<typeof DEFINITION> {
+export interface ContinuousDefinition extends v.InferOutput<typeof DEFINITION> {
   /** The latest start among the inherited episodes and pauses. The meta group sets it, and only with `formerPaths`. */
   readonly inheritedUntil?: string;
 }

@@ -15,7 +15,7 @@ import {
   type StoredAlert,
   withPauses,
 } from "./alerts.ts";
-import type { Assignment, ContinuousCommand, ContinuousOrder, ReplaceAlertCommand } from "./continuous-command.ts";
+import type { Assignment, ContinuousCommand, ContinuousDefinition, ReplaceAlertCommand } from "./continuous-command.ts";
 import type { MetaPart } from "./part.ts";
 
 // The IoTDB port, also that of released nodes, matches some error messages of this file.
@@ -24,7 +24,7 @@ import type { MetaPart } from "./part.ts";
 export interface ContinuousQuery {
   /** The lowest number that was unused when the query was created. It determines the query's reserved session. */
   readonly place: number;
-  readonly order: ContinuousOrder;
+  readonly order: ContinuousDefinition;
   /** The user who created the query was dropped. */
   readonly isOrphan?: true;
   /** The node that runs it, or 0 if it is unassigned. */
@@ -185,7 +185,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     this.#dropped = waiting;
   }
 
-  #create(order: ContinuousOrder, salt: string, alert?: StoredAlert): ApplyOutcome {
+  #create(order: ContinuousDefinition, salt: string, alert?: StoredAlert): ApplyOutcome {
     return this.#isCurrentUser(order.user, salt) ? this.#add(order, NO_PROGRESS, alert) : OUTDATED_USER;
   }
 
@@ -194,7 +194,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     return user === ROOT_USER || (credential !== undefined && saltOf(credential) === salt);
   }
 
-  #add(order: ContinuousOrder, progress: ContinuousProgress, alert?: StoredAlert): ApplyOutcome {
+  #add(order: ContinuousDefinition, progress: ContinuousProgress, alert?: StoredAlert): ApplyOutcome {
     const { name } = order;
     if (alert !== undefined && this.#ruleNamed(name) !== undefined) {
       // The request table stores the message, so it must equal that of a released node.

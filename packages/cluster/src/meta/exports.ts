@@ -4,7 +4,7 @@ import {
   type DeletedExport,
   type EndedExport,
   EXPORT_MODES,
-  type ExportOrder,
+  type ExportDefinition,
   type ExportTask,
   exportScope,
 } from "@ringtide/proto";
@@ -29,7 +29,7 @@ const MAX_HISTORY = 1000;
 const OUTCOMES: readonly EndedExport["outcome"][] = ["SUCCESS", "DELETED", "REFUSED"];
 
 const TEXT = textUpTo(MAX_TEXT_LENGTH);
-const DEFINITION: Schema<ExportOrder> = fields({
+const DEFINITION: Schema<ExportDefinition> = fields({
   path: v.pipe(
     v.string(),
     checkedBy((path) => requireShortPath(path, "the path of the export task")),
@@ -111,7 +111,7 @@ export class Exports implements MetaPart<ExportCommand, StoredExports> {
   }
 
   #create({ id, order }: Extract<ExportCommand, { kind: "createExport" }>): ApplyOutcome {
-    const isSame = ({ path, destination }: ExportOrder) =>
+    const isSame = ({ path, destination }: ExportDefinition) =>
       exportScope(path) === exportScope(order.path) && destination === order.destination;
     if (this.#lists.tasks.some(isSame))
       return {
@@ -178,7 +178,7 @@ export class Exports implements MetaPart<ExportCommand, StoredExports> {
     return this.#change({ deleted: this.#lists.deleted.filter((one) => one !== task) });
   }
 
-  #createFeed(id: number, { destination, createdMs }: ExportOrder): ApplyOutcome {
+  #createFeed(id: number, { destination, createdMs }: ExportDefinition): ApplyOutcome {
     const settings = { kind: "table", address: destination, since: new Date(createdMs).toJSON() } as const;
     return this.#feeds.execute({ kind: "createFeed", id, name: feedName(id), settings });
   }

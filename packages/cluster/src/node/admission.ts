@@ -2,7 +2,7 @@ import { RingtideError } from "@ringtide/common";
 import { decodeMessage, JoinRequest } from "@ringtide/proto";
 import * as v from "valibot";
 import { addressText, type NodeAddresses } from "../base/members.ts";
-import type { JoinAnswer } from "../formation/join.ts";
+import type { JoinResponse } from "../formation/join.ts";
 import { checkAgreement, type SelfDescription } from "../formation/seed-formation.ts";
 import { NODE_PLACE, type NodePlace } from "../meta/plan-command.ts";
 import type { RunningCluster } from "./running-cluster.ts";
@@ -17,7 +17,7 @@ export async function admitNode(
   self: SelfDescription,
   bytes: Uint8Array,
   remote: string,
-): Promise<JoinAnswer> {
+): Promise<JoinResponse> {
   const request = decodeMessage(JoinRequest, bytes, `join request of ${remote}`);
   const where = readPlace(request.addresses, remote);
   const { hello } = request;

@@ -32,7 +32,7 @@ import { QUERIES_CALL } from "../coordinator/node-queries.ts";
 import { USAGE_CALL } from "../coordinator/usage.ts";
 import type { Generations } from "../formation/generations.ts";
 import { type IdentityFile, isFencedIn, knownMembersIn, membersIn } from "../formation/identity.ts";
-import type { JoinAnswer } from "../formation/join.ts";
+import type { JoinResponse } from "../formation/join.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
 import { CONTENT_CALL } from "../repair/comparison.ts";
 import { EXAMINE_CALL } from "../repair/examination.ts";
@@ -264,7 +264,7 @@ export class PeerServices {
         Join: async (request, caller) => {
           if (this.#running === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
           const answer = await admitNode(this.#running, this.#self, request, caller.remote);
-          return encodeJson({ ...answer, ages: this.#generations.known } satisfies JoinAnswer);
+          return encodeJson({ ...answer, ages: this.#generations.known } satisfies JoinResponse);
         },
       },
       duplex: this.#groupHandlers("meta"),

@@ -27,20 +27,20 @@ interface ComparedGroup {
 }
 
 /** A request for the content digests of a replica at a log position. */
-interface ContentQuestion {
+interface ContentRequest {
   readonly group: GroupNumber;
   readonly index: number;
   readonly withinMs: number;
 }
 
-export interface ContentAnswer {
+export interface ContentResponse {
   /** The content digests, if the node has them. */
   readonly content?: Content;
   /** True if it never will, because its replica was replaced, split, moved or reopened. */
   readonly isPast?: boolean;
 }
 
-export const CONTENT_CALL = new JsonCall<ContentQuestion, ContentAnswer>("Content");
+export const CONTENT_CALL = new JsonCall<ContentRequest, ContentResponse>("Content");
 
 interface ComparisonParts {
   readonly self: NodeId;
@@ -123,16 +123,16 @@ export class Comparison {
     return { index: 0, replicas: new Map(members.map((node) => [node, { is: "unknown", in: [], from: [] }])) };
   }
 
-  async #askAll(nodes: readonly NodeId[], question: ContentQuestion): Promise<ReadonlyMap<NodeId, ContentAnswer>> {
-    return new Map(await Promise.all(nodes.map(async (node) => [node, await this.#ask(node, question)] as const)));
+  async #askAll(nodes: readonly NodeId[], request: ContentRequest): Promise<ReadonlyMap<NodeId, ContentResponse>> {
+    return new Map(await Promise.all(nodes.map(async (node) => [node, await this.#ask(node, request)] as const)));
   }
 
-  async #ask(node: NodeId, question: ContentQuestion): Promise<ContentAnswer> {
-    if (node === this.#parts.self) return this.own(question);
+  async #ask(node: NodeId, request: ContentRequest): Promise<ContentResponse> {
+    if (node === this.#parts.self) return this.own(request);
     try {
-      const timeoutMs = question.withinMs + CALL_ROOM_MS;
+      const timeoutMs = request.withinMs + CALL_ROOM_MS;
       return await retryOnReset(() =>
-        CONTENT_CALL.send(this.#parts.transport.bulkConnection(node), question, timeoutMs),
+        CONTENT_CALL.send(this.#parts.transport.bulkConnection(node), request, timeoutMs),
       );
     } catch (error) {
       const { code, message } = asRingtideError(error);
@@ -151,14 +151,14 @@ export class Comparison {
     const { contentDigests = [] } = this.#parts.replicas.get(group)?.storage ?? {};
     const last = contentDigests.findLast(({ content }) => content !== undefined);
     if (last === undefined || this.#agreed.get(group) === last.index) return undefined;
-    const question = { group, index: last.index, withinMs: 0 };
-    const standing = contentStanding(this.#parts.self, contentsOf(await this.#askAll(nodes, question)));
-    if (standing.is === "agrees") this.#agreed.set(question.group, question.index);
+    const request = { group, index: last.index, withinMs: 0 };
+    const standing = contentStanding(this.#parts.self, contentsOf(await this.#askAll(nodes, request)));
+    if (standing.is === "agrees") this.#agreed.set(request.group, request.index);
     return standing;
   }
 
   /** Waits for the content digests of this node's replica at a log position. */
-  async own({ group, index, withinMs }: ContentQuestion): Promise<ContentAnswer> {
+  async own({ group, index, withinMs }: ContentRequest): Promise<ContentResponse> {
     const { clock } = this.#parts;
     const deadline = new Deadline(clock, Math.min(withinMs, ANSWER_MS));
     for (;;) {
@@ -173,6 +173,6 @@ export class Comparison {
   }
 }
 
-function contentsOf(answers: ReadonlyMap<NodeId, ContentAnswer>): Contents {
+function contentsOf(answers: ReadonlyMap<NodeId, ContentResponse>): Contents {
   return new Map(Array.from(answers, ([node, { content }]) => [node, content]));
 }

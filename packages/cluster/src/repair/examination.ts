@@ -35,12 +35,12 @@ export interface ExaminedReplica {
   readonly orphaned: readonly string[];
 }
 
-interface ExamineQuestion {
+interface ExamineRequest {
   /** Limits the check to the groups that have devices of this storage group. */
   readonly storageGroup: string | undefined;
 }
 
-export const EXAMINE_CALL = new JsonCall<ExamineQuestion, readonly ExaminedReplica[]>("Examine");
+export const EXAMINE_CALL = new JsonCall<ExamineRequest, readonly ExaminedReplica[]>("Examine");
 
 const TIMEOUT_MS = 30_000;
 /** Writes create and remove files, so only a mismatch that two passes both find is reported. */
@@ -55,12 +55,12 @@ export class Examination {
   }
 
   /** The result is undefined for a node that does not respond or does not support this request. */
-  async all(question: ExamineQuestion): Promise<ReadonlyMap<NodeId, readonly ExaminedReplica[] | undefined>> {
+  async all(request: ExamineRequest): Promise<ReadonlyMap<NodeId, readonly ExaminedReplica[] | undefined>> {
     const { self, logger, membership, transport } = this.#parts;
-    const ask = (id: NodeId) => EXAMINE_CALL.send(transport.bulkConnection(id), question, TIMEOUT_MS);
+    const ask = (id: NodeId) => EXAMINE_CALL.send(transport.bulkConnection(id), request, TIMEOUT_MS);
     const answers = membership.list.map(async ({ id }): Promise<[NodeId, readonly ExaminedReplica[] | undefined]> => {
       try {
-        return [id, id === self ? await this.own(question) : await retryOnReset(() => ask(id))];
+        return [id, id === self ? await this.own(request) : await retryOnReset(() => ask(id))];
       } catch (error) {
         const { code, message } = asRingtideError(error);
         logger.warn("failed to check the data files of a member", { node: id, code, reason: message });
@@ -70,7 +70,7 @@ export class Examination {
     return new Map(await Promise.all(answers));
   }
 
-  async own({ storageGroup }: ExamineQuestion): Promise<readonly ExaminedReplica[]> {
+  async own({ storageGroup }: ExamineRequest): Promise<readonly ExaminedReplica[]> {
     const pattern = storageGroup === undefined ? undefined : new PathPattern(storageGroup);
     const { clock } = this.#parts;
     const looks = [];

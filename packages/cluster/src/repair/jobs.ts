@@ -19,12 +19,12 @@ interface JobsParts extends OwnPartParts, TaskPorts {
 }
 
 /** A request between nodes. The response is the node's JobPart, or null if it knows of no job. */
-type JobQuestion =
+type JobRequest =
   | { readonly ask: "part" }
   | { readonly ask: "begin"; readonly job: Job }
   | { readonly ask: "stop"; readonly id: string };
 
-export const JOB_CALL = new JsonCall<JobQuestion, JobPart | null>("Job");
+export const JOB_CALL = new JsonCall<JobRequest, JobPart | null>("Job");
 
 /** Each member's last job: null if it knows of none, undefined if it does not respond or does not support jobs. */
 export type JobParts = ReadonlyMap<NodeId, JobPart | null | undefined>;
@@ -135,9 +135,9 @@ export class Jobs {
   }
 
   /** Like `#ask`, but returns undefined if the request fails. */
-  async #tell(member: NodeId, question: JobQuestion, timeoutMs = TIMEOUT_MS): Promise<JobPart | null | undefined> {
+  async #tell(member: NodeId, request: JobRequest, timeoutMs = TIMEOUT_MS): Promise<JobPart | null | undefined> {
     try {
-      return await this.#ask(member, question, timeoutMs);
+      return await this.#ask(member, request, timeoutMs);
     } catch (error) {
       const { code, message } = asRingtideError(error);
       this.#parts.logger.debug("job request to a member failed", { node: member, code, reason: message });
@@ -145,26 +145,26 @@ export class Jobs {
     }
   }
 
-  async #ask(member: NodeId, question: JobQuestion, timeoutMs = TIMEOUT_MS): Promise<JobPart | null> {
-    if (member === this.#parts.self) return this.answer(question);
-    return JOB_CALL.send(this.#parts.transport.bulkConnection(member), question, timeoutMs);
+  async #ask(member: NodeId, request: JobRequest, timeoutMs = TIMEOUT_MS): Promise<JobPart | null> {
+    if (member === this.#parts.self) return this.answer(request);
+    return JOB_CALL.send(this.#parts.transport.bulkConnection(member), request, timeoutMs);
   }
 
-  async answer(question: JobQuestion): Promise<JobPart | null> {
+  async answer(request: JobRequest): Promise<JobPart | null> {
     const unknown = (what: unknown) =>
       new RingtideError("UNSUPPORTED", `this node does not support '${String(what)}' for jobs`);
-    switch (question.ask) {
+    switch (request.ask) {
       case "part":
         break;
       case "begin":
-        if (!JOB_KINDS.includes(question.job.kind)) throw unknown(question.job.kind);
-        await this.#own.begin(question.job);
+        if (!JOB_KINDS.includes(request.job.kind)) throw unknown(request.job.kind);
+        await this.#own.begin(request.job);
         break;
       case "stop":
-        await this.#own.stop(question.id);
+        await this.#own.stop(request.id);
         break;
       default:
-        throw unknown((question as { readonly ask: unknown }).ask);
+        throw unknown((request as { readonly ask: unknown }).ask);
     }
     return this.#own.now ?? null;
   }

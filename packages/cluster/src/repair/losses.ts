@@ -33,7 +33,7 @@ interface LossesParts {
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
 }
 
-export interface LossOrder {
+export interface LossCommand {
   readonly file: string;
   /** Accepts the loss that an earlier response reported. If undefined, the loss is only reported. */
   readonly lossId: string | undefined;
@@ -71,7 +71,7 @@ interface Look {
   readonly lastIndex: number;
 }
 
-type LossQuestion =
+type LossRequest =
   | { readonly do: "look"; readonly file: string }
   | { readonly do: "take"; readonly spare: SalvagedFile }
   | {
@@ -86,7 +86,7 @@ type LossQuestion =
 /** The response to `look`, `take` and `salvage`, in that order. */
 type LossResponse = readonly Look[] | Empty | GroupLoss;
 
-export const LOSSES_CALL = new JsonCall<LossQuestion, LossResponse>("Losses");
+export const LOSSES_CALL = new JsonCall<LossRequest, LossResponse>("Losses");
 
 /** The file may be a gigabyte in size, and is sent to all replicas. */
 const TIMEOUT_MS = 3_600_000;
@@ -98,8 +98,8 @@ const LOOK_AGAIN_MS = 500;
 /** A loss id consists of one id per group. */
 const BETWEEN_IDS = "-";
 
-export function askOfLosses(connection: Connection, question: LossQuestion): Promise<LossResponse> {
-  return LOSSES_CALL.send(connection, question, TIMEOUT_MS);
+export function askOfLosses(connection: Connection, request: LossRequest): Promise<LossResponse> {
+  return LOSSES_CALL.send(connection, request, TIMEOUT_MS);
 }
 
 /**
@@ -117,7 +117,7 @@ export class Losses {
   }
 
   /** Like `accept`, but returns undefined after `limitMs`. Repeating the same request then collects the result. */
-  async acceptWithin(order: LossOrder, limitMs: number): Promise<AcceptedLoss | undefined> {
+  async acceptWithin(order: LossCommand, limitMs: number): Promise<AcceptedLoss | undefined> {
     const { file, lossId, losesOthers } = order;
     const key = [file, lossId, losesOthers].join();
     const found = this.#orders.get(key) ?? this.accept(order);
@@ -147,7 +147,7 @@ export class Losses {
    * Reports or accepts the loss in a file. Throws LOSS_REFUSED if the file is intact, or while another node may have
    * the missing data. After a split, one file may belong to several groups.
    */
-  async accept({ file, lossId, losesOthers }: LossOrder): Promise<AcceptedLoss> {
+  async accept({ file, lossId, losesOthers }: LossCommand): Promise<AcceptedLoss> {
     const { metaState, membership } = this.#parts;
     if (!knows(metaState, "replacedFiles")) throw upgradeRequired("replacedFiles", "losses can be accepted");
     const looks = new Map(
@@ -173,7 +173,7 @@ export class Losses {
   }
 
   /** A leader that has just found its file damaged hands over, possibly in the middle of the salvage. */
-  async #salvageAtLeader(group: GroupNumber, holders: readonly NodeId[], order: LossOrder): Promise<GroupLoss> {
+  async #salvageAtLeader(group: GroupNumber, holders: readonly NodeId[], order: LossCommand): Promise<GroupLoss> {
     for (let attempt = 1; ; attempt++) {
       const leader = await this.#leaderOf(group);
       const peers = holders.filter((node) => node !== leader);
@@ -208,22 +208,22 @@ export class Losses {
     }
   }
 
-  #ask(node: NodeId, question: LossQuestion): Promise<LossResponse> {
+  #ask(node: NodeId, request: LossRequest): Promise<LossResponse> {
     const { self, transport } = this.#parts;
-    return node === self ? this.answer(question) : askOfLosses(transport.bulkConnection(node), question);
+    return node === self ? this.answer(request) : askOfLosses(transport.bulkConnection(node), request);
   }
 
-  async answer(question: LossQuestion): Promise<LossResponse> {
+  async answer(request: LossRequest): Promise<LossResponse> {
     const { lostFiles } = this.#parts;
-    switch (question.do) {
+    switch (request.do) {
       case "look":
-        return this.#lookHere(question.file);
+        return this.#lookHere(request.file);
       case "take":
-        await lostFiles.take(question.spare);
+        await lostFiles.take(request.spare);
         return {};
       case "salvage": {
-        const { group, file } = question;
-        const report = await lostFiles.salvage(group, file, question);
+        const { group, file } = request;
+        const report = await lostFiles.salvage(group, file, request);
         return { ...report, group, losses: report.losses.map(sentLoss) } satisfies GroupLoss;
       }
     }

@@ -19,7 +19,7 @@ export interface FolderRead {
   readonly onlySeries?: boolean;
 }
 
-type Question =
+type TrashRequest =
   | { readonly kind: "list" }
   | { readonly kind: "purge" }
   | { readonly kind: "room"; readonly number: number }
@@ -69,7 +69,7 @@ export class TrashCalls {
     throw new RingtideError("NET_CLOSED", "the call ended before the purge had finished");
   }
 
-  #ask(node: NodeId, question: Question, waitMs: number, signal: AbortSignal): AsyncIterable<Uint8Array> {
+  #ask(node: NodeId, question: TrashRequest, waitMs: number, signal: AbortSignal): AsyncIterable<Uint8Array> {
     const { self, options, coordinator, transport } = this.#parts;
     if (node === self) return this.#answer(question, signal);
     if (!coordinator.isAlive(node)) throw new RingtideError("NET_UNREACHABLE", `node ${node} does not respond`);
@@ -81,10 +81,10 @@ export class TrashCalls {
   }
 
   serve(request: Uint8Array, signal: AbortSignal): AsyncIterable<Uint8Array> {
-    return this.#answer(JSON.parse(decodeMessage(JsonText, request, "trash request").json) as Question, signal);
+    return this.#answer(JSON.parse(decodeMessage(JsonText, request, "trash request").json) as TrashRequest, signal);
   }
 
-  async *#answer(question: Question, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  async *#answer(question: TrashRequest, signal: AbortSignal): AsyncGenerator<Uint8Array> {
     switch (question.kind) {
       case "list":
         for (const folder of this.#ownFolders()) yield utf8Bytes(JSON.stringify(folder));

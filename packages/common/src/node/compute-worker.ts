@@ -16,7 +16,7 @@ export interface WorkerRequest {
   readonly descriptors: readonly (number | string)[];
 }
 
-export type WorkerAnswer =
+export type WorkerResponse =
   | { readonly ok: true; readonly output: unknown }
   | {
       readonly ok: false;
@@ -80,7 +80,7 @@ function sharedFile(source: number | string): SharedFile {
   };
 }
 
-async function answer(request: WorkerRequest): Promise<WorkerAnswer> {
+async function answer(request: WorkerRequest): Promise<WorkerResponse> {
   try {
     const run = await loadTask(request);
     return { ok: true, output: await run(request.input, ports, request.descriptors.map(sharedFile)) };
@@ -89,7 +89,7 @@ async function answer(request: WorkerRequest): Promise<WorkerAnswer> {
   }
 }
 
-function failure(error: unknown): WorkerAnswer {
+function failure(error: unknown): WorkerResponse {
   const { code, message, details } = asRingtideError(error);
   return { ok: false, code, message, details };
 }

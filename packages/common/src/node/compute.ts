@@ -3,7 +3,7 @@ import type { Config } from "../config/schema.ts";
 import { asRingtideError, assert, RingtideError } from "../errors.ts";
 import type { Compute, ComputeTask, SharedFile, TaskOptions } from "../ports/index.ts";
 import { type Deferred, deferred } from "../time.ts";
-import type { WorkerAnswer, WorkerRequest } from "./compute-worker.ts";
+import type { WorkerRequest, WorkerResponse } from "./compute-worker.ts";
 import { usableCores } from "./machine-limits.ts";
 
 export interface ComputeOptions {
@@ -171,7 +171,7 @@ class Thread {
     this.#events = events;
     // An idle thread does not keep the process alive.
     this.#worker.unref();
-    this.#worker.on("message", (answer: WorkerAnswer) => this.#finish((job) => settle(job, answer)));
+    this.#worker.on("message", (answer: WorkerResponse) => this.#finish((job) => settle(job, answer)));
     this.#worker.on("messageerror", (error) => this.#finish((job) => job.reject(crashed(job, error))));
     let cause: unknown;
     this.#worker.on("error", (error) => {
@@ -216,7 +216,7 @@ function descriptorOf({ descriptor, linkPath }: SharedFile): number | string {
   return descriptor;
 }
 
-function settle(job: Job, answer: WorkerAnswer): void {
+function settle(job: Job, answer: WorkerResponse): void {
   if (answer.ok) job.resolve(answer.output);
   else job.reject(new RingtideError(answer.code, answer.message, { details: answer.details }));
 }

@@ -27,7 +27,7 @@ export interface HttpCall {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface HttpAnswer {
+export interface HttpCallResponse {
   readonly status: number;
   readonly headers: IncomingMessage["headers"];
   readonly bytes: Uint8Array;
@@ -101,7 +101,7 @@ async function responseTo({ method, url, headers, body, agent, signal }: HttpCal
 }
 
 /** Sends a request and reads the entire response. */
-export async function callHttp(call: HttpCall): Promise<HttpAnswer> {
+export async function callHttp(call: HttpCall): Promise<HttpCallResponse> {
   const maxBytes = Math.max(MAX_ANSWER_BYTES, call.wantedBytes ?? 0);
   const answer = await responseTo(call);
   const parts: Uint8Array[] = [];

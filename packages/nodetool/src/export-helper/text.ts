@@ -1,8 +1,8 @@
 import { bytesText, durationText, printable } from "@ringtide/common";
 import {
   EXPORT_MODES,
+  type ExportDefinition,
   type ExportHistory,
-  type ExportOrder,
   type ExportsReport,
   exportDifferences,
   type SubtaskProgress,
@@ -21,7 +21,7 @@ const secondsText = (seconds: number | undefined) =>
   seconds === undefined ? "" : seconds === 0 ? "0 s" : durationText(seconds * 1000);
 const dateText = (ms: number) => new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
 
-export function modeText({ mode, from, isArchive }: ExportOrder): string {
+export function modeText({ mode, from, isArchive }: ExportDefinition): string {
   return `${EXPORT_MODES.indexOf(mode)} ${mode}${from === undefined ? "" : ` from ${from}`}${isArchive ? ", archive" : ""}`;
 }
 

@@ -6,8 +6,8 @@ import type { DiskMoveOrder, DisksReport } from "../disks.ts";
 import {
   type CreatedExport,
   EXPORT_MODES,
+  type ExportDefinition,
   type ExportHistory,
-  type ExportOrder,
   type ExportPlan,
   type ExportsReport,
   type ToolProgress,
@@ -237,10 +237,10 @@ export const OPERATOR_COMMANDS = {
   deleteExport: command(
     "EXPORT on path",
     v.object({ ...NAMED_EXPORT.entries, refusal: v.exactOptional(TEXT), isPaused: LENIENT_FLAG }),
-    returns<ExportOrder>(),
+    returns<ExportDefinition>(),
   ),
   /** Resumes failed subtasks, and clears the reported losses. */
-  retryExport: command("EXPORT on path", NAMED_EXPORT, returns<ExportOrder>()),
+  retryExport: command("EXPORT on path", NAMED_EXPORT, returns<ExportDefinition>()),
   /** Lists the export tasks that the user may see, and the running programs. */
   exports: command("checked by handler", NO_FIELDS, returns<ExportsReport>()),
   /** Lists the ended export tasks that the user may see. */

@@ -1,6 +1,6 @@
 import type { RunningCluster } from "@ringtide/cluster";
 import { PathPattern } from "@ringtide/common";
-import type { ExportOrder } from "@ringtide/proto";
+import type { ExportDefinition } from "@ringtide/proto";
 
 /** The read privilege alone must not be enough to start a permanent export. */
 export function needsToExport(path: string) {
@@ -13,7 +13,10 @@ export function readPathOf(path: string): string {
 }
 
 /** Returns why the creator of a task may no longer export its rows, or undefined if the export is still allowed. */
-export function denialOf({ metaState: { access } }: RunningCluster, { user, path }: ExportOrder): string | undefined {
+export function denialOf(
+  { metaState: { access } }: RunningCluster,
+  { user, path }: ExportDefinition,
+): string | undefined {
   const advice = "or delete the task and create it as another user";
   if (!access.hasUser(user)) return `its creator ${user} was dropped: create that user again, ${advice}`;
   if (!access.may(user, "EXPORT")) return `its creator ${user} lacks the privilege EXPORT: grant it, ${advice}`;

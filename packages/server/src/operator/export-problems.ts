@@ -1,5 +1,5 @@
 import { durationText, shellQuoted, ttlsFor } from "@ringtide/common";
-import type { ExportOrder, PausedArchive, Problem, TaskReport } from "@ringtide/proto";
+import type { ExportDefinition, PausedArchive, Problem, TaskReport } from "@ringtide/proto";
 import { readPathOf } from "../exports/rights.ts";
 import { exportTool } from "./commands.ts";
 import { exportsReport } from "./exports.ts";
@@ -19,7 +19,7 @@ export function exportProblems(evidence: Evidence): readonly Problem[] {
   return [...ofTasks, ...pausedArchives.flatMap((task) => [...expiring(task, evidence), ...losses(task, evidence)])];
 }
 
-function nameOf({ path, destination }: ExportOrder): string {
+function nameOf({ path, destination }: ExportDefinition): string {
   return `the export of ${path} to ${destination}`;
 }
 

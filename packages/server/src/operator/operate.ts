@@ -17,7 +17,7 @@ import type { Serving } from "../readiness.ts";
 import { changeDashboard, dashboardCommand } from "./dashboards.ts";
 import { disksReport, moveDisk } from "./disks.ts";
 import { examine } from "./doctor.ts";
-import { createExport, deleteExport, retryExport } from "./export-orders.ts";
+import { createExport, deleteExport, retryExport } from "./export-definitions.ts";
 import { exportTurn, finishExport, renewExport } from "./export-turns.ts";
 import { collectFacts } from "./facts.ts";
 import { groupsReport } from "./groups.ts";

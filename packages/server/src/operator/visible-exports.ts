@@ -1,4 +1,4 @@
-import type { ExportHistory, ExportOrder, ExportsReport } from "@ringtide/proto";
+import type { ExportDefinition, ExportHistory, ExportsReport } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
 import { readPathOf } from "../exports/rights.ts";
 import type { Serving } from "../readiness.ts";
@@ -19,7 +19,10 @@ export async function visibleExportHistory(serving: Serving, principal: Principa
 }
 
 /** A user with MONITOR sees all tasks. A user with EXPORT sees the tasks on paths that the user may read. */
-async function shownTo({ cluster, sessions }: Serving, principal: Principal): Promise<(task: ExportOrder) => boolean> {
+async function shownTo(
+  { cluster, sessions }: Serving,
+  principal: Principal,
+): Promise<(task: ExportDefinition) => boolean> {
   await cluster.coordinator.catchUpMetaForWrite();
   const { access } = cluster.metaState;
   if (access.may(principal.name, "MONITOR")) return () => true;

@@ -1,4 +1,4 @@
-import { type ClusterFront, type ContinuousOrder, type ContinuousQuery, isInherited } from "@ringtide/cluster";
+import { type ClusterFront, type ContinuousDefinition, type ContinuousQuery, isInherited } from "@ringtide/cluster";
 import { knows, type RequestId, RingtideError } from "@ringtide/common";
 import type { Session } from "../session.ts";
 import type { Guard } from "./guard.ts";
@@ -13,7 +13,7 @@ interface StoredKind<Query> {
   readonly notFound: "ALERT_NOT_FOUND" | "CONTINUOUS_QUERY_NOT_FOUND";
   readonly list: () => readonly Query[];
   /** Returns the patterns that a query reads or writes, or undefined if this node cannot parse it. */
-  readonly pathsOf: (order: ContinuousOrder) => readonly string[] | undefined;
+  readonly pathsOf: (order: ContinuousDefinition) => readonly string[] | undefined;
 }
 
 type DropCommand =

@@ -1,4 +1,4 @@
-import type { ListedQuery, OwnQueries, QueriesQuestion } from "@ringtide/cluster";
+import type { ListedQuery, OwnQueries, QueriesRequest } from "@ringtide/cluster";
 import { asRingtideError, ENDPOINTS, type NodeId, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { withoutPasswords } from "@ringtide/sql";
@@ -147,7 +147,7 @@ export class RunningQueries {
   }
 
   /** Answers a SHOW QUERIES or KILL that was issued on any node. */
-  answer({ id, kills }: QueriesQuestion): readonly ListedQuery[] {
+  answer({ id, kills }: QueriesRequest): readonly ListedQuery[] {
     const meant = Array.from(this.#queries.values()).filter((query) => id === undefined || id === this.#nameOf(query));
     if (kills) for (const query of meant) end(query);
     return meant.map((query) => ({

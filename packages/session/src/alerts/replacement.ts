@@ -1,6 +1,6 @@
 /* Compares the rule of CREATE OR REPLACE ALERT with the one that it replaces. */
 import {
-  type ContinuousOrder,
+  type ContinuousDefinition,
   firingOf,
   hasSameDestination,
   isInherited,
@@ -25,7 +25,7 @@ interface Replacement {
 export function replacementOf(
   rules: StoredRules,
   former: StoredRule,
-  order: ContinuousOrder,
+  order: ContinuousDefinition,
   statement: CreateAlertStatement,
   time: (ticks: bigint) => string,
 ): Replacement {

@@ -1,4 +1,4 @@
-import type { ContinuousOrder } from "@ringtide/cluster";
+import type { ContinuousDefinition } from "@ringtide/cluster";
 import { asRingtideError, assert, type Precision, RingtideError, ticksOf } from "@ringtide/common";
 import { parse } from "@ringtide/sql";
 import type { RunTimes } from "../continuous/schedule.ts";
@@ -18,13 +18,13 @@ const FALLBACK_EVERY_MS = 60_000;
 /** Parses the text of each stored rule once. */
 export class StoredRules {
   readonly #precision: Precision;
-  readonly #parsed = new WeakMap<ContinuousOrder, ParsedRule>();
+  readonly #parsed = new WeakMap<ContinuousDefinition, ParsedRule>();
 
   constructor(precision: Precision) {
     this.#precision = precision;
   }
 
-  of(order: ContinuousOrder): ParsedRule {
+  of(order: ContinuousDefinition): ParsedRule {
     let parsed = this.#parsed.get(order);
     if (parsed === undefined) {
       const rule = this.#parse(order);
@@ -36,7 +36,7 @@ export class StoredRules {
     return parsed;
   }
 
-  #parse({ sql, zone, resolvesQuotedNames }: ContinuousOrder): Rule | RingtideError {
+  #parse({ sql, zone, resolvesQuotedNames }: ContinuousDefinition): Rule | RingtideError {
     try {
       const syntax = { ...DIALECTS.ringtide.syntax, resolvesQuotedNames: resolvesQuotedNames === true };
       const statement = parse(sql, { precision: this.#precision, zone, syntax });

@@ -1,5 +1,5 @@
 import {
-  type ContinuousOrder,
+  type ContinuousDefinition,
   type ContinuousQuery,
   MAX_CONTINUOUS_SQL_LENGTH,
   type NodeStatus,
@@ -149,7 +149,7 @@ export class ContinuousQueries {
   /** Creates a query in InfluxQL, unless it exists with the same text. Returns warnings. */
   async createTranslated(
     { principal }: Session,
-    asked: Required<Pick<ContinuousOrder, "name" | "database" | "sql">>,
+    asked: Required<Pick<ContinuousDefinition, "name" | "database" | "sql">>,
   ): Promise<readonly string[]> {
     const { cluster } = this.#options;
     const { definitions, chains, guard } = this.#parts;
@@ -281,7 +281,7 @@ export class ContinuousQueries {
   }
 
   /** Returns the queries that the user may see, in order of creation. */
-  visibleTo(session: Session): readonly ContinuousOrder[] {
+  visibleTo(session: Session): readonly ContinuousDefinition[] {
     const { continuousQueries } = this.#options.cluster.metaState;
     return continuousQueries.filter((query) => this.access.maySee(session, query)).map(({ order }) => order);
   }

@@ -1,4 +1,4 @@
-import type { ContinuousOrder } from "@ringtide/cluster";
+import type { ContinuousDefinition } from "@ringtide/cluster";
 import { asRingtideError, assert, RingtideError, splitPath } from "@ringtide/common";
 import type { Duration } from "@ringtide/sql";
 import {
@@ -48,7 +48,7 @@ interface BaseDefinition extends QueryPaths {
 /** Parses each query once, with the dialect and time zone of its creator's session. */
 export class Definitions {
   readonly #options: Pick<ParseOptions, "precision" | "quotesKeywords">;
-  readonly #known = new WeakMap<ContinuousOrder, Definition | RingtideError>();
+  readonly #known = new WeakMap<ContinuousDefinition, Definition | RingtideError>();
   readonly #translator: Translator | undefined;
 
   constructor(options: Pick<ParseOptions, "precision" | "quotesKeywords">, translator: Translator | undefined) {
@@ -57,7 +57,7 @@ export class Definitions {
   }
 
   /** Returns an error if this node cannot parse the query, for example because it lacks the time zone. */
-  of(order: ContinuousOrder): Definition | RingtideError {
+  of(order: ContinuousDefinition): Definition | RingtideError {
     let definition = this.#known.get(order);
     if (definition === undefined) {
       try {
@@ -71,7 +71,7 @@ export class Definitions {
   }
 
   /** True if a valid query has syntax that needs the feature `localTime`. Constants leave no trace of it in the tree. */
-  needsLocalTime({ sql, zone }: ContinuousOrder, { syntax }: Dialect): boolean {
+  needsLocalTime({ sql, zone }: ContinuousDefinition, { syntax }: Dialect): boolean {
     try {
       parse(sql, { ...this.#options, zone, syntax: { ...syntax, hasLocalTime: false } });
       return false;
@@ -85,7 +85,7 @@ export class Definitions {
     return needsQuotedNames(sql, { ...this.#options, zone, syntax });
   }
 
-  #translate({ sql, created }: ContinuousOrder): TranslatedDefinition {
+  #translate({ sql, created }: ContinuousDefinition): TranslatedDefinition {
     assert(this.#translator !== undefined, "the node has a translator for InfluxQL");
     const translated = this.#translator(sql);
     const { windows, every, span, sources, targets } = translated;
@@ -111,7 +111,7 @@ export class Definitions {
     };
   }
 
-  #read({ sql, zone, created, ...order }: ContinuousOrder): SqlDefinition {
+  #read({ sql, zone, created, ...order }: ContinuousDefinition): SqlDefinition {
     const dialect = Object.values(DIALECTS).find(({ name }) => name === order.dialect);
     assert(dialect !== undefined, `${order.dialect} is a dialect`);
     const syntax = { ...dialect.syntax, resolvesQuotedNames: order.resolvesQuotedNames === true };

@@ -3,7 +3,7 @@ import { knows, omissionText, omittedPolicies, PathPattern, RingtideError, rando
 import {
   type CreatedExport,
   destinationUrl,
-  type ExportOrder,
+  type ExportDefinition,
   type ExportTask,
   exportScope,
   type OperatorRequest,
@@ -71,7 +71,7 @@ export async function createExport(
 function modeOf(
   { cluster, config }: Serving,
   { mode, from }: OperatorRequest<"createExport">,
-): Pick<ExportOrder, "mode" | "from"> {
+): Pick<ExportDefinition, "mode" | "from"> {
   if (mode === "INCREMENTAL_BY_TIMESTAMP" && from === undefined)
     throw new RingtideError("CONFIG_INVALID_VALUE", `mode 1 (${mode}) needs -ts: the earliest timestamp to export`);
   if (from === undefined) return { mode };
@@ -86,7 +86,7 @@ function modeOf(
 export async function deleteExport(
   { cluster }: Serving,
   request: OperatorRequest<"deleteExport">,
-): Promise<ExportOrder> {
+): Promise<ExportDefinition> {
   const task = await taskNamed(cluster, request);
   const reason = request.refusal?.slice(0, MAX_REASON_LENGTH);
   await cluster.coordinator.writeMeta(undefined, {
@@ -97,7 +97,10 @@ export async function deleteExport(
   return task;
 }
 
-export async function retryExport({ cluster }: Serving, request: OperatorRequest<"retryExport">): Promise<ExportOrder> {
+export async function retryExport(
+  { cluster }: Serving,
+  request: OperatorRequest<"retryExport">,
+): Promise<ExportDefinition> {
   const task = await taskNamed(cluster, request);
   await cluster.coordinator.writeMeta(undefined, { kind: "retryExport", id: task.id, retries: task.retries + 1 });
   const facts = await collectFacts(cluster);

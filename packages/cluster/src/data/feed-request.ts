@@ -3,7 +3,7 @@ import { decodeFeedUpdate, encodeFeedUpdate, type FeedNews } from "@ringtide/eng
 import type { Applied } from "../base/request.ts";
 
 /** A change feed request: a consumer reports its feed position and asks for the next change range. */
-export interface FeedQuestion {
+export interface FeedRequest {
   /** The node on which the consumer runs. */
   readonly node: NodeId;
   /** The consumer's polling interval while there are no changes. */
@@ -19,12 +19,12 @@ export type RangeState = "idle" | "range" | "elsewhere";
 /** The leader returns a state's index in this list as the number of affected rows. */
 const STATES: readonly RangeState[] = ["idle", "range", "elsewhere"];
 
-export function encodeFeedQuestion({ node, everyMs, feedPosition, news }: FeedQuestion): Uint8Array {
+export function encodeFeedRequest({ node, everyMs, feedPosition, news }: FeedRequest): Uint8Array {
   const update = encodeFeedUpdate({ feedPosition, flushedMs: 0, news: [news], gone: [] });
   return new ByteWriter(update.length + 32).u53(node).u53(everyMs).bytes(update).finish();
 }
 
-export function decodeFeedQuestion(bytes: Uint8Array): FeedQuestion {
+export function decodeFeedRequest(bytes: Uint8Array): FeedRequest {
   const reader = new ByteReader(bytes, "change range request");
   const [node, everyMs] = [reader.u53(), reader.u53()];
   const { feedPosition, news, gone } = decodeFeedUpdate(reader.bytes());
