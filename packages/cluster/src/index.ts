@@ -1,3 +1,4 @@
+export type { ClusterApi } from "./api.ts";
 export {
   type DatabaseTarget,
   type DeletionRecord,
@@ -66,7 +67,6 @@ export type { RestoreReport } from "./data/restore-request.ts";
 export type { NewSeries } from "./data/series-limit.ts";
 export { DataFileDescriptors } from "./disks/open-files.ts";
 export type { RestorePlan } from "./formation/restored.ts";
-export type { ClusterFront } from "./front.ts";
 export { type GroupBudgets, groupShares } from "./group/group-host.ts";
 export { openCore } from "./group/open-core.ts";
 export { RaftGroup } from "./group/raft-group.ts";

@@ -224,7 +224,7 @@ export const FEATURES = {
 export type Feature = keyof typeof FEATURES;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */
-export function knows(
+export function supports(
   { clusterVersion = Number.POSITIVE_INFINITY }: { readonly clusterVersion?: number },
   feature: Feature,
 ): boolean {

@@ -9,7 +9,7 @@ export { AUTOGEN, databasePath, policyOfPath, splitBucket } from "./database-pat
 export * from "./errors.ts";
 export { renderErrorDocs } from "./errors-doc.ts";
 export { requireExactCopy } from "./exact-copy.ts";
-export { FEATURES, type Feature, knows, upgradeRequired } from "./features.ts";
+export { FEATURES, type Feature, supports, upgradeRequired } from "./features.ts";
 export { createInlineCompute } from "./inline-compute.ts";
 export { inLanes } from "./lanes.ts";
 export { listed } from "./listed.ts";

@@ -1,5 +1,5 @@
 import { RingtideError } from "./errors.ts";
-import { knows, upgradeRequired } from "./features.ts";
+import { supports, upgradeRequired } from "./features.ts";
 
 /**
  * MurmurHash3_x86_32 (Austin Appleby, public domain) of the UTF-8 bytes of `text`. This is the slot hash of the
@@ -154,7 +154,7 @@ const MAX_PATH_NODES = 2048;
 
 /** The longest path that all members of a cluster accept. */
 export function maxPathLengthOf(cluster: { readonly clusterVersion?: number }): number {
-  return knows(cluster, "longPaths") ? MAX_PATH_LENGTH : SHORT_PATH_LENGTH;
+  return supports(cluster, "longPaths") ? MAX_PATH_LENGTH : SHORT_PATH_LENGTH;
 }
 
 export function pathTooLongError(path: string, maxLength = MAX_PATH_LENGTH): RingtideError {
@@ -220,8 +220,8 @@ export function withoutNeedlessQuotes(path: string): string {
 
 /** Rejects names that some members of a cluster at this version cannot parse. */
 export function requireKnownNames(clusterVersion: number, paths: () => readonly string[]): void {
-  if (knows({ clusterVersion }, "longPaths")) return;
-  const takesAnyName = knows({ clusterVersion }, "anyName");
+  if (supports({ clusterVersion }, "longPaths")) return;
+  const takesAnyName = supports({ clusterVersion }, "anyName");
   for (const path of paths()) {
     if (path.length > SHORT_PATH_LENGTH) throw pathTooLongError(path, SHORT_PATH_LENGTH);
     if (!takesAnyName && (path.includes('""') || path.includes("\\")))
@@ -308,7 +308,7 @@ export class PathPattern {
 
   /** Returns the pattern with a rule for quotes that all members of the cluster can apply. */
   forCluster(cluster: { readonly clusterVersion?: number }): PathPattern {
-    return knows(cluster, "quotedNames") ? this : new PathPattern(this.text, false);
+    return supports(cluster, "quotedNames") ? this : new PathPattern(this.text, false);
   }
 
   /** The pattern without the `!` suffix, for messages. */

@@ -1,4 +1,4 @@
-import { knows } from "@ringtide/common";
+import { supports } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { BatchWriter } from "../src/rows/batch-writer.ts";
 import { publish, TestNode } from "./mqtt/support.ts";
@@ -25,7 +25,7 @@ it.each([
   ["while the upgrade is held", { hold_upgrade_at: "0.4.0" }, false],
 ])("MQTT messages wait for commit_delay_ms once, %s", async (_, flags, hasBatches) => {
   const node = await TestNode.start(1, { commit_delay_ms: "2000", ...flags });
-  expect(knows(node.host.serving().cluster.metaState, "rowBatches")).toBe(hasBatches);
+  expect(supports(node.host.serving().cluster.metaState, "rowBatches")).toBe(hasBatches);
   const client = await node.connect();
   await client.ask(publish("a/b", "1"));
   const startMs = node.nowMs;

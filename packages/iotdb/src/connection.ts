@@ -1,4 +1,4 @@
-import { type EndpointName, knows, RingtideError } from "@ringtide/common";
+import { type EndpointName, RingtideError, supports } from "@ringtide/common";
 import {
   DIALECTS,
   type Dialect,
@@ -71,7 +71,7 @@ export class ClientConnection {
       sessions: this.options.serving().sessions,
       cluster: () => {
         const { record, metaState } = this.options.serving().cluster;
-        return { precision: record.precision, hasLaterTypes: knows(metaState, "laterTypes") };
+        return { precision: record.precision, hasLaterTypes: supports(metaState, "laterTypes") };
       },
       knowsLaterTypes: this.#knowsLaterTypes,
       random: this.options.random,

@@ -1,5 +1,5 @@
 import {
-  type ClusterFront,
+  type ClusterApi,
   type Deleted,
   type DeletionOrigin,
   type PatternDeletion,
@@ -10,10 +10,10 @@ import {
 /** Executes the deletion or TTL change of one statement, and remembers how to undo it. */
 export class Deleter {
   readonly origin: DeletionOrigin;
-  readonly #cluster: ClusterFront;
+  readonly #cluster: ClusterApi;
   #deleted: Deleted | undefined;
 
-  constructor(cluster: ClusterFront, origin: DeletionOrigin) {
+  constructor(cluster: ClusterApi, origin: DeletionOrigin) {
     this.#cluster = cluster;
     this.origin = origin;
   }

@@ -1,4 +1,4 @@
-import type { ClusterFront } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import type { Address, Clock, Config, ErrorCode, Logger, NodeId, Random, ThreadPool } from "@ringtide/common";
 import type { Guests, OpenEndpointPort } from "@ringtide/rpc";
 import type { Principal } from "./access/principal.ts";
@@ -41,7 +41,7 @@ export interface EndpointHost {
 
 export interface ServingNode {
   readonly sessions: SessionService;
-  readonly cluster: ClusterFront;
+  readonly cluster: ClusterApi;
   /** Returns another node's address for the same protocol, or undefined while it is unknown. */
   readonly addressOf: (node: NodeId) => Address | undefined;
   /** Returns the addresses for the same protocol of all other nodes that respond and serve it. */

@@ -1,5 +1,5 @@
-import { type ClusterFront, requireWritable, type Written } from "@ringtide/cluster";
-import { knows, RingtideError } from "@ringtide/common";
+import { type ClusterApi, requireWritable, type Written } from "@ringtide/cluster";
+import { RingtideError, supports } from "@ringtide/common";
 import type { ImportCommand, ImportItem } from "@ringtide/engine";
 import { typeChangeFor } from "@ringtide/tsfile";
 import type { Guard } from "./access/guard.ts";
@@ -31,7 +31,7 @@ export function needsOfImport(path: string): readonly Need[] {
 /** Writes rows from a source cluster on behalf of a user. */
 export async function takeImport(
   { principal, path, command, signal }: SentImport,
-  { cluster, guard, gate }: { readonly cluster: ClusterFront; readonly guard: Guard; readonly gate: WriteGate },
+  { cluster, guard, gate }: { readonly cluster: ClusterApi; readonly guard: Guard; readonly gate: WriteGate },
 ): Promise<Written> {
   guard.requireCurrent(principal);
   const deletes = command.items.some(({ kind }) => kind === "deletion");
@@ -63,7 +63,7 @@ export async function takeImport(
     const paths = command.items.flatMap((item) =>
       item.kind === "series" && item.widenedFrom !== undefined ? item.path : [],
     );
-    if (paths.length > 0 && !knows(cluster.metaState, "widening"))
+    if (paths.length > 0 && !supports(cluster.metaState, "widening"))
       throw new RingtideError(
         "OVERLOADED",
         "this node has not yet learned that all nodes support sync protocol 3: retry",

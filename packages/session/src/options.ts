@@ -1,4 +1,4 @@
-import type { ClusterFront, Consistency } from "@ringtide/cluster";
+import type { ClusterApi, Consistency } from "@ringtide/cluster";
 import type { Clock, Compute, Disk, Logger, Passwords, Precision, Random } from "@ringtide/common";
 import type { Audit } from "./access/audit.ts";
 import type { PerUser } from "./access/user-limits.ts";
@@ -14,7 +14,7 @@ export interface ReloadedKey {
 }
 
 export interface SessionServiceOptions {
-  readonly cluster: ClusterFront;
+  readonly cluster: ClusterApi;
   readonly clock: Clock;
   readonly random: Random;
   /** The worker threads that parse long statements. */

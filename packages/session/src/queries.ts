@@ -5,9 +5,9 @@ import {
   Deadline,
   findPrefix,
   hasCode,
-  knows,
   msText,
   RingtideError,
+  supports,
   type Timer,
 } from "@ringtide/common";
 import {
@@ -383,7 +383,7 @@ export class Queries {
     try {
       place = this.#gate.tryEnter(session) ?? (await this.#waitForSlot(asked, time, abort.signal));
       const [what, feature] = newerPartOf(statement) ?? [];
-      if (feature !== undefined && !knows(this.#options.cluster.metaState, feature))
+      if (feature !== undefined && !supports(this.#options.cluster.metaState, feature))
         await requireFeature(this.#options.cluster, feature, `${what} can be used`);
       if (this.#mayMissTtl(asked, consistency)) await this.#catchUpWith(session);
       if (this.#needsMeta(statement)) {

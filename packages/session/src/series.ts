@@ -1,5 +1,5 @@
-import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
-import { type BrokenRule, hasCode, knows, PathPattern, type RequestId, RingtideError } from "@ringtide/common";
+import { type ClusterApi, requireFeature, type Written } from "@ringtide/cluster";
+import { type BrokenRule, hasCode, PathPattern, type RequestId, RingtideError, supports } from "@ringtide/common";
 import type { Alteration, Pairs, SeriesDefinition, SeriesProperties } from "@ringtide/engine";
 import {
   type AlterTimeseriesStatement,
@@ -15,7 +15,7 @@ import type { Dialect } from "./dialects/dialect.ts";
 
 /** The series of one device are created atomically. */
 export async function createSeries(
-  cluster: ClusterFront,
+  cluster: ClusterApi,
   request: RequestId | undefined,
   statements: readonly CreateTimeseriesStatement[],
   isAligned: boolean,
@@ -25,14 +25,14 @@ export async function createSeries(
     await requireProperties(cluster);
   // Releases without `seriesProperties` accept ALIGNED and series settings such as LOSS=SDT, but do not store them.
   // Drop them here too until every node supports that feature.
-  const keepsWords = knows(cluster.metaState, "seriesProperties");
+  const keepsWords = supports(cluster.metaState, "seriesProperties");
   const series = wanted.map((one) => (keepsWords ? { ...one, isAligned } : { ...one, settings: undefined }));
   return cluster.data.write({ kind: "series", series }, request);
 }
 
 /** With `aliasesCount`, the path may end in an alias instead of a measurement. */
 export async function alterSeries(
-  cluster: ClusterFront,
+  cluster: ClusterApi,
   request: RequestId | undefined,
   { path, alteration }: AlterTimeseriesStatement,
   aliasesCount: boolean,
@@ -56,7 +56,7 @@ const OTHER_TYPES: Readonly<Record<TypeChange, string>> = {
 
 /** Executes SET DATA TYPE. `affected` includes series that had the type before, so a retry returns the same count. */
 export async function widenSeries(
-  cluster: ClusterFront,
+  cluster: ClusterApi,
   { path, change: written }: Extract<Statement, { kind: "widenTimeseries" }>,
   { answers }: Dialect,
 ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
@@ -92,7 +92,7 @@ export async function widenSeries(
   };
 }
 
-function requireProperties(cluster: ClusterFront): Promise<void> {
+function requireProperties(cluster: ClusterApi): Promise<void> {
   return requireFeature(cluster, "seriesProperties", "series can have aliases, tags and attributes");
 }
 

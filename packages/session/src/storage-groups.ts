@@ -1,8 +1,7 @@
-import { type ClusterFront, requireFeature, type StorageGroupCommand } from "@ringtide/cluster";
+import { type ClusterApi, requireFeature, type StorageGroupCommand } from "@ringtide/cluster";
 import {
   FOREVER_MS,
   hasCode,
-  knows,
   PathPattern,
   type PolicyChange,
   policyOfPath,
@@ -10,6 +9,7 @@ import {
   RingtideError,
   sleep,
   splitPath,
+  supports,
   type Ttl,
   ttlFinder,
   ttlsFor,
@@ -36,7 +36,7 @@ const DROP_WAIT_MS = 30_000;
 
 /** Executes the statements about storage groups and TTLs. */
 export class StorageGroupStatements {
-  readonly #cluster: ClusterFront;
+  readonly #cluster: ClusterApi;
   readonly #options: SearchOptions;
 
   constructor(options: SearchOptions) {
@@ -50,7 +50,7 @@ export class StorageGroupStatements {
   ): Promise<number> {
     await this.#requireSeriesExpiry(change);
     if (change.settings !== undefined) await requireFeature(this.#cluster, "ttlOfPaths", "databases can have settings");
-    const isTtlChosen = change.ttlMs !== undefined && knows(this.#cluster.metaState, "ttlOfPaths");
+    const isTtlChosen = change.ttlMs !== undefined && supports(this.#cluster.metaState, "ttlOfPaths");
     return this.#cluster.data.createStorageGroup(path, request, { ...change, ...(isTtlChosen && { isTtlChosen }) });
   }
 
@@ -120,7 +120,7 @@ export class StorageGroupStatements {
     const ttl = ttlMs === undefined ? {} : { ttlMs };
     if (reach !== "storage groups" && (await this.#takesAnyPath(path, reach === "all")))
       return deleter.change({ kind: "setTtlOfPath", path, reach, ...ttl });
-    const below = knows(metaState, "ttlBelow") && { reachesBelow: true };
+    const below = supports(metaState, "ttlBelow") && { reachesBelow: true };
     return deleter.change({ kind: "setTtl", path, ...ttl, ...below });
   }
 
@@ -154,8 +154,8 @@ export class StorageGroupStatements {
    */
   async #takesAnyPath(path: string, needsStorageGroup: boolean): Promise<boolean> {
     const { metaState, coordinator } = this.#cluster;
-    if (!knows(metaState, "ttlOfPaths")) await coordinator.catchUpMetaForWrite();
-    if (knows(metaState, "ttlOfPaths")) return true;
+    if (!supports(metaState, "ttlOfPaths")) await coordinator.catchUpMetaForWrite();
+    if (supports(metaState, "ttlOfPaths")) return true;
     const group = metaState.storageGroupOf(path);
     if (group === path || (group === undefined && needsStorageGroup)) return false;
     await requireFeature(this.#cluster, "ttlOfPaths", "paths other than databases can have a TTL");
@@ -218,7 +218,7 @@ export class StorageGroupStatements {
       for (const name of found.length === 0 ? [pattern.path] : found) matched.add(name);
     }
     const names = [...matched].sort();
-    const hasOwner = owner !== undefined && knows(metaState, "retentionPolicies");
+    const hasOwner = owner !== undefined && supports(metaState, "retentionPolicies");
     const affected = await deleter.change({ kind: "deleteStorageGroups", paths: names, ...(hasOwner && { owner }) });
     await this.#dropsDone(names);
     if (hasOwner) await this.#inForce("the databases were deleted");

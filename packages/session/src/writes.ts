@@ -1,5 +1,5 @@
-import type { ClusterFront, Written } from "@ringtide/cluster";
-import { knows, PathPattern, type RequestId, RingtideError } from "@ringtide/common";
+import type { ClusterApi, Written } from "@ringtide/cluster";
+import { PathPattern, type RequestId, RingtideError, supports } from "@ringtide/common";
 import type { SeriesFilter, WrittenRow } from "@ringtide/engine";
 import { type DeleteDataStatement, fixTime, type InsertStatement, type PathText } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
@@ -22,9 +22,9 @@ export interface DeletionReach {
 
 /** Executes the statements that write points, and those that delete series and points. */
 export class Writes {
-  readonly #cluster: ClusterFront;
+  readonly #cluster: ClusterApi;
 
-  constructor(cluster: ClusterFront) {
+  constructor(cluster: ClusterApi) {
     this.#cluster = cluster;
   }
 
@@ -73,7 +73,7 @@ export class Writes {
     if (from > to) return { affected: 0, redirect: undefined };
     const patterns = patternsOf(statement.paths, dialect);
     const { aliasesCount, filter } = statement;
-    const removesEmpty = statement.removesEmpty && knows(this.#cluster.metaState, "emptiedDevices");
+    const removesEmpty = statement.removesEmpty && supports(this.#cluster.metaState, "emptiedDevices");
     const affected = await deleter.delete(
       { kind: "points", patterns, from, to, aliasesCount, filter, removesEmpty },
       () => refuseMissing(patterns, dialect.writes.deletionNeeds.data, filter),

@@ -1,13 +1,13 @@
-import type { ClusterFront, SourcePlan } from "@ringtide/cluster";
+import type { ClusterApi, SourcePlan } from "@ringtide/cluster";
 import {
   addressText,
   hasCode,
   isPrefixPath,
-  knows,
   policyOfPath,
   RingtideError,
   requireShortPath,
   splitPath,
+  supports,
   uncopiedDefaultText,
   VERSION,
 } from "@ringtide/common";
@@ -55,11 +55,11 @@ export async function greet(
 }
 
 /** Members of 0.3.0 cannot apply the log entries of protocol 2, nor those of 0.4.0 the long paths of protocol 3. */
-function protocolOfAllNodes({ metaState }: ClusterFront): number {
+function protocolOfAllNodes({ metaState }: ClusterApi): number {
   // Members of 0.5.0 would store the device tags of protocol 4, but not pass them on to new series.
-  if (knows(metaState, "deviceTags")) return 4;
-  if (knows(metaState, "longPaths")) return 3;
-  return knows(metaState, "syncedChanges") ? 2 : 1;
+  if (supports(metaState, "deviceTags")) return 4;
+  if (supports(metaState, "longPaths")) return 3;
+  return supports(metaState, "syncedChanges") ? 2 : 1;
 }
 
 function protocolFor({ protocolMin, protocolMax }: SyncGreeting): number {
@@ -71,7 +71,7 @@ function protocolFor({ protocolMin, protocolMax }: SyncGreeting): number {
   );
 }
 
-function refuseOtherPrecision({ precision, clusterName }: SyncGreeting, { record }: ClusterFront): void {
+function refuseOtherPrecision({ precision, clusterName }: SyncGreeting, { record }: ClusterApi): void {
   if (precision === record.precision) return;
   throw new RingtideError(
     "CONFIG_MISMATCH",
@@ -80,7 +80,7 @@ function refuseOtherPrecision({ precision, clusterName }: SyncGreeting, { record
 }
 
 /** Rows that return to their original cluster would circulate forever, under a longer path each time. */
-function refuseCircle(greeting: SyncGreeting, { record }: ClusterFront): void {
+function refuseCircle(greeting: SyncGreeting, { record }: ClusterApi): void {
   const { clusterUuid, passesOn, storageGroups, targetPath } = greeting;
   if (clusterUuid === record.clusterUuid)
     throw new RingtideError("CONFIG_CONFLICT", `cluster ${record.clusterName} cannot send its rows to itself`);
@@ -100,7 +100,7 @@ function refuseCircle(greeting: SyncGreeting, { record }: ClusterFront): void {
 /** Records the source, and the clusters whose rows it relays, in the meta group. */
 async function noteSource(
   greeting: SyncGreeting,
-  { metaState, coordinator, sourceContacts }: ClusterFront,
+  { metaState, coordinator, sourceContacts }: ClusterApi,
 ): Promise<void> {
   const { feed, clusterUuid, clusterName, targetPath } = greeting;
   const passesOn = greeting.passesOn.map((source) => ({ clusterUuid: source.clusterUuid, path: source.path }));

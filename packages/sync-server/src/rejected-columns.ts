@@ -1,4 +1,4 @@
-import type { ClusterFront } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import { asRingtideError, isPrefixPath, type RingtideError, splitPath, splitSeries } from "@ringtide/common";
 import { type ImportItem, LAST_TICKS, withOnlyColumns } from "@ringtide/engine";
 import type { SyncRefused } from "@ringtide/proto";
@@ -30,7 +30,7 @@ type RowsItem = Extract<ImportItem, { readonly kind: "rows" }>;
 /** The number of series remembered between entries. Beyond it, they are forgotten and learned again. */
 const MAX_KNOWN = 50_000;
 
-type KnownCluster = Pick<ClusterFront["metaState"], "formation" | "storageGroups" | "storageGroupOf">;
+type KnownCluster = Pick<ClusterApi["metaState"], "formation" | "storageGroups" | "storageGroupOf">;
 
 /** Learns from errors which columns of a range this cluster cannot store as sent, and converts or drops them. */
 export class RejectedColumns {

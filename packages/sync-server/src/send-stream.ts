@@ -3,10 +3,10 @@ import {
   type Clock,
   type Compression,
   detailsJson,
-  knows,
   type Logger,
   RingtideError,
   type ServedStream,
+  supports,
 } from "@ringtide/common";
 import type { ImportItem } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, SyncAnswer, type SyncChunk, SyncPart } from "@ringtide/proto";
@@ -139,7 +139,7 @@ export class SendStream {
 
   /** While any member runs release 0.3.0, items are applied without checks, as in that release. */
   #checked(items: readonly ImportItem[], { limitsDeletions }: IncomingRange): readonly ImportItem[] {
-    const isKnown = knows(this.#options.serving().cluster.metaState, "syncedChanges");
+    const isKnown = supports(this.#options.serving().cluster.metaState, "syncedChanges");
     return isKnown && items[0]?.kind !== "rows" ? withChecks(items, limitsDeletions) : items;
   }
 

@@ -1,5 +1,5 @@
 import { widenTargets } from "@ringtide/cluster";
-import { allEnded, asRingtideError, type Clock, knows, type Logger, RingtideError, retry } from "@ringtide/common";
+import { allEnded, asRingtideError, type Clock, type Logger, RingtideError, retry, supports } from "@ringtide/common";
 import { divideItem, type ImportItem, isChecked } from "@ringtide/engine";
 import type { SyncRefused } from "@ringtide/proto";
 import type { Principal, ServingNode } from "@ringtide/session";
@@ -53,7 +53,7 @@ async function takeChecked(
   options: TakeOptions,
 ): Promise<void> {
   const { metaState, data } = options.serving().cluster;
-  if (!knows(metaState, "syncedChanges"))
+  if (!supports(metaState, "syncedChanges"))
     throw new RingtideError(
       "OVERLOADED",
       "this node has not yet learned that all nodes support sync protocol 2: retry",

@@ -52,10 +52,10 @@ it("an encrypted backup to S3 under load restores all rows and users to a differ
   const open = await connect({ addresses: rpcAddresses(old) });
   await open.execute(`ALTER USER root SET PASSWORD '${root.password}'`).finally(() => open.close());
   const writers = [1, 2, 3, 4, 5, 6].map((i) => new Writer(`root.plant.d${i}`, rpcAddresses(old), 20, root));
-  const everyNodeKnows = async (address: string) =>
+  const everyNodeSupports = async (address: string) =>
     (await connect({ addresses: [address], ...root })).close().then(() => true);
   for (const address of rpcAddresses(old))
-    await eventually("the password holds", () => everyNodeKnows(address).catch(() => false));
+    await eventually("the password holds", () => everyNodeSupports(address).catch(() => false));
   for (const writer of writers) await writer.start();
   await eventually("rows are written", async () => acknowledgedBy(writers).every((rows) => rows >= 100));
   const before = acknowledgedBy(writers);

@@ -1,4 +1,4 @@
-import { type Feature, knows, type NodeId, upgradeRequired, VERSION } from "@ringtide/common";
+import { type Feature, type NodeId, supports, upgradeRequired, VERSION } from "@ringtide/common";
 import type { NodeStatus } from "./status.ts";
 
 interface Asked {
@@ -11,9 +11,9 @@ interface Asked {
  * message, for example "rows can be exported".
  */
 export async function requireFeature(cluster: Asked, feature: Feature, what: string): Promise<void> {
-  if (knows(cluster.metaState, feature)) return;
+  if (supports(cluster.metaState, feature)) return;
   const statuses = await cluster.clusterStatus();
-  if (knows(cluster.metaState, feature)) return;
+  if (supports(cluster.metaState, feature)) return;
   const others = Array.from(statuses).flatMap(([node, status]) => {
     if (status === undefined) return [`node ${node} does not answer`];
     if (status.heldVersion !== undefined) return [`node ${node} holds the upgrade with hold_upgrade_at`];

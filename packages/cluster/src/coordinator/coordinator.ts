@@ -5,7 +5,6 @@ import {
   type GroupNumber,
   groupName,
   hasCode,
-  knows,
   META_GROUP,
   type NodeId,
   type RequestId,
@@ -13,6 +12,7 @@ import {
   randomId,
   requireKnownNames,
   sleep,
+  supports,
   upgradeRequired,
 } from "@ringtide/common";
 import { encodeCommand, type FeedNews, type SharedInserts } from "@ringtide/engine";
@@ -163,7 +163,7 @@ export class Coordinator {
         session: request?.session ?? 0,
         sequence: request?.sequence ?? 0,
         payload: payload(retry),
-        aliasesCount: options.aliasesCount === true && knows(this.#parts.metaState, "seriesProperties"),
+        aliasesCount: options.aliasesCount === true && supports(this.#parts.metaState, "seriesProperties"),
       };
       try {
         const target = this.#target(group, attempt);
@@ -284,7 +284,7 @@ export class Coordinator {
   }
 
   #requireFeeds(): void {
-    if (knows(this.#parts.metaState, "feeds")) return;
+    if (supports(this.#parts.metaState, "feeds")) return;
     throw upgradeRequired("feeds", "rows can be synced to other clusters");
   }
 

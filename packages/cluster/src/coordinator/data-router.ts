@@ -3,7 +3,6 @@ import {
   type GroupNumber,
   hasCode,
   inTurns,
-  knows,
   maxPathLengthOf,
   type NodeId,
   type RequestId,
@@ -11,6 +10,7 @@ import {
   requireKnownNames,
   slotOf,
   splitSeries,
+  supports,
   upgradeRequired,
   utf8Bytes,
 } from "@ringtide/common";
@@ -159,7 +159,7 @@ export class DataRouter {
   async #writeCommands(given: DeviceWrite, request: RequestId | undefined, deadline?: Deadline): Promise<Written> {
     const { metaState } = this.#parts;
     requireWritable(metaState);
-    const what = knows(metaState, "laterTypes") ? given : await this.#withEarlierTypes(given);
+    const what = supports(metaState, "laterTypes") ? given : await this.#withEarlierTypes(given);
     switch (what.kind) {
       case "blocks": {
         if (what.blocks.length === 0) throw new RingtideError("TABLET_SHAPE", "the insert has no blocks");
@@ -189,7 +189,7 @@ export class DataRouter {
           creates: () => false,
         });
       case "import":
-        if (!knows(this.#parts.metaState, "feeds")) throw upgradeRequired("feeds", "synced rows can be received");
+        if (!supports(this.#parts.metaState, "feeds")) throw upgradeRequired("feeds", "synced rows can be received");
         // Groups discard their import progress for sources that the cluster does not know.
         if (!this.#parts.metaState.sources.has(what.origin.feed))
           throw new RingtideError("SESSION_UNKNOWN", "the source cluster is unknown here, or was removed");
@@ -219,11 +219,11 @@ export class DataRouter {
   }
 
   #isAligned({ isAligned }: InsertOptions): boolean {
-    return isAligned === true && knows(this.#parts.metaState, "seriesProperties");
+    return isAligned === true && supports(this.#parts.metaState, "seriesProperties");
   }
 
   #isInferred({ isInferred }: InsertOptions): boolean {
-    return isInferred === true && knows(this.#parts.metaState, "widening");
+    return isInferred === true && supports(this.#parts.metaState, "widening");
   }
 
   async widen(what: Widening): Promise<WideningReport> {
@@ -248,8 +248,8 @@ export class DataRouter {
   ): Promise<Written> {
     const { metaState, clock } = this.#parts;
     const { batch, aliasesCount } = what;
-    const isKnown = knows(metaState, "rowBatches");
-    const plain = !isKnown && knows(metaState, "rowsAsBlocks") ? batch.toPlainRows() : undefined;
+    const isKnown = supports(metaState, "rowBatches");
+    const plain = !isKnown && supports(metaState, "rowsAsBlocks") ? batch.toPlainRows() : undefined;
     if (batch.rows === 0 || (!isKnown && plain === undefined)) {
       const blocks = await inTurns(clock, blocksOfRows(batch, metaState));
       return this.#writeCommands({ ...what, kind: "blocks", blocks }, request, deadline);
@@ -282,7 +282,7 @@ export class DataRouter {
       (part: typeof rows): Encode =>
       (as, epoch) =>
         encodeWrittenRows(as, part, epoch, numbers, isAligned);
-    if (knows(this.#parts.metaState, "writtenRows"))
+    if (supports(this.#parts.metaState, "writtenRows"))
       return this.#perGroup(request, rows, encoderOf, { deadline, aliasesCount });
     const timed = rows.map((row) => ({ ...row, time: row.time ?? this.#ownTime() }));
     return this.#perGroup(request, timed, (part) => commandEncoder({ kind: "insertRows", rows: part }));
@@ -301,7 +301,7 @@ export class DataRouter {
   /** Sends the deletion to every group, even for a path without wildcards: the series below it may be in any group. */
   async delete(what: PatternDeletion, request: RequestId | undefined): Promise<Written> {
     const { metaState, coordinator } = this.#parts;
-    if (!knows(metaState, "partialWildcards") && what.patterns.some(({ isNewer }) => isNewer))
+    if (!supports(metaState, "partialWildcards") && what.patterns.some(({ isNewer }) => isNewer))
       throw upgradeRequired("partialWildcards", "such a path can be deleted");
     const patterns = what.patterns.map((pattern) => pattern.forCluster(metaState).loggedText);
     requireKnownNames(metaState.clusterVersion, () => patterns);

@@ -7,11 +7,11 @@ import {
   type GroupNumber,
   groupName,
   hasCode,
-  knows,
   msText,
   type NodeId,
   RingtideError,
   sleep,
+  supports,
 } from "@ringtide/common";
 import type { ReplicaStorage } from "@ringtide/engine";
 import { encodeMessage, ReadRequest } from "@ringtide/proto";
@@ -253,11 +253,11 @@ export class GroupReader {
       fragment,
       query,
       confirmWithinMs: wholeMs(confirmWithinMs),
-      witnessedTerm: knows(metaState, "followerConfirmedReads") ? confirmedTerm(replicas.get(group)?.raft) : 0,
+      witnessedTerm: supports(metaState, "followerConfirmedReads") ? confirmedTerm(replicas.get(group)?.raft) : 0,
     });
     const reads = this.#parts.transport.remoteReads(node);
     const messages = (ended: AbortSignal) =>
-      knows(metaState, "batchedReads") ? reads.read(request, ended) : reads.readAlone(request, ended);
+      supports(metaState, "batchedReads") ? reads.read(request, ended) : reads.readAlone(request, ended);
     const timeoutMs = (position: number): number =>
       Math.min(readTimeoutMs, position === 0 ? beginWithinMs : deadline.leftMs);
     const what = `node ${node} sent no further result for a read of ${groupName(group)}`;
@@ -287,7 +287,7 @@ export class GroupReader {
    */
   #watch(node: NodeId, group: GroupNumber, read: AbortController): () => void {
     const { leaders, peers, metaState, options } = this.#parts;
-    if (!knows(metaState, "resumedReads") || leaders.membersOf(group).length === 1) return () => undefined;
+    if (!supports(metaState, "resumedReads") || leaders.membersOf(group).length === 1) return () => undefined;
     const limitMs = SILENT_ELECTIONS * options.electionMaxMs;
     const abort = (why: string) =>
       read.abort(new RingtideError("NET_UNREACHABLE", `node ${node} ${why}`, { details: { isSilent: true } }));

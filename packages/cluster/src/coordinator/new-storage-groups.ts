@@ -1,11 +1,11 @@
 import {
   hasCode,
   isPrefixPath,
-  knows,
   type RequestId,
   RingtideError,
   requireShortPath,
   splitPath,
+  supports,
 } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import { requireWritable } from "../base/writable.ts";
@@ -70,7 +70,7 @@ export class NewStorageGroups {
   async #tryToCreate(path: string, expiresSeries: boolean): Promise<void> {
     const { metaState, coordinator } = this.#parts;
     if (this.#refusalFor(path) !== undefined) return;
-    const expires = expiresSeries && knows(metaState, "seriesExpiry");
+    const expires = expiresSeries && supports(metaState, "seriesExpiry");
     try {
       await this.create(path, undefined, expires ? { settings: { EXPIRE_SERIES: 1 } } : {});
     } catch (error) {

@@ -1,4 +1,4 @@
-import { asRingtideError, knows, type NodeId } from "@ringtide/common";
+import { asRingtideError, type NodeId, supports } from "@ringtide/common";
 import type { QueriesReport, ReportedQuery } from "@ringtide/proto";
 import type { MetaState } from "../meta/state.ts";
 import { JsonCall } from "../transport/json-call.ts";
@@ -109,7 +109,7 @@ export class NodeQueries {
   ): Promise<T | string> {
     const { self, metaState, transport } = this.#parts;
     if (node === self) return this.answer(request) as T;
-    if (!knows(metaState, "nodeQueries")) return "not all nodes have this version";
+    if (!supports(metaState, "nodeQueries")) return "not all nodes have this version";
     try {
       return (await QUERIES_CALL.send(transport.readConnection(node), request, timeoutMs)) as T;
     } catch (error) {

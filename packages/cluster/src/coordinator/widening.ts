@@ -6,9 +6,9 @@ import {
   type GroupNumber,
   hasCode,
   isTransient,
-  knows,
   slotOf,
   splitSeries,
+  supports,
   utf8Bytes,
 } from "@ringtide/common";
 import type { TypeChange } from "@ringtide/tsfile";
@@ -99,7 +99,7 @@ export async function widenTargets(
 ): Promise<ReadonlySet<string>> {
   const refused = new Set<string>();
   for (const [change, paths] of Map.groupBy(changes.keys(), (path) => changes.get(path) as TypeChange)) {
-    if (!knows(metaState, featureOf(change))) {
+    if (!supports(metaState, featureOf(change))) {
       for (const path of paths) refused.add(path);
       continue;
     }

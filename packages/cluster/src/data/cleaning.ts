@@ -2,7 +2,7 @@ import type { Clock } from "@ringtide/common";
 import type { DiskWatch } from "../health/disk-watch.ts";
 
 interface CleaningParts {
-  readonly agreed: {
+  readonly metaState: {
     /** True while any group has a planned split. */
     readonly isSplitting: boolean;
   };
@@ -32,7 +32,7 @@ export class Cleaning {
 
   /** Returns the files to clean now. A nearly full disk needs the space immediately. */
   due(unclean: readonly number[]): readonly number[] {
-    const { agreed, clock, diskWatch } = this.#parts;
+    const { metaState, clock, diskWatch } = this.#parts;
     if (unclean.length === 0) {
       this.#sinceMs = undefined;
       return [];
@@ -40,7 +40,7 @@ export class Cleaning {
     const nowMs = clock.monotonicMs();
     const isNew = this.#sinceMs === undefined;
     this.#sinceMs ??= nowMs;
-    const waits = agreed.isSplitting && nowMs < this.#sinceMs + LONGEST_WAIT_FOR_SPLITS_MS;
+    const waits = metaState.isSplitting && nowMs < this.#sinceMs + LONGEST_WAIT_FOR_SPLITS_MS;
     if (isNew || waits) this.#fromMs = nowMs + PAUSE_AFTER_SPLIT_MS;
     return nowMs >= this.#fromMs || diskWatch.level > 0 ? unclean.slice(0, FILES_AT_ONCE) : [];
   }

@@ -25,7 +25,7 @@ export interface CompactionPlannerParts extends TaskPorts {
   readonly group: GroupNumber;
   readonly storage: () => ReplicaStorage;
   readonly policy: PlannerPolicy;
-  readonly agreed: {
+  readonly metaState: {
     readonly ttls: readonly Ttl[];
     readonly isSplitting: boolean;
     partsOf(group: GroupNumber): readonly unknown[] | undefined;
@@ -143,10 +143,10 @@ export class CompactionPlanner {
    * then slow ones. A full tier is compacted along with the last two, because their flushes add small files.
    */
   due(): readonly PlannedCompaction[] {
-    const { storage: current, agreed, group, diskWatch } = this.#parts;
+    const { storage: current, metaState, group, diskWatch } = this.#parts;
     const storage = current();
     // A planned split waits for compactions, so start no new ones.
-    if (storage.pendingCompactions > 0 || agreed.partsOf(group) !== undefined) return [];
+    if (storage.pendingCompactions > 0 || metaState.partsOf(group) !== undefined) return [];
     const unclean = storage.filesToClean();
     const toClean = this.#cleaning.due(unclean);
     if (unclean.length > 0) return toClean.map((index) => ({ reason: "split", inputs: [index] }));
@@ -208,8 +208,8 @@ export class CompactionPlanner {
   }
 
   #limit(): number {
-    const { storage, policy, agreed } = this.#parts;
-    const hasTtl = agreed.ttls.some(({ ttlMs }) => ttlMs !== FOREVER_MS);
+    const { storage, policy, metaState } = this.#parts;
+    const hasTtl = metaState.ttls.some(({ ttlMs }) => ttlMs !== FOREVER_MS);
     return limitOf(storage().files(), policy, hasTtl);
   }
 }

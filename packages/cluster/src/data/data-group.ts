@@ -4,10 +4,10 @@ import {
   type GroupNumber,
   groupName,
   inTurns,
-  knows,
   maxPathLengthOf,
   type NodeId,
   RingtideError,
+  supports,
   type Ttl,
   upgradeRequired,
   utf8Text,
@@ -50,7 +50,7 @@ import { DiskRoom } from "../health/disk-watch.ts";
 import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { DataMachine } from "./data-machine.ts";
 import { dataSnapshot } from "./data-snapshot.ts";
-import type { AgreedExports } from "./expiry-task.ts";
+import type { ExportsView } from "./expiry-task.ts";
 import { FeedRanges } from "./feed-ranges.ts";
 import { FileMaintenance, type FileMaintenanceParts, type FilePolicy } from "./file-maintenance.ts";
 import type { FilterOptions } from "./filtered-deletions.ts";
@@ -65,13 +65,13 @@ import { type OpenedStorage, type SplitHost, Splitting } from "./splitting.ts";
 import type { SyncedWritesParts } from "./synced-writes.ts";
 
 /** The part of the meta state that data groups use. */
-interface Agreed extends LeaderRules {
+interface MetaStateView extends LeaderRules {
   readonly encoderVersion: EncoderVersion;
   readonly clusterVersion: number;
   readonly writeRules: WriteRules;
   readonly isReadOnly: boolean;
   readonly ttls: readonly Ttl[];
-  readonly exports: AgreedExports;
+  readonly exports: ExportsView;
   readonly templates: KnownTemplates;
   /** The log index of a group's last split; 0 when it has never split. */
   epochOf(group: GroupNumber): number;
@@ -109,7 +109,7 @@ export interface DataGroupParts extends Omit<FileMaintenanceParts, "storage" | "
   readonly self: NodeId;
   readonly leadership: Leadership;
   readonly replicaHealth: ReplicaHealth;
-  readonly agreed: Agreed & LeaderWritesParts["agreed"] & SeriesExpiryParts["agreed"];
+  readonly metaState: MetaStateView & LeaderWritesParts["metaState"] & SeriesExpiryParts["metaState"];
   readonly series: LeaderWritesParts["series"];
   readonly metrics: SeriesExpiryParts["metrics"];
   readonly options: SyncedWritesParts["options"] & FilterOptions;
@@ -213,7 +213,7 @@ export class DataGroup implements GroupReplica {
   }
 
   get members(): readonly NodeId[] {
-    return this.#parts.agreed.membersOf(this.group);
+    return this.#parts.metaState.membersOf(this.group);
   }
 
   status(): ReplicaStatus {
@@ -267,7 +267,7 @@ export class DataGroup implements GroupReplica {
 
   /** Validates a write completely, then replicates and applies it. */
   async #write(request: GroupRequest, timeoutMs: number): Promise<Applied> {
-    const { shares, agreed } = this.#parts;
+    const { shares, metaState } = this.#parts;
     if (this.storage.memtableBytes > shares.memtableLimitBytes) {
       throw new RingtideError(
         "OVERLOADED",
@@ -286,7 +286,7 @@ export class DataGroup implements GroupReplica {
       throw new RingtideError("NO_LEADER", `${groupName(this.group)} has a new leader, which is not ready yet`);
     // The coordinator may have been offline when the cluster became read-only. The cluster's own writes are exempt,
     // because they finish a deletion that was decided earlier.
-    if (request.session !== CLUSTER_SESSION) requireWritable(agreed);
+    if (request.session !== CLUSTER_SESSION) requireWritable(metaState);
     this.#requireRoom(sharesEntry || addsRows(request.payload));
     if (sharesEntry) return this.#writeShared(request, timeoutMs);
     const { schema } = this.storage;
@@ -301,7 +301,7 @@ export class DataGroup implements GroupReplica {
   async #restoreOrWiden({ kind, payload }: GroupRequest, timeoutMs: number): Promise<Applied> {
     const isRestore = kind === RequestKind.RESTORE;
     this.#requireLeader();
-    requireWritable(this.#parts.agreed);
+    requireWritable(this.#parts.metaState);
     this.#requireRoom(isRestore);
     const request = isRestore ? decodeRestore(payload) : (JSON.parse(utf8Text(payload)) as GroupWidening);
     this.#requireSlots(request);
@@ -326,8 +326,8 @@ export class DataGroup implements GroupReplica {
   }
 
   async #checkAndPropose(request: GroupRequest, leaderReady: boolean, timeoutMs: number): Promise<Applied> {
-    const { clock, agreed } = this.#parts;
-    const { encoderVersion } = agreed;
+    const { clock, metaState } = this.#parts;
+    const { encoderVersion } = metaState;
     // During a rolling upgrade, a client may use an encoder that some nodes do not support.
     const payload =
       encoderVersion === NEWEST_ENCODER_VERSION
@@ -335,10 +335,10 @@ export class DataGroup implements GroupReplica {
         : await recoded(request.payload, encoderVersion, clock);
     const write = await inTurns(
       clock,
-      this.storage.check(payload, leaderReady, agreed.writeRules, maxPathLengthOf(agreed)),
+      this.storage.check(payload, leaderReady, metaState.writeRules, maxPathLengthOf(metaState)),
     );
     // Nodes of earlier releases forward blocks without inspecting them.
-    if (write.hasBlobs === true && !knows(agreed, "laterTypes"))
+    if (write.hasBlobs === true && !supports(metaState, "laterTypes"))
       throw upgradeRequired("laterTypes", "series can be BLOB");
     this.#requireSlots(write);
     return this.#writes.propose({ ...request, payload }, write, timeoutMs);

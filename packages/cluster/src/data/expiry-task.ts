@@ -4,8 +4,8 @@ import {
   type GroupNumber,
   groupName,
   isPrefixPath,
-  knows,
   PathPattern,
+  supports,
   ttlTopOf,
 } from "@ringtide/common";
 import {
@@ -23,7 +23,7 @@ import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type LeaderLog, NO_EFFECTS } from "./log-watch.ts";
 
 /** The export tasks that have a change feed. */
-export interface AgreedExports {
+export interface ExportsView {
   readonly tasks: readonly ExportTask[];
   readonly deleted: readonly DeletedExport[];
 }
@@ -35,10 +35,10 @@ interface ExpiryTaskParts extends TaskPorts {
   readonly group: GroupNumber;
   readonly intervalMs: number;
   readonly storage: () => ReplicaStorage;
-  readonly agreed: {
+  readonly metaState: {
     readonly clusterVersion: number;
     readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[];
-    readonly exports: AgreedExports;
+    readonly exports: ExportsView;
   };
   /** True while there is plenty of disk space. Expired points then stay until sync targets and archives have them. */
   readonly hasRoom: () => boolean;
@@ -109,7 +109,7 @@ export class ExpiryTask extends PeriodicTask {
   }
 
   #awaitedFeeds(): readonly AwaitedFeed[] {
-    const { feeds, exports } = this.#parts.agreed;
+    const { feeds, exports } = this.#parts.metaState;
     return [
       ...feeds.filter(isSync).map(({ id }) => ({ feed: id, path: "root" })),
       ...exports.tasks.filter(({ isArchive }) => isArchive),
@@ -118,7 +118,8 @@ export class ExpiryTask extends PeriodicTask {
   }
 
   async #round(mayLose: boolean): Promise<void> {
-    const { storage, expired, leaderLog, rewrite, agreed, hasRoom, group, logger, clock, writeTimeoutMs } = this.#parts;
+    const { storage, expired, leaderLog, rewrite, metaState, hasRoom, group, logger, clock, writeTimeoutMs } =
+      this.#parts;
     const { files, toDelete } = await this.#find(await expired(hasRoom()), mayLose);
     for (const { devices, to } of toDelete) {
       let hasWarned = false;
@@ -149,7 +150,7 @@ export class ExpiryTask extends PeriodicTask {
             to: String(to),
           });
         }
-        const command: Command = knows(agreed, "feeds")
+        const command: Command = supports(metaState, "feeds")
           ? { kind: "expireData", devices: some, to, ...lacked }
           : { kind: "deleteData", patterns: some, from: MIN_TIME, to };
         await log.append(encodeCommand(undefined, command, storage().epoch), NO_EFFECTS, deadline);
@@ -190,10 +191,10 @@ export class ExpiryTask extends PeriodicTask {
     expired: ExpiredDevices,
     unappliedFrom: bigint | undefined,
   ): { readonly lackedBy: readonly number[]; readonly from: bigint } {
-    const { storage, agreed } = this.#parts;
+    const { storage, metaState } = this.#parts;
     const { to } = expired;
-    const tasks = [...agreed.exports.tasks, ...agreed.exports.deleted];
-    const lacking = agreed.feeds.flatMap(({ id, settings }) => {
+    const tasks = [...metaState.exports.tasks, ...metaState.exports.deleted];
+    const lacking = metaState.feeds.flatMap(({ id, settings }) => {
       if (tasks.some((task) => task.feed === id && !mayWant(task, expired))) return [];
       // An "ahead" feed belongs to another feed, which records the loss.
       const from = settings.kind === "ahead" ? undefined : earliest([lackedFrom(storage(), id), unappliedFrom]);

@@ -5,7 +5,7 @@ import type { FeedStatus } from "../base/status.ts";
 
 interface FeedProgressParts {
   readonly storage: () => ReplicaStorage;
-  readonly agreed: { readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[] };
+  readonly metaState: { readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[] };
   /** Returns the time since the last request for a feed, or undefined if this leader has received none. */
   readonly silentMs: (feed: number) => number | undefined;
   readonly clock: Pick<Clock, "monotonicMs" | "wallMs">;
@@ -36,14 +36,14 @@ export class FeedProgress {
 
   /** Records which feeds are up to date, so that a new row in a long-idle group does not show as a long lag. */
   tick(): void {
-    const { storage, clock, agreed } = this.#parts;
+    const { storage, clock, metaState } = this.#parts;
     const nowMs = clock.monotonicMs();
     if (nowMs - this.#lastTickMs > LOOK_INTERVAL_MS) this.#leadsSinceMs = nowMs;
     this.#lastTickMs = nowMs;
-    if (agreed.feeds.length === 0 || nowMs < this.#nextLookMs) return;
+    if (metaState.feeds.length === 0 || nowMs < this.#nextLookMs) return;
     this.#nextLookMs = nowMs + LOOK_INTERVAL_MS;
     this.#completeMs.forEach((_, id, all) => {
-      if (agreed.feeds.every((feed) => feed.id !== id)) all.delete(id);
+      if (metaState.feeds.every((feed) => feed.id !== id)) all.delete(id);
     });
     for (const feed of storage().feeds()) if (this.#isComplete(feed)) this.#completeMs.set(feed.id, clock.wallMs());
   }
@@ -53,14 +53,14 @@ export class FeedProgress {
   }
 
   status(): readonly FeedStatus[] {
-    const { storage, agreed } = this.#parts;
-    if (agreed.feeds.length === 0) return [];
+    const { storage, metaState } = this.#parts;
+    if (metaState.feeds.length === 0) return [];
     const known = new Map(
       storage()
         .feeds()
         .map((feed) => [feed.id, feed]),
     );
-    return agreed.feeds.map((feed) => this.#statusOf(feed, known.get(feed.id)));
+    return metaState.feeds.map((feed) => this.#statusOf(feed, known.get(feed.id)));
   }
 
   #statusOf({ id, settings }: Pick<ChangeFeed, "id" | "settings">, feed: Feed | undefined): FeedStatus {

@@ -16,7 +16,7 @@ interface FeedRangesParts extends TaskPorts {
   readonly files: Pick<FileMaintenance, "flushFor">;
   /** Throws if this replica is not the leader. */
   readonly requireLeader: () => Pick<RaftStatus, "leaderReady">;
-  readonly agreed: {
+  readonly metaState: {
     readonly feeds: readonly Pick<ChangeFeed, "id" | "isPaused" | "settings">[];
     readonly sources: ReadonlyMap<number, unknown>;
   };
@@ -58,13 +58,13 @@ export class FeedRanges {
   }
 
   async #forgetRemoved(): Promise<void> {
-    const { storage, knownFeeds, agreed, files, writeTimeoutMs } = this.#parts;
-    const feeds = new Set(agreed.feeds.map(({ id }) => id));
+    const { storage, knownFeeds, metaState, files, writeTimeoutMs } = this.#parts;
+    const feeds = new Set(metaState.feeds.map(({ id }) => id));
     const own = storage().feeds();
     const known = [...own.map(({ id }) => id), ...storage().sources()];
-    if (known.every((id) => feeds.has(id) || agreed.sources.has(id))) return;
-    // After `knownFeeds`, `agreed` is up to date.
-    const alive = new Set([...(await knownFeeds()), ...agreed.sources.keys()]);
+    if (known.every((id) => feeds.has(id) || metaState.sources.has(id))) return;
+    // After `knownFeeds`, `metaState` is up to date.
+    const alive = new Set([...(await knownFeeds()), ...metaState.sources.keys()]);
     this.#leases.retain(alive);
     const gone = known.filter((id) => !alive.has(id));
     if (gone.length > 0) await files.flushFor({ feedPosition: 0, flushedMs: 0, news: [], gone }, writeTimeoutMs);
@@ -129,7 +129,7 @@ export class FeedRanges {
   }
 
   #isPaused(id: number): boolean {
-    return this.#parts.agreed.feeds.some((feed) => feed.id === id && feed.isPaused);
+    return this.#parts.metaState.feeds.some((feed) => feed.id === id && feed.isPaused);
   }
 }
 

@@ -5,11 +5,11 @@ import {
   Deadline,
   type GroupNumber,
   groupName,
-  knows,
   type Logger,
   type Metrics,
   RingtideError,
   sleep,
+  supports,
   type Ttl,
   upgradeRequired,
   within,
@@ -39,7 +39,7 @@ import {
   type PlannedCompaction,
   type PlannerPolicy,
 } from "./compaction-planner.ts";
-import { type AgreedExports, ExpiryTask } from "./expiry-task.ts";
+import { ExpiryTask, type ExportsView } from "./expiry-task.ts";
 import { sizeOf } from "./files-to-compact.ts";
 import { agreedDigestVersion, encodeFlush } from "./flush-entry.ts";
 import type { LeaderLog } from "./log-watch.ts";
@@ -61,13 +61,13 @@ export interface FileMaintenanceParts {
   readonly shares: Pick<GroupShares, "memtableCloseBytes">;
   readonly diskWatch: DiskWatch;
   readonly peers: Pick<Peers, "diskLevelOf">;
-  readonly agreed: {
+  readonly metaState: {
     readonly encoderVersion: EncoderVersion;
     readonly clusterVersion: number;
     readonly isSplitting: boolean;
     readonly ttls: readonly Ttl[];
     readonly feeds: readonly ChangeFeed[];
-    readonly exports: AgreedExports;
+    readonly exports: ExportsView;
     partsOf(group: GroupNumber): readonly unknown[] | undefined;
   };
   readonly clock: Clock;
@@ -143,7 +143,7 @@ export class FileMaintenance {
       metrics: parts.metrics,
       expired,
       storage: parts.storage,
-      agreed: parts.agreed,
+      metaState: parts.metaState,
       hasRoom,
       intervalMs: policy.expiryIntervalMs,
       leaderLog: parts.leaderLog,
@@ -264,8 +264,8 @@ export class FileMaintenance {
    * replica actually compacts them.
    */
   async flushToCompare(timeoutMs: number): Promise<Applied> {
-    const { agreed, storage, raft, clock } = this.#parts;
-    if (!knows(agreed, "contentDigests"))
+    const { metaState, storage, raft, clock } = this.#parts;
+    if (!supports(metaState, "contentDigests"))
       throw upgradeRequired("contentDigests", "replicas can be compared during writes");
     const isDear = () => storage().memtableBytes > CHEAP_BYTES && clock.monotonicMs() < this.#nextComparisonMs;
     const before = this.#lastComparison;
@@ -294,9 +294,9 @@ export class FileMaintenance {
   }
 
   #flush(timeoutMs: number, news: Pick<FlushCommand, "feeds" | "contentVersion"> = {}): Promise<Applied> {
-    const { agreed } = this.#parts;
-    const { encoderVersion } = agreed;
-    const payload = encodeFlush({ encoderVersion, digestVersion: agreedDigestVersion(agreed), ...news });
+    const { metaState } = this.#parts;
+    const { encoderVersion } = metaState;
+    const payload = encodeFlush({ encoderVersion, digestVersion: agreedDigestVersion(metaState), ...news });
     return this.#propose(EntryKind.FLUSH, payload, timeoutMs);
   }
 
@@ -333,11 +333,11 @@ export class FileMaintenance {
   }
 
   async #proposeCompaction(compaction: PlannedCompaction, feedPosition: number): Promise<void> {
-    const { storage, agreed, logger, raft, writeTimeoutMs } = this.#parts;
+    const { storage, metaState, logger, raft, writeTimeoutMs } = this.#parts;
     const { reason, inputs } = compaction;
     const files = storage().files();
     const sizeBytes = sizeOf(files.filter((file) => inputs.includes(file.index)));
-    const payload = encodeCompaction({ inputs, encoderVersion: agreed.encoderVersion, feedPosition });
+    const payload = encodeCompaction({ inputs, encoderVersion: metaState.encoderVersion, feedPosition });
     const { index } = await this.#propose(EntryKind.COMPACT, payload, writeTimeoutMs);
     this.#planner.proposed(compaction, sizeBytes);
     this.#compactions.add(1, { reason });

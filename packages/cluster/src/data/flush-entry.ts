@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, knows, RingtideError } from "@ringtide/common";
+import { ByteReader, ByteWriter, RingtideError, supports } from "@ringtide/common";
 import {
   type DigestVersion,
   decodeFeedUpdate,
@@ -10,8 +10,8 @@ import {
 import { type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
 
 /** Returns the newest state digest version that all members support. */
-export function agreedDigestVersion(agreed: { readonly clusterVersion: number }): DigestVersion {
-  return knows(agreed, "stateDigests") ? NEWEST_DIGEST_VERSION : 0;
+export function agreedDigestVersion(metaState: { readonly clusterVersion: number }): DigestVersion {
+  return supports(metaState, "stateDigests") ? NEWEST_DIGEST_VERSION : 0;
 }
 
 /** Encodes the payload of a FLUSH. Nodes that predate the other fields read only its first byte. */

@@ -21,7 +21,7 @@ export interface Cover extends TimeRange {
 export interface CoverHost {
   readonly storage: () => ReplicaStorage;
   readonly options: FilterOptions;
-  readonly agreed: { readonly deletions: ListedDeletions; expiresSeries(device: string): boolean };
+  readonly metaState: { readonly deletions: ListedDeletions; expiresSeries(device: string): boolean };
 }
 
 /** Saves parsing up to 10,000 records for each request. */
@@ -83,10 +83,10 @@ export class LaterDeletions {
     this.#indexes = new Map(indexes);
     this.#schema = host.storage().schema;
     this.#host = host;
-    this.#tags = new TagCovers(this.#schema, host.agreed.deletions, host.options, request);
+    this.#tags = new TagCovers(this.#schema, host.metaState.deletions, host.options, request);
     this.#ignored = new Set(ignored === "all" ? [] : ignored);
     if (ignored === "all") return;
-    for (const record of host.agreed.deletions.list) {
+    for (const record of host.metaState.deletions.list) {
       for (const cover of coversOf(record)) {
         // An ignored drop covers nothing, but it can explain why a series has lost its id.
         if (this.#ignored.has(record.number) && !cover.dropsSeries) continue;
@@ -150,10 +150,10 @@ export class LaterDeletions {
 
   /** True if the series is gone, and neither the part's own deletion nor expiry can have removed it. */
   #needsLaterDrop({ number }: DeletedPart, { id, device, measurement, tags }: Series): boolean {
-    const { agreed } = this.#host;
+    const { metaState } = this.#host;
     if (this.#schema.find(device, measurement)?.id === id) return false;
-    if (agreed.deletions.find(number)?.target.kind !== "points") return false;
-    return (tags?.size ?? 0) > 0 || !agreed.expiresSeries(device);
+    if (metaState.deletions.find(number)?.target.kind !== "points") return false;
+    return (tags?.size ?? 0) > 0 || !metaState.expiresSeries(device);
   }
 
   #isLater({ number }: DeletionRecord, part: DeletedPart): boolean {

@@ -3,11 +3,11 @@ import {
   groupName,
   hasCode,
   inTurns,
-  knows,
   maxPathLengthOf,
   PathPattern,
   RingtideError,
   splitSeries,
+  supports,
   yieldTurn,
 } from "@ringtide/common";
 import {
@@ -56,8 +56,8 @@ export interface LeaderWritesParts extends SyncedWritesParts {
   readonly raft: RaftGroup;
   readonly options: SyncedWritesParts["options"] & FilterOptions;
   readonly time: Pick<ClusterTime, "nowTicks" | "agreedMs">;
-  readonly agreed: SyncedWritesParts["agreed"] &
-    RestoreHost["agreed"] & {
+  readonly metaState: SyncedWritesParts["metaState"] &
+    RestoreHost["metaState"] & {
       readonly writeRules: WriteRules;
     };
   readonly confirmMeta: RestoreHost["confirmMeta"];
@@ -106,7 +106,7 @@ export class LeaderWrites {
     if (hasDeletedTimes(request.payload)) return this.#proposeWithTimes(request, checked, timeoutMs);
     if (hasFilter(request.payload) || removesEmpty(request.payload))
       return this.#proposeFiltered(request, checked, timeoutMs);
-    const { clock, agreed, storage } = this.#parts;
+    const { clock, metaState, storage } = this.#parts;
     const status = this.#requireLeader();
     const { term } = status;
     let isFull = this.#isFull(status);
@@ -119,7 +119,7 @@ export class LeaderWrites {
       return this.#synced.propose(request.payload, synced, checked, this.#logOf(term, request), timeoutMs);
     // An import from another cluster carries its own series. In a full group, a later insert activates the template.
     const heedsTemplates =
-      !isFull && !agreed.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
+      !isFull && !metaState.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
     if (checked.rows === undefined && !heedsTemplates) return this.#append(request, checked, timeoutMs);
     const deadline = new Deadline(clock, timeoutMs);
     let write = checked;
@@ -141,7 +141,7 @@ export class LeaderWrites {
       if (forTemplate !== undefined)
         write = await inTurns(
           clock,
-          storage().check(request.payload, true, agreed.writeRules, maxPathLengthOf(agreed)),
+          storage().check(request.payload, true, metaState.writeRules, maxPathLengthOf(metaState)),
         );
     }
   }
@@ -162,7 +162,7 @@ export class LeaderWrites {
 
   /** Series ids are never reused, so the chosen ones stay valid whatever is appended in the meantime. */
   async #proposeFiltered(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
-    const { clock, storage, options, logger, agreed, createsSeries } = this.#parts;
+    const { clock, storage, options, logger, metaState, createsSeries } = this.#parts;
     const deadline = new Deadline(clock, timeoutMs);
     // A new leader may not have applied all acknowledged series and tags yet.
     const log = this.ownLog();
@@ -170,7 +170,7 @@ export class LeaderWrites {
     const payload = await withChosenSeries(request.payload, storage(), options, deadline);
     const applied = await this.propose({ ...request, payload }, checked, deadline.leftMs);
     if (removesEmpty(request.payload) && createsSeries && applied.affected > 0) {
-      const expiresSeries = (device: string): boolean => agreed.expiresSeries(device);
+      const expiresSeries = (device: string): boolean => metaState.expiresSeries(device);
       await removeEmptiedDevices(payload, { storage: storage(), log, logger, expiresSeries }, deadline);
     }
     return applied;
@@ -178,11 +178,14 @@ export class LeaderWrites {
 
   /** Writes the deleted points that are still missing. */
   async restore(request: RestoreRequest, timeoutMs: number): Promise<Applied> {
-    const { clock, agreed, storage, confirmMeta, options } = this.#parts;
+    const { clock, metaState, storage, confirmMeta, options } = this.#parts;
     const deadline = new Deadline(clock, timeoutMs);
     const log = this.ownLog();
     const check = async (payload: Uint8Array): Promise<CheckedWrite> => {
-      const write = await inTurns(clock, storage().check(payload, false, agreed.writeRules, maxPathLengthOf(agreed)));
+      const write = await inTurns(
+        clock,
+        storage().check(payload, false, metaState.writeRules, maxPathLengthOf(metaState)),
+      );
       if (write.creates.size > 0 && this.#isFull(this.#requireLeader()))
         await this.#refuseNewSeries(payload, write, deadline);
       return write;
@@ -190,7 +193,7 @@ export class LeaderWrites {
     const widen = (paths: readonly string[]): Promise<Applied> =>
       this.widen({ paths, onlyInferred: true, epoch: request.epoch }, deadline.leftMs);
     const visibleFrom = this.#synced.visibleFrom();
-    const host = { storage, clock, options, log, agreed, confirmMeta, check, widen, visibleFrom };
+    const host = { storage, clock, options, log, metaState, confirmMeta, check, widen, visibleFrom };
     const report = await new RestoringWrite(host, request, deadline).run();
     return { index: storage().appliedIndex, affected: 0, report: JSON.stringify(report) };
   }
@@ -237,12 +240,17 @@ export class LeaderWrites {
 
   /** Throws SERIES_LIMIT if the write would create a series. */
   async #refuseNewSeries(payload: Uint8Array, checked: CheckedWrite, deadline: Deadline): Promise<void> {
-    const { clock, agreed, storage, series, createsSeries, raft } = this.#parts;
+    const { clock, metaState, storage, series, createsSeries, raft } = this.#parts;
     // Without automatic creation, PATH_NOT_FOUND is the better error. Only a template could add the series.
-    if (!createsSeries && addsRows(payload) && !isImport(payload) && templatesOf(checked, agreed.templates).size === 0)
+    if (
+      !createsSeries &&
+      addsRows(payload) &&
+      !isImport(payload) &&
+      templatesOf(checked, metaState.templates).size === 0
+    )
       return;
     if ((await inTurns(clock, newSeriesOf(payload, storage()))).length === 0) return;
-    const storageGroupOf = (path: string) => agreed.storageGroupOf(path);
+    const storageGroupOf = (path: string) => metaState.storageGroupOf(path);
     const most = await series.mostValues(storageGroupOf);
     // An entry in the log may create the series, delete others, or be an earlier attempt of this write.
     await this.#drain(this.#requireLeader().term, deadline);
@@ -259,16 +267,16 @@ export class LeaderWrites {
    * does not know which entries of earlier leaders delete devices. Ids are looked up and appended without yielding.
    */
   async proposeShared({ epoch, inserts }: SharedInserts, timeoutMs: number): Promise<Applied> {
-    const { agreed, createsSeries } = this.#parts;
+    const { metaState, createsSeries } = this.#parts;
     const status = this.#requireLeader();
     const { schema, appliedIndex } = this.#parts.storage();
     const noneTaken = () => ({ index: appliedIndex, affected: 0, declined: Array.from(inserts.keys()) });
     // After the deletion, an id may be unknown, and a series that exists now may need a template or the series limit.
     if (this.#changes.hasDeletion(appliedIndex)) return noneTaken();
-    const mayCreate = createsSeries && agreed.templates.isEmpty && !schema.hasAliases && !this.#isFull(status);
+    const mayCreate = createsSeries && metaState.templates.isEmpty && !schema.hasAliases && !this.#isFull(status);
     const { taken, places, ...effects } = siftInserts(inserts, {
       schema,
-      templates: createsSeries && !agreed.templates.isEmpty ? agreed.templates : undefined,
+      templates: createsSeries && !metaState.templates.isEmpty ? metaState.templates : undefined,
       check: mayCreate ? (payload) => this.#checkNow(payload) : undefined,
     });
     if (taken.length === 0) return noneTaken();
@@ -290,8 +298,8 @@ export class LeaderWrites {
   /** Returns the next step needed before the insert's devices have their template series, if any. */
   #templateWait(write: CheckedWrite, ownersDone: Set<string>): Wait | undefined {
     const { leaderReady, lastIndex } = this.#requireLeader();
-    const { agreed, createsSeries } = this.#parts;
-    const devices = templatesOf(write, agreed.templates);
+    const { metaState, createsSeries } = this.#parts;
+    const devices = templatesOf(write, metaState.templates);
     if (devices.size === 0) return undefined;
     if (!leaderReady) return (deadline) => this.waitUntilApplied({ index: lastIndex }, deadline);
     // A late retry must not reactivate a template that has been deactivated since.
@@ -301,7 +309,7 @@ export class LeaderWrites {
     if (deletion !== undefined) return (deadline) => this.waitUntilApplied(deletion, deadline);
     const series = missingSeries(devices, write, schema, createsSeries);
     // Create these first: once the device has its own series, no later insert checks for the nested ones.
-    const others = seriesElsewhere(series, agreed.templates, schema, ownersDone);
+    const others = seriesElsewhere(series, metaState.templates, schema, ownersDone);
     if (others.length > 0) return () => this.#parts.ensureSeries(others);
     for (const { path } of series) {
       const { device, measurement } = splitSeries(path);
@@ -321,8 +329,8 @@ export class LeaderWrites {
 
   /** Validates a payload without yielding. The leader must be ready. */
   #checkNow(payload: Uint8Array): CheckedWrite {
-    const { storage, agreed } = this.#parts;
-    const check = storage().check(payload, true, agreed.writeRules, maxPathLengthOf(agreed))[Symbol.iterator]();
+    const { storage, metaState } = this.#parts;
+    const check = storage().check(payload, true, metaState.writeRules, maxPathLengthOf(metaState))[Symbol.iterator]();
     let step = check.next();
     while (step.done !== true) step = check.next();
     return step.value;
@@ -397,8 +405,8 @@ export class LeaderWrites {
     const rows = this.#isRepeat(write) ? [] : this.#settle(write.rows ?? [], now, numbers);
     const made = numbers === "float" ? this.#createFloats(rows, write, timeoutMs) : undefined;
     const creates = new Set(Array.from(this.#missing(rows), ({ device, measurement }) => `${device}.${measurement}`));
-    const { agreed, storage } = this.#parts;
-    const batch = knows(agreed, "rowBatches") ? batchOfRows(rows, () => storage().schema, numbers) : undefined;
+    const { metaState, storage } = this.#parts;
+    const batch = supports(metaState, "rowBatches") ? batchOfRows(rows, () => storage().schema, numbers) : undefined;
     // For a new series, the kind of value decides the type when the entry is applied.
     const command =
       batch === undefined ? ({ kind: "insertRows", rows } as const) : ({ kind: "insertBatch", batch } as const);
@@ -449,8 +457,8 @@ export class LeaderWrites {
   }
 
   #append({ session, sequence, payload }: Sent, write: Effects, timeoutMs: number): Promise<Applied> {
-    const { raft, storage, agreed, time } = this.#parts;
-    markPathsNest(payload, knows(agreed, "nestedSeries"));
+    const { raft, storage, metaState, time } = this.#parts;
+    markPathsNest(payload, supports(metaState, "nestedSeries"));
     const place: LogPlace = { index: Number.POSITIVE_INFINITY };
     const before = this.#last;
     // For callers that wait for it, a rejected write takes the position of the previous one.

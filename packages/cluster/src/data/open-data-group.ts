@@ -30,7 +30,7 @@ export interface DataGroupHost
   extends GroupHost,
     Pick<
       DataGroupParts,
-      | "agreed"
+      | "metaState"
       | "series"
       | "time"
       | "expired"
@@ -144,13 +144,13 @@ export async function removeDataGroup(host: DataGroupHost, group: GroupNumber): 
  */
 export async function createEmptyState(host: DataGroupHost, { group, epoch, slots }: StoredGroup): Promise<void> {
   if (epoch === undefined) return;
-  const { agreed, options } = host;
+  const { metaState, options } = host;
   const place = placeOf(host, group);
   await Engine.remove(place);
   const storage = await Engine.open(engineOptions(host, group));
   try {
     const state = encodeGroupState({ term: 1, configuration: { voters: [], votersOutgoing: [], learners: [] } });
-    const order = { encoderVersion: agreed.encoderVersion, digestVersion: agreedDigestVersion(agreed) };
+    const order = { encoderVersion: metaState.encoderVersion, digestVersion: agreedDigestVersion(metaState) };
     storage.flushMemtable(epoch, state, order);
     await storage.settled();
   } finally {
@@ -161,7 +161,7 @@ export async function createEmptyState(host: DataGroupHost, { group, epoch, slot
 }
 
 function engineOptions(
-  { options, kv, disks, indexCache, cleaningTurns, flushThread, saveTrash, makeRoom, self, agreed }: DataGroupHost,
+  { options, kv, disks, indexCache, cleaningTurns, flushThread, saveTrash, makeRoom, self, metaState }: DataGroupHost,
   group: GroupNumber,
 ): EngineOptions {
   const { ports } = options;
@@ -180,7 +180,7 @@ function engineOptions(
     ...(options.blockRows !== undefined && { blockRows: options.blockRows }),
     timeLimit: options.allowLateTimes ? undefined : options.precision,
     compactionBytesPerSecond: options.compactionBytesPerSecond,
-    compactionTurn: Math.max(0, agreed.membersOf(group).indexOf(self)),
+    compactionTurn: Math.max(0, metaState.membersOf(group).indexOf(self)),
     keepFreeBytes: options.diskLowWaterBytes,
     onFailure: options.onFatal,
   };
@@ -188,7 +188,7 @@ function engineOptions(
 
 async function openStorage(host: DataGroupHost, group: GroupNumber): Promise<OpenedStorage> {
   const storage = await Engine.open(engineOptions(host, group));
-  const founders = { voters: host.agreed.foundersOf(group), votersOutgoing: [], learners: [] };
+  const founders = { voters: host.metaState.foundersOf(group), votersOutgoing: [], learners: [] };
   return { storage, configuration: stateOf(storage)?.configuration ?? founders };
 }
 
@@ -197,14 +197,14 @@ function stateOf({ group, checkpointState }: ReplicaStorage): GroupState | undef
 }
 
 async function openReplica(host: DataGroupHost, group: GroupNumber): Promise<Replica> {
-  const { agreed, self, shares } = host;
+  const { metaState, self, shares } = host;
   const { storage, configuration } = await openStorage(host, group);
   try {
     const core = await openCore(host, group, shares, {
       checkpointIndex: storage.checkpointIndex,
       checkpointTerm: stateOf(storage)?.term,
       configuration,
-      priority: agreed.homeOf(group) === self ? 0 : LATER_PRIORITY,
+      priority: metaState.homeOf(group) === self ? 0 : LATER_PRIORITY,
       // Clients read from the leader, which already knows of the commit.
       commitNoticeTicks: 1,
     });
@@ -217,7 +217,7 @@ async function openReplica(host: DataGroupHost, group: GroupNumber): Promise<Rep
 
 /** Opens this node's replica of a data group from disk, or creates an empty one. */
 export async function openDataGroup(host: DataGroupHost, group: GroupNumber): Promise<DataGroup> {
-  const { options, shares, agreed } = host;
+  const { options, shares, metaState } = host;
   const { storage, configuration, core } = await openReplica(host, group);
   const machine = new DataMachine(storage, configuration, options, shares);
   const parts = partsOf(host);
@@ -248,6 +248,6 @@ export async function openDataGroup(host: DataGroupHost, group: GroupNumber): Pr
     metrics: options.ports.metrics,
     writeTimeoutMs: options.writeTimeoutMs,
     createsSeries: options.autoCreateSchema,
-    leadership: new Leadership({ ...parts, raft, agreed, home: () => agreed.homeOf(group) }),
+    leadership: new Leadership({ ...parts, raft, metaState, home: () => metaState.homeOf(group) }),
   });
 }

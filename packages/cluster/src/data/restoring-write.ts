@@ -22,11 +22,11 @@ import { RestoredSeries } from "./restored-series.ts";
 export interface RestoreHost extends CoverHost {
   readonly clock: Clock;
   readonly log: LeaderLog;
-  readonly agreed: CoverHost["agreed"] & {
+  readonly metaState: CoverHost["metaState"] & {
     readonly templates: KnownTemplates;
     storageGroupOf(path: string): string | undefined;
   };
-  /** Brings `agreed` up to date, or rejects. */
+  /** Brings `metaState` up to date, or rejects. */
   readonly confirmMeta: () => Promise<void>;
   /** Validates a payload, and applies the series limit. */
   readonly check: (payload: Uint8Array) => Promise<CheckedWrite>;
@@ -120,8 +120,8 @@ export class RestoringWrite {
   }
 
   async #findCovers(candidates: readonly Candidate[]): Promise<void> {
-    const { agreed } = this.#host;
-    const unlisted = candidates.find(({ part }) => agreed.deletions.find(part.number) === undefined);
+    const { metaState } = this.#host;
+    const unlisted = candidates.find(({ part }) => metaState.deletions.find(part.number) === undefined);
     if (unlisted !== undefined)
       throw new RingtideError("DELETION_NOT_FOUND", `deletion ${unlisted.part.number} has expired or was purged`);
     const later = new LaterDeletions(this.#host, this.#request);
@@ -148,12 +148,12 @@ export class RestoringWrite {
 
   /** Returns false if a concurrent change has invalidated the plan. */
   async #restoreSeries(candidates: readonly Candidate[]): Promise<boolean> {
-    const { agreed, storage, log, check } = this.#host;
-    const plan = new RestoredSeries(storage().schema, agreed.templates, new Map(this.#request.nextSeriesIds));
+    const { metaState, storage, log, check } = this.#host;
+    const plan = new RestoredSeries(storage().schema, metaState.templates, new Map(this.#request.nextSeriesIds));
     const planned: Candidate[] = [];
     for (const candidate of candidates) {
       const { part, covers, isStale } = candidate;
-      if (isStale || agreed.storageGroupOf(part.device) === undefined) continue;
+      if (isStale || metaState.storageGroupOf(part.device) === undefined) continue;
       const before = plan.created.length;
       for (const [column, series] of part.series.entries())
         if (covers[column]?.some(({ dropsSeries }) => dropsSeries) !== true) plan.add(part, series);
@@ -235,9 +235,9 @@ export class RestoringWrite {
 
   /** Says why a series cannot take its points back, if so. `type` is that of the points, which may precede a widening. */
   #conflictOf(series: Series, type: DataType): string | undefined {
-    const { agreed, storage } = this.#host;
+    const { metaState, storage } = this.#host;
     const path = `${series.device}.${series.measurement}`;
-    if (agreed.storageGroupOf(series.device) === undefined) return `${path} is not in any database`;
+    if (metaState.storageGroupOf(series.device) === undefined) return `${path} is not in any database`;
     const existing = storage().schema.find(series.device, series.measurement);
     if (existing === undefined) return `${path} is now the alias of another series`;
     if (existing.type === type || commonType(seriesTypeOf(existing), seriesTypeOf(series)) !== undefined)

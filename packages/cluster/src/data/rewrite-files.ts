@@ -21,7 +21,7 @@ export function encodeRewrite(indexes: readonly number[]): Uint8Array {
 export async function rewriteFiles(
   {
     raft,
-    agreed,
+    metaState,
     diskWatch,
     peers,
     policy,
@@ -33,7 +33,7 @@ export async function rewriteFiles(
 ): Promise<Applied> {
   const group = groupName(raft.group);
   const reader = new ByteReader(request, "request to rewrite files");
-  const isBusy = storage.pendingCompactions > 0 || agreed.partsOf(raft.group) !== undefined;
+  const isBusy = storage.pendingCompactions > 0 || metaState.partsOf(raft.group) !== undefined;
   while (!isBusy && reader.remaining > 0) {
     const input = reader.u53();
     const sizeBytes = storage.files().find(({ index }) => index === input)?.sizeBytes;
@@ -42,7 +42,7 @@ export async function rewriteFiles(
     const isPeerFull = raft.status().peers.some(({ id, recentActive }) => recentActive && peers.diskLevelOf(id) > 0);
     if (isPeerFull || diskWatch.freeBytes < sizeBytes + policy.diskLowWaterBytes)
       throw new RingtideError("DISK_FULL", `${group} lacks the disk space to rewrite a file of ${sizeBytes} bytes`);
-    const payload = encodeCompaction({ inputs: [input], encoderVersion: agreed.encoderVersion });
+    const payload = encodeCompaction({ inputs: [input], encoderVersion: metaState.encoderVersion });
     const { index } = await raft.propose({ kind: EntryKind.COMPACT, session: 0, sequence: 0, payload }, writeTimeoutMs);
     logger.info("compaction scheduled", { group, index, reason: "purge", files: 1, sizeBytes });
   }

@@ -1,4 +1,4 @@
-import { type Counter, type GroupNumber, groupName, knows, nearestTtlPath } from "@ringtide/common";
+import { type Counter, type GroupNumber, groupName, nearestTtlPath, supports } from "@ringtide/common";
 import { type Expired, encodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
@@ -8,7 +8,7 @@ export interface SeriesExpiryParts extends TaskPorts {
   readonly group: GroupNumber;
   readonly intervalMs: number;
   readonly storage: () => ReplicaStorage;
-  readonly agreed: {
+  readonly metaState: {
     readonly clusterVersion: number;
     readonly isReadOnly: boolean;
     readonly feeds: readonly { readonly id: number }[];
@@ -62,8 +62,8 @@ export class SeriesExpiry extends PeriodicTask {
   }
 
   get #isOn(): boolean {
-    const { agreed, createsSeries } = this.#parts;
-    return agreed.hasSeriesExpiry && createsSeries && !agreed.isReadOnly && knows(agreed, "seriesExpiry");
+    const { metaState, createsSeries } = this.#parts;
+    return metaState.hasSeriesExpiry && createsSeries && !metaState.isReadOnly && supports(metaState, "seriesExpiry");
   }
 
   /** Devices with rows in memory are never removed, and a quiet group would keep its memtable for months. */
@@ -76,24 +76,24 @@ export class SeriesExpiry extends PeriodicTask {
 
   async #round(): Promise<void> {
     if (!this.#isOn) return this.forget();
-    const { agreed, expired, group, logger, remove } = this.#parts;
+    const { metaState, expired, group, logger, remove } = this.#parts;
     const cutoffs = new Map((await expired()).map(({ path, from }) => [path, from]));
     if (cutoffs.size === 0) return this.forget();
     const cutoffOf = (device: string): bigint | undefined => {
-      const from = agreed.expiresSeries(device) ? cutoffs.get(nearestTtlPath(cutoffs, device) ?? "") : undefined;
+      const from = metaState.expiresSeries(device) ? cutoffs.get(nearestTtlPath(cutoffs, device) ?? "") : undefined;
       return from === MIN_TIME ? undefined : from;
     };
     await this.#flushIfStale();
     const storage = this.#parts.storage();
     const found = new Set<number>();
     const removed = { devices: 0, series: 0, example: "" };
-    const feeds = agreed.feeds.map(({ id }) => id);
+    const feeds = metaState.feeds.map(({ id }) => id);
     try {
       for await (const { devices, flushIndex } of storage.findEmptyDevices({ cutoffOf, feeds })) {
         // A new feed may need the rows, and a snapshot or split replaces the storage.
-        if (!this.#isOn || storage !== this.#parts.storage() || agreed.feeds.some(({ id }) => !feeds.includes(id)))
+        if (!this.#isOn || storage !== this.#parts.storage() || metaState.feeds.some(({ id }) => !feeds.includes(id)))
           break;
-        const due = devices.filter(({ id, path }) => this.#foundBefore.has(id) && agreed.expiresSeries(path));
+        const due = devices.filter(({ id, path }) => this.#foundBefore.has(id) && metaState.expiresSeries(path));
         const paths = due.map(({ path }) => path);
         if (paths.length > 0) {
           const command = { kind: "expireDevices", devices: paths, flushIndex } as const;

@@ -13,7 +13,7 @@ interface SplitProposerParts extends TaskPorts {
   readonly raft: RaftGroup;
   readonly storage: () => ReplicaStorage;
   readonly files: Pick<FileMaintenance, "flushMemtable">;
-  readonly agreed: {
+  readonly metaState: {
     readonly encoderVersion: EncoderVersion;
     readonly clusterVersion: number;
     epochOf(group: GroupNumber): number;
@@ -49,40 +49,40 @@ export class SplitProposer {
   }
 
   tick(): void {
-    const { raft, agreed } = this.#parts;
+    const { raft, metaState } = this.#parts;
     // Paused time does not count toward MAX_WAIT_MS.
-    if (agreed.partsOf(raft.group) === undefined) this.#before.forMs(0);
+    if (metaState.partsOf(raft.group) === undefined) this.#before.forMs(0);
     else this.#task.tick();
   }
 
   #isNext(): boolean {
-    const { raft, agreed } = this.#parts;
-    const before = agreed.splitsBefore(raft.group);
+    const { raft, metaState } = this.#parts;
+    const before = metaState.splitsBefore(raft.group);
     return this.#before.forMs(before) >= before * MAX_WAIT_MS;
   }
 
   /** False during a membership change, which the parts would inherit. */
   #isStable(): boolean {
-    const { raft, storage, agreed } = this.#parts;
+    const { raft, storage, metaState } = this.#parts;
     const { leaderReady, configuration, configurationIndex, commit } = raft.status();
     const { epoch } = storage();
     const { votersOutgoing, learners } = configuration;
     const isStable = votersOutgoing.length + learners.length === 0 && configurationIndex <= commit;
-    return leaderReady && isStable && epoch === agreed.epochOf(raft.group);
+    return leaderReady && isStable && epoch === metaState.epochOf(raft.group);
   }
 
   async #split(): Promise<void> {
-    const { raft, storage, files, agreed, writeTimeoutMs } = this.#parts;
+    const { raft, storage, files, metaState, writeTimeoutMs } = this.#parts;
     // Writes wait for the split's own flush, so flush most of the data beforehand. This also starts pending
     // compactions, which the parts would otherwise inherit.
     await files.flushMemtable(writeTimeoutMs);
     await storage().compacted({ mayUseReserve: true });
     if (!this.#isStable() || storage().pendingCompactions > 0) return;
     // Read the plan only now: an earlier attempt may have split the group, and the planned parts may have changed.
-    const parts = agreed.partsOf(raft.group);
+    const parts = metaState.partsOf(raft.group);
     if (parts === undefined) return;
-    const { encoderVersion } = agreed;
-    const digestVersion = agreedDigestVersion(agreed);
+    const { encoderVersion } = metaState;
+    const digestVersion = agreedDigestVersion(metaState);
     const payload = encodeSplit({ epoch: storage().epoch, encoderVersion, digestVersion, parts });
     await raft.propose({ kind: EntryKind.SPLIT, session: 0, sequence: 0, payload }, writeTimeoutMs);
   }

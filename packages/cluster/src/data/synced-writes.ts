@@ -4,10 +4,10 @@ import {
   groupName,
   hasCode,
   isPrefixPath,
-  knows,
   type Logger,
   Pacer,
   type Precision,
+  supports,
   TICKS_PER_MS,
   type Ttl,
   ticksOf,
@@ -33,7 +33,7 @@ import type { ChangeFeed } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { Applied } from "../base/request.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
-import { type AgreedExports, overlapWith } from "./expiry-task.ts";
+import { type ExportsView, overlapWith } from "./expiry-task.ts";
 import { conflictError, findConflicts } from "./import-checks.ts";
 import { type LeaderLog, patternsOf, prefixesOf } from "./log-watch.ts";
 import { readBeforeWrite, rowSpans } from "./row-spans.ts";
@@ -45,14 +45,14 @@ export interface SyncedWritesParts {
   readonly logger: Logger;
   readonly time: Pick<ClusterTime, "agreedMs">;
   readonly options: { readonly maxEntryBytes: number; readonly precision: Precision };
-  readonly agreed: {
+  readonly metaState: {
     readonly clusterVersion: number;
     readonly feeds: readonly Pick<ChangeFeed, "id" | "settings">[];
-    readonly exports: AgreedExports;
+    readonly exports: ExportsView;
     readonly ttls: readonly Ttl[];
     readonly drops: readonly { readonly ttls?: readonly Ttl[] }[];
   };
-  /** Brings `agreed` up to date, if that is possible quickly. */
+  /** Brings `metaState` up to date, if that is possible quickly. */
   readonly catchUpMeta: () => Promise<unknown>;
 }
 
@@ -84,28 +84,28 @@ export class SyncedWrites {
   }
 
   get #isKnown(): boolean {
-    return knows(this.#parts.agreed, "syncedChanges");
+    return supports(this.#parts.metaState, "syncedChanges");
   }
 
   #needsSpans(command: Command): boolean {
     if (this.#hasTarget) return true;
     // Dropping series removes nothing from an archive.
     if (command.kind !== "deleteData" && command.kind !== "import") return false;
-    const { tasks, deleted } = this.#parts.agreed.exports;
+    const { tasks, deleted } = this.#parts.metaState.exports;
     return [...tasks, ...deleted].some(
       ({ isArchive, path }) => isArchive && prefixesOf(command).some(overlapWith(path)),
     );
   }
 
   get #hasTarget(): boolean {
-    return this.#parts.agreed.feeds.some(({ settings }) => settings.kind === "sync") || this.#hasUnknownFeed;
+    return this.#parts.metaState.feeds.some(({ settings }) => settings.kind === "sync") || this.#hasUnknownFeed;
   }
 
   /** A feed that is not in the meta state yet may belong to a sync target or an archive. */
   get #hasUnknownFeed(): boolean {
-    const { agreed, storage } = this.#parts;
+    const { metaState, storage } = this.#parts;
     const own = storage().feeds();
-    return own.some(({ id }) => agreed.feeds.every((feed) => feed.id !== id));
+    return own.some(({ id }) => metaState.feeds.every((feed) => feed.id !== id));
   }
 
   async propose(
@@ -144,8 +144,8 @@ export class SyncedWrites {
 
   /** Finds each device's first visible timestamp. A storage group that is being deleted keeps its former TTLs. */
   visibleFrom(): (device: string) => bigint {
-    const { agreed, time, options } = this.#parts;
-    const ttlMsOf = ttlFinder([...agreed.ttls, ...agreed.drops.flatMap(({ ttls = [] }) => ttls)]);
+    const { metaState, time, options } = this.#parts;
+    const ttlMsOf = ttlFinder([...metaState.ttls, ...metaState.drops.flatMap(({ ttls = [] }) => ttls)]);
     const nowMs = time.agreedMs;
     return (device) => {
       const ttlMs = ttlMsOf(device);

@@ -2,9 +2,9 @@ import {
   asRingtideError,
   type GroupNumber,
   groupName,
-  knows,
   RingtideError,
   RoomWait,
+  supports,
   upgradeRequired,
 } from "@ringtide/common";
 import type { FileIdentity, ReplicaStorage } from "@ringtide/engine";
@@ -120,7 +120,7 @@ export class DiskMoves {
       );
     const replica = replicas.requireRunning(group);
     if (!hasFiles(replica)) throw new RingtideError("UNSUPPORTED", "the meta group stays in the first data directory");
-    if (!knows(metaState, "severalDisks")) throw upgradeRequired("severalDisks", "replicas can move between disks");
+    if (!supports(metaState, "severalDisks")) throw upgradeRequired("severalDisks", "replicas can move between disks");
     if (this.#progress !== undefined)
       throw new RingtideError(
         "OVERLOADED",
@@ -145,7 +145,7 @@ export class DiskMoves {
     const nowMs = this.#nowMs;
     if (disks.directories.length === 1 || this.#progress !== undefined || nowMs < this.#nextLookMs) return;
     this.#nextLookMs = nowMs + LOOK_MS;
-    if (!knows(metaState, "severalDisks") || health.drains || this.#closed.signal.aborted) return;
+    if (!supports(metaState, "severalDisks") || health.drains || this.#closed.signal.aborted) return;
     for (const [group, untilMs] of this.#restsUntilMs) if (untilMs <= nowMs) this.#restsUntilMs.delete(group);
     const loads = disks.directories.map((directory) => {
       const isLow = diskWatch.levelOf(directory) > 0;

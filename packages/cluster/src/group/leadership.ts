@@ -1,4 +1,4 @@
-import { type Clock, Deadline, groupName, headerOf, knows, type Logger, type NodeId, sleep } from "@ringtide/common";
+import { type Clock, Deadline, groupName, headerOf, type Logger, type NodeId, sleep, supports } from "@ringtide/common";
 import type { PeerStatus, RaftStatus } from "@ringtide/raft";
 import { portOf } from "../base/group-port.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
@@ -18,7 +18,7 @@ export interface LeadershipParts {
   readonly raft: RaftGroup;
   /** Returns the preferred leader, or 0 if there is none. */
   readonly home: () => NodeId;
-  readonly agreed: LeaderRules;
+  readonly metaState: LeaderRules;
   readonly diskWatch: DiskWatch;
   readonly peers: Peers;
   readonly replicaHealth: ReplicaHealth;
@@ -73,14 +73,14 @@ export class Leadership {
 
   /** Rates how unsuitable a node is as leader. 0 is best. */
   #penaltyOf(node: NodeId): number {
-    const { peers, agreed } = this.#parts;
+    const { peers, metaState } = this.#parts;
     // A leader of an older release knows no other penalty, and would hand the leadership back.
-    if (!knows(agreed, "linkReports")) return this.#storagePenaltyOf(node);
+    if (!supports(metaState, "linkReports")) return this.#storagePenaltyOf(node);
     return (
       this.#storagePenaltyOf(node) +
       this.#brokenLinksOf(node) * WEIGHT.brokenLink +
       (peers.isSlow(node) ? WEIGHT.slow : 0) +
-      (agreed.isInLeaderSite(node) ? 0 : WEIGHT.site)
+      (metaState.isInLeaderSite(node) ? 0 : WEIGHT.site)
     );
   }
 

@@ -53,7 +53,7 @@ interface DroppedQuery extends Pick<ContinuousQuery, "order" | "progress"> {
 }
 
 type HasDatabase = (database: string) => boolean;
-type KnowsFeature = (feature: "alertHistory" | "alertManagement") => boolean;
+type SupportsFeature = (feature: "alertHistory" | "alertManagement") => boolean;
 
 interface StoredQueries {
   readonly alertHistory?: StoredHistory;
@@ -72,7 +72,7 @@ const OUTDATED_USER: ApplyOutcome = {
 /** The continuous queries and alert rules, with their definitions, assignments and progress. */
 export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQueries> {
   readonly #access: Access;
-  readonly #knows: KnowsFeature;
+  readonly #supports: SupportsFeature;
   #history = new AlertHistory();
   /** By place. */
   #queries = new Map<number, ContinuousQuery>();
@@ -82,9 +82,9 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
   #withoutRules: readonly ContinuousQuery[] | undefined;
   #rules: readonly StoredRule[] | undefined;
 
-  constructor(access: Access, knows: KnowsFeature = () => true) {
+  constructor(access: Access, supports: SupportsFeature = () => true) {
     this.#access = access;
-    this.#knows = knows;
+    this.#supports = supports;
   }
 
   get history(): StoredHistory | undefined {
@@ -198,7 +198,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     const { name } = order;
     if (alert !== undefined && this.#ruleNamed(name) !== undefined) {
       // The request table stores the message, so it must equal that of a released node.
-      const advice = this.#knows("alertManagement")
+      const advice = this.#supports("alertManagement")
         ? "change it with CREATE OR REPLACE ALERT, or drop it first"
         : "drop it first";
       return { ok: false, code: "ALERT_EXISTS", message: `alert ${name} already exists: ${advice}` };
@@ -309,7 +309,7 @@ export class ContinuousQueries implements MetaPart<ContinuousCommand, StoredQuer
     delivery: EpisodeRecord["delivery"],
     endOf: (key: string) => EpisodeEnd | undefined,
   ): void {
-    if (!this.#knows("alertHistory")) return;
+    if (!this.#supports("alertHistory")) return;
     const removed = removedEpisodes(rule.alert?.episodes ?? [], next.episodes, endOf);
     const records = removed.map((episode) => recordOf(episode, next, delivery));
     this.#history.add(rule, records, this.rules);

@@ -1,10 +1,10 @@
 import {
   type Feature,
   groupName,
-  knows,
   META_GROUP,
   type NodeId,
   RingtideError,
+  supports,
   upgradeRequired,
 } from "@ringtide/common";
 import { EntryKind, type RaftCore } from "@ringtide/raft";
@@ -58,7 +58,7 @@ export class MetaGroup implements GroupReplica {
       machine: store,
       snapshotToOffer: () => offerOf(store.checkpointIndex, store.checkpointState),
     });
-    this.#leadership = new Leadership({ ...parts, raft: this.raft, agreed: store.state, home: () => 0 });
+    this.#leadership = new Leadership({ ...parts, raft: this.raft, metaState: store.state, home: () => 0 });
     this.#room = new DiskRoom({
       ...parts,
       groupName: groupName(META_GROUP),
@@ -130,7 +130,7 @@ export class MetaGroup implements GroupReplica {
 
   /** Only a leader that has applied all earlier entries knows the cluster version. */
   #requireKnown(feature: Feature, refusal: string): void {
-    if (knows(this.state, feature)) return;
+    if (supports(this.state, feature)) return;
     const { leaderReady, leader, self } = this.raft.status();
     if (!leaderReady)
       throw new RingtideError("NO_LEADER", `node ${self} is not the leader of the meta group, or is not ready yet`, {

@@ -3,7 +3,6 @@ import {
   type DroppedOwner,
   databasePath,
   FOREVER_MS,
-  knows,
   type PolicyChange,
   type PolicyDatabase,
   type PolicyMap,
@@ -14,6 +13,7 @@ import {
   policyState,
   splitBucket,
   splitPath,
+  supports,
   type Ttl,
   ttlFinder,
 } from "@ringtide/common";
@@ -219,7 +219,7 @@ export class Policies {
 
   #withDefault({ defaultSource: _, ...record }: DatabaseRecord, defaultPolicy: string): DatabaseRecord {
     const former = [...(record.formerDefaults ?? []), record.defaultPolicy].filter((name) => name !== defaultPolicy);
-    const isRecorded = former.length > 0 && knows({ clusterVersion: this.#clusterVersion() }, "policyDefaults");
+    const isRecorded = former.length > 0 && supports({ clusterVersion: this.#clusterVersion() }, "policyDefaults");
     return { ...record, defaultPolicy, ...(isRecorded && { formerDefaults: former.slice(-MAX_FORMER_DEFAULTS) }) };
   }
 

@@ -3,10 +3,10 @@ import {
   type GroupNumber,
   hexBytes,
   hexText,
-  knows,
   META_GROUP,
   type NodeId,
   RingtideError,
+  supports,
   type Ttl,
   utf8Bytes,
   utf8Text,
@@ -62,7 +62,7 @@ function makeParts(formation: FormationRecord) {
   const templates = new Templates(storageGroups);
   const exports = new Exports(feeds);
   const deletions = new Deletions(storageGroups, templates, (stamp, target) => {
-    if (!knows({ clusterVersion: versions.cluster }, "deletionOwners")) return undefined;
+    if (!supports({ clusterVersion: versions.cluster }, "deletionOwners")) return undefined;
     return awaitingArchives(stamp, target, { exports: exports.lists, ttls: storageGroups.ttls }, formation.precision);
   });
   return {
@@ -76,7 +76,9 @@ function makeParts(formation: FormationRecord) {
     exports,
     backups: new Backups(),
     mode: new Mode(),
-    continuousQueries: new ContinuousQueries(access, (feature) => knows({ clusterVersion: versions.cluster }, feature)),
+    continuousQueries: new ContinuousQueries(access, (feature) =>
+      supports({ clusterVersion: versions.cluster }, feature),
+    ),
     templates,
     mqttRules: new MqttRules(),
     deletions,
@@ -271,14 +273,14 @@ export class MetaState {
     return this.#parts.versions.encoder;
   }
 
-  /** The newest cluster version that all members support; see `knows`. */
+  /** The newest cluster version that all members support; see `supports`. */
   get clusterVersion(): ClusterVersion {
     return this.#parts.versions.cluster;
   }
 
   /** The newest rules allow writes that nodes of 0.1.0 reject. */
   get writeRules(): WriteRules {
-    return knows(this, "newestWriteRules") ? "newest" : "first release";
+    return supports(this, "newestWriteRules") ? "newest" : "first release";
   }
 
   /** Sorted by code unit. */
@@ -351,7 +353,7 @@ export class MetaState {
     if (command.kind === "markUndone" || command.kind === "expireDeletions" || command.kind === "purgeDeletions")
       continuousQueries.deletionsChanged(hasDatabase, deletions);
     // A former user with the name of a new one may have been dropped before the upgrade.
-    if ((command.kind === "dropUser" || command.kind === "createUser") && knows(this, "deletionOwners"))
+    if ((command.kind === "dropUser" || command.kind === "createUser") && supports(this, "deletionOwners"))
       deletions.userDropped(command.user);
     if (command.kind === "dropUser") {
       continuousQueries.userDropped(command.user);

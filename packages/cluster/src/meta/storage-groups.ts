@@ -3,9 +3,9 @@ import {
   FOREVER_MS,
   findPrefix,
   isPrefixPath,
-  knows,
   RingtideError,
   splitPath,
+  supports,
   type Ttl,
   ttlFinder,
   ttlTopOf,
@@ -272,7 +272,7 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
   #delete(paths: readonly string[], owner: DroppedOwner | undefined): ApplyOutcome {
     const missing = paths.find((path) => !this.#names.has(path));
     if (missing !== undefined) return noStorageGroup(missing);
-    const all = knows({ clusterVersion: this.#clusterVersion() }, "syncedChanges") ? this.ttls : [];
+    const all = supports({ clusterVersion: this.#clusterVersion() }, "syncedChanges") ? this.ttls : [];
     const byGroup = Map.groupBy(all, (ttl) => this.groupOf(ttlTopOf(ttl.path)));
     for (const path of paths) {
       const ttls = byGroup.get(path);

@@ -1,4 +1,4 @@
-import { type ErrorCode, knows, type Logger, type NodeId, parseSeed, RingtideError } from "@ringtide/common";
+import { type ErrorCode, type Logger, type NodeId, parseSeed, RingtideError, supports } from "@ringtide/common";
 import { isFencedError } from "../base/fenced.ts";
 import { addressText, type MemberRecord, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
@@ -203,9 +203,9 @@ export class AddressBook {
     const { self } = membership;
     const record = state.members.find(({ id }) => id === self);
     const isCatchingUp = state.appliedIndex < (identity.now.known?.index ?? 0);
-    if (record === undefined || isCatchingUp || !knows(state, "plan")) return;
+    if (record === undefined || isCatchingUp || !supports(state, "plan")) return;
     const { addresses, location, weight = 1 } = options;
-    if (knows(state, "weights") && (record.weight ?? 1) !== weight)
+    if (supports(state, "weights") && (record.weight ?? 1) !== weight)
       await coordinator.writeMeta(undefined, { kind: "setWeight", node: self, weight });
     if (addressText(record.addresses) === addressText(addresses) && record.location === location) return;
     await coordinator.writeMeta(undefined, {
@@ -213,7 +213,7 @@ export class AddressBook {
       node: self,
       addresses,
       ...(location !== undefined && { location }),
-      ...(knows(state, "swappedAddresses") && { mayShare: true }),
+      ...(supports(state, "swappedAddresses") && { mayShare: true }),
     });
   }
 

@@ -1,4 +1,4 @@
-import { asRingtideError, groupName, knows, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
+import { asRingtideError, groupName, META_GROUP, type NodeId, RingtideError, supports } from "@ringtide/common";
 import { encodeMessage, type ForceReport, ForceRequest } from "@ringtide/proto";
 import { holdersOf, type NodeRecord, type StoredGroup } from "../base/members.ts";
 import { type Empty, JsonCall } from "../transport/json-call.ts";
@@ -176,7 +176,7 @@ async function force(cluster: RunningCluster, { group, node, term }: LostGroup):
 async function recreate(cluster: RunningCluster, { group }: StoredGroup, node: NodeId): Promise<void> {
   const { coordinator, metaState, transport } = cluster;
   const move = { kind: "moveGroup", group, home: node, wanted: [node] } as const;
-  await coordinator.writeMeta(undefined, knows(metaState, "lostNodes") ? { ...move, cancelsSplit: true } : move);
+  await coordinator.writeMeta(undefined, supports(metaState, "lostNodes") ? { ...move, cancelsSplit: true } : move);
   if (node === cluster.self) await cluster.recreateHere(group);
   else await RECREATE_CALL.send(transport.metaConnection(node), { group }, FORCE_TIMEOUT_MS);
 }

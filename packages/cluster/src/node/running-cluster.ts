@@ -1,5 +1,6 @@
-import { type GroupNumber, groupName, knows, type NodeId, RingtideError } from "@ringtide/common";
+import { type GroupNumber, groupName, type NodeId, RingtideError, supports } from "@ringtide/common";
 import { CleaningTurns, FlushThread, IndexCache } from "@ringtide/engine";
+import type { ClusterApi, ClusterData } from "../api.ts";
 import type { LivenessReport } from "../base/liveness-report.ts";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
 import type { ClusterLimits } from "../base/options.ts";
@@ -11,7 +12,6 @@ import { NodeQueries } from "../coordinator/node-queries.ts";
 import type { DataGroupHost } from "../data/open-data-group.ts";
 import { DiskGuard } from "../disks/disk-guard.ts";
 import { DiskMoves } from "../disks/disk-moves.ts";
-import type { ClusterData, ClusterFront } from "../front.ts";
 import { currentShares, type GroupHost } from "../group/group-host.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import { leaveLeadership } from "../group/leadership.ts";
@@ -62,7 +62,7 @@ const CATCH_UP_MS = 125;
 const QUIET_INTERVAL_MS = 200;
 
 /** Composes everything that runs on a node: its replicas, the transport, the coordinator and the periodic timer. */
-export class RunningCluster implements ClusterFront {
+export class RunningCluster implements ClusterApi {
   readonly record: FormationRecord;
   readonly self: NodeId;
   readonly time: ClusterTime;
@@ -234,7 +234,7 @@ export class RunningCluster implements ClusterFront {
       pace: options,
       others: () => membership.others,
       isInLeaderSite: (node) => membership.isInLeaderSite(node),
-      allowsSparse: () => knows(this.metaState, "sparseHeartbeats"),
+      allowsSparse: () => supports(this.metaState, "sparseHeartbeats"),
       onSilence: (peer, port) => {
         replicas.wake(peer, port);
         this.coordinator.rerouteWrites(peer, port);
@@ -261,7 +261,7 @@ export class RunningCluster implements ClusterFront {
       time,
       series,
       requestRepair: (group) => files.fileRepair.request(group),
-      agreed: metaState,
+      metaState,
       metaFreshness: this.metaFreshness,
       expired: (hasRoom) => this.expiry.deletable(hasRoom),
       expiredSeries: (isFull) => this.expiry.deletableSeries(isFull),

@@ -7,10 +7,10 @@ import {
   type GroupNumber,
   groupName,
   hasCode,
-  knows,
   type Logger,
   type NodeId,
   sleep,
+  supports,
 } from "@ringtide/common";
 import type { Content } from "@ringtide/engine";
 import { type ContentStanding, type Contents, contentStanding } from "../base/content-difference.ts";
@@ -96,7 +96,7 @@ export class Comparison {
   async #compare(group: GroupNumber, deadline: Deadline): Promise<ComparedGroup> {
     const { metaState, coordinator, clock, logger } = this.#parts;
     let found = this.#nothing(group);
-    for (let attempt = 0; attempt < ATTEMPTS && !deadline.isOver && knows(metaState, "contentDigests"); attempt++) {
+    for (let attempt = 0; attempt < ATTEMPTS && !deadline.isOver && supports(metaState, "contentDigests"); attempt++) {
       if (attempt > 0) await sleep(clock, Math.min(PAUSE_MS, deadline.leftMs));
       const members = metaState.membersOf(group);
       // Without a majority, no leader will be elected within the time limit of this call.

@@ -6,11 +6,11 @@ import {
   type GroupNumber,
   groupName,
   hasCode,
-  knows,
   type Logger,
   type NodeId,
   RingtideError,
   sleep,
+  supports,
   upgradeRequired,
 } from "@ringtide/common";
 import { type FileLoss, positionOf, type SalvageReport } from "@ringtide/engine";
@@ -149,7 +149,7 @@ export class Losses {
    */
   async accept({ file, lossId, losesOthers }: LossCommand): Promise<AcceptedLoss> {
     const { metaState, membership } = this.#parts;
-    if (!knows(metaState, "replacedFiles")) throw upgradeRequired("replacedFiles", "losses can be accepted");
+    if (!supports(metaState, "replacedFiles")) throw upgradeRequired("replacedFiles", "losses can be accepted");
     const looks = new Map(
       await Promise.all(membership.list.map(async ({ id }) => [id, await this.#look(id, file)] as const)),
     );

@@ -1,4 +1,4 @@
-import { knows, type NodeId } from "@ringtide/common";
+import { type NodeId, supports } from "@ringtide/common";
 import { MAX_MAINTENANCE_DAYS, MAX_PROBATION_MS, type NodeRecord, type Probation } from "../base/members.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -35,7 +35,7 @@ export class DeadNodeTask extends PeriodicTask {
       name: "dead_nodes",
       failureMessage: "failed to record the state of a node; retrying",
       intervalMs: INTERVAL_MS,
-      isWanted: () => knows(parts.state, "deadNodes"),
+      isWanted: () => supports(parts.state, "deadNodes"),
       run: () => this.#round(),
     });
     this.#parts = parts;
@@ -97,7 +97,7 @@ export class DeadNodeTask extends PeriodicTask {
 
 /** Returns why the replicas of a silent node are not replaced for now, however long it stays silent. */
 export function replacementObstacle(node: NodeRecord, state: MetaState, absences: Absences): string | undefined {
-  if (!knows(state, "deadNodes")) return "the upgrade to 0.5.0 is not finished";
+  if (!supports(state, "deadNodes")) return "the upgrade to 0.5.0 is not finished";
   if (node.maintenanceUntilMs !== undefined) return "it is in maintenance";
   if (!node.isDead && !Number.isFinite(absences.remainingMs(node.id))) return "dead_node_after_ms is 0";
   if (state.plan.isPaused) return "moves are paused";

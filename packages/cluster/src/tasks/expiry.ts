@@ -1,4 +1,4 @@
-import { FOREVER_MS, knows, type Precision, TICKS_PER_MS, type Ttl, ticksOf, ttlTopOf } from "@ringtide/common";
+import { FOREVER_MS, type Precision, supports, TICKS_PER_MS, type Ttl, ticksOf, ttlTopOf } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { ChangedTtl, Shortage } from "../base/deletion-record.ts";
@@ -65,7 +65,7 @@ export class Expiry {
   get nowMs(): number | undefined {
     const { options, time, metaState } = this.#parts;
     // Nodes of release 0.1.0 use their own wall clocks, and do not send them in heartbeats.
-    return knows(metaState, "agreedExpiry") ? time.agreedMs : options.ports.clock.wallMs();
+    return supports(metaState, "agreedExpiry") ? time.agreedMs : options.ports.clock.wallMs();
   }
 
   /** The expired points that reads hide. */

@@ -4,10 +4,10 @@ import {
   type GroupNumber,
   groupName,
   hasCode,
-  knows,
   type Logger,
   META_GROUP,
   type NodeId,
+  supports,
 } from "@ringtide/common";
 import type { ReplicaStorage } from "@ringtide/engine";
 import type { RaftStatus } from "@ringtide/raft";
@@ -124,7 +124,7 @@ export class MembersTask {
     const after = table.afterSplit(group, index, slots);
     if (after === undefined) return;
     const isPlanned = after.plan(group)?.parts !== table.plan(group)?.parts;
-    if (knows(state, "splitSlots")) this.#tell(group, { kind: "groupSplit", group, index, slots });
+    if (supports(state, "splitSlots")) this.#tell(group, { kind: "groupSplit", group, index, slots });
     // Older members treat any such command as the planned split.
     else if (isPlanned) this.#tell(group, { kind: "groupSplit", group, index });
   }
@@ -160,7 +160,7 @@ export class MembersTask {
   wantedMetaVoters(voters: readonly NodeId[], silent: readonly NodeId[]): readonly NodeId[] {
     const { state } = this.#parts;
     const { metaMembers, replicas, leaderSites } = state.plan;
-    if (!knows(state, "metaVoters")) return metaMembers;
+    if (!supports(state, "metaVoters")) return metaMembers;
     const meta = Array.from(this.#parts.replicas)
       .find(({ raft }) => raft.group === META_GROUP)
       ?.raft.status();

@@ -1,7 +1,7 @@
 import { trashBytesIn } from "../base/status.ts";
 /* Derives the planner's input from the cluster plan and the nodes' statuses: the size of each group, and each node's room. */
 
-import { knows, type NodeId } from "@ringtide/common";
+import { type NodeId, supports } from "@ringtide/common";
 import { type DataGroupPlan, isInLeaderSite, isOnProbation, type NodeRecord } from "../base/members.ts";
 import { placeOf } from "../base/spread.ts";
 import { type NodeStatus, type ReplicaStatus, replicaIn } from "../base/status.ts";
@@ -55,7 +55,7 @@ export function placementInput(
 ): { readonly groups: readonly PlaceableGroup[]; readonly nodes: readonly PlaceableNode[] } {
   const measured = cluster.groups.map((plan) => measure(plan, statuses));
   // A meta leader of an older release balances replica counts, and would undo moves by size.
-  const isBySize = knows(cluster, "weights");
+  const isBySize = supports(cluster, "weights");
   const areGroupsYoung = measured.every(({ sizeBytes }) => sizeBytes <= YOUNG_GROUP_BYTES);
   const isAnyLarge = isBySize && !areGroupsYoung;
   const usesBytes = isAnyLarge && !measured.some(({ isUncleaned }) => isUncleaned);

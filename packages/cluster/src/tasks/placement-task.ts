@@ -1,4 +1,4 @@
-import { groupName, knows, type NodeId } from "@ringtide/common";
+import { groupName, type NodeId, supports } from "@ringtide/common";
 import { areSame, type DataGroupPlan, holdersOf, isOnProbation, type NodeRecord } from "../base/members.ts";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
@@ -99,7 +99,7 @@ export class PlacementTask extends PeriodicTask {
     const { state, coordinator, absences } = this.#parts;
     const { plan } = state;
     const waitsForSplits = this.#waitsForSplits();
-    if (!knows(state, "plan") || plan.isPaused) return "idle";
+    if (!supports(state, "plan") || plan.isPaused) return "idle";
     if (await this.#revertAbandonedMove()) return "poll";
     const hasDeadReplicas = plan.nodes.some(({ id, isDead }) => isDead && plan.isUsed(id));
     if (!hasDeadReplicas && (waitsForSplits || (await this.#splitIfNeeded()))) return "poll";

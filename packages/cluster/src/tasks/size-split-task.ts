@@ -1,4 +1,4 @@
-import { groupName, knows, type NodeId } from "@ringtide/common";
+import { groupName, type NodeId, supports } from "@ringtide/common";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -45,7 +45,7 @@ export class SizeSplitTask extends PeriodicTask {
     const { state, coordinator, groupSplitBytes, logger } = this.#parts;
     // The first interval counts from when this node first leads, not from its start.
     if (this.#rounds++ === 0) return;
-    if (groupSplitBytes === 0 || !knows(state, "sizeSplits") || isChanging(state)) return;
+    if (groupSplitBytes === 0 || !supports(state, "sizeSplits") || isChanging(state)) return;
     const statuses = await this.#parts.statuses();
     const { groups } = state.table;
     if (isChanging(state) || hasSharedFiles(state, statuses)) return;

@@ -5,13 +5,13 @@ import {
   type Connection,
   type GroupNumber,
   hasCode,
-  knows,
   type Logger,
   type MessageStream,
   type Metrics,
   type Net,
   type NodeId,
   RingtideError,
+  supports,
 } from "@ringtide/common";
 import { BeatBatch, decodeMessage, encodeMessage, RaftBatch } from "@ringtide/proto";
 import type { Message } from "@ringtide/raft";
@@ -399,7 +399,7 @@ export class Transport {
       if (!generations.mayTakePart) return;
       peers.heard(from, port, livenessFromWire(batch), batch.sparseIntervalMs);
       const roundTripMs = peers.roundTrips.heard(from, batch);
-      this.#checkPorts(from, { roundTripMs, echoesPings: knows(batch, "echoedPings"), drains: batch.drains });
+      this.#checkPorts(from, { roundTripMs, echoesPings: supports(batch, "echoedPings"), drains: batch.drains });
       if (batch.wallMs > 0) onWallTime(from, batch.wallMs);
       for (const wire of batch.messages) this.#deliver(fromWire(wire), from);
     });

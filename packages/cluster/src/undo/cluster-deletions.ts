@@ -1,11 +1,11 @@
 import {
   asRingtideError,
   Deadline,
-  knows,
   murmur3,
   type NodeId,
   type RequestId,
   RingtideError,
+  supports,
   utf8Bytes,
 } from "@ringtide/common";
 import type { DeletionMark, ImportCommand } from "@ringtide/engine";
@@ -111,7 +111,7 @@ export class ClusterDeletions {
     const { coordinator, metaState, options, time } = this.#parts;
     await coordinator.catchUpMetaForWrite();
     const source = metaState.sources.get(origin.feed);
-    if (source === undefined || !knows(metaState, "deletionOwners")) return;
+    if (source === undefined || !supports(metaState, "deletionOwners")) return;
     const statement = `synced from ${source.clusterName}`;
     for (const target of syncedTargets(items, metaState.deletions.list)) {
       const name = murmur3(JSON.stringify([origin, feedPosition, target]), 0) >>> 0;
@@ -180,7 +180,7 @@ export class ClusterDeletions {
 
   get #obstacle(): string | undefined {
     const { metaState, options } = this.#parts;
-    if (!knows(metaState, "deletions")) return "not all nodes have been upgraded";
+    if (!supports(metaState, "deletions")) return "not all nodes have been upgraded";
     return options.undoMs === 0 ? "undo_hours is 0" : undefined;
   }
 
@@ -190,7 +190,7 @@ export class ClusterDeletions {
     // After a restart, this node may not know the cluster's version or its listed deletions yet.
     if (this.#obstacle !== undefined) await coordinator.catchUpMetaForWrite();
     const keepMs = options.undoMs;
-    if (!knows(metaState, "deletions") || (keepMs === 0 && metaState.deletions.list.length === 0)) return undefined;
+    if (!supports(metaState, "deletions") || (keepMs === 0 && metaState.deletions.list.length === 0)) return undefined;
     const atMs = Math.floor(time.agreedMs ?? options.ports.clock.wallMs());
     return {
       name: nameOf(request),

@@ -4,16 +4,16 @@ import { Cleaning } from "../../src/data/cleaning.ts";
 
 function make(isSplitting: boolean) {
   const now = { ms: 1000 };
-  const agreed = { isSplitting };
+  const metaState = { isSplitting };
   const disk: { level: DiskLevel } = { level: 0 };
-  const cleaning = new Cleaning({ agreed, clock: { monotonicMs: () => now.ms }, diskWatch: disk });
-  return { now, agreed, disk, cleaning };
+  const cleaning = new Cleaning({ metaState, clock: { monotonicMs: () => now.ms }, diskWatch: disk });
+  return { now, metaState, disk, cleaning };
 }
 
 it("cleans files some time after the last group has split", () => {
-  const { now, agreed, cleaning } = make(true);
+  const { now, metaState, cleaning } = make(true);
   for (let i = 0; i < 10; i++, now.ms += 1000) expect(cleaning.due([7])).toEqual([]);
-  agreed.isSplitting = false;
+  metaState.isSplitting = false;
   expect(cleaning.due([7])).toEqual([]);
   now.ms += 1000;
   expect(cleaning.due([7, 8])).toEqual([7, 8]);

@@ -26,7 +26,7 @@ const storage = {
 function makeProgress(): FeedProgress {
   return new FeedProgress({
     storage: () => storage,
-    agreed: { feeds: [{ id: 1, settings }] },
+    metaState: { feeds: [{ id: 1, settings }] },
     silentMs: () => silentMs,
     clock: { monotonicMs: () => nowMs, wallMs: () => BEGAN_MS + nowMs },
   });

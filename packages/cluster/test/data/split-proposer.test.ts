@@ -6,7 +6,7 @@ import { SplitProposer } from "../../src/data/split-proposer.ts";
 /** The leader of a group whose split is planned after two others. */
 function make() {
   const now = { ms: 1000 };
-  const agreed = { isPaused: false, before: 2 };
+  const metaState = { isPaused: false, before: 2 };
   const begun = { count: 0 };
   const configuration = { voters: [1], votersOutgoing: [], learners: [] };
   const parts = {
@@ -21,11 +21,11 @@ function make() {
         return new Promise(() => undefined);
       },
     },
-    agreed: {
+    metaState: {
       encoderVersion: 1,
       epochOf: () => 0,
-      partsOf: () => (agreed.isPaused ? undefined : []),
-      splitsBefore: () => agreed.before,
+      partsOf: () => (metaState.isPaused ? undefined : []),
+      splitsBefore: () => metaState.before,
     },
     clock: { ...systemClock, monotonicMs: () => now.ms },
     writeTimeoutMs: 1000,
@@ -38,32 +38,32 @@ function make() {
     proposer.tick();
     return begun.count;
   };
-  return { agreed, tickAfter };
+  return { metaState, tickAfter };
 }
 
 it("waits for the groups before it, but not forever", () => {
-  const { agreed, tickAfter } = make();
+  const { metaState, tickAfter } = make();
   expect(tickAfter(0)).toBe(0);
   expect(tickAfter(9000)).toBe(0);
-  agreed.before = 1;
+  metaState.before = 1;
   expect(tickAfter(1000)).toBe(0);
   expect(tickAfter(4999)).toBe(0);
   expect(tickAfter(1)).toBe(1);
 });
 
 it("begins when no group is before it", () => {
-  const { agreed, tickAfter } = make();
+  const { metaState, tickAfter } = make();
   expect(tickAfter(0)).toBe(0);
-  agreed.before = 0;
+  metaState.before = 0;
   expect(tickAfter(1)).toBe(1);
 });
 
 it("waits for the groups before it even after splits were paused", () => {
-  const { agreed, tickAfter } = make();
+  const { metaState, tickAfter } = make();
   expect(tickAfter(0)).toBe(0);
-  agreed.isPaused = true;
+  metaState.isPaused = true;
   expect(tickAfter(60_000)).toBe(0);
-  agreed.isPaused = false;
+  metaState.isPaused = false;
   expect(tickAfter(200)).toBe(0);
   expect(tickAfter(10_000)).toBe(1);
 });

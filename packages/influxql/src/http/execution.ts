@@ -1,5 +1,5 @@
 import { requireFeature } from "@ringtide/cluster";
-import { asRingtideError, hasCode, knows, Pacer, type RingtideError } from "@ringtide/common";
+import { asRingtideError, hasCode, Pacer, type RingtideError, supports } from "@ringtide/common";
 import { statusOf } from "@ringtide/http";
 import type { Caller, EndpointHost, Session } from "@ringtide/session";
 import type { Statement } from "../ast.ts";
@@ -100,7 +100,7 @@ export class Execution {
     const { host, caller, asked, signal } = this.#parts;
     const { sessions, cluster } = caller.node;
     if (
-      !knows(cluster.metaState, "tagSets") &&
+      !supports(cluster.metaState, "tagSets") &&
       (statement.kind === "select" || (statement.kind === "show" && statement.what !== "databases"))
     ) {
       const name = statement.kind === "select" ? "SELECT" : `SHOW ${statement.what.toUpperCase()}`;

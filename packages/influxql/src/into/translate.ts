@@ -1,4 +1,4 @@
-import type { ClusterFront } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import { databasePath, type PolicyDatabase, plainNode, RingtideError, splitPath } from "@ringtide/common";
 import type { SelectIntoStatement } from "@ringtide/sql";
 import type { Expression, Pattern, SelectInto, Target } from "../ast.ts";
@@ -13,7 +13,7 @@ import { item, treeOver } from "../select/trees.ts";
 import { cast, column, isNumeric, typeIn } from "../select/values.ts";
 import { integerSources, mayRound } from "./integers.ts";
 
-type Policies = ClusterFront["metaState"]["policies"];
+type Policies = ClusterApi["metaState"]["policies"];
 
 /** Completes a source or a target with the request's database and policy, or else with the default policy. */
 export function policyOf(

@@ -1,6 +1,6 @@
 /* Gives the session package, which schedules continuous queries, the windows and the statements of those in InfluxQL. */
 
-import type { ClusterFront } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import { assert, type Clock, Pacer, RingtideError } from "@ringtide/common";
 import { later } from "@ringtide/query";
 import type { TranslatedQuery, TranslatedRun, Translator } from "@ringtide/session";
@@ -17,7 +17,7 @@ import { intoStatements, pathOf } from "./translate.ts";
 /** InfluxDB accepts a query without windows, and never runs it. Here it stalls, so that `doctor` reports it. */
 const PLACEHOLDER_INTERVAL = { length: 3_600_000_000_000n, offset: 0n };
 
-export function influxqlTranslator(cluster: ClusterFront, clock: Clock): Translator {
+export function influxqlTranslator(cluster: ClusterApi, clock: Clock): Translator {
   const { precision } = cluster.record;
   const tick = nanosPerTick({ precision });
 

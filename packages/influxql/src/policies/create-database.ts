@@ -5,10 +5,10 @@ import {
   FOREVER_MS,
   hasCode,
   isPrefixPath,
-  knows,
   type PolicyDatabase,
   policyState,
   splitBucket,
+  supports,
 } from "@ringtide/common";
 import type { CreateDatabase } from "../ast.ts";
 import type { StatementContext } from "../context.ts";
@@ -93,7 +93,7 @@ class DatabaseCreation {
   /** True if the statement may choose the default policy. It must not hide what was written to the current one. */
   #mayDeclare(database: PolicyDatabase | undefined): boolean {
     const { metaState } = this.#context.caller.node.cluster;
-    if (!knows(metaState, "retentionPolicies") || policyState(database) === "declared") return false;
+    if (!supports(metaState, "retentionPolicies") || policyState(database) === "declared") return false;
     if (this.#isBasic && !this.#may("SET_STORAGE_GROUP") && !this.#mayCreateAsWriter) return false;
     const current = database?.policies.find(({ name }) => name === database.defaultPolicy);
     if (current === undefined || current.storageGroups.length === 0) return true;
@@ -114,7 +114,7 @@ class DatabaseCreation {
       database === undefined &&
       this.#isBasic &&
       this.#policy !== AUTOGEN &&
-      knows(this.#context.caller.node.cluster.metaState, "policyDefaults");
+      supports(this.#context.caller.node.cluster.metaState, "policyDefaults");
     const change = {
       ...values,
       path: existing?.paths[0] ?? this.#path,

@@ -6,11 +6,11 @@ import {
   type Config,
   hasCode,
   isTransient,
-  knows,
   maxPathLengthOf,
   Pacer,
   type RingtideError,
   splitSeries,
+  supports,
 } from "@ringtide/common";
 import { type DeviceBlock, LAST_TICKS } from "@ringtide/engine";
 import {
@@ -162,7 +162,7 @@ export class BatchWrite {
     const { host, caller } = this.#parts;
     const { sessions, cluster } = caller.node;
     const byDevice = () => this.#writeByDevice(rows ?? this.#batch.devices.keys());
-    if (!knows(cluster.metaState, "rowBatches")) return byDevice();
+    if (!supports(cluster.metaState, "rowBatches")) return byDevice();
     const batch = this.#batch.finish(rows);
     const isUsual =
       batch.timeRange.to <= LAST_TICKS[host.config.timestampPrecision] &&
@@ -255,7 +255,7 @@ export class BatchWrite {
   /** Asks to widen the INT64 series for which the devices have fractions. Returns true if any is no longer INT64. */
   async #widen(devices: readonly DeviceValues[]): Promise<boolean> {
     const { data, metaState } = this.#parts.caller.node.cluster;
-    if (!knows(metaState, "widening")) return false;
+    if (!supports(metaState, "widening")) return false;
     const asked = new Map<string, readonly [DeviceValues, string]>();
     for (const values of devices)
       for (const name of values.fieldsToWiden()) {

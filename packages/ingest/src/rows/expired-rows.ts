@@ -1,11 +1,11 @@
-import type { ClusterFront } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import { TICKS_PER_MS, ticksOf, ttlFinder } from "@ringtide/common";
 import type { TopicCount } from "@ringtide/session";
 import { EventCounts } from "./event-counts.ts";
 import type { ParsedRows } from "./parsed-rows.ts";
 
 /** Returns the rows of a batch that are older than the TTL of their device. */
-export function expiredRows(batch: ParsedRows, { metaState, time, record }: ClusterFront): readonly number[] {
+export function expiredRows(batch: ParsedRows, { metaState, time, record }: ClusterApi): readonly number[] {
   const ttlMsOf = ttlFinder(metaState.ttls);
   const { agreedMs } = time;
   if (agreedMs === undefined) return [];
@@ -17,7 +17,7 @@ export function expiredRows(batch: ParsedRows, { metaState, time, record }: Clus
 }
 
 /** An insert reports only how many rows have expired, so this finds their MQTT topics. */
-export function expiredTopics(batch: ParsedRows, cluster: ClusterFront): readonly TopicCount[] {
+export function expiredTopics(batch: ParsedRows, cluster: ClusterApi): readonly TopicCount[] {
   const { messages, origins } = batch;
   if (messages === undefined) return [];
   const counts = new EventCounts<"expired">();

@@ -1,6 +1,6 @@
 /* Hints for statements that combine several devices where the user probably means each one by itself. */
 
-import { hasWildcard, knows, PathPattern, splitPath } from "@ringtide/common";
+import { hasWildcard, PathPattern, splitPath, supports } from "@ringtide/common";
 import {
   type Call,
   callOf,
@@ -32,7 +32,7 @@ export function mayMatchSeveralDevices({ from }: SelectStatement): boolean {
 /** The clause that makes a statement evaluate each device by itself, if the cluster supports one. */
 export function clausePerDevice({ cluster }: QueryRun, { groupByLevels }: SelectStatement): string | undefined {
   if (groupByLevels === undefined) return "ALIGN BY DEVICE";
-  return knows(cluster, "queryFindings") ? "ALIGN BY TAGS()" : undefined;
+  return supports(cluster, "queryFindings") ? "ALIGN BY TAGS()" : undefined;
 }
 
 /** Rarely needs a request, because the replicas of such a query have listed its series. */

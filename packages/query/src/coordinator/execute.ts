@@ -1,4 +1,4 @@
-import { asRingtideError, type GroupNumber, knows } from "@ringtide/common";
+import { asRingtideError, type GroupNumber, supports } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import type { ExplainStatement, SelectStatement } from "@ringtide/sql";
 import { type ColumnBatch, MIN_TIME, typedAs } from "@ringtide/tsfile";
@@ -325,7 +325,7 @@ async function runInputs(query: QueryRun, merge: ResultsMerge, watched: WatchedS
 function streamsDevices({ cluster, options }: QueryRun, { source, merge, replicaSteps }: RowsPlan): boolean {
   const isPossible =
     merge.by === "device" && !source.ordersByFrom && replicaSteps.every(({ kind }) => kind !== "fillAt");
-  return isPossible && (merge.alwaysStreams ?? options.listsDevices !== true) && knows(cluster, "streamedDevices");
+  return isPossible && (merge.alwaysStreams ?? options.listsDevices !== true) && supports(cluster, "streamedDevices");
 }
 
 function fragmentFor(
@@ -346,7 +346,7 @@ function fragmentFor(
     byDevice: merge.by === "device",
     descending,
     maxMemoryBytes: query.options.maxMemoryBytes,
-    streamsDevices: streamsDevices(query, plan) || (isLast && knows(query.cluster, "streamedDevices")),
+    streamsDevices: streamsDevices(query, plan) || (isLast && supports(query.cluster, "streamedDevices")),
     tagKeys: source.tagKeys,
     pathTags: source.pathTags,
     takesPoints: last?.takesPoints(group),
@@ -377,7 +377,7 @@ async function openFewColumns(
   plan: RowsPlan,
   streaming: Streaming,
 ): Promise<readonly GroupReply[] | undefined> {
-  if (!knows(query.cluster, "limitedSeries")) return undefined;
+  if (!supports(query.cluster, "limitedSeries")) return undefined;
   const maxSeries = maxSeriesPerGroup(plan, streaming, query.options);
   return await query.openIfFewSeries(
     new Map(plan.source.groups.map((group) => [group, { ...fragmentFor(query, plan, group, undefined), maxSeries }])),

@@ -1,4 +1,4 @@
-import { knows, PathPattern, RingtideError, splitPath } from "@ringtide/common";
+import { PathPattern, RingtideError, splitPath, supports } from "@ringtide/common";
 import { encodeRanges, type TimeRange } from "@ringtide/engine";
 import {
   type DeletionStatement,
@@ -74,7 +74,7 @@ async function checkTagKeys(run: QueryRun, deletion: DeletionStatement): Promise
 }
 
 async function notesOnUntagged(run: QueryRun, deletion: DeletionStatement): Promise<readonly string[]> {
-  if (!knows(run.cluster, "deviceTags") || tagKeysIn(tagConditionOf(deletion)).length === 0) return [];
+  if (!supports(run.cluster, "deviceTags") || tagKeysIn(tagConditionOf(deletion)).length === 0) return [];
   let example: string | undefined;
   let count = 0;
   for (const reply of openDeletion(run, deletion, () => ({ kind: "countUntagged" })))

@@ -1,4 +1,4 @@
-import { hasWildcard, knows } from "@ringtide/common";
+import { hasWildcard, supports } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import type { Expression, FunctionName } from "@ringtide/sql";
 import { type ColumnBatch, type Point, timeAt, type Value, valueAt } from "@ringtide/tsfile";
@@ -89,7 +89,7 @@ function valuesOutside(
   runPlan: RunPlan,
 ): ((device: string) => ValuesOutside) | undefined {
   const { grid, byDevice, answers } = source;
-  if (grid === undefined || answers.fillsFromOutside === "never" || !knows(run.cluster, "outerWindows"))
+  if (grid === undefined || answers.fillsFromOutside === "never" || !supports(run.cluster, "outerWindows"))
     return undefined;
   if (filled.windowSteps === undefined) return undefined;
   const windows = new OuterWindows(grid.steps, windowGrid(grid.spec), grid.label);

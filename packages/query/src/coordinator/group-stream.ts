@@ -1,4 +1,4 @@
-import { asRingtideError, type GroupNumber, groupName, hasCode, knows, RingtideError } from "@ringtide/common";
+import { asRingtideError, type GroupNumber, groupName, hasCode, RingtideError, supports } from "@ringtide/common";
 import { NEWEST_ENCODER_VERSION, sliceBatch } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, ReadBlocks, Resumption } from "../api.ts";
 import { type MemoryBudget, type QueryPacer, throwIfAborted } from "../budget.ts";
@@ -173,14 +173,16 @@ export class GroupStream {
     // A local replica that has failed is followed by a remote one, whose rows should be encoded.
     const fragment = { ...this.#fragment, maxSeries, compact: NEWEST_ENCODER_VERSION };
     const isUntouched = !this.#hasAllSeries && this.#last === undefined;
-    this.#waiting = isUntouched ? [{ fragment }] : continuationsOf(fragment, delivered, knows(cluster, "resumedReads"));
+    this.#waiting = isUntouched
+      ? [{ fragment }]
+      : continuationsOf(fragment, delivered, supports(cluster, "resumedReads"));
     this.#askNext({ error, count: this.#failures.length });
   }
 
   /** True if the error says that the replica is gone, rather than that the query is wrong or too large. */
   #isInterruption(error: RingtideError): boolean {
     const { cluster, options } = this.#run;
-    if (!knows(cluster, "resumedReads") || options.deadline.isOver) return false;
+    if (!supports(cluster, "resumedReads") || options.deadline.isOver) return false;
     // After two timeouts in a row, the fragment itself is probably too slow.
     if (error.code === "NET_TIMEOUT") return this.#failures.at(-1)?.code !== "NET_TIMEOUT";
     if (error.code === "OVERLOADED" || error.code === "SLOT_NOT_OWNED") return false;
@@ -208,7 +210,7 @@ export class GroupStream {
   #ask(continuation: Continuation, resumes?: Resumption): Request {
     const { cluster, options, signal } = this.#run;
     const how = { deadline: options.deadline, signal, damage: this.#damage(), resumes };
-    const fragment = { ...continuation.fragment, ignoresQuotes: knows(cluster, "quotedNames") };
+    const fragment = { ...continuation.fragment, ignoresQuotes: supports(cluster, "quotedNames") };
     const messages = cluster.run(this.#group, encodeFragment(fragment), how)[Symbol.asyncIterator]();
     return { ...continuation, messages, hasBegun: false, named: 0 };
   }

@@ -1,5 +1,5 @@
 /* What hints are built from: the first rows of a result, further queries, and edits of the statement's text. */
-import { abortWith, knows, RingtideError } from "@ringtide/common";
+import { abortWith, RingtideError, supports } from "@ringtide/common";
 import {
   type Expression,
   isTimeName,
@@ -272,7 +272,7 @@ export function suggest(
     // The clause would apply to the outer query, or would need other targets in INTO.
     if (clause !== "" && (statement.kind !== "select" || parsed.subquery !== undefined)) return undefined;
     const [, feature] = newerFunctionOf(parsed) ?? [];
-    if (feature !== undefined && !knows(cluster, feature)) return undefined;
+    if (feature !== undefined && !supports(cluster, feature)) return undefined;
     // The original may be a second attempt, in which the `time` of `SELECT time, x` is no longer a series.
     const items = parsed.items.flatMap((item) =>
       isTimeName(item.expression)

@@ -3,7 +3,7 @@
  * have a known form, and its first rows a symptom. Only then do further queries check the cause.
  */
 
-import { knows, ticksOf } from "@ringtide/common";
+import { supports, ticksOf } from "@ringtide/common";
 import {
   type Call,
   callOf,
@@ -103,7 +103,7 @@ export function runWithHints<R extends Rows>(
   plan: Plan,
   runPlan: (run: QueryRun, plan: RowsPlan) => Promise<R>,
 ): Promise<R> {
-  if (run.options.sql === undefined || !run.answers.hasNotes || !knows(run.cluster, "heldValues"))
+  if (run.options.sql === undefined || !run.answers.hasNotes || !supports(run.cluster, "heldValues"))
     return runPlan(run, plan);
   const fraction = expressionsOf(select).flatMap(callsIn).find(isPercentileOfFraction);
   const suspects = READS_SERIES.includes(plan.merge.by) ? suspectsOf(select) : undefined;
@@ -381,7 +381,7 @@ async function adviceOnCounter({ run, select, probes }: Inspection, suspect: Cal
   };
   const functions = `increase(${name}) or rate(${name})`;
   const software = "For a counter that falls only when it restarts from 0";
-  if (!knows(run.cluster, "queryFindings")) return `${software}, ${await adviceWith("increase", functions)}`;
+  if (!supports(run.cluster, "queryFindings")) return `${software}, ${await adviceWith("increase", functions)}`;
   return `${software}, use ${functions}. For a meter, ${await adviceWith("consumption", `consumption(${name})`)}`;
 }
 

@@ -1,4 +1,4 @@
-import { hasCode, knows } from "@ringtide/common";
+import { hasCode, supports } from "@ringtide/common";
 import { callsIn, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type SeriesType, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
@@ -53,7 +53,7 @@ export async function withMixedTypes(
   execute: (statement: SelectStatement) => Promise<QueryResult>,
 ): Promise<QueryResult> {
   const maySkip = (options.answers ?? OWN_ANSWERS).mixesTypes || statement.keepsMissing === true;
-  if (!maySkip || statement.last || statement.rowMarker !== undefined || !knows(cluster, "skippedSeries"))
+  if (!maySkip || statement.last || statement.rowMarker !== undefined || !supports(cluster, "skippedSeries"))
     return await execute(statement);
   const errors: unknown[] = [];
   const attempt = (select: SelectStatement): Promise<QueryResult | undefined> =>
@@ -192,7 +192,7 @@ export async function countSeries(
   options: QueryOptions,
 ): Promise<SeriesCount> {
   const patterns = [...new Set(pathUsesOf(select).flatMap(({ text }) => patternsOfPath(text, select, options)))];
-  if (!knows(cluster, "skippedSeries")) {
+  if (!supports(cluster, "skippedSeries")) {
     const found = await findMeasurements(patterns, cluster, options);
     const types = new Map(Array.from(found, ([name, series]) => [name, new Set(series.map(seriesTypeOf))]));
     return { count: undefined, types };

@@ -1,4 +1,4 @@
-import { knows } from "@ringtide/common";
+import { supports } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   callOf,
@@ -253,7 +253,7 @@ async function rangeOfValues({ batches }: Rows, pacer: QueryPacer): Promise<Time
 async function windowsOfSets(run: QueryRun, statement: SelectStatement, runPlan: RunPlan): Promise<SetWindows> {
   const { groupBy, groupByClock, where, alignByTags } = statement;
   const { now } = run.options;
-  const options = { ...run.options, calendarDays: knows(run.cluster, "calendarDays") };
+  const options = { ...run.options, calendarDays: supports(run.cluster, "calendarDays") };
   if (groupByClock === undefined) return { windows: groupBy && windowsOf(groupBy, options).spec, range: ALL_TIMES };
   const range = clockRange(alignByTags?.windowRange ?? timeRangeOf(where, now), now);
   const isOpen = range.from === MIN_TIME;

@@ -3,7 +3,7 @@
  * one a statement means. The lookups see only the series that the user may read.
  */
 
-import { knows, quotedNode, RingtideError, withoutNeedlessQuotes } from "@ringtide/common";
+import { quotedNode, RingtideError, supports, withoutNeedlessQuotes } from "@ringtide/common";
 import {
   callsIn,
   expressionsOf,
@@ -33,7 +33,7 @@ function isNeedlesslyQuoted({ text, place, isTag }: PathText): boolean {
 
 /** True if `resolveQuotes` may change the statement. */
 export function hasNeedlessQuotes(statement: QueryStatement, cluster: QueryCluster, options: QueryOptions): boolean {
-  if (!(options.answers ?? OWN_ANSWERS).ignoresNeedlessQuotes || !knows(cluster, "skippedSeries")) return false;
+  if (!(options.answers ?? OWN_ANSWERS).ignoresNeedlessQuotes || !supports(cluster, "skippedSeries")) return false;
   if (statement.kind === "explain") return hasNeedlessQuotes(statement.select, cluster, options);
   if (statement.kind !== "select")
     return "path" in statement && statement.path !== undefined && isNeedlesslyQuoted(statement.path);

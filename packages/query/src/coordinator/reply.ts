@@ -3,9 +3,9 @@ import {
   asRingtideError,
   type GroupNumber,
   hasCode,
-  knows,
   PathPattern,
   RingtideError,
+  supports,
   upgradeRequired,
   within,
 } from "@ringtide/common";
@@ -111,7 +111,7 @@ export class QueryRun {
 
   constructor(cluster: QueryCluster, options: QueryOptions, countsBlocks = false) {
     this.cluster = cluster;
-    this.countsBlocks = countsBlocks && knows(cluster, "countedBlocks");
+    this.countsBlocks = countsBlocks && supports(cluster, "countedBlocks");
     this.options = options;
     this.answers = options.answers ?? OWN_ANSWERS;
     this.budget = new MemoryBudget(options.maxMemoryBytes);
@@ -154,16 +154,17 @@ export class QueryRun {
   }
 
   open(fragments: ReadonlyMap<GroupNumber, FragmentRequest>, run: StreamingRun = this): GroupReply[] {
-    if (!knows(this.cluster, "partialWildcards")) for (const fragment of fragments.values()) refuseNewerPaths(fragment);
+    if (!supports(this.cluster, "partialWildcards"))
+      for (const fragment of fragments.values()) refuseNewerPaths(fragment);
     const replies = [...fragments].map(([group, fragment]) => {
       const { now } = this.options;
       const { visible } = this.cluster;
       const expired = this.cluster.expired?.(now) ?? [];
       const compact = this.cluster.isLocal?.(group) === true ? undefined : NEWEST_ENCODER_VERSION;
-      const namesColumns = fragment.operation.kind === "aggregate" && knows(this.cluster, "namedColumns");
-      const numbersSeries = this.answers.order !== undefined && knows(this.cluster, "numberedSeries");
+      const namesColumns = fragment.operation.kind === "aggregate" && supports(this.cluster, "namedColumns");
+      const numbersSeries = this.answers.order !== undefined && supports(this.cluster, "numberedSeries");
       const { countsBlocks } = this;
-      const hasProperties = knows(this.cluster, "seriesProperties");
+      const hasProperties = supports(this.cluster, "seriesProperties");
       const asked = {
         ...fragment,
         expired,
@@ -173,7 +174,7 @@ export class QueryRun {
         numbersSeries,
         countsBlocks,
         hasProperties,
-        reportsFindings: mayHaveFindings(fragment) && knows(this.cluster, "queryFindings"),
+        reportsFindings: mayHaveFindings(fragment) && supports(this.cluster, "queryFindings"),
       };
       return new GroupReply(group, run, asked);
     });

@@ -1,4 +1,4 @@
-import { findPrefix, knows, PathPattern, splitPath } from "@ringtide/common";
+import { findPrefix, PathPattern, splitPath, supports } from "@ringtide/common";
 import { isDeviceKey } from "@ringtide/engine";
 import { type ExplainDeletionStatement, type SummaryStatement, seriesIn } from "@ringtide/sql";
 import {
@@ -47,7 +47,7 @@ export async function show(
   const { show: dressed } = run.answers;
   const fixesDepth = run.answers.fixesDepth || "hasFixedDepth" in statement;
   // Nodes of 0.1.0 do not understand the exact-depth marker `!`, and have no paths below a series.
-  const isMarked = fixesDepth && (knows(run.cluster, "exactDepth") || !isExact(statement.path?.text ?? "root"));
+  const isMarked = fixesDepth && (supports(run.cluster, "exactDepth") || !isExact(statement.path?.text ?? "root"));
   const path = statement.path && { ...statement.path, text: `${statement.path.text}${isMarked ? "!" : ""}` };
   const result = await showOwn(run, { ...statement, path });
   return dressed?.(statement.kind, result, (device) => run.cluster.ttlMsOf?.(device)) ?? result;

@@ -1,4 +1,4 @@
-import { knows, nameOfNode, TICKS_PER_MS } from "@ringtide/common";
+import { nameOfNode, supports, TICKS_PER_MS } from "@ringtide/common";
 import {
   type CalendarOptions,
   type Duration,
@@ -156,7 +156,7 @@ export function fillRulesAt(
 function ruleOf({ type, method, value }: FillItem, cluster: QueryCluster): Omit<ColumnFill, "before" | "after"> {
   return {
     type: type === "ALL" ? undefined : SeriesType[type],
-    method: method === "linear" && !knows(cluster, "exactLines") ? "weighted" : method,
+    method: method === "linear" && !supports(cluster, "exactLines") ? "weighted" : method,
     ...(value !== undefined && { value }),
   };
 }

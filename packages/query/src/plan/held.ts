@@ -1,6 +1,6 @@
 /* Plans a SELECT that uses held values. Replicas aggregate them if each device can be treated by itself. */
 
-import { hasWildcard, knows, TICKS_PER_MS, upgradeRequired } from "@ringtide/common";
+import { hasWildcard, supports, TICKS_PER_MS, upgradeRequired } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   aggregatesLocfOverTime,
@@ -89,7 +89,7 @@ export class HeldPlanner {
   /** Returns undefined if the statement has no held values. */
   static of(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): HeldPlanner | undefined {
     if (!usesHeldValues(statement)) return undefined;
-    if (knows(cluster, "heldValues")) return new HeldPlanner(statement, options);
+    if (supports(cluster, "heldValues")) return new HeldPlanner(statement, options);
     throw upgradeRequired("heldValues", "held values and counters can be used");
   }
 

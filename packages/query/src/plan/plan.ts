@@ -1,4 +1,4 @@
-import { knows, upgradeRequired } from "@ringtide/common";
+import { supports, upgradeRequired } from "@ringtide/common";
 import { calledName, hasValueGroups, type SelectStatement, seriesIn, singleTime } from "@ringtide/sql";
 import { MAX_TIME } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
@@ -314,7 +314,7 @@ function oneTimeRows(
   }
   const rules = fillRulesAt(time, statement.fill, cluster, options).map(replicaRule);
   const isNew = source.byDevice || rules.some(({ method }) => method === "untilLast");
-  if (isNew && !knows(cluster, "newFills")) {
+  if (isNew && !supports(cluster, "newFills")) {
     const what = source.byDevice ? "FILL with ALIGN BY DEVICE" : "FILL(previousUntilLast)";
     throw upgradeRequired("newFills", `${what} can be used at a single timestamp`);
   }
@@ -343,7 +343,7 @@ function lastPlan(source: Source, statement: SelectStatement, cluster: QueryClus
   // Some clients expect a series to be omitted if its last point is after the range.
   const checksEndOnCoordinator = answers.lastHasEnd && predicate === undefined;
   const isPassing = predicate !== undefined || (range.to !== MAX_TIME && !checksEndOnCoordinator);
-  if (isPassing && !knows(cluster, "lastPassing"))
+  if (isPassing && !supports(cluster, "lastPassing"))
     throw semantic("SELECT LAST supports only WHERE time > or time >= until all nodes have this version");
   const keys = orderBy.map(({ expression, ...order }): PlannedKey => {
     const name = expression.kind === "series" ? expression.path.text : "";
@@ -363,7 +363,7 @@ function lastPlan(source: Source, statement: SelectStatement, cluster: QueryClus
         kind: "last",
         names: answers.lastColumns,
         until: checksEndOnCoordinator ? range.to : undefined,
-        ordersNames: answers.order !== undefined && knows(cluster, "numberedSeries"),
+        ordersNames: answers.order !== undefined && supports(cluster, "numberedSeries"),
         numbersValues: sorts,
       },
       ...(sorts ? [{ kind: "sort", keys, maxRows } as const] : []),

@@ -3,9 +3,9 @@ import {
   type BrokenRule,
   type GroupNumber,
   hasWildcard,
-  knows,
   PathPattern,
   RingtideError,
+  supports,
   upgradeRequired,
 } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
@@ -133,7 +133,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     items,
     patterns: selected,
     filterPatterns,
-    ...timesOf(statement, range, { ...options, calendarDays: knows(cluster, "calendarDays") }),
+    ...timesOf(statement, range, { ...options, calendarDays: supports(cluster, "calendarDays") }),
     // In this case, the compute step applies the filter.
     predicate: filtersDevicesOnCoordinator(statement, isOnCoordinator) ? undefined : rest,
     runsOnCoordinator: isOnCoordinator,
@@ -300,7 +300,7 @@ export function choiceByTags(
   cluster: QueryCluster,
   { wildcardTypes, skipped }: Pick<SelectStatement, "wildcardTypes" | "skipped"> = {},
 ): PathTags {
-  if (!knows(cluster, "pathTags")) throw upgradeRequired("pathTags", "queries by tag can be used");
+  if (!supports(cluster, "pathTags")) throw upgradeRequired("pathTags", "queries by tag can be used");
   return {
     condition: condition && tagPredicateOf(condition),
     fullPatterns: [],
@@ -317,10 +317,10 @@ export function choiceByTags(
 export function pathTagsOf(statement: SelectStatement, cluster: QueryCluster): PathTags | undefined {
   const { items, where, tagCondition, groupByTags, wildcardTypes, skipped, rowMarker } = statement;
   if (rowMarker !== undefined) {
-    if (knows(cluster, "tables")) return { ...choiceByTags(tagCondition, cluster, statement), rowMarker };
+    if (supports(cluster, "tables")) return { ...choiceByTags(tagCondition, cluster, statement), rowMarker };
     throw upgradeRequired("tables", "ALL AS can be used");
   }
-  const isGrouped = groupByTags !== undefined && knows(cluster, "pathTags");
+  const isGrouped = groupByTags !== undefined && supports(cluster, "pathTags");
   if (tagCondition === undefined && !isGrouped && wildcardTypes === undefined && skipped === undefined)
     return undefined;
   // With deeper paths, the device's own series would not be those that the statement names and has privileges for.
@@ -343,9 +343,9 @@ export function runsOnCoordinator(
   cluster: QueryCluster,
   { computesHere }: QueryOptions,
 ): boolean {
-  if (computesHere === true || (!knows(cluster, "computedFilters") && where !== undefined && isComputed(where)))
+  if (computesHere === true || (!supports(cluster, "computedFilters") && where !== undefined && isComputed(where)))
     return true;
-  const knowsAll = knows(cluster, "laterAggregates");
+  const knowsAll = supports(cluster, "laterAggregates");
   if (knowsAll && groupByLevels === undefined) return false;
   const columns = [...items, ...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
   const aggregates = [...columns, ...(having === undefined ? [] : [having])].flatMap(operandsIn).flatMap(aggregateIn);

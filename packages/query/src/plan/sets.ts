@@ -1,4 +1,4 @@
-import { assert, hasWildcard, knows, upgradeRequired } from "@ringtide/common";
+import { assert, hasWildcard, supports, upgradeRequired } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   calledName,
@@ -414,7 +414,7 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
   const filtered = seriesIn(where);
   const path = filtered.find(({ text, isTag }) => isTag !== true && (hasWildcard(text) || text === "root"));
   if (path !== undefined) throw semantic(`ALIGN BY TAGS filters on measurements, not on the path '${path.text}'`);
-  if (read.pathKeys?.levels !== undefined && !knows(cluster, "composedClauses"))
+  if (read.pathKeys?.levels !== undefined && !supports(cluster, "composedClauses"))
     throw upgradeRequired("composedClauses", "LEVEL can be used with other groups");
   const numbers = read.items.flatMap(({ expression }, item) => (isTag(expression) ? [] : [item]));
   const source = sourceOfDevices(

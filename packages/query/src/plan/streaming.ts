@@ -4,7 +4,7 @@
  * a few series with many points or windows.
  */
 
-import { knows } from "@ringtide/common";
+import { supports } from "@ringtide/common";
 import type { QueryCluster, QueryOptions } from "../api.ts";
 import { propagatesNull } from "../expressions/nulls.ts";
 import { looksAround } from "../expressions/operands.ts";
@@ -30,7 +30,7 @@ const BYTES_PER_COLUMN = 3 * COLUMN_BYTES;
 export function streamingOf({ source, steps }: RowsPlan, cluster: QueryCluster): Streaming | undefined {
   if (source.compared.length > 0 || source.keepsMissing === true) return undefined;
   const [first, second] = steps.filter(({ kind }) => kind !== "notes" && kind !== "columns" && kind !== "seconds");
-  if (first?.kind === "level" && second?.kind === "tags" && knows(cluster, "skippedSeries"))
+  if (first?.kind === "level" && second?.kind === "tags" && supports(cluster, "skippedSeries"))
     return { of: "tag sets", lastStep: second };
   if (first?.kind !== "compute" || !aggregatesLevels(second)) return undefined;
   // Several operands combine the series of different devices, and a function of nulls sees the times of other devices.
@@ -38,7 +38,7 @@ export function streamingOf({ source, steps }: RowsPlan, cluster: QueryCluster):
     ({ operands, expression }) => operands.length === 1 && propagatesNull(expression) && !looksAround(expression),
   );
   const mixesSeries = second.items.every(({ name }) => name === "percentile" || !needsCoordinator(name));
-  if (!isPerSeries || !mixesSeries || source.tagKeys !== undefined || !knows(cluster, "streamedDevices"))
+  if (!isPerSeries || !mixesSeries || source.tagKeys !== undefined || !supports(cluster, "streamedDevices"))
     return undefined;
   return { of: "devices", compute: first, lastStep: second };
 }

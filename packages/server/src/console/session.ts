@@ -1,7 +1,7 @@
 /* What the console learns about its login. Every open tab polls this, so it does not depend on other nodes. */
 
 import type { EndpointAddresses, RunningCluster } from "@ringtide/cluster";
-import { knows, type NodeId, sleep, VERSION } from "@ringtide/common";
+import { type NodeId, sleep, supports, VERSION } from "@ringtide/common";
 import type { ConsoleAddresses, ConsoleAlerts, ConsolePort, ConsoleSession } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
 import type { Serving } from "../readiness.ts";
@@ -23,7 +23,7 @@ function alertsOf({ cluster, sessions }: Serving, principal: Principal, mayMonit
   return {
     mayCreate,
     mayDrop,
-    isUpgraded: ALERT_FEATURES.every((feature) => knows(cluster.metaState, feature)),
+    isUpgraded: ALERT_FEATURES.every((feature) => supports(cluster.metaState, feature)),
     isAnyFiring:
       mayMonitor &&
       cluster.metaState.alertRules.some(({ alert }) => alert.episodes.some(({ end }) => end === undefined)),

@@ -11,7 +11,7 @@ import {
   type RunningCluster,
   replicaIn,
 } from "@ringtide/cluster";
-import { type GroupNumber, knows, META_GROUP, type NodeId } from "@ringtide/common";
+import { type GroupNumber, META_GROUP, type NodeId, supports } from "@ringtide/common";
 import type { Statuses } from "../readiness.ts";
 import { type BrokenPair, brokenPairs, fullyConnected } from "./links.ts";
 import { blockedReason, outdatedReason } from "./replica-health.ts";
@@ -45,7 +45,7 @@ export function replicationFacts(cluster: RunningCluster, statuses: Statuses): R
 
 /** Returns the nodes that should vote in the meta group, or undefined while the cluster version lets all nodes vote. */
 export function wantedMetaVoters(cluster: RunningCluster, statuses: Statuses): readonly NodeId[] | undefined {
-  if (!knows(cluster.metaState, "metaVoters")) return undefined;
+  if (!supports(cluster.metaState, "metaVoters")) return undefined;
   const silent = Array.from(statuses.keys()).filter(
     (node) => replicaIn(statuses.get(node), META_GROUP)?.stopped !== "",
   );

@@ -1,5 +1,5 @@
 import { type RunningCluster, requireFeature } from "@ringtide/cluster";
-import { knows, omissionText, omittedPolicies, PathPattern, RingtideError, randomId } from "@ringtide/common";
+import { omissionText, omittedPolicies, PathPattern, RingtideError, randomId, supports } from "@ringtide/common";
 import {
   type CreatedExport,
   destinationUrl,
@@ -41,7 +41,7 @@ export async function createExport(
   const [tool] = runningTools(statuses);
   if (tool !== undefined) requireAllowedDestination(destination, tool.destinations);
   const { hasPartialNames } = new PathPattern(order.path);
-  const ignoresQuotes = hasPartialNames && knows(metaState, "quotedNames");
+  const ignoresQuotes = hasPartialNames && supports(metaState, "quotedNames");
   const id = randomId(random);
   await coordinator.writeMeta(undefined, {
     ...{ kind: "createExport", id },

@@ -3,9 +3,9 @@ import {
   type GroupNumber,
   groupName,
   HELD_VERSIONS,
-  knows,
   type NodeId,
   RingtideError,
+  supports,
   VERSION,
 } from "@ringtide/common";
 import type { PlannedMove, RemovalReport } from "@ringtide/proto";
@@ -16,7 +16,7 @@ import { movesReport, msOf, plannedMove } from "./moves.ts";
 /** Removes a node, provided that no data is lost. With `isTrial`, only reports what would move. */
 export async function removeNode(cluster: RunningCluster, node: NodeId, isTrial: boolean): Promise<RemovalReport> {
   const facts = await collectFacts(cluster);
-  const isConcurrent = knows(cluster.metaState, "deadNodes");
+  const isConcurrent = supports(cluster.metaState, "deadNodes");
   if (!isConcurrent) requireNoOtherRemoval(facts, node);
   const report = { ...removalReport(facts, node), ...(await trashWarning(cluster, node)) };
   requireOtherHolder(facts, node, (facts.statuses.get(node) ?? cluster.peers.livenessOf(node))?.heldVersion);

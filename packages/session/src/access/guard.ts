@@ -1,4 +1,4 @@
-import type { ClusterFront } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import { asRingtideError, ENDPOINTS, RingtideError, requireKnownNames, sleep } from "@ringtide/common";
 import type { QueryStatement } from "@ringtide/query";
 import { withoutPasswords } from "@ringtide/sql";
@@ -6,7 +6,7 @@ import type { Session } from "../session.ts";
 import { type Audit, type AuditEvent, eventOf } from "./audit.ts";
 import { type Need, needsToQuery } from "./needs.ts";
 import type { Principal } from "./principal.ts";
-import { noPermission, Rights, type UsersFront } from "./rights.ts";
+import { noPermission, Rights, type UsersApi } from "./rights.ts";
 import { type PerUser, UserLimits } from "./user-limits.ts";
 import type { View } from "./view.ts";
 
@@ -23,7 +23,7 @@ export interface QueryWatch {
 }
 
 interface GuardOptions {
-  readonly cluster: UsersFront & { readonly coordinator: Pick<ClusterFront["coordinator"], "writeDeadline"> };
+  readonly cluster: UsersApi & { readonly coordinator: Pick<ClusterApi["coordinator"], "writeDeadline"> };
   readonly audit: Audit;
   readonly perUser: PerUser;
 }

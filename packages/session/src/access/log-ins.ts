@@ -1,22 +1,22 @@
-import { type Access, type ClusterFront, ROOT_USER } from "@ringtide/cluster";
+import { type Access, type ClusterApi, ROOT_USER } from "@ringtide/cluster";
 import {
   type Clock,
   Deadline,
   ENDPOINTS,
   type EndpointName,
   hasCode,
-  knows,
   type Passwords,
   RingtideError,
+  supports,
   within,
 } from "@ringtide/common";
 import type { Audit } from "./audit.ts";
 import { type LogInAttempt, LogInQueue } from "./log-in-queue.ts";
 import type { Principal } from "./principal.ts";
-import type { UsersFront } from "./rights.ts";
+import type { UsersApi } from "./rights.ts";
 
 export interface LogInOptions {
-  readonly cluster: UsersFront & Pick<ClusterFront, "metaFreshness">;
+  readonly cluster: UsersApi & Pick<ClusterApi, "metaFreshness">;
   readonly clock: Clock;
   readonly passwords: Passwords;
   readonly audit: Audit;
@@ -196,7 +196,7 @@ export class LogIns {
   #isToRenew(credential: string | undefined): boolean {
     const { cluster, passwords } = this.#options;
     return (
-      credential !== undefined && knows(cluster.metaState, "renewedCredentials") && passwords.isOutdated(credential)
+      credential !== undefined && supports(cluster.metaState, "renewedCredentials") && passwords.isOutdated(credential)
     );
   }
 

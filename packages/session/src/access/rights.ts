@@ -1,5 +1,5 @@
-import { type ClusterFront, ROOT_USER } from "@ringtide/cluster";
-import { isSamePassword, knows, PathPattern, type PathPrivilege, RingtideError } from "@ringtide/common";
+import { type ClusterApi, ROOT_USER } from "@ringtide/cluster";
+import { isSamePassword, PathPattern, type PathPrivilege, RingtideError, supports } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import { type Audit, eventOf } from "./audit.ts";
 import type { Need } from "./needs.ts";
@@ -7,13 +7,13 @@ import type { Principal } from "./principal.ts";
 import { View } from "./view.ts";
 
 /** The part of the cluster that access control uses. */
-export interface UsersFront {
-  readonly metaState: Pick<ClusterFront["metaState"], "access" | "clusterVersion">;
-  readonly coordinator: Pick<ClusterFront["coordinator"], "writeMeta" | "catchUpMetaForWrite">;
+export interface UsersApi {
+  readonly metaState: Pick<ClusterApi["metaState"], "access" | "clusterVersion">;
+  readonly coordinator: Pick<ClusterApi["coordinator"], "writeMeta" | "catchUpMetaForWrite">;
 }
 
 interface RightsOptions {
-  readonly cluster: UsersFront;
+  readonly cluster: UsersApi;
   readonly audit: Audit;
 }
 
@@ -43,7 +43,7 @@ export class Rights {
 
   /** True once all replicas can omit series from a result. */
   get #canHide(): boolean {
-    return knows(this.#options.cluster.metaState, "hiddenSeries");
+    return supports(this.#options.cluster.metaState, "hiddenSeries");
   }
 
   #allowedPaths(user: string, pattern: string): readonly string[] {

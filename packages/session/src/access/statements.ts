@@ -3,13 +3,13 @@ import {
   type Feature,
   hasCode,
   isPathPrivilege,
-  knows,
   laterNamesOf,
   type Passwords,
   PRIVILEGES,
   type Privilege,
   type RequestId,
   RingtideError,
+  supports,
   upgradeRequired,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
@@ -20,13 +20,13 @@ import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
 import type { Principal } from "./principal.ts";
 import { leftAfterRevoke, overlaps, pathsToRevoke } from "./revoking.ts";
-import type { UsersFront } from "./rights.ts";
+import type { UsersApi } from "./rights.ts";
 
 type Listing = Extract<AccessStatement, { readonly kind: "listUsers" | "listRoles" | "listPrivileges" }>;
 export type AccessChange = Exclude<AccessStatement, Listing>;
 
 export interface AccessStatementsOptions {
-  readonly cluster: UsersFront;
+  readonly cluster: UsersApi;
   readonly passwords: Passwords;
 }
 
@@ -47,7 +47,7 @@ export class AccessStatements {
   async change(session: Session, request: RequestId | undefined, statement: AccessChange): Promise<ChangedAccess> {
     const { metaState, coordinator } = this.#options.cluster;
     const { principal } = session;
-    if (!knows(metaState, "users")) throw upgradeRequired("users", "users are supported");
+    if (!supports(metaState, "users")) throw upgradeRequired("users", "users are supported");
     refuseForRoot(principal, statement);
     const command = await this.#commandOf(statement);
     if (command.kind === "revokePrivileges" && !("isExact" in statement))
@@ -126,10 +126,10 @@ const NEWER: Partial<Record<Privilege, Feature>> = {
 /** No path means root. ALL means every privilege that all nodes know; on a path, only the path privileges. */
 function meantBy(
   { privileges: named, paths }: Pick<PrivilegeChange, "privileges" | "paths">,
-  metaState: UsersFront["metaState"],
+  metaState: UsersApi["metaState"],
 ) {
   const isAll = named.length === PRIVILEGES.length;
-  const isKnown = (privilege: Privilege) => knows(metaState, NEWER[privilege] ?? "users");
+  const isKnown = (privilege: Privilege) => supports(metaState, NEWER[privilege] ?? "users");
   const unknown = named.find((privilege) => !isKnown(privilege));
   if (unknown !== undefined && !isAll)
     throw upgradeRequired(NEWER[unknown] ?? "users", `the privilege ${unknown} can be used`);

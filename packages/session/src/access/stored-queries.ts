@@ -1,5 +1,5 @@
-import { type ClusterFront, type ContinuousDefinition, type ContinuousQuery, isInherited } from "@ringtide/cluster";
-import { knows, type RequestId, RingtideError } from "@ringtide/common";
+import { type ClusterApi, type ContinuousDefinition, type ContinuousQuery, isInherited } from "@ringtide/cluster";
+import { type RequestId, RingtideError, supports } from "@ringtide/common";
 import type { Session } from "../session.ts";
 import type { Guard } from "./guard.ts";
 import { type Need, on } from "./needs.ts";
@@ -29,11 +29,11 @@ const READ: Need = { privilege: "READ_TIMESERIES" };
  * DROP_CONTINUOUS_QUERY and may read all of its paths.
  */
 export class StoredQueryAccess<Query extends ContinuousQuery> {
-  readonly #cluster: ClusterFront;
+  readonly #cluster: ClusterApi;
   readonly #guard: Guard;
   readonly #kind: StoredKind<Query>;
 
-  constructor(cluster: ClusterFront, guard: Guard, kind: StoredKind<Query>) {
+  constructor(cluster: ClusterApi, guard: Guard, kind: StoredKind<Query>) {
     this.#cluster = cluster;
     this.#guard = guard;
     this.#kind = kind;
@@ -108,7 +108,7 @@ export class StoredQueryAccess<Query extends ContinuousQuery> {
     const need = this.#missingToManage(session, query);
     if (query !== undefined && need === undefined) {
       // Another user's query may take the name before the command is applied.
-      const checked = knows(metaState, "checkedDrops") && { created: query.order.created };
+      const checked = supports(metaState, "checkedDrops") && { created: query.order.created };
       return (await coordinator.writeMeta(id, { ...command, ...checked })).affected;
     }
     if (id?.retry === true) {

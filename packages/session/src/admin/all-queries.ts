@@ -1,4 +1,4 @@
-import type { ClusterFront, ListedQuery } from "@ringtide/cluster";
+import type { ClusterApi, ListedQuery } from "@ringtide/cluster";
 import { type NodeId, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import { type ResultSet, valuesOfListed } from "@ringtide/query";
 import type { Statement } from "@ringtide/sql";
@@ -12,7 +12,7 @@ interface Listed extends ListedQuery {
   readonly node: NodeId;
 }
 
-async function ask(cluster: ClusterFront, question: Parameters<ClusterFront["queries"]["ask"]>[0]) {
+async function ask(cluster: ClusterApi, question: Parameters<ClusterApi["queries"]["ask"]>[0]) {
   // Only the query's own node is asked, so that a silent node does not delay KILL QUERY.
   const only = question.id === undefined ? undefined : nodeOfQuery(question.id);
   const answers = Array.from(await cluster.queries.ask(question, only));
@@ -24,7 +24,7 @@ async function ask(cluster: ClusterFront, question: Parameters<ClusterFront["que
 }
 
 /** Implements KILL QUERY 'id' and KILL ALL QUERIES across nodes. IoTDB clients look for the words "No such query". */
-export async function killQueries(cluster: ClusterFront, id: string | undefined) {
+export async function killQueries(cluster: ClusterApi, id: string | undefined) {
   const { queries, notes } = await ask(cluster, { kills: true, ...(id !== undefined && { id }) });
   if (id !== undefined && queries.length === 0)
     throw new RingtideError(
@@ -35,7 +35,7 @@ export async function killQueries(cluster: ClusterFront, id: string | undefined)
 }
 
 /** Implements SHOW QUERIES: the queries of all nodes, oldest first. */
-export async function showAllQueries(cluster: ClusterFront, asked: QueriesAsked, now: bigint): Promise<ResultSet> {
+export async function showAllQueries(cluster: ClusterApi, asked: QueriesAsked, now: bigint): Promise<ResultSet> {
   const { queries, notes } = await ask(cluster, { kills: false });
   const ticksPerSecond = Number(TICKS_PER_MS[cluster.record.precision]) * 1000;
   const tableOf = (some: readonly Listed[]) => {

@@ -1,5 +1,5 @@
 import {
-  type ClusterFront,
+  type ClusterApi,
   type Consistency,
   endpointAddress,
   type NodeRecord,
@@ -31,7 +31,7 @@ function table<Row>(rows: readonly Row[], first: Column<Row>, ...others: readonl
   return showRows(filled(first), ...others.map(filled));
 }
 
-async function membersOf(cluster: ClusterFront): Promise<readonly Member[]> {
+async function membersOf(cluster: ClusterApi): Promise<readonly Member[]> {
   const statuses = await cluster.clusterStatus();
   const { members, isReadOnly } = cluster.metaState;
   return members.map((record) => {
@@ -61,7 +61,7 @@ const PORTS: readonly Column<Member>[] = [
 ];
 
 interface Shower {
-  readonly cluster: ClusterFront;
+  readonly cluster: ClusterApi;
   readonly session: Session;
   readonly defaultConsistency: () => Consistency;
 }
@@ -141,7 +141,7 @@ function showCompactions(members: readonly Member[]): ResultSet {
 }
 
 /** Lists the replicas of the data groups. Each holds series and rows of all storage groups. */
-export async function showRegions(asked: Asked<"showRegions">, cluster: ClusterFront): Promise<ResultSet> {
+export async function showRegions(asked: Asked<"showRegions">, cluster: ClusterApi): Promise<ResultSet> {
   const { isSchema, paths, nodes } = asked;
   const members = (await membersOf(cluster)).filter(({ id }) => nodes.length === 0 || nodes.includes(id));
   if (paths.length > 0) await cluster.coordinator.catchUpMetaForWrite();
@@ -178,7 +178,7 @@ export async function showRegions(asked: Asked<"showRegions">, cluster: ClusterF
 
 export async function showSession(
   { what }: Asked<"showSession">,
-  { cluster, session, now }: { readonly cluster: ClusterFront; readonly session: Session; readonly now: bigint },
+  { cluster, session, now }: { readonly cluster: ClusterApi; readonly session: Session; readonly now: bigint },
 ): Promise<ResultSet> {
   switch (what) {
     case "time":
@@ -202,7 +202,7 @@ async function namesIn(list: ResultSet): Promise<readonly string[]> {
 }
 
 /** Adds TTL and EXPIRE_SERIES to a list of storage groups, as ALTER DATABASE accepts them. */
-export async function withExpiry(list: ResultSet, { metaState }: ClusterFront): Promise<ResultSet> {
+export async function withExpiry(list: ResultSet, { metaState }: ClusterApi): Promise<ResultSet> {
   const ttlMsOf = ttlFinder(metaState.ttls);
   const rows = table(
     await namesIn(list),
@@ -214,7 +214,7 @@ export async function withExpiry(list: ResultSet, { metaState }: ClusterFront): 
 }
 
 /** Adds their settings to a list of storage groups. Unset ones show the cluster's value. */
-export async function withSettings(list: ResultSet, cluster: ClusterFront, hasDetails: boolean): Promise<ResultSet> {
+export async function withSettings(list: ResultSet, cluster: ClusterApi, hasDetails: boolean): Promise<ResultSet> {
   const names = await namesIn(list);
   const { metaState } = cluster;
   const setting = (key: string, otherwise?: number) => (name: string) => metaState.settingsOf(name)[key] ?? otherwise;

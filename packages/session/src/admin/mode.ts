@@ -1,11 +1,11 @@
-import { type ClusterFront, requireFeature } from "@ringtide/cluster";
-import { knows, type RequestId, RingtideError } from "@ringtide/common";
+import { type ClusterApi, requireFeature } from "@ringtide/cluster";
+import { type RequestId, RingtideError, supports } from "@ringtide/common";
 import type { Statement } from "@ringtide/sql";
 import { knownEverywhere } from "./known-everywhere.ts";
 
 /** Sets READONLY or WRITABLE mode, and waits for all live nodes. Returns 1, or 0 if the mode was unchanged. */
 export async function setMode(
-  cluster: ClusterFront,
+  cluster: ClusterApi,
   request: RequestId | undefined,
   { isReadOnly, isLocal }: Extract<Statement, { kind: "setMode" }>,
 ): Promise<number> {
@@ -15,9 +15,9 @@ export async function setMode(
       "UNSUPPORTED",
       "a single node cannot be made read-only: omit ON LOCAL to affect the whole cluster, or use nodetool drain",
     );
-  if (!knows(metaState, "mode")) await coordinator.catchUpMetaForWrite();
+  if (!supports(metaState, "mode")) await coordinator.catchUpMetaForWrite();
   // A cluster with older nodes is always writable.
-  if (!isReadOnly && !knows(metaState, "mode")) return 0;
+  if (!isReadOnly && !supports(metaState, "mode")) return 0;
   await requireFeature(cluster, "mode", "the cluster can be made read-only");
   const { index, affected } = await coordinator.writeMeta(request, { kind: "setMode", isReadOnly });
   await knownEverywhere(cluster, index, `the cluster is ${isReadOnly ? "read-only" : "writable"}`);

@@ -1,4 +1,4 @@
-import { type ClusterFront, requireFeature } from "@ringtide/cluster";
+import { type ClusterApi, requireFeature } from "@ringtide/cluster";
 import { PathPattern, splitPath } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { DataType } from "@ringtide/tsfile";
@@ -8,7 +8,7 @@ import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
 
 /** Without a majority, this uses the storage groups that the node knows. */
-export async function usageOf(cluster: ClusterFront, isWanted?: (storageGroup: string) => boolean) {
+export async function usageOf(cluster: ClusterApi, isWanted?: (storageGroup: string) => boolean) {
   await requireFeature(cluster, "usage", "usage by database can be shown");
   if (cluster.metaFreshness.hearsMajority) await cluster.coordinator.catchUpMetaForWrite();
   return cluster.coordinator.usage.report(isWanted);
@@ -20,7 +20,7 @@ export async function usageOf(cluster: ClusterFront, isWanted?: (storageGroup: s
  */
 export async function showUsage(
   { path }: StatementOf<"showUsage">,
-  { cluster, guard, session }: { readonly cluster: ClusterFront; readonly guard: Guard; readonly session: Session },
+  { cluster, guard, session }: { readonly cluster: ClusterApi; readonly guard: Guard; readonly session: Session },
 ): Promise<ResultSet> {
   const user = session.principal.name;
   const pattern = new PathPattern(path?.text ?? "root").forCluster(cluster.metaState);

@@ -7,7 +7,7 @@ import {
   MAX_RULE_INSTANCES,
   type StoredAlert,
 } from "@ringtide/cluster";
-import { asRingtideError, knows, RingtideError, ticksOf } from "@ringtide/common";
+import { asRingtideError, RingtideError, supports, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { nodesOfTarget } from "@ringtide/sql";
 import { type Assignment, isLasting, type RunOutcome } from "../continuous/assignment.ts";
@@ -223,7 +223,7 @@ export class RuleRuns implements Job {
   }
 
   #blindSpotChecks(rule: Rule, { changedAt }: StoredAlert): BlindSpotChecks | undefined {
-    if (!knows(this.#options.cluster.metaState, "alertBlindSpots")) return undefined;
+    if (!supports(this.#options.cluster.metaState, "alertBlindSpots")) return undefined;
     const watched = { rule, schedule: this.schedule, changedAt: BigInt(changedAt ?? 0) };
     this.#blindSpots ??= new BlindSpotChecks(this.#options, this.#parts, this.#assignment, watched);
     return this.#blindSpots;

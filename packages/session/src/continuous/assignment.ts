@@ -1,11 +1,11 @@
 import {
   type BlindSpots,
-  type ClusterFront,
+  type ClusterApi,
   type ContinuousProgress,
   type ContinuousQuery,
   MAX_CONTINUOUS_ERROR_LENGTH,
 } from "@ringtide/cluster";
-import { counted, FIRST_RESERVED_SESSION, knows, type RingtideError } from "@ringtide/common";
+import { counted, FIRST_RESERVED_SESSION, type RingtideError, supports } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { RunTimes } from "./schedule.ts";
@@ -48,13 +48,13 @@ export class Assignment {
   firstDoubtful: bigint | undefined;
   /** Earlier windows are not recomputed, because their source rows had once expired. */
   finalBefore: bigint | undefined;
-  readonly #cluster: Pick<ClusterFront, "progressNotes" | "metaState">;
+  readonly #cluster: Pick<ClusterApi, "progressNotes" | "metaState">;
   #progress: ContinuousProgress;
   #serial: number;
   #failure: RingtideError | undefined;
   #pauseMs = FIRST_PAUSE_MS;
 
-  constructor(query: ContinuousQuery, cluster: Pick<ClusterFront, "progressNotes" | "metaState">) {
+  constructor(query: ContinuousQuery, cluster: Pick<ClusterApi, "progressNotes" | "metaState">) {
     const { place, attempt, progress, serial } = query;
     this.query = query;
     this.kind = query.alert === undefined ? "continuous query" : "alert";
@@ -174,7 +174,7 @@ export class Assignment {
     const { progressNotes, metaState } = this.#cluster;
     // Older nodes would drop these fields, and their meta state would then differ from that of newer nodes.
     const { firstDoubtful: _firstDoubtful, sourceTtlMs: _sourceTtlMs, finalBefore: _finalBefore, ...older } = progress;
-    const stored = knows(metaState, "continuousHistory") ? progress : older;
+    const stored = supports(metaState, "continuousHistory") ? progress : older;
     progressNotes.add({ place, attempt, serial: ++this.#serial, progress: stored });
   }
 

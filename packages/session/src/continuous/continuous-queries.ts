@@ -9,7 +9,6 @@ import {
 import {
   assert,
   hasCode,
-  knows,
   listed,
   omissionText,
   omittedDefaults,
@@ -19,6 +18,7 @@ import {
   RingtideError,
   requireKnownNames,
   saltOf,
+  supports,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { fixedTargets, hasKeyedTargets, hasPlainSets, levelsOf, type ParsedStatement } from "@ringtide/sql";
@@ -92,7 +92,7 @@ export class ContinuousQueries {
     const created = String(cluster.time.nowTicks());
     const resolvesQuotedNames =
       ambiguity?.hasBackquotedTexts !== true && this.#parts.definitions.needsQuotedNames(sql, zone, dialect);
-    const ignoresQuotes = sql.includes("*") && knows(cluster.metaState, "quotedNames");
+    const ignoresQuotes = sql.includes("*") && supports(cluster.metaState, "quotedNames");
     const order = {
       name,
       sql,

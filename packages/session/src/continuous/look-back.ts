@@ -1,4 +1,4 @@
-import { knows, Pacer } from "@ringtide/common";
+import { Pacer, supports } from "@ringtide/common";
 import { earlier, later, type ResultSources, type SourcedColumn } from "@ringtide/query";
 import {
   callOf,
@@ -277,7 +277,7 @@ export class LookBack {
 
   async #findsFleet(query: WorkingQuery, select: SelectStatement): Promise<boolean> {
     const { definition, options } = this.#parts;
-    if (select.alignByDevice || !knows(options.cluster.metaState, "streamedDevices")) return false;
+    if (select.alignByDevice || !supports(options.cluster.metaState, "streamedDevices")) return false;
     return runsByDevice(definition.statement.body.select, definition.dialect.answers) && (await isFleet(query, select));
   }
 }

@@ -1,4 +1,4 @@
-import { hasCode, knows, listed, TICKS_PER_MS } from "@ringtide/common";
+import { hasCode, listed, supports, TICKS_PER_MS } from "@ringtide/common";
 import { type AnswerStyle, earlier, later, MISSING_CONSUMPTION, usesHeldValues } from "@ringtide/query";
 import {
   formatTimestamp,
@@ -90,7 +90,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
         `the first rows from ${since} on were computed without an earlier value, which is too far back to read in one query`,
     ].filter((warning) => warning !== false);
     return {
-      ...(knows(options.cluster.metaState, "continuousOutput") && { output }),
+      ...(supports(options.cluster.metaState, "continuousOutput") && { output }),
       ...(omission !== undefined && { omission }),
       isIncomplete: last !== undefined && newFrom < rows.end && keptBefore > newFrom,
       ...(keptBefore > rows.start && { keptBefore }),
@@ -197,7 +197,7 @@ export function omissionOf(
   expectsOtherTypes: boolean,
 ): RunOutcome["omission"] {
   const text = [...skippedSources, ...skippedTargets].join("; ");
-  if (text === "" || !knows(cluster.metaState, "skippedSeries")) return undefined;
+  if (text === "" || !supports(cluster.metaState, "skippedSeries")) return undefined;
   if (skippedTargets.length > 0) return { text, until: String(border + REPORTED_MS * TICKS_PER_MS[precision]) };
   return { text, until: String(border), ...(expectsOtherTypes && { isRemark: true }) };
 }

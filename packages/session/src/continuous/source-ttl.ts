@@ -1,4 +1,4 @@
-import type { ClusterFront } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import {
   FOREVER_MS,
   isWildcard,
@@ -18,7 +18,7 @@ import type { Assignment } from "./assignment.ts";
 import type { SqlDefinition } from "./definition.ts";
 import { callsIn } from "./dependences.ts";
 
-type Cluster = Pick<ClusterFront, "metaState" | "expiry">;
+type Cluster = Pick<ClusterApi, "metaState" | "expiry">;
 
 /**
  * Returns the TTLs that series of these patterns may have. Series without a TTL count as `FOREVER_MS` on the path

@@ -1,5 +1,5 @@
 import {
-  type ClusterFront,
+  type ClusterApi,
   type ContinuousProgress,
   type ContinuousQuery,
   isNews,
@@ -96,7 +96,7 @@ export function latestProgress(
   return (query) => (notes.get(query.place)?.find((note) => isNews(note, query)) ?? query).progress;
 }
 
-function inexactnessNow(definition: Definition, chains: Chains, cluster: ClusterFront): string | undefined {
+function inexactnessNow(definition: Definition, chains: Chains, cluster: ClusterApi): string | undefined {
   // Its paths name no fields, so a cycle says nothing.
   if (definition.translated !== undefined) return lossByTtl(definition, chains, cluster);
   // IoTDB specifies such gaps, and its clients use them for sampling.

@@ -1,4 +1,4 @@
-import { asRingtideError, hasWildcard, knows } from "@ringtide/common";
+import { asRingtideError, hasWildcard, supports } from "@ringtide/common";
 import {
   formatTimestamp,
   hasKeyedTargets,
@@ -83,7 +83,7 @@ async function hintsOf(
   const body = statementOver(definition, { start, end: schedule.rangeOf(schedule.first).end });
   const select = keepingMissing(skippingOtherTypes(body, answers, cluster.metaState).statement.select);
   const mayBeFleet =
-    !select.alignByDevice && runsByDevice(select, answers) && knows(cluster.metaState, "streamedDevices");
+    !select.alignByDevice && runsByDevice(select, answers) && supports(cluster.metaState, "streamedDevices");
   const watch = guard.watch(session.principal, select);
   const hints: string[] = [];
   try {

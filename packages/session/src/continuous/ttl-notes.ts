@@ -1,4 +1,4 @@
-import type { ClusterFront } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import { FOREVER_MS, isPrefixPath, TICKS_PER_MS, type Ttl, ticksOf, ttlText, ttlTopOf } from "@ringtide/common";
 import { usesHeldValues } from "@ringtide/query";
 import { type Duration, levelsOf, roughTicks } from "@ringtide/sql";
@@ -15,7 +15,7 @@ export function ttlNotesOf(
   subject: string,
   definition: Definition,
   chains: Chains,
-  cluster: ClusterFront,
+  cluster: ClusterApi,
   changed = "root",
 ): readonly string[] {
   const isChanged = ({ path }: Ttl) => isPrefixPath(changed, ttlTopOf(path)) || isPrefixPath(ttlTopOf(path), changed);
@@ -37,7 +37,7 @@ export function ttlNotesOf(
 }
 
 /** Completes a sentence about a query whose source may expire before its runs read it. Undefined if it cannot. */
-export function lossByTtl(definition: Definition, chains: Chains, cluster: ClusterFront): string | undefined {
+export function lossByTtl(definition: Definition, chains: Chains, cluster: ClusterApi): string | undefined {
   const ttl = cluster.metaState.ttls.length === 0 ? undefined : shortestTtl(definition.reads, cluster);
   if (ttl === undefined) return undefined;
   const { precision } = cluster.record;

@@ -3,7 +3,6 @@ import {
   assert,
   hasCode,
   isWildcard,
-  knows,
   Pacer,
   PathPattern,
   policyOfPath,
@@ -12,6 +11,7 @@ import {
   requireExactCopy,
   splitPath,
   splitSeries,
+  supports,
 } from "@ringtide/common";
 import { type AnswerStyle, findMeasurements, type QueryResult, type ResultSources, readPaths } from "@ringtide/query";
 import {
@@ -229,10 +229,10 @@ export class SelectInto {
       const hints = { sql: request.takesHints === true ? request.sql : undefined, isStored: how.isContinuous };
       const open: WorkingQuery["open"] = (read, forms, within) =>
         query.open(read, { answers, ...forms, ...hints }, within);
-      const item = knows(cluster.metaState, "streamedDevices") ? fleetItemOf(statement, answers) : undefined;
+      const item = supports(cluster.metaState, "streamedDevices") ? fleetItemOf(statement, answers) : undefined;
       const writeList = async (): Promise<IntoOutcome> => {
         const read = (within?: readonly string[]) => open(select, listOptionsOf(statement), within);
-        const rows = knows(cluster.metaState, "hiddenSeries")
+        const rows = supports(cluster.metaState, "hiddenSeries")
           ? await openForListedTargets(statement, session.dialect, new Pacer(clock), read)
           : await read();
         return await this.#writeListed(runOf(query, rows));
@@ -442,7 +442,7 @@ export class SelectInto {
       skipped,
       encoderVersion: metaState.encoderVersion,
       // A buffered result takes less memory as encoded blocks.
-      usesRowBatches: !output.isRead && knows(metaState, "rowBatches"),
+      usesRowBatches: !output.isRead && supports(metaState, "rowBatches"),
     };
     return blocksOf(output.partitions, output, style, pacer);
   }

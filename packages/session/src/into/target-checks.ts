@@ -1,5 +1,5 @@
-import { type ClusterFront, widenTargets } from "@ringtide/cluster";
-import { type BrokenRule, hasCode, knows, maxPathLengthOf, pathTooLongError, RingtideError } from "@ringtide/common";
+import { type ClusterApi, widenTargets } from "@ringtide/cluster";
+import { type BrokenRule, hasCode, maxPathLengthOf, pathTooLongError, RingtideError, supports } from "@ringtide/common";
 import { findMeasurements, findNamedSeries, type NamedSeries } from "@ringtide/query";
 import type { SelectIntoStatement } from "@ringtide/sql";
 import {
@@ -47,7 +47,7 @@ interface CheckedRun {
 /** Checks the targets of one statement against the user's privileges and the existing series. */
 export class TargetChecks {
   readonly #run: CheckedRun;
-  readonly #cluster: ClusterFront;
+  readonly #cluster: ClusterApi;
   readonly #guard: Guard;
   /** For each searched measurement, the types and stored names that it has among all possible targets. */
   readonly #variants = new Map<string, readonly NamedSeries[]>();
@@ -56,7 +56,7 @@ export class TargetChecks {
   /** The first refusal. Further ones would repeat it in the audit log. */
   #refusal: RingtideError | undefined;
 
-  constructor(run: CheckedRun, cluster: ClusterFront, guard: Guard) {
+  constructor(run: CheckedRun, cluster: ClusterApi, guard: Guard) {
     this.#run = run;
     this.#cluster = cluster;
     this.#guard = guard;
@@ -198,7 +198,7 @@ export class TargetChecks {
 
   async #searchMeasurements(targets: readonly Target[]): Promise<void> {
     const { statement, session, query } = this.#run;
-    if (this.#searches === MAX_SEARCHES || !knows(this.#cluster.metaState, "streamedDevices")) return;
+    if (this.#searches === MAX_SEARCHES || !supports(this.#cluster.metaState, "streamedDevices")) return;
     const names = new Set(targets.map(({ measurement }) => measurement)).difference(this.#variants);
     if (names.size === 0) return;
     const devices = new Set(pathsOf(statement, session.dialect).writes.map((nodes) => nodes.slice(0, -1).join(".")));

@@ -1,4 +1,4 @@
-import { hasWildcard, knows } from "@ringtide/common";
+import { hasWildcard, supports } from "@ringtide/common";
 import type { AnswerStyle } from "@ringtide/query";
 import { DATA_TYPES, entryOf, isAggregate, nodesOfTarget, SAME, type SelectIntoStatement } from "@ringtide/sql";
 
@@ -17,7 +17,7 @@ export function skippingOtherTypes(
   const copiesNames = into.form === "devices" && into.devices.every(({ measurements }) => measurements[0] === SAME);
   const [item, second] = select.items;
   if (!copiesNames || second !== undefined || (select.having ?? select.subquery) !== undefined) return unchanged;
-  if (item?.expression.kind !== "call" || ranksAnyType || !knows(cluster, "wildcardTypes")) return unchanged;
+  if (item?.expression.kind !== "call" || ranksAnyType || !supports(cluster, "wildcardTypes")) return unchanged;
   const { function: name, typed, inputs } = item.expression;
   const [input, other] = inputs;
   const accepted = entryOf(name).takes[0];

@@ -1,4 +1,4 @@
-import { type ClusterFront, type ContinuousQuery, requireFeature } from "@ringtide/cluster";
+import { type ClusterApi, type ContinuousQuery, requireFeature } from "@ringtide/cluster";
 import {
   databasePath,
   inPolicy,
@@ -50,7 +50,7 @@ interface StoredPaths {
 }
 
 interface DefaultsParts {
-  readonly cluster: ClusterFront;
+  readonly cluster: ClusterApi;
   readonly guard: Guard;
   readonly alerts: { paths(): readonly StoredPaths[] };
   readonly continuous: { paths(): readonly StoredPaths[] };

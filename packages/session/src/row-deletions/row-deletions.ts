@@ -1,6 +1,6 @@
 /* DELETE FROM with a condition on values, or with several time ranges. Both become range deletions under one number. */
 
-import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
+import { type ClusterApi, requireFeature, type Written } from "@ringtide/cluster";
 import { counted, listed, RingtideError, utf8Bytes } from "@ringtide/common";
 import { type DeletedTimes, encodeRanges, type TimeRange } from "@ringtide/engine";
 import { earlier, findDeletedSeries, later, timeRangesOf } from "@ringtide/query";
@@ -22,7 +22,7 @@ type RowDeletion = DeleteDataStatement & { readonly rowCondition: Expression };
 type Outcome = Written & { readonly notes: readonly string[] };
 
 interface RowContext {
-  readonly cluster: ClusterFront;
+  readonly cluster: ClusterApi;
   readonly guard: Guard;
   readonly queries: Queries;
   readonly continuous: ContinuousQueries;

@@ -1,6 +1,6 @@
 /* The type of a statement's entry, and the functions from which entries are built. */
 
-import type { ClusterFront, Consistency, Written } from "@ringtide/cluster";
+import type { ClusterApi, Consistency, Written } from "@ringtide/cluster";
 import { asRingtideError, type Privilege, type RequestId, RingtideError } from "@ringtide/common";
 import type { QueryStatement, ResultSet } from "@ringtide/query";
 import type { Statement } from "@ringtide/sql";
@@ -24,7 +24,7 @@ import type { UndoStatements } from "../undo/undo-statements.ts";
 import type { Writes } from "../writes.ts";
 
 export interface Executors {
-  readonly cluster: ClusterFront;
+  readonly cluster: ClusterApi;
   readonly guard: Guard;
   readonly queries: Queries;
   readonly into: SelectInto;

@@ -1,5 +1,5 @@
-import { type ClusterFront, requireFeature, requireWritable } from "@ringtide/cluster";
-import { asRingtideError, hasCode, inLanes, knows, Pacer, RingtideError, randomId } from "@ringtide/common";
+import { type ClusterApi, requireFeature, requireWritable } from "@ringtide/cluster";
+import { asRingtideError, hasCode, inLanes, Pacer, RingtideError, randomId, supports } from "@ringtide/common";
 import type { Alteration, Pairs } from "@ringtide/engine";
 import { executeQuery, OWN_ANSWERS, type QueryStatement } from "@ringtide/query";
 import { valuesIn } from "@ringtide/tsfile";
@@ -91,12 +91,12 @@ export class TagChanges {
 export class TagEditor {
   /** The number of series whose change was acknowledged. */
   changed = 0;
-  readonly #cluster: ClusterFront;
+  readonly #cluster: ClusterApi;
   readonly #query: WorkingQuery;
   readonly #numbers: WriteNumbers;
   readonly #pacer: Pacer;
 
-  constructor(cluster: ClusterFront, query: WorkingQuery, numbers: WriteNumbers, pacer: Pacer) {
+  constructor(cluster: ClusterApi, query: WorkingQuery, numbers: WriteNumbers, pacer: Pacer) {
     this.#cluster = cluster;
     this.#query = query;
     this.#numbers = numbers;
@@ -107,8 +107,8 @@ export class TagEditor {
   async supportsDevices(): Promise<boolean> {
     const { metaState, coordinator } = this.#cluster;
     // After a restart, this node may not know the cluster's version yet.
-    if (!knows(metaState, "deviceTags")) await coordinator.catchUpMetaForWrite();
-    return knows(metaState, "deviceTags");
+    if (!supports(metaState, "deviceTags")) await coordinator.catchUpMetaForWrite();
+    return supports(metaState, "deviceTags");
   }
 
   /** Streams the series that match the pattern, regardless of the user's privileges and dialect. */

@@ -1,13 +1,13 @@
-import { type ClusterFront, requireFeature, type Written } from "@ringtide/cluster";
+import { type ClusterApi, requireFeature, type Written } from "@ringtide/cluster";
 import {
   asRingtideError,
   hasCode,
   isPrefixPath,
-  knows,
   PathPattern,
   type Precision,
   RingtideError,
   splitPath,
+  supports,
 } from "@ringtide/common";
 import { LAST_TICKS, type SeriesFilter } from "@ringtide/engine";
 import { encodeTagCondition, requiredTagKeys } from "@ringtide/query";
@@ -23,7 +23,7 @@ import type { DeletionReach } from "../writes.ts";
 type Deletion = StatementOf<"deleteData" | "deleteTimeseries">;
 
 interface DeletionContext {
-  readonly cluster: ClusterFront;
+  readonly cluster: ClusterApi;
   readonly guard: Guard;
   readonly queries: Queries;
   readonly session: Session;
@@ -54,7 +54,7 @@ export async function withReach(
   const devices = patterns.flatMap(({ nodes }) => (nodes.length > 2 ? { device: nodes.slice(0, -1).join(".") } : []));
   const mayDeleteDevices = guard.rights.aliasesCount(name, "DELETE_TIMESERIES", devices);
   const missesQuoted =
-    !knows(cluster.metaState, "quotedNames") && patterns.some(({ hasPartialNames }) => hasPartialNames);
+    !supports(cluster.metaState, "quotedNames") && patterns.some(({ hasPartialNames }) => hasPartialNames);
   const notes = [...(missesQuoted ? [MISSES_QUOTED] : []), ...notesOnUnit(statement, cluster.record.precision)];
   if (statement.tagCondition === undefined) {
     const written = await run({ aliasesCount: mayDeleteDevices });

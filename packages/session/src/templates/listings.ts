@@ -1,4 +1,4 @@
-import type { ClusterFront } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import type { ResultSet } from "@ringtide/query";
 import type { TemplateListing } from "@ringtide/sql";
 import { columnAt, columnFromValues, DataType, typeName, valuesIn } from "@ringtide/tsfile";
@@ -12,7 +12,7 @@ import { ownersIn } from "./search.ts";
 const { TEXT } = DataType;
 
 /** Throws TEMPLATE_NOT_FOUND if the listing names a template that does not exist. */
-export function requireListed(listing: TemplateListing, { metaState }: ClusterFront): void {
+export function requireListed(listing: TemplateListing, { metaState }: ClusterApi): void {
   if ("template" in listing && listing.template !== undefined)
     requireTemplate(metaState.templates.named(listing.template), listing.template);
 }
@@ -20,7 +20,7 @@ export function requireListed(listing: TemplateListing, { metaState }: ClusterFr
 /** Lists templates from the meta state, with the columns of the client's release. */
 export function showTemplates(
   listing: Exclude<TemplateListing, { kind: "showTemplateDevices" }>,
-  { metaState: { templates } }: ClusterFront,
+  { metaState: { templates } }: ClusterApi,
   dialect: Dialect,
   view: View | undefined,
 ): ResultSet {
@@ -45,7 +45,7 @@ export function showTemplates(
 }
 
 /** Converts the result of SHOW DEVICES to that of SHOW PATHS USING. */
-export function onlyPaths(devices: ResultSet, { metaState }: ClusterFront, dialect: Dialect): ResultSet {
+export function onlyPaths(devices: ResultSet, { metaState }: ClusterApi, dialect: Dialect): ResultSet {
   const ownersOf = ownersIn(metaState.templates);
   const batches = mapped(devices.batches, (batch) => {
     const owners = ownersOf(valuesIn(columnAt(batch, 0)).map(String));

@@ -1,5 +1,5 @@
-import type { ClusterFront } from "@ringtide/cluster";
-import { Deadline, isPrefixPath, knows, RingtideError } from "@ringtide/common";
+import type { ClusterApi } from "@ringtide/cluster";
+import { Deadline, isPrefixPath, RingtideError, supports } from "@ringtide/common";
 import {
   executeQuery,
   findMeasurements,
@@ -38,7 +38,7 @@ export function seriesBelow(path: string): QueryStatement {
  * Returns a function that replaces the devices of nested series with their owners, listing each owner once. It must
  * receive the devices in the order of SHOW DEVICES, in any number of batches.
  */
-export function ownersIn(templates: ClusterFront["metaState"]["templates"]): (devices: readonly string[]) => string[] {
+export function ownersIn(templates: ClusterApi["metaState"]["templates"]): (devices: readonly string[]) => string[] {
   // The devices below a path are contiguous, so only owners above the current device can recur.
   let above: readonly string[] = [];
   return (devices) =>
@@ -92,7 +92,7 @@ export async function hasSeries(
   patterns: readonly string[],
   visible: View | undefined,
 ): Promise<boolean> {
-  if (!knows(search.cluster.metaState, "streamedDevices")) return false;
+  if (!supports(search.cluster.metaState, "streamedDevices")) return false;
   const found = await askLeaders(search, visible, (cluster, options) => findMeasurements(patterns, cluster, options));
   return found.size > 0;
 }

@@ -1,4 +1,4 @@
-import type { ClusterFront } from "@ringtide/cluster";
+import type { ClusterApi } from "@ringtide/cluster";
 import { findPrefix, isPrefixPath, type Ttl, ttlTopOf } from "@ringtide/common";
 import type { StatementOf } from "../access/needs.ts";
 
@@ -22,7 +22,7 @@ export interface TtlScope {
 export const MAX_LISTED = 5;
 
 /** Follows the rules by which the meta group applies the change; see `cluster/src/meta/storage-groups.ts`. */
-export function scopeOf({ path, reach }: TtlChange, { storageGroups, ttls }: ClusterFront["metaState"]): TtlScope {
+export function scopeOf({ path, reach }: TtlChange, { storageGroups, ttls }: ClusterApi["metaState"]): TtlScope {
   const groupsBelow = storageGroups.filter((group) => group !== path && isPrefixPath(path, group));
   const own = storageGroups.includes(path)
     ? path

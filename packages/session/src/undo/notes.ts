@@ -1,5 +1,5 @@
 import {
-  type ClusterFront,
+  type ClusterApi,
   type DatabaseTarget,
   type DeletionRecord,
   earlyExpiryOf,
@@ -11,7 +11,7 @@ import { undoStatement } from "../deleter.ts";
 
 /* The notes with which UNDO DELETION reports what it has not restored. */
 
-type MetaState = ClusterFront["metaState"];
+type MetaState = ClusterApi["metaState"];
 
 const MAX_LISTED = 10;
 

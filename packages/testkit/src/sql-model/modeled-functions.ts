@@ -1,4 +1,4 @@
-import { knows } from "@ringtide/common";
+import { supports } from "@ringtide/common";
 import { entryOf, type FunctionName, OF_ROWS } from "@ringtide/sql";
 
 /**
@@ -7,7 +7,7 @@ import { entryOf, type FunctionName, OF_ROWS } from "@ringtide/sql";
  */
 export function isModeled(name: FunctionName): boolean {
   const { since } = entryOf(name);
-  return since === undefined || knows({ clusterVersion: 4 }, since);
+  return since === undefined || supports({ clusterVersion: 4 }, since);
 }
 
 export const MODELED_OF_ROWS: readonly FunctionName[] = OF_ROWS.filter(isModeled);

@@ -27,7 +27,7 @@ export const ELASTIC_MUTATIONS: readonly Mutation[] = [
     name: "joiner-takes-its-voters-from-the-plan",
     file: "packages/cluster/src/data/open-data-group.ts",
     pattern: "stateOf(storage)?.configuration ?? founders",
-    replacement: "{ ...founders, voters: host.agreed.membersOf(group) }",
+    replacement: "{ ...founders, voters: host.metaState.membersOf(group) }",
     what: "a joining replica takes its voters from the plan instead of its snapshot",
   },
   {

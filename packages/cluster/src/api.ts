@@ -43,7 +43,7 @@ export interface ClusterData {
 }
 
 /** The interface through which sessions and listeners use the cluster. */
-export interface ClusterFront {
+export interface ClusterApi {
   readonly data: ClusterData;
   readonly deletions: Omit<ClusterDeletions, "calls">;
   /** This node's copy of the state that all nodes share. */
