@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { destroyCluster, type LocalClusterState, type StartOptions, startCluster } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
-import { inLanes } from "@ringtide/common";
+import { forEachConcurrently } from "@ringtide/common";
 import { SERIES_NAMES, WORKLOAD, walksOf } from "./workload.ts";
 
 const TABLETS_AT_ONCE = 16;
@@ -53,7 +53,7 @@ export class Plant {
         { length: count },
         (_, i) => WORKLOAD.startMs + (this.#rows + i) * WORKLOAD.stepMs,
       );
-      await inLanes(Array.from({ length: devices }).keys(), TABLETS_AT_ONCE, async (device) => {
+      await forEachConcurrently(Array.from({ length: devices }).keys(), TABLETS_AT_ONCE, async (device) => {
         const from = (this.#rows + device * 97) % (WALK_ROWS - count);
         const columns = WALKS.map((walk, i) => ({
           name: `${SERIES_NAMES[i]}`,

@@ -1,6 +1,6 @@
-import { type Disk, inLanes, makeDirectory, RingtideError } from "@ringtide/common";
+import { type Disk, forEachConcurrently, makeDirectory, RingtideError } from "@ringtide/common";
 import type { NamedFile } from "@ringtide/proto";
-import { FILES_AT_ONCE } from "./lanes.ts";
+import { FILES_AT_ONCE } from "./concurrency.ts";
 import { type BackedUpGroup, type Backup, bytesOf, identityOf } from "./manifest.ts";
 import type { Progress } from "./progress.ts";
 import { type Repository, refused } from "./repository.ts";
@@ -74,7 +74,7 @@ export class Fetching {
     const { disk, backup } = this.#options;
     const accepted = this.#examination.faultsOf(backup);
     await makeDirectory(disk, directory);
-    await inLanes(await missingIn(disk, directory, files), FILES_AT_ONCE, async (file) => {
+    await forEachConcurrently(await missingIn(disk, directory, files), FILES_AT_ONCE, async (file) => {
       const path = `${directory}/${identityOf(file)}`;
       if (await this.#write(`${path}.part`, [file])) await disk.rename(`${path}.part`, path);
     });

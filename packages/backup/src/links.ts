@@ -1,10 +1,10 @@
 import {
   asRingtideError,
   type Clock,
+  forEachConcurrently,
   type GroupNumber,
   groupName,
   hasCode,
-  inLanes,
   type NodeId,
   RingtideError,
   type Timer,
@@ -78,7 +78,7 @@ export class Links {
     const before = new Map(this.troubles);
     this.troubles.clear();
     let turn = Promise.resolve();
-    await inLanes(missing, GROUPS_AT_ONCE, async (planned) => {
+    await forEachConcurrently(missing, GROUPS_AT_ONCE, async (planned) => {
       const [mine, next] = [turn, Promise.withResolvers<void>()];
       turn = next.promise;
       await mine;

@@ -1,7 +1,7 @@
-import { ByteRate, type Clock, hasCode, inLanes } from "@ringtide/common";
+import { ByteRate, type Clock, forEachConcurrently, hasCode } from "@ringtide/common";
 import { BACKUP_READ_BYTES, type NamedFile } from "@ringtide/proto";
 import { createDigest } from "@ringtide/tsfile";
-import { FILES_AT_ONCE } from "./lanes.ts";
+import { FILES_AT_ONCE } from "./concurrency.ts";
 import { type Links, LinksReleased, type Taken } from "./links.ts";
 import { bytesOf, identityOf } from "./manifest.ts";
 import type { Progress } from "./progress.ts";
@@ -56,7 +56,7 @@ export class Sending {
     // Groups may share a file. If the group chosen to supply it fails, the next pass reads it from another.
     for (let missing = this.#missing(uploads); missing.length > 0; missing = this.#missing(uploads)) {
       this.#totalBytes = this.#doneBytes + bytesOf(missing.map(({ file }) => file));
-      await inLanes(missing, FILES_AT_ONCE, (one) => this.#send(uploads, one));
+      await forEachConcurrently(missing, FILES_AT_ONCE, (one) => this.#send(uploads, one));
     }
   }
 

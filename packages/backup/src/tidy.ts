@@ -1,4 +1,4 @@
-import { hasCode, inLanes, RingtideError } from "@ringtide/common";
+import { forEachConcurrently, hasCode, RingtideError } from "@ringtide/common";
 import type { NamedFile } from "@ringtide/proto";
 import { backupsToKeep, type Dated, type Keep } from "./keep.ts";
 import { filesOf } from "./manifest.ts";
@@ -40,7 +40,7 @@ export async function tidy(repository: Repository, keep: Keep, { isTrial = false
     // processes then ignore this step.
     if ((await repository.history()).tidying.number !== number) continue;
     const names = [...steps.map(([name]) => name), ...uploads.flatMap(({ objects }) => [...objects.keys()])];
-    await inLanes(names, REMOVALS_AT_ONCE, (name) => store.remove(name));
+    await forEachConcurrently(names, REMOVALS_AT_ONCE, (name) => store.remove(name));
     return tidied;
   }
   throw new RingtideError(

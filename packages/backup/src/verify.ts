@@ -1,14 +1,14 @@
 import {
   counted,
+  forEachConcurrently,
   groupName,
   hasCode,
-  inLanes,
   type Precision,
   type RingtideError,
   TICKS_PER_MS,
 } from "@ringtide/common";
 import type { LinkedFile, NamedFile } from "@ringtide/proto";
-import { FILES_AT_ONCE } from "./lanes.ts";
+import { FILES_AT_ONCE } from "./concurrency.ts";
 import { type BackedUpGroup, type Backup, bytesOf, filesOf, identityOf } from "./manifest.ts";
 import type { Progress } from "./progress.ts";
 import { type Repository, refused, stepName } from "./repository.ts";
@@ -50,7 +50,7 @@ export class Examination {
       this.#doneBytes += length;
       this.#options.progress?.(this.#doneBytes, totalBytes);
     };
-    await inLanes(files, FILES_AT_ONCE, async (file) => {
+    await forEachConcurrently(files, FILES_AT_ONCE, async (file) => {
       this.#found.set(identityOf(file), undefined);
       if (!this.#uploads.has(file)) this.note(file, this.#uploads.lackOf(file));
       else if (this.#options.isDeep)

@@ -1,5 +1,5 @@
 import type { PathPattern } from "@ringtide/common";
-import type { DataType, Meaning, RowLayout } from "@ringtide/tsfile";
+import type { DataType, LogicalType, RowLayout } from "@ringtide/tsfile";
 
 /** String key-value pairs. In a stored series they are sorted by key, never empty, and shared with other series. */
 export type Pairs = ReadonlyMap<string, string>;
@@ -24,7 +24,7 @@ export interface TypeOrigin {
 
 /** The optional fields of a series. */
 export interface SeriesExtras extends SeriesProperties, TypeOrigin {
-  readonly meaning?: Meaning | undefined;
+  readonly meaning?: LogicalType | undefined;
   /** The name of the template from which the series came. */
   readonly template?: string | undefined;
 }

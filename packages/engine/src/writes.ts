@@ -1,5 +1,5 @@
 import type { RequestId } from "@ringtide/common";
-import type { DataType, Meaning, PlainRow, RowBatch, TypeChange } from "@ringtide/tsfile";
+import type { DataType, LogicalType, PlainRow, RowBatch, TypeChange } from "@ringtide/tsfile";
 import type { DeletedTimes, TestedValues } from "./deleted-times.ts";
 import type { FeedPosition } from "./feeds/feed.ts";
 import type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
@@ -12,7 +12,7 @@ export interface DeviceBlock {
   readonly measurements: readonly string[];
   readonly block: Uint8Array;
   /** The logical type of each column, for series that the block creates. Existing series keep theirs. */
-  readonly meanings?: readonly (Meaning | undefined)[] | undefined;
+  readonly meanings?: readonly (LogicalType | undefined)[] | undefined;
 }
 
 /**

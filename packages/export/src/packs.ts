@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, crc32c } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
-import { isMeaning } from "@ringtide/tsfile";
+import { isLogicalType } from "@ringtide/tsfile";
 
 interface OfDevice {
   /** The name of the storage group, or of its properties table. */
@@ -88,7 +88,7 @@ function readEntry(reader: ByteReader): Entry {
   if (code === CODES.rows) {
     const block = reader.bytes();
     const names = Array.from({ length: reader.count(4) }, () => reader.text());
-    return { kind: "rows", ...of, block, meanings: names.map((name) => (isMeaning(name) ? name : undefined)) };
+    return { kind: "rows", ...of, block, meanings: names.map((name) => (isLogicalType(name) ? name : undefined)) };
   }
   if (code === CODES.deletion) return { kind: "deletion", ...of, from: reader.i64(), to: reader.i64() };
   return reader.fail(`unknown entry ${code}`);

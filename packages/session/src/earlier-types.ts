@@ -4,7 +4,7 @@ import {
   type ColumnBatch,
   columnFromValues,
   DataType,
-  isMeaning,
+  isLogicalType,
   parseDate,
   textsFor,
   typeName,
@@ -41,7 +41,7 @@ export function withEarlierTypes(result: ResultSet): ResultSet {
 
 function earlierName(name: string): string {
   if (name === "BLOB") return "TEXT";
-  return isMeaning(name) ? typeName(typeOf(name)) : name;
+  return isLogicalType(name) ? typeName(typeOf(name)) : name;
 }
 
 /** Converts the DATE values of SELECT LAST to numbers, to match their reported type INT32. */

@@ -29,7 +29,7 @@ function usesOf(typed: string, path: string): readonly (readonly [string, object
   ];
 }
 
-function meaningOf(sql: string): object {
+function logicalTypeOf(sql: string): object {
   const { ambiguity: _, ...statement } = tree(sql);
   return statement;
 }
@@ -109,7 +109,7 @@ it.each([
   ["DELETE FROM root.a-- 2 days; no more\nWHERE time < 5", "DELETE FROM root.a WHERE time < 5"],
   ["DELETE FROM root.d:a-- to save space; see above\nWHERE time < 5", "DELETE FROM root.d:a WHERE time < 5"],
 ])("%j means what it did in 0.4.0", (sql, plain) => {
-  expect(meaningOf(sql)).toEqual(meaningOf(plain));
+  expect(logicalTypeOf(sql)).toEqual(logicalTypeOf(plain));
   expect(splitStatements(`${sql}\n;`)).toMatchObject({ statements: [expect.any(String)], rest: "" });
 });
 

@@ -2,12 +2,12 @@ import { RingtideError } from "@ringtide/common";
 import { DataType } from "./types.ts";
 
 /** The logical type of a series whose stored type does not imply it. Blocks and files do not record it. */
-export type Meaning = "TIMESTAMP" | "DATE" | "STRING";
+export type LogicalType = "TIMESTAMP" | "DATE" | "STRING";
 
 /** The stored type and logical type of a series or column. */
 export interface Typed {
   readonly type: DataType;
-  readonly meaning?: Meaning | undefined;
+  readonly meaning?: LogicalType | undefined;
 }
 
 /** The types that users see: stored type and meaning as one code, the same as in the IoTDB client protocol. */
@@ -23,10 +23,10 @@ const NAMES: SeriesTypeName[] = [];
 const TYPED: Typed[] = [];
 for (const [name, code] of Object.entries(SeriesType) as [SeriesTypeName, SeriesType][]) {
   NAMES[code] = name;
-  TYPED[code] = isMeaning(name) ? { type: STORED[name], meaning: name } : { type: DataType[name] };
+  TYPED[code] = isLogicalType(name) ? { type: STORED[name], meaning: name } : { type: DataType[name] };
 }
 
-export function isMeaning(name: string): name is Meaning {
+export function isLogicalType(name: string): name is LogicalType {
   return Object.hasOwn(STORED, name);
 }
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
-import { inLanes } from "@ringtide/common";
+import { forEachConcurrently } from "@ringtide/common";
 import { eventually } from "@ringtide/testkit/testing";
 import { onTestFinished } from "vitest";
 import { flagsOf } from "../../smoke/support/programs.ts";
@@ -102,7 +102,7 @@ class Batch {
     lanes = CONCURRENT_HISTORIES,
   ): Promise<void> {
     const running = histories.filter(({ failure }) => failure === undefined);
-    return inLanes(running, lanes, async (history) => {
+    return forEachConcurrently(running, lanes, async (history) => {
       await work(history).catch((error: unknown) => {
         history.failure ??= String(error);
       });

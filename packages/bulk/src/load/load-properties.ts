@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import { asRingtideError, type Disk, hasCode, inLanes } from "@ringtide/common";
+import { asRingtideError, type Disk, forEachConcurrently, hasCode } from "@ringtide/common";
 import { type FoundProperties, propertiesIn } from "@ringtide/iotdb-files";
 import { hasProperties, upsertProperties } from "../writing/properties.ts";
 
@@ -38,8 +38,8 @@ export async function loadProperties(sources: readonly string[], { disk, session
   for await (const found of propertiesIn(disk, sources)) {
     if (found.is === "unread") leaveOut(found.path, found.reason);
     else if (hasProperties(found)) waiting.push(found);
-    if (waiting.length === MAX_WAITING) await inLanes(waiting.splice(0), AT_ONCE, give);
+    if (waiting.length === MAX_WAITING) await forEachConcurrently(waiting.splice(0), AT_ONCE, give);
   }
-  await inLanes(waiting, AT_ONCE, give);
+  await forEachConcurrently(waiting, AT_ONCE, give);
   return counts;
 }

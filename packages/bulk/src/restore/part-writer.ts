@@ -4,8 +4,8 @@ import {
   asRingtideError,
   assert,
   FOREVER_MS,
+  forEachConcurrently,
   hasCode,
-  inLanes,
   isPrefixPath,
   type Precision,
   splitSeries,
@@ -135,8 +135,10 @@ export class PartWriter {
 
   async #createWaiting(): Promise<void> {
     this.#series += this.#waiting.length;
-    await inLanes(this.#waiting.splice(0), CREATIONS_AT_ONCE, (series) => this.#create(series));
-    await inLanes(this.#waitingDevices, CREATIONS_AT_ONCE, ([device, tags]) => this.#tagDevice(device, tags));
+    await forEachConcurrently(this.#waiting.splice(0), CREATIONS_AT_ONCE, (series) => this.#create(series));
+    await forEachConcurrently(this.#waitingDevices, CREATIONS_AT_ONCE, ([device, tags]) =>
+      this.#tagDevice(device, tags),
+    );
     this.#waitingDevices.clear();
   }
 

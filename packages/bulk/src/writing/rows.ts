@@ -9,8 +9,8 @@ import {
   decodedBytesOf,
   filterRows,
   hasBit,
+  type LogicalType,
   MAX_TIME,
-  type Meaning,
   MIN_TIME,
   presenceBytes,
   setBit,
@@ -22,7 +22,7 @@ export interface Rows {
   readonly measurements: readonly string[];
   readonly batch: ColumnBatch;
   /** The type meanings for series that these rows create, by measurement. */
-  readonly meanings?: ReadonlyMap<string, Meaning | undefined>;
+  readonly meanings?: ReadonlyMap<string, LogicalType | undefined>;
   /** Applies if these rows create the device. */
   readonly isAligned?: boolean;
 }
@@ -91,7 +91,7 @@ const MAX_COLUMNS = 256;
 export class Gathering {
   #device = "";
   #isAligned = false;
-  #meanings = new Map<string, Meaning | undefined>();
+  #meanings = new Map<string, LogicalType | undefined>();
   readonly #pages = new Map<string, ColumnBatch[]>();
   #sizeBytes = 0;
 

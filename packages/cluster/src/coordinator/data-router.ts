@@ -39,7 +39,7 @@ import type { StorageGroupChange } from "../meta/storage-groups.ts";
 import { BatchWrites } from "./batch-writes.ts";
 import type { Coordinator } from "./coordinator.ts";
 import type { ByAlias, DeviceWrite, InsertOptions, PatternDeletion, Written } from "./device-write.ts";
-import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutMeanings, withoutTicks } from "./earlier-types.ts";
+import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutLogicalTypes, withoutTicks } from "./earlier-types.ts";
 import { ExpiredRowCounter, type ExpiredRowCounterParts } from "./expired-rows.ts";
 import type { GroupReader } from "./group-reader.ts";
 import { NewStorageGroups } from "./new-storage-groups.ts";
@@ -214,7 +214,7 @@ export class DataRouter {
       await requireFeature(this.#parts, "laterTypes", "series can be STRING, BLOB, DATE or TIMESTAMP");
       return what;
     }
-    if (what.kind === "blocks") return { ...what, blocks: what.blocks.map(withoutMeanings) };
+    if (what.kind === "blocks") return { ...what, blocks: what.blocks.map(withoutLogicalTypes) };
     return what.kind === "rows" ? { ...what, rows: what.rows.map(withoutTicks) } : what;
   }
 

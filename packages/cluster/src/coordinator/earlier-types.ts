@@ -6,7 +6,7 @@ import { DataType, openBlock, type Typed } from "@ringtide/tsfile";
  * TEXT, INT32 and INT64 series.
  */
 
-export function withoutMeanings({ device, measurements, block }: DeviceBlock): DeviceBlock {
+export function withoutLogicalTypes({ device, measurements, block }: DeviceBlock): DeviceBlock {
   return { device, measurements, block };
 }
 

@@ -46,7 +46,7 @@ import type { LeaderRules, Leadership } from "../group/leadership.ts";
 import { firstIndexToKeep, type LogRetention, retentionByRoom } from "../group/log-retention.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
-import { DiskRoom } from "../health/disk-watch.ts";
+import { DiskSpace } from "../health/disk-watch.ts";
 import type { ReplicaHealth } from "../health/replica-health.ts";
 import type { DataMachine } from "./data-machine.ts";
 import { dataSnapshot } from "./data-snapshot.ts";
@@ -134,7 +134,7 @@ export class DataGroup implements GroupReplica {
   readonly snapshot: ReplicaSnapshot;
   readonly #machine: DataMachine;
   readonly #parts: DataGroupParts;
-  readonly #room: DiskRoom;
+  readonly #diskSpace: DiskSpace;
   /** The data files that were verified for a snapshot. Cleared when any file turns out to be damaged. */
   readonly #known = new Set<string>();
   readonly #retention: LogRetention;
@@ -163,7 +163,7 @@ export class DataGroup implements GroupReplica {
       replace: (install) => this.#replace(install),
     });
     this.#machine = machine;
-    this.#room = new DiskRoom({
+    this.#diskSpace = new DiskSpace({
       ...parts,
       groupName: groupName(raft.group),
       voters: () => raft.status().configuration.voters,
@@ -360,7 +360,7 @@ export class DataGroup implements GroupReplica {
    */
   #requireRoom(hasRows: boolean): void {
     try {
-      this.#room.require(hasRows ? 1 : 2);
+      this.#diskSpace.require(hasRows ? 1 : 2);
     } catch (error) {
       if (!this.#parts.leadership.handOver()) throw error;
       throw new RingtideError("NOT_LEADER", `${groupName(this.group)} is being handed to a node with more free disk`, {

@@ -1,4 +1,12 @@
-import { type Clock, type Deadline, hasCode, inLanes, isPrefixPath, Pacer, RingtideError } from "@ringtide/common";
+import {
+  type Clock,
+  type Deadline,
+  forEachConcurrently,
+  hasCode,
+  isPrefixPath,
+  Pacer,
+  RingtideError,
+} from "@ringtide/common";
 import {
   ALL_TIMES,
   BlockSieve,
@@ -178,7 +186,7 @@ export class RestoringWrite {
 
   /** The empty visible rows make the group record the former properties, as it does for ALTER with a sync target. */
   async #alter({ altered }: RestoredSeries): Promise<void> {
-    await inLanes(altered, ALTERATIONS_AT_ONCE, async (command) => {
+    await forEachConcurrently(altered, ALTERATIONS_AT_ONCE, async (command) => {
       const payload = withVisibleRows(this.#encode(command), { bySeries: new Map(), byDevice: new Map() });
       await this.#host.log.append(payload, NO_EFFECTS, this.#deadline);
     });

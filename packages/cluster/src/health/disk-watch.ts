@@ -186,7 +186,7 @@ function noteFull(inner: Disk, onFull: () => void): Disk {
   });
 }
 
-interface DiskRoomParts {
+interface DiskSpaceParts {
   readonly self: NodeId;
   readonly groupName: string;
   readonly voters: () => readonly NodeId[];
@@ -195,10 +195,10 @@ interface DiskRoomParts {
 }
 
 /** Checks that the leader and a majority of a group have disk space for a write. */
-export class DiskRoom {
-  readonly #parts: DiskRoomParts;
+export class DiskSpace {
+  readonly #parts: DiskSpaceParts;
 
-  constructor(parts: DiskRoomParts) {
+  constructor(parts: DiskSpaceParts) {
     this.#parts = parts;
   }
 

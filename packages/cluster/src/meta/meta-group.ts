@@ -17,7 +17,7 @@ import { Leadership } from "../group/leadership.ts";
 import { firstIndexToKeep, type LogRetention, retentionByRoom, rotateBytesOf } from "../group/log-retention.ts";
 import { LATER_PRIORITY, openCore } from "../group/open-core.ts";
 import { RaftGroup } from "../group/raft-group.ts";
-import { DiskRoom } from "../health/disk-watch.ts";
+import { DiskSpace } from "../health/disk-watch.ts";
 import { decodeMetaCommand, type MetaCommand, PARTS } from "./command.ts";
 import { MetaStore, SMALL_SNAPSHOT } from "./meta-store.ts";
 import type { MetaState } from "./state.ts";
@@ -40,7 +40,7 @@ export class MetaGroup implements GroupReplica {
   readonly #host: GroupHost;
   readonly #store: MetaStore;
   readonly #leadership: Leadership;
-  readonly #room: DiskRoom;
+  readonly #diskSpace: DiskSpace;
   readonly #retention: LogRetention;
   #nextMaintenanceMs = 0;
   #nextCheckpointMs = 0;
@@ -59,7 +59,7 @@ export class MetaGroup implements GroupReplica {
       snapshotToOffer: () => offerOf(store.checkpointIndex, store.checkpointState),
     });
     this.#leadership = new Leadership({ ...parts, raft: this.raft, metaState: store.state, home: () => 0 });
-    this.#room = new DiskRoom({
+    this.#diskSpace = new DiskSpace({
       ...parts,
       groupName: groupName(META_GROUP),
       voters: () => this.raft.status().configuration.voters,
@@ -110,7 +110,7 @@ export class MetaGroup implements GroupReplica {
         const declared = PARTS[part];
         if ("feature" in declared) this.#requireKnown(declared.feature, declared.refusal);
         // `dropDone` is accepted even on a full disk, so that a deletion in progress can finish.
-        if (command.kind !== "dropDone" && this.raft.status().role === "leader") this.#room.require(2);
+        if (command.kind !== "dropDone" && this.raft.status().role === "leader") this.#diskSpace.require(2);
         return this.raft.propose({ kind: EntryKind.PHYSICAL_PLAN, session, sequence, payload }, timeoutMs);
       }
       case RequestKind.FLUSH:

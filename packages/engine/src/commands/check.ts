@@ -39,7 +39,7 @@ import type {
 } from "../api.ts";
 import { decodeWrite, encodeCommand } from "./commands.ts";
 import { checkDefinition } from "./definitions.ts";
-import { checkMeaning, noDate } from "./meanings.ts";
+import { checkLogicalType, noDate } from "./logical-types.ts";
 import { checkPathLengths } from "./path-lengths.ts";
 import { checkAlias } from "./properties.ts";
 import { type BlockFacts, type BlockNames, RowFacts } from "./row-blocks.ts";
@@ -310,7 +310,7 @@ function checkDeviceBlock(
     const have = view.type(i);
     const meaning = meanings?.[i];
     if (have === DataType.BLOB) found.hasBlobs = true;
-    if (meaning !== undefined) checkMeaning(`${device}.${measurements[i]}`, { type: have, meaning });
+    if (meaning !== undefined) checkLogicalType(`${device}.${measurements[i]}`, { type: have, meaning });
     const other =
       (series === undefined ? meaning : series.meaning) === "DATE" ? firstNonDate(view.column(i)) : undefined;
     if (other !== undefined) found.mismatches.push(noDate(`${device}.${measurements[i]}`, other));

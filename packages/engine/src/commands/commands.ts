@@ -75,8 +75,8 @@ const KIND_CODES = {
 } as const satisfies Record<Command["kind"], number>;
 /** `createSeries` with a definition that earlier releases cannot decode. */
 const CREATE_EXTENDED = 13;
-/** `insertBlocks` with each block followed by the logical types (`Meaning`) of its columns. */
-const BLOCKS_WITH_MEANINGS = 20;
+/** `insertBlocks` with each block followed by the logical types (`LogicalType`) of its columns. */
+const BLOCKS_WITH_LOGICAL_TYPES = 20;
 /** `insertBatch` as a list of plain rows, for cluster version 4. */
 const BATCH_AS_PLAIN_ROWS = 23;
 /** The number and the name of a `DeletionMark`, followed by the kind and the body of a deletion. */
@@ -126,8 +126,8 @@ export function encodeCommand(request: RequestId | undefined, command: Command, 
     writer.u8(BATCH_AS_PLAIN_ROWS).raw(encodePlainRows(command.plainRows));
   else if (command.kind === "createSeries" && command.series.some(isExtended))
     writeDefinitions(writer.u8(CREATE_EXTENDED), command.series, true);
-  else if (command.kind === "insertBlocks" && command.blocks.some(hasMeanings))
-    writeBlocks(writer.u8(BLOCKS_WITH_MEANINGS), command.blocks, true);
+  else if (command.kind === "insertBlocks" && command.blocks.some(hasLogicalTypes))
+    writeBlocks(writer.u8(BLOCKS_WITH_LOGICAL_TYPES), command.blocks, true);
   else if (command.kind === "expireDevices" && command.flushIndex === undefined)
     writeTexts(writer.u8(EMPTIED_DEVICES), command.devices);
   else if (command.kind === "widenSeries" && command.change !== undefined)
@@ -278,16 +278,16 @@ function writeBatchInserts(writer: ByteWriter, inserts: readonly BatchInsert<str
   }
 }
 
-function hasMeanings({ meanings }: DeviceBlock): boolean {
+function hasLogicalTypes({ meanings }: DeviceBlock): boolean {
   return meanings?.some((meaning) => meaning !== undefined) === true;
 }
 
-function writeBlocks(writer: ByteWriter, blocks: readonly DeviceBlock[], withMeanings: boolean): void {
+function writeBlocks(writer: ByteWriter, blocks: readonly DeviceBlock[], withLogicalTypes: boolean): void {
   writer.u32(blocks.length);
   for (const { device, measurements, block, meanings } of blocks) {
     writeTexts(writer.text(device), measurements);
     writer.bytes(block);
-    if (withMeanings) for (const i of measurements.keys()) writeExtras(writer, { meaning: meanings?.[i] });
+    if (withLogicalTypes) for (const i of measurements.keys()) writeExtras(writer, { meaning: meanings?.[i] });
   }
 }
 
@@ -306,7 +306,7 @@ export function addsRows(payload: Uint8Array): boolean {
   const kind = kindCodeOf(payload);
   return (
     kind === KIND_CODES.insertBlocks ||
-    kind === BLOCKS_WITH_MEANINGS ||
+    kind === BLOCKS_WITH_LOGICAL_TYPES ||
     kind === BATCH_AS_PLAIN_ROWS ||
     kind === KIND_CODES.insertBatch ||
     kind === KIND_CODES.insertRows ||
@@ -442,8 +442,8 @@ function readBody(reader: ByteReader, kind: number): Command & Write {
   switch (kind) {
     case KIND_CODES.insertBlocks:
       return { kind: "insertBlocks", blocks: readList(reader, 12, readDeviceBlock) };
-    case BLOCKS_WITH_MEANINGS:
-      return { kind: "insertBlocks", blocks: readList(reader, 12, readBlockWithMeanings) };
+    case BLOCKS_WITH_LOGICAL_TYPES:
+      return { kind: "insertBlocks", blocks: readList(reader, 12, readBlockWithLogicalTypes) };
     case BATCH_AS_PLAIN_ROWS: {
       const plainRows = decodePlainRows(reader.raw(reader.remaining));
       return { kind: "insertBatch", batch: RowBuilder.batchOf(plainRows), plainRows };
@@ -615,7 +615,7 @@ function readDeviceBlock(reader: ByteReader): DeviceBlock {
   return { device: reader.text(), measurements: readTexts(reader), block: reader.bytes() };
 }
 
-function readBlockWithMeanings(reader: ByteReader): DeviceBlock {
+function readBlockWithLogicalTypes(reader: ByteReader): DeviceBlock {
   const block = readDeviceBlock(reader);
   return { ...block, meanings: block.measurements.map(() => readExtras(reader).meaning) };
 }

@@ -2,7 +2,7 @@ import { type ByteReader, type ByteWriter, RingtideError, splitSeries } from "@r
 import { DataType } from "@ringtide/tsfile";
 import type { Alteration, DeviceAlteration, SeriesDefinition } from "../api.ts";
 import { hasExtras, readExtras, readPairs, writeExtras, writePairs } from "../store/extras.ts";
-import { checkMeaning } from "./meanings.ts";
+import { checkLogicalType } from "./logical-types.ts";
 import { checkAlias, checkSize } from "./properties.ts";
 
 /** False for a definition that every release can decode. */
@@ -33,7 +33,7 @@ export function checkDefinition(definition: SeriesDefinition): void {
   const { device } = splitSeries(path);
   if (alias !== undefined) checkAlias(device, alias);
   if (template === "") throw new RingtideError("FRAME_MALFORMED", `${path} has an empty template name`);
-  checkMeaning(path, definition);
+  checkLogicalType(path, definition);
   checkSize(path, definition);
 }
 

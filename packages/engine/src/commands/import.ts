@@ -69,14 +69,14 @@ function requireNext(
 
 const ITEM_CODES = { deletion: 1, series: 2, rows: 3, begin: 4 } as const satisfies Record<ImportItem["kind"], number>;
 /** Rows followed by their columns' logical types, needed to recreate a series that the target cluster has dropped. */
-const ROWS_WITH_MEANINGS = 5;
+const ROWS_WITH_LOGICAL_TYPES = 5;
 /** These two need sync protocol 2 and cluster version 4. */
 const GUARDED_DELETION = 6;
 const CHANGED_SERIES = 7;
 const CHANGE_BITS = { before: 1, isAliasFreed: 2, isNameFreed: 4, isReported: 8 } as const;
 
 function codeOf(item: ImportItem): number {
-  if (item.kind === "rows" && item.meanings !== undefined) return ROWS_WITH_MEANINGS;
+  if (item.kind === "rows" && item.meanings !== undefined) return ROWS_WITH_LOGICAL_TYPES;
   if (item.kind === "deletion" && item.isGuarded === true) return GUARDED_DELETION;
   return item.kind === "series" && item.change !== undefined ? CHANGED_SERIES : ITEM_CODES[item.kind];
 }
@@ -165,14 +165,14 @@ function readChange(reader: ByteReader): PropertyChange {
 const ITEM_HEAD_BYTES = 64;
 /** The maximum UTF-8 size of one UTF-16 code unit. */
 const UNIT_BYTES = 3;
-const MEANING_BYTES = 2;
+const LOGICAL_TYPE_BYTES = 2;
 
 /** An upper bound for the encoded size of an item. */
 export function itemBytes(item: ImportItem): number {
   const names = item.measurements.reduce((bytes, { length }) => bytes + 4 + UNIT_BYTES * length, 0);
   const content =
     item.kind === "rows"
-      ? item.block.length + MEANING_BYTES * (item.meanings?.length ?? 0)
+      ? item.block.length + LOGICAL_TYPE_BYTES * (item.meanings?.length ?? 0)
       : item.kind === "series"
         ? propertyBytes(item) + (item.change === undefined ? 0 : 2 + propertyBytes(item.change.before ?? {}))
         : 0;
@@ -256,7 +256,7 @@ function readItem(reader: ByteReader): ImportItem {
     }
     case ITEM_CODES.rows:
       return { ...common, kind: "rows", block: reader.bytes() };
-    case ROWS_WITH_MEANINGS:
+    case ROWS_WITH_LOGICAL_TYPES:
       return {
         ...common,
         kind: "rows",

@@ -53,8 +53,8 @@ export class RowFacts implements BlockNames, BlockFacts {
     const { measurements, types } = this.#format.layout;
     this.device = device;
     this.measurements = measurements;
-    const hasMeanings = types.some((type) => storedType(type) !== type);
-    this.meanings = hasMeanings ? types.map((type) => typedAs(type).meaning) : undefined;
+    const hasLogicalTypes = types.some((type) => storedType(type) !== type);
+    this.meanings = hasLogicalTypes ? types.map((type) => typedAs(type).meaning) : undefined;
     this.columnCount = types.length;
     this.decodedBytes = this.#format.sizeAt(batch.memory, batch.starts[row] as number);
   }

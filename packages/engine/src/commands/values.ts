@@ -1,7 +1,7 @@
 import { asRingtideError, RingtideError } from "@ringtide/common";
 import { DataType, type SeriesType, seriesTypeOf, storedType, typedAs, typeName, type Value } from "@ringtide/tsfile";
 import type { LooseValue, NumberRules, SchemaView, WrittenRow } from "../api.ts";
-import { asMeant, isWrittenAsTime } from "./meanings.ts";
+import { asMeant, isWrittenAsTime } from "./logical-types.ts";
 
 /** The types that round values. */
 type Real = typeof DataType.FLOAT | typeof DataType.DOUBLE;

@@ -1,4 +1,4 @@
-import { inLanes, type Pacer } from "@ringtide/common";
+import { forEachConcurrently, type Pacer } from "@ringtide/common";
 import {
   type BlockCursor,
   type Column,
@@ -203,7 +203,9 @@ export class FleetScan {
       const loaded = new Map(some.map((pack) => [pack, file.withCachedRows(pack, (rows) => rows)]));
       const unread = some.filter((pack) => loaded.get(pack) === undefined);
       if (unread.length > 0)
-        yield inLanes(unread, CONCURRENT_READS, (pack) => file.withRows(pack, (rows) => void loaded.set(pack, rows)));
+        yield forEachConcurrently(unread, CONCURRENT_READS, (pack) =>
+          file.withRows(pack, (rows) => void loaded.set(pack, rows)),
+        );
       for (const pack of some)
         for (const view of packs.get(pack) as PackView[])
           yield* this.#readView(file, loaded.get(pack) as PackRows, view, isNeeded);

@@ -1,4 +1,4 @@
-import { inLanes } from "@ringtide/common";
+import { forEachConcurrently } from "@ringtide/common";
 import type { DevicesRequest } from "../scans.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 
@@ -65,7 +65,7 @@ export class RangeReads {
       sizeBytes += span.end - span.start;
     }
     if (sizeBytes > this.bytes.length) this.bytes = new Uint8Array(Math.ceil(1.25 * sizeBytes));
-    await inLanes(this.#spans, CONCURRENT_READS, ({ file, start, end, at }) => {
+    await forEachConcurrently(this.#spans, CONCURRENT_READS, ({ file, start, end, at }) => {
       const into = this.bytes.subarray(at, at + end - start);
       return this.#isCached ? file.readCached(start, into) : file.readInto(start, into);
     });

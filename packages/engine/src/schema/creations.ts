@@ -1,5 +1,5 @@
 import { RingtideError, splitPath, splitSeries } from "@ringtide/common";
-import { DataType, type Meaning } from "@ringtide/tsfile";
+import { DataType, type LogicalType } from "@ringtide/tsfile";
 import type { DeviceBlock, Series, SeriesDefinition } from "../api.ts";
 import type { Device, NewSeries, Schema } from "./schema.ts";
 
@@ -43,7 +43,7 @@ export interface NamingRules {
 interface Columns {
   readonly measurements: readonly string[];
   readonly types: readonly DataType[];
-  readonly meanings: readonly (Meaning | undefined)[] | undefined;
+  readonly meanings: readonly (LogicalType | undefined)[] | undefined;
 }
 
 /** A new device with a series for each column. Consecutive ones with equal columns share that object. */
@@ -165,7 +165,7 @@ export class Creations {
     });
   }
 
-  #isInferred(type: DataType, meaning: Meaning | undefined): true | undefined {
+  #isInferred(type: DataType, meaning: LogicalType | undefined): true | undefined {
     return this.#rules.isInferred === true && type === DataType.INT64 && meaning === undefined ? true : undefined;
   }
 

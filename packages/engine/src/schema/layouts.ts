@@ -1,11 +1,11 @@
-import { DataType, type Meaning, type SeriesType, seriesTypeOf } from "@ringtide/tsfile";
+import { DataType, type LogicalType, type SeriesType, seriesTypeOf } from "@ringtide/tsfile";
 import type { TypeOrigin } from "../series.ts";
 import { nameBytes, nameWeight } from "./name-sizes.ts";
 
 /** What a series has besides its names and properties. A widened series gets another one. */
 export interface Format extends TypeOrigin {
   readonly type: DataType;
-  readonly meaning?: Meaning | undefined;
+  readonly meaning?: LogicalType | undefined;
   readonly encoding: string;
   readonly compression: string;
   readonly template?: string | undefined;

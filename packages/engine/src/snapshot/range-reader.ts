@@ -359,7 +359,7 @@ export class RangeReader {
     const { clock, blockRows = DEFAULT_BLOCK_ROWS, encoderVersion } = this.#options;
     const pacer = new Pacer(clock);
     const names = new Map(device.series.map((one) => [one.id, one.measurement]));
-    const meaningOf = new Map(
+    const logicalTypeOf = new Map(
       device.series.flatMap(({ id, meaning }) => (meaning === undefined ? [] : [[id, meaning]])),
     );
     const widened = new Map(
@@ -381,7 +381,7 @@ export class RangeReader {
       const block = await read();
       const measurements = seriesIds.map((series) => names.get(series) ?? "");
       const meanings =
-        meaningOf.size === 0 ? undefined : { meanings: seriesIds.map((series) => meaningOf.get(series)) };
+        logicalTypeOf.size === 0 ? undefined : { meanings: seriesIds.map((series) => logicalTypeOf.get(series)) };
       yield { kind: "rows", place: { major, minor }, device: device.path, measurements, block, ...meanings };
       await pacer.pace();
     }

@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from "@ringtide/common";
-import { DataType, type Meaning, widensTo } from "@ringtide/tsfile";
+import { DataType, type LogicalType, widensTo } from "@ringtide/tsfile";
 import type { Pairs, SeriesExtras } from "../api.ts";
 
 /*
@@ -18,7 +18,7 @@ const BITS = {
 } as const;
 
 /** A logical type's position in this list is its stored code. */
-const MEANINGS: readonly Meaning[] = ["STRING", "DATE", "TIMESTAMP"];
+const LOGICAL_TYPES: readonly LogicalType[] = ["STRING", "DATE", "TIMESTAMP"];
 
 function bitsOf({
   alias,
@@ -51,7 +51,7 @@ export function writeExtras(writer: ByteWriter, extras: SeriesExtras): void {
   writer.u8(bitsOf(extras));
   if (alias !== undefined) writer.text(alias);
   for (const pairs of [tags, attributes, settings]) if (pairs?.size) writePairs(writer, pairs);
-  if (meaning !== undefined) writer.u8(MEANINGS.indexOf(meaning));
+  if (meaning !== undefined) writer.u8(LOGICAL_TYPES.indexOf(meaning));
   if (template !== undefined) writer.text(template);
   if (widenedFrom !== undefined) writer.u8(widenedFrom);
 }
@@ -64,7 +64,8 @@ export function readExtras(reader: ByteReader): SeriesExtras {
   if (bits & BITS.tags) extras.tags = readPairs(reader);
   if (bits & BITS.attributes) extras.attributes = readPairs(reader);
   if (bits & BITS.settings) extras.settings = readPairs(reader);
-  if (bits & BITS.meaning) extras.meaning = MEANINGS[reader.u8()] ?? reader.fail("unknown logical type of a series");
+  if (bits & BITS.meaning)
+    extras.meaning = LOGICAL_TYPES[reader.u8()] ?? reader.fail("unknown logical type of a series");
   if (bits & BITS.template) extras.template = reader.text();
   if (bits & BITS.isInferred) extras.isInferred = true;
   if (bits & BITS.widenedFrom) {

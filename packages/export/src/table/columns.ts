@@ -6,7 +6,7 @@ import {
   type Column,
   DataType,
   daysOf,
-  type Meaning,
+  type LogicalType,
   SeriesType,
   type SeriesTypeName,
   typeName,
@@ -106,7 +106,7 @@ export class TableColumns {
   }
 
   /** Returns the column type for values. TIMESTAMP values that 64-bit microseconds cannot represent stay ticks. */
-  typeFor(column: Column, meaning: Meaning | undefined): ColumnType {
+  typeFor(column: Column, meaning: LogicalType | undefined): ColumnType {
     if (meaning === "DATE") return meaning;
     const precision = this.#precision;
     if (meaning !== "TIMESTAMP" || column.type !== DataType.INT64 || precision === "ns") return typeName(column.type);

@@ -5,8 +5,8 @@ import {
   clearBit,
   DataType,
   filterRows,
-  isMeaning,
-  type Meaning,
+  isLogicalType,
+  type LogicalType,
   presenceBytes,
 } from "@ringtide/tsfile";
 import type { Chunk } from "../file/chunk.ts";
@@ -22,7 +22,7 @@ export interface Points {
   /** Ascending timestamps. Several series may share the array. */
   readonly times: BigInt64Array;
   readonly column: Column;
-  readonly meaning: Meaning | undefined;
+  readonly meaning: LogicalType | undefined;
   readonly isAligned: boolean;
 }
 
@@ -71,7 +71,7 @@ export async function* pointsIn(disk: Disk, path: string, options: SeriesOptions
         else {
           const left = without(item, last.deleted);
           const kind = {
-            meaning: isMeaning(chunk.type.name) ? chunk.type.name : undefined,
+            meaning: isLogicalType(chunk.type.name) ? chunk.type.name : undefined,
             isAligned: chunk.has === "values",
           };
           if (left.times.length > 0) yield { is: "points", device: device.path, measurement, ...left, ...kind };

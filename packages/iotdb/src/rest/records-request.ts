@@ -3,8 +3,8 @@ import type { SentRows } from "@ringtide/session";
 import {
   type Column,
   columnFromValues,
+  type LogicalType,
   MAX_PLAIN_ROWS,
-  type Meaning,
   type RowBatch,
   RowBuilder,
   layoutOf as rowLayoutOf,
@@ -86,7 +86,7 @@ const PARTS = [0];
 function columnsOf(rows: readonly Row[]): SentRows {
   const { device, layout } = rows[0] as Row;
   const measurements: string[] = [];
-  const meanings: (Meaning | undefined)[] = [];
+  const meanings: (LogicalType | undefined)[] = [];
   const columns: Column[] = [];
   for (const [i, field] of layout.entries()) {
     const values = rows.map((row) => row.values[i]);

@@ -32,7 +32,7 @@ import {
   type EncoderVersion,
   encodeBlock,
   isBytesType,
-  isMeaning,
+  isLogicalType,
   RowBuilder,
   tabletBatches,
   typeOf,
@@ -151,7 +151,7 @@ export class InsertStream {
     }
     // A spread would lose the fields that were not sent, because a message inherits their defaults from its prototype.
     const given = request.blocks.map(({ device, measurements, block, meanings }) => {
-      return { device, measurements, block, meanings: meaningsOf(device, meanings) };
+      return { device, measurements, block, meanings: logicalTypesOf(device, meanings) };
     });
     const insert = (blocks: readonly DeviceBlock[]) =>
       sessions.insert(session, request, { kind: "blocks", blocks }, aligned);
@@ -240,7 +240,7 @@ function rowsOf({ device, times, columns }: RawTablet): DeviceRows {
   return {
     device,
     measurements: columns.map(({ name }) => name),
-    meanings: meaningsOf(
+    meanings: logicalTypesOf(
       device,
       columns.map(({ meaning }) => meaning),
     ),
@@ -249,11 +249,11 @@ function rowsOf({ device, times, columns }: RawTablet): DeviceRows {
   };
 }
 
-function meaningsOf(device: string, names: readonly string[]): DeviceBlock["meanings"] {
+function logicalTypesOf(device: string, names: readonly string[]): DeviceBlock["meanings"] {
   if (names.every((name) => name === "")) return undefined;
   return names.map((name) => {
     if (name === "") return undefined;
-    if (isMeaning(name)) return name;
+    if (isLogicalType(name)) return name;
     throw shape(device, `unknown logical column type '${name.slice(0, 40)}': use STRING, DATE or TIMESTAMP`);
   });
 }

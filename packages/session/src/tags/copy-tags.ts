@@ -1,4 +1,4 @@
-import { asRingtideError, counted, inLanes, RingtideError, splitSeries } from "@ringtide/common";
+import { asRingtideError, counted, forEachConcurrently, RingtideError, splitSeries } from "@ringtide/common";
 import { hasDevicePairs } from "@ringtide/engine";
 import type { SelectIntoStatement } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
@@ -54,7 +54,7 @@ async function copyTags(
     const bySource = Map.groupBy(batch, sourceOf);
     const devices = new Set(bySource.keys().map((path) => splitSeries(path).device));
     const changes: SeriesChange[] = [];
-    await inLanes(devices, CONCURRENT_LISTINGS, async (device) => {
+    await forEachConcurrently(devices, CONCURRENT_LISTINGS, async (device) => {
       for await (const listed of editor.list(`${device}.*!`))
         for (const { path, alias, tags, attributes, settings } of listed) {
           const names = alias !== undefined && mayRead(device) ? [path, `${device}.${alias}`] : [path];

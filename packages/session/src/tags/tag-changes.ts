@@ -1,5 +1,13 @@
 import { type ClusterApi, requireFeature, requireWritable } from "@ringtide/cluster";
-import { asRingtideError, hasCode, inLanes, Pacer, RingtideError, randomId, supports } from "@ringtide/common";
+import {
+  asRingtideError,
+  forEachConcurrently,
+  hasCode,
+  Pacer,
+  RingtideError,
+  randomId,
+  supports,
+} from "@ringtide/common";
 import type { Alteration, Pairs } from "@ringtide/engine";
 import { executeQuery, OWN_ANSWERS, type QueryStatement } from "@ringtide/query";
 import { valuesIn } from "@ringtide/tsfile";
@@ -135,7 +143,7 @@ export class TagEditor {
     for (let from = 0; from < changes.length; from += BATCH_SERIES) {
       this.#query.check();
       const batch = changes.slice(from, from + BATCH_SERIES);
-      await inLanes(batch, batch.length, (change) => this.#write(change));
+      await forEachConcurrently(batch, batch.length, (change) => this.#write(change));
     }
   }
 

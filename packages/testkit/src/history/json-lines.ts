@@ -35,7 +35,7 @@ function parseLine(line: string, name: string): Operation {
   const fields: Readonly<Record<string, unknown>> = { ...parsed };
   for (const field of Object.keys(fields)) if (!FIELDS.has(field)) throw malformed(name, `unknown field '${field}'`);
   const operation = operationOf(fields, name);
-  checkMeaning(operation, name);
+  checkLogicalType(operation, name);
   return operation;
 }
 
@@ -52,7 +52,7 @@ function operationOf(fields: Readonly<Record<string, unknown>>, name: string): O
   return { client, op, key, value, call, return: returned, ...(ok === false && { ok }) };
 }
 
-function checkMeaning({ op, value, call, return: returned, ok }: Operation, name: string): void {
+function checkLogicalType({ op, value, call, return: returned, ok }: Operation, name: string): void {
   if (returned !== null && returned < call)
     throw malformed(name, `it returns at ${returned}, before its call at ${call}`);
   if (op === "write" && value === null) throw malformed(name, "a write must have a value");

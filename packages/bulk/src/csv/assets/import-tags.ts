@@ -1,5 +1,5 @@
 import { sql } from "@ringtide/client";
-import { counted, hasCode, inLanes, splitPath } from "@ringtide/common";
+import { counted, forEachConcurrently, hasCode, splitPath } from "@ringtide/common";
 import type { Progress } from "@ringtide/program";
 import { pairsClause } from "../../writing/properties.ts";
 import type { WriteParts } from "../ingest/batch.ts";
@@ -50,7 +50,7 @@ export async function importTags(
   // A row also tags the devices below its path. Deeper rows are applied later, so the most specific one wins.
   const byDepth = [...Map.groupBy(assets, ({ device }) => splitPath(device).length)].sort(([a], [b]) => a - b);
   try {
-    for (const [, level] of byDepth) await inLanes(level, CONCURRENT_STATEMENTS, tagDevice);
+    for (const [, level] of byDepth) await forEachConcurrently(level, CONCURRENT_STATEMENTS, tagDevice);
   } catch (error) {
     say(`the import stopped after ${counted(counts.devices, "device")}; run the same command again to complete it`);
     throw error;

@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import { inLanes, type Precision, plainNode } from "@ringtide/common";
+import { forEachConcurrently, type Precision, plainNode } from "@ringtide/common";
 import { MAX_BLOCK_COLUMNS, type SeriesTypeName } from "@ringtide/tsfile";
 import { type Tag, withTags } from "../columns/tag-columns.ts";
 import type { Rejected } from "../ingest/batch.ts";
@@ -99,7 +99,7 @@ class InfluxTargets {
     }
     const unknown = new Map<string, TableRow>();
     for (const row of rows) if (!this.#known.has(row.key)) unknown.set(row.key, row);
-    await inLanes(unknown, QUERIES_AT_ONCE, async ([key, row]) => {
+    await forEachConcurrently(unknown, QUERIES_AT_ONCE, async ([key, row]) => {
       this.#known.set(ownText(key), await this.#find(row));
       this.#knownSeries += row.table.values.length;
     });

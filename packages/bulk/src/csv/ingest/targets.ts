@@ -1,5 +1,5 @@
 import type { Session } from "@ringtide/client";
-import { asRingtideError, inLanes, splitPath } from "@ringtide/common";
+import { asRingtideError, forEachConcurrently, splitPath } from "@ringtide/common";
 import { ownPath } from "@ringtide/sql";
 import { MAX_BLOCK_COLUMNS, type SeriesTypeName } from "@ringtide/tsfile";
 import { keyOf, nodeOf } from "../columns/column-headers.ts";
@@ -78,7 +78,7 @@ export class Targets {
       const key = keyOf(record.fields, plan);
       if (!this.#known.has(key)) unknown.set(key, record);
     }
-    await inLanes(unknown, QUERIES_AT_ONCE, async ([key, { fields }]) => {
+    await forEachConcurrently(unknown, QUERIES_AT_ONCE, async ([key, { fields }]) => {
       this.#known.set(ownText(key), await this.#find(fields));
     });
   }
@@ -101,7 +101,7 @@ export class Targets {
     );
     if (named instanceof Refusal) return named;
     const targets: Target[] = [];
-    await inLanes(
+    await forEachConcurrently(
       Map.groupBy(columns, ({ device }) => device ?? named),
       QUERIES_AT_ONCE,
       async ([device, own]) => {

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
-import { deferred, inLanes } from "../src/index.ts";
+import { deferred, forEachConcurrently } from "../src/index.ts";
 
 it("limits concurrency, starts nothing after a failure, and waits for running calls", async () => {
   const slow = deferred<void>();
   const events: string[] = [];
-  const done = inLanes([1, 2, 3, 4], 2, async (item) => {
+  const done = forEachConcurrently([1, 2, 3, 4], 2, async (item) => {
     events.push(`start ${item}`);
     if (item === 1) await slow.promise;
     if (item === 3) throw new Error("third");

@@ -14,7 +14,7 @@ import {
 import type { LooseValue } from "../api.ts";
 
 /** Throws FRAME_MALFORMED if the logical type (`meaning`) is not stored as `type`. */
-export function checkMeaning(path: string, { type, meaning }: Typed): void {
+export function checkLogicalType(path: string, { type, meaning }: Typed): void {
   if (meaning === undefined || storedType(SeriesType[meaning]) === type) return;
   throw new RingtideError("FRAME_MALFORMED", `${path}: a ${meaning} is not stored as ${typeName(type)}`);
 }

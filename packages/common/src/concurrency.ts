@@ -1,13 +1,17 @@
 import { allEnded } from "./time.ts";
 
 /**
- * Calls `work` for each item, with at most `lanes` calls running concurrently. After a failure no new call starts.
+ * Calls `work` for each item, with at most `concurrency` calls running concurrently. After a failure no new call starts.
  * Settles only when all running calls have ended.
  */
-export function inLanes<T>(items: Iterable<T>, lanes: number, work: (item: T) => Promise<void>): Promise<void> {
+export function forEachConcurrently<T>(
+  items: Iterable<T>,
+  concurrency: number,
+  work: (item: T) => Promise<void>,
+): Promise<void> {
   const waiting = items[Symbol.iterator]();
   let hasFailed = false;
-  const lane = async () => {
+  const worker = async () => {
     try {
       for (let next = waiting.next(); next.done !== true && !hasFailed; next = waiting.next()) await work(next.value);
     } catch (error) {
@@ -15,5 +19,5 @@ export function inLanes<T>(items: Iterable<T>, lanes: number, work: (item: T) =>
       throw error;
     }
   };
-  return allEnded(Array.from({ length: lanes }, lane));
+  return allEnded(Array.from({ length: concurrency }, worker));
 }
