@@ -39,7 +39,7 @@ export function unformedNode(
     calls: { nowMs: 0, inserted: () => undefined, done: () => undefined, failed: () => undefined },
     protocols: { written: () => undefined, refused: () => undefined, adjusted: () => undefined },
     openPort: endpointPort(config, endpoint, opener, logger),
-    serveGuests: () => undefined,
+    serveFallbackProtocol: () => undefined,
     writeProblem: () => "no cluster",
     serving: () => {
       throw new RingtideError("NOT_FORMED", "no cluster");

@@ -131,7 +131,7 @@ export class Deadline {
   readonly timeoutMs: number;
   readonly clock: Clock;
   #endMs: number;
-  #restsSinceMs: number | undefined;
+  #pausedSinceMs: number | undefined;
 
   constructor(clock: Clock, timeoutMs: number) {
     this.timeoutMs = timeoutMs;
@@ -141,22 +141,22 @@ export class Deadline {
 
   /** The remaining time, or 0 once the deadline has passed. */
   get leftMs(): number {
-    return Math.max(0, this.#endMs - (this.#restsSinceMs ?? this.clock.monotonicMs()));
+    return Math.max(0, this.#endMs - (this.#pausedSinceMs ?? this.clock.monotonicMs()));
   }
 
   get isOver(): boolean {
     return this.leftMs === 0;
   }
 
-  /** Pauses the deadline until `goOn` is called, for example while the operation waits for its client. */
-  rest(): void {
-    this.#restsSinceMs ??= this.clock.monotonicMs();
+  /** Pauses the deadline until `resume` is called, for example while the operation waits for its client. */
+  pause(): void {
+    this.#pausedSinceMs ??= this.clock.monotonicMs();
   }
 
-  goOn(): void {
-    if (this.#restsSinceMs === undefined) return;
-    this.#endMs += this.clock.monotonicMs() - this.#restsSinceMs;
-    this.#restsSinceMs = undefined;
+  resume(): void {
+    if (this.#pausedSinceMs === undefined) return;
+    this.#endMs += this.clock.monotonicMs() - this.#pausedSinceMs;
+    this.#pausedSinceMs = undefined;
   }
 
   /** A deadline for a part of the work. It ends `timeoutMs` from now, but not after this one. */

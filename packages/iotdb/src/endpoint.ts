@@ -1,6 +1,6 @@
 import { createServer, type Socket } from "node:net";
 import { asRingtideError, type EndpointName, RingtideError, type Timer } from "@ringtide/common";
-import { type Guest, type Port, remoteOf, TLS_ONLY } from "@ringtide/rpc";
+import { type FallbackConnection, type Port, remoteOf, TLS_ONLY } from "@ringtide/rpc";
 import type { Endpoint, EndpointHost } from "@ringtide/session";
 import { Frames } from "@ringtide/thrift";
 import { answer } from "./calls.ts";
@@ -33,10 +33,10 @@ export const iotdbEndpoint: Endpoint = {
       maxMessageBytes: config.raftLogBufferSize * MESSAGE_FACTOR,
     });
     const port = await openPort(host, clients);
-    const guestPort = host.serveGuests(
-      (socket, guest) => void clients.accept(socket, { endpoint: "client", ...guest }),
+    const fallbackPort = host.serveFallbackProtocol(
+      (socket, fallback) => void clients.accept(socket, { endpoint: "client", ...fallback }),
     );
-    return { port: port?.address.port ?? guestPort, close: (graceMs) => clients.close(port, graceMs) };
+    return { port: port?.address.port ?? fallbackPort, close: (graceMs) => clients.close(port, graceMs) };
   },
 };
 
@@ -67,7 +67,7 @@ async function openPort(host: EndpointHost, clients: Clients): Promise<Port | un
 }
 
 /** The port through which a client connected. */
-interface Arrival extends Guest {
+interface Arrival extends FallbackConnection {
   readonly endpoint: EndpointName;
 }
 

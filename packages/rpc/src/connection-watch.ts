@@ -4,7 +4,7 @@ import { TLSSocket } from "node:tls";
 import type { RingtideError } from "@ringtide/common";
 import { queuedBytes } from "./keep-alive.ts";
 import type { Reading } from "./serve-calls.ts";
-import { GOODBYE_MS, GUEST_BYTE, THRIFT_BYTES, TLS_HANDSHAKE } from "./settings.ts";
+import { FALLBACK_BYTE, GOODBYE_MS, THRIFT_BYTES, TLS_HANDSHAKE } from "./settings.ts";
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 
@@ -71,11 +71,11 @@ export class ConnectionWatch {
       if (!Buffer.isBuffer(chunk)) return;
       seen = Buffer.concat([seen, chunk]);
       const compared = Math.min(seen.length, PREFACE.length);
-      const guest = seen[0] === GUEST_BYTE ? other : PAGE_BYTES.includes(seen[0]) ? page : undefined;
-      if (guest !== undefined) {
+      const fallback = seen[0] === FALLBACK_BYTE ? other : PAGE_BYTES.includes(seen[0]) ? page : undefined;
+      if (fallback !== undefined) {
         stop();
         socket.unshift(seen);
-        guest();
+        fallback();
       } else if (seen.compare(PREFACE, 0, compared, 0, compared) !== 0) {
         this.report(this.#wrongPreface(seen[0]));
         if (HTTP_1.test(seen.toString("latin1"))) socket.end(WRONG_HTTP, () => socket.destroy());
@@ -104,7 +104,7 @@ export class ConnectionWatch {
 
   #wrongPreface(first: number | undefined): string {
     if (first === TLS_HANDSHAKE) return "the caller uses TLS, and this port does not: tls=off";
-    const isThrift = first === GUEST_BYTE || THRIFT_BYTES.includes(first);
+    const isThrift = first === FALLBACK_BYTE || THRIFT_BYTES.includes(first);
     return (isThrift ? this.thriftCallers : undefined) ?? "the first bytes are not an HTTP/2 preface";
   }
 

@@ -32,18 +32,18 @@ import {
 import { announceTls } from "./tls-announcement.ts";
 
 /** A connection that speaks another protocol, such as Thrift or HTTP/1, on a gRPC port. */
-export interface Guest {
+export interface FallbackConnection {
   /** Set if the connection must be rejected with this error. */
   readonly refusal: RingtideError | undefined;
   readonly reports: PortReports;
 }
 
 /** Serves such connections, and is responsible for closing them. They count toward the port's connection limit. */
-export type Guests = (socket: Socket, guest: Guest) => void;
+export type FallbackProtocol = (socket: Socket, fallback: FallbackConnection) => void;
 
 export interface ListenerEnvironment {
-  readonly guests: Guests | undefined;
-  readonly pages: Guests | undefined;
+  readonly fallbackProtocol: FallbackProtocol | undefined;
+  readonly pages: FallbackProtocol | undefined;
   readonly clock: Clock;
   readonly ports: PortOpener;
   readonly prefaceTimeoutMs: number;
@@ -148,8 +148,8 @@ class GrpcListener implements Listener, CallHost {
       this.#countConnections();
     });
     this.#countConnections();
-    const { guests, pages } = this.#environment;
-    const handOver = (to: Guests | undefined) =>
+    const { fallbackProtocol, pages } = this.#environment;
+    const handOver = (to: FallbackProtocol | undefined) =>
       to &&
       (() => {
         clearTimeout(silence);
@@ -161,17 +161,17 @@ class GrpcListener implements Listener, CallHost {
         clearTimeout(silence);
         this.#serve(connection, socket);
       },
-      handOver(guests),
+      handOver(fallbackProtocol),
       handOver(pages),
     );
   }
 
-  #handOver(socket: Socket, { remote, refusal }: ConnectionWatch, guests: Guests): void {
+  #handOver(socket: Socket, { remote, refusal }: ConnectionWatch, fallbackProtocol: FallbackProtocol): void {
     this.#connections.delete(remote);
     refusal?.report?.();
     if (this.#port === undefined) return;
     const { budget, reports } = this.#port;
-    guests(socket, { refusal: refusal?.error ?? budget?.refusalOf(remote), reports });
+    fallbackProtocol(socket, { refusal: refusal?.error ?? budget?.refusalOf(remote), reports });
   }
 
   #tooMany(): Refusal {

@@ -3,7 +3,7 @@ import type { Clock, Logger, Metrics, Net } from "@ringtide/common";
 import type { CallTls } from "./call-tls.ts";
 import { GrpcConnection } from "./connection.ts";
 import { GzipThreads } from "./gzip.ts";
-import { type Guests, startListener } from "./listener.ts";
+import { type FallbackProtocol, startListener } from "./listener.ts";
 import { LogLimit } from "./log-limit.ts";
 import { PortOpener, type PortRules } from "./port.ts";
 import {
@@ -25,9 +25,9 @@ export interface NetOptions {
   /** Which connections a service's port accepts. Default: plaintext, from any address. */
   readonly rulesOf?: (service: string) => PortRules;
   /** Serves other protocols on a service's port. Default: such connections count as malformed. */
-  readonly guestsOf?: (service: string) => Guests | undefined;
+  readonly fallbackProtocolOf?: (service: string) => FallbackProtocol | undefined;
   /** Serves HTTP/1 page requests, on any port. Default: they get a response saying that the port speaks gRPC. */
-  readonly pages?: Guests;
+  readonly pages?: FallbackProtocol;
   /** The TLS settings for outgoing connections. Default: plaintext. */
   readonly tls?: CallTls;
   /** How long a new connection may stay silent. Default: 10 s. */
@@ -67,8 +67,8 @@ export function createNet(options: NetOptions): Net {
   return {
     listen(address, listenOptions) {
       const ports = new PortOpener(options.rulesOf?.(listenOptions.service) ?? {}, options);
-      const guests = options.guestsOf?.(listenOptions.service);
-      return startListener(address, listenOptions, { ...environment, ports, guests, pages: options.pages });
+      const fallbackProtocol = options.fallbackProtocolOf?.(listenOptions.service);
+      return startListener(address, listenOptions, { ...environment, ports, fallbackProtocol, pages: options.pages });
     },
     connect: (address, connectOptions) => new GrpcConnection(address, connectOptions, linkOptions),
     resolves: (host) =>

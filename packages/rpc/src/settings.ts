@@ -79,7 +79,7 @@ export const TLS_HANDSHAKE = 0x16;
  * The first byte of a framed Thrift connection: the high byte of the first message's length, which is short. Neither
  * HTTP/2 nor TLS starts with it.
  */
-export const GUEST_BYTE = 0;
+export const FALLBACK_BYTE = 0;
 
 /** The first bytes of unframed Thrift messages. */
 export const THRIFT_BYTES: readonly (number | undefined)[] = [0x80, 0x82];

@@ -1,7 +1,7 @@
 import type { ClusterOptions, ClusterVersion, Ports } from "@ringtide/cluster";
 import type { Compression, Compute, Config, EndpointName, HttpClient, Mailer, Passwords } from "@ringtide/common";
 import type { ScanThreads } from "@ringtide/query";
-import type { Certificates, Guests, OpenEndpointPort } from "@ringtide/rpc";
+import type { Certificates, FallbackProtocol, OpenEndpointPort } from "@ringtide/rpc";
 import type { Audit, ReceiversConfig } from "@ringtide/session";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { OpenFileBudget } from "./open-file-budget.ts";
@@ -11,7 +11,7 @@ import type { ConfigReload } from "./reload.ts";
 export interface EndpointSockets {
   portOf(endpoint: EndpointName): OpenEndpointPort;
   /** Registers the handler for other protocols on the client port, and returns that port. */
-  serveGuests(guests: Guests): number;
+  serveFallbackProtocol(fallbackProtocol: FallbackProtocol): number;
 }
 
 export interface NodeOptions {

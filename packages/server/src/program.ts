@@ -165,8 +165,8 @@ async function openResources(
     environment.logger.info("open file limit", { limit, maxClientConnections: openFiles.connections.limit() });
   const rules = await openEndpointRules(config, home, environment, openFiles?.connections);
   const sockets = new RealSockets(config, rules, environment);
-  const guestsOf = (service: string) => (service === CLIENT_SERVICE ? sockets.admit : undefined);
-  const net = createNet({ ...environment, ...rules.net, guestsOf });
+  const fallbackProtocolOf = (service: string) => (service === CLIENT_SERVICE ? sockets.admit : undefined);
+  const net = createNet({ ...environment, ...rules.net, fallbackProtocolOf });
   return { net, disk: openFiles?.dataFiles.disk ?? MACHINE.disk, sockets, certificates: rules.certificates, openFiles };
 }
 

@@ -1,6 +1,6 @@
 import type { ClusterApi } from "@ringtide/cluster";
 import type { Address, Clock, Config, ErrorCode, Logger, NodeId, Random, ThreadPool } from "@ringtide/common";
-import type { Guests, OpenEndpointPort } from "@ringtide/rpc";
+import type { FallbackProtocol, OpenEndpointPort } from "@ringtide/rpc";
 import type { Principal } from "./access/principal.ts";
 import type { SessionService } from "./service.ts";
 
@@ -31,8 +31,8 @@ export interface EndpointHost {
   readonly protocols: ProtocolCounts;
   /** Opens the listener's configured port, with its allowlist and TLS settings. */
   readonly openPort: OpenEndpointPort;
-  /** Registers a handler for other protocols ("guests") on the client port. Returns that port, if there is one. */
-  readonly serveGuests: (guests: Guests) => number | undefined;
+  /** Registers a handler for other protocols on the client port. Returns that port, if there is one. */
+  readonly serveFallbackProtocol: (fallbackProtocol: FallbackProtocol) => number | undefined;
   /** Throws while the node cannot serve clients. */
   readonly serving: () => ServingNode;
   /** Returns why the node cannot accept writes now, or undefined if it can. It contacts no other node. */

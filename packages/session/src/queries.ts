@@ -63,7 +63,7 @@ export class QueryTime {
   /** Starts or resumes the execution timer. */
   work(): void {
     const { timeoutMs } = this.#limits;
-    this.deadline.goOn();
+    this.deadline.resume();
     this.#in(this.deadline.leftMs, () =>
       this.#limits.end(new RingtideError("QUERY_TIMEOUT", `the query took longer than ${msText(timeoutMs)}`)),
     );
@@ -72,13 +72,13 @@ export class QueryTime {
   /** Starts the wait for admission, which does not count as execution time. */
   queue(): void {
     const { unreadMs, end } = this.#limits;
-    this.deadline.rest();
+    this.deadline.pause();
     this.#in(unreadMs, () => end(new RingtideError("OVERLOADED", `the query waited ${msText(unreadMs)} in the queue`)));
   }
 
   /** Starts the wait for the client. */
   rest(): void {
-    this.deadline.rest();
+    this.deadline.pause();
     this.#waitForClient(0);
   }
 

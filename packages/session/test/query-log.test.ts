@@ -25,7 +25,7 @@ it("a slow query is logged once, with what it read; waiting does not count", () 
   const waits = begin();
   const works = begin();
   nowMs += 500;
-  waits.deadline.rest();
+  waits.deadline.pause();
   nowMs += 700;
   waits.end(QUERY);
   expect(lines).toEqual([]);

@@ -14,7 +14,7 @@ import {
 } from "@ringtide/common/node";
 import { Collector, type CollectorStatus } from "@ringtide/export";
 import { netToNode, runService, type ServiceArguments, statusServer, takeLock } from "@ringtide/program";
-import { Certificates, createNet, type Guests, type PortRules } from "@ringtide/rpc";
+import { Certificates, createNet, type FallbackProtocol, type PortRules } from "@ringtide/rpc";
 import { ownerEndpointOf } from "../owner-endpoint.ts";
 import { directoriesOf, requireSameDisk } from "./directories.ts";
 
@@ -96,7 +96,7 @@ async function run({ home, ...place }: ServiceArguments, signal: AbortSignal): P
   const disk = createDisk();
   for (const node of nodes) await requireSameDisk(disk, node);
   const server = statusServer("Ringtide collector", (visitor) => shownTo(visitor, collector.status));
-  const pages: Guests = (socket, { refusal }) => {
+  const pages: FallbackProtocol = (socket, { refusal }) => {
     if (refusal === undefined) server.emit("connection", socket);
     else socket.destroy();
   };

@@ -121,7 +121,7 @@ export class StatementRun {
   /** Starts or resumes the timeout. */
   work(): void {
     if (this.#abort.signal.aborted) return;
-    this.#deadline.goOn();
+    this.#deadline.resume();
     const { leftMs, timeoutMs } = this.#deadline;
     this.#timer = this.#parts.clock.setTimer(leftMs, () =>
       this.#abort.abort(new RingtideError("QUERY_TIMEOUT", `the query took longer than ${msText(timeoutMs)}`)),
@@ -131,7 +131,7 @@ export class StatementRun {
   /** Pauses the timeout while the client reads. The HTTP server limits that wait. */
   rest(): void {
     this.#timer?.cancel();
-    this.#deadline.rest();
+    this.#deadline.pause();
   }
 
   /** Also ends the queries that were not read to their end. */

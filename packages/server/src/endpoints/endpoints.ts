@@ -92,7 +92,7 @@ export class Endpoints {
       writeThreads: ports.writeThreads,
       protocols: this.#protocols,
       openPort: this.#portOf(endpoint),
-      serveGuests: (guests) => sockets?.serveGuests(guests),
+      serveFallbackProtocol: (fallbackProtocol) => sockets?.serveFallbackProtocol(fallbackProtocol),
       writeProblem: () => this.#parts.readiness.writeProblem(),
       serving: () => {
         const { cluster, sessions } = this.#parts.readiness.requireForSession();

@@ -1,5 +1,5 @@
 import type { Clock, Config, EndpointName, Logger, Metrics } from "@ringtide/common";
-import { endpointPort, type Guests, PortOpener } from "@ringtide/rpc";
+import { endpointPort, type FallbackProtocol, PortOpener } from "@ringtide/rpc";
 import type { EndpointSockets } from "../node-options.ts";
 import type { EndpointRules } from "./endpoint-rules.ts";
 
@@ -14,7 +14,7 @@ export class RealSockets implements EndpointSockets {
   readonly #config: Config;
   readonly #rules: EndpointRules;
   readonly #environment: Environment;
-  #guests: Guests | undefined;
+  #fallbackProtocol: FallbackProtocol | undefined;
 
   constructor(config: Config, rules: EndpointRules, environment: Environment) {
     this.#config = config;
@@ -27,17 +27,17 @@ export class RealSockets implements EndpointSockets {
     return endpointPort(this.#config, endpoint, ports, this.#environment.logger);
   }
 
-  serveGuests(guests: Guests): number {
-    this.#guests = guests;
+  serveFallbackProtocol(fallbackProtocol: FallbackProtocol): number {
+    this.#fallbackProtocol = fallbackProtocol;
     return this.#config.clusterRpcPort;
   }
 
   /**
-   * Takes over connections to the client port that speak another protocol ("guests"). Their handler is registered
+   * Takes over connections to the client port that speak another protocol. Their handler is registered
    * shortly after that port opens; until then they are closed.
    */
-  readonly admit: Guests = (socket, guest) => {
-    if (this.#guests === undefined) socket.destroy();
-    else this.#guests(socket, guest);
+  readonly admit: FallbackProtocol = (socket, fallback) => {
+    if (this.#fallbackProtocol === undefined) socket.destroy();
+    else this.#fallbackProtocol(socket, fallback);
   };
 }

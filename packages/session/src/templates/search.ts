@@ -72,9 +72,9 @@ export async function* rowsFound(
   try {
     const { batches } = await cluster.data.read(how, (view) => executeQuery(statement, view, options));
     for await (const batch of batches) {
-      deadline.rest();
+      deadline.pause();
       yield batch;
-      deadline.goOn();
+      deadline.resume();
     }
   } finally {
     abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended"));

@@ -3,23 +3,23 @@ import { connect as connectPlain, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { type Network, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
-import { createNet, type Guests, type PortRules } from "@ringtide/rpc";
+import { createNet, type FallbackProtocol, type PortRules } from "@ringtide/rpc";
 import { expect, it, onTestFinished } from "vitest";
 import { HOST, unformedNode } from "../../../test/support/endpoints.ts";
 import { authority, certificatesOf } from "../../../test/support/tls.ts";
 import { iotdbEndpoint } from "../src/index.ts";
 import { logIn } from "./log-in.ts";
 
-/** Opens a port for another protocol that also accepts IoTDB clients ("guests"), and returns its number. */
+/** Opens a port for another protocol that also accepts IoTDB clients, and returns its number. */
 async function openPort(rules: PortRules, maxConnections = 5): Promise<number> {
   const environment = { logger: nullLogger, metrics: createMetrics(), clock: systemClock };
-  let admit: Guests | undefined;
-  const serveGuests = (guests: Guests) => {
-    admit = guests;
+  let admit: FallbackProtocol | undefined;
+  const serveFallbackProtocol = (fallbackProtocol: FallbackProtocol) => {
+    admit = fallbackProtocol;
     return undefined;
   };
-  const endpoint = await iotdbEndpoint.open({ ...unformedNode("iotdb", { maxConnections }), serveGuests });
-  const net = createNet({ ...environment, rulesOf: () => rules, guestsOf: () => admit });
+  const endpoint = await iotdbEndpoint.open({ ...unformedNode("iotdb", { maxConnections }), serveFallbackProtocol });
+  const net = createNet({ ...environment, rulesOf: () => rules, fallbackProtocolOf: () => admit });
   const listener = await net.listen(
     { host: HOST, port: 0 },
     { service: "other", handlers: {}, maxConnections, maxMessageBytes: 1000 },
@@ -40,13 +40,13 @@ it.each([
   ["optional", true, "no cluster"],
   ["required", false, /accepts only TLS connections/],
   ["required", true, "no cluster"],
-])("with tls=%s a guest with TLS=%s gets: %s", async (mode, isTls, expected) => {
+])("with tls=%s an IoTDB client with TLS=%s gets: %s", async (mode, isTls, expected) => {
   const tls = { certificates: await certificatesOf(), isRequired: mode === "required", asksCertificate: false };
   const port = await openPort(mode === "off" ? {} : { tls });
   expect(await logIn(dial(port, isTls))).toMatch(expected);
 });
 
-it("guests count as connections of the port, and are told when there are too many", async () => {
+it("IoTDB clients count as connections of the port, and are told when there are too many", async () => {
   const port = await openPort({}, 1);
   const first = dial(port);
   expect(await logIn(first)).toBe("no cluster");
@@ -58,7 +58,7 @@ it("guests count as connections of the port, and are told when there are too man
   await expect.poll(() => logIn(dial(port))).toBe("no cluster");
 });
 
-it("guests from outside the port's allowlist are not served", async () => {
+it("IoTDB clients from outside the port's allowlist are not served", async () => {
   const elsewhere: Network = { address: "10.0.0.0", prefixBits: 8, family: "ipv4" };
   expect(await logIn(dial(await openPort({ allowed: [elsewhere] })))).toMatch(/closed|ECONNRESET|EPIPE/);
 });
