@@ -7,7 +7,7 @@ import { type Changes, soundCluster } from "./support/cluster-facts.ts";
 /** Only a request with a storage group uses the cluster. */
 const cluster = {} as RunningCluster;
 /** Nodes 1, 2 and 3 have the group. */
-const FROM_3 = { kind: "full", node: 2, from: 3, group: "data(1,0)" };
+const FROM_3 = { kind: "full", node: 2, from: 3, group: "data(1,0)" } as const;
 const order = (changed: Readonly<Record<number, Changes | undefined>>) =>
   orderOf(cluster, soundCluster(changed), FROM_3);
 const has = (digest: string) => ({ stateDigests: [{ index: 4000, digest }] });
