@@ -80,29 +80,11 @@ export class ReplicaFiles {
     const passed = (bytes: number, signal: AbortSignal) => this.repairRate.passed(bytes, signal);
     const onRotten = (group: GroupNumber, name: string) => this.#verify(group, name);
     const leastRoomBytes = () => diskWatch.freeBytes - diskReserveBytes;
-    const links = {
-      disk,
-      disks,
-      clock,
-      logger,
-      replicas,
-      replicaHealth,
-      confirmState,
-      diskLevel,
-      roomBytes: leastRoomBytes,
-    };
+    const storage = { disk, disks, clock, logger, diskLevel };
+    const links = { ...storage, replicas, replicaHealth, confirmState, roomBytes: leastRoomBytes };
     this.rangeLinks = new RangeLinks(links, guard.trashFor);
     this.backupLinks = new BackupLinks({ ...links, snapshotBytesPerSecond, onRotten });
-    this.quarantine = new Quarantine({
-      disk,
-      disks,
-      clock,
-      logger,
-      metrics,
-      diskLevel,
-      dataDirectory,
-      time: parts.time,
-    });
+    this.quarantine = new Quarantine({ ...storage, metrics, dataDirectory, time: parts.time });
     this.repairRate = new RepairRate(clock);
     const transfer = { disk: this.space.disk, disks, clock, logger, replicas, connectionTo, makeRoom, passed };
     const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };

@@ -159,18 +159,8 @@ export class RunningCluster implements ClusterApi {
     this.#moves = this.#createMoves();
     this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes, this.#moves, trash);
     const { snapshots, quarantine, fileRepair, repairRate, lostFiles } = files;
-    const repair = {
-      ...common,
-      disk,
-      replicas,
-      membership,
-      transport,
-      peers,
-      replicaHealth,
-      suspects,
-      snapshots,
-      quarantine,
-    };
+    const network = { membership, transport, peers };
+    const repair = { ...common, ...network, disk, replicas, replicaHealth, suspects, snapshots, quarantine };
     this.examination = new Examination(repair);
     this.losses = new Losses({ ...repair, lostFiles, statuses });
     this.comparison = new Comparison(repair);

@@ -26,7 +26,7 @@ export function encodeJson(value: unknown): Uint8Array {
 }
 
 /** For calls that change nothing. If a machine has restarted, the first call on an idle connection to it is reset. */
-export async function retryOnReset<Answer>(call: () => Promise<Answer>): Promise<Answer> {
+export async function retryOnReset<T>(call: () => Promise<T>): Promise<T> {
   try {
     return await call();
   } catch (error) {

@@ -69,13 +69,13 @@ export class TrashCalls {
     throw new RingtideError("NET_CLOSED", "the call ended before the purge had finished");
   }
 
-  #ask(node: NodeId, question: TrashRequest, waitMs: number, signal: AbortSignal): AsyncIterable<Uint8Array> {
+  #ask(node: NodeId, request: TrashRequest, waitMs: number, signal: AbortSignal): AsyncIterable<Uint8Array> {
     const { self, options, coordinator, transport } = this.#parts;
-    if (node === self) return this.#answer(question, signal);
+    if (node === self) return this.#answer(request, signal);
     if (!coordinator.isAlive(node)) throw new RingtideError("NET_UNREACHABLE", `node ${node} does not respond`);
-    const request = encodeMessage(JsonText, { json: JSON.stringify(question) });
+    const message = encodeMessage(JsonText, { json: JSON.stringify(request) });
     return eachWithin(
-      (ended) => transport.bulkConnection(node).serverStream("Trash", request, { timeoutMs: CALL_MS, signal: ended }),
+      (ended) => transport.bulkConnection(node).serverStream("Trash", message, { timeoutMs: CALL_MS, signal: ended }),
       { clock: options.ports.clock, timeoutMs: () => waitMs, what: `node ${node} sent no more of its trash`, signal },
     );
   }
@@ -84,19 +84,19 @@ export class TrashCalls {
     return this.#answer(JSON.parse(decodeMessage(JsonText, request, "trash request").json) as TrashRequest, signal);
   }
 
-  async *#answer(question: TrashRequest, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    switch (question.kind) {
+  async *#answer(request: TrashRequest, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    switch (request.kind) {
       case "list":
         for (const folder of this.#ownFolders()) yield utf8Bytes(JSON.stringify(folder));
         break;
       case "room":
-        yield utf8Bytes(String(await this.#parts.trash.roomBytes(question.number)));
+        yield utf8Bytes(String(await this.#parts.trash.roomBytes(request.number)));
         break;
       case "purge":
         yield* this.#purgeOwn(signal);
         break;
       case "read":
-        yield* this.#readOwn(question, signal);
+        yield* this.#readOwn(request, signal);
         break;
     }
   }

@@ -236,19 +236,17 @@ it("ingests what another cluster sends in all groups exactly once, whatever dies
     return { kind: "rows", place, device, measurements: ["s"], block: encodeBlock({ rows: 2, times, columns }) };
   });
   const send = (by: number, items: readonly ImportItem[]) =>
-    world
-      .node(by)
-      .cluster.data.write(
-        {
-          kind: "import",
-          origin: { feed: FEED, group: 7 },
-          feedPosition: { index: 9, name: 8 },
-          cut: 1,
-          splits: [],
-          items,
-        },
-        undefined,
-      );
+    world.node(by).cluster.data.write(
+      {
+        kind: "import",
+        origin: { feed: FEED, group: 7 },
+        feedPosition: { index: 9, name: 8 },
+        cut: 1,
+        splits: [],
+        items,
+      },
+      undefined,
+    );
   await expect(nodes.during(send(1, rows))).rejects.toMatchObject({ code: "SESSION_UNKNOWN" });
   const { coordinator } = world.node(1).cluster;
   const source = { feed: FEED, clusterUuid: "edge", clusterName: "edge", targetPath: "root", passesOn: [] };
