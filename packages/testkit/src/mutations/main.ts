@@ -74,9 +74,16 @@ function simulatorFor({ scenario }: Mutation): readonly string[] {
   return scenario === undefined ? SIMULATOR : [...SIMULATOR, `--${scenario}`];
 }
 
+/** Runs without a bug, by scenario and seed. The first few seeds catch most bugs, so each runs only once. */
+const cleanRuns = new Map<string, Promise<boolean>>();
+
 /** A seed that also fails without the bug has not caught it. */
 async function isFair(mutation: Mutation, outcome: Outcome): Promise<boolean> {
-  return outcome.kind !== "caught" || (await passes(simulatorFor(mutation), outcome.seed));
+  if (outcome.kind !== "caught") return true;
+  const key = `${mutation.scenario} ${outcome.seed}`;
+  const cleanRun = cleanRuns.get(key) ?? passes(simulatorFor(mutation), outcome.seed);
+  cleanRuns.set(key, cleanRun);
+  return await cleanRun;
 }
 
 async function main(argv: readonly string[]): Promise<number> {
