@@ -90,21 +90,33 @@ export class PeriodicTask {
   }
 
   async #run(): Promise<void> {
-    const { clock, logger } = this.#ports;
-    const { name, failureMessage, logFields, pauseMs, retryMs = pauseMs, run } = this.#options;
+    const { clock } = this.#ports;
+    const { name, logFields, pauseMs, retryMs = pauseMs, run } = this.#options;
     const fields = logFields?.();
     try {
       await run();
       this.#lastSuccess.set(clock.wallMs() / 1000, { task: name });
       if (pauseMs !== undefined) this.reschedule(pauseMs);
     } catch (error) {
-      const { code, message } = asRingtideError(error);
-      this.#failures.add(1, { task: name });
-      // Stopping a node or closing a replica interrupts its tasks, which needs no attention.
-      logger[code === "SHUTTING_DOWN" ? "debug" : "warn"](failureMessage, { code, ...fields, reason: message });
+      this.#reportFailure(error, fields);
       if (retryMs !== undefined) this.reschedule(retryMs);
     }
     this.#idleSinceMs = clock.monotonicMs();
+  }
+
+  #reportFailure(error: unknown, taskFields: LogFields | undefined): void {
+    const { logger } = this.#ports;
+    const { name: task, failureMessage } = this.#options;
+    const { code, message } = asRingtideError(error);
+    const fields = { code, ...taskFields, reason: message };
+    // Stopping a node or closing a replica interrupts its tasks, which needs no attention.
+    if (code === "SHUTTING_DOWN") {
+      logger.debug(failureMessage, fields);
+      return;
+    }
+    this.#failures.add(1, { task });
+    if (code === "INTERNAL") logger.error(failureMessage, { ...fields, task, error });
+    else logger.warn(failureMessage, fields);
   }
 
   /** Makes the next run due in `delayMs`, unless it is due earlier. */

@@ -69,12 +69,20 @@ it("logs and counts a failure, and records the time of a success", async () => {
   ]);
 });
 
+it("logs a programming error as an error, with its stack", async () => {
+  const error = new TypeError("not a function");
+  const { log, startsBefore } = setUp({}, [error]);
+  await startsBefore(5);
+  expect(log.lines).toMatchObject([{ level: "error", fields: { code: "INTERNAL", task: "example", error } }]);
+});
+
 it("closing aborts the run, waits for it without a warning, and prevents further runs", async () => {
-  const { task, log, startsBefore } = setUp({}, [new RingtideError("SHUTTING_DOWN", "stopping")]);
+  const { task, log, metrics, startsBefore } = setUp({}, [new RingtideError("SHUTTING_DOWN", "stopping")]);
   await startsBefore(1);
   const isRunningAfterClose = task.close().then(() => task.isRunning);
   expect(task.signal.aborted).toBe(true);
   expect(await startsBefore(10)).toEqual([0]);
   expect(await isRunningAfterClose).toBe(false);
   expect(log.lines).toEqual([]);
+  expect(await metrics.render()).toContain('ringtide_task_failures_total{task="example"} 0');
 });

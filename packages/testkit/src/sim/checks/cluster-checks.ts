@@ -248,6 +248,8 @@ export class ClusterChecks {
   #onLine(line: SimLogLine): void {
     const watched = this.#watched.get(line.process);
     if (watched === undefined) return;
+    // A periodic task logs a failed assertion and retries, which would hide the bug from the other checks.
+    if (line.fields["task"] !== undefined && line.fields["code"] === "INTERNAL") this.report(line.fields["error"]);
     this.guard(() => checkStore(line, watched.node.machine.disk));
     this.guard(() => this.differences.look(line, watched.image.node));
     checkRepair(line, watched.node).catch((error: unknown) => this.report(error));
