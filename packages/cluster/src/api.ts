@@ -75,8 +75,6 @@ export interface ClusterApi {
   /** Returns the status of every member; undefined for a node that does not respond within 1 s. */
   clusterStatus(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
   clearCaches(): void;
-  /** Registers a task that ticks while this node leads the meta group. */
-  whileLeading(task: LeaderTask): void;
   /** Registers a task that ticks on this node, at least five times per second. */
   whileRunning(task: LeaderTask): void;
   /** Receives the progress of this node's continuous queries. */

@@ -97,7 +97,7 @@ export function laterNamesOf(privileges: readonly Privilege[]): readonly string[
   return [...whole.map(([name]) => name), ...privileges.filter((privilege) => !named.has(privilege))];
 }
 
-export function isPrivilege(value: unknown): value is Privilege {
+function isPrivilege(value: unknown): value is Privilege {
   return PRIVILEGES.some((each) => each === value);
 }
 

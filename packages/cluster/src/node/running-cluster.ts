@@ -374,10 +374,6 @@ export class RunningCluster implements ClusterApi {
     return this.#moves.move(group, directory);
   }
 
-  whileLeading(task: LeaderTask): void {
-    this.#tasks.push(task);
-  }
-
   whileRunning(task: LeaderTask): void {
     this.#ownTasks.push(task);
   }

@@ -27,7 +27,7 @@ const MAX_REPLICAS_PER_NODE = 64;
  */
 export class SizeSplitTask extends PeriodicTask {
   readonly #parts: SizeSplitTaskParts;
-  #rounds = 0;
+  #isFirstRound = true;
   /** The last logged reason why a split is postponed. */
   #obstacle: string | undefined;
 
@@ -36,6 +36,7 @@ export class SizeSplitTask extends PeriodicTask {
       name: "split_by_size",
       failureMessage: "split by size failed; retrying",
       intervalMs: INTERVAL_MS,
+      isWanted: () => parts.groupSplitBytes > 0,
       run: () => this.#round(),
     });
     this.#parts = parts;
@@ -44,8 +45,11 @@ export class SizeSplitTask extends PeriodicTask {
   async #round(): Promise<void> {
     const { state, coordinator, groupSplitBytes, logger } = this.#parts;
     // The first interval counts from when this node first leads, not from its start.
-    if (this.#rounds++ === 0) return;
-    if (groupSplitBytes === 0 || !supports(state, "sizeSplits") || isChanging(state)) return;
+    if (this.#isFirstRound) {
+      this.#isFirstRound = false;
+      return;
+    }
+    if (!supports(state, "sizeSplits") || isChanging(state)) return;
     const statuses = await this.#parts.statuses();
     const { groups } = state.table;
     if (isChanging(state) || hasSharedFiles(state, statuses)) return;

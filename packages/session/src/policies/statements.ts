@@ -37,7 +37,9 @@ interface PolicyContext {
  *   statement cannot move on to another policy.
  * - `templates` follow no alias, because inserts do not.
  */
-const EFFECTS: Partial<Record<Statement["kind"], "reads" | "stores" | "changes" | "drops" | "templates" | "grants">> = {
+const POLICY_EFFECTS: Partial<
+  Record<Statement["kind"], "reads" | "stores" | "changes" | "drops" | "templates" | "grants">
+> = {
   select: "reads",
   selectInto: "reads",
   explain: "reads",
@@ -70,8 +72,8 @@ const EFFECTS: Partial<Record<Statement["kind"], "reads" | "stores" | "changes" 
   revokePrivileges: "grants",
 };
 
-function effectOf(statement: Statement): (typeof EFFECTS)[Statement["kind"]] {
-  return EFFECTS[statement.kind === "explainDeletion" ? statement.deletion.kind : statement.kind];
+function effectOf(statement: Statement): (typeof POLICY_EFFECTS)[Statement["kind"]] {
+  return POLICY_EFFECTS[statement.kind === "explainDeletion" ? statement.deletion.kind : statement.kind];
 }
 
 function patternsOf(statement: Statement, needs: readonly Need[]): readonly string[] {
