@@ -21,7 +21,7 @@ const BLIND_DEVICE = fields({
   device: SHORT_TEXT,
   /** `behind` if even its newest point was too old for the window, and `late` if only earlier ones were. */
   cause: v.picklist(["ahead", "behind", "late"]),
-  /** With timestamps of the wrong precision, the offset is no safe integer. */
+  /** With timestamps of the wrong precision, the offset is not a safe integer. */
   offsetMs: v.number(),
   /** When this was last noticed. */
   at: TICKS,

@@ -36,7 +36,8 @@ const MAX_PATH_LENGTH = 4096;
  * | `canRunQueries`     | who runs queries    | REASSIGN_AFTER_MS  | meta   | counts    | up, until the limit  |
  * | `Absences.isSilent` | who may become dead | `electionMaxMs`    | either | ignored   | up, until the limit  |
  *
- * (*) At least six heartbeat intervals, and in either direction. "Own pause" is time in which this node did not run.
+ * (*) At least six heartbeat intervals, and in either direction. "Own pause" says whether time in which this node did
+ * not run counts as silence of the peer.
  * `Leaders.isAlive` is `isAlive`, except that a peer that was never heard is down if the meta state marks it as dead.
  */
 export class Peers {

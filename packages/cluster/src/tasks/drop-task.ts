@@ -36,7 +36,7 @@ export class DropTask extends PeriodicTask {
   constructor(parts: DropTaskParts) {
     super(parts, {
       name: "drop_databases",
-      failureMessage: "failed to drop a storage group; retrying",
+      failureMessage: "failed to drop a database; retrying",
       retryMs: RETRY_MS,
       isWanted: () => parts.state.drops.length > 0,
       run: () => this.#round(),
