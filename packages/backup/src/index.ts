@@ -1,11 +1,10 @@
 export { type BackupOptions, type BackupResult, makeBackup } from "./backup.ts";
 export { freeBytesAt } from "./fetching.ts";
-export { type Keep, parseKeep } from "./keep.ts";
+export { parseKeep } from "./keep.ts";
 export { keyOf } from "./key.ts";
 export { type Backup, type Manifest, metaOf, sizeOf } from "./manifest.ts";
-export { type PartOptions, type PartPiece, readPart } from "./part.ts";
-export type { Progress } from "./progress.ts";
+export { type PartPiece, readPart } from "./part.ts";
 export { Repository, type RepositoryOptions } from "./repository.ts";
 export { contentOfDirectory, keysOf, type RestoredNode, restoreNode } from "./restore.ts";
 export { tidy } from "./tidy.ts";
-export { type Fault, verify } from "./verify.ts";
+export { verify } from "./verify.ts";

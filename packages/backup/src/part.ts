@@ -17,7 +17,7 @@ import { type BackedUpGroup, bytesOf, filesOf, identityOf, metaOf } from "./mani
 import { requireRoom } from "./progress.ts";
 import { refused } from "./repository.ts";
 
-export interface PartOptions extends FetchingOptions {
+interface PartOptions extends FetchingOptions {
   /** The path prefix to read. */
   readonly path: string;
   /** The inclusive time range, in ticks. It selects whole files, so blocks may contain rows outside it. */

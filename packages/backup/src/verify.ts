@@ -15,7 +15,7 @@ import { type Repository, refused, stepName } from "./repository.ts";
 import { Uploads } from "./uploads.ts";
 
 /** A missing, truncated or corrupted object in a repository. */
-export interface Fault {
+interface Fault {
   /** Describes the object and the rows in it. */
   readonly text: string;
   /** The affected backups. */

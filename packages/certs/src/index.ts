@@ -1,1 +1,1 @@
-export { createAuthority, createCertificate, type Issued, type Validity } from "./issue.ts";
+export { createAuthority, createCertificate, type Issued } from "./issue.ts";

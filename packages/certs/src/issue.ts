@@ -20,7 +20,7 @@ export interface Issued {
   readonly key: string;
 }
 
-export interface Validity {
+interface Validity {
   /** Milliseconds since 1970. */
   readonly fromMs: number;
   readonly days: number;

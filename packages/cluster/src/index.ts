@@ -34,10 +34,9 @@ export {
 } from "./base/progress.ts";
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
 export { canImproveSpread, placeOf } from "./base/spread.ts";
-export { differenceText, type StateDifference, standingOf, stateDifference } from "./base/state-difference.ts";
+export { differenceText, standingOf, stateDifference } from "./base/state-difference.ts";
 export {
   type BrokenLink,
-  type DiskMove,
   type DiskStatus,
   type EndpointAddresses,
   type EndpointsStatus,
@@ -57,7 +56,6 @@ export { definitionsOf, partsOfTemplate, type Template, type TemplateSeries, use
 export { type ClusterVersion, NEWEST_CLUSTER_VERSION } from "./base/version.ts";
 export { requireWritable } from "./base/writable.ts";
 export { asClientError } from "./coordinator/client-error.ts";
-export type { Coordinator } from "./coordinator/coordinator.ts";
 export type { ExpiredRows, PatternDeletion, Written } from "./coordinator/device-write.ts";
 export type { Consistency, OnServed, Served } from "./coordinator/group-reader.ts";
 export type { ListedQuery, OwnQueries, QueriesRequest } from "./coordinator/node-queries.ts";
@@ -71,7 +69,6 @@ export { type GroupBudgets, groupShares } from "./group/group-host.ts";
 export { openCore } from "./group/open-core.ts";
 export { RaftGroup } from "./group/raft-group.ts";
 export { TurnQueue } from "./group/turn-queue.ts";
-export { DiskWatch } from "./health/disk-watch.ts";
 export { NodeHealth } from "./health/node-health.ts";
 export { NEAR_MAX_SERIES } from "./health/node-series.ts";
 export { Peers } from "./health/peers.ts";
@@ -111,7 +108,7 @@ export { MetaState } from "./meta/state.ts";
 export type { StorageGroupCommand } from "./meta/storage-groups.ts";
 export { shorteningChanges } from "./meta/ttl-changes.ts";
 export { ClusterNode } from "./node/cluster-node.ts";
-export { type ForceOptions, forceQuorum } from "./node/force-quorum.ts";
+export { forceQuorum } from "./node/force-quorum.ts";
 export { GroupTicker } from "./node/group-ticker.ts";
 export type { ReceivedHistory } from "./node/node-status.ts";
 export { type NodeDirectories, placeRestored, RestoredDirectory, type RestoreOptions } from "./node/restore.ts";

@@ -1,4 +1,5 @@
 export { bytesText, counted, durationText } from "./amounts.ts";
+export { firstWhere } from "./binary-search.ts";
 export type { BrokenRule, QueryRule, SchemaRule } from "./broken-rules.ts";
 export { ByteCache, RecentlyUsed, UseOrder } from "./byte-cache.ts";
 export * from "./bytes.ts";
@@ -16,8 +17,9 @@ export { listed } from "./listed.ts";
 export { markdownTable } from "./markdown-table.ts";
 export * from "./names.ts";
 export * from "./null-logger.ts";
+export { isObject } from "./objects.ts";
 export { batchesByPath, pathWeight, requireShortPath } from "./path-sizes.ts";
-export { listedName, nameOfPlainNode, plainNode, tagNode, tagOfNode } from "./path-tags.ts";
+export { listedName, nameOfPlainNode, nodeFor, plainNode, tagNode, tagOfNode } from "./path-tags.ts";
 export * from "./policy-coverage.ts";
 export * from "./ports/index.ts";
 export { printable, printableLines, printableMessage } from "./printable.ts";

@@ -12,12 +12,12 @@ const EMPTY = "%";
 
 /** The node for a tag, such as `host:web1` or `"instance:10.0.0.7:9100"`. */
 export function tagNode(key: string, value: string): string {
-  return nodeOf(`${escaped(key)}:${value}`);
+  return nodeFor(`${escaped(key)}:${value}`);
 }
 
 /** The node for any text that must not be read as a tag, such as a database, a field or a level of a topic. */
 export function plainNode(name: string): string {
-  return nodeOf(escaped(name));
+  return nodeFor(escaped(name));
 }
 
 /** The reverse of `tagNode`. Returns undefined for a node that is not a tag. */
@@ -42,7 +42,7 @@ export function listedName(node: string): string {
 }
 
 /** Quotes only where necessary, so that a name has one spelling. */
-function nodeOf(name: string): string {
+export function nodeFor(name: string): string {
   return isNode(name) && !name.startsWith('"') ? name : quotedNode(name);
 }
 

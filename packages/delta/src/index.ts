@@ -1,2 +1,2 @@
-export type { Action, AddedFile, MetaData, RemovedFile, Transaction } from "./actions.ts";
+export type { Action, AddedFile, MetaData, Transaction } from "./actions.ts";
 export { DeltaTable, type TableOptions } from "./table.ts";

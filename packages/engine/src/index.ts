@@ -50,7 +50,7 @@ export { Engine } from "./engine.ts";
 export { decodeFeedUpdate, encodeFeedUpdate, isSamePosition } from "./feeds/feed.ts";
 export { knownPosition, positionsOf } from "./feeds/feed-table.ts";
 export { aheadNumber, PASSING_GROUPS, WHOLE_DEVICE } from "./feeds/origins.ts";
-export { VISIBLE_ROWS_BYTES, type VisibleRows } from "./feeds/visible-rows.ts";
+export { VISIBLE_ROWS_BYTES } from "./feeds/visible-rows.ts";
 export { isDataFileName, positionOf, replacedBySalvaged, salvagedName } from "./files/directory.ts";
 export { IndexCache } from "./files/index-cache.ts";
 export { MAX_OUTCOMES, RequestTable } from "./memory/state.ts";

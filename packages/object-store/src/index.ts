@@ -1,7 +1,6 @@
 export {
   type BrowsableStore,
   type Content,
-  checkedName,
   isSafeName,
   type ObjectStore,
   readWhole,
@@ -10,4 +9,4 @@ export {
 } from "./api.ts";
 export type { Environment } from "./environment.ts";
 export { defaultStoreIn } from "./hadoop-conf.ts";
-export { openStore, type StorePorts } from "./open-store.ts";
+export { openStore } from "./open-store.ts";

@@ -12,7 +12,7 @@ import { routeTo } from "./s3-proxy.ts";
 import { MachineRole } from "./s3-role.ts";
 import { S3Store } from "./s3-store.ts";
 
-export interface StorePorts {
+interface StorePorts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly random: Random;

@@ -6,13 +6,11 @@ export {
   type QueryOptions,
   type QueryResult,
   type QueryStatement,
-  type Received,
   type ResultColumn,
   type ResultSet,
   type ResultSources,
   type SeriesOrder,
   type SourcedColumn,
-  type StepFigures,
   type TagValues,
 } from "./api.ts";
 export { FragmentMemory, lastNamesCache } from "./budget.ts";
@@ -40,7 +38,7 @@ export { earlier, later } from "./ranges.ts";
 export { compileTagTest, encodeTagCondition } from "./replica/deletions.ts";
 export { AGGREGATE_TASK, aggregateTask } from "./replica/pipeline/aggregate-task.ts";
 export type { ScanThreads } from "./replica/resolve.ts";
-export { type FragmentHost, runFragment } from "./replica/run.ts";
+export { runFragment } from "./replica/run.ts";
 export { type TagSet, tagSetOf, valuesOfSet } from "./set-batch.ts";
 export {
   type FieldSeries,

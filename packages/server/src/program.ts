@@ -57,7 +57,7 @@ import { ConfigReload } from "./reload.ts";
 /* The program that start-node.sh and add-node.sh run. */
 
 /** Wraps or replaces the real environment interfaces (clock, disk, network and so on) that a node receives. */
-export type WrapPorts = (ports: Ports) => Ports;
+type WrapPorts = (ports: Ports) => Ports;
 
 /** Runs one node with the given command-line arguments, until SIGTERM. */
 export function runProgram(argv: readonly string[], wrap: WrapPorts = (ports) => ports): void {

@@ -1,6 +1,6 @@
 export type { Audit, AuditEvent } from "./access/audit.ts";
 export { callerOf } from "./access/caller.ts";
-export type { LogInRequest } from "./access/log-ins.ts";
+export { type LogInRequest, stillBehind } from "./access/log-ins.ts";
 export type { Need } from "./access/needs.ts";
 export type { Principal } from "./access/principal.ts";
 export { knownEverywhere } from "./admin/known-everywhere.ts";
@@ -28,7 +28,7 @@ export type {
   TopicCount,
 } from "./endpoint.ts";
 export { addExpired } from "./expired-rows.ts";
-export { IMPORT, needsOfImport, type SentImport } from "./imports.ts";
+export { IMPORT, needsOfImport } from "./imports.ts";
 export type { ReloadedKey, SessionServiceOptions } from "./options.ts";
 export { expiredIn, partlyRefused, type RefusedSeries, refusedIn, refusedSeries } from "./partial-writes.ts";
 export { type AffectedObject, OMISSION_ADVICE } from "./policies/defaults.ts";

@@ -28,7 +28,7 @@ import type { SenderSettings } from "./settings.ts";
 import { SyncLog } from "./sync-log.ts";
 import { type Verdict, verify } from "./verification.ts";
 
-export interface SenderEvents {
+interface SenderEvents {
   readonly onProgress?: (progress: Progress) => void;
   readonly onRound?: (report: RoundReport) => void;
 }

@@ -44,7 +44,7 @@ export const ApplicationException = struct<{ readonly message: string; readonly 
 ]);
 
 /** A received call. Its response uses the same encoding. */
-export interface Call {
+interface Call {
   readonly name: string;
   /** Reads the arguments. Throws FRAME_MALFORMED if they do not match the type. */
   read<T>(type: Type<T>): T;

@@ -31,7 +31,6 @@ export {
   presenceBytes,
   rowsOf,
   setBit,
-  sharedMemory,
   textAt,
   textsFor,
   valueAt,
@@ -86,7 +85,7 @@ export { DeviceLocator, type IndexRanges } from "./file/directory.ts";
 export type { BlockRef } from "./file/file-reader.ts";
 export { type BlockRequest, FileReader, readBlockParts, readBlocks } from "./file/file-reader.ts";
 export { FileWriter, type FinishedFile } from "./file/file-writer.ts";
-export { corrupt, type DevicePlace, type FileContent, type FileMeta, hasPacks, type Range } from "./file/format.ts";
+export { corrupt, type DevicePlace, hasPacks, type Range } from "./file/format.ts";
 export { isPackEntry, Pack, PackRows } from "./file/pack.ts";
 export {
   type BatchRows,
@@ -103,7 +102,6 @@ export * from "./last-changes.ts";
 export * from "./last-points.ts";
 export { mergeBatches } from "./merging.ts";
 export * from "./plain-rows.ts";
-export { isPlain } from "./plain-rows.ts";
 export { RowBatch } from "./row-batch/batch.ts";
 export { RowBuilder } from "./row-batch/builder.ts";
 export { type ColumnFormat, RowFormat } from "./row-batch/format.ts";
@@ -120,23 +118,8 @@ export {
   takeRows,
 } from "./rows.ts";
 export * from "./series-types.ts";
-export {
-  addSums,
-  aggregateRange,
-  computeStatistics,
-  EMPTY_STATISTICS,
-  greater,
-  joinStatistics,
-  lesser,
-} from "./statistics.ts";
+export { aggregateRange, computeStatistics, EMPTY_STATISTICS, joinStatistics } from "./statistics.ts";
 export { sortBatchByTime, tabletBatches, timeOrder } from "./tablet-batches.ts";
 export * from "./times.ts";
-export { lowerBound, type Times, timeAt, timesFromBigints, timesFromNumbers, unionOfTimes } from "./times.ts";
 export * from "./types.ts";
-export {
-  MAX_BLOCK_COLUMNS,
-  MAX_BLOCK_DECODED_BYTES,
-  MAX_BLOCK_ROWS,
-  MAX_INSERT_DECODED_BYTES,
-} from "./types.ts";
-export { valueNumber, valueText, valueTexts, writeDigits, writeNumber } from "./value-texts.ts";
+export { valueNumber, valueText, writeDigits, writeNumber } from "./value-texts.ts";

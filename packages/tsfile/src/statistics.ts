@@ -28,13 +28,13 @@ export const EMPTY_STATISTICS: ColumnStatistics = {
 };
 
 /** The lesser of two values, where −0 is less than 0. Undefined means no value. */
-export function lesser<T extends number | bigint>(a: T | undefined, b: T | undefined): T | undefined {
+function lesser<T extends number | bigint>(a: T | undefined, b: T | undefined): T | undefined {
   if (a === undefined) return b;
   if (b === undefined || a < b) return a;
   return b < a || Object.is(b, -0) ? b : a;
 }
 
-export function greater<T extends number | bigint>(a: T | undefined, b: T | undefined): T | undefined {
+function greater<T extends number | bigint>(a: T | undefined, b: T | undefined): T | undefined {
   if (a === undefined) return b;
   if (b === undefined || a > b) return a;
   return b > a || Object.is(a, -0) ? b : a;
@@ -63,7 +63,7 @@ type Sum = Pick<ColumnStatistics, "sum" | "lost">;
 /**
  * Adds two sums and keeps the rounding error (Knuth's two-sum). So the error does not grow with the number of spans.
  */
-export function addSums(a: Sum, b: Sum): { readonly sum: number; readonly lost: number } {
+function addSums(a: Sum, b: Sum): { readonly sum: number; readonly lost: number } {
   const sum = a.sum + b.sum;
   const part = sum - a.sum;
   const error = a.sum - (sum - part) + (b.sum - part);

@@ -43,7 +43,7 @@ function partiesAt(index: number, states: States, group: GroupNumber, nodes: Ite
 }
 
 /** Describes replicas of one group that reached different states from the same log. */
-export interface StateDifference {
+interface StateDifference {
   /** The first log index at which they are known to differ. */
   readonly since: number;
   /** The nodes, grouped by the state of their replicas, largest party first. */

@@ -1,6 +1,6 @@
 /* Validates the JSON of a dashboard. Log entries pass through it too, so a later release must not make it stricter. */
 
-import { RingtideError, utf8Bytes } from "@ringtide/common";
+import { isObject, RingtideError, utf8Bytes } from "@ringtide/common";
 import { parseWith } from "@ringtide/common/schema";
 import type { Dashboard, DashboardRange, Panel } from "@ringtide/proto";
 import * as v from "valibot";
@@ -89,10 +89,6 @@ function checked<Output>(value: unknown, schema: Schema<Output> & { entries: obj
     throw invalid(`${subject} has the unknown property '${unknown.slice(0, 40)}': use ${names.join(", ")}`);
   // Pass a missing property as undefined, so that its error says which values it accepts.
   return parseWith(schema, Object.fromEntries(names.map((name) => [name, value[name]])), "DASHBOARD_INVALID", subject);
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function invalid(message: string): RingtideError {

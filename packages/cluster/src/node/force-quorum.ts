@@ -9,7 +9,7 @@ import type { RunningCluster } from "./running-cluster.ts";
 export const FENCE_CALL = new JsonCall<FenceRequest, Empty>("Fence");
 export const RECREATE_CALL = new JsonCall<Pick<StoredGroup, "group">, Empty>("Recreate");
 
-export interface ForceOptions {
+interface ForceOptions {
   /** Only checks and reports. */
   readonly isTrial: boolean;
   /** The nodes to fence. Default: the silent members of the groups that are forced or recreated. */

@@ -4,7 +4,7 @@ import type { Network } from "./networks.ts";
 import { type Config, fieldName } from "./schema.ts";
 
 /** The configured address and allowlist of one external port. */
-export interface EndpointSettings {
+interface EndpointSettings {
   /** The listen address. Port 0 means that the port is disabled. */
   readonly address: Address;
   /** The allowlist. An empty list allows all addresses. */

@@ -6,5 +6,4 @@ export * from "./kv.ts";
 export * from "./logger.ts";
 export * from "./metrics.ts";
 export * from "./net.ts";
-export type { NetFixture } from "./net-support.ts";
 export * from "./random.ts";

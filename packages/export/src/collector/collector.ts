@@ -5,7 +5,7 @@ import { readNextCall, readRowsCall } from "./calls.ts";
 import { type CollectorPorts, LocalNode, type NodeDirectories } from "./local-node.ts";
 import { RangeStream } from "./range-stream.ts";
 
-export interface CollectorSettings {
+interface CollectorSettings {
   readonly endpoint: Address;
   readonly nodes: readonly NodeDirectories[];
   readonly packBytes: number;

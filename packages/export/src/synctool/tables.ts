@@ -51,7 +51,7 @@ const SHOWN_RENAMED = 100;
 const NOTED_ID_LENGTH = 8;
 
 /** Returns the directory of a storage group's table. No `..`, `/` or `%` from a user reaches the path. */
-export function folderOf(storageGroup: string): string {
+function folderOf(storageGroup: string): string {
   const safe = safePartOf(storageGroup);
   if (safe === storageGroup) return safe;
   return `${safe}-${[0, 1].map((seed) => (murmur3(storageGroup, seed) >>> 0).toString(16).padStart(8, "0")).join("")}`;

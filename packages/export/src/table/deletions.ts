@@ -1,3 +1,4 @@
+import { firstWhere } from "@ringtide/common";
 import type { Value } from "@ringtide/tsfile";
 import type { TableColumns } from "./columns.ts";
 import { type Rows, withoutEmptyRows } from "./rows.ts";
@@ -37,12 +38,5 @@ export function withoutDeleted(
 
 /** Uses binary search, because a deletion by value can have thousands of ranges. */
 function countBefore(times: Rows["times"], time: bigint): number {
-  let low = 0;
-  let high = times.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((times[middle] as bigint) < time) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstWhere(0, times.length, (row) => (times[row] as bigint) >= time);
 }

@@ -1,3 +1,4 @@
+import { firstWhere } from "@ringtide/common";
 import type { Values } from "@ringtide/parquet";
 import type { Value } from "@ringtide/tsfile";
 import { earlier } from "./times.ts";
@@ -31,13 +32,7 @@ export function withoutEmptyRows({ times, columns }: Rows): Rows {
 
 /** Returns the index of the first row at or after a time. */
 export function rowAt(times: readonly bigint[], time: bigint): number {
-  let [low, high] = [0, times.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((times[middle] ?? 0n) < time) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstWhere(0, times.length, (row) => (times[row] as bigint) >= time);
 }
 
 /** For each column, the columns of the same measurement with other types. A row has a value in at most one of them. */

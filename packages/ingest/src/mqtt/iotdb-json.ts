@@ -1,4 +1,4 @@
-import { ByteCache, isNode, MAX_PATH_LENGTH, quotedNode, RingtideError, splitPath } from "@ringtide/common";
+import { ByteCache, isNode, isObject, MAX_PATH_LENGTH, quotedNode, RingtideError, splitPath } from "@ringtide/common";
 import type { SessionService } from "@ringtide/session";
 import { ownPath } from "@ringtide/sql";
 import type { Arrivals } from "./arrivals.ts";
@@ -7,15 +7,7 @@ import { countValues } from "./json.ts";
 import { MAX_NAMES } from "./message.ts";
 import type { Rule } from "./rule-syntax.ts";
 import type { TextSeries } from "./text-series.ts";
-import {
-  guessedValue,
-  isObject,
-  isScalar,
-  type JsonObject,
-  legacyValue,
-  placeholderText,
-  valueOfText,
-} from "./values.ts";
+import { guessedValue, isScalar, type JsonObject, legacyValue, placeholderText, valueOfText } from "./values.ts";
 
 const DEVICE_BYTES = 16 * 1024 * 1024;
 const KEYS: ReadonlySet<string> = new Set(["device", "measurements", "timestamp", "timestamps", "values"]);

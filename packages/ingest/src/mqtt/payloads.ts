@@ -1,4 +1,4 @@
-import { asRingtideError, type Config, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { asRingtideError, type Config, isObject, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { MqttRule } from "@ringtide/proto";
 import type { NameCache } from "../lines/name-cache.ts";
 import { Arrivals } from "./arrivals.ts";
@@ -16,7 +16,7 @@ import { type ReadingNode, TextSeries } from "./text-series.ts";
 import { PayloadTimes } from "./times.ts";
 import { TopicValues } from "./topic-values.ts";
 import { Topics } from "./topics.ts";
-import { CLEARED, isObject, NO_VALUE, UNAVAILABLE, valueOfText } from "./values.ts";
+import { CLEARED, NO_VALUE, UNAVAILABLE, valueOfText } from "./values.ts";
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 const LENIENT_UTF8 = new TextDecoder();

@@ -1,9 +1,9 @@
 /** Applies the settings of a rule that make a path from the keys of a row. Paths are stored, so this must not change. */
-import { RingtideError, tagNode } from "@ringtide/common";
+import { isObject, RingtideError, tagNode } from "@ringtide/common";
 import type { Reading } from "./gathering.ts";
 import { findMember, take } from "./json.ts";
 import { countNames, nodeOf, requireShort } from "./members.ts";
-import { isObject, isScalar, type JsonObject } from "./values.ts";
+import { isScalar, type JsonObject } from "./values.ts";
 
 /** The values of the keys in `name` and `tags`, by those keys. */
 export type Labels = ReadonlyMap<string, unknown>;

@@ -1,5 +1,5 @@
-import { RingtideError } from "@ringtide/common";
-import { isObject, type JsonObject } from "./values.ts";
+import { isObject, RingtideError } from "@ringtide/common";
+import type { JsonObject } from "./values.ts";
 
 /** A smaller time is relative to the present. */
 const FIRST_ABSOLUTE_SECONDS = 2 ** 28;

@@ -1,5 +1,5 @@
 /** Derives the settings of a rule from a payload. These are guesses for `doctor`, and never change what is stored. */
-import { plainNode } from "@ringtide/common";
+import { isObject, plainNode } from "@ringtide/common";
 import type { Reading } from "./gathering.ts";
 import { findMember } from "./json.ts";
 import { TIME_KEYS } from "./message.ts";
@@ -8,7 +8,7 @@ import { isSenml } from "./senml.ts";
 import { SharedTopic } from "./shared-topic.ts";
 import { FEBRUARY_2000_MS, type PayloadTimes } from "./times.ts";
 import type { Finding } from "./topics.ts";
-import { isObject, isScalar, type JsonObject } from "./values.ts";
+import { isScalar, type JsonObject } from "./values.ts";
 
 /** Keys that say which sensor or quantity a row is about. */
 const IDENTITY =

@@ -1,4 +1,4 @@
-import { listed } from "@ringtide/common";
+import { isObject, listed } from "@ringtide/common";
 import type { Arrivals } from "./arrivals.ts";
 import type { Collisions } from "./collisions.ts";
 import { type Reading, refuseElement } from "./gathering.ts";
@@ -9,7 +9,7 @@ import { type Labels, NO_LABELS, pathOf, type RowPath, takeLabels } from "./row-
 import { ARRIVAL, NO_RULE } from "./rule-syntax.ts";
 import type { TextSeries } from "./text-series.ts";
 import type { PayloadTimes } from "./times.ts";
-import { isObject, isScalar, type JsonObject } from "./values.ts";
+import { isScalar, type JsonObject } from "./values.ts";
 
 /** What the rows of an array inherit from the object around it. */
 interface Envelope {

@@ -9,10 +9,6 @@ export type Scalar = number | bigint | boolean | string;
 /** A member is undefined once it has been used for the time or the path. */
 export type JsonObject = Record<string, unknown>;
 
-export function isObject(value: unknown): value is JsonObject {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
 /** What firmware sends for a sensor without a reading. Stored as text, it would fix the type of a new series. */
 export const NO_VALUE = /^(?:|null|none|[+-]?(?:nan|inf|infinity)|unknown|unavailable)$/i;
 /** The states that Home Assistant reports for an entity without a reading. */

@@ -1,14 +1,9 @@
-import { isNode, quotedNode } from "@ringtide/common";
+import { isNode, nodeFor, quotedNode } from "@ringtide/common";
 import { ownPath } from "@ringtide/sql";
 import type { DeviceId } from "../file/footer.ts";
 
 /** Release 0.12 puts names that contain dots in double quotes; later releases use back quotes. */
 const NODES = /"(?:[^"\\]|\\.|"")+"(?=\.|$)|`(?:[^`]|``)+`(?=\.|$)|[^.]+/gs;
-
-/** Turns any name into a path node, quoted only if necessary. */
-function nodeFor(name: string): string {
-  return isNode(name) && !name.startsWith('"') ? name : quotedNode(name);
-}
 
 /** Converts an IoTDB path node to Ringtide's spelling. */
 export function ownNode(node: string): string {

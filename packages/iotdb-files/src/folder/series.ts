@@ -1,4 +1,4 @@
-import { type Disk, RingtideError } from "@ringtide/common";
+import { type Disk, firstWhere, RingtideError } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
@@ -115,11 +115,5 @@ function without({ times, column }: Rows, deleted: readonly Deleted[]): Rows {
 }
 
 function firstFrom(times: BigInt64Array, time: bigint): number {
-  let [low, high] = [0, times.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((times[middle] as bigint) < time) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstWhere(0, times.length, (row) => (times[row] as bigint) >= time);
 }

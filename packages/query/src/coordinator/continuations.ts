@@ -1,3 +1,4 @@
+import { firstWhere } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { type ColumnBatch, columnAt, MAX_TIME, MIN_TIME, sliceBatch, timeAt, valueAt } from "@ringtide/tsfile";
 import type {
@@ -10,7 +11,7 @@ import type {
   SetsMessage,
   SetsOperation,
 } from "../model.ts";
-import { firstWhere, windowGrid } from "../operators/window-grid.ts";
+import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges } from "../ranges.ts";
 import type { ResumedPart } from "../resumed.ts";
 import { comparePaths } from "../series.ts";

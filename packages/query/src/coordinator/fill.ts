@@ -1,7 +1,7 @@
 import { hasWildcard, supports } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import type { Expression, FunctionName } from "@ringtide/sql";
-import { type ColumnBatch, type Point, timeAt, type Value, valueAt } from "@ringtide/tsfile";
+import type { Point, Value } from "@ringtide/tsfile";
 import type { QueryCluster } from "../api.ts";
 import { operandsIn } from "../expressions/operands.ts";
 import {
@@ -24,6 +24,7 @@ import {
   type ValuesOutside,
   withConstantsDefined,
 } from "../operators/fill.ts";
+import { rowAt } from "../operators/picks.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { fillRules, isCount } from "../plan/clauses.ts";
 import { type OuterWindow, OuterWindows } from "../plan/outer-windows.ts";
@@ -307,7 +308,7 @@ function askOutside(query: QueryRun, source: Source, steps: readonly Step[], run
       const withoutNotes = plan.steps.filter(({ kind }) => kind !== "notes");
       const { columns, batches } = await runPlan(run, { ...plan, steps: withoutNotes });
       const rows: OutsideRow[] = [];
-      for await (const batch of batches) for (let row = 0; row < batch.rows; row++) rows.push(rowOf(batch, row));
+      for await (const batch of batches) for (let row = 0; row < batch.rows; row++) rows.push(rowAt(batch, row));
       return { columns, rows };
     } finally {
       await run.close();
@@ -322,13 +323,6 @@ function idOf({ item, key }: Pick<RowColumn, "item" | "key">): string {
 
 function isWider(a: TimeRange, b: TimeRange): boolean {
   return a.from < b.from || a.to > b.to;
-}
-
-function rowOf(batch: ColumnBatch, row: number): OutsideRow {
-  return {
-    time: batch.times === undefined ? 0n : timeAt(batch.times, row),
-    values: batch.columns.map((column) => valueAt(column, row)),
-  };
 }
 
 /** The functions that return null if any input is null. */

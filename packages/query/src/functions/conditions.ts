@@ -6,6 +6,7 @@ import {
   DataType,
   emptyColumn,
   type FixedType,
+  hasBit,
   hasBytes,
   isBytesType,
   rowsOf,
@@ -16,7 +17,7 @@ import {
 import { withNulls } from "../columns.ts";
 import { compareColumns } from "./compare-columns.ts";
 import { compareColumn, typedComparison } from "./comparisons.ts";
-import { hasValue, type Input, inBoth, type Kernel, ofColumns, type Preparation, withoutUnfit } from "./kernel.ts";
+import { type Input, inBoth, type Kernel, ofColumns, type Preparation, withoutUnfit } from "./kernel.ts";
 import { listTest } from "./membership.ts";
 import { doublesIn, halvesOf } from "./numbers.ts";
 import { textsIn } from "./rows/texts.ts";
@@ -137,7 +138,7 @@ export const not: Preparation = () =>
 export const isNull: Preparation = () =>
   ofColumns([0], ([column], { rows }) => {
     const values = new Uint8Array(rows);
-    for (let row = 0; row < rows; row++) values[row] = hasValue(column?.present, row) ? 0 : 1;
+    for (let row = 0; row < rows; row++) values[row] = hasBit(column?.present, row) ? 0 : 1;
     return { type: DataType.BOOLEAN, values, present: undefined };
   });
 
@@ -252,7 +253,7 @@ function presentIn(columns: readonly Column[], choices: Int32Array): Column["pre
   const isThere = new Uint8Array(choices.length);
   for (let row = 0; row < isThere.length; row++) {
     const choice = choices[row] as number;
-    isThere[row] = choice !== NO_VALUE && hasValue(columns[choice]?.present, row) ? 1 : 0;
+    isThere[row] = choice !== NO_VALUE && hasBit(columns[choice]?.present, row) ? 1 : 0;
   }
   return withoutUnfit(undefined, isThere);
 }
@@ -266,7 +267,7 @@ function choicesIn(columns: readonly Column[], rows: number): Int32Array {
     const condition = columns[at];
     assert(condition?.type === DataType.BOOLEAN, "a WHEN condition is BOOLEAN");
     const { values, present } = condition;
-    for (let row = 0; row < rows; row++) if (values[row] === 1 && hasValue(present, row)) choices[row] = at + 1;
+    for (let row = 0; row < rows; row++) if (values[row] === 1 && hasBit(present, row)) choices[row] = at + 1;
   }
   return choices;
 }

@@ -1,5 +1,5 @@
 import type { Literal } from "@ringtide/sql";
-import { type Column, type ColumnBatch, DataType, type SeriesType } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, DataType, hasBit, type SeriesType } from "@ringtide/tsfile";
 import type { Work } from "../work.ts";
 import { doublesIn } from "./numbers.ts";
 
@@ -102,15 +102,11 @@ export function inAny(columns: readonly Column[]): Present {
   return any;
 }
 
-export function hasValue(present: Present, row: number): boolean {
-  return present === undefined || (((present[row >>> 3] as number) >>> (row & 7)) & 1) === 1;
-}
-
 /** Clears the presence bits of the rows for which `fits` is 0. */
 export function withoutUnfit(present: Present, fits: Uint8Array): Present {
   if (!fits.includes(0)) return present;
   const left = new Uint8Array((fits.length + 7) >>> 3);
   for (let row = 0; row < fits.length; row++)
-    if (fits[row] === 1 && hasValue(present, row)) left[row >>> 3] = (left[row >>> 3] as number) | (1 << (row & 7));
+    if (fits[row] === 1 && hasBit(present, row)) left[row >>> 3] = (left[row >>> 3] as number) | (1 << (row & 7));
   return left;
 }

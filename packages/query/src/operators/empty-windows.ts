@@ -1,3 +1,4 @@
+import { firstWhere } from "@ringtide/common";
 import { type ColumnBatch, columnAt, sliceBatch, takeColumn, takeRows, timeAt } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
 import { batchBytes, rowsToRepeat, spreadColumn } from "../columns.ts";
@@ -11,7 +12,7 @@ import {
   startOf,
 } from "../partitions.ts";
 import { rowsPerBatch } from "./merge.ts";
-import { firstWhere, type WindowGrid, windowGrid } from "./window-grid.ts";
+import { type WindowGrid, windowGrid } from "./window-grid.ts";
 
 /** Implements the step `emptyWindows`. */
 export function withEmptyWindows(rows: Rows, step: EmptyWindowsStep, pacer: QueryPacer): Rows {

@@ -144,7 +144,7 @@ function* inBatches(
   }
 }
 
-function rowAt(batch: ColumnBatch, row: number): PickedRow {
+export function rowAt(batch: ColumnBatch, row: number): PickedRow {
   const time = batch.times === undefined ? 0n : timeAt(batch.times, row);
   return { time, values: batch.columns.map((column) => valueAt(column, row)) };
 }

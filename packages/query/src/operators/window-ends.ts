@@ -1,8 +1,9 @@
+import { firstWhere } from "@ringtide/common";
 import type { SelectItem, SelectStatement } from "@ringtide/sql";
 import { type Column, type ColumnBatch, DataType, emptyColumn, timeAt } from "@ringtide/tsfile";
 import { type RowColumn, type Rows, type Source, WHOLE } from "../model.ts";
 import { withColumns } from "../partitions.ts";
-import { firstWhere, type WindowGrid, windowGrid } from "./window-grid.ts";
+import { type WindowGrid, windowGrid } from "./window-grid.ts";
 
 /** True for `__endTime`. In data-driven windows it is a row's timestamp, and is computed like any aggregate. */
 function isWindowEnd({ expression }: SelectItem): boolean {

@@ -1,3 +1,4 @@
+import { firstWhere } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { ERA_SPAN, eraOf, lowerBound } from "@ringtide/tsfile";
 import type { WindowSpec } from "../window-spec.ts";
@@ -254,19 +255,4 @@ class ListedWindows implements EraWindows {
   firstStartingAfter(time: number): number {
     return this.#start + lowerBound(this.#firsts, time + 1);
   }
-}
-
-/**
- * Binary-searches [from, to) for the first window that passes the test, and returns `to` if none does. The test must
- * also hold for all later windows.
- */
-export function firstWhere(from: number, to: number, test: (window: number) => boolean): number {
-  let low = from;
-  let high = to;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (test(middle)) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }

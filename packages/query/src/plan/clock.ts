@@ -1,4 +1,4 @@
-import { floorDivide, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { firstWhere, floorDivide, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   type CalendarOptions,
@@ -12,7 +12,6 @@ import {
   type SelectItem,
 } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
-import { firstWhere } from "../operators/window-grid.ts";
 import { earlier, intersectRanges, isEmptyRange, later } from "../ranges.ts";
 import type { PlannedWindows, WindowSteps } from "../window-spec.ts";
 import { calendarReach, MAX_CALENDAR_WINDOWS, MAX_WINDOWS, RegularSteps, type WindowOptions } from "./windows.ts";

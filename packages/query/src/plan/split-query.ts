@@ -1,3 +1,4 @@
+import { firstWhere } from "@ringtide/common";
 import {
   aggregatesLocfOverTime,
   type Call,
@@ -27,7 +28,7 @@ import { operandsIn } from "../expressions/operands.ts";
 import type { OperandPlace, Plan, ResultInput, Step } from "../model.ts";
 import { isSameName } from "../operators/result-columns.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
-import { firstWhere, windowGrid } from "../operators/window-grid.ts";
+import { windowGrid } from "../operators/window-grid.ts";
 import { later } from "../ranges.ts";
 import { TimeShift } from "../time-shift.ts";
 import { isCount } from "./clauses.ts";

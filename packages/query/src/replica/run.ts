@@ -18,7 +18,7 @@ import { listTags, summarize } from "./summary.ts";
 import { VisibleSchema } from "./visible-schema.ts";
 
 /** The resources that all fragments on a node share. */
-export interface FragmentHost {
+interface FragmentHost {
   readonly clock: Clock;
   readonly memory: FragmentMemory;
   /** Without them, all work runs on the event loop. */

@@ -4,7 +4,7 @@ import { ROOT_USER } from "@ringtide/cluster";
 import { RingtideError, VERSION, within } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, isFromConsole, type LoggedIn, type UserRoute } from "@ringtide/http";
 import type { ConsoleSession } from "@ringtide/proto";
-import type { Caller, EndpointHost, Principal, ServingNode } from "@ringtide/session";
+import { type Caller, type EndpointHost, type Principal, type ServingNode, stillBehind } from "@ringtide/session";
 import type { Readiness } from "../readiness.ts";
 import { bodyOf, errorResponse, jsonResponse } from "./call.ts";
 import { cookieHeader, tokensOf } from "./cookie.ts";
@@ -159,8 +159,4 @@ function orLoggedOut(error: RingtideError, status: number, request: HttpRequest)
 
 function notLoggedIn(): RingtideError {
   return new RingtideError("UNAUTHENTICATED", "this browser is not logged in, or its login has ended: log in");
-}
-
-function stillBehind(): RingtideError {
-  return new RingtideError("NET_UNREACHABLE", "this node is still catching up with the cluster: retry");
 }

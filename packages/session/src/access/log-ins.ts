@@ -218,7 +218,7 @@ export class LogIns {
   }
 }
 
-function stillBehind(): RingtideError {
+export function stillBehind(): RingtideError {
   return new RingtideError("NET_UNREACHABLE", "this node is still catching up with the cluster: retry");
 }
 

@@ -13,11 +13,7 @@ import {
 import type { IToken } from "chevrotain";
 import type { Grantee } from "../ast/ast.ts";
 import { patternOf, placeOf, unquote } from "../grammar/operand.ts";
-import { DoubleQuoted, Fault, locate, quote, SingleQuoted } from "../grammar/tokens.ts";
-
-function isText({ tokenType }: IToken): boolean {
-  return tokenType === SingleQuoted || tokenType === DoubleQuoted;
-}
+import { Fault, isText, locate, quote } from "../grammar/tokens.ts";
 
 /**
  * Returns the name of a user or role, from a string or a word. It is normalized, so that composed and decomposed forms

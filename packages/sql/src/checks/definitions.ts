@@ -4,7 +4,7 @@ import type { CreateTimeseriesStatement, PairList, Place, WrittenProperties } fr
 import { DATA_TYPES, type TypeName } from "../catalogue/data-types.ts";
 import { COMPRESSIONS, ENCODINGS, OLD_DICTIONARY } from "../catalogue/encodings.ts";
 import { exactPathOf, measurementOf, placeOf, unquote } from "../grammar/operand.ts";
-import { DoubleQuoted, Fault, locate, quote, SingleQuoted } from "../grammar/tokens.ts";
+import { Fault, isText, locate, quote, SingleQuoted } from "../grammar/tokens.ts";
 
 /** A key or a value, without its quotes. */
 export interface PlacedText {
@@ -97,7 +97,7 @@ export function isKnownSetting(key: string, value: string): boolean {
 
 /** Returns a property's key in upper case. Rejects unknown keys unless `takesAny` is set. */
 export function propertyKeyOf(token: IToken, takesAny: boolean): PlacedText {
-  const isQuoted = token.tokenType === SingleQuoted || token.tokenType === DoubleQuoted;
+  const isQuoted = isText(token);
   const written = isQuoted ? unquote(token) : token.image;
   const text = written.toUpperCase();
   if (takesAny || KEYS.includes(text) || DEADBAND_KEYS.includes(text)) return { text, place: placeOf(token) };

@@ -5,7 +5,7 @@ import { DATA_TYPES } from "../catalogue/data-types.ts";
 import type { FunctionEntry, ParameterEntry } from "../catalogue/entry.ts";
 import { CALLED, entryOf, type FunctionName, functionCalled, isAggregate } from "../catalogue/functions.ts";
 import { type Operand, pathOf, placeBetween, placeOf, unquote } from "../grammar/operand.ts";
-import { DoubleQuoted, excerpt, Fault, locate, quote, refuse, SingleQuoted } from "../grammar/tokens.ts";
+import { excerpt, Fault, isText, locate, quote, refuse } from "../grammar/tokens.ts";
 import { amountPerTick } from "../time/max-rate.ts";
 import { parseDuration, parseInt64 } from "../time/times.ts";
 import { callWith, type Input, inputOf } from "./calls.ts";
@@ -219,10 +219,6 @@ const KEEP_EXPECTED = "count_if takes a number of consecutive rows: count_if(s1 
 
 function isTime(operand: Operand): boolean {
   return operand.kind === "series" && operand.isTime;
-}
-
-function isText({ tokenType }: IToken): boolean {
-  return tokenType === SingleQuoted || tokenType === DoubleQuoted;
 }
 
 function exampleOf(name: FunctionName): string {

@@ -477,3 +477,7 @@ export const VOCABULARY: TokenType[] = [
   ComparisonSign,
   ...new Set(SYMBOLS.values()),
 ];
+
+export function isText({ tokenType }: IToken): boolean {
+  return tokenType === SingleQuoted || tokenType === DoubleQuoted;
+}

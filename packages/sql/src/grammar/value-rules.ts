@@ -15,6 +15,7 @@ import {
   DurationText,
   Fault,
   Integer,
+  isText,
   K,
   locate,
   Minus,
@@ -117,7 +118,7 @@ export class ValueRules extends EmbeddedActionsParser {
       { ALT: () => this.CONSUME(SuffixPath) },
     ]);
     return this.ACTION(() => {
-      const isQuoted = token.tokenType === SingleQuoted || token.tokenType === DoubleQuoted;
+      const isQuoted = isText(token);
       return (sign?.image ?? "") + (isQuoted ? unquote(token) : token.image);
     });
   });

@@ -23,7 +23,7 @@ export type Occasion =
   | "disk"
   | "move";
 
-export interface Failpoint {
+interface Failpoint {
   /** The component, the call and the moment: `log.segment.sync.before`. */
   readonly name: string;
   readonly occasions: readonly Occasion[];

@@ -32,7 +32,7 @@ export type Release = keyof typeof RELEASES;
 
 export type NodePorts = NodeOptions["ports"];
 
-export type NodeState = "off" | "starting" | "runs" | "stopping" | "failed";
+type NodeState = "off" | "starting" | "runs" | "stopping" | "failed";
 
 /** A node of a simulated cluster: a machine with the whole server on it. */
 export class SimNode {

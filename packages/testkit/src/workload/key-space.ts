@@ -19,7 +19,7 @@ const FIRST_HOT_TIME = 1_000;
 const FIRST_COLD_TIME = 1_000_000;
 const MAX_DEVICES_TRIED = 100_000;
 
-export interface KeySpaceShape {
+interface KeySpaceShape {
   /** Data groups of the cluster. Each must own an equal range of slots, as in a newly formed cluster. */
   readonly groups: number;
   readonly slotStrategy: SlotStrategy;

@@ -4,7 +4,7 @@ import { withDeadline } from "./deadline.ts";
 import { type KeySpace, keyText } from "./key-space.ts";
 import { type Consistency, readPoint, type WorkloadSession } from "./points.ts";
 
-export interface ReadEveryPointOptions {
+interface ReadEveryPointOptions {
   /** Each session reads all points as a separate client. Pass one per node, for example. */
   readonly sessions: readonly WorkloadSession[];
   /** Client number of the first session. */

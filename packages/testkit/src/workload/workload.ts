@@ -7,7 +7,7 @@ import { type Consistency, createSeries, type WorkloadSession } from "./points.t
 import { Counts, type Tally } from "./tally.ts";
 import { WorkloadClient, type WorkloadClientOptions, type WorkloadMix } from "./workload-client.ts";
 
-export interface WorkloadOptions {
+interface WorkloadOptions {
   /** The sessions of each client, for example one for each node. At least three clients, which share all points. */
   readonly clients: readonly (readonly WorkloadSession[])[];
   /**

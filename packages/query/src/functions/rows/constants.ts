@@ -5,13 +5,14 @@ import {
   columnFromValues,
   DataType,
   emptyColumn,
+  hasBit,
   type SeriesType,
   seriesTypeNamed,
   typeName,
   type Value,
 } from "@ringtide/tsfile";
 import { repeated } from "../../columns.ts";
-import { type Computation, hasValue, type Input, inAny, ofColumns, type Preparation } from "../kernel.ts";
+import { type Computation, type Input, inAny, ofColumns, type Preparation } from "../kernel.ts";
 import { TextWriter } from "../text-writer.ts";
 import { literalOf, valueOfText } from "../value-text.ts";
 
@@ -22,7 +23,7 @@ function constant(inputs: readonly Input[], type: SeriesType, value: Value): Com
     if (type === DataType.BLOB)
       return columnFromValues(
         type,
-        Array.from({ length: rows }, (_, row) => (hasValue(present, row) ? value : null)),
+        Array.from({ length: rows }, (_, row) => (hasBit(present, row) ? value : null)),
       );
     if (typeof value === "string") return textIn(present, value, rows);
     return { ...constantColumn(type, literalOf(value, type), rows), present };
@@ -33,7 +34,7 @@ function textIn(present: Column["present"], text: string, rows: number): Column 
   const bytes = utf8Bytes(text);
   const writer = new TextWriter(rows, rows * bytes.length);
   for (let row = 0; row < rows; row++) {
-    if (hasValue(present, row)) writer.add(bytes);
+    if (hasBit(present, row)) writer.add(bytes);
     writer.endText();
   }
   return writer.column(present);

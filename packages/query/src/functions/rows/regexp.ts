@@ -1,9 +1,9 @@
 import { assert, RingtideError, utf8Bytes } from "@ringtide/common";
-import { DataType, textAt, valuesIn } from "@ringtide/tsfile";
+import { DataType, hasBit, textAt, valuesIn } from "@ringtide/tsfile";
 import { RE2JS, RE2JSException } from "re2js";
 import type { Work } from "../../work.ts";
 import { textsWith } from "../bytes.ts";
-import { type Computation, hasValue, type Preparation, withPauses } from "../kernel.ts";
+import { type Computation, type Preparation, withPauses } from "../kernel.ts";
 import { MAX_PATTERN_CHARACTERS } from "./like.ts";
 import { textsIn } from "./texts.ts";
 
@@ -78,7 +78,7 @@ function matching(text: string, wanted: "part" | "all"): Computation {
     const all = column !== undefined && word.length === 0 ? valuesIn(column) : undefined;
     let characters = 0;
     for (let i = 0; i < values.length; i++) {
-      if (values[i] === 0 || !hasValue(column?.present, i)) continue;
+      if (values[i] === 0 || !hasBit(column?.present, i)) continue;
       const candidate = all === undefined ? textAt(texts, i) : String(all[i]);
       if (candidate.length > stretch) values[i] = (yield* matchInSteps(pattern, candidate, wanted, stretch)) ? 1 : 0;
       else values[i] = (wanted === "all" ? pattern.testExact(candidate) : pattern.test(candidate)) ? 1 : 0;

@@ -1,11 +1,10 @@
 import { assert, RingtideError, utf8Bytes } from "@ringtide/common";
-import { type Column, columnFromValues, DataType, type TextVector, valuesIn } from "@ringtide/tsfile";
+import { type Column, columnFromValues, DataType, hasBit, type TextVector, valuesIn } from "@ringtide/tsfile";
 import { textBytes } from "../../columns.ts";
 import { countCharacters, finderOf, isAscii, isAt, nextCharacter, textsWith } from "../bytes.ts";
 import { compareTexts } from "../compare-columns.ts";
 import {
   type Computation,
-  hasValue,
   type Input,
   inAll,
   inAny,
@@ -178,7 +177,7 @@ const cutOut: Kernel = (columns) => {
   const present = inAll(columns);
   const writer = new TextWriter(offsets.length - 1, textBytes(offsets));
   for (let row = 0; row < offsets.length - 1; row++) {
-    if (hasValue(present, row)) {
+    if (hasBit(present, row)) {
       const end = offsets[row + 1] as number;
       const skipped = (positions[row] as number) - 1;
       const from = afterCharacters(skipped, bytes, offsets[row] as number, end);
@@ -243,7 +242,7 @@ export const concat: Preparation = (inputs, parameters) => {
       texts.reduce((sum, { offsets }) => sum + textBytes(offsets), 0),
     );
     for (let row = 0; row < rows; row++) {
-      if (hasValue(present, row)) {
+      if (hasBit(present, row)) {
         if (isBehind) writer.add(added);
         for (let i = 0; i < texts.length; i++) {
           const { offsets, bytes } = texts[i] as TextVector;

@@ -2,9 +2,9 @@
 
 import { assert, type Precision, TICKS_PER_MS } from "@ringtide/common";
 import { LocalClock, MAX_CALENDAR_MS, RESOLUTION_MS, type TimeUnit } from "@ringtide/sql";
-import { DataType, MIN_TIME } from "@ringtide/tsfile";
+import { DataType, hasBit, MIN_TIME } from "@ringtide/tsfile";
 import type { ClockSpec } from "../../held-model.ts";
-import { hasValue, type Kernel, ofColumns, type Preparation } from "../kernel.ts";
+import { type Kernel, ofColumns, type Preparation } from "../kernel.ts";
 import { halvesOf, NumberWriter, remainderAt, roundedAt } from "../numbers.ts";
 
 export const minute = field("minute", (date) => date.getUTCMinutes());
@@ -49,7 +49,7 @@ function kernelOf(type: DataType, { zone, resolutionMs, ticksPerMs }: ClockSpec,
     let remainder = 0;
     for (let row = 0; row < rows; row++) {
       const ms = millisecondsAt(halves, row, ticksPerMs);
-      if (!hasValue(column.present, row) || Math.abs(ms) > MAX_CALENDAR_MS) continue;
+      if (!hasBit(column.present, row) || Math.abs(ms) > MAX_CALENDAR_MS) continue;
       const local = clock.toLocal(ms);
       const unit = Math.floor(local / resolutionMs);
       if (unit !== lastUnit || local - ms !== lastOffset) {

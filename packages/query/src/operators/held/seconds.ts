@@ -3,13 +3,14 @@
  * is an increase, so that the partial results of series and groups add up exactly.
  */
 
+import { firstWhere } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { type Column, type ColumnBatch, DataType, hasBit, presenceBytes, setBit, timeAt } from "@ringtide/tsfile";
 import { doublesOf } from "../../functions/numbers.ts";
 import type { Rows, SecondsStep } from "../../model.ts";
 import { mapBatches, partitioned, withColumns } from "../../partitions.ts";
 import { intersectRanges } from "../../ranges.ts";
-import { firstWhere, type WindowGrid, windowsOrRange } from "../window-grid.ts";
+import { type WindowGrid, windowsOrRange } from "../window-grid.ts";
 
 export function convertToSeconds(rows: Rows, { ticksPerSecond, range, windows }: SecondsStep): Rows {
   const grid = windowsOrRange(windows, range);

@@ -1,4 +1,6 @@
 /* Reorders the raw rows of a pass from the order of the files into that of the result. */
+
+import { firstWhere } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
@@ -20,7 +22,6 @@ import {
 } from "@ringtide/tsfile";
 import { projectColumns } from "../../columns.ts";
 import { MAX_ROWS } from "../../operators/merge.ts";
-import { firstWhere } from "../../operators/window-grid.ts";
 import { isSorted, sortByIntegers, sortOrder, type Work } from "../../work.ts";
 import type { Layout, PlannedShape, ResultBatch } from "./model.ts";
 import type { Pass } from "./pass.ts";

@@ -1,6 +1,6 @@
 /* The format of alert_receivers_file. Errors quote no value from it, because any of them may be a secret. */
 
-import { RingtideError, type SmtpServer } from "@ringtide/common";
+import { isObject, RingtideError, type SmtpServer } from "@ringtide/common";
 import { RECEIVER_NAME } from "@ringtide/sql";
 import { RECEIVER_KINDS, type ReceiverKind } from "../../receivers.ts";
 
@@ -230,10 +230,6 @@ function parseHeaders(subject: string, headers: unknown): HttpReceiver["headers"
       return [name.toLowerCase(), value.trim()];
     }),
   );
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function invalid(message: string): RingtideError {

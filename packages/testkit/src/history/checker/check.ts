@@ -6,7 +6,7 @@ import { smallestBadPrefix } from "./prefix.ts";
 /** A step takes a few µs, and the search remembers each step. */
 const DEFAULT_MAX_STEPS = 2_000_000;
 
-export interface CheckOptions {
+interface CheckOptions {
   /** Limit for the steps of the search on one key. Beyond it the verdict is "undecided". */
   readonly maxSteps?: number;
 }

@@ -1,3 +1,4 @@
+import { firstWhere } from "@ringtide/common";
 import { describeOperation, type Operation } from "../operation.ts";
 
 /** A reason why no order of the operations is valid, with the operations that prove it. */
@@ -178,12 +179,5 @@ function lost(history: readonly Operation[]): Contradiction | undefined {
 
 /** Counts the leading items that satisfy the condition, by binary search. No later item may satisfy it. */
 function countWhile<T>(items: readonly T[], condition: (item: T) => boolean): number {
-  let low = 0;
-  let high = items.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (condition(items[middle] as T)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return firstWhere(0, items.length, (at) => !condition(items[at] as T));
 }

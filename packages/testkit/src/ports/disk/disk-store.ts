@@ -14,7 +14,7 @@ export interface DiskStoreOptions {
 }
 
 /** Facts about a file, for checkers. */
-export interface FileFacts {
+interface FileFacts {
   readonly path: string;
   readonly sizeBytes: number;
   readonly unsyncedBytes: number;
