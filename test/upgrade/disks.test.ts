@@ -84,7 +84,7 @@ it("a node takes a second disk during a rolling upgrade, and moves replicas only
     .toMatch(/data2 .*node 2 runs an earlier release.*node 3 runs an earlier release/s);
   expect(await nodetoolAt(at, "move-disk", "data(1,0)", "1", added(first))).toMatchObject({
     code: 1,
-    err: expect.stringMatching(/^UNSUPPORTED: replicas can move between disks once all nodes have this version/),
+    err: expect.stringMatching(/^UNSUPPORTED: replicas can move between disks once all nodes have version/),
   });
   for (const words of [["disks"], ["move-disk", "data(1,0)", "2", added(second)]])
     expect(await nodetoolAt({ rpc: second.rpc }, ...words)).toMatchObject({
