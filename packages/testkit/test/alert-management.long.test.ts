@@ -1,6 +1,6 @@
 import { inspect } from "node:util";
 import { operate } from "@ringtide/client";
-import { parseAddress } from "@ringtide/common";
+import { parseAddress, RingtideError } from "@ringtide/common";
 import { parseReceivers } from "@ringtide/session";
 import { describe, expect, it } from "vitest";
 import { refusal } from "../../../test/support/backing-up.ts";
@@ -262,8 +262,9 @@ it("makes the overdue runs of a new rule that is replaced with the same conditio
   const coordinator = at.cluster.node(0).node?.cluster.coordinator;
   if (coordinator === undefined) throw new Error("the node is not running");
   const writeMeta = coordinator.writeMeta.bind(coordinator);
+  const lost = new RingtideError("NO_LEADER", "the command was lost");
   coordinator.writeMeta = (id, command) =>
-    command.kind === "assignContinuousQueries" ? Promise.reject(new Error("lost command")) : writeMeta(id, command);
+    command.kind === "assignContinuousQueries" ? Promise.reject(lost) : writeMeta(id, command);
   await at.sql(OPS, HOT_KILN);
   await at.cluster.run(10_000);
   await at.sql(OPS);
