@@ -10,6 +10,7 @@ import {
   tabletFromArrays,
 } from "@ringtide/client";
 import { asRingtideError, hasCode, PRIVILEGES } from "@ringtide/common";
+import { OPERATOR_COMMANDS } from "@ringtide/proto/commands";
 import { STATEMENT_ENTRIES } from "@ringtide/session";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
@@ -119,7 +120,7 @@ const NO_PERMISSION = 602;
 const REPORTS = "nodetool commands that report";
 
 /** The operator commands, by their name in the manual. */
-const ORDERS: Readonly<Record<string, readonly OperatorCommand[]>> = {
+const COMMANDS: Readonly<Record<string, readonly OperatorCommand[]>> = {
   [REPORTS]: [
     { do: "groups" },
     { do: "moves" },
@@ -135,6 +136,9 @@ const ORDERS: Readonly<Record<string, readonly OperatorCommand[]>> = {
     { do: "disks" },
     { do: "verify" },
     { do: "job" },
+    { do: "sync" },
+    { do: "doctor" },
+    { do: "pending" },
   ],
   "testing an MQTT rule": [{ do: "testMqtt", topic: "t", payload: "1" }],
   "the operator call `saveDashboard`": [
@@ -151,7 +155,11 @@ const ORDERS: Readonly<Record<string, readonly OperatorCommand[]>> = {
     { do: "maintenance", node: 99 },
     { do: "confirmTime", date: "2000-01-01" },
     { do: "replicas", replicas: 1 },
+    { do: "drain" },
     { do: "undrain" },
+    { do: "pauseSync", name: "unused", isPaused: false },
+    { do: "acknowledgeSync", name: "unused" },
+    { do: "forgetSync", name: "unused" },
     { do: "setLeaderSites", sites: [] },
     { do: "lead", group: "data(1,0)", node: 99 },
     { do: "forceQuorum", isTrial: true },
@@ -278,6 +286,14 @@ it("the table has every HTTP route, except those that only refuse the table mode
   expect(new Set(mounted)).toEqual(new Set([...PAGES, ...REQUESTS.map(routeOf), routeOf(LIVE)]));
 });
 
+it("the table has every operator command, except those that other tests try with privileges on paths", () => {
+  const listed = Object.values(COMMANDS).flatMap((commands) => commands.map((command) => command.do));
+  const declared = Object.entries(OPERATOR_COMMANDS).filter(([, { privilege }]) =>
+    ["MONITOR", "MAINTAIN"].includes(privilege),
+  );
+  expect(new Set(listed)).toEqual(new Set(declared.map(([name]) => name)));
+});
+
 it("each HTTP route rejects a wrong password, audits it, and delays further guesses", async () => {
   const guess = async (user: string, [path, body]: Request) =>
     expect((await send(`http://${node().http}${path}`, body, basic(user, "wrong"))).status, path).toBe(401);
@@ -336,8 +352,8 @@ it("each call needs the privilege that the manual names, on every port", async (
   const calls: readonly (readonly [string, (user: string) => Try])[] = [
     [REPORTS, (user) => () => fetchStatus(address, as(user))],
     [REPORTS, (user) => () => fetchRing(address, as(user))],
-    ...Object.entries(ORDERS).flatMap(([name, orders]) =>
-      orders.map((order) => [name, (user: string) => () => operate(address, order, as(user))] as const),
+    ...Object.entries(COMMANDS).flatMap(([name, commands]) =>
+      commands.map((command) => [name, (user: string) => () => operate(address, command, as(user))] as const),
     ),
   ];
   for (const [what, call] of calls) rows.push([what, await whoMay((user) => isAllowed(call(user)))]);
