@@ -28,6 +28,7 @@ export const SLOW_TESTS: readonly SlowTests[] = [
   { files: "test/upgrade/senders.test.ts", packages: ["ingest", "influxql"] },
   { files: "test/upgrade/encodings.test.ts", packages: ["tsfile"] },
   { files: "test/upgrade/console.test.ts", packages: ["server"] },
+  { files: "test/upgrade/operator-commands.test.ts", packages: ["proto", "server"] },
 
   // These start many programs, several clusters or a browser, or write much data.
   {
