@@ -3,7 +3,7 @@ import { bytesText, printable } from "@ringtide/common";
 import type { Answer } from "./command.ts";
 import { table } from "./table.ts";
 
-interface Question {
+interface VerifyOptions {
   /** Limits the comparison to groups with devices of this storage group. */
   readonly storageGroup?: string | undefined;
   /** Whether to also compare the full content of the replicas at one log position. */
@@ -12,17 +12,17 @@ interface Question {
 type Group = VerifyReport["groups"][number];
 
 export async function compareReplicas(
-  ask: (question: NamedCommand<"verify">) => Promise<VerifyReport>,
-  question: Question,
+  ask: (command: NamedCommand<"verify">) => Promise<VerifyReport>,
+  options: VerifyOptions,
 ): Promise<Answer> {
-  const { storageGroup, isAdvanced = false } = question;
+  const { storageGroup, isAdvanced = false } = options;
   const scope = storageGroup === undefined ? {} : { storageGroup };
   const report = await ask({ do: "verify", ...scope, ...(isAdvanced && { isAdvanced }) });
-  const { isBad, isUnknown } = outcomeOf(report, question);
-  return { json: report, text: verifyText(report, question), isBad, isUnknown };
+  const { isBad, isUnknown } = outcomeOf(report, options);
+  return { json: report, text: verifyText(report, options), isBad, isUnknown };
 }
 
-function outcomeOf({ groups }: VerifyReport, { isAdvanced }: Question) {
+function outcomeOf({ groups }: VerifyReport, { isAdvanced }: VerifyOptions) {
   const replicas = groups.flatMap((group) => group.replicas);
   const isWrong = ({ kind }: VerifiedReplica["problems"][number]) => kind !== "orphaned";
   const isCompared = isAdvanced !== true || groups.every(({ comparedAt }) => comparedAt !== undefined);
@@ -33,7 +33,7 @@ function outcomeOf({ groups }: VerifyReport, { isAdvanced }: Question) {
   };
 }
 
-export function verifyText(report: VerifyReport, question: Question = {}): string {
+export function verifyText(report: VerifyReport, options: VerifyOptions = {}): string {
   const rows = table(["Group", "Node", "State", "Files", "Size"]);
   const lines: string[] = [];
   for (const group of report.groups) {
@@ -44,7 +44,7 @@ export function verifyText(report: VerifyReport, question: Question = {}): strin
     }
     lines.push(...differenceLines(group), ...outLines(group));
   }
-  const { isBad, isCompared, isUnknown } = outcomeOf(report, question);
+  const { isBad, isCompared, isUnknown } = outcomeOf(report, options);
   const hasMajority = report.groups.every(({ difference }) => difference?.hasMajority !== false);
   if (isBad && hasMajority) lines.push(`some replicas are damaged or have diverged. ${adviceFor(report)}`);
   else if (!isBad && !isUnknown) lines.push("all replicas agree");

@@ -169,7 +169,7 @@ export class Ahead {
 
   /** The name of the directory for the hard links, next to that of the main feed. */
   get #target(): string {
-    return `${this.#parts.settings.centre}.ahead`;
+    return `${this.#parts.settings.targetName}.ahead`;
   }
 
   get #directory(): string {
@@ -212,7 +212,7 @@ export class Ahead {
     const { end, done } = next;
     if (end === undefined || done === undefined) return undefined;
     const news = await this.#read(feed, end, this.#target);
-    const backlog = await this.#read(usual, from, settings.centre);
+    const backlog = await this.#read(usual, from, settings.targetName);
     const takes = (device: string) => isSent(device, settings.storageGroups);
     const waiting = await chooseWaiting({
       ...{ news: news.extents(takes), backlog: backlog.extents(takes), since: done.index },
@@ -232,10 +232,10 @@ export class Ahead {
     return told.state === "range" && isSame(told.end, end) ? told : undefined;
   }
 
-  async #read({ id }: ChangeFeed, end: ChangeFeedPosition, centre: string): Promise<RangeReader> {
+  async #read({ id }: ChangeFeed, end: ChangeFeedPosition, targetName: string): Promise<RangeReader> {
     const { node, source, ports } = this.#parts;
     const { disk, clock } = ports;
-    const { directory } = await node.link({ feed: id, group: this.#group, end, centre });
+    const { directory } = await node.link({ feed: id, group: this.#group, end, centre: targetName });
     const { slotStrategy, encoderVersion } = source;
     return RangeReader.open({ disk, clock, directory, slotStrategy, encoderVersion, group: this.#group });
   }
@@ -246,7 +246,7 @@ export class Ahead {
     const waiting = waitingIn(aheadIn(next.note));
     const parts: TransferParts = {
       ...this.#parts,
-      ...{ feed, log, settings: { ...settings, centre: this.#target } },
+      ...{ feed, log, settings: { ...settings, targetName: this.#target } },
       sentAs: { feed: usual.id, group: aheadNumber(this.#group) },
       selection: { takes: (device) => !waiting.has(device), partOf: (item) => item },
       onProgress: () => undefined,

@@ -15,7 +15,7 @@ interface Noted {
 }
 
 export async function readNoted(ports: SenderPorts, settings: SenderSettings, signal: AbortSignal): Promise<Noted> {
-  const log = await SyncLog.open(ports, `${settings.dataDirectory}/sync-client/${settings.centre}`);
+  const log = await SyncLog.open(ports, `${settings.dataDirectory}/sync-client/${settings.targetName}`);
   const node = new OwnNode(settings.dataDirectory, ports);
   try {
     const targetPath = await targetPathOf(ports, settings, node, signal);

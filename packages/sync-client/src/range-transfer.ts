@@ -150,7 +150,7 @@ export class RangeTransfer {
   /** Returns true if the range must be linked again to send the rest. */
   async #send(): Promise<boolean> {
     const { ports, settings, node, source, feed, delivery, log, selection, onProgress } = this.#parts;
-    const request = { feed: feed.id, group: this.#group, end: this.#end, centre: settings.centre };
+    const request = { feed: feed.id, group: this.#group, end: this.#end, centre: settings.targetName };
     this.#hasSplit = false;
     this.#hasLostLinks = false;
     this.#wasPassed = false;
@@ -300,7 +300,7 @@ export class RangeTransfer {
   /** Removes the hard links, which frees the disk space of files that the group has replaced. */
   async #unlink(): Promise<void> {
     const { node, ports, settings } = this.#parts;
-    await node.unlink(this.#group, settings.centre).catch((error: RingtideError) => {
+    await node.unlink(this.#group, settings.targetName).catch((error: RingtideError) => {
       ports.logger.debug("failed to remove the hard links of a range; the node removes them later", {
         reason: error.message,
       });

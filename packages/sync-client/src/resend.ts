@@ -19,7 +19,7 @@ const MAX_PASSES = 20;
  */
 export async function sendAgain(parts: ResendParts, path: PathPattern): Promise<void> {
   const { ports, node, source, settings, attempts, log } = parts;
-  const name = `resend-${settings.centre}-${source.node}`;
+  const name = `resend-${settings.targetName}-${source.node}`;
   // A killed client may have left this feed behind.
   await attempts.run(() => node.end(name));
   const feed = await attempts.run(() => node.begin(name, { kind: "export" }));

@@ -65,7 +65,7 @@ export class Sender {
   }
 
   static async open(ports: SenderPorts, settings: SenderSettings, events: SenderEvents = {}): Promise<Sender> {
-    const log = await SyncLog.open(ports, `${settings.dataDirectory}/sync-client/${settings.centre}`);
+    const log = await SyncLog.open(ports, `${settings.dataDirectory}/sync-client/${settings.targetName}`);
     return new Sender(ports, settings, events, log);
   }
 
@@ -108,7 +108,7 @@ export class Sender {
   async #tellNode(trouble: { readonly code: string; readonly text: string } | undefined): Promise<void> {
     this.#isShown = true;
     try {
-      await this.#node.tell(this.#settings.centre, trouble);
+      await this.#node.tell(this.#settings.targetName, trouble);
       this.#isShown = trouble !== undefined;
     } catch (error) {
       this.#ports.logger.debug("failed to report the sync state to the local node", { reason: String(error) });
@@ -133,7 +133,7 @@ export class Sender {
     // The target needs no other storage groups for this.
     const greeted = { ...settings, storageGroups: [path.exactPrefix.join(".")] };
     const meeting = new Meeting(this.#ports, greeted, this.#node);
-    const directory = `${settings.dataDirectory}/sync-client/${settings.centre}/resend`;
+    const directory = `${settings.dataDirectory}/sync-client/${settings.targetName}/resend`;
     const log = await SyncLog.open(this.#ports, directory);
     const onProgress = (doneBytes: number, totalBytes: number) =>
       this.#events.onProgress?.({

@@ -4,7 +4,7 @@ export interface SenderSettings {
   /** The data directory of the local node. */
   readonly dataDirectory: string;
   /** The target's directory name below `sync-client/`: letters, digits, `.`, `-` and `_`. */
-  readonly centre: string;
+  readonly targetName: string;
   /** Nodes of the target cluster. The client discovers the other nodes through them. */
   readonly addresses: readonly Address[];
   /** Called before each connection, because the password may change. */

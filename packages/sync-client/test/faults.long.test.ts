@@ -109,7 +109,7 @@ it("moves to the next range when another node's client has advanced the feed", a
   source.group.write(DEVICE, 0, 10);
   const here = await Sender.open(portsOf(), settings);
   await here.round(signal);
-  const there = await Sender.open(portsOf(), { ...settings, centre: "there" });
+  const there = await Sender.open(portsOf(), { ...settings, targetName: "there" });
   for (let round = 1; round < 4; round++) {
     source.group.write(DEVICE, round * 10, 10);
     await there.round(signal);

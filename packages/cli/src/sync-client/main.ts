@@ -35,7 +35,7 @@ function settingsOf({ home, config, once, fromStart }: ReturnType<typeof readArg
   requireFirstDataDirectory(dataDirectory, "data_dirs");
   return {
     dataDirectory,
-    centre: `${serverIp[0]}-${serverPort}`.replaceAll(/[^\w.-]/g, "_"),
+    targetName: `${serverIp[0]}-${serverPort}`.replaceAll(/[^\w.-]/g, "_"),
     addresses: serverIp.map((host) => ({ host, port: serverPort })),
     credentials: credentialsOf(config, home),
     targetPath: config.targetPath,
@@ -62,10 +62,10 @@ function lock(path: string, isOptional: boolean): boolean {
 async function run(argv: readonly string[]): Promise<number> {
   const args = readArguments(argv);
   const configured = settingsOf(args);
-  const { dataDirectory, centre } = configured;
+  const { dataDirectory, targetName } = configured;
   const { net, through } = openTargetNet(args.config, args.home);
-  const isAlone = lock(`${dataDirectory}/sync-client/${centre}/lock`, args.verified !== undefined);
-  writeRunFile(args.home, "sync-client", { centre });
+  const isAlone = lock(`${dataDirectory}/sync-client/${targetName}/lock`, args.verified !== undefined);
+  writeRunFile(args.home, "sync-client", { centre: targetName });
   giveWay();
   const screen = new Console(
     (text) => process.stderr.write(text),

@@ -196,7 +196,7 @@ export class Jobs {
     if (this.#hasMet) return;
     this.#hasMet = true;
     this.task.reschedule(MEET_AGAIN_MS);
-    this.#own.goOn();
+    this.#own.resume();
   }
 
   close(): Promise<void> {

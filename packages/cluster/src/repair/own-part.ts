@@ -132,12 +132,12 @@ export class OwnPart {
       if (before?.job.id === job.id) return;
       if (before?.state === "runs") throw jobRunning(before.job);
       await this.#save({ format: 1, job, state: "runs", doneBytes: 0, found: [] });
-      this.goOn();
+      this.resume();
     });
   }
 
   /** Starts or resumes the work in the background. */
-  goOn(): void {
+  resume(): void {
     if (this.#running !== undefined || this.#stored?.state !== "runs" || this.#abort.signal.aborted) return;
     const { clock } = this.#parts;
     this.#begun = { atMs: clock.monotonicMs(), doneBytes: this.#stored.doneBytes };

@@ -13,7 +13,7 @@ import { type Entry, entriesOf, MAX_PACK_BYTES } from "../packs.ts";
 import type { SyncToolPorts } from "./ports.ts";
 
 /** A collector, node or group cannot provide rows now. Another collector may, and other groups are unaffected. */
-export class SourceTrouble extends RingtideError {
+export class SourceError extends RingtideError {
   constructor(thrown: unknown) {
     const { code, message } = asRingtideError(thrown);
     super(code, message, { cause: thrown });
@@ -26,7 +26,7 @@ const SILENCE_MS = 150_000;
 /** In effect no limit: a stream may run as long as it makes progress. */
 const STREAM_LIMIT_MS = 2 ** 31 - 1;
 
-/** Calls a collector for one group of a task. All errors are wrapped in `SourceTrouble`. */
+/** Calls a collector for one group of a task. All errors are wrapped in `SourceError`. */
 export class CollectorCalls {
   readonly #ports: SyncToolPorts;
   readonly #call: CollectorCall;
@@ -46,7 +46,7 @@ export class CollectorCalls {
   next(news: Omit<NextCall, keyof CollectorCall>): Promise<CopyNext> {
     const request = jsonRequest({ ...this.#call, ...news });
     return callJson<CopyNext>(this.#connection, "Next", request, { timeoutMs: SILENCE_MS }).catch((error) => {
-      throw new SourceTrouble(error);
+      throw new SourceError(error);
     });
   }
 
@@ -72,7 +72,7 @@ export class CollectorCalls {
         }
       throw new RingtideError("NET_CLOSED", "the collector's stream ended before all rows had arrived");
     } catch (error) {
-      throw new SourceTrouble(error);
+      throw new SourceError(error);
     }
   }
 

@@ -2,7 +2,7 @@ import { groupName, hasCode, RingtideError, randomId } from "@ringtide/common";
 import { isSamePosition } from "@ringtide/engine";
 import type { ChangeFeedPosition, CopyNext, ExportGroup, ExportTask } from "@ringtide/proto";
 import { Batch } from "./batch.ts";
-import { CollectorCalls, SourceTrouble } from "./collector-calls.ts";
+import { CollectorCalls, SourceError } from "./collector-calls.ts";
 import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
 import type { Subtask } from "./subtask.ts";
 import { FeedBroken, type Tables, type Versions } from "./tables.ts";
@@ -79,7 +79,7 @@ export class Round {
     try {
       await this.#takeGroup(subtask, group, calls);
     } catch (error) {
-      if (!(error instanceof SourceTrouble)) throw error;
+      if (!(error instanceof SourceError)) throw error;
       // Another SyncTool has advanced the feed, or the group was rolled back. The tables will show which.
       if (hasCode(error, "BORDER_UNKNOWN")) subtask.finished = undefined;
       subtask.reassign(`${collector.endpoint}: ${error.message}`);
@@ -176,7 +176,7 @@ function versionsIn(note: string): Versions {
 
 function requireAnswer(next: CopyNext, { group, epoch }: ExportGroup): CopyNext {
   const trouble = (code: "NOT_LEADER" | "SOURCE_SPLIT", what: string) =>
-    new SourceTrouble(new RingtideError(code, `${groupName(group)} ${what}`));
+    new SourceError(new RingtideError(code, `${groupName(group)} ${what}`));
   if (next.state === "elsewhere" || (next.state === "range" && next.end === undefined))
     throw trouble("NOT_LEADER", "is being read through another node, or has moved");
   if (next.epoch !== epoch) throw trouble("SOURCE_SPLIT", "has split");

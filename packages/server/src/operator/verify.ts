@@ -7,7 +7,7 @@ type Examined = ReadonlyMap<NodeId, readonly ExaminedReplica[] | undefined>;
 type Compared = Awaited<ReturnType<RunningCluster["comparison"]["all"]>>;
 type Group = Pick<ClusterFacts["groups"][number], "group" | "members">;
 
-interface Question {
+interface VerifyOptions {
   /** Restricts the check to groups that have devices of this storage group. */
   readonly storageGroup: string | undefined;
   /** Whether to also compare the replicas' entire content at one log position. */
@@ -25,7 +25,7 @@ const ALL_GROUPS_MS = 90_000;
 /** Implements `nodetool verify`: checks whether the replicas of each group agree, without reading data. */
 export async function verifyReport(
   cluster: RunningCluster,
-  { storageGroup, isAdvanced }: Question,
+  { storageGroup, isAdvanced }: VerifyOptions,
 ): Promise<VerifyReport> {
   if (storageGroup !== undefined && cluster.metaState.storageGroupOf(storageGroup) === undefined)
     throw new RingtideError("PATH_NOT_FOUND", `there is no database ${storageGroup}`);

@@ -61,7 +61,7 @@ export function useClusters() {
     started.push(target);
     const settings: SenderSettings = {
       dataDirectory: source.dataDirectory,
-      centre: "centre",
+      targetName: "centre",
       addresses: [target.address],
       credentials: () => ({ user: "edge", password: "secret" }),
       targetPath: "root",

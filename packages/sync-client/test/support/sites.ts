@@ -94,7 +94,11 @@ export class Site {
     const logger = { ...nullLogger, warn };
     const ports = { ...process, logger, compression: NO_COMPRESSION, netToNode: () => process.net };
     const settings: SenderSettings = {
-      ...{ dataDirectory: "/data", centre: "centre", addresses: [{ host: to.cluster.node(0).name, port: SYNC_PORT }] },
+      ...{
+        dataDirectory: "/data",
+        targetName: "centre",
+        addresses: [{ host: to.cluster.node(0).name, port: SYNC_PORT }],
+      },
       ...{ credentials: () => undefined, targetPath: "root", storageGroups: [], sendsDeletions: true },
       ...{ maxBytesPerSecond: 0, maxFailures: 5, periodMs: 60_000, fromStart: false, ...changes },
     };

@@ -37,7 +37,7 @@ const ALL: readonly Mutation[] = [
   {
     name: "broken-portion-taken-as-whole",
     file: "packages/export/src/synctool/collector-calls.ts",
-    pattern: "      throw new SourceTrouble(error);\n    }\n  }\n\n  close",
+    pattern: "      throw new SourceError(error);\n    }\n  }\n\n  close",
     replacement:
       '      yield { kind: "end", untilSlot: 10_000, isLast: true, entries: count, doneBytes: 0, totalBytes: 0 };\n    }\n  }\n\n  close',
     what: "an interrupted stream from a collector is treated as complete",

@@ -4,7 +4,7 @@ import { simCompression } from "../../ports/sim-compression.ts";
 import { writeOwnerFiles } from "../plain-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 
-export type SimSenderSettings = Omit<SenderSettings, "dataDirectory" | "centre">;
+export type SimSenderSettings = Omit<SenderSettings, "dataDirectory" | "targetName">;
 
 /** A sync client on the machine of a simulated node. It outlives the node's process, and ends with the machine. */
 export class SimSender {
@@ -34,7 +34,7 @@ export class SimSender {
     const life = async () => {
       await writeOwnerFiles(process, this.node);
       const ports = { ...process, compression: simCompression, netToNode: () => net };
-      const settings = { ...this.#settings(), dataDirectory: "/data", centre: "centre" };
+      const settings = { ...this.#settings(), dataDirectory: "/data", targetName: "centre" };
       const sender = await Sender.open(ports, settings, { onRound: this.#onRound });
       await sender.run(signal);
     };
