@@ -75,7 +75,7 @@ export { Peers } from "./health/peers.ts";
 export { Access, type GrantedPath, ROOT_USER } from "./meta/access.ts";
 export type { AccessCommand, PrivilegeChange } from "./meta/access-command.ts";
 export { type EpisodeRecord, type Evicted, mergeEvicted, type RuleHistory, recordOf } from "./meta/alert-history.ts";
-export type { AlertPause } from "./meta/alert-pauses.ts";
+export { type AlertPause, isDuring, pausesOf } from "./meta/alert-pauses.ts";
 export { hasSameDestination, isInherited, startsOf } from "./meta/alert-replacement.ts";
 export {
   type AlertChange,

@@ -42,6 +42,7 @@ async function watching(clauses = LOW, { nodes = 1, firstAgeS = 0, timing = "OVE
   return {
     ...at,
     messages,
+    execute,
     send,
     wait,
     show,
@@ -166,6 +167,46 @@ describe("late points", () => {
     await at.wait(40);
     expect(at.received()).toEqual(["firing", "resolved"]);
     expect(await at.spots()).toMatch(/1 device .*tank \(late batch of up to 3 min/);
+  });
+
+  it("fire last_value if the batches are shorter than a minute", async () => {
+    const at = await watching(LOW, { timing: "OVER 5m EVERY 5s" });
+    for (const value of [1, 50, 2]) {
+      await at.wait(30);
+      await at.send("tank", [28, value], [25, 50], [15, 50], [0, 50]);
+    }
+    await at.wait(15);
+    expect(at.received()).toEqual(["firing", "resolved", "firing", "resolved"]);
+  });
+
+  describe.each(["PAUSE ALERT low", "PAUSE ALERT low INSTANCE 'root.p.site:a.tank'"])("after %s", (pause) => {
+    it.each([
+      ["before the pause", [1, 50, 50], ["firing", "resolved"]],
+      ["in the pause", [50, 1, 50], []],
+      ["before and in the pause", [1, 1, 50], ["firing", "resolved"]],
+      ["before the pause and now", [1, 50, 1], ["firing", "resolved"]],
+    ] as const)("are sent only for an earlier event, with events %s", async (_, [before, during, now], sent) => {
+      const at = await watching();
+      await at.wait(30);
+      await at.sql(`${pause} FOR 1h`);
+      await at.wait(30);
+      await at.send("tank", [50, before], [40, 50], [20, during], [10, 50], [0, now]);
+      await at.wait(4);
+      await at.send("tank", [0, 50]);
+      await at.wait(6);
+      expect(at.received()).toEqual(sent);
+      expect(await at.rows("SHOW ALERT HISTORY")).toHaveLength(1);
+    });
+  });
+
+  it("get a warning from a replacement, because only newer ones fire", async () => {
+    const at = await watching();
+    const replace = `CREATE OR REPLACE ALERT low ON root.p.** ${LOW} OVER 6s EVERY 2s NOTIFY ops`;
+    expect((await at.execute(replace)).notes.join()).not.toContain("older than this replacement");
+    await at.wait(30);
+    await at.send("tank", [20, 50]);
+    await at.wait(14);
+    expect((await at.execute(replace)).notes.join()).toMatch(/warning: .*1 device .*older than this replacement/);
   });
 
   it.each([
@@ -303,6 +344,22 @@ describe("an alert rule", () => {
       await at.wait(pause);
       expect(await at.show()).toMatchObject({ blind: 0, "blind spots": null });
     }
+  });
+
+  it.each([
+    [LOW, "root.p.site:a.tank"],
+    [`BY TAGS(site) ${LOW}`, "site=a"],
+  ])("names a sender that is too sparse for FOR: %s", async (clauses, name) => {
+    const at = await watching(clauses, { timing: "OVER 5m FOR 5m" });
+    await at.send("tank", [0, 1]);
+    await at.wait(900);
+    expect(await at.spots()).toMatch(new RegExp(`1 device .*${name} \\(too sparse for FOR.*OVER longer`));
+    // One reading and then silence is normal, as for an inverter at dusk.
+    expect(await at.blindNotes()).toEqual([]);
+    await at.send("tank", [0, 1]);
+    await at.wait(900);
+    expect(await at.blindNotes()).toMatchObject([{ text: expect.stringContaining(name) }]);
+    expect(at.received()).toEqual([]);
   });
 
   it("says that it matches nothing", async () => {

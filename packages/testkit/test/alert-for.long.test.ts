@@ -64,7 +64,7 @@ describe("an alert rule with FOR", () => {
     await at.until(50);
     expect(at.episodes()).toEqual(["dip 18..", "sparse 16..", "steady 10..16"]);
     expect(await at.pending()).toEqual([]);
-    expect(String(await at.rows("SHOW ALERTS"))).toContain("1 pending instance ended without firing");
+    expect(String(await at.rows("SHOW ALERTS"))).toMatch(/1 device .*root.p.twice \(too sparse for FOR/);
   });
 
   it("does not fire for one reading if FOR is as long as OVER", async () => {

@@ -98,7 +98,7 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     const rule = rowOf(page, "Rules", "leak by root, notifies nobody");
     expect(await rule.getByRole("button", { name: "Test" }).isDisabled()).toBe(true);
     await read("now() + 1s");
-    await rule.getByText("ended without firing").waitFor();
+    await rule.getByText("too sparse for FOR").waitFor();
     expect(await execute(cluster, "SHOW ALERT HISTORY")).not.toContain("leak");
     await expect.poll(() => read("now()").then(() => rowOf(page, "Firing alerts", "leak").count())).toBe(1);
     await click(rule, "Drop");
@@ -201,7 +201,7 @@ describe.skipIf(!hasChromium)("alerts in the console", () => {
     await card(page, /note/).getByText("alert typo").waitFor();
     await expectUsable(page, "alerts-overview-blind");
     await page.getByRole("link", { name: "Show the rules" }).first().click();
-    await rowOf(page, "Rules", "1 device not on time").getByText(device).waitFor();
+    await rowOf(page, "Rules", "1 device not fully seen").getByText(device).waitFor();
     await rowOf(page, "Rules", "typo").getByText("matches nothing", { exact: true }).waitFor();
     expect(
       await rowOf(page, "Rules", /^(dry|typo) /)

@@ -19,8 +19,11 @@ export type SavedWatermark = v.InferOutput<typeof SAVED_WATERMARK>;
 
 const BLIND_DEVICE = fields({
   device: SHORT_TEXT,
-  /** `behind` if even its newest point was too old for the window, and `late` if only earlier ones were. */
-  cause: v.picklist(["ahead", "behind", "late"]),
+  /**
+   * `behind` if even its newest point was too old for the window, and `late` if only earlier ones were. `sparse` if
+   * it sent no point that could complete FOR; `device` may then be a tag set.
+   */
+  cause: v.picklist(["ahead", "behind", "late", "sparse"]),
   /** With timestamps of the wrong precision, the offset is not a safe integer. */
   offsetMs: v.number(),
   /** When this was last noticed. */
@@ -35,7 +38,7 @@ const BLIND_SPOTS = fields({
   /** Since when the checks have been uninterrupted. Late points that arrived earlier may not have been noticed. */
   since: ifValid(TICKS),
   devices: COUNT,
-  /** How many of them are ahead, or had late points in the last hour that were not evaluated and under a day old. */
+  /** How many of them are ahead, or in the last hour were sparse again or had unevaluated points under a day old. */
   missed: COUNT,
   examples: listOf(BLIND_DEVICE, MAX_BLIND_EXAMPLES),
   /** Why the last check was incomplete. */

@@ -68,10 +68,20 @@ export interface StoredAlert {
 /** Each list of a change names an instance at most once, including the rule's own two. */
 const MAX_CHANGED = MAX_RULE_INSTANCES + 2;
 
+const FIRED = fields({
+  key: v.string(),
+  labels: TEXTS,
+  values: TEXTS,
+  startsAt: TICKS,
+  /** The end of the window that fired, if its points arrived late. A pause that began after it does not apply. */
+  lateWindow: v.exactOptional(TICKS),
+});
+type FiredEpisode = v.InferOutput<typeof FIRED>;
+
 const EVALUATED = ofKind("evaluated", {
   revision: v.number(),
   /** An instance that is already firing only gets the new values. */
-  fired: listOf(fields({ key: v.string(), labels: TEXTS, values: TEXTS, startsAt: TICKS }), MAX_CHANGED),
+  fired: listOf(FIRED, MAX_CHANGED),
   resolved: listOf(fields({ key: v.string(), at: TICKS, values: ifValid(TEXTS), isRemoved: FLAG }), MAX_CHANGED),
   /** The time of the run. A failed run has none, because it may be repeated. */
   at: ifValid(TICKS),
@@ -276,8 +286,8 @@ function withoutExpiredPauses(alert: StoredAlert, at: string | undefined): Store
   return withPauses(alert, remaining);
 }
 
-function newEpisode(alert: StoredAlert, episode: Episode): Episode {
-  const isPaused = pausesOfEpisode(alert, episode).some((pause) => isDuring(pause, episode.startsAt));
+function newEpisode(alert: StoredAlert, { lateWindow, ...episode }: FiredEpisode): Episode {
+  const isPaused = pausesOfEpisode(alert, episode).some((pause) => isDuring(pause, lateWindow ?? episode.startsAt));
   return isPaused || alert.receiver === undefined ? { ...episode, isMuted: true } : episode;
 }
 

@@ -31,7 +31,7 @@ const CHOICES = [
   ["FULL", "INCREMENTAL_BY_TIMESTAMP", "FULL_AND_CONTINUOUS"],
   ["SUCCESS", "DELETED", "REFUSED"],
   ["passing", "lasting"],
-  ["ahead", "behind", "late"],
+  ["ahead", "behind", "late", "sparse"],
   ["destination", "condition", "grouping"],
   ["disk", "series"],
   ["plot", "value", "table"],

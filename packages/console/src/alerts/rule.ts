@@ -26,7 +26,7 @@ export interface Rule {
   readonly undelivered: number;
   readonly skipped: number;
   readonly matchesNothing: boolean;
-  /** The number of devices whose points are late or in the future. `blindSpots` names some, and gives advice. */
+  /** The number of devices whose points are late, in the future or too sparse. `blindSpots` names some, and gives advice. */
   readonly blind: number;
   readonly blindSpots: string;
   readonly pauses: readonly Pause[];

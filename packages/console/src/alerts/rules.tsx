@@ -42,7 +42,7 @@ function describe({ name, user, statement, isHidden, receiver, error, blindSpots
 
 function coverageWarning({ matchesNothing, blind, blindSpots }: Rule): string | undefined {
   if (matchesNothing) return "matches nothing";
-  if (blind > 0) return `${counted(blind, "device")} not on time`;
+  if (blind > 0) return `${counted(blind, "device")} not fully seen`;
   return blindSpots === "" ? undefined : "may miss points";
 }
 

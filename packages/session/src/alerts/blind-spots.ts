@@ -4,6 +4,7 @@ import {
   type BlindSpots,
   MAX_BLIND_EXAMPLES,
   MAX_SAVED_WATERMARKS,
+  type PendingInstance,
   type SavedWatermark,
 } from "@ringtide/cluster";
 import { asRingtideError, msOfTicks, type Precision, ticksOf } from "@ringtide/common";
@@ -14,7 +15,7 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { WorkingQuery } from "../queries.ts";
 import type { Rule } from "./definition.ts";
 import { type EvaluationParts, type RuleRun, withRuleQuery } from "./evaluate.ts";
-import type { Verdicts } from "./instances.ts";
+import { instanceText, type Verdicts } from "./instances.ts";
 import { HISTORY_MS, type LateChanges, LateWindows, type WatchedRule } from "./late-windows.ts";
 import { forEachNewest, newestSelects } from "./newest-points.ts";
 import { type LatePoints, type WatermarkCheck, Watermarks } from "./watermarks.ts";
@@ -25,8 +26,10 @@ const LISTED_MS = 25 * HOUR_MS;
 /** Limits the cost of checks: 40,000 series are checked once a minute. */
 const PAUSE_PER_SERIES_MS = 1.5;
 const TIMEOUT_MS = 10_000;
-/** Agents such as Telegraf buffer their points for seconds, which is no late batch. */
-const BATCH_MS = 60_000;
+/** Agents such as Telegraf buffer their points for about 10 s, which is no late batch. */
+const BATCH_MS = 15_000;
+/** Shorter than a night, so that the last reading of each day does not count as a sender that is sparse again. */
+const SPARSE_LISTED_MS = 4 * HOUR_MS;
 const MAX_NODE_SERIES = 500_000;
 /** The total length of the paths of a rule's saved watermarks. A node saves those of all its rules every few seconds. */
 const MAX_SAVED_PATHS_LENGTH = 1000;
@@ -198,8 +201,25 @@ export class BlindSpotChecks {
     });
   }
 
+  /** Lists the instances whose FOR could not complete, because no further point arrived. */
+  addSparse(instances: readonly PendingInstance[], at: bigint): void {
+    for (const instance of instances) {
+      const device = instanceText(instance);
+      const listed = this.#late.get(device);
+      // A late sender looks sparse too, and needs other advice.
+      if (listed !== undefined && listed.cause !== "sparse") continue;
+      const offsetMs = this.#msOf(at - BigInt(instance.startsAt));
+      this.#late.set(device, { cause: "sparse", offsetMs, at, missedAt: listed === undefined ? undefined : at });
+    }
+    if (instances.length > 0) this.#report();
+  }
+
   #removeRecovered(now: bigint): void {
     for (const [device, late] of this.#late) {
+      if (late.cause === "sparse") {
+        if (Math.abs(this.#msOf(now - late.at)) > SPARSE_LISTED_MS) this.#late.delete(device);
+        continue;
+      }
       const newest = this.#watermarks.flatMap((watermarks) => watermarks.newestOf(device) ?? []);
       const isOnTime = newest.every((time) => earlier(time, now) > late.at + this.#ticks(HOUR_MS));
       if (isOnTime || Math.abs(this.#msOf(now - late.at)) > LISTED_MS) this.#late.delete(device);
@@ -209,7 +229,7 @@ export class BlindSpotChecks {
 
   /** Returns the verdicts of a run, with those of the late windows added. */
   async withLateWindows<T extends Verdicts>(run: RuleRun, firing: ReadonlySet<string>, verdicts: T): Promise<T> {
-    const changes: LateChanges = { fired: [], resolved: [] };
+    const changes: LateChanges = { fired: new Map(), resolved: [] };
     this.#windows.dropSuperseded((device) => this.#watermarks[0]?.newestOf(device), firing, run.at);
     await this.#attempt(run, (limited) => this.#windows.evaluate(limited, firing, verdicts, changes));
     for (const device of this.#windows.unfinished.keys()) {
@@ -219,7 +239,7 @@ export class BlindSpotChecks {
     if (this.#hasNews) this.#report();
     return {
       ...verdicts,
-      fired: [...verdicts.fired, ...changes.fired],
+      fired: [...verdicts.fired.filter(({ key }) => !changes.fired.has(key)), ...changes.fired.values()],
       resolved: [...verdicts.resolved, ...changes.resolved],
     };
   }

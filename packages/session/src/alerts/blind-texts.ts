@@ -16,6 +16,7 @@ const ADVICE: Readonly<Record<BlindDevice["cause"], string>> = {
     "the rule sees future points only when their time comes: unless they are forecasts, correct the sender's clock, time zone or precision, and delete those points",
   behind: "correct the sender's clock or time zone, or make OVER longer than its delay plus EVERY",
   late: "upload more often, or make OVER longer than the delay plus EVERY and use min_value or max_value",
+  sparse: "unless the sender has stopped, make OVER longer than the time between its points, or use locf",
 };
 
 export interface BlindReport {
@@ -38,8 +39,9 @@ export function blindReportOf(
   const advice = [...new Set(examples.map(({ cause }) => ADVICE[cause]))];
   if (devices > 0) {
     const named = examples.map((example) => exampleText(example, msSince));
+    const fault = examples.some(({ cause }) => cause === "sparse") ? "not on time or too sparse" : "not on time";
     texts.push(
-      `the points of ${counted(devices, "device")} are not on time${mayRead ? `: ${listOf(named, devices)}` : ""}`,
+      `the points of ${counted(devices, "device")} are ${fault}${mayRead ? `: ${listOf(named, devices)}` : ""}`,
     );
   }
   if (error !== undefined) {
@@ -53,6 +55,7 @@ export function blindReportOf(
 function exampleText(example: BlindDevice, msSince: (time: bigint) => number): string {
   const { device, cause, offsetMs, at, isEvaluated } = example;
   if (cause === "ahead") return `${device} (${spanText(offsetMs)} ahead)`;
+  if (cause === "sparse") return `${device} (too sparse for FOR, noticed ${spanText(msSince(BigInt(at)))} ago)`;
   const delay = cause === "behind" ? `${spanText(offsetMs)} behind` : `late batch of up to ${spanText(offsetMs)}`;
   return `${device} (${delay}, noticed ${spanText(msSince(BigInt(at)))} ago, ${isEvaluated ? "evaluated late" : "not fully evaluated"})`;
 }

@@ -24,7 +24,10 @@ export function changesOfRun(verdicts: Verdicts, run: FinishedRun): InstanceChan
   const { firing, budget } = run;
   const at = String(run.at);
   const fired = verdicts.fired
-    .map(({ key, labels, values }): Episode => ({ key, labels, values, startsAt: at }))
+    .map(({ key, labels, values, lateWindow }): InstanceChanges["fired"][number] => {
+      const episode = { key, labels, values, startsAt: at };
+      return lateWindow === undefined ? episode : { ...episode, lateWindow: String(lateWindow) };
+    })
     .filter((episode) => budget.take(episode));
   const resolved: InstanceChanges["resolved"][number][] = [
     // An instance must resolve even if there is no space for its values.

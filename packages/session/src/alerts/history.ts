@@ -18,7 +18,7 @@ import type { StoredQueryAccess } from "../access/stored-queries.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
-import { instanceText, pairsText } from "./states.ts";
+import { instanceText, pairsText } from "./instances.ts";
 
 const MAX_LISTED = 10;
 

@@ -1,4 +1,5 @@
 /* Decides from the rows of a rule's query which instances fire and which resolve. */
+import { type Episode, FAILING_INSTANCE, OVERFLOW_INSTANCE } from "@ringtide/cluster";
 import { valuesOfSet } from "@ringtide/query";
 import { type Column, DataType, hasBit, valueAt } from "@ringtide/tsfile";
 import { type Aggregate, type Comparison, type Condition, holdsAt, type Rule, type TimeTest } from "./definition.ts";
@@ -13,6 +14,8 @@ export interface Instance {
   readonly labels: Readonly<Record<string, string>>;
   /** The rule's aggregates that are not null, by name. */
   readonly values: Readonly<Record<string, string>>;
+  /** The end of the window, if it was evaluated after its run. */
+  readonly lateWindow?: bigint;
 }
 
 export interface VerdictOptions {
@@ -182,6 +185,18 @@ export function labelsOfInstance(key: string, tagKeys: readonly string[] | undef
   const values = valuesOfSet(key);
   const tags = tagKeys.map((tag, at) => [tag, values[at] ?? ""] as const);
   return Object.fromEntries(tags.filter(([, value]) => value !== ""));
+}
+
+export function instanceText({ key, labels }: Pick<Episode, "key" | "labels">): string {
+  if (key === FAILING_INSTANCE) return "(rule failing)";
+  if (key === OVERFLOW_INSTANCE) return "(overflow)";
+  return labels["device"] === key ? key : pairsText(labels, "=") || "(no tags)";
+}
+
+export function pairsText(pairs: Episode["labels"], separator: string): string {
+  return Object.entries(pairs)
+    .map((pair) => pair.join(separator))
+    .join(", ");
 }
 
 function isCount(aggregate: Aggregate): boolean {

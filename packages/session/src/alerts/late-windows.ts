@@ -2,6 +2,7 @@
  * Evaluates the past windows of devices whose points arrived late. The outcome joins the verdicts of the current run,
  * so a batch starts at most one episode per device, and episodes stay in order.
  */
+import { type AlertPause, isDuring, pausesOf } from "@ringtide/cluster";
 import { msOfTicks, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { callsIn, type FunctionName, formatTimestamp, type SelectStatement, seriesIn } from "@ringtide/sql";
@@ -61,6 +62,7 @@ export interface WatchedRule {
   readonly schedule: RunTimes;
   /** The last run that changed an instance before this node took over. */
   readonly changedAt: bigint;
+  readonly pauses: () => readonly AlertPause[];
 }
 
 /** The inclusive ends of a device's first and last window to evaluate. */
@@ -70,7 +72,8 @@ interface Windows {
 }
 
 export interface LateChanges {
-  readonly fired: Instance[];
+  /** By key. An earlier window replaces a paused one. */
+  readonly fired: Map<string, Instance>;
   readonly resolved: Instance[];
 }
 
@@ -81,6 +84,7 @@ export class LateWindows {
   readonly #parts: EvaluationParts;
   readonly #rule: Rule;
   readonly #schedule: RunTimes;
+  readonly #pauses: WatchedRule["pauses"];
   readonly #isSupported: boolean;
   readonly #queue = new Map<string, Windows>();
   /** The window that last resolved each device, oldest first. An earlier window could repeat that episode. */
@@ -89,11 +93,13 @@ export class LateWindows {
   #othersResolvedAt: bigint;
   #stopAtMs = 0;
 
-  constructor(options: SessionServiceOptions, parts: EvaluationParts, { rule, schedule, changedAt }: WatchedRule) {
+  constructor(options: SessionServiceOptions, parts: EvaluationParts, watched: WatchedRule) {
+    const { rule, schedule, changedAt, pauses } = watched;
     this.#options = options;
     this.#parts = parts;
     this.#rule = rule;
     this.#schedule = schedule;
+    this.#pauses = pauses;
     this.#isSupported = canEvaluateLate(rule);
     this.#othersResolvedAt = changedAt;
   }
@@ -121,12 +127,15 @@ export class LateWindows {
     this.#stopAtMs = clock.monotonicMs() + Math.min(MAX_WORK_MS, msOfTicks(everyTicks, precision) / 4);
     for (const { key } of current.resolved) this.#markResolved(key, run.at);
     for (const key of current.removed) this.#markResolved(key, run.at);
-    for (const { key } of current.fired) this.#queue.delete(key);
     this.unfinished.clear();
     for (const [device, { first, last }] of this.#queue) {
       if (!firing.has(device)) this.unfinished.set(device, { first, last });
       // Only the newest window can resolve an instance, and only if the regular run has no points.
       else if (last - everyTicks < run.at - overTicks) this.unfinished.set(device, { first: last, last });
+    }
+    for (const { key } of current.fired) {
+      this.#queue.delete(key);
+      this.#markFired(key, run.at);
     }
     await this.#evaluateUnfinished(run, firing, changes);
   }
@@ -155,9 +164,9 @@ export class LateWindows {
       const rule = new Rule({ ...statement, paths: devices.map(pathOf) }, run.request.sql);
       const options = { ...run, at, firing, maxFired: devices.length, ignoresSilence: true };
       const { fired, resolved } = await evaluate(this.#parts, rule, options);
-      changes.fired.push(...fired.map((instance) => this.#annotated(instance, at)));
+      for (const instance of fired) changes.fired.set(instance.key, this.#annotated(instance, at));
       changes.resolved.push(...resolved.map((instance) => this.#annotated(instance, at)));
-      for (const { key } of fired) unfinished.delete(key);
+      for (const { key } of fired) this.#markFired(key, at);
       for (const { key } of resolved) this.#markResolved(key, at);
       for (const device of devices) this.#continueAt(device, at - statement.everyTicks);
       if (unfinished.size > 0 && at <= skippedAt - statement.overTicks) {
@@ -186,7 +195,15 @@ export class LateWindows {
 
   #annotated(instance: Instance, at: bigint): Instance {
     const values = { ...instance.values, late_window: formatTimestamp(at, this.#options.precision, "UTC") };
-    return { ...instance, values };
+    return { ...instance, values, lateWindow: at };
+  }
+
+  /** A paused episode may never be sent, so the search continues in the windows before its pause. */
+  #markFired(device: string, at: bigint): void {
+    if (!this.unfinished.has(device)) return;
+    const pause = pausesOf(this.#pauses(), device).find((candidate) => isDuring(candidate, String(at)));
+    if (pause === undefined) this.unfinished.delete(device);
+    else this.#continueAt(device, this.#schedule.upTo(BigInt(pause.from) - 1n));
   }
 
   #markResolved(device: string, at: bigint): void {

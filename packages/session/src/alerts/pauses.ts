@@ -9,9 +9,8 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { evaluate, NO_INSTANCES } from "./evaluate.ts";
-import { labelsOfInstance } from "./instances.ts";
+import { instanceText, labelsOfInstance } from "./instances.ts";
 import type { AlertParts } from "./runs.ts";
-import { instanceText } from "./states.ts";
 
 const MAX_PAUSE_DAYS = 366;
 /** These limit the work of finding a similar name. */

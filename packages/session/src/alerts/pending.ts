@@ -21,7 +21,9 @@ export interface PendingOutcome {
   /** Only the instances that are due fire. */
   readonly verdicts: Verdicts;
   readonly changes?: PendingChanges;
-  /** Why instances may fail to fire. */
+  /** The instances that ended without firing, because no further point arrived. */
+  readonly expired: readonly PendingInstance[];
+  /** Why other instances may fail to fire. */
   readonly notes: readonly string[];
 }
 
@@ -39,8 +41,9 @@ export function applyFor(verdicts: Verdicts, run: PendingRun): PendingOutcome {
 
   const fired: Instance[] = [];
   const ended: string[] = [];
-  const expired: string[] = [];
-  for (const { key, startsAt, dueAt } of pending) {
+  const expired: PendingInstance[] = [];
+  for (const instance of pending) {
+    const { key, startsAt, dueAt } = instance;
     const due = BigInt(dueAt) + skippedTicks;
     const verdict = verdicts.pending.get(key);
     // After the clocks were set back, the instance must not wait for its old time.
@@ -51,26 +54,20 @@ export function applyFor(verdicts: Verdicts, run: PendingRun): PendingOutcome {
     } else if (verdict === undefined) ended.push(key);
     else if (verdict === "null") {
       // A sparse sender needs time for its next point, but a reading at dusk and one at dawn are not one condition.
-      if (at >= due + forTicks) expired.push(key);
+      if (at >= due + forTicks) expired.push(instance);
     } else if (verdict !== "ignored silence" && at >= due) fired.push(verdict);
   }
 
-  const changes = { added, ended: [...ended, ...expired].map((key) => ({ key })), delay: String(skippedTicks) };
+  ended.push(...expired.map(({ key }) => key));
+  const changes = { added, ended: ended.map((key) => ({ key })), delay: String(skippedTicks) };
   const hasChanges = added.length + changes.ended.length > 0 || (skippedTicks > 0n && pending.length > 0);
   return {
     verdicts: { ...verdicts, fired, overflow: isOverflowDue ? untracked : 0 },
     ...(hasChanges && { changes }),
-    notes: notesOf(expired.length, isOverflowDue ? 0 : untracked),
+    expired,
+    notes:
+      isOverflowDue || untracked === 0
+        ? []
+        : [`${counted(untracked, "pending instance")} exceeded the limits, and can fire only as overflow`],
   };
-}
-
-function notesOf(expired: number, untracked: number): readonly string[] {
-  const notes: string[] = [];
-  if (expired > 0)
-    notes.push(
-      `${counted(expired, "pending instance")} ended without firing, because no further points arrived: for devices that send rarely, use a longer OVER or locf`,
-    );
-  if (untracked > 0)
-    notes.push(`${counted(untracked, "pending instance")} exceeded the limits, and can fire only as overflow`);
-  return notes;
 }

@@ -22,6 +22,7 @@ import { changesOfFailure, changesOfRun, overflowOf } from "./changes.ts";
 import type { Rule } from "./definition.ts";
 import { RuleDelivery } from "./delivery.ts";
 import { type Evaluation, type EvaluationParts, evaluate } from "./evaluate.ts";
+import type { WatchedRule } from "./late-windows.ts";
 import { PauseExpiry } from "./pause-expiry.ts";
 import { applyFor, type PendingOutcome } from "./pending.ts";
 import type { ParsedRule, StoredRules } from "./stored-rules.ts";
@@ -214,6 +215,7 @@ export class RuleRuns implements Job {
       return;
     }
     blindSpots?.committed(changes.fired);
+    blindSpots?.addSparse(afterFor.expired, at);
     this.#ranAt = now;
     this.#failedRuns = 0;
     assignment.done(at, this.schedule, {
@@ -223,8 +225,14 @@ export class RuleRuns implements Job {
   }
 
   #blindSpotChecks(rule: Rule, { changedAt }: StoredAlert): BlindSpotChecks | undefined {
-    if (!supports(this.#options.cluster.metaState, "alertBlindSpots")) return undefined;
-    const watched = { rule, schedule: this.schedule, changedAt: BigInt(changedAt ?? 0) };
+    const { metaState } = this.#options.cluster;
+    if (!supports(metaState, "alertBlindSpots")) return undefined;
+    const watched: WatchedRule = {
+      rule,
+      schedule: this.schedule,
+      changedAt: BigInt(changedAt ?? 0),
+      pauses: () => metaState.alertOf(this.#assignment.query)?.pauses ?? [],
+    };
     this.#blindSpots ??= new BlindSpotChecks(this.#options, this.#parts, this.#assignment, watched);
     return this.#blindSpots;
   }
@@ -235,7 +243,7 @@ export class RuleRuns implements Job {
     verdicts: Evaluation,
     { at, omitsSilent }: { readonly at: bigint; readonly omitsSilent: boolean },
   ): PendingOutcome {
-    if (forTicks === 0n && alert.pending === undefined) return { verdicts, notes: [] };
+    if (forTicks === 0n && alert.pending === undefined) return { verdicts, expired: [], notes: [] };
     const { last = at, query } = this.#assignment;
     return applyFor(verdicts, {
       at,

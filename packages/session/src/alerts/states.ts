@@ -8,7 +8,6 @@ import {
   firingOf,
   isOwnInstance,
   isUndelivered,
-  OVERFLOW_INSTANCE,
   type PendingInstance,
   type StoredRule,
 } from "@ringtide/cluster";
@@ -20,6 +19,7 @@ import type { SessionServiceOptions } from "../options.ts";
 import { showRows } from "../show-rows.ts";
 import { type BlindReport, blindReportOf, NO_MATCH } from "./blind-texts.ts";
 import { overflowOf } from "./changes.ts";
+import { instanceText, pairsText } from "./instances.ts";
 import type { StoredRules } from "./stored-rules.ts";
 
 const { TEXT, INT32, INT64 } = DataType;
@@ -212,16 +212,4 @@ export function showPending(
     ["values", TEXT, pending.map(({ instance }) => pairsText(instance.values, " = "))],
     ["due", TEXT, pending.map(({ instance }) => time(BigInt(instance.dueAt)))],
   );
-}
-
-export function instanceText({ key, labels }: Pick<Episode, "key" | "labels">): string {
-  if (key === FAILING_INSTANCE) return "(rule failing)";
-  if (key === OVERFLOW_INSTANCE) return "(overflow)";
-  return labels["device"] === key ? key : pairsText(labels, "=") || "(no tags)";
-}
-
-export function pairsText(pairs: Episode["labels"], separator: string): string {
-  return Object.entries(pairs)
-    .map((pair) => pair.join(separator))
-    .join(", ");
 }
