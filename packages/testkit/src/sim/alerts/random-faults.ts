@@ -7,8 +7,8 @@ import { checkDeliveries, differences, episodeText, readHistory } from "./histor
 import { Operator } from "./operator.ts";
 import { checkManagedRule } from "./operator-checks.ts";
 import { definitionOf, PlantModel, type ThresholdRule } from "./plant-model.ts";
-import { checkSenders } from "./sender-checks.ts";
-import { drawSenders, FIELD_RULE, send } from "./senders.ts";
+import { checkSenders, checkSparseSender } from "./sender-checks.ts";
+import { drawSenders, FIELD_RULE, pauseFieldRule, SPARSE_RULE, send } from "./senders.ts";
 
 const FAULTS_MS = 45_000;
 /** Longer than a node may be silent before it loses its rules. */
@@ -16,6 +16,7 @@ const FAILOVER_MS = 9000;
 const SILENT_OVER_MS = 4000;
 /** The senders continue after the faults, so that the last runner of their rule gets late points too. */
 const EXTRA_SENDING_MS = 6000;
+const FIELD_PAUSE_MS = 12_000;
 const KINDS: readonly FaultKind[] = [
   "kill",
   "kill",
@@ -48,8 +49,13 @@ export async function randomFaults(
   const model = new PlantModel(random, fromMs, toMs);
   const operator = new Operator(site, [...model.points.keys()]);
   const senders = drawSenders(random, fromMs, toMs + EXTRA_SENDING_MS);
-  await createPlant(site, model, [...RULES, operator.original, FIELD_RULE]);
-  const work = Promise.all([operator.run(toMs), ...senders.map((sender) => send(site, sender))]);
+  await createPlant(site, model, [...RULES, operator.original, FIELD_RULE, SPARSE_RULE]);
+  const pauseMs = fromMs + random.below(FAULTS_MS);
+  const work = Promise.all([
+    operator.run(toMs),
+    pauseFieldRule(site, pauseMs, pauseMs + FIELD_PAUSE_MS),
+    ...senders.map((sender) => send(site, sender)),
+  ]);
   work.catch(() => undefined); // its errors are handled below
   const checkOrder = watchChanges(site);
   const join = (node: SimNode, how: SimNode["join"]) => {
@@ -76,7 +82,7 @@ export async function randomFaults(
   site.failureChance = 0;
   await settle(cluster);
   await cluster.runFor(work, RECOVERY_LIMIT_MS);
-  const endMs = site.wallMs + FIELD_RULE.overMs;
+  const endMs = Math.max(site.wallMs + FIELD_RULE.overMs, pauseMs + FIELD_PAUSE_MS);
   await site.until("rules catch up", () => site.states().every(({ lastRun = 0n }) => lastRun >= endMs));
   await cluster.run(1000);
   await site.until("all changes are delivered", () => site.states().every(({ undelivered }) => undelivered === 0));
@@ -86,7 +92,8 @@ export async function randomFaults(
     await compareHistory(site, model, rule);
   }
   await checkManagedRule(site, model, operator);
-  await checkSenders(site, senders);
+  await checkSenders(site, senders, pauseMs);
+  await checkSparseSender(site, senders);
   await checkSilence(site, model);
   if (site.inbox.episodesOf("RingtideAlertFailing").some(({ endsAtMs }) => endsAtMs === undefined))
     throw new Violation("a rule that runs again says so", "RingtideAlertFailing is still firing");

@@ -4,7 +4,7 @@ import { Violation } from "../checks/violation.ts";
 import type { AlertSite } from "./alert-site.ts";
 import { checkDeliveries, episodeText, type ListedEpisode, readHistory } from "./history.ts";
 import { HOT } from "./plant-model.ts";
-import { FIELD_RULE, type Reading, type Sender } from "./senders.ts";
+import { FIELD_RULE, type Reading, type Sender, SPARSE_RULE } from "./senders.ts";
 
 const { name: RULE, overMs: OVER_MS, everyMs: EVERY_MS } = FIELD_RULE;
 
@@ -13,23 +13,49 @@ interface BlindReport {
   readonly checkedSinceMs: number;
 }
 
-export async function checkSenders(site: AlertSite, senders: readonly Sender[]): Promise<void> {
+async function readReport(site: AlertSite, rule: string): Promise<BlindReport> {
+  const row = (await site.query("SHOW ALERTS")).find(({ name }) => name === rule);
+  return { text: row?.["blind spots"] ?? "", checkedSinceMs: Date.parse(row?.["checked since"] ?? "") };
+}
+
+/** The rule's pause began no earlier than `pauseMs`. */
+export async function checkSenders(site: AlertSite, senders: readonly Sender[], pauseMs: number): Promise<void> {
   const history = await readHistory(site, RULE);
   checkDeliveries(site, RULE, history);
-  const row = (await site.query("SHOW ALERTS")).find(({ name }) => name === RULE);
-  const report = { text: row?.["blind spots"] ?? "", checkedSinceMs: Date.parse(row?.["checked since"] ?? "") };
+  const report = await readReport(site, RULE);
   for (const sender of senders) {
     const episodes = history.filter(({ device }) => device === sender.device);
     checkEpisodesAreTrue(site, sender, episodes);
+    const unpaused = episodes.filter(({ delivery }) => delivery !== "paused");
     for (const reading of sender.readings) {
       if (reading.value !== HOT) continue;
-      if (episodes.some((episode) => covers(episode, reading))) site.coverage.add("hot reading fired");
-      else checkMissedReading(site, sender, reading, episodes, report);
+      const isBeforePause = reading.timeMs + OVER_MS <= pauseMs;
+      const candidates = isBeforePause ? unpaused : episodes;
+      if (isBeforePause && reading.sentMs > pauseMs) site.coverage.add("earlier reading sent after a pause began");
+      if (candidates.some((episode) => covers(episode, reading))) site.coverage.add("hot reading fired");
+      else checkMissedReading(site, sender, reading, candidates, report);
     }
     if (!sender.readings.every(isOnTime)) continue;
     if (report.text.includes(sender.device))
       throw new Violation("a punctual device is not called blind", `${sender.device}: ${report.text}`);
     site.coverage.add("punctual device not reported");
+  }
+}
+
+/** Two successive hot readings are further apart than FOR, so they must fire, or the rule must name their sender. */
+export async function checkSparseSender(site: AlertSite, senders: readonly Sender[]): Promise<void> {
+  const { name, devices } = SPARSE_RULE;
+  const episodes = await readHistory(site, name);
+  checkDeliveries(site, name, episodes);
+  const report = await readReport(site, name);
+  const readings = senders.flatMap(({ device, readings }) => (device === devices ? readings : []));
+  for (const [index, second] of readings.entries()) {
+    const first = readings[index - 1];
+    if (first === undefined || ![first, second].every((one) => one.value === HOT && isOnTime(one))) continue;
+    if (episodes.some((episode) => covers(episode, second))) site.coverage.add("sparse sender completed FOR");
+    else if (report.text.includes(`${devices} (`)) site.coverage.add("sender too sparse for FOR reported");
+    else if (first.timeMs <= report.checkedSinceMs) site.coverage.add("sparse sender before `checked since`");
+    else throw new Violation("a sender that is too sparse for FOR is reported", JSON.stringify({ second, report }));
   }
 }
 

@@ -1,6 +1,6 @@
 /* Devices that write while the rule runs, with wrong clocks, in batches, or rarely. */
 
-import { sleep } from "@ringtide/common";
+import { hasCode, sleep } from "@ringtide/common";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import { type AlertSite, retried } from "./alert-site.ts";
 import { COLD, HOT, type ThresholdRule } from "./plant-model.ts";
@@ -13,6 +13,9 @@ export const FIELD_RULE: ThresholdRule = {
   everyMs: 2000,
   receiver: "healthy",
 };
+
+/** The sparse sender completes its FOR only in the seeds in which it sends more often than every 12 s. */
+export const SPARSE_RULE: ThresholdRule = { ...FIELD_RULE, name: "sparse", devices: "root.field.sparse", forMs: 6000 };
 
 const TWO_HOURS_MS = 7_200_000;
 const OFFLINE_MS = 12_000;
@@ -69,6 +72,20 @@ export function drawSenders(random: SeededRandom, fromMs: number, toMs: number):
         savedRunMs: 0,
       });
     return { device: `root.field.${name}`, readings };
+  });
+}
+
+/** Pauses the senders' rule while some of their earlier readings are still to come. It takes effect at `fromMs` or later. */
+export async function pauseFieldRule(site: AlertSite, fromMs: number, untilMs: number): Promise<void> {
+  const { session, process } = await site.cluster.connect();
+  await sleep(process.clock, Math.max(0, fromMs - site.wallMs));
+  await retried(process.clock, async () => {
+    try {
+      await session.execute(`PAUSE ALERT ${FIELD_RULE.name} UNTIL ${untilMs}`);
+    } catch (error) {
+      // The end has passed during the retries.
+      if (!hasCode(error, "SQL_SEMANTIC") || site.wallMs < untilMs) throw error;
+    }
   });
 }
 
