@@ -2,7 +2,7 @@
  * Evaluates the past windows of devices whose points arrived late. The outcome joins the verdicts of the current run,
  * so a batch starts at most one episode per device, and episodes stay in order.
  */
-import { type AlertPause, isDuring, pausesOf } from "@ringtide/cluster";
+import { type AlertPause, isDuring, pausesOf, type StoredAlert } from "@ringtide/cluster";
 import { msOfTicks, ticksOf } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { callsIn, type FunctionName, formatTimestamp, type SelectStatement, seriesIn } from "@ringtide/sql";
@@ -62,7 +62,8 @@ export interface WatchedRule {
   readonly schedule: RunTimes;
   /** The last run that changed an instance before this node took over. */
   readonly changedAt: bigint;
-  readonly pauses: () => readonly AlertPause[];
+  /** The current state, or undefined if the rule is gone. */
+  readonly stored: () => StoredAlert | undefined;
 }
 
 /** The inclusive ends of a device's first and last window to evaluate. */
@@ -84,7 +85,7 @@ export class LateWindows {
   readonly #parts: EvaluationParts;
   readonly #rule: Rule;
   readonly #schedule: RunTimes;
-  readonly #pauses: WatchedRule["pauses"];
+  readonly #stored: WatchedRule["stored"];
   readonly #isSupported: boolean;
   readonly #queue = new Map<string, Windows>();
   /** The window that last resolved each device, oldest first. An earlier window could repeat that episode. */
@@ -94,12 +95,12 @@ export class LateWindows {
   #stopAtMs = 0;
 
   constructor(options: SessionServiceOptions, parts: EvaluationParts, watched: WatchedRule) {
-    const { rule, schedule, changedAt, pauses } = watched;
+    const { rule, schedule, changedAt, stored } = watched;
     this.#options = options;
     this.#parts = parts;
     this.#rule = rule;
     this.#schedule = schedule;
-    this.#pauses = pauses;
+    this.#stored = stored;
     this.#isSupported = canEvaluateLate(rule);
     this.#othersResolvedAt = changedAt;
   }
@@ -116,7 +117,17 @@ export class LateWindows {
     const last = earlier(schedule.after(newest - 1n), at);
     if (first > last) return false;
     this.#queue.set(device, { first: queued?.first ?? first, last });
-    return first - wanted < this.#rule.statement.overTicks;
+    return first - wanted < this.#rule.statement.overTicks && !this.#isHiddenByPause(device, first);
+  }
+
+  /** A run can see a batch before the check does. If it starts a paused episode, no earlier window can fire anymore. */
+  #isHiddenByPause(device: string, window: bigint): boolean {
+    if (!this.#pausesOf(device).some(({ from }) => window < BigInt(from))) return false;
+    return this.#stored()?.episodes.some(({ key, isMuted }) => key === device && isMuted === true) === true;
+  }
+
+  #pausesOf(device: string): readonly AlertPause[] {
+    return pausesOf(this.#stored()?.pauses ?? [], device);
   }
 
   /** Adds to `changes`, which remain valid if a later query fails. `current` has the verdicts of the regular run. */
@@ -201,7 +212,7 @@ export class LateWindows {
   /** A paused episode may never be sent, so the search continues in the windows before its pause. */
   #markFired(device: string, at: bigint): void {
     if (!this.unfinished.has(device)) return;
-    const pause = pausesOf(this.#pauses(), device).find((candidate) => isDuring(candidate, String(at)));
+    const pause = this.#pausesOf(device).find((candidate) => isDuring(candidate, String(at)));
     if (pause === undefined) this.unfinished.delete(device);
     else this.#continueAt(device, this.#schedule.upTo(BigInt(pause.from) - 1n));
   }

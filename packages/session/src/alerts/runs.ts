@@ -231,7 +231,7 @@ export class RuleRuns implements Job {
       rule,
       schedule: this.schedule,
       changedAt: BigInt(changedAt ?? 0),
-      pauses: () => metaState.alertOf(this.#assignment.query)?.pauses ?? [],
+      stored: () => metaState.alertOf(this.#assignment.query),
     };
     this.#blindSpots ??= new BlindSpotChecks(this.#options, this.#parts, this.#assignment, watched);
     return this.#blindSpots;
