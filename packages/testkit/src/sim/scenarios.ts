@@ -126,6 +126,8 @@ export const SCENARIOS = [
       "late reading reported": 40,
       "early reading reported": 110,
       "punctual device not reported": 35,
+      "sparse sender completed FOR": 15,
+      "earlier reading sent after a pause began": 8,
       "spike during a failover": 30,
       kill: 30,
       partition: 20,

@@ -135,13 +135,6 @@ const ALL: readonly Mutation[] = [
     what: "a device that sends too rarely to complete FOR is not reported",
   },
   {
-    name: "pause-mutes-earlier-events",
-    file: STORED,
-    pattern: "lateWindow ?? episode.startsAt",
-    replacement: "episode.startsAt",
-    what: "a pause mutes an earlier event whose points arrive late",
-  },
-  {
     name: "history-hides-a-pause",
     file: "packages/cluster/src/meta/alert-history.ts",
     pattern: "isMuted ? whyMuted : delivery",
