@@ -78,8 +78,8 @@ it.for(all)("a copy of $name uses none of its original ports", async (released, 
   expect(chosen).toEqual(expect.arrayContaining(Array.from(named, ([, port]) => Number(port))));
 });
 
-// The clusters mostly wait, so they run concurrently.
-describe.concurrent("the data directory", () => {
+// Not concurrent: several of these clusters take most of the CPU time from the file that runs beside this one.
+describe("the data directory", () => {
   it.for(all)(
     "$name opens with every row, and supports writes, deletions, flushes, compactions and restarts",
     async (released, context) => {
