@@ -17,10 +17,10 @@ if (isFull) {
 const USE_BUNDLES = pathToFileURL(join(import.meta.dirname, "test/support/bundled/start.mjs")).href;
 
 /**
- * Only there to end a hang. It is above the limit of `eventually`, whose failure names the condition. At full length some
- * tests take an hour, so they get no limit.
+ * Only there to end a hang, so it is several times what the longest test takes on a slow machine. It is above the limit of
+ * `eventually`, whose failure names the condition. At full length some tests take an hour, so they get no limit.
  */
-const TEST_LIMIT_MS = isFull ? 0 : 1.5 * HANG_LIMIT_MS;
+const TEST_LIMIT_MS = isFull ? 0 : 3 * HANG_LIMIT_MS;
 
 /** Capped, because each worker reserves one of 32 blocks of ports and may run several nodes. */
 const MAX_WORKERS = Math.min(availableParallelism(), 8);
