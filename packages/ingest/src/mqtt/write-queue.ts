@@ -7,6 +7,7 @@ import { EventCounts } from "../rows/event-counts.ts";
 import { Gathering } from "./gathering.ts";
 import { type Message, type Receipt, type Sender, STALL_MS } from "./message.ts";
 import type { Payloads } from "./payloads.ts";
+import { WaitingSenders } from "./waiting-senders.ts";
 
 /** A write waits for more messages until this time after the start of the previous one. */
 const GATHER_MS = 10;
@@ -42,8 +43,7 @@ export class WriteQueue {
   obstacle: RingtideError | undefined;
   readonly #parts: QueueParts;
   readonly #senders = new Set<Sender>();
-  /** Senders that wait for room, in the order in which they get it. */
-  readonly #waiting = new Set<Sender>();
+  readonly #waiting = new WaitingSenders();
   /** The senders of the previous write that have not sent again. Once all have, waiting longer would gain little. */
   readonly #awaited = new Set<Sender>();
   #open = new Gathering();
@@ -62,7 +62,7 @@ export class WriteQueue {
 
   leave(sender: Sender): void {
     this.#senders.delete(sender);
-    this.#waiting.delete(sender);
+    this.#waiting.leave(sender, this.#nowMs);
     this.#awaited.delete(sender);
     this.#schedule();
   }
@@ -79,7 +79,7 @@ export class WriteQueue {
   /** If there is no room, the sender is told to proceed when there is. */
   hasRoomFor(sender: Sender): boolean {
     if (this.#hasRoom) return true;
-    this.#waiting.add(sender);
+    this.#waiting.add(sender, this.#nowMs);
     return false;
   }
 
@@ -180,11 +180,15 @@ export class WriteQueue {
 
   #wake(): void {
     // A sender that fills the queue again goes to the end of the line.
-    for (const sender of this.#waiting) {
+    for (const sender of this.#waiting.inTurn(this.#nowMs)) {
       if (!this.#hasRoom) return;
-      this.#waiting.delete(sender);
+      this.#waiting.remove(sender);
       sender.proceed();
     }
+  }
+
+  get #nowMs(): number {
+    return this.#parts.host.clock.monotonicMs();
   }
 
   /** Retries until the oldest message has waited too long. Returns the error if the messages were not written. */
