@@ -259,6 +259,22 @@ it.each([
   expect(notes.includes("former and current tags")).toBe(name === "unknown");
 });
 
+it.each(["a", "*"])(
+  "UNDO of the drop of %s says that it cannot know a tag that was set and dropped",
+  async (series) => {
+    const device = `root.transient.${series === "*" ? "all" : series}`;
+    await run(`INSERT INTO ${device}(time, a, b) VALUES (1, 1, 1)`);
+    const undo = undoOf(await execute(`DELETE TIMESERIES ${device}.${series}`));
+    await run(
+      `INSERT INTO ${device}(time, b) VALUES (2, 2)`,
+      "INSERT INTO root.transient.other(time, b) VALUES (1, 1)",
+    );
+    await run(RETAG.replace("$", device), DELETE_OTHERS.replace("$", "root.transient"));
+    await run(`ALTER DEVICE ${device} DROP TAGS(line)`);
+    expect((await execute(undo)).notes).toContain("former and current tags");
+  },
+);
+
 it.each([
   ["points", "DELETE FROM $ WHERE TAGS(line) != 'keep'"],
   ["series", "DELETE TIMESERIES $.*.b WHERE TAGS(line) NOT IN ('keep')"],

@@ -44,6 +44,8 @@ async function open(starting: Promise<LocalClusterState>): Promise<Cluster> {
   return { state, session };
 }
 
+export const REPORTED_GUESS = "histories that ended at a wrong guess of UNDO, which it reported";
+
 /** Runs histories that share their clusters and each run of a program. Throws an error that lists those that fail. */
 export async function runBatch({ seeds, nodes, rounds, coverage }: BatchOptions): Promise<readonly History[]> {
   const [source, target] = await Promise.all([open(startTestCluster({ nodes })), open(startTestCluster({ nodes: 1 }))]);
@@ -71,7 +73,11 @@ export async function runBatch({ seeds, nodes, rounds, coverage }: BatchOptions)
     await Promise.all(comparisons);
   }
 
-  const failures = histories.flatMap(({ seed, failure, log }) => {
+  const failures = histories.flatMap(({ seed, failure, isFailureReported, log }) => {
+    if (isFailureReported) {
+      coverage.add(REPORTED_GUESS);
+      return [];
+    }
     const replay = `SEED=${seed} SEEDS=1 NODES=${nodes} npm run test:e2e -- e2e/model`;
     return failure === undefined ? [] : [`seed ${seed}: ${failure}\nreplay: ${replay}\n${log.join("\n")}`];
   });

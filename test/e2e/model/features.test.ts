@@ -1,6 +1,6 @@
 import { amount, seeds } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
-import { runBatch } from "./batch.ts";
+import { REPORTED_GUESS, runBatch } from "./batch.ts";
 import { Coverage } from "./history.ts";
 import { STEP_NAMES } from "./steps.ts";
 
@@ -48,5 +48,6 @@ it.runIf(SEEDS.length >= MIN_SEEDS_FOR_COVERAGE)(
         .join("\n"),
     );
     expect(REQUIRED_COVERAGE.filter((name) => !coverage.get(name))).toEqual([]);
+    expect(coverage.get(REPORTED_GUESS) ?? 0).toBeLessThanOrEqual(SEEDS.length / 50);
   },
 );

@@ -37,6 +37,8 @@ export class History {
   /** Deletions that the next UNDO must name again, because the last one said that later deletions still apply. */
   unfinished: Undoable[] = [];
   failure: string | undefined;
+  /** The failure follows an UNDO that said that it had to guess. The history ends there, but the test passes. */
+  isFailureReported = false;
 
   constructor(seed: number, source: Cluster, coverage: Coverage) {
     this.seed = seed;

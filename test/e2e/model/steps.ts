@@ -157,7 +157,9 @@ async function runUndo(history: History, chosen: readonly Undoable[]): Promise<b
   history.undoable = history.undoable.filter((one) => !chosen.includes(one));
   history.unfinished = notes.includes("later deletions still apply") ? named : [];
   if (history.unfinished.length > 0) history.coverage.add("undo below a later deletion");
+  history.isFailureReported = notes.includes("former and current tags");
   await checkSql(history);
+  history.isFailureReported = false;
   return model.stored.length > before;
 }
 

@@ -74,7 +74,11 @@ export class TagCovers {
     const successor = history.find((one) => one.number > number)?.series ?? current;
     const hasExisted = successor !== undefined && (successor.id === series.id || this.#isOlder(successor, number));
     const found = hit ?? (hasExisted ? successor : undefined);
-    if (found === undefined) return this.#coversDropped(drop ?? deleted, deletion);
+    if (found === undefined) {
+      const isCovered = await this.#coversDropped(drop ?? deleted, deletion);
+      if (isCovered && (await this.#hasLostTags(series.device, deletion))) this.guessed.add(number);
+      return isCovered;
+    }
     const wasHit = hit !== undefined;
     if (drop === undefined || this.#deletions.find(drop.number)?.isUndone) return wasHit;
     // A writer has created the series again without its stored tags. They decide, unless it was retagged since.
@@ -119,6 +123,13 @@ export class TagCovers {
     if (possible.size === 1) return possible.has(true);
     this.guessed.add(number);
     return all.has(true);
+  }
+
+  /** True if the deletion spared the device because of tags that its series no longer have. */
+  async #hasLostTags(device: string, { number, filter, reaches }: TagDeletion): Promise<boolean> {
+    if (this.#byDevice.get(device)?.some((part) => part.number === number)) return false;
+    const spared = this.#seriesOf(device).find((one) => this.#isOlder(one, number) && reaches(one));
+    return spared !== undefined && (await this.#passes(filter, spared));
   }
 
   #seriesOf(device: string): readonly Series[] {
