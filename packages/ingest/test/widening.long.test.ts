@@ -130,6 +130,19 @@ it.each([
   },
 );
 
+it.each([
+  { database: "fraction_first", values: ["2.5", "3i"], expected: [2.5, 3] },
+  { database: "integer_first", values: ["3i", "2.5"], expected: [3, 2.5] },
+])("one UNDO restores a series that was dropped with each of $values", async ({ database, values, expected }) => {
+  for (const [at, value] of values.entries()) {
+    await write(database, `m w=${value} ${at}`);
+    await node.sql(`DELETE TIMESERIES root.${database}.m.w`);
+  }
+  const last = Math.max(...(await node.sql("SHOW DELETIONS")).rows.map((row) => Number(row.values[0])));
+  await node.sql(`UNDO DELETION ${last - 1} TO ${last}`);
+  expect(await valuesOf(`root.${database}`)).toEqual([expected]);
+});
+
 it("a fraction from MQTT widens a series that MQTT has created", async () => {
   const client = await node.connect();
   for (const [at, value] of ["-3i", "537.25", "7i"].entries())

@@ -102,6 +102,8 @@ export class RestoringWrite {
     await this.#findCovers(candidates);
     await this.#widenRecreated(candidates);
     if (!(await this.#restoreSeries(candidates))) return candidates.map(({ part }) => part);
+    // If several deletions have dropped a series, it may just have returned with the type that it had last.
+    await this.#widenRecreated(candidates);
     for (const candidate of candidates) {
       if (!candidate.isStale) await this.#sift(candidate);
       if (this.#pacer.isDue) await this.#pacer.pace();
