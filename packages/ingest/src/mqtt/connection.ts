@@ -115,6 +115,7 @@ export class Connection implements Sender {
 
   hungUp(): void {
     this.#hasHungUp = true;
+    this.#client?.queue.noteHangUp(this);
     this.drained();
   }
 

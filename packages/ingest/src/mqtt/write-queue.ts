@@ -67,6 +67,10 @@ export class WriteQueue {
     this.#schedule();
   }
 
+  noteHangUp(sender: Sender): void {
+    this.#waiting.noteHangUp(sender, this.#nowMs);
+  }
+
   /** Closes the connections if the user was dropped or has a new password. A write would notice that too. */
   checkLogIn(): void {
     try {

@@ -46,11 +46,24 @@ it.each([100, 500])("serves %i senders before they time out, and starves none th
   expect(longestPatientWaitMs).toBeLessThan(2 * TIMEOUT_MS);
 });
 
-it("keeps the order of arrival while no sender gives up", () => {
+it.each([
+  ["too short for a timeout", 400],
+  ["so long that the node would disconnect those that it passes over", 21_000],
+])("keeps the order of arrival if a sender leaves after a wait that is %s", (_, waitMs) => {
   const waiting = new WaitingSenders();
-  const [hasty, ...others] = ["hasty", "a", "b", "c"].map(newSender) as [Sender, ...Sender[]];
-  for (const [i, sender] of others.entries()) waiting.add(sender, 100 * i);
-  waiting.add(hasty, 200);
-  waiting.leave(hasty, 300);
-  expect([...waiting.inTurn(300)]).toEqual(others);
+  const [leaving, oldest, newest] = ["leaving", "oldest", "newest"].map(newSender) as [Sender, Sender, Sender];
+  waiting.add(leaving, 0);
+  waiting.add(oldest, 0);
+  waiting.add(newest, waitMs);
+  waiting.leave(leaving, waitMs);
+  expect([...waiting.inTurn(waitMs)]).toEqual([oldest, newest]);
+});
+
+it("serves a sender that has timed out and closed its connection last", () => {
+  const waiting = new WaitingSenders();
+  const [gone, connected] = ["gone", "connected"].map(newSender) as [Sender, Sender];
+  waiting.add(gone, 0);
+  waiting.noteHangUp(gone, TIMEOUT_MS);
+  waiting.add(connected, 2 * TIMEOUT_MS);
+  expect([...new Set(waiting.inTurn(2 * TIMEOUT_MS))]).toEqual([connected, gone]);
 });
