@@ -1,5 +1,5 @@
 import { operate } from "@ringtide/client";
-import { parseAddress } from "@ringtide/common";
+import { parseAddress, RingtideError } from "@ringtide/common";
 import type { DoctorReport } from "@ringtide/proto";
 import { parseReceivers } from "@ringtide/session";
 import { describe, expect, it } from "vitest";
@@ -199,6 +199,24 @@ describe("late points", () => {
     });
   });
 
+  it("from before a pause are sent although the first commit fails", async () => {
+    const at = await watching();
+    await at.wait(30);
+    await at.sql("PAUSE ALERT low FOR 1h");
+    await at.wait(30);
+    const coordinator = at.cluster.node(0).node?.cluster.coordinator;
+    if (coordinator === undefined) throw new Error("the node is not running");
+    const writeMeta = coordinator.writeMeta.bind(coordinator);
+    coordinator.writeMeta = (id, command) => {
+      if (command.kind !== "changeAlert") return writeMeta(id, command);
+      coordinator.writeMeta = writeMeta;
+      return Promise.reject(new RingtideError("NO_LEADER", "the command was lost"));
+    };
+    await at.send("tank", [50, 1], [40, 50], [0, 1]);
+    await at.wait(10);
+    expect(at.received()).toEqual(["firing"]);
+  });
+
   it("get a warning from a replacement, because only newer ones fire", async () => {
     const at = await watching();
     const replace = `CREATE OR REPLACE ALERT low ON root.p.** ${LOW} OVER 6s EVERY 2s NOTIFY ops`;
@@ -206,7 +224,7 @@ describe("late points", () => {
     await at.wait(30);
     await at.send("tank", [20, 50]);
     await at.wait(14);
-    expect((await at.execute(replace)).notes.join()).toMatch(/warning: .*1 device .*older than this replacement/);
+    expect((await at.execute(replace)).notes.join()).toMatch(/warning: .*send late.*older than this replacement/);
   });
 
   it.each([

@@ -201,8 +201,10 @@ export class BlindSpotChecks {
     });
   }
 
-  /** Lists the instances whose FOR could not complete, because no further point arrived. */
+  /** Call it after each run, with the instances whose FOR could not complete because no further point arrived. */
   addSparse(instances: readonly PendingInstance[], at: bigint): void {
+    for (const [device, late] of this.#late)
+      if (late.cause === "sparse" && Math.abs(this.#msOf(at - late.at)) > SPARSE_LISTED_MS) this.#late.delete(device);
     for (const instance of instances) {
       const device = instanceText(instance);
       const listed = this.#late.get(device);
@@ -216,10 +218,7 @@ export class BlindSpotChecks {
 
   #removeRecovered(now: bigint): void {
     for (const [device, late] of this.#late) {
-      if (late.cause === "sparse") {
-        if (Math.abs(this.#msOf(now - late.at)) > SPARSE_LISTED_MS) this.#late.delete(device);
-        continue;
-      }
+      if (late.cause === "sparse") continue;
       const newest = this.#watermarks.flatMap((watermarks) => watermarks.newestOf(device) ?? []);
       const isOnTime = newest.every((time) => earlier(time, now) > late.at + this.#ticks(HOUR_MS));
       if (isOnTime || Math.abs(this.#msOf(now - late.at)) > LISTED_MS) this.#late.delete(device);
@@ -271,9 +270,12 @@ export class BlindSpotChecks {
       checkedRun: String(checked.at),
       watermarks: this.#watermarksToSave(checked.at),
     };
+    // Runs find sparse senders even if no check succeeds.
+    const hasSparse = checked === undefined && this.#late.values().some(({ cause }) => cause === "sparse");
     this.#assignment.setBlindSpots({
       ...(this.#since !== undefined && { since: String(this.#since) }),
       ...(current ?? previous),
+      ...(hasSparse && this.#findings(this.#lastRun)),
       ...(error !== undefined && { error }),
     });
   }

@@ -92,6 +92,8 @@ export class LateWindows {
   readonly #resolvedAt = new Map<string, bigint>();
   /** The same for all other devices. */
   #othersResolvedAt: bigint;
+  /** The devices that the current run has fired itself. They stay queued until its commit, which may fail. */
+  #firedOnTime: ReadonlySet<string> = new Set();
   #stopAtMs = 0;
 
   constructor(options: SessionServiceOptions, parts: EvaluationParts, watched: WatchedRule) {
@@ -144,10 +146,8 @@ export class LateWindows {
       // Only the newest window can resolve an instance, and only if the regular run has no points.
       else if (last - everyTicks < run.at - overTicks) this.unfinished.set(device, { first: last, last });
     }
-    for (const { key } of current.fired) {
-      this.#queue.delete(key);
-      this.#markFired(key, run.at);
-    }
+    this.#firedOnTime = new Set(current.fired.map(({ key }) => key));
+    for (const key of this.#firedOnTime) this.#markFired(key, run.at);
     await this.#evaluateUnfinished(run, firing, changes);
   }
 
@@ -158,9 +158,10 @@ export class LateWindows {
       if (firing.has(device) && (newestOf(device) ?? at) > start) this.#queue.delete(device);
   }
 
-  /** A device that has fired stays queued, because its newest window may resolve it in the next run. */
+  /** A device that has fired late stays queued, because its newest window may resolve it in the next run. */
   committed(fired: ReadonlySet<string>): void {
-    for (const device of this.#queue.keys()) if (!fired.has(device)) this.#queue.delete(device);
+    for (const device of this.#queue.keys())
+      if (!fired.has(device) || this.#firedOnTime.has(device)) this.#queue.delete(device);
   }
 
   /** Goes back in time, because the newest windows matter most if the time runs out. */

@@ -60,10 +60,10 @@ export function replacementOf(
     notes.push(
       `warning: the new condition does not apply to the past, so the alert skips up to ${counted(overdue, "overdue run")}, from ${time(next)} on: check that period with SELECT`,
     );
-  const { devices = 0, examples = [] } = former.progress.blindSpots ?? {};
+  const { examples = [] } = former.progress.blindSpots ?? {};
   if (examples.some(({ cause }) => cause === "behind" || cause === "late"))
     notes.push(
-      `warning: the points of ${counted(devices, "device")} are not on time, and late ones that are older than this replacement will not fire: check that period with SELECT`,
+      "warning: some devices send late, and their points that are older than this replacement will not fire: check that period with SELECT",
     );
   if (former.order.user !== order.user)
     notes.push(
