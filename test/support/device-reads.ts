@@ -35,7 +35,7 @@ export async function lastOfDevice(
   return points;
 }
 
-/** For each measurement, the statistics that a scan with one window returns. Undefined if it also returns rows. */
+/** For each measurement, the statistics that a scan with one window returns, by time. Undefined if it also returns rows. */
 export async function statisticsOfDevice(
   reader: EngineReader,
   read: DeviceRead,
@@ -47,5 +47,6 @@ export async function statisticsOfDevice(
     else if (batch.series === undefined) found.fill(undefined);
     else found[batch.series] = undefined;
   }
-  return found;
+  const startOf = ({ base, statistics }: StatisticsEntry) => base + BigInt(statistics.firstTime);
+  return found.map((entries) => entries?.sort((a, b) => (startOf(a) < startOf(b) ? -1 : 1)));
 }

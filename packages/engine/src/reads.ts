@@ -60,8 +60,6 @@ export interface PieceRequest {
   readonly range: TimeRange;
   /** Called for each span that statistics could replace. Return false, or omit the function, to get the points. */
   readonly useStatistics?: (first: bigint, last: bigint) => boolean;
-  /** Accepts statistics for any span, even one of many blocks. This saves a piece per block. Overrides `useStatistics`. */
-  readonly isOneWindow?: boolean;
   /** Returns the points of blocks that have deletions or overlaps, so that the caller sees the gaps within them. */
   readonly keepsGaps?: boolean;
   readonly signal: AbortSignal;

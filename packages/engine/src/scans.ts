@@ -57,7 +57,8 @@ export interface ScanRequest extends DevicesRequest {
   readonly needsDevice?: ((device: number) => boolean) | undefined;
   /**
    * Returns false for a block that may be skipped. `statisticsOf` takes the position of a series, and returns undefined
-   * if there are no statistics. They may still count points that have been deleted since.
+   * if there are no statistics. They may be of several blocks together, and still count points that have been deleted
+   * or overwritten since.
    */
   readonly needsBlock?: ((device: number, statisticsOf: StatisticsOf) => boolean) | undefined;
   /** Set for aggregates without a filter. Series may then arrive separately, and a block counts once per series. */
@@ -78,7 +79,10 @@ export interface ScanBatch extends ColumnBatch {
   readonly series: number | undefined;
 }
 
-/** Statistics that replace at least one point of a series. Their times are offsets from `base`. */
+/**
+ * Statistics that replace consecutive points of a series, at least one. They may arrive before or after the rows and other
+ * statistics, whatever their times, which are offsets from `base`.
+ */
 export interface StatisticsEntry {
   readonly device: number;
   readonly series: number;

@@ -30,7 +30,7 @@ it("counts the blocks in the range of a scan, and those that it decodes", async 
   expect(part).toMatchObject({ inRange: 2, decoded: 2 });
   const needed = none();
   const needsBlock: Parameters<typeof engine.scan>[0]["needsBlock"] = (_, statisticsOf) =>
-    (statisticsOf(0)?.firstTime ?? 0) >= 2000;
+    (statisticsOf(0)?.lastTime ?? 0) >= 2000;
   await collect(scanDevice(engine, { ...request, needsBlock, blocks: needed }));
   expect(needed).toMatchObject({ inRange: 3, decoded: 1 });
 });

@@ -112,7 +112,7 @@ describe("reads", () => {
       range: ALWAYS,
       descending: false,
       signal,
-      needsBlock: (_, statisticsOf) => Number(statisticsOf(0)?.max) >= 2500,
+      needsBlock: (_, statisticsOf) => Number(statisticsOf(0)?.max ?? Number.POSITIVE_INFINITY) >= 2500,
     });
     const times = rowsOf(await collect(scanned)).map(([time]) => Number(time));
     expect(times).toEqual(range(1000, 2000));

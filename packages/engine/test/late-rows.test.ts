@@ -122,18 +122,6 @@ it("a read that looks for gaps gets the points of a block with a deletion", asyn
   expect((await sums(host, "s", true)).pieces).toEqual([100, { points: 20 }, 100, 100]);
 });
 
-it("a read of one window gets one piece for consecutive blocks", async () => {
-  const host = await start({ blockRows: 100 });
-  await writeBlocks(host);
-  remove(host, 100, 190);
-  write(host, [5, 2005], 1000);
-  const request = { device: DEVICE, measurement: "s", range: ALWAYS, isOneWindow: true, signal };
-  const counts = (await collect(host.engine.pieces(request))).map(
-    (piece) => piece.kind === "statistics" && piece.statistics.count,
-  );
-  expect(counts).toEqual([191, 201]);
-});
-
 const TYPES: Readonly<Record<string, DataType>> = { d: DataType.DOUBLE, l: DataType.INT64, x: DataType.TEXT };
 /** The times lie on both sides of 0, and so in two eras. */
 const FIRST_TIME = -200;
@@ -225,14 +213,12 @@ it.each(seeds(amount(2, 100)))("pieces equal the model after late rows and delet
     for (const measurement of Object.keys(TYPES)) {
       const hasWindows = random.chance(0.3);
       const useStatistics = hasWindows ? inOneWindow : () => true;
-      const isOneWindow = !hasWindows && random.chance(0.5);
       const asked = random.chance(0.3) ? { from, to: from + 500n } : ALWAYS;
       summarized += await comparePieces(host, model, {
         device: DEVICE,
         measurement,
         range: asked,
         useStatistics,
-        isOneWindow,
         signal,
       });
     }

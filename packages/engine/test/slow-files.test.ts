@@ -32,7 +32,7 @@ describe("late rows", () => {
   const history = [blocksFrom(0, 2), blocksFrom(2, 2), blocksFrom(4, 2)];
 
   it("make a run from the oldest file that they overlap, until it is compacted", async () => {
-    const { host, indexes } = await withFiles(...history, late([2 * ROWS + 5]), blocksFrom(6, 2));
+    const { host, indexes } = await withFiles(...history, late([2 * ROWS + 5, 3 * ROWS + 5]), blocksFrom(6, 2));
     const inputs = indexes.slice(1, 4);
     expect(await find(host)).toEqual([{ cause: "late_rows", inputs, causedAt: indexes[3] }]);
     await host.compact(inputs);
@@ -50,11 +50,25 @@ describe("late rows", () => {
   it("do not count for other series or devices, or in less than a 64th of the group", async () => {
     const others = await withFiles(...history, late([5], "other"), blocksFrom(0, 2, "root.sg.e"));
     expect(await find(others.host)).toEqual([]);
-    const { host } = await withFiles(blocksFrom(0, 100), late([5]));
+    const { host } = await withFiles(blocksFrom(0, 100), blocksFrom(100, 1), late([100 * ROWS + 5]));
     expect(await find(host)).toEqual([]);
-    insert(host, ...late([ROWS + 5]));
+    insert(host, ...blocksFrom(101, 1));
+    await host.flushMemtable();
+    insert(host, ...late([100 * ROWS + 6, 101 * ROWS + 5]));
     await host.flushMemtable();
     expect(await find(host)).toHaveLength(1);
+  });
+
+  it("do not rewrite the history for a few old rows among current ones", async () => {
+    const backfill = late([5, 6, 7, ...range(20 * ROWS, ROWS)]);
+    const { host } = await withFiles(blocksFrom(0, 10), blocksFrom(10, 10), backfill);
+    expect(await find(host)).toEqual([]);
+  });
+
+  it("make a run of the recent files that they affect, without the history that one of them overlaps", async () => {
+    const rows = late([5, ...range(20 * ROWS + 5, ROWS)]);
+    const { host, indexes } = await withFiles(blocksFrom(0, 20), blocksFrom(20, 2), rows);
+    expect(await find(host)).toMatchObject([{ inputs: indexes.slice(1) }]);
   });
 });
 

@@ -114,6 +114,7 @@ export {
   reverseBatch,
   rowNumbers,
   sliceBatch,
+  sliceColumn,
   takeColumn,
   takeRows,
 } from "./rows.ts";

@@ -128,7 +128,7 @@ export class WideningWrite {
         device,
         measurement,
         range: ALL_TIMES,
-        isOneWindow: true,
+        useStatistics: () => true,
         signal: NEVER,
       })) {
         const value = largeIntegerOf(

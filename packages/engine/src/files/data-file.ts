@@ -3,6 +3,7 @@ import {
   type BlockPart,
   type BlockRequest,
   type ColumnBatch,
+  type ColumnStatistics,
   DeviceIndex,
   type DeviceLocator,
   type FileReader,
@@ -16,7 +17,7 @@ import type { FileIdentity, TimeRange } from "../api.ts";
 import { ALL_TIMES } from "../reads.ts";
 import { bytesOfLasts, lastsIn, type PackLasts } from "../sources/pack-lasts.ts";
 import { memberIn, type PackHolder, PackMember } from "../sources/pack-member.ts";
-import type { Remainder, Source, SourcePlace, SourceRequest } from "../sources/source.ts";
+import type { Source, SourcePlace, SourceRequest } from "../sources/source.ts";
 import type { FileRecord } from "../store/records.ts";
 import { nameOf } from "./directory.ts";
 import { DirectoryCache } from "./directory-cache.ts";
@@ -26,7 +27,7 @@ import {
   type FileSource,
   memberBlocks,
   OwnBlocks,
-  textBytes,
+  statisticsBytes,
 } from "./file-blocks.ts";
 import type { CachePart, IndexCache } from "./index-cache.ts";
 import { openReader } from "./open-reader.ts";
@@ -47,8 +48,8 @@ const NO_BLOCKS: FileBlocks = { sources: () => [], summaries: () => [] };
 /** Approximate memory of a cached column, on top of its encoded and decoded bytes. */
 const CACHED_COLUMN_BYTES = 800;
 const CACHED_RANGE_BYTES = 300;
-/** Approximate memory of a cached remainder without its texts. */
-const REMAINDER_BYTES = 450;
+/** Approximate memory of an entry of cached statistics, without its key and its statistics. */
+const CACHED_STATISTICS_BYTES = 200;
 
 /**
  * Reads one data file of the manifest. A read that hits corruption fails, but other parts stay readable because each
@@ -74,7 +75,7 @@ export class DataFile implements SourcePlace {
   /** Raw bytes that small scans have read, and the bodies of packs, by their offset. */
   readonly #ranges: CachePart<Uint8Array>;
   /** Cached with the indexes, so that the columns from which they are computed do not evict them. */
-  readonly #remainders: CachePart<Remainder>;
+  readonly #statistics: CachePart<readonly ColumnStatistics[], string>;
   #isDamaged = false;
   /** Set when nothing of the file may be read. The error says why. */
   #refusal: RingtideError | undefined;
@@ -92,7 +93,7 @@ export class DataFile implements SourcePlace {
     this.#cache = place.indexCache.part();
     this.#columns = place.indexCache.columnPart();
     this.#ranges = place.indexCache.columnPart();
-    this.#remainders = place.indexCache.part();
+    this.#statistics = place.indexCache.part();
     this.#packs = place.indexCache.part();
     this.#packRows = place.indexCache.packPart();
     this.#packLasts = place.indexCache.part();
@@ -322,14 +323,13 @@ export class DataFile implements SourcePlace {
     this.#damaged(reason);
   }
 
-  remainderOf(source: Source, column: number): Remainder | undefined {
-    return this.#remainders.get((source as FileSource).keyOf(column));
+  cachedStatistics(key: string): readonly ColumnStatistics[] | undefined {
+    return this.#statistics.get(key);
   }
 
-  keepRemainder(source: Source, column: number, remainder: Remainder): void {
-    const { first, last } = remainder.statistics;
-    const sizeBytes = REMAINDER_BYTES + textBytes(first) + textBytes(last);
-    if (!this.#isClosing) this.#remainders.put((source as FileSource).keyOf(column), remainder, sizeBytes);
+  cacheStatistics(key: string, statistics: readonly ColumnStatistics[]): void {
+    const sizeBytes = statistics.reduce((sum, one) => sum + statisticsBytes(one), CACHED_STATISTICS_BYTES + key.length);
+    if (!this.#isClosing) this.#statistics.put(key, statistics, sizeBytes);
   }
 
   /**
@@ -463,7 +463,7 @@ export class DataFile implements SourcePlace {
     this.#cache.clear();
     this.#columns.clear();
     this.#ranges.clear();
-    this.#remainders.clear();
+    this.#statistics.clear();
     this.#packs.clear();
     this.#packRows.clear();
     this.#packLasts.clear();

@@ -11,6 +11,7 @@ import {
   type Value,
 } from "@ringtide/tsfile";
 import type { TimeRange } from "../api.ts";
+import { ALL_TIMES } from "../reads.ts";
 import type { Source, SourcePlace } from "../sources/source.ts";
 
 /** What the blocks of a device need from their file. */
@@ -84,14 +85,16 @@ export class FileSource implements Source {
 const ENTRY_BYTES = 200;
 const SUMMARY_BYTES = 700;
 const STATISTICS_BYTES = 300;
+/** A summary of a part of an era covers this many blocks, or this many smaller summaries. */
+const FAN_OUT = 16;
 
 /** What one file has of one device. */
 export interface FileBlocks {
   /** The blocks that overlap the range. Those that share a series are in time order. */
   sources(range: TimeRange): Source[];
   /**
-   * Like `sources`, but if all blocks of an era lie within the range, one summary replaces them. A summary has only
-   * statistics and cannot load rows. It lets an aggregate over all time cost one step per file instead of one per block.
+   * Like `sources`, but summaries replace the blocks that lie within the range: one for an era that lies within it, and
+   * otherwise a few for runs of blocks. An aggregate or a filter then costs a step per file instead of one per block.
    */
   summaries(range: TimeRange): Source[];
 }
@@ -109,8 +112,8 @@ export class OwnBlocks implements FileBlocks {
   readonly deviceId: number;
   readonly #holder: BlockHolder;
   readonly #index: DeviceIndex;
-  /** By the start of their era. */
-  #summaries: Map<bigint, Source> | undefined;
+  /** By their first block and their number of blocks. */
+  #summaries: Map<string, Source> | undefined;
   #sizeBytes: number;
 
   constructor(holder: BlockHolder, deviceId: number, index: DeviceIndex) {
@@ -134,12 +137,28 @@ export class OwnBlocks implements FileBlocks {
     const { runs } = this.#index;
     const sources: Source[] = [];
     for (const ofEra of runs.length === 1 ? [runs] : Map.groupBy(runs, ({ base }) => base).values()) {
-      const { base, from, to } = ofEra[0] as BlockRun;
+      const { from, to } = ofEra[0] as BlockRun;
       const hasSeveral = ofEra.length > 1 || to - from > 1;
-      if (hasSeveral && ofEra.every((run) => this.#isWithin(run, range))) sources.push(this.#summaryOf(base, ofEra));
-      else for (const run of ofEra) this.#addBlocks(sources, run, range);
+      if (hasSeveral && ofEra.every((run) => this.#isWithin(run, range))) sources.push(this.#summaryOf(ofEra));
+      else for (const run of ofEra) this.#addSummaries(sources, run, range, Number.POSITIVE_INFINITY);
     }
     return sources;
+  }
+
+  /** Summaries begin at multiples of their length, so that all ranges share them. None has more than `maxBlocks`. */
+  #addSummaries(sources: Source[], run: BlockRun, range: TimeRange, maxBlocks: number): void {
+    const index = this.#index;
+    const from = clampedOffset(run.base, range.from);
+    const to = clampedOffset(run.base, range.to);
+    const fits = (block: number, count: number): boolean =>
+      count <= maxBlocks && block % count === 0 && block + count <= run.to && index.lastTime(block + count - 1) <= to;
+    for (let block = index.firstFrom(run, from); block < run.to && index.firstTime(block) <= to; ) {
+      let count = 1;
+      if (index.firstTime(block) >= from) while (fits(block, count * FAN_OUT)) count *= FAN_OUT;
+      if (count === 1) sources.push(new FileSource(this.#holder, index, run, block));
+      else sources.push(this.#summaryOf([{ ...run, from: block, to: block + count }]));
+      block += count;
+    }
   }
 
   #addBlocks(sources: Source[], run: BlockRun, range: TimeRange): void {
@@ -157,8 +176,11 @@ export class OwnBlocks implements FileBlocks {
     );
   }
 
-  #summaryOf(base: bigint, runs: readonly BlockRun[]): Source {
-    const known = this.#summaries?.get(base);
+  #summaryOf(runs: readonly BlockRun[]): Source {
+    const { base, from: firstBlock } = runs[0] as BlockRun;
+    const blocks = runs.reduce((count, { from, to }) => count + to - from, 0);
+    const key = `${firstBlock} ${blocks}`;
+    const known = this.#summaries?.get(key);
     if (known !== undefined) return known;
     const index = this.#index;
     const seriesIds = Array.from(new Set(runs.flatMap((run) => run.seriesIds)));
@@ -176,14 +198,20 @@ export class OwnBlocks implements FileBlocks {
         if (joined.has(column)) return joined.get(column);
         const statistics = join(index, runs, seriesIds[column] as number, column);
         joined.set(column, statistics);
-        this.#grow(STATISTICS_BYTES + textBytes(statistics?.first) + textBytes(statistics?.last));
+        this.#grow(statisticsBytes(statistics));
         return statistics;
       },
       decodedBytes: () => 0,
       load: () => Promise.reject(new Error("a summary has no rows")),
+      parts: () => {
+        const parts: Source[] = [];
+        for (const run of runs) this.#addSummaries(parts, run, ALL_TIMES, blocks - 1);
+        return parts;
+      },
+      place: this.#holder.place,
     };
     this.#summaries ??= new Map();
-    this.#summaries.set(base, summary);
+    this.#summaries.set(key, summary);
     this.#grow(SUMMARY_BYTES + 8 * seriesIds.length);
     return summary;
   }
@@ -212,6 +240,11 @@ function join(
     }
   }
   return joined;
+}
+
+/** The approximate memory of statistics that are cached. */
+export function statisticsBytes(statistics: ColumnStatistics | undefined): number {
+  return STATISTICS_BYTES + textBytes(statistics?.first) + textBytes(statistics?.last);
 }
 
 /** The memory of a value beyond its slot. */

@@ -1,9 +1,9 @@
 import { RecentlyUsed, UseOrder } from "@ringtide/common";
 
 /** The cache partition of one data file or one replica. Indexes are keyed by device id. */
-export interface CachePart<T> {
-  get(key: number): T | undefined;
-  put(key: number, value: T, sizeBytes: number): void;
+export interface CachePart<T, K = number> {
+  get(key: K): T | undefined;
+  put(key: K, value: T, sizeBytes: number): void;
   clear(): void;
 }
 
@@ -27,7 +27,7 @@ export class IndexCache {
   }
 
   /** Creates a partition for an open file or replica. */
-  part<T>(): CachePart<T> {
+  part<T, K = number>(): CachePart<T, K> {
     return this.#part(this.#indexes);
   }
 
@@ -41,8 +41,8 @@ export class IndexCache {
     return this.#part(this.#packs);
   }
 
-  #part<T>(order: UseOrder): CachePart<T> {
-    const entries = new RecentlyUsed<T, number>(order);
+  #part<T, K>(order: UseOrder): CachePart<T, K> {
+    const entries = new RecentlyUsed<T, K>(order);
     return {
       get: (key) => entries.get(key),
       clear: () => entries.clear(),

@@ -6,7 +6,6 @@ import {
   clearBit,
   columnAt,
   computeStatistics,
-  type DataType,
   EMPTY_STATISTICS,
   joinStatistics,
   lowerBound,
@@ -14,7 +13,8 @@ import {
   statisticsAs,
   type TimeVector,
 } from "@ringtide/tsfile";
-import { DeletedRows, type Source } from "../sources/source.ts";
+import { CachedStatistics } from "../sources/cached-statistics.ts";
+import { DeletedRows, type Source, type Wanted } from "../sources/source.ts";
 import type { SummarizedSpan } from "./spans.ts";
 
 /** Rows [from, to) of a batch of one series. Each has a value. */
@@ -31,19 +31,25 @@ export interface LatePoints {
 export class BlockSummary {
   readonly span: SummarizedSpan;
   readonly source: Source;
-  /** The type of the series. `#own` and the cached remainder have that of the block, which may be narrower. */
-  readonly #type: DataType;
+  readonly #series: Wanted;
+  /** For the points that deletions leave of the block. Undefined if no deletion touches it, or if it is in memory. */
+  readonly #remainder: CachedStatistics | undefined;
   /** The statistics of the block's remaining points. Undefined until `subtract` has computed them. */
   #own: ColumnStatistics | undefined;
   #late = EMPTY_STATISTICS;
   /** The times of late points at which the block has a row too, ascending. */
   readonly #shared: number[] = [];
 
-  constructor(span: SummarizedSpan, type: DataType) {
-    this.#type = type;
+  constructor(span: SummarizedSpan, series: Wanted) {
+    const { source, first, last, deletions, statistics } = span;
+    this.#series = series;
     this.span = span;
-    this.source = span.source;
-    this.#own = withoutDeleted(span);
+    this.source = source;
+    if (deletions.length > 0 && source.place !== undefined) {
+      const range = { base: source.base, sources: [source], from: first, to: last };
+      this.#remainder = new CachedStatistics(range, [series], deletions);
+    }
+    this.#own = deletions.length === 0 ? statisticsAs(statistics, series.type) : this.#remainder?.get()?.[0];
   }
 
   get sharesTimes(): boolean {
@@ -90,41 +96,31 @@ export class BlockSummary {
     const present = new Uint8Array(presenceBytes(batch.rows));
     if (column.present === undefined) present.fill(0xff);
     else present.set(column.present);
-    const seriesId = this.source.seriesIds[this.span.column] as number;
-    for (const { from, to } of new DeletedRows(times, this.span.deletions).of(seriesId))
+    for (const { from, to } of new DeletedRows(times, this.span.deletions).of(this.#series.id))
       for (let row = from; row < to; row++) clearBit(present, row);
     let row = 0;
     for (const time of this.#shared) {
       while ((times.offsets[row] as number) < time) row++;
       clearBit(present, row);
     }
-    this.#own = computeStatistics({ ...column, present }, times);
-    const newest = this.span.deletions.at(-1);
-    if (newest === undefined || this.sharesTimes) return;
-    const remainder = { newest: { index: newest.index, nth: newest.nth ?? 0 }, statistics: this.#own };
-    this.source.place?.keepRemainder(this.source, this.span.column, remainder);
+    this.#own = statisticsAs(computeStatistics({ ...column, present }, times), this.#series.type);
+    if (!this.sharesTimes) this.#remainder?.put([this.#own]);
   }
 
   get statistics(): ColumnStatistics {
-    const own = this.#own && statisticsAs(this.#own, this.#type);
-    const late = this.#late;
-    assert(own !== undefined, "deleted and overwritten points were subtracted");
-    if (late.count === 0) return own;
-    if (own.count === 0) return late;
-    const [earlier, later] = own.firstTime < late.firstTime ? [own, late] : [late, own];
-    const { count, firstTime, first, min, max, sum, lost = 0 } = joinStatistics(earlier, later);
-    const { lastTime, last } = own.lastTime > late.lastTime ? own : late;
-    return { count, firstTime, lastTime, first, last, min, max, sum, lost };
+    assert(this.#own !== undefined, "deleted and overwritten points were subtracted");
+    return mergeStatistics(this.#own, this.#late);
   }
 }
 
-/** The statistics of a span without its deleted points. Undefined if the values must be read. */
-function withoutDeleted({ source, column, statistics, deletions }: SummarizedSpan): ColumnStatistics | undefined {
-  const newest = deletions.at(-1);
-  if (newest === undefined) return statistics;
-  const known = source.place?.remainderOf(source, column);
-  const isCurrent = known?.newest.index === newest.index && known.newest.nth === (newest.nth ?? 0);
-  return isCurrent ? known.statistics : undefined;
+/** Like `joinStatistics`, for two sets of points whose times may interleave. */
+export function mergeStatistics(a: ColumnStatistics, b: ColumnStatistics): ColumnStatistics {
+  if (b.count === 0) return a;
+  if (a.count === 0) return b;
+  const [earlier, later] = a.firstTime < b.firstTime ? [a, b] : [b, a];
+  const { count, firstTime, first, min, max, sum, lost = 0 } = joinStatistics(earlier, later);
+  const { lastTime, last } = a.lastTime > b.lastTime ? a : b;
+  return { count, firstTime, lastTime, first, last, min, max, sum, lost };
 }
 
 export function timesOf({ times }: ColumnBatch): TimeVector {

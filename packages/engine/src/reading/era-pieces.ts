@@ -1,5 +1,5 @@
 import type { Pacer } from "@ringtide/common";
-import { type ColumnBatch, joinStatistics, lowerBound, sliceBatch } from "@ringtide/tsfile";
+import { type ColumnBatch, lowerBound, sliceBatch } from "@ringtide/tsfile";
 import type { BlockCounts, SeriesPiece } from "../api.ts";
 import { clustersOf, mergeSources, ReadAhead } from "../sources/merge.ts";
 import { type Deletion, type Wanted, withoutEmptyRows } from "../sources/source.ts";
@@ -13,8 +13,6 @@ export interface SeriesRead {
   readonly series: Wanted;
   /** The deletions of this series. */
   readonly deletions: readonly Deletion[];
-  /** True if consecutive statistics may be joined into one piece. */
-  readonly isOneWindow: boolean;
   readonly limits: ReadLimits;
   readonly pacer: Pacer;
   readonly signal: AbortSignal;
@@ -45,7 +43,7 @@ export class EraPieces {
     this.#read = read;
     this.#era = era;
     this.#spans = plan.read;
-    this.#summaries = plan.summarized.map((span) => new BlockSummary(span, read.series.type));
+    this.#summaries = plan.summarized.map((span) => new BlockSummary(span, read.series));
   }
 
   /** Yields the pieces in time order, several at a time. */
@@ -131,11 +129,7 @@ export class EraPieces {
           yield [{ kind: "points", batch }];
       } else {
         const { statistics } = part;
-        const before = pieces.at(-1);
-        if (this.#read.isOneWindow && before?.kind === "statistics") {
-          const joined = joinStatistics(before.statistics, statistics);
-          pieces[pieces.length - 1] = { kind: "statistics", base, statistics: joined };
-        } else if (statistics.count > 0) pieces.push({ kind: "statistics", base, statistics });
+        if (statistics.count > 0) pieces.push({ kind: "statistics", base, statistics });
       }
     }
     yield pieces;

@@ -41,6 +41,11 @@ export function blocksIn(indexes: readonly FileBlocks[], range: TimeRange): read
   return ([] as Source[]).concat(...indexes.map((index) => index.sources(range)));
 }
 
+/** Like `blocksIn`, with summaries in place of the blocks that they cover. */
+export function summariesIn(indexes: readonly FileBlocks[], range: TimeRange): readonly Source[] {
+  return indexes.flatMap((index) => index.summaries(range));
+}
+
 /** The sources of one era that a read needs, and the requested part of the era. */
 export interface EraSources {
   readonly base: bigint;
@@ -58,20 +63,31 @@ export function erasOf(
   range: TimeRange,
   descending: boolean,
 ): EraSources[] {
-  const ids = new Set(wanted.map(({ id }) => id));
+  const isWanted = hasSeriesOf(wanted);
   const eras = new Map<bigint, EraSources & { readonly sources: Source[] }>();
   for (const source of sources) {
-    const { base, first, last, seriesIds } = source;
+    const { base, first, last } = source;
     let era = eras.get(base);
     if (era === undefined) {
       era = { base, sources: [], from: clampedOffset(base, range.from), to: clampedOffset(base, range.to) };
       eras.set(base, era);
     }
-    if (first <= era.to && last >= era.from && seriesIds.some((id) => ids.has(id))) era.sources.push(source);
+    if (first <= era.to && last >= era.from && isWanted(source)) era.sources.push(source);
   }
   return Array.from(eras.values())
     .filter((era) => era.sources.length > 0)
     .sort((a, b) => (a.base < b.base === descending ? 1 : -1));
+}
+
+/** Returns a test whether a source has any of these series. */
+export function hasSeriesOf(wanted: readonly Wanted[]): (source: Source) => boolean {
+  const ids = new Set(wanted.map(({ id }) => id));
+  return ({ seriesIds }) => seriesIds.some((id) => ids.has(id));
+}
+
+/** Leaves out the sources that lie outside the requested part. */
+export function narrowed({ base, sources, from, to }: EraSources): EraSources {
+  return { base, from, to, sources: from > to ? [] : sources.filter(({ first, last }) => first <= to && last >= from) };
 }
 
 /** Counts the blocks of files that have a wanted series in the range. */

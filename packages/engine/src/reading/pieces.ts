@@ -40,10 +40,9 @@ export function* piecesByEra(
   limits: ReadLimits,
   pacer: Pacer,
 ): Generator<EraPieces> {
-  const { range, isOneWindow = false, signal, blocks } = request;
-  const accepted = isOneWindow ? { useStatistics: () => true } : request;
+  const { range, signal, blocks } = request;
   const deletions = device.deletions.filter(({ seriesIds }) => seriesIds.has(series.id));
-  const read = { series, deletions, isOneWindow, limits, pacer, signal, blocks };
+  const read = { series, deletions, limits, pacer, signal, blocks };
   for (const era of erasOf(device.sources, [series], range, false))
-    yield new EraPieces(read, era, planSpans(era, series, deletions, accepted));
+    yield new EraPieces(read, era, planSpans(era, series, deletions, request));
 }

@@ -1,14 +1,8 @@
 /* Decodes the rows that many devices have in memory into shared batches. */
 
-import {
-  type BatchRows,
-  type Column,
-  type ColumnBatch,
-  sliceBatch,
-  storedType,
-  type TimeVector,
-} from "@ringtide/tsfile";
+import { type BatchRows, storedType } from "@ringtide/tsfile";
 import { BufferedRows, MAX_DECODED_ROWS } from "../memory/buffered-rows.ts";
+import { DecodedSource } from "../sources/decoded-source.ts";
 import { columnOfSeries, type Source, wantedIn } from "../sources/source.ts";
 import type { CapturedDevice } from "./device-queue.ts";
 
@@ -18,45 +12,6 @@ const STEP_VALUES = 32_768;
 const SOURCE_VALUES = 64;
 const MAX_GROUPS = 16;
 const VALUE_BYTES = 8;
-
-/** Rows that a task has received. They have a column for each requested series. */
-export class DecodedSource implements Source {
-  readonly index: number;
-  readonly seriesIds: readonly number[];
-  readonly rows: number;
-  readonly base: bigint;
-  readonly first: number;
-  readonly last: number;
-  readonly decoded: BatchRows;
-
-  constructor(index: number, seriesIds: readonly number[], decoded: BatchRows) {
-    const { base, offsets } = decoded.batch.times as TimeVector;
-    this.index = index;
-    this.seriesIds = seriesIds;
-    this.rows = decoded.to - decoded.from;
-    this.base = base;
-    this.first = offsets[decoded.from] as number;
-    this.last = offsets[decoded.to - 1] as number;
-    this.decoded = decoded;
-  }
-
-  statistics(): undefined {
-    return undefined;
-  }
-
-  decodedBytes(): number {
-    return this.rows * VALUE_BYTES;
-  }
-
-  load(columns: readonly number[]): Promise<ColumnBatch> {
-    return Promise.resolve(this.decode(columns));
-  }
-
-  decode(columns: readonly number[]): ColumnBatch {
-    const { batch, from, to } = this.decoded;
-    return sliceBatch({ ...batch, columns: columns.map((at) => batch.columns[at] as Column) }, from, to);
-  }
-}
 
 /** Buffers that have the requested series in the same columns. */
 interface BufferGroup {
@@ -98,6 +53,7 @@ export class MemoryRows {
 
   /** The source's rows in time order, with a column for each requested series. Ignores deletions. */
   rowsOf(device: CapturedDevice, source: Source): BatchRows {
+    // A task receives a column for each requested series.
     if (source instanceof DecodedSource) return source.decoded;
     if (this.#groups.length > 0) this.#decodeGroups();
     const shared = this.#decoded.get(source);

@@ -9,6 +9,8 @@ import type { ScannedFile } from "./scanned-file.ts";
 
 /** A device that needs more memory at once is read by itself. That then adds little, and keeps memory bounded. */
 const MAX_DEVICE_BYTES = 1024 * 1024;
+/** So is a device whose merge would decode this much that statistics could spare: one old row overlaps all its blocks. */
+const MAX_SPARED_BYTES = 128 * 1024;
 const VALUE_BYTES = 8;
 /** How many of a pack's views are compared with a member's series before it gets a new one. */
 const COMPARED_VIEWS = 16;
@@ -105,6 +107,7 @@ export class ScanPlan {
   #end = 0;
   #bytesIfDirect = 0;
   #bytesIfMerged = 0;
+  #sparedBytes = 0;
 
   constructor(request: ScanRequest, files: readonly ScannedFile[], indexes: DeviceIndexes) {
     this.files = files.map((file) => ({ file, packs: new Map(), ownBlocks: [] }));
@@ -119,6 +122,7 @@ export class ScanPlan {
     this.#endBase = undefined;
     this.#bytesIfDirect = 0;
     this.#bytesIfMerged = 0;
+    this.#sparedBytes = 0;
     for (let i = 0; i < this.files.length; i++) {
       const entry = entries[first + i];
       if (entry === undefined) continue;
@@ -128,8 +132,11 @@ export class ScanPlan {
     if (device.inMemory.length > 0) plan.inMemory = device.inMemory.filter((source) => this.#addInMemory(plan, source));
     // A descending scan reverses the order of the files, but not that of the blocks within a file or in memory.
     if (this.#request.descending === true && plan.inMemory.length > 1) plan.method = "merged";
-    if ((plan.method === "merged" ? this.#bytesIfMerged : this.#bytesIfDirect) > MAX_DEVICE_BYTES)
-      plan.method = "separate";
+    const isLarge =
+      plan.method === "merged"
+        ? this.#bytesIfMerged > MAX_DEVICE_BYTES || this.#sparedBytes > MAX_SPARED_BYTES
+        : this.#bytesIfDirect > MAX_DEVICE_BYTES;
+    if (isLarge) plan.method = "separate";
     if (plan.method === "merged") this.mergedBytes += this.#bytesIfMerged;
     this.devices.push(plan);
     return plan;
@@ -199,6 +206,7 @@ export class ScanPlan {
     const action = this.#actionFor(device, cursor, file);
     this.#bytesIfMerged += bodyBytes + decodedBytes;
     if (action === "decode") this.#bytesIfDirect += bodyBytes + decodedBytes;
+    else this.#sparedBytes += bodyBytes + decodedBytes;
     return { action, bodyOffset, bodyBytes };
   }
 

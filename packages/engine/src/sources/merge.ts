@@ -139,7 +139,7 @@ export function partsNeeded(sources: readonly Source[], wanted: readonly Wanted[
 }
 
 /** The memory that the wanted columns of a source take when decoded, with the times. */
-function decodedBytesOf(source: Source, wanted: readonly Wanted[]): number {
+export function decodedBytesOf(source: Source, wanted: readonly Wanted[]): number {
   return columnsOfWanted(source, wanted).reduce(
     (bytes, column) => bytes + source.decodedBytes(column),
     source.rows * TIME_BYTES,

@@ -6,6 +6,7 @@ import {
   type Pack,
   type PackRows,
   rowNumbers,
+  sliceColumn,
   takeColumn,
 } from "@ringtide/tsfile";
 import type { SourcePlace, StoredBlock } from "./source.ts";
@@ -72,21 +73,27 @@ export class PackMember implements StoredBlock {
 
   /** The batch is a copy. A view would keep the rows of all members in memory, unseen by the budget of a query. */
   load(columns: readonly number[]): Promise<ColumnBatch> {
-    return this.#holder.withRows(this.pack, (all) => this.#copyFrom(all, columns));
+    return this.#holder.withRows(this.pack, (all) => this.#takeFrom(all, columns, false));
   }
 
-  /** Like `load`, but returns undefined if the pack has to be read. */
-  loadCached(columns: readonly number[]): ColumnBatch | undefined {
-    return this.#holder.withCachedRows?.(this.pack, (all) => this.#copyFrom(all, columns));
+  /**
+   * Like `load`, but returns undefined if the pack has to be read. A caller that does not keep the batch may ask for a
+   * view of the pack's columns.
+   */
+  loadCached(columns: readonly number[], asView: boolean): ColumnBatch | undefined {
+    return this.#holder.withCachedRows?.(this.pack, (all) => this.#takeFrom(all, columns, asView));
   }
 
-  #copyFrom(all: PackRows, columns: readonly number[]): ColumnBatch {
+  #takeFrom(all: PackRows, columns: readonly number[], asView: boolean): ColumnBatch {
     const { base, rows, pack, member } = this;
-    const own = rowNumbers(pack.starts[member] as number, pack.starts[member + 1] as number);
+    const from = pack.starts[member] as number;
+    const copied = asView ? undefined : rowNumbers(from, from + rows);
     return {
       rows,
       times: { base, offsets: all.timesOf(member) },
-      columns: columns.map((column) => takeColumn(all.column(column), own)),
+      columns: columns.map((at) =>
+        copied === undefined ? sliceColumn(all.column(at), from, from + rows) : takeColumn(all.column(at), copied),
+      ),
     };
   }
 }

@@ -213,6 +213,8 @@ export interface Source {
   load(columns: readonly number[]): Promise<ColumnBatch>;
   /** Like `load`, but synchronous. Only sources in memory have it. */
   decode?(columns: readonly number[]): ColumnBatch;
+  /** Only a summary has parts: the smaller summaries and blocks that it covers. It has statistics, but cannot load rows. */
+  readonly parts?: (() => readonly Source[]) | undefined;
   /** The file of the source. Sources of the same file can be read together. Undefined for sources in memory. */
   readonly place?: SourcePlace | undefined;
 }
@@ -223,17 +225,12 @@ export interface SourceRequest {
   readonly columns: readonly number[];
 }
 
-/** The statistics of the points that deletions leave of a block's column. */
-export interface Remainder {
-  /** Identifies the newest deletion that touches the column. No deletion is ever added before it. */
-  readonly newest: Pick<Deletion, "index" | "nth">;
-  readonly statistics: ColumnStatistics;
-}
-
 export interface SourcePlace {
-  /** The remainder that was last cached for a column. It may be of other deletions than the caller's. */
-  remainderOf(source: Source, column: number): Remainder | undefined;
-  keepRemainder(source: Source, column: number, remainder: Remainder): void;
+  /** Identifies the content of the file. */
+  readonly name: string;
+  /** See `CachedStatistics`. */
+  cachedStatistics(key: string): readonly ColumnStatistics[] | undefined;
+  cacheStatistics(key: string, statistics: readonly ColumnStatistics[]): void;
   /** Reads several sources together. Each is decoded when its function is called. */
   loadMany(requests: readonly SourceRequest[]): Promise<(() => ColumnBatch)[]>;
 }

@@ -1,6 +1,7 @@
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { SlowFiles, TimeRange } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
+import { partsBetweenGaps, type SourcePart, wideSources } from "../sources/gaps.ts";
 import { RangeTree } from "../sources/range-tree.ts";
 import { areSameSeries, type Deletions, deletionsOf, type Source } from "../sources/source.ts";
 import { affects } from "./dead-share.ts";
@@ -14,6 +15,8 @@ import { nextStep, type Search, sampleOf, unlessDamaged } from "./file-sample.ts
 
 /** Correcting a block costs far more than using its statistics, so this share of the points is enough to notice. */
 const AFFECTED_SHARE = 1 / 64;
+/** Late rows must also affect this share of the files to compact. Otherwise a small backfill would rewrite years. */
+const AFFECTED_SHARE_OF_RUN = 1 / 4;
 
 function affectedCells(source: Source): number {
   return source.statistics(0) === undefined ? 0 : source.rows * source.seriesIds.length;
@@ -50,20 +53,27 @@ function newestThatFit(files: readonly DataFile[], maxBytes: number): readonly D
   return files.slice(tooMuch + 1);
 }
 
-/** Starts with the newest file, and extends the run back to each file that a file of the run overlaps. */
+/** Returns the longest run that ends with the newest file, is affected at both ends, and is worth compacting. */
 async function overlappingRun(
   files: readonly DataFile[],
   search: Search,
 ): Promise<{ readonly run: readonly DataFile[]; readonly cells: number }> {
-  let start = files.length - 1;
+  let best = { run: files.slice(-1), cells: 0 };
   let cells = 0;
-  for (let newer = start; newer >= start && newer > 0; newer--)
-    for (let older = newer - 1; older >= 0; older--) {
+  let points = files.at(-1)?.record.points ?? 0;
+  let isNewestAffected = false;
+  for (let older = files.length - 2; older >= 0; older--) {
+    const before = cells;
+    for (let newer = older + 1; newer < files.length; newer++) {
       const affected = await overlapOf(files[newer] as DataFile, files[older] as DataFile, search);
       cells += affected;
-      if (affected > 0) start = Math.min(start, older);
+      isNewestAffected ||= affected > 0 && newer === files.length - 1;
     }
-  return { run: files.slice(Math.max(0, start)), cells };
+    points += (files[older] as DataFile).record.points;
+    if (isNewestAffected && cells > before && cells >= points * AFFECTED_SHARE_OF_RUN)
+      best = { run: files.slice(older), cells };
+  }
+  return best;
 }
 
 /** By the newer file, then by the older one. Files never change. */
@@ -71,15 +81,15 @@ const OVERLAPS = new WeakMap<DataFile, WeakMap<DataFile, number>>();
 
 /** Estimates the cells of the blocks that overlap a block of the other file, from the newer file's sample. */
 async function overlapOf(newer: DataFile, older: DataFile, search: Search): Promise<number> {
-  await nextStep(search);
   const known = OVERLAPS.get(newer)?.get(older);
   if (known !== undefined) return known;
+  await nextStep(search);
   return unlessDamaged(0, async () => {
-    if (!older.mayHaveTimes({ from: newer.minTime, to: newer.maxTime })) return 0;
+    const mayOverlap = older.mayHaveTimes({ from: newer.minTime, to: newer.maxTime });
     let cells = 0;
-    for (const { id, weight } of await sampleOf(newer, search)) {
+    for (const { id, weight } of mayOverlap ? await sampleOf(newer, search) : []) {
       const late = older.mayHave(id) ? await newer.sources(id, { from: older.minTime, to: older.maxTime }) : [];
-      if (late.length > 0) cells += weight * overlappingCells(late, await older.sources(id));
+      if (late.length > 0) cells += weight * (await overlappingCells(late, await older.sources(id)));
       await nextStep(search);
     }
     OVERLAPS.set(newer, (OVERLAPS.get(newer) ?? new WeakMap<DataFile, number>()).set(older, cells));
@@ -87,18 +97,31 @@ async function overlapOf(newer: DataFile, older: DataFile, search: Search): Prom
   });
 }
 
-function overlappingCells(newer: readonly Source[], older: readonly Source[]): number {
-  const tree = new RangeTree(newer.map((source) => ({ ...rangeOf(source), source })));
+async function overlappingCells(newer: readonly Source[], older: readonly Source[]): Promise<number> {
+  const tree = new RangeTree(await rangesOf(newer, older));
   const overlapping = new Set<Source>();
-  for (const one of older) {
-    const { from, to } = rangeOf(one);
+  for (const { from, to, source: one } of await rangesOf(older, newer))
     for (const { source } of tree.overlapping(from, to)) if (shareSeries(one, source)) overlapping.add(one).add(source);
-  }
   return overlapping.values().reduce((cells, source) => cells + affectedCells(source), 0);
 }
 
-function rangeOf({ base, first, last }: Source): TimeRange {
-  return { from: base + BigInt(first), to: base + BigInt(last) };
+/** The time ranges in which the sources have rows. Like a read, it divides them at gaps that hold any of `others`. */
+async function rangesOf(
+  sources: readonly Source[],
+  others: readonly Source[],
+): Promise<(TimeRange & { readonly source: Source })[]> {
+  const own = new Set(sources);
+  const divided = new Map<Source, readonly SourcePart[]>();
+  for (const ofEra of Map.groupBy([...sources, ...others], ({ base }) => base).values())
+    for (const wide of wideSources(ofEra, 0))
+      if (own.has(wide.source)) divided.set(wide.source, await partsBetweenGaps(wide));
+  return sources.flatMap((source) =>
+    (divided.get(source) ?? [source]).map(({ first, last }) => ({
+      source,
+      from: source.base + BigInt(first),
+      to: source.base + BigInt(last),
+    })),
+  );
 }
 
 function shareSeries({ seriesIds: some }: Source, { seriesIds: others }: Source): boolean {

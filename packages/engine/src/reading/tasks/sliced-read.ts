@@ -53,7 +53,7 @@ export class SlicedDevices {
   /** Estimates the work that a thread would take over. Stops counting at `enough`. */
   async values(enough: number): Promise<number> {
     let values = 0;
-    await this.#visit((source, decoded) => {
+    await this.#visit(this.#request.needsBlock === undefined ? "sources" : "summaries", (source, decoded) => {
       // The event loop decodes single rows and the members of packs in any case.
       if (source instanceof FileSource || "bytes" in source)
         values += Math.max(0, decoded - COLUMN_VALUES * source.seriesIds.length);
@@ -66,7 +66,7 @@ export class SlicedDevices {
   async slices(taskValues: number): Promise<readonly TimeSlice[]> {
     const blocks: { readonly base: bigint; readonly first: number; readonly values: number }[] = [];
     const largest = this.#devices.map(() => 0);
-    await this.#visit(({ base, first, seriesIds }, decoded, device) => {
+    await this.#visit("sources", ({ base, first, seriesIds }, decoded, device) => {
       blocks.push({ base, first, values: decoded + BLOCK_VALUES + COLUMN_VALUES * seriesIds.length });
       largest[device] = Math.max(largest[device] as number, decoded);
       return true;
@@ -113,17 +113,27 @@ export class SlicedDevices {
     }
   }
 
-  /** Calls `take` with each source that the read needs and the values that it will decode, until `take` returns false. */
-  async #visit(take: (source: Source, decoded: number, device: number) => boolean): Promise<void> {
+  /**
+   * Calls `take` with each source that the read needs and the values that it will decode, until `take` returns false.
+   * With `summaries`, it skips the blocks of which a summary shows that they are not decoded.
+   */
+  async #visit(
+    unit: keyof FileBlocks,
+    take: (source: Source, decoded: number, device: number) => boolean,
+  ): Promise<void> {
     const { range } = this.#request;
     let steps = 0;
     for (const [at, { device, inFiles }] of this.#devices.entries()) {
       const wanted = device.wanted.filter((_, i) => device.series[i]?.isOptional !== true);
-      for (const blocks of [...inFiles.map((one) => one.blocks), { sources: () => device.inMemory }])
-        for (const source of blocks.sources(range)) {
-          if (++steps % BLOCKS_PER_STEP === 0 && this.#pacer.isDue) await this.#pacer.pace();
-          if (isNeeded(source, device, range) && !take(source, this.#decodedValues(source, wanted), at)) return;
-        }
+      const pending = [...inFiles.flatMap(({ blocks }) => blocks[unit](range)), ...device.inMemory].reverse();
+      for (let source = pending.pop(); source !== undefined; source = pending.pop()) {
+        if (++steps % BLOCKS_PER_STEP === 0 && this.#pacer.isDue) await this.#pacer.pace();
+        if (!isNeeded(source, device, range)) continue;
+        const decoded = this.#decodedValues(source, wanted);
+        if (source.parts === undefined) {
+          if (!take(source, decoded, at)) return;
+        } else if (decoded > 0) for (const part of source.parts().toReversed()) pending.push(part);
+      }
     }
   }
 

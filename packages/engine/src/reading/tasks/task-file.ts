@@ -106,11 +106,11 @@ export class TaskFile implements ScannedFile, SourcePlace {
     return parts.map((take) => () => partBatch(take(), this.failureOf));
   }
 
-  remainderOf(): undefined {
+  cachedStatistics(): undefined {
     return undefined;
   }
 
-  keepRemainder(): void {
+  cacheStatistics(): void {
     // A task reads each block once.
   }
 }

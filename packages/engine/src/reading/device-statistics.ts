@@ -1,0 +1,147 @@
+/* Decides which sources of a device an aggregate takes by their statistics, and which it must read. */
+
+import { aggregateRange, type ColumnStatistics, EMPTY_STATISTICS } from "@ringtide/tsfile";
+import type { StatisticsEntry, StatisticsUse } from "../scans.ts";
+import { CachedStatistics } from "../sources/cached-statistics.ts";
+import { deletionsOver, isDeletedFrom, type Source, statisticsOfWanted, type Wanted } from "../sources/source.ts";
+import { mergeStatistics } from "./block-summary.ts";
+import { clustersToRead } from "./clusters.ts";
+import { type DeviceRead, type EraPlan, isShort, readStretch, type Stretch } from "./device-read.ts";
+import { type EraSources, narrowed } from "./eras.ts";
+
+/** Plans the series at these positions, all of which accept statistics. For one window, `era` may have summaries. */
+export function planAggregates(
+  read: DeviceRead,
+  era: EraSources,
+  series: readonly number[],
+  use: StatisticsUse,
+): EraPlan | Promise<EraPlan> {
+  if (use.isOneWindow) return planWindow(read, era, series, use, true);
+  const entries: StatisticsEntry[] = [];
+  const sorted = inTimeOrder(era);
+  const left = series.filter((one) => !addStatistics(entries, read, sorted, [one], use));
+  return { entries, stretches: left.length === 0 ? [] : [{ ...era, series: left }] };
+}
+
+async function planWindow(
+  read: DeviceRead,
+  era: EraSources,
+  series: readonly number[],
+  use: StatisticsUse,
+  usesCache: boolean,
+): Promise<EraPlan> {
+  const entries: StatisticsEntry[] = [];
+  const clusters = await clustersToRead(read, era, (cluster) => {
+    if (addStatistics(entries, read, inTimeOrder(cluster), series, use)) return [];
+    return usesCache && isWorthCaching(cluster) ? addCached(entries, read, cluster, series, use) : undefined;
+  });
+  // A short cluster is read for all series together. Consecutive others are joined, so that they are read ahead.
+  const stretches: (Stretch & { readonly sources: Source[] })[] = [];
+  let open: (typeof stretches)[number] | undefined;
+  for (const cluster of clusters) {
+    const isAlone = isShort(read, cluster);
+    if (!isAlone && open?.from === cluster.from && open.to === cluster.to)
+      for (const source of cluster.sources) open.sources.push(source);
+    else {
+      stretches.push({ ...cluster, sources: cluster.sources.slice(), series });
+      open = isAlone ? undefined : stretches.at(-1);
+    }
+  }
+  return { entries, stretches };
+}
+
+function inTimeOrder(era: EraSources): EraSources {
+  return era.sources.length === 1 ? era : { ...era, sources: era.sources.toSorted((a, b) => a.first - b.first) };
+}
+
+/**
+ * Adds the statistics that sources in time order have for these series. Adds nothing and returns false if the points of
+ * one must be read: if a source overlaps another, a boundary of the range or of a window, or a deletion.
+ */
+function addStatistics(
+  entries: StatisticsEntry[],
+  { device }: DeviceRead,
+  { base, sources, from, to }: EraSources,
+  positions: readonly number[],
+  use: StatisticsUse,
+): boolean {
+  const before = entries.length;
+  const isComplete = positions.every((series) => {
+    const wanted = device.wanted[series] as Wanted;
+    let end = -1;
+    for (const source of sources) {
+      const statistics = statisticsOfWanted(source, wanted, series);
+      if (statistics === undefined) return false;
+      const { count, firstTime, lastTime } = statistics;
+      if (count === 0 || lastTime < from || firstTime > to) continue;
+      if (firstTime <= end || firstTime < from || lastTime > to) return false;
+      if (isDeletedFrom(source, wanted.id, device.deletions)) return false;
+      if (!use.isOneWindow && !use.takesSpan(base, firstTime, lastTime)) return false;
+      entries.push({ device: device.at, series, base, statistics });
+      end = lastTime;
+    }
+    return true;
+  });
+  if (!isComplete) entries.length = before;
+  return isComplete;
+}
+
+/** Rows in memory change with every write, and a cluster without a summary is usually quick to read. */
+function isWorthCaching({ sources }: EraSources): boolean {
+  return sources.some(({ parts }) => parts !== undefined) && sources.every(({ place }) => place !== undefined);
+}
+
+/**
+ * Adds the statistics of a cluster that late rows or deletions affect, and caches them. Returns its two ends if the range
+ * cuts them: a TTL moves the range with every query, but seldom past a whole block.
+ */
+async function addCached(
+  entries: StatisticsEntry[],
+  read: DeviceRead,
+  cluster: EraSources,
+  positions: readonly number[],
+  use: StatisticsUse,
+): Promise<readonly EraSources[]> {
+  const { at, wanted, deletions } = read.device;
+  const { base, sources } = cluster;
+  const whole = sources.filter(({ first, last }) => first >= cluster.from && last <= cluster.to);
+  const from = whole.reduce((earliest, { first }) => Math.min(earliest, first), cluster.to);
+  const to = whole.reduce((latest, { last }) => Math.max(latest, last), cluster.from);
+  const inner = narrowed({ base, sources, from, to });
+  const touching = deletionsOver(deletions, 0, base + BigInt(from), base + BigInt(to));
+  const series = positions.map((position) => wanted[position] as Wanted);
+  const cache = new CachedStatistics(inner, series, touching);
+  let found = cache.get();
+  if (found === undefined) {
+    found = await computeStatistics(read, inner, positions, use);
+    cache.put(found);
+  }
+  for (const [i, statistics] of found.entries())
+    if (statistics.count > 0) entries.push({ device: at, series: positions[i] as number, base, statistics });
+  return [narrowed({ ...cluster, to: from - 1 }), narrowed({ ...cluster, from: to + 1 })].filter(
+    (end) => end.sources.length > 0,
+  );
+}
+
+/** Reads a cluster, and returns the statistics of all its points for each of these series. */
+async function computeStatistics(
+  read: DeviceRead,
+  cluster: EraSources,
+  positions: readonly number[],
+  use: StatisticsUse,
+): Promise<readonly ColumnStatistics[]> {
+  const found = read.device.wanted.map(() => EMPTY_STATISTICS);
+  const merge = (series: number, statistics: ColumnStatistics): void => {
+    found[series] = mergeStatistics(found[series] as ColumnStatistics, statistics);
+  };
+  const { entries, stretches } = await planWindow(read, cluster, positions, use, false);
+  for (const { series, statistics } of entries) merge(series, statistics);
+  for (const stretch of stretches)
+    for await (const output of readStretch(read, stretch)) {
+      if (output.kind === "statistics") for (const { series, statistics } of output.entries) merge(series, statistics);
+      else
+        for (const [i, column] of output.columns.entries())
+          merge(output.series ?? i, aggregateRange(column, output.times, 0, output.rows));
+    }
+  return positions.map((series) => found[series] as ColumnStatistics);
+}
