@@ -106,6 +106,8 @@ export interface LastVisitor {
 /** Work is measured in values: the cost of decoding one, and aggregating it. */
 export interface ScanCosts {
   readonly taskValues: number;
+  /** A scan with less work is not divided. It is at least `taskValues`. */
+  readonly minValues: number;
   /** The cost of a device's result. A scan that is cheaper than its results is not divided. */
   readonly resultValues: number;
   /** Each part then has all devices, and a slice of the time range. */

@@ -284,7 +284,8 @@ async function checkReader(reader: EngineReader, fleet: Fleet, request: ScanRequ
 /** Returns the number of tasks. */
 async function checkTasks(fleet: Fleet, request: ScanRequest, dice: Dice): Promise<number> {
   const alignsDevices = dice.chance(0.3);
-  const costs = { taskValues: dice.pick([200, 3000]), resultValues: 8, alignsDevices, isForced: dice.chance(0.6) };
+  const taskValues = dice.pick([200, 3000]);
+  const costs = { taskValues, minValues: taskValues, resultValues: 8, alignsDevices, isForced: dice.chance(0.6) };
   const parts = await fleet.engine.split(request, costs);
   if (parts === undefined) return 0;
   const result = new Result(request);

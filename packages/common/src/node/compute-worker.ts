@@ -1,4 +1,5 @@
 import { closeSync, openSync, readSync } from "node:fs";
+import { flushCompileCache } from "node:module";
 import { constants, getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { asRingtideError, assert, type ErrorCode } from "../errors.ts";
@@ -94,6 +95,8 @@ function failure(error: unknown): WorkerResponse {
   return { ok: false, code, message, details };
 }
 
+const cachedModules = new Set<string>();
+
 port.on("message", (request: WorkerRequest) => {
   void answer(request).then((result) => {
     try {
@@ -102,5 +105,8 @@ port.on("message", (request: WorkerRequest) => {
       // The output cannot be cloned.
       port.postMessage(failure(error));
     }
+    // A terminated thread does not write its compile cache.
+    if (!cachedModules.has(request.module)) flushCompileCache();
+    cachedModules.add(request.module);
   });
 });

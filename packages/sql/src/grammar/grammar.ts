@@ -236,4 +236,10 @@ export class Grammar extends TemplateRules {
   }
 }
 
-export const grammar = new Grammar();
+let built: Grammar | undefined;
+
+/** Building the grammar takes a tenth of a second, which worker threads and most programs never need. */
+export function theGrammar(): Grammar {
+  built ??= new Grammar();
+  return built;
+}

@@ -67,20 +67,20 @@ export class ScanSplitter {
 
   async split(): Promise<AsyncIterable<ScanPart> | undefined> {
     const { devices, range } = this.#request;
-    const { taskValues, resultValues, alignsDevices } = this.#costs;
+    const { taskValues, minValues, resultValues, alignsDevices } = this.#costs;
     if (devices.length === 0 || range.from > range.to) return undefined;
     if (alignsDevices || devices.length === 1) {
       if (this.#isKnownToBeSmall()) return undefined;
       const unit = Array.from(devices.keys());
-      return (await this.#valuesForThreads(unit)) < taskValues ? undefined : this.#slicedParts([unit], []);
+      return (await this.#valuesForThreads(unit)) < minValues ? undefined : this.#slicedParts([unit], []);
     }
     if (!hasFewLongDevices(this.#replica, this.#request)) {
       const values = this.#averageValues();
-      if (values * devices.length >= taskValues && values >= resultValues) {
+      if (values * devices.length >= minValues && values >= resultValues) {
         const tasks = Math.ceil(((values + resultValues) * devices.length) / taskValues);
         return this.#fleetParts(Math.ceil(devices.length / tasks));
       }
-      if (this.#isKnownToBeSmall() || (await this.#sampledValues()) * devices.length < taskValues) return undefined;
+      if (this.#isKnownToBeSmall() || (await this.#sampledValues()) * devices.length < minValues) return undefined;
     }
     const { long, short } = await this.#classify(devices.keys());
     return long.length === 0 ? undefined : this.#slicedParts(long, short);
@@ -100,7 +100,7 @@ export class ScanSplitter {
         for (const source of blocks.sources(range)) {
           for (const column of columnsOfWanted(source, wanted))
             values += Math.max(source.rows, source.decodedBytes(column) / VALUE_BYTES);
-          if (values >= this.#costs.taskValues) return false;
+          if (values >= this.#costs.minValues) return false;
         }
       }
     }
@@ -141,17 +141,17 @@ export class ScanSplitter {
   /** Estimates the work that threads would take over. Returns 0 for a unit that is better read on the event loop. */
   async #valuesForThreads(unit: Unit): Promise<number> {
     const { seriesOf, statistics } = this.#request;
-    const { taskValues, resultValues, isForced } = this.#costs;
+    const { taskValues, minValues, resultValues, isForced } = this.#costs;
     if (unit.reduce((count, at) => count + seriesOf(at).length, 0) > MAX_ALIGNED_SERIES) return 0;
-    if (isForced) return taskValues;
+    if (isForced) return minValues;
     // One window takes the statistics of whole files, which is faster than looking at their blocks.
     if (statistics?.isOneWindow === true && unit.every((at) => this.#takesStatistics(at))) return 0;
     const least = Math.max(taskValues / SMALL_PARTS, resultValues * unit.length);
-    const values = await (await this.#capture(unit)).values(Math.max(least, taskValues));
+    const values = await (await this.#capture(unit)).values(Math.max(least, minValues));
     return values < least ? 0 : values;
   }
 
-  /** Finds the devices that are worth passing to threads. There are none unless they fill a task together. */
+  /** Finds the devices that are worth passing to threads. There are none unless they have enough work together. */
   async #classify(positions: Iterable<number>): Promise<{ long: Unit[]; short: number[] }> {
     const { devices, signal } = this.#request;
     const long: Unit[] = [];
@@ -164,7 +164,7 @@ export class ScanSplitter {
       if (values > 0) long.push(unit);
       else short.push(...unit);
     }
-    return total >= this.#costs.taskValues ? { long, short } : { long: [], short: short.concat(long.flat()) };
+    return total >= this.#costs.minValues ? { long, short } : { long: [], short: short.concat(long.flat()) };
   }
 
   async #capture(unit: Unit): Promise<SlicedDevices> {

@@ -15,6 +15,8 @@ const CELL_VALUES = 16;
 const DEVICE_VALUES = 128;
 /** The second task is queued, so that a thread does not wait for the event loop or for an earlier task. */
 const TASKS_PER_THREAD = 2;
+/** Threads must load and compile their own code, which costs more than a few tasks take on the event loop. */
+const MIN_TASKS = 8;
 /** The read buffers of a task. */
 const READ_BYTES = 1024 * 1024;
 
@@ -62,6 +64,7 @@ export async function aggregateOnThreads(
   });
   const parts = await reader.split?.(request, {
     taskValues,
+    minValues: threads.testTaskValues ?? MIN_TASKS * taskValues,
     resultValues: DEVICE_VALUES + partitionValues * (sharesCells ? scan.partitions / scan.paths.length : 1),
     alignsDevices: aligned !== undefined,
     isForced: threads.testTaskValues !== undefined,
