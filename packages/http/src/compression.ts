@@ -1,9 +1,14 @@
 import { constants, crc32, deflateRawSync, gzipSync } from "node:zlib";
-import { type Clock, Pacer } from "@ringtide/common";
+import { type Clock, isLoopback, Pacer } from "@ringtide/common";
 import type { HttpRequest, HttpResponse } from "./route.ts";
 
-/** A shorter body fits into one packet anyway. */
-const MIN_BYTES = 1024;
+/** A shorter body is sent within one round trip anyway. */
+const MIN_BYTES = 16 * 1024;
+/** The limit for a client that insists on gzip. A shorter body fits into one packet. */
+const MIN_BYTES_ON_DEMAND = 1024;
+/** These tools ask for gzip only when told to, and a script may pass their output to gunzip. */
+const ASKS_BY_HAND = /^(?:curl|wget)\//i;
+const PROXY_HEADERS = ["forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
 /** Compressing this much takes about a millisecond. */
 const PIECE_BYTES = 64 * 1024;
 const LEVEL = constants.Z_BEST_SPEED;
@@ -26,13 +31,24 @@ export function acceptsGzip(request: HttpRequest): boolean {
   return gzip > 0 && gzip >= (weights.get("identity") ?? 0);
 }
 
+/** Libraries ask for gzip by default. On the same machine it saves nothing, and takes a third of a large query's time. */
+function minBytesFor(request: HttpRequest): number {
+  const refusesPlain = /identity\s*;\s*q=0(?![.\d]*[1-9])/i.test(request.header("accept-encoding") ?? "");
+  if (refusesPlain || ASKS_BY_HAND.test(request.header("user-agent") ?? "")) return MIN_BYTES_ON_DEMAND;
+  const host = request.from.slice(0, request.from.lastIndexOf(":")).replace("::ffff:", "");
+  const isLocal = isLoopback(host) && PROXY_HEADERS.every((name) => request.header(name) === undefined);
+  return isLocal ? Number.POSITIVE_INFINITY : MIN_BYTES;
+}
+
 /** Compresses a successful response if the client accepts that. A route that sets the length has chosen its encoding. */
 export function compressed(response: HttpResponse, request: HttpRequest, clock: Clock): HttpResponse {
   const { status, headers = {}, body = "" } = response;
   if (status !== 200 || headers["content-length"] !== undefined || !acceptsGzip(request)) return response;
+  const minBytes = minBytesFor(request);
+  if (minBytes === Number.POSITIVE_INFINITY) return response;
   const content = typeof body === "string" ? Buffer.from(body) : body;
   const isWhole = content instanceof Uint8Array;
-  if (isWhole && content.length < MIN_BYTES) return response;
+  if (isWhole && content.length < minBytes) return response;
   const vary = headers["vary"] === undefined ? "accept-encoding" : `${headers["vary"]}, accept-encoding`;
   return {
     ...response,

@@ -73,8 +73,11 @@ export class IncomingRequest implements HttpRequest {
 
   /** True if the client has not sent all of its body yet. */
   get isIncomplete(): boolean {
-    const hasBody = this.header("transfer-encoding") !== undefined || Number(this.header("content-length")) > 0;
-    return hasBody && !this.#message.complete;
+    return this.#hasBody && !this.#message.complete;
+  }
+
+  get #hasBody(): boolean {
+    return this.header("transfer-encoding") !== undefined || Number(this.header("content-length")) > 0;
   }
 
   header(name: string): string | undefined {
@@ -141,6 +144,8 @@ export class IncomingRequest implements HttpRequest {
   }
 
   async #text(maxBytes: number, shape: JsonShape | undefined): Promise<string> {
+    // Clients of InfluxDB post their queries in the URL, and waiting for an empty body costs a part of a small query.
+    if (!this.#hasBody && this.encoding === "identity") return "";
     if (this.encoding === "identity" && Number(this.header("content-length")) > maxBytes) throw tooLong(maxBytes);
     const chunks: Uint8Array[] = [];
     for await (const chunk of this.#decoded()) {

@@ -94,16 +94,24 @@ describe("compression", () => {
   const text = (length: number): string => Array.from({ length }, (_, i) => `größe ${i}\n`).join("");
   const whole = route("/whole", ({ query }) => ({ status: 200, body: text(Number(query.get("lines"))) }));
 
+  const PROXY = { "x-forwarded-for": "192.0.2.1" };
+  const CURL = { "user-agent": "curl/8.5.0" };
+
   it.each([
-    ["gzip", 1000, true],
-    ["br, GZIP ; q=0.5", 50_000, true],
-    ["gzip", 3, false],
-    ["gzip;q=0", 1000, false],
-    ["identity;q=1,gzip;q=0.1", 1000, false],
-    ["", 1000, false],
-  ])("for Accept-Encoding '%s' and %i lines is %s", async (accepted, lines, isCompressed) => {
+    ["gzip", PROXY, 2000, true],
+    ["br, GZIP ; q=0.5", PROXY, 50_000, true],
+    ["gzip", PROXY, 1000, false],
+    ["gzip;q=0", PROXY, 2000, false],
+    ["identity;q=1,gzip;q=0.1", PROXY, 2000, false],
+    ["", PROXY, 2000, false],
+    ["gzip", {}, 50_000, false],
+    ["gzip, identity;q=0.5", {}, 2000, false],
+    ["gzip, identity;q=0", {}, 1000, true],
+    ["gzip", CURL, 1000, true],
+    ["gzip", CURL, 3, false],
+  ])("for Accept-Encoding '%s', %j and %i lines is %s", async (accepted, others, lines, isCompressed) => {
     const { url } = await serve({ routes: [whole] });
-    const headers = { "accept-encoding": accepted, origin: "https://app.example.com" };
+    const headers = { "accept-encoding": accepted, origin: "https://app.example.com", ...others };
     const response = await new Promise<IncomingMessage>((resolve) =>
       get(`${url}/whole?lines=${lines}`, { headers }, resolve),
     );
