@@ -10,4 +10,8 @@ if (name === undefined && (asksForHelp(flags) || flags.includes("--list"))) prin
 // The benchmarks have no help of their own, and some would ignore the flag and start.
 else if (asksForHelp(flags))
   printLine(`${name}: ${program.description}\nFor its flags, see bench/README.md and ${program.file}.`);
-else replaceProcess(program, flags);
+else {
+  // A profile names packages and lines only in the sources.
+  if (flags.some((flag) => flag.startsWith("--profile"))) process.env["RINGTIDE_RUN_SOURCES"] = "1";
+  replaceProcess(program, flags);
+}

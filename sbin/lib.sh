@@ -170,19 +170,28 @@ stop_programs() {
   [ "$stopped" -gt 0 ] || say "no $name of $home runs"
 }
 
-# build_console NODE [FLAG...]: in a checkout, bundles the web console if its sources are newer than the bundle.
-# A node works without the console, so a failure is only a warning.
-build_console() {
-  case " $* " in *" --help "* | *" -h "* | *" --stop "* | *" stop "* | *" kill "*) return 0 ;; esac
-  [ -d "$RINGTIDE_HOME/packages/console" ] || return 0
-  bundle="$RINGTIDE_HOME/.tsbuild/dist/console/index.html"
-  if [ -e "$bundle" ]; then
-    newer="$(cd "$RINGTIDE_HOME" && find packages/console/src packages/console/static scripts/distribution \
-      node_modules/.package-lock.json -newer "$bundle" 2>&1 | head -n 1)"
-    [ -n "$newer" ] || return 0
+# Prints a checksum of all that the bundles of a checkout are made of. Dates would miss a file that was copied with its
+# old date, and every edit after the clock was set back.
+checksum_of_sources() (
+  cd "$RINGTIDE_HOME" || return
+  find packages/*/src packages/*/package.json packages/console/static scripts/distribution scripts/programs.json \
+    package.json node_modules/.package-lock.json -type f -exec cksum {} + 2>&1 | cksum
+)
+
+# has_bundles NODE: in a checkout, bundles the programs and the web console if a source has changed. False if the bundles
+# are still outdated. The programs then run from their sources, which only makes them start more slowly.
+has_bundles() {
+  stamp="$RINGTIDE_HOME/.tsbuild/dist/sources.cksum"
+  sources="$(checksum_of_sources)"
+  [ "$(cat "$stamp" 2>/dev/null)" != "$sources" ] || return 0
+  { mkdir -p "${stamp%/*}" && [ -w "${stamp%/*}" ] && rm -f "$stamp"; } 2>/dev/null || return 1
+  if ! "$1" --disable-warning=ExperimentalWarning "$RINGTIDE_HOME/scripts/bundle-checkout.ts" </dev/null >&2; then
+    say "warning: cannot bundle $RINGTIDE_HOME (see above). Its programs run from the sources, and the web console may be outdated or missing" >&2
+    return 1
   fi
-  "$1" --disable-warning=ExperimentalWarning "$RINGTIDE_HOME/scripts/build-console.ts" >&2 ||
-    say "warning: cannot build the web console (see above), so it is outdated or missing. Run 'npm run build:console' in $RINGTIDE_HOME" >&2
+  # After an edit during the build, this one may have overwritten the files of a later build.
+  [ "$(checksum_of_sources)" = "$sources" ] || { rm -f "$stamp"; return 1; }
+  printf '%s\n' "$sources" >"$stamp"
 }
 
 # run_program NAME [FLAG...]: replaces this shell with the program. The names are those of scripts/programs.json.
@@ -217,6 +226,11 @@ run_program() {
   node="$(ringtide_node)"
   keep_compiled
   case "$name" in node | local | quickstart | synctool) limit_memory "$name" ;; esac
-  case "$name" in node | local | quickstart) build_console "$node" "$@" ;; esac
-  exec "$node" --disable-warning=ExperimentalWarning "$program" "$@"
+  if is_project && has_bundles "$node" && [ -z "${RINGTIDE_RUN_SOURCES:-}" ]; then
+    program="$RINGTIDE_HOME/.tsbuild/dist/programs/$name.js"
+  fi
+  set -- "$program" "$@"
+  # V8 discards the compiled code of a process that has been idle for 100 s, which doubles the cost of the next queries.
+  case "$name" in node | local | quickstart) is_small_machine || set -- --no-memory-reducer "$@" ;; esac
+  exec "$node" --disable-warning=ExperimentalWarning "$@"
 }

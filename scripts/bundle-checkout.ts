@@ -1,12 +1,16 @@
-/** `npm run build:console` bundles the web console of a checkout. Running nodes serve the new files at once. */
+/**
+ * Bundles the programs and the web console of a checkout. `sbin/lib.sh` calls it when a source has changed. With the
+ * argument `console`, it bundles only that, and running nodes serve the new files at once.
+ */
 import { stripVTControlCharacters } from "node:util";
 import { bundleConsole, CHECKOUT_CONSOLE } from "./distribution/console.ts";
+import { bundleCheckoutPrograms } from "./distribution/programs.ts";
 
-try {
-  await bundleConsole(CHECKOUT_CONSOLE);
-} catch (error) {
+const builds = [bundleConsole(CHECKOUT_CONSOLE), ...(process.argv[2] === "console" ? [] : [bundleCheckoutPrograms()])];
+for (const result of await Promise.allSettled(builds)) {
+  if (result.status === "fulfilled") continue;
   // The bundler's message names the file and the line. Its stack trace adds nothing.
-  const message = error instanceof Error ? error.message : String(error);
+  const message = result.reason instanceof Error ? result.reason.message : String(result.reason);
   process.stderr.write(`${process.stderr.isTTY ? message : stripVTControlCharacters(message)}\n`);
   process.exitCode = 1;
 }

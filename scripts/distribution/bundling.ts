@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Plugin, RolldownOptions } from "rolldown";
 
@@ -17,6 +17,13 @@ const withoutCompiledChecksums: Plugin = {
 /** Bundles everything except Node's own modules. */
 export function bundlingOf(input: Record<string, string>, ...plugins: Plugin[]): RolldownOptions {
   return { input, platform: "node", plugins: [withoutCompiledChecksums, ...plugins], cwd: ROOT };
+}
+
+/** Replaces a file atomically, because programs may be reading it, and several start scripts may be building at once. */
+export function publish(path: string, content: string | Uint8Array): void {
+  const temporary = `${path}.${process.pid}.tmp`;
+  writeFileSync(temporary, content);
+  renameSync(temporary, path);
 }
 
 /** The package.json of the project, which is also that of the package `ringtide`. */

@@ -1,9 +1,9 @@
 /** Bundles the web console. `packages/server/src/console/files.ts` serves the result. */
-import { globSync, mkdirSync, readdirSync, readFileSync, renameSync, utimesSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build, type Plugin } from "rolldown";
-import { ROOT } from "./bundling.ts";
+import { publish, ROOT } from "./bundling.ts";
 import { LICENSES_FILE, licensesOf } from "./licenses.ts";
 
 const SOURCES = join(ROOT, "packages/console");
@@ -53,18 +53,8 @@ async function scripts(plugins: readonly Plugin[]): Promise<Record<string, strin
   };
 }
 
-/** Replaces the file atomically, because nodes may be serving it and several start scripts may be building at once. */
-function publish(path: string, content: string | Uint8Array, modified: Date): void {
-  const temporary = `${path}.${process.pid}.tmp`;
-  writeFileSync(temporary, content);
-  utimesSync(temporary, modified, modified);
-  renameSync(temporary, path);
-}
-
 /** Writes each file plain and compressed. Browsers accept Brotli only over HTTPS, so the compression is gzip. */
 export async function bundleConsole(directory: string, ...plugins: Plugin[]): Promise<void> {
-  // The files get this date, so that `sbin/lib.sh` also notices a source that changes during the build.
-  const began = new Date();
   const statics = join(SOURCES, "static");
   const files = Object.entries<string | Uint8Array>({
     ...(await scripts(plugins)),
@@ -72,9 +62,8 @@ export async function bundleConsole(directory: string, ...plugins: Plugin[]): Pr
     ...Object.fromEntries(readdirSync(statics).map((name) => [name, readFileSync(join(statics, name))])),
   });
   mkdirSync(directory, { recursive: true });
-  // index.html comes last, so that an interrupted build does not count as current.
-  for (const [name, content] of files.toSorted(([a], [b]) => Number(a === "index.html") - Number(b === "index.html"))) {
-    publish(join(directory, `${name}.gz`), gzipSync(content, { level: 9 }), began);
-    publish(join(directory, name), content, began);
+  for (const [name, content] of files) {
+    publish(join(directory, `${name}.gz`), gzipSync(content, { level: 9 }));
+    publish(join(directory, name), content);
   }
 }

@@ -1,14 +1,14 @@
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { type Plugin, rolldown } from "rolldown";
 import TABLE from "../programs.json" with { type: "json" };
-import { bundlingOf, DIST, ROOT } from "./bundling.ts";
-import { bundleConsole, CHECKOUT_CONSOLE } from "./console.ts";
+import { bundlingOf, DIST, publish, ROOT } from "./bundling.ts";
+import { bundleConsole } from "./console.ts";
 import { writeLicenses } from "./licenses.ts";
 
 const PROGRAMS = join(DIST, "programs");
-/** The bundles for tests. stop-node.sh recognizes a node by the end of this path. */
-const TEST_PROGRAMS = join(ROOT, ".tsbuild/dist/programs");
+/** stop-node.sh recognizes a node by the end of this path, and `installation.ts` a checkout. */
+const CHECKOUT_PROGRAMS = join(ROOT, ".tsbuild/dist/programs");
 
 /** The entry points: programs, named as in `sbin/lib.sh`, and the modules that threads and child processes load. */
 const ENTRIES = {
@@ -49,7 +49,7 @@ const PLACES: Readonly<Record<string, readonly [string | RegExp, string]>> = {
   "packages/sql/src/long-statements.ts": ["import.meta.url", 'new URL("./long-statements.js", import.meta.url).href'],
 };
 
-/** Modules that locate the project's files, and handle both the source tree and the installed package themselves. */
+/** Modules that locate the project's files, and handle the sources and both kinds of bundles themselves. */
 const SELF_LOCATING = ["packages/cli/src/installation.ts", "packages/server/src/console/files.ts"].map((path) =>
   join(ROOT, path),
 );
@@ -99,11 +99,14 @@ async function bundleLevelDb(directory: string): Promise<string[]> {
   return output[0].moduleIds;
 }
 
-const levelDb: Plugin = {
-  name: "leveldb",
-  resolveId: (id, importer) =>
-    id === "./binding" && importer?.includes("/classic-level/") ? { id: "./leveldb.cjs", external: true } : null,
-};
+/** `binding` is the path of LevelDB's binding, relative to the bundles. */
+function levelDbAt(binding: string): Plugin {
+  return {
+    name: "leveldb",
+    resolveId: (id, importer) =>
+      id === "./binding" && importer?.includes("/classic-level/") ? { id: binding, external: true } : null,
+  };
+}
 
 /** Bundles the entries and returns the IDs of the included modules. */
 async function bundle(
@@ -111,37 +114,36 @@ async function bundle(
   directory: string,
   ...plugins: Plugin[]
 ): Promise<string[]> {
-  const levelDbModules = await bundleLevelDb(directory);
-  const build = await rolldown({ ...bundlingOf(entries, levelDb, places, ...plugins), external: ENGINES });
-  const { output } = await build.write({ dir: directory, format: "esm", minifyInternalExports: false });
+  const build = await rolldown({
+    ...bundlingOf(entries, places, ...plugins),
+    external: ENGINES,
+    makeAbsoluteExternalsRelative: false,
+  });
+  // Chunks keep their names, so that a rebuild replaces them instead of adding to them.
+  const { output } = await build.generate({
+    format: "esm",
+    minifyInternalExports: false,
+    chunkFileNames: "_[name].js",
+  });
   await build.close();
-  return [...levelDbModules, ...output.flatMap((file) => (file.type === "chunk" ? file.moduleIds : []))];
+  const chunks = output.filter((file) => file.type === "chunk");
+  mkdirSync(directory, { recursive: true });
+  for (const { fileName, code } of chunks) publish(join(directory, fileName), code);
+  return chunks.flatMap(({ moduleIds }) => moduleIds);
 }
 
-/** Makes test bundles resolve the project's files relative to the source tree instead of the bundle. */
-const inProject: Plugin = {
-  name: "in the project",
-  transform: (code, id) =>
-    SELF_LOCATING.includes(id)
-      ? code
-          .replaceAll("import.meta.filename", JSON.stringify(id))
-          .replaceAll("import.meta.dirname", JSON.stringify(dirname(id)))
-      : null,
-};
-
-/**
- * Bundles the programs for tests that start many processes, because a bundle starts in half the time. The bundles
- * behave as if they ran from the source tree, and serve its console.
- */
-export async function bundleTestPrograms(): Promise<void> {
-  rmSync(TEST_PROGRAMS, { recursive: true, force: true });
+/** Bundles the programs of a checkout, because they then start in less than half the time. Tests use `failpoints`. */
+export async function bundleCheckoutPrograms(): Promise<void> {
   const entries = { ...ENTRIES, failpoints: "packages/testkit/src/failpoints/main.ts" };
-  await Promise.all([bundle(entries, TEST_PROGRAMS, inProject), bundleConsole(CHECKOUT_CONSOLE)]);
+  await bundle(entries, CHECKOUT_PROGRAMS, levelDbAt("../../../node_modules/classic-level/binding.js"));
 }
 
 /** Writes the programs behind the command `ringtide`, and the console. */
 export async function bundlePrograms(): Promise<void> {
-  const modules = await bundle(ENTRIES, PROGRAMS, commands);
+  const modules = [
+    ...(await bundleLevelDb(PROGRAMS)),
+    ...(await bundle(ENTRIES, PROGRAMS, levelDbAt("./leveldb.cjs"), commands)),
+  ];
   for (const script of Object.keys(COMMANDS).filter((name) => name.startsWith("stop-"))) {
     const text = withCommands(readFileSync(join(ROOT, "sbin", script), "utf8"));
     writeFileSync(join(DIST, script), text, { mode: 0o755 });

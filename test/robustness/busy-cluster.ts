@@ -25,8 +25,8 @@ type Launcher = Pick<typeof import("@ringtide/cli"), "startCluster" | "addNode" 
 
 /** Loads the launcher of a checkout. Its nodes run bundled, as they do for users. */
 async function launcherOf(project: string): Promise<Launcher> {
-  const programs = await import(`${project}/scripts/distribution/programs.ts`);
-  await programs.bundleTestPrograms();
+  const { default: updateBundles } = await import(`${project}/test/support/bundled/setup.ts`);
+  await updateBundles();
   process.env["NODE_OPTIONS"] = `--import=${project}/test/support/bundled/start.mjs`;
   return import(`${project}/packages/cli/src/index.ts`);
 }

@@ -24,10 +24,17 @@ const COMMANDS = Object.entries(TABLE).flatMap(([name, { main, commands }]) =>
 );
 const STOPS = COMMANDS.filter(({ command }) => command.startsWith("stop"));
 /** Stands in for Node.js, and prints the path of the program that it should run. */
-const FAKE_NODE = '#!/bin/sh\nif [ "$1" = --version ]; then echo v99.0.0; else echo "$2"; fi\n';
+const FAKE_NODE = `#!/bin/sh
+if [ "$1" = --version ]; then echo v99.0.0; exit; fi
+while [ "\${1#--}" != "$1" ]; do shift; done
+echo "$1"
+`;
 
 let home: string;
-const run = (file: string, ...args: string[]) => execFileSync(join(home, file), args, { encoding: "utf8" });
+const run = (file: string, ...args: string[]) =>
+  execFileSync(join(home, file), args, { encoding: "utf8", stdio: "pipe" });
+const bundleOf = (name: string) => `${home}/.tsbuild/dist/programs/${name}.js\n`;
+const FROM_SOURCES = { env: { ...process.env, RINGTIDE_RUN_SOURCES: "1" }, encoding: "utf8" } as const;
 
 beforeAll(() => {
   home = realpathSync(mkdtempSync(join(tmpdir(), "ringtide-programs-")));
@@ -52,9 +59,10 @@ it("the table has exactly the scripts of sbin and the commands of ringtide --hel
 
 it.each(COMMANDS.filter((one) => !STOPS.includes(one)))(
   "$script and $command run $main",
-  ({ main, command, script }) => {
+  ({ name, main, command, script }) => {
     expect(existsSync(join(ROOT, main))).toBe(true);
-    expect([run(`sbin/${script}`), run("bin/ringtide", command)]).toEqual(Array(2).fill(`${join(home, main)}\n`));
+    expect([run(`sbin/${script}`), run("bin/ringtide", command)]).toEqual(Array(2).fill(bundleOf(name)));
+    expect(execFileSync(join(home, "sbin", script), FROM_SOURCES)).toBe(`${join(home, main)}\n`);
   },
 );
 
@@ -64,30 +72,36 @@ it.each(STOPS)("$script and $command stop $name", ({ name, main, command, script
   expect(run("bin/ringtide", command, "--help")).toContain(`Usage: ${script}`);
 });
 
-it("the scripts that start nodes build a missing or outdated console, and continue if that fails", () => {
-  const bundle = join(home, ".tsbuild/dist/console/index.html");
-  const folders = ["packages/console/src", "packages/console/static", "scripts/distribution", ".tsbuild/dist/console"];
-  for (const folder of folders) mkdirSync(join(home, folder), { recursive: true });
-  onTestFinished(() => {
-    rmSync(join(home, "packages/console"), { recursive: true });
-    writeFileSync(join(home, "node_modules/.bin/node"), FAKE_NODE);
-  });
-  const start = (script: string, ...args: string[]) =>
-    spawnSync(join(home, "sbin", script), args, { encoding: "utf8" });
-  const builds = (script: string, ...args: string[]) => start(script, ...args).stderr.includes("build-console.ts");
-  const building = ["start-node.sh", "add-node.sh", "local-cluster.sh", "quickstart.sh"];
-  expect([...building, "nodetool.sh"].filter((script) => builds(script))).toEqual(building);
-  expect([builds("start-node.sh", "--help"), builds("local-cluster.sh", "stop")]).toEqual([false, false]);
+it("an edited checkout never runs an outdated bundle", () => {
+  const node = join(home, "node_modules/.bin/node");
+  const source = join(home, TABLE.node.main);
+  const added = join(home, "packages/server/src/added.ts");
+  onTestFinished(() => writeFileSync(node, FAKE_NODE));
+  const start = () => spawnSync(join(home, "sbin/nodetool.sh"), { encoding: "utf8" });
+  const builds = () => start().stderr.includes("bundle-checkout.ts");
+  const edits = [
+    () => writeFileSync(source, "a"),
+    () => {
+      writeFileSync(source, "b");
+      utimesSync(source, 1, 1);
+    },
+    () => writeFileSync(added, ""),
+    () => rmSync(added),
+    () => writeFileSync(join(home, "node_modules/.package-lock.json"), "{}"),
+  ];
+  for (const edit of edits) {
+    edit();
+    expect([builds(), builds()]).toEqual([true, false]);
+  }
 
-  writeFileSync(bundle, "");
-  expect(builds("start-node.sh")).toBe(false);
-  utimesSync(bundle, 1, 1);
-  expect(builds("start-node.sh")).toBe(true);
-
-  writeFileSync(join(home, "node_modules/.bin/node"), `${FAKE_NODE}case "$2" in *build-console.ts) exit 1 ;; esac\n`);
-  expect(start("start-node.sh")).toMatchObject({
-    status: 0,
-    stdout: `${join(home, TABLE.node.main)}\n`,
-    stderr: expect.stringContaining("warning: cannot build the web console"),
-  });
+  const fromSources = { status: 0, stdout: `${join(home, TABLE.nodetool.main)}\n` };
+  const duringBuild = (command: string) =>
+    writeFileSync(node, `${FAKE_NODE}case "$1" in *bundle-checkout.ts) ${command} ;; esac\n`);
+  writeFileSync(source, "c");
+  duringBuild("exit 1");
+  expect(start()).toMatchObject({ ...fromSources, stderr: expect.stringContaining("warning: cannot bundle") });
+  // The failed build may have replaced some files, so undoing the edit does not make the bundles current.
+  writeFileSync(source, "b");
+  duringBuild(`echo d >> '${source}'`);
+  expect(start()).toMatchObject(fromSources);
 });

@@ -1,13 +1,16 @@
 import { resolve } from "node:path";
 
-/** The installed package has bundled programs in `dist/programs`. A checkout runs the TypeScript sources. */
-const isInstalled = import.meta.filename.endsWith(".js");
+const isBundled = import.meta.filename.endsWith(".js");
+/** The installed package has its bundles in `dist/programs`, and a checkout in `.tsbuild/dist/programs`. */
+const isInstalled = isBundled && !import.meta.dirname.endsWith("/.tsbuild/dist/programs");
 
 /** The root of the checkout or of the installed package. Both have `bin` and `conf`. */
 export const HOME = resolve(import.meta.dirname, isInstalled ? "../.." : "../../..");
 
-export const NODE_PROGRAM = `${HOME}/${isInstalled ? "dist/programs/node.js" : "packages/server/src/main.ts"}`;
-export const TABLES_PROGRAM = `${HOME}/${isInstalled ? "dist/programs/tables.js" : "packages/cli/src/tables/main.ts"}`;
+export const NODE_PROGRAM = isBundled ? `${import.meta.dirname}/node.js` : `${HOME}/packages/server/src/main.ts`;
+export const TABLES_PROGRAM = isBundled
+  ? `${import.meta.dirname}/tables.js`
+  : `${HOME}/packages/cli/src/tables/main.ts`;
 
 /** Whether an optional dependency is installed. */
 export function hasPackage(name: string): boolean {

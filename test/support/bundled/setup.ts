@@ -1,4 +1,9 @@
-import { bundleTestPrograms } from "../../../scripts/distribution/programs.ts";
+import { execFileSync } from "node:child_process";
+import { join } from "node:path";
 
-/** Runs before all tests with real processes: see start.mjs. */
-export default bundleTestPrograms;
+const LIBRARY = join(import.meta.dirname, "../../../sbin/lib.sh");
+
+/** Runs before all tests with real processes, and brings the bundles up to date: see start.mjs. */
+export default function updateBundles(): void {
+  execFileSync("sh", ["-c", '. "$0" && has_bundles "$1"', LIBRARY, process.execPath], { stdio: "inherit" });
+}

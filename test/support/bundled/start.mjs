@@ -1,6 +1,6 @@
 /**
- * Node.js preloads this file in each process that a test starts. If the process is one of our programs, it runs from
- * the bundle that users install, which starts in half the time.
+ * Node.js preloads this file in each process that a test starts. If a test starts the source of one of our programs,
+ * its bundle runs instead, as it does for users.
  */
 import { readFileSync } from "node:fs";
 import * as nodeModule from "node:module";

@@ -24,7 +24,9 @@ export const NODE_ENVIRONMENT = {
  * running cluster unless it is already a member.
  */
 export function spawnNode(logFile: string, flags: Readonly<Record<string, string>>, joins: boolean): number {
-  return spawnProgram(logFile, [NODE_PROGRAM, ...(joins ? ["add"] : []), ...flagArguments(flags)]);
+  // sbin/lib.sh sets this flag unless the machine is small. It cannot be passed in NODE_OPTIONS.
+  const v8Flags = process.execArgv.filter((flag) => flag === "--no-memory-reducer");
+  return spawnProgram(logFile, [...v8Flags, NODE_PROGRAM, ...(joins ? ["add"] : []), ...flagArguments(flags)]);
 }
 
 export function spawnProgram(logFile: string, programAndFlags: readonly string[]): number {
@@ -39,7 +41,7 @@ export function spawnProgram(logFile: string, programAndFlags: readonly string[]
       stdio: ["ignore", out, out],
       env: { ...NODE_ENVIRONMENT, ...process.env, NODE_OPTIONS: nodeOptions },
     });
-    if (child.pid === undefined) throw new RingtideError("INTERNAL", `${programAndFlags[0]} could not be started`);
+    if (child.pid === undefined) throw new RingtideError("INTERNAL", `${process.execPath} could not be started`);
     child.unref();
     return child.pid;
   } finally {

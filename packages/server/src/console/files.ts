@@ -5,13 +5,13 @@ import { join, resolve } from "node:path";
 import { type Address, addressText, type Config } from "@ringtide/common";
 import { acceptsGzip, type HttpResponse, type PublicRoute, textResponse } from "@ringtide/http";
 
-/** In the installed package, this module is part of a bundle in `dist/programs`. */
-const isInstalled = import.meta.filename.endsWith(".js");
-const BUNDLE = resolve(import.meta.dirname, isInstalled ? "../console" : "../../../../.tsbuild/dist/console");
+/** Both the installed package and a checkout keep the console beside their bundled programs. */
+const isBundled = import.meta.filename.endsWith(".js");
+const BUNDLE = resolve(import.meta.dirname, isBundled ? "../console" : "../../../../.tsbuild/dist/console");
 
-const MISSING = isInstalled
-  ? "the files of the console are missing from this installation: install the package again"
-  : "the console has not been built: run 'npm run build:console' in this node's checkout, then reload this page";
+const MISSING = BUNDLE.endsWith("/.tsbuild/dist/console")
+  ? "the console has not been built: run 'npm run build:console' in this node's checkout, then reload this page"
+  : "the files of the console are missing from this installation: install the package again";
 
 const TYPES: Readonly<Record<string, string>> = {
   "index.html": "text/html",

@@ -9,3 +9,5 @@ import { registerMutation } from "./register.ts";
 const name = process.env["MUTATION"];
 if (name === undefined || name === "") throw new Error("load-hook.ts: set MUTATION to the name of a mutation");
 registerMutation(mutationNamed(name));
+// The bug is injected into a source file, which a bundle does not load.
+process.env["RINGTIDE_RUN_SOURCES"] = "1";
