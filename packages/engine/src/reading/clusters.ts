@@ -8,7 +8,7 @@ import { DecodedSource } from "../sources/decoded-source.ts";
 import { partsBetweenGaps, type WideSource, wideSources } from "../sources/gaps.ts";
 import { clustersOf, decodedBytesOf } from "../sources/merge.ts";
 import { columnsOfWanted, type Source } from "../sources/source.ts";
-import type { DeviceRead } from "./device-read.ts";
+import { type DeviceRead, loadColumns } from "./device-read.ts";
 import { type EraSources, hasSeriesOf, narrowed } from "./eras.ts";
 
 /** Returns what is left to read of a cluster, or undefined if it cannot be decided as a whole. */
@@ -61,11 +61,12 @@ function clustersIn(era: EraSources): EraSources[] {
 
 /** Replaces wide sources by their parts. Returns undefined if none has a gap. */
 async function divideAtGaps(
-  { device: { wanted }, request: { blocks, statistics } }: DeviceRead,
+  read: DeviceRead,
   sources: readonly Source[],
   wide: readonly WideSource[],
   budget: { bytes: number },
 ): Promise<readonly Source[] | undefined> {
+  const { wanted } = read.device;
   const divided = new Map<Source, readonly Source[]>();
   for (const one of wide) {
     const { source } = one;
@@ -75,9 +76,7 @@ async function divideAtGaps(
     budget.bytes -= bytes;
     const columns = Array.from(new Set(columnsOfWanted(source, wanted)));
     const seriesIds = columns.map((column) => source.seriesIds[column] as number);
-    const batch = await source.load(columns);
-    if (blocks !== undefined && source.place !== undefined)
-      blocks.decoded += statistics === undefined ? 1 : columns.length;
+    const batch = await loadColumns(read, source, columns);
     divided.set(
       source,
       parts.map(({ from, to }) => new DecodedSource(source.index, seriesIds, { batch, from, to })),

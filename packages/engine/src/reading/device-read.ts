@@ -17,7 +17,7 @@ import type { FileBlocks } from "../files/file-blocks.ts";
 import type { CapturedDevice } from "../scanning/device-queue.ts";
 import { oneRun } from "../scanning/run-collector.ts";
 import type { ScanBatch, ScanOutput, ScanRequest, StatisticsEntry, StatisticsUse } from "../scans.ts";
-import { mergeSources, rowsOfWidth } from "../sources/merge.ts";
+import { MAX_TARGETS, mergeSources, rowsOfWidth } from "../sources/merge.ts";
 import { PackMember } from "../sources/pack-member.ts";
 import {
   columnOfSeries,
@@ -30,13 +30,16 @@ import {
   withoutDeleted,
   withoutEmptyRows,
 } from "../sources/source.ts";
+import { timesOf } from "./block-summary.ts";
 import type { EraSources, ReadLimits } from "./eras.ts";
 import { piecesByEra } from "./pieces.ts";
 
 export const BATCH_STATISTICS = 2048;
-/** See `isShort`. */
+/** See `fitsOneStep`. */
 const SHORT_BYTES = 1024 * 1024;
 const SHORT_SOURCES = 16;
+/** Copying this many rows costs more than a further batch. */
+const LONG_ROWS = 512;
 
 export interface DeviceRead {
   readonly device: CapturedDevice;
@@ -52,6 +55,8 @@ export interface DeviceRead {
 /** Sources without summaries, and the positions of the series to read from them. */
 export interface Stretch extends EraSources {
   readonly series: readonly number[];
+  /** Reads all series in one step. See `fitsOneStep`. */
+  readonly isShort: boolean;
 }
 
 /** What a read needs from one era of a device. */
@@ -64,7 +69,7 @@ export interface EraPlan {
 /** The result is synchronous if the stretch is short and cached. */
 export function readStretch(read: DeviceRead, stretch: Stretch): AsyncIterable<ScanOutput> | Iterable<ScanOutput> {
   const { statistics } = read.request;
-  if (stretch.series.length === read.device.wanted.length && isShort(read, stretch)) return readShort(read, stretch);
+  if (stretch.isShort) return readShort(read, stretch);
   return statistics === undefined ? scanRows(read, stretch) : scanEachSeries(read, stretch, statistics);
 }
 
@@ -86,15 +91,12 @@ function resultBatches({ device, request, limits }: DeviceRead, merged: ColumnBa
 }
 
 /**
- * True if all sources have to be decoded in any case, and fit into one batch. They are then merged in one step, which
- * needs no promise if they are cached. A host of a fleet is usually read like that.
+ * True if the sources are small enough to be merged in one step, which needs no promise if they are cached. A host of a
+ * fleet is usually read like that.
  */
-export function isShort(
-  { device, request: { statistics }, limits }: DeviceRead,
-  { base, sources, from, to }: EraSources,
-): boolean {
+export function fitsOneStep({ device, limits }: DeviceRead, { sources }: EraSources): boolean {
   if (sources.length > SHORT_SOURCES) return false;
-  const maxRows = rowsOfWidth(limits.targetRows, device.wanted.length);
+  const maxRows = MAX_TARGETS * rowsOfWidth(limits.targetRows, device.wanted.length);
   let rows = 0;
   let bytes = 0;
   for (const source of sources) {
@@ -102,28 +104,42 @@ export function isShort(
     if (rows > maxRows || source.parts !== undefined) return false;
     for (const column of columnsOfWanted(source, device.wanted)) bytes += source.decodedBytes(column);
     if (bytes > SHORT_BYTES) return false;
-    if (source.statistics(0) === undefined) continue;
-    // A block may be skipped, forwarded without decoding, or replaced by its statistics.
-    if (statistics === undefined) return false;
-    const { first, last } = source;
-    if (first >= from && last <= to && (statistics.isOneWindow || statistics.takesSpan(base, first, last)))
-      return false;
   }
   return true;
 }
 
+/** True if the sources fit one step, and none may be skipped, forwarded without decoding, or replaced by its statistics. */
+export function isShort(read: DeviceRead, era: EraSources): boolean {
+  const { statistics } = read.request;
+  const { base, sources, from, to } = era;
+  const isDecoded = (source: Source): boolean => {
+    const { first, last } = source;
+    if (source.statistics(0) === undefined) return true;
+    if (statistics === undefined) return false;
+    return first < from || last > to || !(statistics.isOneWindow || statistics.takesSpan(base, first, last));
+  };
+  return fitsOneStep(read, era) && sources.every(isDecoded);
+}
+
 function readShort(read: DeviceRead, era: EraSources): AsyncIterable<ScanBatch> | Iterable<ScanBatch> {
-  const loading = era.sources.map((source) => loadShort(read, source));
-  const merge = (loaded: readonly ColumnBatch[]) => resultBatches(read, mergeShort(read.device, era, loaded));
+  const loading = era.sources.map((source) => loadColumns(read, source, columnsOfWanted(source, read.device.wanted)));
+  const merge = (loaded: readonly ColumnBatch[]): ScanBatch[] => {
+    const versions = visibleRows(read.device, era, loaded);
+    const merged = read.request.statistics === undefined ? [mergeBatches(versions)] : mergeOverlap(versions);
+    return merged.flatMap((batch) => resultBatches(read, batch));
+  };
   async function* whenLoaded(): AsyncGenerator<ScanBatch> {
     yield* merge(await Promise.all(loading.map((one) => Promise.resolve(one))));
   }
   return loading.some((one) => one instanceof Promise) ? whenLoaded() : merge(loading as ColumnBatch[]);
 }
 
-/** Decodes the requested series that a source has. */
-function loadShort({ device, request }: DeviceRead, source: Source): ColumnBatch | Promise<ColumnBatch> {
-  const columns = columnsOfWanted(source, device.wanted);
+/** Decodes these columns of a source, through the caches of its file. */
+export function loadColumns(
+  { request }: DeviceRead,
+  source: Source,
+  columns: readonly number[],
+): ColumnBatch | Promise<ColumnBatch> {
   const { place } = source;
   if (place === undefined) return decodeInMemory(source, columns);
   if (request.blocks !== undefined) request.blocks.decoded += request.statistics === undefined ? 1 : columns.length;
@@ -139,19 +155,32 @@ function loadShort({ device, request }: DeviceRead, source: Source): ColumnBatch
   });
 }
 
-function mergeShort(
+/** The rows of each source that are in the range and not deleted, with a column for each requested series. */
+function visibleRows(
   { wanted, deletions }: CapturedDevice,
   era: EraSources,
   loaded: readonly ColumnBatch[],
-): ColumnBatch {
-  const versions = era.sources.map((source, at) => {
+): ColumnBatch[] {
+  return era.sources.map((source, at) => {
     const columns = wanted.map(({ id }, i) => columnOfSeries(source, id, i));
     const all = spreadToWanted(loaded[at] as ColumnBatch, wanted, columns);
     const { offsets } = all.times as TimeVector;
     const inRange = sliceBatch(all, lowerBound(offsets, era.from), lowerBound(offsets, era.to + 1));
     return withoutDeleted(inRange, wanted, deletionsOf(source, deletions));
   });
-  return mergeBatches(versions);
+}
+
+/** Like `mergeBatches`, but returns the rows of a long block before and after all others without copying them. */
+function mergeOverlap(versions: readonly ColumnBatch[]): ColumnBatch[] {
+  const longest = versions.reduce((a, b) => (b.rows > a.rows ? b : a));
+  const others = versions.filter((batch) => batch !== longest && batch.rows > 0).map((batch) => timesOf(batch).offsets);
+  if (others.length === 0) return [longest];
+  if (longest.rows < LONG_ROWS) return [mergeBatches(versions)];
+  const { offsets } = timesOf(longest);
+  const from = lowerBound(offsets, Math.min(...others.map((times) => times[0] as number)));
+  const to = lowerBound(offsets, Math.max(...others.map((times) => times.at(-1) as number)) + 1);
+  const overlap = versions.map((batch) => (batch === longest ? sliceBatch(batch, from, to) : batch));
+  return [sliceBatch(longest, 0, from), mergeBatches(overlap), sliceBatch(longest, to, longest.rows)];
 }
 
 function asRun(batch: ColumnBatch, device: number, series: number | undefined): ScanBatch {

@@ -1,11 +1,11 @@
 /* Reads one device, however long, through the caches of indexes, summaries and columns. */
 
 import type { Pacer } from "@ringtide/common";
-import { type ColumnStatistics, EMPTY_STATISTICS, joinStatistics } from "@ringtide/tsfile";
+import { type ColumnStatistics, columnAt, computeStatistics, EMPTY_STATISTICS, joinStatistics } from "@ringtide/tsfile";
 import type { TimeRange } from "../api.ts";
 import { type CapturedDevice, NO_ID } from "../scanning/device-queue.ts";
 import type { ScanOutput, ScanRequest, StatisticsUse } from "../scans.ts";
-import { deletionsOf, type Source, statisticsOfWanted, type Wanted } from "../sources/source.ts";
+import { deletionsOf, type Source, statisticsOfWanted, type Wanted, wantedIn } from "../sources/source.ts";
 import { clustersToRead } from "./clusters.ts";
 import { BATCH_STATISTICS, type DeviceRead, type EraPlan, isShort, readStretch } from "./device-read.ts";
 import { planAggregates } from "./device-statistics.ts";
@@ -106,11 +106,9 @@ function gapsOf({ device: { wanted, inMemory, deletions }, indexes, range }: Dev
   return gaps;
 }
 
-function readAll({ device }: DeviceRead, era: EraSources): EraPlan {
-  return {
-    entries: [],
-    stretches: era.sources.length === 0 ? [] : [{ ...era, series: Array.from(device.wanted.keys()) }],
-  };
+function readAll(read: DeviceRead, era: EraSources, isOneStep = isShort(read, era)): EraPlan {
+  const series = Array.from(read.device.wanted.keys());
+  return { entries: [], stretches: era.sources.length === 0 ? [] : [{ ...era, series, isShort: isOneStep }] };
 }
 
 /** Applies the request's block filter. It also rules out a member of a pack that lacks the filter's series. */
@@ -132,7 +130,10 @@ function planRows(read: DeviceRead, era: EraSources): EraPlan | Promise<EraPlan>
 function boundsOf(sources: readonly Source[], series: Wanted, guess: number): ColumnStatistics | undefined {
   let bounds = EMPTY_STATISTICS;
   for (const source of sources) {
-    const statistics = statisticsOfWanted(source, series, guess);
+    let statistics = statisticsOfWanted(source, series, guess);
+    // Decoding a few late rows in memory may spare the blocks that they overlap.
+    if (statistics === undefined && source.decode !== undefined && sources.length > 1)
+      statistics = computeStatistics(columnAt(wantedIn(source, [series]), 0), undefined);
     if (statistics === undefined) return undefined;
     bounds = joinStatistics(bounds, statistics);
   }
@@ -141,13 +142,18 @@ function boundsOf(sources: readonly Source[], series: Wanted, guess: number): Co
 
 /** The series that accept no statistics are read from all blocks. */
 function planStatistics(read: DeviceRead, era: EraSources, use: StatisticsUse): EraPlan | Promise<EraPlan> {
-  if (isShort(read, era)) return readAll(read, era);
+  if (isShort(read, era)) return readAll(read, era, true);
   const { device } = read;
   const { summable = [], others } = Object.groupBy(device.wanted.keys(), (series) =>
     use.takesSeries(device.at, series) ? "summable" : "others",
   );
   if (others === undefined) return planAggregates(read, era, summable, use);
-  const rows = { ...era, sources: era.sources.flatMap(blocksOf).filter(hasSeriesOf(device.wanted)), series: others };
+  const rows = {
+    ...era,
+    sources: era.sources.flatMap(blocksOf).filter(hasSeriesOf(device.wanted)),
+    series: others,
+    isShort: false,
+  };
   if (summable.length === 0) return { entries: [], stretches: [rows] };
   return Promise.resolve(planAggregates(read, era, summable, use)).then(({ entries, stretches }) => ({
     entries,

@@ -6,7 +6,7 @@ import { CachedStatistics } from "../sources/cached-statistics.ts";
 import { deletionsOver, isDeletedFrom, type Source, statisticsOfWanted, type Wanted } from "../sources/source.ts";
 import { mergeStatistics } from "./block-summary.ts";
 import { clustersToRead } from "./clusters.ts";
-import { type DeviceRead, type EraPlan, isShort, readStretch, type Stretch } from "./device-read.ts";
+import { type DeviceRead, type EraPlan, fitsOneStep, isShort, readStretch, type Stretch } from "./device-read.ts";
 import { type EraSources, narrowed } from "./eras.ts";
 
 /** Plans the series at these positions, all of which accept statistics. For one window, `era` may have summaries. */
@@ -20,7 +20,7 @@ export function planAggregates(
   const entries: StatisticsEntry[] = [];
   const sorted = inTimeOrder(era);
   const left = series.filter((one) => !addStatistics(entries, read, sorted, [one], use));
-  return { entries, stretches: left.length === 0 ? [] : [{ ...era, series: left }] };
+  return { entries, stretches: left.length === 0 ? [] : [{ ...era, series: left, isShort: false }] };
 }
 
 async function planWindow(
@@ -36,16 +36,15 @@ async function planWindow(
     return usesCache && isWorthCaching(cluster) ? addCached(entries, read, cluster, series, use) : undefined;
   });
   // A short cluster is read for all series together. Consecutive others are joined, so that they are read ahead.
+  const hasAllSeries = series.length === read.device.wanted.length;
   const stretches: (Stretch & { readonly sources: Source[] })[] = [];
-  let open: (typeof stretches)[number] | undefined;
   for (const cluster of clusters) {
-    const isAlone = isShort(read, cluster);
-    if (!isAlone && open?.from === cluster.from && open.to === cluster.to)
-      for (const source of cluster.sources) open.sources.push(source);
-    else {
-      stretches.push({ ...cluster, sources: cluster.sources.slice(), series });
-      open = isAlone ? undefined : stretches.at(-1);
-    }
+    // Merging a late row into one block costs less than correcting the statistics of each series.
+    const isOneStep = hasAllSeries && (cluster.sources.length > 1 ? fitsOneStep : isShort)(read, cluster);
+    const last = stretches.at(-1);
+    if (!isOneStep && last?.isShort === false && last.from === cluster.from && last.to === cluster.to)
+      for (const source of cluster.sources) last.sources.push(source);
+    else stretches.push({ ...cluster, sources: cluster.sources.slice(), series, isShort: isOneStep });
   }
   return { entries, stretches };
 }

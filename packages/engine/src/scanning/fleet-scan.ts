@@ -5,6 +5,7 @@ import {
   type ColumnBatch,
   columnAs,
   DecodeBuffer,
+  hasBit,
   hasFullColumn,
   lowerBound,
   MAX_INSERT_DECODED_BYTES,
@@ -393,8 +394,20 @@ export class FleetScan {
     let { deletions } = device;
     if (deletions.length > 0) deletions = deletionsOver(deletions, index, base + BigInt(first), base + BigInt(last));
     if (hasNoEmptyRows && deletions.length === 0) return this.#addVisible(plan, batch, from, to, runs);
+    // The search for the last point of a rare series need not copy the rows of each device.
+    if (deletions.length === 0 && batch.columns.length === 1 && this.#needsOneRow(plan)) {
+      const { present } = batch.columns[0] as Column;
+      const step = this.#request.descending === true ? -1 : 1;
+      for (let row = step > 0 ? from : to - 1; row >= from && row < to; row += step)
+        if (hasBit(present, row)) return this.#addVisible(plan, batch, row, row + 1, undefined);
+      return 0;
+    }
     const visible = withoutEmptyRows(withoutDeleted(sliceBatch(batch, from, to), device.wanted, deletions));
     return visible.rows === 0 ? 0 : this.#addVisible(plan, visible, 0, visible.rows, undefined);
+  }
+
+  #needsOneRow({ method }: DevicePlan): boolean {
+    return method === "direct" && this.#request.maxRows === 1;
   }
 
   #addVisible(plan: DevicePlan, batch: ColumnBatch, start: number, end: number, runs: RunList | undefined): number {

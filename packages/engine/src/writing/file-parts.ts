@@ -7,7 +7,7 @@ import {
   hasPacks,
   type PackBuilder,
 } from "@ringtide/tsfile";
-import { deletionsOf, type Source } from "../sources/source.ts";
+import { coveringDeletions, deletionsOf, type Source } from "../sources/source.ts";
 import { entriesOf, type FileEntry, type FileInput, type MadeBlock, mergedBlocks } from "./blocks-for-file.ts";
 import { memberOfBlock, memberOfBlocks, memberOfBuffered } from "./member-rows.ts";
 import { type MemberRows, OpenPacks } from "./open-packs.ts";
@@ -76,6 +76,7 @@ class PartEncoder {
   /** Returns no promise for buffered rows that fit into an open pack: those are most devices of a fleet's flush. */
   add(device: FileDevice): Promise<void> | undefined {
     const { buffered } = device;
+    if (buffered !== undefined && isDeleted(buffered, device.deletions)) return undefined;
     if (!this.#hasPacks || hasDeletedRange(device)) return this.#addMerged(device);
     if (buffered === undefined) return this.#addBlocks(device);
     const member = memberOfBuffered(buffered, device.decoded, this.#file.blockRows);
@@ -113,6 +114,14 @@ class PartEncoder {
   finish(): Promise<void> {
     return this.#emitPacks(this.#packs.takeAll());
   }
+}
+
+/** True if one deletion removes all points. Dropping a fleet would otherwise encode each device just to discard it. */
+function isDeleted(source: Source, deletions: readonly Deletion[]): boolean {
+  if (deletions.length === 0) return false;
+  return coveringDeletions(source, deletions).some(({ seriesIds }) =>
+    source.seriesIds.every((id) => seriesIds.has(id)),
+  );
 }
 
 /** Deletions that touch no block must not matter, because replicas forget them at different times. */
