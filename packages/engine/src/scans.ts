@@ -101,6 +101,11 @@ export type ScanOutput = ScanBatch | StatisticsBatch;
 export interface LastVisitor {
   /** The points of a device come one after another, in the order of its series. A series without points is left out. */
   point(device: number, series: number, time: bigint, value: Value): void;
+  /**
+   * If set, a device may arrive here instead: as one row within the range, which has the last point of all its series.
+   * The batch may be part of a cache.
+   */
+  readonly rows?: ((batch: ScanBatch) => void) | undefined;
 }
 
 /** Work is measured in values: the cost of decoding one, and aggregating it. */

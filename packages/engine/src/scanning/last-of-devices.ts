@@ -5,6 +5,7 @@ import {
   type ColumnStatistics,
   computeStatistics,
   MAX_TIME,
+  MIN_TIME,
   type Pack,
   type Range,
   type Value,
@@ -19,6 +20,7 @@ import { columnOfSeries, decodeInMemory, deletionsOver, type Source } from "../s
 import { DeviceIndexes } from "./device-indexes.ts";
 import { type CapturedDevice, DeviceQueue, NO_ID, type ReadableReplica } from "./device-queue.ts";
 import { IndexLocations } from "./index-locations.ts";
+import { LastRows } from "./last-rows.ts";
 
 /** The series whose last points are searched together. */
 const RUN_SERIES = 4096;
@@ -127,17 +129,28 @@ export async function lastOfDevices(
   const queue = await DeviceQueue.of(replica, request, pacer);
   const indexes = new DeviceIndexes(request);
   const locations = new IndexLocations(queue.deviceIds);
+  const rows = visitor.rows && new LastRows(request.range.to, visitor.rows);
   while (!queue.isEmpty) {
     if (pacer.isDue) await pacer.pace();
     request.signal.throwIfAborted();
     const files = replica.files();
     locations.moveTo(queue.position, files.length);
-    const devices: CapturedDevice[] = [];
+    let devices: CapturedDevice[] = [];
     let series = 0;
     while ((series + devices.length < RUN_SERIES && queue.position < locations.end) || queue.repeatsDevice) {
       const device = queue.take();
       devices.push(device);
       series += device.series.length;
+    }
+    const latestFirst = Array.from(files.entries()).sort(([, a], [, b]) => Number(b.maxTime - a.maxTime));
+    if (rows !== undefined) {
+      const [latest, second] = latestFirst.map(([, file]) => file);
+      devices = rows.fromMemory(devices, latest?.maxTime ?? MIN_TIME);
+      if (latest !== undefined && devices.length > 0) {
+        if (!locations.has(latest)) await locations.load([latest], pacer);
+        devices = rows.fromPacks(devices, { file: latest, rangeOf: locations.in(latest) }, second?.maxTime ?? MIN_TIME);
+      }
+      series = devices.reduce((count, device) => count + device.series.length, 0);
     }
     const points = new Points(series, request.range.from);
     let start = 0;
@@ -147,7 +160,6 @@ export async function lastOfDevices(
       searchMemory(search, files.length);
       return search;
     });
-    const latestFirst = Array.from(files.entries()).sort(([, a], [, b]) => Number(b.maxTime - a.maxTime));
     let { earliest } = points;
     for (const [version, file] of latestFirst) {
       const { maxTime } = file;

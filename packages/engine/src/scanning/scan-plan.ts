@@ -57,7 +57,7 @@ export interface DevicePlan {
 }
 
 /** The members of a pack that have the same requested series in the same columns. */
-export interface PackView {
+export interface PackView<Plan = DevicePlan> {
   readonly series: readonly ScannedSeries[];
   /** The column of each series, or -1. */
   readonly columns: readonly number[];
@@ -66,7 +66,7 @@ export interface PackView {
   readonly rowBytes: number;
   /** Both have an element for each member, in ascending order. */
   readonly members: number[];
-  readonly plans: DevicePlan[];
+  readonly plans: Plan[];
 }
 
 export interface BlockPlan {
@@ -257,9 +257,14 @@ export function seriesToRead(device: CapturedDevice, cursor: BlockCursor): reado
 }
 
 /** Finds the view for a member, or adds one. */
-function viewOf(views: PackView[], pack: Pack, member: number, device: CapturedDevice): PackView {
+export function viewOf<Plan>(
+  views: PackView<Plan>[],
+  pack: Pack,
+  member: number,
+  device: CapturedDevice,
+): PackView<Plan> {
   for (let at = views.length - 1; at >= 0 && at >= views.length - COMPARED_VIEWS; at--)
-    if (fitsView(views[at] as PackView, pack, member, device)) return views[at] as PackView;
+    if (fitsView(views[at] as PackView<Plan>, pack, member, device)) return views[at] as PackView<Plan>;
   const { series } = device;
   const { header } = pack;
   const columns = series.map((_, i) => pack.columnOf(member, device.seriesId(i), i));
@@ -269,12 +274,17 @@ function viewOf(views: PackView[], pack: Pack, member: number, device: CapturedD
     if (column >= 0) found++;
     rowBytes += column < 0 ? VALUE_BYTES : Math.ceil(header.decodedColumnBytes(column + 1) / header.rows);
   }
-  const view: PackView = { series, columns, found, rowBytes, members: [], plans: [] };
+  const view: PackView<Plan> = { series, columns, found, rowBytes, members: [], plans: [] };
   views.push(view);
   return view;
 }
 
-function fitsView({ series, columns, members }: PackView, pack: Pack, member: number, device: CapturedDevice): boolean {
+function fitsView(
+  { series, columns, members }: PackView<unknown>,
+  pack: Pack,
+  member: number,
+  device: CapturedDevice,
+): boolean {
   // A request may list a device twice, but the runs of a batch must not overlap.
   if (series !== device.series || (members.at(-1) ?? -1) >= member) return false;
   for (let i = 0; i < columns.length; i++) {

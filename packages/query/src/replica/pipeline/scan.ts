@@ -160,6 +160,7 @@ interface ShapeRows {
 class LastPoints implements LastVisitor {
   readonly #scan: DeviceScan;
   readonly #emit: (batch: FilteredBatch | StatisticsBatch) => void;
+  readonly rows = (batch: ScanBatch): void => this.#emit(batch);
   readonly #unread: number[] = [];
   /** The points of the current device, by series. */
   readonly #times: (bigint | undefined)[] = [];
