@@ -5,6 +5,7 @@ import type {
   PathPattern,
   PolicyDatabase,
   Precision,
+  ReadMessage,
   RingtideError,
 } from "@ringtide/common";
 import type { Expired } from "@ringtide/engine";
@@ -29,7 +30,7 @@ export interface QueryCluster {
       readonly damage: readonly RingtideError[];
       readonly resumes: Resumption | undefined;
     },
-  ): AsyncIterable<Uint8Array>;
+  ): AsyncIterable<ReadMessage>;
   /**
    * Runs a follow-up request of a query that has already started. `ask` receives the current view of the cluster, and
    * is called again if a group splits in the meantime. If omitted, groups never split.

@@ -20,6 +20,7 @@ import {
   takeRows,
 } from "@ringtide/tsfile";
 import { LastBatch } from "./last-points.ts";
+import { TagColumn } from "./tag-column.ts";
 
 /** Validates a received type code. Throws FRAME_MALFORMED if it is unknown. */
 export function dataTypeOf(code: number): DataType {
@@ -63,6 +64,10 @@ export function batchBytes(batch: ColumnBatch): number {
   if (batch instanceof LastBatch) return batch.sizeBytes;
   let bytes = 64 + (batch.times?.offsets.byteLength ?? 0);
   for (const column of batch.columns) {
+    if (column instanceof TagColumn) {
+      bytes += 48 + column.rows.deviceOfRow.byteLength;
+      continue;
+    }
     bytes += 48 + (column.present?.byteLength ?? 0);
     if (!hasBytes(column)) bytes += column.values.byteLength;
     else bytes += column.values.offsets.byteLength + textBytes(column.values.offsets);

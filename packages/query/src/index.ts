@@ -49,4 +49,5 @@ export {
   type ShapeEntry,
   textOfKey,
 } from "./summary-rows.ts";
+export { TagColumn, type TaggedRows } from "./tag-column.ts";
 export type { WindowSteps } from "./window-spec.ts";

@@ -1,6 +1,6 @@
 import { globSync } from "node:fs";
 import { basename } from "node:path";
-import { asRingtideError } from "@ringtide/common";
+import { asRingtideError, encodedMessage, type ReadMessage } from "@ringtide/common";
 import { columnFromValues, seriesTypeOf, timesFromBigints, typeName } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { decodeMessage } from "../src/wire/message.ts";
@@ -37,9 +37,9 @@ const VARIANTS: readonly Variant[] = [
 class RecordingCluster extends TestCluster {
   readonly sent = new Set<string>();
 
-  override async *run(...call: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+  override async *run(...call: Parameters<TestCluster["run"]>): AsyncGenerator<ReadMessage> {
     for await (const bytes of super.run(...call)) {
-      const message = decodeMessage(bytes.slice());
+      const message = decodeMessage(encodedMessage(bytes).slice());
       if (message.kind === "sets") this.sent.add(message.batch.columns.map(({ type }) => typeName(type)).join(" "));
       yield bytes;
     }

@@ -1,3 +1,4 @@
+import { encodedMessage } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { projectColumns } from "../src/columns.ts";
@@ -80,7 +81,7 @@ describe("the columns of an aggregate response", () => {
       expect(fragment[0]).toBe(2);
       expect(decodeFragment(fragment).namesColumns).toBe(false);
       for await (const bytes of run(group, fragment, options)) {
-        expect([1, 2, 3]).toContain(bytes[1]);
+        expect([1, 2, 3]).toContain(encodedMessage(bytes)[1]);
         yield bytes;
       }
     };

@@ -1,3 +1,4 @@
+import type { ReadMessage } from "@ringtide/common";
 import type { Command } from "@ringtide/engine";
 import { DataType, type Value } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -31,7 +32,7 @@ class Changing extends TestCluster {
     this.#change = change;
   }
 
-  override async *run(...[group, fragment, options]: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+  override async *run(...[group, fragment, options]: Parameters<TestCluster["run"]>): AsyncGenerator<ReadMessage> {
     let isFirst = true;
     for await (const message of super.run(group, fragment, options)) {
       yield message;

@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { type ReadMessage, RingtideError } from "@ringtide/common";
 import type { QueryCluster } from "@ringtide/query";
 import { DataType, type Point, type Value } from "@ringtide/tsfile";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -136,7 +136,7 @@ it("a group may split before the values outside the range are fetched", async ()
   const NEW = 1000;
   class Splitting extends TestCluster {
     hasSplit = false;
-    override async *run(...[group, fragment, options]: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+    override async *run(...[group, fragment, options]: Parameters<TestCluster["run"]>): AsyncGenerator<ReadMessage> {
       if (this.hasSplit) throw new RingtideError("SLOT_NOT_OWNED", `group ${group} has split`);
       yield* super.run(group, fragment, options);
     }

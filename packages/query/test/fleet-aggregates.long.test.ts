@@ -1,5 +1,5 @@
 /** GROUP BY TAGS, and expressions by level, return the same results when a column per host does not fit in memory. */
-import { RingtideError } from "@ringtide/common";
+import { type ReadMessage, RingtideError } from "@ringtide/common";
 import type { QueryCluster } from "@ringtide/query";
 import type { DialectName } from "@ringtide/session";
 import { amount } from "@ringtide/testkit/testing";
@@ -133,7 +133,7 @@ it.each([
   const asked: number[] = [];
   class Counting extends TestCluster {
     override clusterVersion = 6;
-    override run(...request: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+    override run(...request: Parameters<TestCluster["run"]>): AsyncGenerator<ReadMessage> {
       asked.push(request[0]);
       return super.run(...request);
     }
@@ -191,7 +191,7 @@ it("GROUP BY TAGS continues after groups have split", async () => {
   const current = clusterOf(engines);
   class Splitting extends TestCluster {
     hasSplit = false;
-    override async *run(...request: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+    override async *run(...request: Parameters<TestCluster["run"]>): AsyncGenerator<ReadMessage> {
       if (this.hasSplit) throw new RingtideError("SLOT_NOT_OWNED", "the group has split");
       yield* super.run(...request);
     }
@@ -219,7 +219,7 @@ it("closing the result cancels the pass that is being read", async () => {
   const requested = Promise.withResolvers<void>();
   class Watched extends TestCluster {
     isWatching = false;
-    override run(...request: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+    override run(...request: Parameters<TestCluster["run"]>): AsyncGenerator<ReadMessage> {
       if (this.isWatching) requested.resolve();
       return super.run(...request);
     }

@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { type ReadMessage, RingtideError } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import type { NaiveSeries } from "./support/naive-reader.ts";
@@ -59,7 +59,7 @@ class CountingCluster extends TestCluster {
     super([...TestCluster.naive(PLANT, [], 100).readers.values()], ["root.hall"]);
   }
 
-  override async *run(...call: Parameters<TestCluster["run"]>): AsyncGenerator<Uint8Array> {
+  override async *run(...call: Parameters<TestCluster["run"]>): AsyncGenerator<ReadMessage> {
     this.requests++;
     this.onRequest?.(call[2].signal);
     yield* super.run(...call);

@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { encodedMessage, RingtideError } from "@ringtide/common";
 import { DataType, ERA_SPAN, type Value } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { batchBytes } from "../src/columns.ts";
@@ -144,7 +144,7 @@ describe("a fragment for tag sets", () => {
     cluster.run = async function* (group, fragment, options) {
       sent.push([fragment, decodeFragment]);
       for await (const message of replica.run(group, fragment, options)) {
-        sent.push([message, decodeMessage]);
+        sent.push([encodedMessage(message), decodeMessage]);
         yield message;
       }
     };

@@ -8,6 +8,7 @@ import type {
   OpenKv,
   Precision,
   Random,
+  ReadMessage,
   SlotStrategy,
   ThreadPool,
 } from "@ringtide/common";
@@ -154,7 +155,7 @@ export interface ClusterOptions {
     reader: EngineReader,
     signal: AbortSignal,
     progress: { heldBytes: () => number },
-  ) => AsyncIterable<Uint8Array>;
+  ) => AsyncIterable<ReadMessage>;
   /** Compiles the condition of a `SeriesFilter`. The query package implements this function too. */
   readonly compileTagTest: (condition: string) => TagTest;
   /** Called repeatedly, and awaited, while the node waits for other seeds. */

@@ -4,11 +4,13 @@ import {
   type Counter,
   type Deadline,
   eachWithin,
+  encodedMessage,
   type GroupNumber,
   groupName,
   hasCode,
   msText,
   type NodeId,
+  type ReadMessage,
   RingtideError,
   sleep,
   supports,
@@ -125,14 +127,14 @@ export class GroupReader {
    * CONSISTENCY_UNAVAILABLE. `mid` does the same while a majority can confirm a leader, and otherwise reads from the
    * replica that has applied the most. `weak` prefers this node's replica.
    */
-  read(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): AsyncIterable<Uint8Array> {
+  read(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): AsyncIterable<ReadMessage> {
     let begun: Begun | undefined;
-    let first: Promise<IteratorResult<Uint8Array>> | undefined;
+    let first: Promise<IteratorResult<ReadMessage>> | undefined;
     const fail = (error: unknown): never => {
       throw options.signal.aborted || begun === undefined ? error : metAt(begun.node, error);
     };
     // As with `for await`, the caller must wait for each message before it requests the next one or returns.
-    const iterator: AsyncIterator<Uint8Array> = {
+    const iterator: AsyncIterator<ReadMessage> = {
       next: () => {
         if (begun !== undefined) return begun.rest.next().catch(fail);
         first ??= this.#open(group, fragment, options).then((opened) => {
@@ -242,7 +244,7 @@ export class GroupReader {
     }
   }
 
-  async *#readAt(node: NodeId, asked: Fragment, options: FragmentOptions): AsyncGenerator<Uint8Array> {
+  async *#readAt(node: NodeId, asked: Fragment, options: FragmentOptions): AsyncGenerator<ReadMessage> {
     const { deadline, signal, query = 0 } = options;
     const { group, epoch, fragment, confirmWithinMs, beginWithinMs } = asked;
     const { readTimeoutMs, ports } = this.#parts.options;
@@ -315,7 +317,7 @@ export class GroupReader {
     const messages = isConfirmed ? this.#run(asked, signal) : await this.#readHere(asked, signal);
     try {
       if (asked.confirmWithinMs > 0) yield NOTHING;
-      yield* messages;
+      for await (const message of messages) yield encodedMessage(message);
     } finally {
       await messages.return(undefined);
     }
@@ -363,7 +365,7 @@ interface Begun {
   readonly node: NodeId;
   readonly isLeader: boolean;
   readonly fallback?: GroupFallback | undefined;
-  readonly first: IteratorResult<Uint8Array>;
+  readonly first: IteratorResult<ReadMessage>;
   readonly rest: Messages;
 }
 

@@ -1,25 +1,26 @@
+import type { ReadMessage } from "@ringtide/common";
 /* Wrappers for the messages of a read. As generators, they would add several promises to each message. */
 
 /** The messages of a read. `return` ends the read, even if no message was ever taken. */
-export interface Messages extends AsyncIterableIterator<Uint8Array> {
-  return(value: undefined): Promise<IteratorResult<Uint8Array>>;
+export interface Messages extends AsyncIterableIterator<ReadMessage> {
+  return(value: undefined): Promise<IteratorResult<ReadMessage>>;
 }
 
 /** Returns the prefetched messages, and then the rest. */
 export class Prefetched implements Messages {
-  readonly #first: Promise<IteratorResult<Uint8Array>>[];
+  readonly #first: Promise<IteratorResult<ReadMessage>>[];
   readonly #rest: Messages;
 
-  constructor(first: Promise<IteratorResult<Uint8Array>>[], rest: Messages) {
+  constructor(first: Promise<IteratorResult<ReadMessage>>[], rest: Messages) {
     this.#first = first;
     this.#rest = rest;
   }
 
-  next(): Promise<IteratorResult<Uint8Array>> {
+  next(): Promise<IteratorResult<ReadMessage>> {
     return this.#first.shift() ?? this.#rest.next();
   }
 
-  return(): Promise<IteratorResult<Uint8Array>> {
+  return(): Promise<IteratorResult<ReadMessage>> {
     this.#first.length = 0;
     return this.#rest.return(undefined);
   }
@@ -31,16 +32,16 @@ export class Prefetched implements Messages {
 
 /** Opens its source when the first message is requested, and calls `onEnd` when that has ended, failed or was closed. */
 export class LazyMessages implements Messages {
-  readonly #open: () => AsyncIterable<Uint8Array>;
+  readonly #open: () => AsyncIterable<ReadMessage>;
   readonly #onEnd: () => void;
-  #source: AsyncIterator<Uint8Array> | undefined;
+  #source: AsyncIterator<ReadMessage> | undefined;
 
-  constructor(open: () => AsyncIterable<Uint8Array>, onEnd: () => void) {
+  constructor(open: () => AsyncIterable<ReadMessage>, onEnd: () => void) {
     this.#open = open;
     this.#onEnd = onEnd;
   }
 
-  next(): Promise<IteratorResult<Uint8Array>> {
+  next(): Promise<IteratorResult<ReadMessage>> {
     try {
       this.#source ??= this.#open()[Symbol.asyncIterator]();
     } catch (error) {
@@ -51,7 +52,7 @@ export class LazyMessages implements Messages {
     return next;
   }
 
-  async return(): Promise<IteratorResult<Uint8Array>> {
+  async return(): Promise<IteratorResult<ReadMessage>> {
     try {
       await this.#source?.return?.();
     } finally {

@@ -5,6 +5,7 @@ import {
   type PathPattern,
   type PolicyDatabase,
   plainNode,
+  type ReadMessage,
   type RetentionPolicy,
   slotOf,
   ttlFinder,
@@ -74,7 +75,7 @@ export class ReadView {
     group: GroupNumber,
     fragment: Uint8Array,
     options: Pick<FragmentOptions, "deadline" | "signal" | "damage" | "resumes">,
-  ): AsyncIterable<Uint8Array> {
+  ): AsyncIterable<ReadMessage> {
     const { consistency, onServed, query = 0 } = this.#how;
     const epoch = this.#table.plan(group)?.epoch ?? 0;
     const { deadline, signal, damage, resumes } = options;

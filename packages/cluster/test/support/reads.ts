@@ -1,5 +1,5 @@
 import type { ClusterNode, ClusterOptions, Served } from "@ringtide/cluster";
-import { type Clock, Deadline } from "@ringtide/common";
+import { type Clock, Deadline, encodedMessage } from "@ringtide/common";
 import { lastOfDevice } from "../../../../test/support/device-reads.ts";
 import { GROUP, writeCommand } from "./nodes.ts";
 
@@ -40,6 +40,6 @@ export async function read(
       served = place;
     },
   });
-  for await (const message of messages) value += new TextDecoder().decode(message);
+  for await (const message of messages) value += new TextDecoder().decode(encodedMessage(message));
   return { value, served };
 }

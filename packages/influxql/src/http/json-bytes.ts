@@ -58,6 +58,14 @@ export class JsonBytes {
     this.length += bytes.length;
   }
 
+  /** Like `raw` for a short range, where a loop is faster. `source` must have three more bytes. */
+  copy(source: DataView, from: number, to: number): void {
+    this.reserve(to - from + 3);
+    const { view, length } = this;
+    for (let at = 0; at < to - from; at += 4) view.setInt32(length + at, source.getInt32(from + at, true), true);
+    this.length += to - from;
+  }
+
   /** Appends a range of UTF-8 as a string. */
   quoted(utf8: Uint8Array, from: number, to: number): void {
     this.byte(QUOTE);

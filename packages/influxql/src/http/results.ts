@@ -1,17 +1,20 @@
 /* InfluxDB's JSON form of results: one object, or with `chunked` a line for each chunk of a series. */
 
 import { type Precision, utf8Bytes } from "@ringtide/common";
-import { type PartitionedBatch, type TagSet, valuesOfSet } from "@ringtide/query";
+import { type PartitionedBatch, TagColumn, type TagSet, valuesOfSet } from "@ringtide/query";
 import type { TypeName } from "@ringtide/sql";
 import { blobText, bytesAt, type Column, type ColumnBatch, DataType, dateText, hasBit } from "@ringtide/tsfile";
 import type { Table } from "../context.ts";
 import { JsonBytes, VALUE_BYTES, writeInt32, writeShortText } from "./json-bytes.ts";
 import type { QueryRequest } from "./request.ts";
+import { TagTexts } from "./tag-texts.ts";
 import { TimeWriter } from "./times.ts";
 import { FIRST_PIECE_BYTES, type Writer } from "./writer.ts";
 
 /** The HTTP server writes 64 KiB at a time. This leaves room for the last row, which would need a write of its own. */
 const PIECE_BYTES = 60 * 1024;
+/** Printable ASCII without quotes and backslashes needs no escaping. */
+const PLAIN_TEXT = /^[ !#-[\]-~]*$/;
 const [OPEN, CLOSE, COMMA] = [0x5b, 0x5d, 0x2c];
 
 /** Writes a response. A series is closed only when the next row is known, because `partial` depends on it. */
@@ -29,6 +32,7 @@ export class ResultWriter implements Writer {
   #set: TagSet | undefined;
   #seriesRows = 0;
   #afterBytes: Uint8Array | undefined;
+  #aroundValue: readonly [Uint8Array, Uint8Array] | undefined;
   #pieceBytes = FIRST_PIECE_BYTES;
 
   constructor(precision: Precision, { epochNs, chunkRows }: Pick<QueryRequest, "epochNs" | "chunkRows">) {
@@ -76,6 +80,7 @@ export class ResultWriter implements Writer {
   beginTable(table: Table): void {
     this.#table = textOf(table);
     this.#afterBytes = undefined;
+    this.#aroundValue = undefined;
     this.#set = undefined;
     this.#times.setZone(table.zone);
   }
@@ -92,7 +97,7 @@ export class ResultWriter implements Writer {
     const { partitions: sets, ends } =
       "partitions" in batch && keys.length > 0 ? batch : { partitions: [""], ends: [batch.rows] };
     if (batch.times !== undefined) this.#times.setBase(batch.times.base);
-    const columns = batch.columns.map((column, at) => viewOf(column, types[at]));
+    const columns = viewsOf(batch.columns, types);
     const times = batch.times?.offsets;
     let row = 0;
     for (let at = 0; at < sets.length; at++) {
@@ -114,15 +119,24 @@ export class ResultWriter implements Writer {
     const { before, keys, after } = this.#table as TableText;
     const isAppended = this.#seriesEnd !== undefined && this.#chunkRows === undefined;
     if (this.#seriesEnd !== undefined && !isAppended) this.#nextChunk(set === this.#set);
-    let head = (isAppended ? `${this.#seriesEnd},` : ',"series":[') + before;
-    const values = keys.length > 1 || set.includes("\u0001") ? valuesOfSet(set) : [set];
-    for (let at = 0; at < keys.length; at++) head += keys[at] + JSON.stringify(values[at] ?? "");
-    // The columns are most of the text, and a fleet repeats them for every series.
-    if (this.#set === undefined) this.#json.text(head + after);
-    else {
-      this.#json.text(head);
-      this.#afterBytes ??= utf8Bytes(after);
-      this.#json.raw(this.#afterBytes);
+    const json = this.#json;
+    if (this.#set !== undefined && isAppended && keys.length === 1 && PLAIN_TEXT.test(set)) {
+      // A fleet repeats the same text around the tag value of each series.
+      this.#aroundValue ??= [utf8Bytes(`]},${before}${keys[0]}"`), utf8Bytes(`"${after}`)];
+      json.raw(this.#aroundValue[0]);
+      json.ascii(set);
+      json.raw(this.#aroundValue[1]);
+    } else {
+      let head = (isAppended ? `${this.#seriesEnd},` : ',"series":[') + before;
+      const values = keys.length > 1 || set.includes("\u0001") ? valuesOfSet(set) : [set];
+      for (let at = 0; at < keys.length; at++) head += keys[at] + JSON.stringify(values[at] ?? "");
+      // The columns are most of the text.
+      if (this.#set === undefined) json.text(head + after);
+      else {
+        json.text(head);
+        this.#afterBytes ??= utf8Bytes(after);
+        json.raw(this.#afterBytes);
+      }
     }
     this.#seriesEnd = "]}";
     this.#set = set;
@@ -169,8 +183,12 @@ export class ResultWriter implements Writer {
     json.length = end + 1;
   }
 
-  #writeValue({ column, typeName }: ColumnView, row: number): void {
+  #writeValue({ column, typeName, tags }: ColumnView, row: number): void {
     const json = this.#json;
+    if (tags !== undefined) {
+      tags.write(json, row);
+      return;
+    }
     const { type, values } = column;
     if (type === DataType.DOUBLE || type === DataType.FLOAT) json.number(type, values[row] as number);
     else if (type === DataType.INT64) this.#writeInt64(values[row] as bigint);
@@ -198,16 +216,35 @@ interface ColumnView {
   readonly words: Int32Array | undefined;
   /** A text that ends by `maxEnd` can be read in whole words. */
   readonly texts: { readonly offsets: Uint32Array; readonly view: DataView; readonly maxEnd: number } | undefined;
+  /** Set if the view stands for this tag column and those that follow it directly. */
+  readonly tags: TagTexts | undefined;
+}
+
+function viewsOf(columns: readonly Column[], types: Table["types"]): ColumnView[] {
+  const views: ColumnView[] = [];
+  for (let at = 0; at < columns.length; at++) {
+    const column = columns[at] as Column;
+    if (!(column instanceof TagColumn)) {
+      views.push(viewOf(column, types[at]));
+      continue;
+    }
+    const adjacent: [TagColumn, ...TagColumn[]] = [column];
+    for (let next = columns[at + 1]; next instanceof TagColumn && next.rows === column.rows; next = columns[++at + 1])
+      adjacent.push(next);
+    const tags = new TagTexts(adjacent);
+    views.push({ column, typeName: undefined, present: undefined, words: undefined, texts: undefined, tags });
+  }
+  return views;
 }
 
 function viewOf(column: Column, typeName: TypeName | undefined): ColumnView {
   const { type, values, present } = column;
   const words =
     type === DataType.INT64 ? new Int32Array(values.buffer, values.byteOffset, 2 * values.length) : undefined;
-  if (type !== DataType.TEXT) return { column, typeName, present, words, texts: undefined };
+  if (type !== DataType.TEXT) return { column, typeName, present, words, texts: undefined, tags: undefined };
   const { offsets, bytes } = values;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  return { column, typeName, present, words, texts: { offsets, view, maxEnd: bytes.length - 3 } };
+  return { column, typeName, present, words, texts: { offsets, view, maxEnd: bytes.length - 3 }, tags: undefined };
 }
 
 /** What the series of a table have in common. A series is `before`, each key with its value, and `after`. */

@@ -1,4 +1,12 @@
-import { asRingtideError, type GroupNumber, groupName, hasCode, RingtideError, supports } from "@ringtide/common";
+import {
+  asRingtideError,
+  type GroupNumber,
+  groupName,
+  hasCode,
+  type ReadMessage,
+  RingtideError,
+  supports,
+} from "@ringtide/common";
 import { NEWEST_ENCODER_VERSION, sliceBatch } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, ReadBlocks, Resumption } from "../api.ts";
 import { type MemoryBudget, type QueryPacer, throwIfAborted } from "../budget.ts";
@@ -23,11 +31,11 @@ export interface StreamingRun {
 }
 
 type SeriesMessage = Extract<Message, { kind: "series" }>;
-type Step = { readonly bytes: Uint8Array | undefined } | { readonly error: unknown };
+type Step = { readonly message: ReadMessage | undefined } | { readonly error: unknown };
 
 /** The response of one replica to one fragment. */
 interface Request extends Continuation {
-  readonly messages: AsyncIterator<Uint8Array>;
+  readonly messages: AsyncIterator<ReadMessage>;
   hasBegun: boolean;
   /** How many series the replica has named. */
   named: number;
@@ -76,12 +84,12 @@ export class GroupStream {
       throwIfAborted(options.signal);
       if (this.#isEnded) return undefined;
       if ("error" in step) this.#resumeAfter(asRingtideError(step.error));
-      else if (step.bytes === undefined) this.#askNext();
+      else if (step.message === undefined) this.#askNext();
       else {
-        budget.release(step.bytes.length);
+        budget.release(step.message.length);
         this.#request.hasBegun = true;
         this.#ahead = this.#pull();
-        const message = this.#take(decodeMessage(step.bytes));
+        const message = this.#take(decodeMessage(step.message));
         if (message?.kind === kind) return message as Extract<Message, { kind: Kind }>;
         if (message !== undefined)
           throw new RingtideError("FRAME_MALFORMED", `group ${this.#group} sent ${message.kind} instead of ${kind}`);
@@ -95,8 +103,8 @@ export class GroupStream {
     const { budget } = this.#run;
     for (const series of this.series.splice(0)) budget.release(this.#bytesOf(series));
     this.#ahead = this.#ahead?.then((step) => {
-      if ("bytes" in step) budget.release(step.bytes?.length ?? 0);
-      return { bytes: undefined };
+      if ("message" in step) budget.release(step.message?.length ?? 0);
+      return { message: undefined };
     });
   }
 
@@ -218,19 +226,19 @@ export class GroupStream {
   /** Never rejects: an error is stored until the message is requested. */
   #pull(): Promise<Step> {
     return this.#request.messages.next().then(
-      (next) => (next.done === true ? { bytes: undefined } : this.#charge(next.value)),
+      (next) => (next.done === true ? { message: undefined } : this.#charge(next.value)),
       (error: unknown) => ({ error }),
     );
   }
 
-  #charge(bytes: Uint8Array): Step {
+  #charge(message: ReadMessage): Step {
     try {
-      this.#run.budget.reserve(bytes.length);
+      this.#run.budget.reserve(message.length);
     } catch (error) {
       return { error };
     }
-    this.receivedBytes += bytes.length;
-    return { bytes };
+    this.receivedBytes += message.length;
+    return { message };
   }
 }
 

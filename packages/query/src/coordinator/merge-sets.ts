@@ -256,6 +256,8 @@ class Cursor implements Place {
     const merged = this.#plan.types.map((type, at): Column => {
       const column = columns[this.#group.places[at] as number];
       if (column !== undefined) {
+        // Reading the values of a tag column would expand it.
+        if (column.type === type) return column;
         this.#plan.beforeConversion(column, at);
         return castColumn(column, typeName(type)) ?? column;
       }

@@ -1,4 +1,3 @@
-import type { Column } from "@ringtide/tsfile";
 import { splitLastNode } from "../expressions/held.ts";
 import type { Predicate, ResolvedSeries, SetsOperation } from "../model.ts";
 import { leafSeries } from "../plan/range.ts";
@@ -209,11 +208,6 @@ export function namedSeries({ distinctKinds }: Members): ResolvedSeries[] {
 /** Returns undefined for a tag that is missing or empty. */
 export function tagOfMember({ tagPositions }: Members, member: number, key: string): string | undefined {
   return tagPositions.value(member, key);
-}
-
-/** Returns a TEXT column with the `tagOfMember` of each row. */
-export function tagColumn({ tagPositions }: Members, key: string, memberOfRow: ArrayLike<number>): Column {
-  return tagPositions.column(memberOfRow, key);
 }
 
 /** The keys of the tags that a predicate reads. */

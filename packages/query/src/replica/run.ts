@@ -1,4 +1,12 @@
-import { asRingtideError, type Clock, msText, nearestTtlPath, RingtideError, yieldTurn } from "@ringtide/common";
+import {
+  asRingtideError,
+  type Clock,
+  msText,
+  nearestTtlPath,
+  type ReadMessage,
+  RingtideError,
+  yieldTurn,
+} from "@ringtide/common";
 import type { BlockCounts, EngineReader } from "@ringtide/engine";
 import { decodeRanges } from "@ringtide/engine";
 import { type FragmentMemory, MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
@@ -45,7 +53,7 @@ export async function* runFragment(
   signal: AbortSignal,
   { clock, memory, threads: pool }: FragmentHost,
   progress?: { heldBytes: () => number },
-): AsyncGenerator<Uint8Array> {
+): AsyncGenerator<ReadMessage> {
   memory.requireRoom(clock.monotonicMs());
   const pacer = new QueryPacer(clock, signal);
   if (fragment.length > LONG_FRAGMENT_BYTES) await yieldTurn(clock);
@@ -125,7 +133,7 @@ function evictedError(unreadMs: number): RingtideError {
 }
 
 /** Sends the block counts last, and before each message because the coordinator may stop after the first rows. */
-async function* withCounts(messages: AsyncGenerator<Uint8Array>, blocks: BlockCounts): AsyncGenerator<Uint8Array> {
+async function* withCounts(messages: AsyncGenerator<ReadMessage>, blocks: BlockCounts): AsyncGenerator<ReadMessage> {
   for await (const message of messages) {
     yield encodeCounts(blocks);
     yield message;
@@ -134,7 +142,7 @@ async function* withCounts(messages: AsyncGenerator<Uint8Array>, blocks: BlockCo
 }
 
 /** Sends findings before the rows that they concern, because the coordinator may stop after any message. */
-async function* withFindings(messages: AsyncGenerator<Uint8Array>, { all }: Findings): AsyncGenerator<Uint8Array> {
+async function* withFindings(messages: AsyncGenerator<ReadMessage>, { all }: Findings): AsyncGenerator<ReadMessage> {
   let sent = 0;
   for await (const message of messages) {
     const unsent = all.slice(sent);
@@ -145,7 +153,7 @@ async function* withFindings(messages: AsyncGenerator<Uint8Array>, { all }: Find
   if (all.length > sent) yield* encodeFindings(all.slice(sent));
 }
 
-function messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> {
+function messagesOf(context: ReplicaContext): AsyncGenerator<ReadMessage> {
   const { operation } = context.fragment;
   switch (operation.kind) {
     case "listSeries":

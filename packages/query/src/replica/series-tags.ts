@@ -4,6 +4,7 @@ import { DEVICE_TAG, LEVEL_TAG, PATH_TAG } from "@ringtide/sql";
 import { type Column, DataType, presenceBytes, setBit } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import { levelOfDevice } from "../operators/aggregate-columns.ts";
+import type { DeviceTags } from "../tag-column.ts";
 import { DOT, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
 
 /*
@@ -100,7 +101,10 @@ interface TaggedList {
  * Remembers where the values of some tags are in the paths of a list of devices, so that each is searched for only once.
  * A position takes 4 bytes, where a string would take 32 or more. An empty value counts as missing.
  */
-export class TagPositions {
+export class TagPositions implements DeviceTags {
+  static #lastId = 0;
+  readonly id = ++TagPositions.#lastId;
+  readonly count: number;
   readonly sizeBytes: number = 0;
   readonly #devices: TaggedList;
   readonly #byKey = new Map<string, Uint32Array>();
@@ -108,6 +112,7 @@ export class TagPositions {
   /** The keys that do not fit in `maxBytes` are searched for each time. */
   constructor(devices: TaggedList, count: number, keys: readonly string[], maxBytes: number) {
     this.#devices = devices;
+    this.count = count;
     for (const key of keys) {
       if (this.#byKey.has(key) || this.sizeBytes + 4 * count > maxBytes) continue;
       this.#byKey.set(key, new Uint32Array(count));

@@ -1,4 +1,11 @@
-import { ByteReader, ByteWriter, batchesByPath, RingtideError } from "@ringtide/common";
+import {
+  ByteReader,
+  ByteWriter,
+  batchesByPath,
+  encodedMessage,
+  type ReadMessage,
+  RingtideError,
+} from "@ringtide/common";
 import type { BlockCounts } from "@ringtide/engine";
 import {
   type Column,
@@ -19,7 +26,7 @@ import { readBatch, writeBatch } from "./batch.ts";
 import { DEVICES, readDevices } from "./devices.ts";
 import { readList, readOptional, writeList, writeOptional } from "./lists.ts";
 import { MESSAGE_VERSION, ROW_READERS } from "./rows.ts";
-import { readSetsMessage, SETS } from "./sets.ts";
+import { readSetsMessage, SETS, UnencodedSets } from "./sets.ts";
 
 export type Message =
   /** The group's series in path order. They may span several messages; `last` marks the final one. */
@@ -154,8 +161,9 @@ function readFindings(input: ByteReader): Message {
   return { kind: "findings", findings };
 }
 
-export function decodeMessage(bytes: Uint8Array): Message {
-  const input = new ByteReader(bytes, "query reply");
+export function decodeMessage(sent: ReadMessage): Message {
+  if (sent instanceof UnencodedSets) return sent.message;
+  const input = new ByteReader(encodedMessage(sent), "query reply");
   const version = input.u8();
   if (version !== MESSAGE_VERSION) {
     throw new RingtideError(

@@ -1,4 +1,4 @@
-import { type ByteReader, ByteWriter } from "@ringtide/common";
+import { type ByteReader, ByteWriter, type UnencodedMessage } from "@ringtide/common";
 import { bytesOf } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { SetsMessage } from "../model.ts";
@@ -17,6 +17,21 @@ export function encodeSets({ sets, ends, devices, deviceOfRow, batch }: Omit<Set
   for (const end of ends) out.u32(end);
   writeTexts(out, devices);
   return out.raw(bytesOf(deviceOfRow)).view();
+}
+
+/** Spares a coordinator on the same node the copying of all columns and paths. */
+export class UnencodedSets implements UnencodedMessage {
+  readonly message: SetsMessage;
+  readonly length: number;
+
+  constructor(message: SetsMessage, length: number) {
+    this.message = message;
+    this.length = length;
+  }
+
+  encode(): Uint8Array {
+    return encodeSets(this.message);
+  }
 }
 
 export function readSetsMessage(input: ByteReader): SetsMessage {

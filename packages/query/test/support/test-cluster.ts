@@ -4,8 +4,10 @@ import {
   type Compute,
   createInlineCompute,
   Deadline,
+  encodedMessage,
   type GroupNumber,
   type PathPattern,
+  type ReadMessage,
   slotOf,
 } from "@ringtide/common";
 import { createDisk, systemClock } from "@ringtide/common/node";
@@ -108,7 +110,7 @@ export class TestCluster implements QueryCluster {
     group: GroupNumber,
     fragment: Uint8Array,
     options: { readonly signal: AbortSignal },
-  ): AsyncGenerator<Uint8Array> {
+  ): AsyncGenerator<ReadMessage> {
     const reader = this.readers.get(group);
     if (reader === undefined) throw new Error(`no group ${group}`);
     for await (const message of runFragment(fragment.slice(), reader, options.signal, {
@@ -117,7 +119,7 @@ export class TestCluster implements QueryCluster {
       threads: this.threads,
     })) {
       this.messages++;
-      yield message.slice();
+      yield this.isLocal(group) && !(message instanceof Uint8Array) ? message : encodedMessage(message).slice();
     }
   }
 

@@ -1,5 +1,5 @@
 /* The three released kinds of messages with rows. Every release must be able to coordinate, so none can replace another. */
-import { pathWeight } from "@ringtide/common";
+import { type ByteCache, pathWeight, type ReadMessage } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
@@ -10,12 +10,15 @@ import {
   takeColumn,
 } from "@ringtide/tsfile";
 import type { AggregateColumn, DevicePart, DeviceRun, Fragment, SetsOperation } from "../../model.ts";
+import { TagColumn } from "../../tag-column.ts";
 import { encodeDevices, encodeOneDevice } from "../../wire/devices.ts";
 import { encodeRows } from "../../wire/rows.ts";
-import { encodeSets } from "../../wire/sets.ts";
-import { tagColumn, tagOfMember } from "../members.ts";
+import { encodeSets, UnencodedSets } from "../../wire/sets.ts";
+import { tagOfMember } from "../members.ts";
+import type { ReplicaContext } from "../resolve.ts";
 import type { Members } from "../selection.ts";
 import type { Encoder, Layout, PlannedShape, ResultBatch } from "./model.ts";
+import { maxMessageBytes } from "./pass.ts";
 import { rowSizes } from "./row-buffer.ts";
 
 /** The columns of a device's rows. `aggregates` is empty for raw rows. */
@@ -145,17 +148,19 @@ export class SetsEncoder implements Encoder {
   readonly #members: Members;
   readonly #layout: Layout;
   readonly #maxBytes: number;
+  readonly #cache: ByteCache<unknown>;
   /** The first set that no message has named. */
   #next = 0;
 
-  constructor(operation: SetsOperation, members: Members, layout: Layout, maxBytes: number) {
+  constructor(operation: SetsOperation, members: Members, layout: Layout, { budget, derived }: ReplicaContext) {
     this.#operation = operation;
     this.#members = members;
     this.#layout = layout;
-    this.#maxBytes = maxBytes;
+    this.#maxBytes = maxMessageBytes(budget);
+    this.#cache = derived;
   }
 
-  *encode({ devices, rows, parts }: ResultBatch): Generator<Uint8Array> {
+  *encode({ devices, rows, parts, isCopy }: ResultBatch): Generator<ReadMessage> {
     const { keepsEmptySets, items, tags } = this.#operation;
     const { setOf, sets: names } = this.#members;
     const namesDevices = items[0]?.name === undefined;
@@ -166,7 +171,8 @@ export class SetsEncoder implements Encoder {
       const sets: string[] = [];
       const ends: number[] = [];
       const named = new MessageDevices(this.#members, tags);
-      for (let bytes = 0; run < devices.length && bytes < this.#maxBytes; ) {
+      let bytes = 0;
+      while (run < devices.length && bytes < this.#maxBytes) {
         const device = devices[run] as number;
         const set = keepsEmptySets ? Math.min(this.#next, setOf[device] as number) : (setOf[device] as number);
         if (sets.length === 0 || set >= this.#next) {
@@ -188,13 +194,14 @@ export class SetsEncoder implements Encoder {
       }
       const { times, columns } = sliceBatch(batch, from, row);
       const deviceOfRow = new Uint32Array(named.ofRows);
-      const all = [...columns, ...named.tagColumns(deviceOfRow)];
+      const all = [...columns, ...named.tagColumns(deviceOfRow, this.#cache)];
       const sent = { rows: row - from, times: times as TimeVector, columns: all };
-      yield encodeSets({ sets, ends, devices: named.names, deviceOfRow, batch: sent });
+      const message = { kind: "sets", sets, ends, devices: named.names, deviceOfRow, batch: sent } as const;
+      yield isCopy === true ? new UnencodedSets(message, bytes) : encodeSets(message);
     }
   }
 
-  finish(): Iterable<Uint8Array> {
+  finish(): Iterable<ReadMessage> {
     const { sets, paths } = this.#members;
     if (!this.#operation.keepsEmptySets || this.#next === sets.length) return [];
     const columns = this.#layout.map((type) => emptyColumn(type, 0));
@@ -234,9 +241,17 @@ class MessageDevices {
     return bytes;
   }
 
-  tagColumns(places: Uint32Array): readonly Column[] {
+  tagColumns(places: Uint32Array, cache: ByteCache<unknown>): readonly Column[] {
+    if (this.#keys.length === 0) return [];
     const devices = Array.from(this.#places.keys());
-    const columns = this.#keys.map((key) => tagColumn(this.#members, key, devices));
-    return places.length === devices.length ? columns : columns.map((column) => takeColumn(column, places));
+    const { tagPositions } = this.#members;
+    const rows = { tags: tagPositions, deviceOfRow: places.map((place) => devices[place] as number), cache };
+    return this.#keys.map((key) => {
+      const expand = (): Column => {
+        const column = tagPositions.column(devices, key);
+        return places.length === devices.length ? column : takeColumn(column, places);
+      };
+      return new TagColumn(rows, key, expand);
+    });
   }
 }

@@ -1,4 +1,5 @@
 /* The plan that a replica runs for any SELECT of rows or aggregates, and the batches between its stages. */
+import type { ReadMessage } from "@ringtide/common";
 import type { Column, ColumnBatch, SeriesType } from "@ringtide/tsfile";
 import type { AggregateColumn } from "../../model.ts";
 import type { WindowGrid } from "../../operators/window-grid.ts";
@@ -65,11 +66,13 @@ export interface ResultBatch {
   readonly devices: readonly number[];
   readonly rows: readonly number[];
   readonly parts: ReadonlyMap<Layout, ColumnBatch>;
+  /** True if the parts share no memory with a cache or with a buffer that is used again. */
+  readonly isCopy?: boolean;
 }
 
 /** Converts the results of one list to one of the released kinds of messages. */
 export interface Encoder {
-  encode(batch: ResultBatch): Iterable<Uint8Array>;
+  encode(batch: ResultBatch): Iterable<ReadMessage>;
   /** Names the partitions after the last one with rows, if the message has a place for them. */
-  finish(): Iterable<Uint8Array>;
+  finish(): Iterable<ReadMessage>;
 }

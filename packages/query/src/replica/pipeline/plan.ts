@@ -27,7 +27,6 @@ import { gridOf } from "./cell-buffer.ts";
 import { DevicesEncoder, RowsEncoder, SetsEncoder } from "./encoders.ts";
 import { heldInputsOf } from "./held-inputs.ts";
 import type { Encoder, PartitionedList, Pivot, PlannedShape, ReplicaPlan } from "./model.ts";
-import { maxMessageBytes } from "./pass.ts";
 import { compileShape, isOneDevice, kindOf, type Shape } from "./shapes.ts";
 
 type RawOperation = Extract<Fragment["operation"], { kind: "raw" }>;
@@ -342,7 +341,7 @@ function levelsPlan(
 
 /** ALIGN BY TAGS: all devices have the same columns, and only windows with points have a row. */
 async function selectSets(context: ReplicaContext, operation: SetsOperation): Promise<Selection> {
-  const { fragment, budget, pacer } = context;
+  const { fragment, pacer } = context;
   const { items, windows, mostRows = UNLIMITED } = operation;
   const together = items.find(({ name }) => name !== undefined && needsAllPoints(name));
   if (together !== undefined)
@@ -388,7 +387,7 @@ async function selectSets(context: ReplicaContext, operation: SetsOperation): Pr
     partitionOf: members.setOf,
     starts: members.starts,
     tagOf: (device, key) => tagOfMember(members, device, key),
-    encoder: new SetsEncoder(operation, members, layout, maxMessageBytes(budget)),
+    encoder: new SetsEncoder(operation, members, layout, context),
   };
   const isLast =
     partialsOf === undefined

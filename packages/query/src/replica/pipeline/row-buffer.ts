@@ -170,7 +170,7 @@ export class RowBuffer {
       const offsets = new Float64Array(own.map((row) => this.#offsets[row] as number));
       parts.set(layout, { rows: own.length, times: { base, offsets }, columns: this.#columnsOf(layout, own) });
     }
-    return { devices, rows, parts };
+    return { devices, rows, parts, isCopy: true };
   }
 
   /** Builds the result columns of rows that have this layout. */

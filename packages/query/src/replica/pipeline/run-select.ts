@@ -3,6 +3,7 @@
  *
  *   fragment → select → scan → filter → aggregate or reorder → encode
  */
+import type { ReadMessage } from "@ringtide/common";
 import type { StatisticsBatch, TimeRange } from "@ringtide/engine";
 import { sliceBatch } from "@ringtide/tsfile";
 import type { CellBounds } from "../../operators/aggregation.ts";
@@ -29,7 +30,7 @@ const FEW_DEVICES = 1000;
 /** The first device alone is no sample: it may be new or idle. */
 const SAMPLE_PASSES = 2;
 
-export async function* runSelect(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {
+export async function* runSelect(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<ReadMessage> {
   const { pacer } = context;
   const selection = await select(context, operation);
   checkSeriesCount(selection.named.length, context.fragment.maxSeries);
@@ -76,7 +77,7 @@ class PassReader {
     return this.#remainingRows === 0;
   }
 
-  encode({ list }: Pass, batch: ResultBatch): Iterable<Uint8Array> {
+  encode({ list }: Pass, batch: ResultBatch): Iterable<ReadMessage> {
     for (const { rows } of batch.parts.values()) {
       this.#remainingRows -= rows;
       this.#remainingPartitionRows -= rows;
@@ -136,7 +137,7 @@ class PassReader {
     return end - first === 1 && this.#plan.aggregation === undefined && !this.#plan.needsOnlyLast;
   }
 
-  async *stream(pass: Pass): AsyncGenerator<Uint8Array> {
+  async *stream(pass: Pass): AsyncGenerator<ReadMessage> {
     const scan = this.#rowScanOf(pass);
     const shape = scan.shapes[0] as PlannedShape;
     for await (const all of scanRows(this.#context, scan)) {
