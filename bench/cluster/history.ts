@@ -1,6 +1,6 @@
 /**
- * The nodes' CPU time for the last hour and for a count of all points, as the history grows and after late rows,
- * deletions and a TTL.
+ * The nodes' CPU time for the last hour, a count of all points and a value filter, as the history grows: on a live
+ * database, and after late rows, deletions and a TTL.
  */
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -11,18 +11,22 @@ import { cpuMsPerCall } from "../support/cpu-per-call.ts";
 import { percentile, printColumns, short } from "../support/figures.ts";
 import { countOf, onlyOf } from "../support/flags.ts";
 import { printHeader } from "../support/header.ts";
-import { countOfAll, History, POINTS_PER_ROUND, type PointsAt, type Query } from "../support/history.ts";
+import { History, POINTS_PER_ROUND, type Query } from "../support/history.ts";
+import { whileWriting } from "../support/live-writer.ts";
 import { settle } from "../support/peers/side.ts";
 import { checkoutOf } from "../support/release.ts";
 import { inRunDirectory } from "../support/run-directory.ts";
 import { cpuSecondsOfAll, loadAverage } from "../support/usage.ts";
-import { WatchedCluster } from "../support/watched-cluster.ts";
+import { PATIENCE_MS, WatchedCluster } from "../support/watched-cluster.ts";
 
 interface Case {
   readonly name: string;
   /** Configuration keys of the nodes. */
   readonly settings?: Readonly<Record<string, string>>;
-  change?(history: History, session: Session): Promise<PointsAt>;
+  /** The rows that it writes are flushed before the queries. */
+  change?(history: History, session: Session): Promise<unknown>;
+  /** Each device then gets an old row that stays in memory, and a row per second during the queries. */
+  readonly isLive?: boolean;
   /** The queries wait for the compactions with this reason. */
   readonly compactedFor?: "late_rows" | "deletions";
 }
@@ -30,9 +34,27 @@ interface Case {
 /** Shortens the wait for more late rows and deletions, after which their files are compacted. */
 const SOON_COMPACTED = { undo_hours: "0", expiry_interval_ms: "1000" };
 
-const PLAIN: Case = { name: "plain" };
 const CASES: readonly Case[] = [
-  PLAIN,
+  {
+    name: "live",
+    isLive: true,
+    async change(history, session) {
+      await history.backfill(session);
+      await history.setTtl(session);
+    },
+  },
+  {
+    name: "live-compacted",
+    async change(history, session) {
+      await history.backfill(session);
+      await history.writeOldRow(session);
+      for (const statement of ["FLUSH", "FULL MERGE"]) await session.execute(statement, { timeoutMs: PATIENCE_MS });
+      // A TTL would have limited the size of the compacted files.
+      await history.setTtl(session);
+    },
+  },
+  { name: "plain" },
+  { name: "backfill", change: (history, session) => history.backfill(session) },
   { name: "half-cache", settings: { cache_memory_percent: "10" } },
   { name: "late-rows", change: (history, session) => history.writeLateRows(session) },
   { name: "deletions", change: (history, session) => history.deleteRanges(session) },
@@ -50,6 +72,13 @@ const CASES: readonly Case[] = [
   },
   { name: "ttl", change: (history, session) => history.setTtl(session) },
 ];
+
+/** By their key in the JSON result. */
+const QUERIES: Readonly<Record<string, { readonly title: string; of(history: History): Query }>> = {
+  lastHour: { title: "last hour", of: (history) => history.lastHour() },
+  count: { title: "count", of: (history) => history.countOfAll() },
+  filter: { title: "filter", of: (history) => history.filter() },
+};
 
 const { values: flags } = parseArgs({
   options: {
@@ -85,27 +114,35 @@ interface Build {
 /** A running build with the changes of a case. */
 interface Prepared {
   readonly cluster: WatchedCluster;
-  readonly pointsAt: PointsAt;
+  readonly history: History;
 }
 
-/** Measures the builds in turns, and returns the median CPU time of each in ms. */
+/** CPU times in ms. */
+interface Cost {
+  readonly firstMs: number;
+  /** The median of the rounds after a warm-up. */
+  readonly warmMs: number;
+}
+
+/** Measures the builds in turns. */
 async function measure(
   builds: readonly Prepared[],
   name: string,
-  queryOf: (pointsAt: PointsAt) => Query,
-): Promise<number[]> {
-  const runs = builds.map(({ cluster, pointsAt }) => {
-    const query = queryOf(pointsAt);
+  queryOf: (history: History) => Query,
+): Promise<Cost[]> {
+  const runs = builds.map(({ cluster, history }) => {
+    const query = queryOf(history);
     const repeatFor = (leastCpuMs: number) => cpuMsPerCall(cluster.pids, leastCpuMs, () => query(cluster.session));
-    return { cluster, repeatFor, samples: [] as number[] };
+    return { cluster, repeatFor, firstMs: 0, samples: [] as number[] };
   });
+  for (const run of runs) run.firstMs = await run.repeatFor(0);
   for (const { repeatFor } of runs) await repeatFor(2 * cpuMs);
   for (let turn = 0; turn < turns; turn++)
     for (const { repeatFor, samples } of turn % 2 === 0 ? runs : runs.toReversed())
       samples.push(await repeatFor(cpuMs));
   const [own] = runs;
   if (flags.profile !== undefined) await own?.cluster.profile(flags.profile, name, () => own.repeatFor(2 * cpuMs));
-  return runs.map(({ samples }) => percentile(samples, 0.5));
+  return runs.map(({ firstMs, samples }) => ({ firstMs, warmMs: percentile(samples, 0.5) }));
 }
 
 async function load({ cluster, directory }: Build, history: History): Promise<void> {
@@ -117,38 +154,59 @@ async function load({ cluster, directory }: Build, history: History): Promise<vo
   renameSync(directory, `${directory}-loaded`);
 }
 
-async function prepare({ cluster, directory }: Build, history: History, each: Case): Promise<Prepared> {
-  const { settings, change, compactedFor } = each;
+async function prepare({ cluster, directory }: Build, loaded: History, each: Case): Promise<Prepared> {
+  const { settings, change, compactedFor, isLive } = each;
   cpSync(`${directory}-loaded`, directory, { recursive: true });
   if (settings !== undefined) cluster.configure(settings);
   await cluster.start();
-  const pointsAt = (await change?.(history, cluster.session)) ?? (() => history.points);
+  const history = new History(loaded.points, loaded);
+  await change?.(history, cluster.session);
   await settle(cluster);
   if (compactedFor !== undefined) {
     await untilCompacted(directory, compactedFor);
     await settle(cluster);
   }
-  return { cluster, pointsAt };
+  if (isLive === true) await history.writeOldRow(cluster.session);
+  return { cluster, history };
 }
 
-/** Returns the CPU times of the last hour and of the count, followed by those of the release. */
-async function runCase(builds: readonly Build[], history: History, each: Case): Promise<number[]> {
+/** By the key of the query. This build comes first, and then the release. */
+type Costs = Record<string, readonly Cost[]>;
+
+async function runCase(builds: readonly Build[], loaded: History, each: Case): Promise<Costs> {
   const prepared: Prepared[] = [];
-  for (const build of builds) prepared.push(await prepare(build, history, each));
-  const lastHour = await measure(prepared, `${history.points}-${each.name}-last-hour`, () => history.lastHour());
-  const count = await measure(prepared, `${history.points}-${each.name}-count`, countOfAll);
+  for (const build of builds) prepared.push(await prepare(build, loaded, each));
+  const costs: Costs = {};
+  const measureAll = async (): Promise<void> => {
+    for (const [key, { of }] of Object.entries(QUERIES))
+      costs[key] = await measure(prepared, `${loaded.points}-${each.name}-${key}`, of);
+  };
+  const write = () => Promise.all(prepared.map(({ cluster, history }) => history.writeNext(cluster.session)));
+  await (each.isLive === true ? whileWriting(write, measureAll) : measureAll());
   for (const { cluster, directory } of builds) {
     await cluster.stop();
     rmSync(directory, { recursive: true });
   }
-  return lastHour.flatMap((ms, build) => [ms, count[build] as number]);
+  return costs;
+}
+
+function printCosts(results: ReadonlyMap<Case, Costs>, phase: keyof Cost, title: string): void {
+  const cellOf = ([own, before]: readonly Cost[] = []): string => {
+    const ms = own?.[phase] ?? Number.NaN;
+    return before === undefined ? short(ms) : `${short(ms)} / ${short(before[phase])} (${short(ms / before[phase])}x)`;
+  };
+  console.log();
+  printColumns([
+    [title, ...Object.values(QUERIES).map((query) => query.title)],
+    ...Array.from(results, ([{ name }, costs]) => [name, ...Object.keys(QUERIES).map((key) => cellOf(costs[key]))]),
+  ]);
 }
 
 /** Returns the CPU times in ms, by case. */
 async function runSize(points: number): Promise<object> {
   console.log(`\n${points / 1e6} M points, machine load ${loadAverage()}`);
   const history = new History(points);
-  const results = new Map<Case, readonly number[]>();
+  const results = new Map<Case, Costs>();
   const builds: Build[] = [];
   const run = async (scratch: string) => {
     for (const project of release === undefined ? [flags.project] : [flags.project, release.directory]) {
@@ -163,22 +221,19 @@ async function runSize(points: number): Promise<object> {
   await inRunDirectory(flags.dir, run, async () => {
     for (const { cluster } of builds) await cluster.stop();
   });
-  const queries = ["last hour", "count"];
-  const cellOf = (each: Case, ms: number, query: number) => {
-    const plainMs = each === PLAIN ? undefined : results.get(PLAIN)?.[query];
-    const baseMs = release === undefined ? plainMs : results.get(each)?.[query + queries.length];
-    return baseMs === undefined ? short(ms) : `${short(ms)} (${short(ms / baseMs)}x)`;
-  };
-  printColumns([
-    ["CPU ms per query", ...queries, ...(release === undefined ? [] : queries.map((name) => `${name}, release`))],
-    ...[...results].map(([each, times]) => [each.name, ...times.map((ms, query) => cellOf(each, ms, query))]),
-  ]);
-  return Object.fromEntries([...results].map(([{ name }, [lastHourMs, countMs]]) => [name, { lastHourMs, countMs }]));
+  printCosts(results, "firstMs", "first run, CPU ms");
+  printCosts(results, "warmMs", "warm, CPU ms");
+  const figuresOf = (costs: Costs) =>
+    Object.entries(costs).flatMap(([key, [own]]) => [
+      [`${key}Ms`, own?.warmMs],
+      [`${key}FirstMs`, own?.firstMs],
+    ]);
+  return Object.fromEntries(Array.from(results, ([{ name }, costs]) => [name, Object.fromEntries(figuresOf(costs))]));
 }
 
 const header = printHeader();
 console.log(`Ringtide${flags.project === undefined ? "" : ` of ${flags.project}`} with ${nodes} node(s)`);
-console.log(`medians of ${turns} round(s); in parentheses, relative to ${release?.title ?? "the plain case"}`);
+console.log(`medians of ${turns} round(s)${release === undefined ? "" : `; this build / ${release.title}`}`);
 const bySize: Record<number, object> = {};
 for (const points of sizes) bySize[points] = await runSize(points);
 if (flags.json) console.log(JSON.stringify({ ...header, ...bySize }));

@@ -9,7 +9,7 @@ import { filesIn } from "../support/compactions.ts";
 import { printColumns } from "../support/figures.ts";
 import { countOf } from "../support/flags.ts";
 import { printHeader } from "../support/header.ts";
-import { countOfAll, History } from "../support/history.ts";
+import { History } from "../support/history.ts";
 import { settle } from "../support/peers/side.ts";
 import { checkoutOf } from "../support/release.ts";
 import { inRunDirectory } from "../support/run-directory.ts";
@@ -77,7 +77,7 @@ async function dropAndUndo(cluster: WatchedCluster): Promise<void> {
   console.log(`peak resident memory before: ${peakMb()} MiB`);
   console.log(`CPU seconds: ${await cpuSecondsOf(cluster, undo)}`);
   console.log(`peak resident memory afterward: ${peakMb()} MiB`);
-  await countOfAll(() => history.points)(session);
+  await new History(history.points, history).countOfAll()(session);
 }
 
 printHeader();

@@ -17,15 +17,17 @@ import { Fleet, MINUTE_MS, START_MS, STEP_MS } from "../support/fleet/data.ts";
 import { compareHeldValues, HISTORY_PARTS } from "../support/fleet/held-values.ts";
 import { influxPeer, influxPeerForQueries, measureHostLists, ownSystems } from "../support/fleet/influxql.ts";
 import { type Contender, compareLineLoad } from "../support/fleet/line-load.ts";
+import { withWriters } from "../support/fleet/live.ts";
 import { type Load, measureLoad, printFleetLoads, printPeerLoads, type SystemLoad } from "../support/fleet/load.ts";
 import { type OwnOptions, ownServer, peerServer } from "../support/fleet/load-servers.ts";
-import { askerOf, measureQuery, measureWarmUp, type Outcome } from "../support/fleet/measure.ts";
+import { askerOf, measureFirstRuns, measureQuery, measureWarmUp, type Outcome } from "../support/fleet/measure.ts";
 import { type FleetPeer, metricsPeer, peerSystem, questPeer } from "../support/fleet/peer-systems.ts";
 import { type FleetQuery, queriesOf } from "../support/fleet/queries.ts";
 import type { System } from "../support/fleet/system.ts";
 import { fieldsPerHost, generateWorkload, VARIANTS } from "../support/fleet/variants.ts";
 import { AVERAGES, LAYOUTS, type Layout, type RunningCluster, Wordings } from "../support/fleet/wordings.ts";
 import { printHeader } from "../support/header.ts";
+import { gzip } from "../support/peers/http.ts";
 import { chosenNames, findInstalled } from "../support/peers/installed.ts";
 import { settle } from "../support/peers/side.ts";
 import { startWithHttp } from "../support/ready-node.ts";
@@ -43,6 +45,8 @@ const { values: flags } = parseArgs({
     "cpu-ms": { type: "string", default: "500" },
     dashboard: { type: "boolean", default: false },
     dir: { type: "string", default: ".bench" },
+    flushed: { type: "boolean", default: false },
+    gzip: { type: "boolean", default: false },
     held: { type: "boolean", default: false },
     hosts: { type: "string" },
     influxql: { type: "boolean", default: false },
@@ -73,6 +77,8 @@ const { values: flags } = parseArgs({
 
 const isLoadOnly = flags["load-only"];
 const isInfluxQl = flags.influxql || flags.dashboard;
+const isLive = !flags.flushed && !flags.dashboard;
+gzip.isAccepted = flags.gzip;
 const modes = (["load-only", "wordings", "held", "dashboard", "influxql"] as const).filter((mode) => flags[mode]);
 if (modes.length > 1) throw new Error(`--${modes.join(" and --")} exclude each other`);
 if (flags.layouts !== undefined && !flags.wordings) throw new Error("--layouts needs --wordings");
@@ -167,9 +173,11 @@ async function compare(
     for (const [name, outcomes] of await measureWarmUp(systems, fleet, warmUp)) addRow(name, outcomes);
   await measureHostLists(systems, fleet);
   for (const query of queries) {
+    const firstRuns = await measureFirstRuns(systems, fleet, query);
+    addRow(`${query.name}, first runs`, firstRuns);
     const outcomes = await measureQuery(systems, fleet, query, effort);
     const row = addRow(query.name, outcomes);
-    if (outcomes.includes("FAILED")) process.exitCode = 1;
+    if ([...firstRuns, ...outcomes].includes("FAILED")) process.exitCode = 1;
     if (outcomes[0] === "FAILED") continue;
     // Both slow the nodes down, so they have their own runs.
     const ask = askerOf(systems[0], fleet, query);
@@ -246,11 +254,11 @@ function compareQueries(hosts: number): Promise<object> {
       return first;
     };
     const loads: SystemLoad[] = [];
-    const loadOurs = (system: System) => loadWatched(cluster, () => measureLoad(system, loaded, directory));
+    const loadOurs = (system: System) => loadWatched(cluster, () => measureLoad(system, loaded, directory, isLive));
     const systems: [System, ...System[]] = [await open(directory, startOurs, loadOurs, loads), ...inSql];
     ownLoads.push({ ...(loads[0] as SystemLoad), title: `${hosts} hosts` });
     const add = async (own: string, startOther: () => Promise<System>): Promise<void> => {
-      systems.push(await open(own, startOther, (system) => measureLoad(system, loaded, own), loads));
+      systems.push(await open(own, startOther, (system) => measureLoad(system, loaded, own, isLive), loads));
     };
     if (release !== undefined)
       await add(release.directory, async () => {
@@ -269,7 +277,10 @@ function compareQueries(hosts: number): Promise<object> {
     if (flags.dashboard) return { dashboard: await compareDashboards(systems, fleet, loaded.endMs, effort.turns) };
     printPeerLoads(loads);
     const load = Object.fromEntries(loads.map(({ title, ...figures }) => [title, figures]));
-    return { load, queries: await compare(cluster, systems, fleet, queries) };
+    const state = isLive ? "live: a writer, a TTL, and recent and late rows after the last flush" : "flushed";
+    console.log(`\nstate: ${state}\n${flags.gzip ? "the client accepts gzip" : "responses are not compressed"}`);
+    const measure = () => compare(cluster, systems, fleet, queries);
+    return { load, queries: await (isLive ? withWriters(systems, fleet, measure) : measure()) };
   });
 }
 

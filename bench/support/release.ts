@@ -11,7 +11,7 @@ export interface Checkout {
 
 /**
  * Returns a checkout of a commit, and installs it in the user's cache on first use. The bundles in
- * test/upgrade/versions would not do: a bundle needs less memory than a checkout, and lacks its start scripts.
+ * test/upgrade/versions would not do: they lack the start scripts, which decide how a release runs.
  */
 export function checkoutOf(commit: string): Checkout {
   const root = join(import.meta.dirname, "../..");

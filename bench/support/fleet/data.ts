@@ -25,6 +25,8 @@ export const nanosecondsOf = (timeMs: number): string => `${timeMs}000000`;
 export interface Insert {
   readonly timeMs: number;
   readonly hosts: readonly number[];
+  /** Queries read only `cpu`, which is the default. */
+  readonly measurement?: string;
 }
 
 /**
@@ -60,11 +62,11 @@ export class Fleet {
   }
 
   /** With `fieldCountOf`, a host has only its first fields. */
-  linesOf({ timeMs, hosts }: Insert, fieldCountOf?: (host: number) => number): Buffer {
+  linesOf({ timeMs, hosts, measurement = "cpu" }: Insert, fieldCountOf?: (host: number) => number): Buffer {
     const lines = hosts.map((host) => {
       const fields = fieldCountOf === undefined ? FIELDS : FIELDS.slice(0, fieldCountOf(host));
       const values = fields.map((name, field) => `${name}=${this.valueAt(timeMs, host, field)}i`);
-      return `cpu,${this.#tagSets[host]} ${values} ${nanosecondsOf(timeMs)}\n`;
+      return `${measurement},${this.#tagSets[host]} ${values} ${nanosecondsOf(timeMs)}\n`;
     });
     return Buffer.from(lines.join(""));
   }

@@ -4,7 +4,7 @@ import { influxdb, startInfluxdb } from "../peers/influxdb.ts";
 import type { Database } from "../peers/peer.ts";
 import { cpuSecondsOfAll } from "../usage.ts";
 import type { WatchedCluster } from "../watched-cluster.ts";
-import { FIELDS, type Fleet } from "./data.ts";
+import { FIELDS, type Fleet, START_MS } from "./data.ts";
 import { Digest, NO_HOST } from "./digest.ts";
 import type { FleetPeer } from "./peer-systems.ts";
 import { HIGH, type Question } from "./queries.ts";
@@ -186,11 +186,12 @@ export function ownSystems(
   fleet: Fleet,
   isInfluxQl: boolean,
 ): [System, ...System[]] {
-  const shared: Pick<System, "pids" | "dataDirectories" | "write" | "untilInFiles"> = {
+  const shared: Pick<System, "pids" | "dataDirectories" | "write" | "untilInFiles" | "prepareLiveQueries"> = {
     pids: cluster.pids,
     dataDirectories: cluster.nodes.map(({ dataDirectory }) => dataDirectory),
     write: (insert) => http.call("POST", "/write?db=bench", fleet.linesOf(insert)),
     untilInFiles: () => cluster.untilInFiles(),
+    prepareLiveQueries: () => cluster.session.execute(`SET TTL TO root.bench ${2 * (Date.now() - START_MS)}`),
   };
   if (!isInfluxQl) return [{ title: "Ringtide", ...shared, ...sqlDialect(http, sqlByTagsOf) }];
   return [

@@ -4,7 +4,8 @@ import { setTimeout } from "node:timers/promises";
 import { printColumns, short } from "../figures.ts";
 import { settle } from "../peers/side.ts";
 import { allocatedBytes, cpuSecondsOfAll, namesIn, peakRssMb, rssMb } from "../usage.ts";
-import type { Fleet } from "./data.ts";
+import { FIELDS, type Fleet } from "./data.ts";
+import { isUnflushed, makeLive } from "./live.ts";
 import { METRICS_DISK_DELAY_MS } from "./peer-systems.ts";
 import type { System } from "./system.ts";
 
@@ -60,8 +61,13 @@ function sizesIn(
 
 const sumOf = (sizes: ReadonlyMap<string, number>): number => sizes.values().reduce((sum, size) => sum + size, 0);
 
-/** Writes all rows, with one request in flight. `directory` has the system's data. */
-export async function measureLoad(system: System, fleet: Fleet, directory: string): Promise<Load> {
+/**
+ * Writes all rows, with one request in flight. `directory` has the system's data. With `isLive`, some rows are written
+ * after the flush and the measurement.
+ */
+export async function measureLoad(system: System, fleet: Fleet, directory: string, isLive: boolean): Promise<Load> {
+  const inserts = Array.from(fleet.inserts()).filter((insert) => !(isLive && isUnflushed(fleet, insert)));
+  const points = inserts.reduce((sum, { hosts }) => sum + hosts.length * FIELDS.length, 0);
   const [name, pattern] = Object.entries(DATA_FILES).find(([title]) => system.title.startsWith(title)) ?? [];
   const isOwn = name === "Ringtide";
   const written = new Map<string, number>();
@@ -73,23 +79,25 @@ export async function measureLoad(system: System, fleet: Fleet, directory: strin
   const before = cpuSecondsOfAll(system.pids);
   const timer = isOwn ? setInterval(look, POLL_MS) : undefined;
   try {
-    for (const insert of fleet.inserts()) await system.write(insert);
+    for (const insert of inserts) await system.write(insert);
     await settle(system);
   } finally {
     clearInterval(timer);
   }
-  const cpuNsPerPoint = ((cpuSecondsOfAll(system.pids) - before) * 1e9) / fleet.points;
+  const cpuNsPerPoint = ((cpuSecondsOfAll(system.pids) - before) * 1e9) / points;
   if (name === "VictoriaMetrics") await setTimeout(METRICS_DISK_DELAY_MS);
   const kept = look();
   if (kept?.size === 0) throw new Error(`found no data files of ${system.title} in ${directory}`);
-  return {
+  const load = {
     cpuNsPerPoint,
-    directoryBytesPerPoint: Math.max(...system.dataDirectories.map(allocatedBytes)) / fleet.points,
-    ...(kept && { bytesPerPoint: sumOf(kept) / fleet.points }),
+    directoryBytesPerPoint: Math.max(...system.dataDirectories.map(allocatedBytes)) / points,
+    ...(kept && { bytesPerPoint: sumOf(kept) / points }),
     ...(kept && isOwn && { writtenToKept: sumOf(written) / sumOf(kept) }),
     rssMb: Math.max(...system.pids.map(rssMb)),
     peakMb: Math.max(...system.pids.map(peakRssMb)),
   };
+  if (isLive) await makeLive(system, fleet);
+  return load;
 }
 
 const FIGURES: readonly (readonly [string, keyof Load])[] = [

@@ -1,4 +1,5 @@
 import { cpuMsPerCall } from "../cpu-per-call.ts";
+import { gzip } from "../peers/http.ts";
 import { cpuSecondsOfAll } from "../usage.ts";
 import type { Fleet } from "./data.ts";
 import { type Digest, expectedOf } from "./digest.ts";
@@ -70,6 +71,38 @@ export function measureQuery(
     ask: system.knows(query) ? askerOf(system, fleet, query) : undefined,
   }));
   return measureInTurns(runs, effort);
+}
+
+/** The kernel counts CPU time in steps of 10 ms, so a query of a few hosts needs many runs. */
+const FIRST_RUNS = { allHosts: 3, fewHosts: 50 };
+
+/** Returns the mean CPU time of the first runs of a query, which find cold caches and code that is not compiled yet. */
+export async function measureFirstRuns(
+  systems: readonly System[],
+  fleet: Fleet,
+  query: FleetQuery,
+): Promise<Outcome[]> {
+  const runs = query.hostCount === undefined ? FIRST_RUNS.allHosts : FIRST_RUNS.fewHosts;
+  const outcomes: Outcome[] = [];
+  for (const system of systems) {
+    if (!system.knows(query)) {
+      outcomes.push("not supported");
+      continue;
+    }
+    // Other hosts than in the later rounds, so that those do not find them in a cache.
+    const ask = askerOf(system, fleet, { ...query, name: `first ${query.name}` });
+    const before = cpuSecondsOfAll(system.pids);
+    const gzipBefore = gzip.responses;
+    try {
+      for (let run = 0; run < runs; run++) await ask();
+      if (gzip.responses > gzipBefore) console.log(`${system.title} compresses its responses to ${query.name}`);
+      outcomes.push([(1000 * (cpuSecondsOfAll(system.pids) - before)) / runs]);
+    } catch (error) {
+      console.error(`FAILED: ${query.name} on ${system.title}: ${error}`);
+      outcomes.push("FAILED");
+    }
+  }
+  return outcomes;
 }
 
 const COUNTED_QUERIES = 200;

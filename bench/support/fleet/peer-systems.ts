@@ -125,6 +125,7 @@ export function peerSystem(peer: FleetPeer, database: Database, pids: readonly n
     dataDirectories: [database.dataDirectory],
     write: (insert) => database.write(fleet.linesOf(insert)),
     untilInFiles: () => database.untilInFiles(),
+    prepareLiveQueries: () => database.untilReadable(),
     ...peer.dialect(database, fleet),
   };
 }

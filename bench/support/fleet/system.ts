@@ -23,6 +23,8 @@ export interface System {
   readonly dataDirectories: readonly string[];
   write(insert: Insert): Promise<unknown>;
   untilInFiles(): Promise<void>;
+  /** Waits until acknowledged rows are readable, without a flush if possible. Ringtide also gets a TTL that hides nothing. */
+  prepareLiveQueries(): Promise<unknown>;
   knows(query: FleetQuery): boolean;
   /** Resolves when the whole result has arrived. The returned function computes its digest. */
   ask(question: Question): Promise<() => Digest>;

@@ -1,4 +1,8 @@
 import { Agent, request } from "node:http";
+import { gunzipSync } from "node:zlib";
+
+/** Whether all clients ask for gzip in GET requests, as those of Go do, and how many responses have had it. */
+export const gzip = { isAccepted: false, responses: 0 };
 
 /** A response whose status is not 2xx. */
 export class HttpError extends Error {
@@ -24,14 +28,19 @@ export class HttpClient {
   /** Returns the response body. Rejects unless the status is 2xx. */
   call(method: "GET" | "POST", path: string, body?: Buffer): Promise<string> {
     return new Promise((resolve, reject) => {
-      const headers = body === undefined ? {} : { "content-length": body.length };
+      const headers = {
+        ...(body !== undefined && { "content-length": body.length }),
+        ...(method === "GET" && gzip.isAccepted && { "accept-encoding": "gzip" }),
+      };
       const options = { host: this.#host, port: this.port, agent: this.#agent, method, path, headers };
       const sent = request(options, (response) => {
         const parts: Buffer[] = [];
         response.on("data", (part: Buffer) => parts.push(part));
         response.on("error", reject);
         response.on("end", () => {
-          const text = Buffer.concat(parts).toString();
+          const isCompressed = response.headers["content-encoding"] === "gzip";
+          if (isCompressed) gzip.responses++;
+          const text = (isCompressed ? gunzipSync(Buffer.concat(parts)) : Buffer.concat(parts)).toString();
           const { statusCode = 0 } = response;
           if (statusCode >= 200 && statusCode < 300) resolve(text);
           else reject(new HttpError(`${method} ${path}`, statusCode, text));
