@@ -27,6 +27,7 @@ import { RESTORING_MUTATIONS } from "./catalogue/restoring.ts";
 import { ROW_MUTATIONS } from "./catalogue/rows.ts";
 import { SCAN_MUTATIONS } from "./catalogue/scans.ts";
 import { SERIES_MUTATIONS } from "./catalogue/series.ts";
+import { SPEED_MUTATIONS } from "./catalogue/speed.ts";
 import { STRANGER_MUTATIONS } from "./catalogue/strangers.ts";
 import { SYNC_MUTATIONS } from "./catalogue/sync.ts";
 import { UNDO_ACCESS_MUTATIONS } from "./catalogue/undo-access.ts";
@@ -76,6 +77,7 @@ export const ALL_MUTATIONS: readonly Mutation[] = [
   ...LIVE_MUTATIONS,
   ...ARCHIVE_MUTATIONS,
   ...ROW_MUTATIONS,
+  ...SPEED_MUTATIONS,
   ...FOOTPRINT_TEST_MUTATIONS,
 ];
 

@@ -1,0 +1,35 @@
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { expect, it } from "vitest";
+
+const ROOT = join(import.meta.dirname, "../../..");
+const HOOK = join(ROOT, "packages/testkit/src/mutations/load-hook.ts");
+const HISTORY = "packages/engine/test/history.long.test.ts";
+const MODEL = "packages/engine/test/history.model.test.ts";
+const LAST_ROWS = "packages/engine/test/last-rows.test.ts";
+const MESSAGES = "packages/query/test/local-messages.test.ts";
+
+it.each([
+  ["skipped-block-hides-an-older-value", HISTORY, "hides an older value"],
+  ["merged-row-ruled-out-by-its-parts", HISTORY, "only when it is merged"],
+  ["part-loses-its-version", HISTORY, "keep its version and its deletions"],
+  ["part-loses-its-deletions", HISTORY, "keep its version and its deletions"],
+  ["summary-and-its-blocks-both-count", MODEL, "equal the model"],
+  ["ends-depend-on-the-order-of-arrival", MODEL, "equal the model"],
+  ["cached-statistics-survive-a-deletion", HISTORY, "until the data changes"],
+  ["cached-statistics-survive-a-widening", HISTORY, "until the data changes"],
+  ["cached-statistics-survive-another-file", HISTORY, "until the data changes"],
+  ["local-message-shares-a-cache", MESSAGES, "shares no memory"],
+  ["local-message-not-charged", MESSAGES, "is charged"],
+  ["cached-tag-text-survives-alter", "packages/influxql/test/tag-texts.test.ts", "follow ALTER"],
+  ["last-row-ignores-a-null", LAST_ROWS, "that the row lacks"],
+  ["last-row-ignores-deletions", LAST_ROWS, "respect a deletion"],
+  ["last-row-ignores-ttl", LAST_ROWS, "respect a deletion"],
+  ["last-row-ignores-the-end-of-the-range", LAST_ROWS, "respect a deletion"],
+])("the tests of reads find the injected bug %s", async (name, file, test) => {
+  const env = { ...process.env, MUTATION: name, NODE_OPTIONS: `--import=${HOOK}`, NO_COLOR: "1" };
+  const args = ["node_modules/vitest/vitest.mjs", "run", file, "-t", test];
+  const run = promisify(execFile)(process.execPath, args, { cwd: ROOT, env });
+  await expect(run).rejects.toMatchObject({ stderr: expect.stringMatching(new RegExp(`FAIL .*${test}`)) });
+});
