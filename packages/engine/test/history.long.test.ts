@@ -81,6 +81,15 @@ describe("an aggregate", () => {
     expect(await history.checkAggregate({ from: 100n, to: MAX_TIME })).toEqual({ decoded: 2, statistics: 2 * 24 });
   });
 
+  it("that ends early leaves no partial statistics in the cache", async () => {
+    const history = await longHistory();
+    for (const asks of range(0, 6)) {
+      history.remove("a", 100 + 2 * asks, 100 + 2 * asks);
+      await history.interruptAggregate(asks);
+      await history.checkAggregate();
+    }
+  });
+
   it("corrects the statistics for late rows once, until the data changes", async () => {
     const history = await longHistory();
     const writeLate = async (offset: number) => {

@@ -20,6 +20,7 @@ it.each([
   ["cached-statistics-survive-a-deletion", HISTORY, "until the data changes"],
   ["cached-statistics-survive-a-widening", HISTORY, "until the data changes"],
   ["cached-statistics-survive-another-file", HISTORY, "until the data changes"],
+  ["partial-statistics-cached", HISTORY, "that ends early"],
   ["local-message-shares-a-cache", MESSAGES, "shares no memory"],
   ["local-message-not-charged", MESSAGES, "is charged"],
   ["cached-tag-text-survives-alter", "packages/influxql/test/tag-texts.test.ts", "follow ALTER"],

@@ -5,7 +5,7 @@
  */
 
 import { DecodedSource } from "../sources/decoded-source.ts";
-import { partsBetweenGaps, type WideSource, wideSources } from "../sources/gaps.ts";
+import { partsBetweenGaps, type SpanningSource, spanningSources } from "../sources/gaps.ts";
 import { clustersOf, decodedBytesOf } from "../sources/merge.ts";
 import { columnsOfWanted, type Source } from "../sources/source.ts";
 import { type DeviceRead, loadColumns } from "./device-read.ts";
@@ -33,8 +33,8 @@ export async function clustersToRead(read: DeviceRead, era: EraSources, decide: 
       toRead.push(...(left instanceof Promise ? await left : left));
       continue;
     }
-    const wide = wideSources(cluster.sources, MIN_GAIN);
-    const divided = wide.length === 0 ? undefined : await divideAtGaps(read, cluster.sources, wide, budget);
+    const spanning = spanningSources(cluster.sources, MIN_GAIN);
+    const divided = spanning.length === 0 ? undefined : await divideAtGaps(read, cluster.sources, spanning, budget);
     const sources = divided ?? expandLongest(cluster.sources);
     if (sources === undefined) {
       toRead.push(cluster);
@@ -59,16 +59,16 @@ function clustersIn(era: EraSources): EraSources[] {
   }));
 }
 
-/** Replaces wide sources by their parts. Returns undefined if none has a gap. */
+/** Replaces spanning sources by their parts. Returns undefined if none has a gap. */
 async function divideAtGaps(
   read: DeviceRead,
   sources: readonly Source[],
-  wide: readonly WideSource[],
+  spanning: readonly SpanningSource[],
   budget: { bytes: number },
 ): Promise<readonly Source[] | undefined> {
   const { wanted } = read.device;
   const divided = new Map<Source, readonly Source[]>();
-  for (const one of wide) {
+  for (const one of spanning) {
     const { source } = one;
     const bytes = decodedBytesOf(source, wanted);
     const parts = bytes > budget.bytes ? [] : await partsBetweenGaps(one);
@@ -86,7 +86,7 @@ async function divideAtGaps(
 }
 
 /**
- * Replaces the longest summaries by their parts. The others may be usable once a wide block has come to light and is
+ * Replaces the longest summaries by their parts. The others may be usable once a spanning block has been found and
  * divided. Returns undefined if there is no summary.
  */
 function expandLongest(sources: readonly Source[]): readonly Source[] | undefined {

@@ -53,24 +53,24 @@ export interface DeviceRead {
 }
 
 /** Sources without summaries, and the positions of the series to read from them. */
-export interface Stretch extends EraSources {
+export interface Segment extends EraSources {
   readonly series: readonly number[];
   /** Reads all series in one step. See `fitsOneStep`. */
-  readonly isShort: boolean;
+  readonly isOneStep: boolean;
 }
 
 /** What a read needs from one era of a device. */
 export interface EraPlan {
   readonly entries: readonly StatisticsEntry[];
   /** Those of a series are in time order. */
-  readonly stretches: readonly Stretch[];
+  readonly segments: readonly Segment[];
 }
 
-/** The result is synchronous if the stretch is short and cached. */
-export function readStretch(read: DeviceRead, stretch: Stretch): AsyncIterable<ScanOutput> | Iterable<ScanOutput> {
+/** The result is synchronous if the segment is short and cached. */
+export function readSegment(read: DeviceRead, segment: Segment): AsyncIterable<ScanOutput> | Iterable<ScanOutput> {
   const { statistics } = read.request;
-  if (stretch.isShort) return readShort(read, stretch);
-  return statistics === undefined ? scanRows(read, stretch) : scanEachSeries(read, stretch, statistics);
+  if (segment.isOneStep) return readShort(read, segment);
+  return statistics === undefined ? scanRows(read, segment) : scanEachSeries(read, segment, statistics);
 }
 
 async function* scanRows(read: DeviceRead, era: EraSources): AsyncGenerator<ScanBatch> {
@@ -197,7 +197,7 @@ function spanTest(use: StatisticsUse): (first: bigint, last: bigint) => boolean 
 /** Reads one series after another, because deletions and late rows affect the statistics of each differently. */
 async function* scanEachSeries(
   { device, request, limits, pacer }: DeviceRead,
-  { base, sources, from, to, series: positions }: Stretch,
+  { base, sources, from, to, series: positions }: Segment,
   use: StatisticsUse,
 ): AsyncGenerator<ScanOutput> {
   const { at, wanted, deletions } = device;

@@ -7,7 +7,7 @@ import { type CapturedDevice, NO_ID } from "../scanning/device-queue.ts";
 import type { ScanOutput, ScanRequest, StatisticsUse } from "../scans.ts";
 import { deletionsOf, type Source, statisticsOfWanted, type Wanted, wantedIn } from "../sources/source.ts";
 import { clustersToRead } from "./clusters.ts";
-import { BATCH_STATISTICS, type DeviceRead, type EraPlan, isShort, readStretch } from "./device-read.ts";
+import { BATCH_STATISTICS, type DeviceRead, type EraPlan, isShort, readSegment } from "./device-read.ts";
 import { planAggregates } from "./device-statistics.ts";
 import {
   blocksIn,
@@ -50,12 +50,13 @@ export async function* scanOneDevice(
     const sources = (usesSummaries ? summariesIn : blocksIn)(indexes, read.range).concat(inMemory);
     let rowsLeft = (statistics === undefined ? request.maxRows : undefined) ?? Number.POSITIVE_INFINITY;
     for (const era of erasOf(sources, read.device.wanted, read.range, descending)) {
+      if (needsDevice?.(device.at) === false) return;
       const planning = statistics === undefined ? planRows(read, era) : planStatistics(read, era, statistics);
-      const { entries, stretches } = planning instanceof Promise ? await planning : planning;
+      const { entries, segments } = planning instanceof Promise ? await planning : planning;
       for (let at = 0; at < entries.length; at += BATCH_STATISTICS)
         yield { kind: "statistics", entries: entries.slice(at, at + BATCH_STATISTICS) };
-      for (const stretch of stretches)
-        for await (const output of readStretch(read, stretch)) {
+      for (const segment of segments)
+        for await (const output of readSegment(read, segment)) {
           yield output;
           if (output.kind === "rows") rowsLeft -= output.rows;
           if (rowsLeft <= 0 || needsDevice?.(device.at) === false) return;
@@ -108,7 +109,7 @@ function gapsOf({ device: { wanted, inMemory, deletions }, indexes, range }: Dev
 
 function readAll(read: DeviceRead, era: EraSources, isOneStep = isShort(read, era)): EraPlan {
   const series = Array.from(read.device.wanted.keys());
-  return { entries: [], stretches: era.sources.length === 0 ? [] : [{ ...era, series, isShort: isOneStep }] };
+  return { entries: [], segments: era.sources.length === 0 ? [] : [{ ...era, series, isOneStep }] };
 }
 
 /** Applies the request's block filter. It also rules out a member of a pack that lacks the filter's series. */
@@ -152,12 +153,12 @@ function planStatistics(read: DeviceRead, era: EraSources, use: StatisticsUse): 
     ...era,
     sources: era.sources.flatMap(blocksOf).filter(hasSeriesOf(device.wanted)),
     series: others,
-    isShort: false,
+    isOneStep: false,
   };
-  if (summable.length === 0) return { entries: [], stretches: [rows] };
-  return Promise.resolve(planAggregates(read, era, summable, use)).then(({ entries, stretches }) => ({
+  if (summable.length === 0) return { entries: [], segments: [rows] };
+  return Promise.resolve(planAggregates(read, era, summable, use)).then(({ entries, segments }) => ({
     entries,
-    stretches: [...stretches, rows],
+    segments: [...segments, rows],
   }));
 }
 

@@ -6,7 +6,7 @@ import { CachedStatistics } from "../sources/cached-statistics.ts";
 import { deletionsOver, isDeletedFrom, type Source, statisticsOfWanted, type Wanted } from "../sources/source.ts";
 import { mergeStatistics } from "./block-summary.ts";
 import { clustersToRead } from "./clusters.ts";
-import { type DeviceRead, type EraPlan, fitsOneStep, isShort, readStretch, type Stretch } from "./device-read.ts";
+import { type DeviceRead, type EraPlan, fitsOneStep, isShort, readSegment, type Segment } from "./device-read.ts";
 import { type EraSources, narrowed } from "./eras.ts";
 
 /** Plans the series at these positions, all of which accept statistics. For one window, `era` may have summaries. */
@@ -20,7 +20,7 @@ export function planAggregates(
   const entries: StatisticsEntry[] = [];
   const sorted = inTimeOrder(era);
   const left = series.filter((one) => !addStatistics(entries, read, sorted, [one], use));
-  return { entries, stretches: left.length === 0 ? [] : [{ ...era, series: left, isShort: false }] };
+  return { entries, segments: left.length === 0 ? [] : [{ ...era, series: left, isOneStep: false }] };
 }
 
 async function planWindow(
@@ -37,16 +37,16 @@ async function planWindow(
   });
   // A short cluster is read for all series together. Consecutive others are joined, so that they are read ahead.
   const hasAllSeries = series.length === read.device.wanted.length;
-  const stretches: (Stretch & { readonly sources: Source[] })[] = [];
+  const segments: (Segment & { readonly sources: Source[] })[] = [];
   for (const cluster of clusters) {
     // Merging a late row into one block costs less than correcting the statistics of each series.
     const isOneStep = hasAllSeries && (cluster.sources.length > 1 ? fitsOneStep : isShort)(read, cluster);
-    const last = stretches.at(-1);
-    if (!isOneStep && last?.isShort === false && last.from === cluster.from && last.to === cluster.to)
+    const last = segments.at(-1);
+    if (!isOneStep && last?.isOneStep === false && last.from === cluster.from && last.to === cluster.to)
       for (const source of cluster.sources) last.sources.push(source);
-    else stretches.push({ ...cluster, sources: cluster.sources.slice(), series, isShort: isOneStep });
+    else segments.push({ ...cluster, sources: cluster.sources.slice(), series, isOneStep });
   }
-  return { entries, stretches };
+  return { entries, segments };
 }
 
 function inTimeOrder(era: EraSources): EraSources {
@@ -112,7 +112,9 @@ async function addCached(
   const cache = new CachedStatistics(inner, series, touching);
   let found = cache.get();
   if (found === undefined) {
-    found = await computeStatistics(read, inner, positions, use);
+    // A read that ends early would leave partial statistics in the cache.
+    const complete = { ...read, request: { ...read.request, needsDevice: undefined } };
+    found = await computeStatistics(complete, inner, positions, use);
     cache.put(found);
   }
   for (const [i, statistics] of found.entries())
@@ -133,10 +135,10 @@ async function computeStatistics(
   const merge = (series: number, statistics: ColumnStatistics): void => {
     found[series] = mergeStatistics(found[series] as ColumnStatistics, statistics);
   };
-  const { entries, stretches } = await planWindow(read, cluster, positions, use, false);
+  const { entries, segments } = await planWindow(read, cluster, positions, use, false);
   for (const { series, statistics } of entries) merge(series, statistics);
-  for (const stretch of stretches)
-    for await (const output of readStretch(read, stretch)) {
+  for (const segment of segments)
+    for await (const output of readSegment(read, segment)) {
       if (output.kind === "statistics") for (const { series, statistics } of output.entries) merge(series, statistics);
       else
         for (const [i, column] of output.columns.entries())

@@ -146,7 +146,7 @@ export async function lastOfDevices(
     if (rows !== undefined) {
       const [latest, second] = latestFirst.map(([, file]) => file);
       devices = rows.fromMemory(devices, latest?.maxTime ?? MIN_TIME);
-      if (latest !== undefined && devices.length > 0) {
+      if (latest !== undefined && devices.some(({ inMemory }) => inMemory.length === 0)) {
         if (!locations.has(latest)) await locations.load([latest], pacer);
         devices = rows.fromPacks(devices, { file: latest, rangeOf: locations.in(latest) }, second?.maxTime ?? MIN_TIME);
       }

@@ -9,7 +9,7 @@ import type { ScannedFile } from "./scanned-file.ts";
 
 /** A device that needs more memory at once is read by itself. That then adds little, and keeps memory bounded. */
 const MAX_DEVICE_BYTES = 1024 * 1024;
-/** So is a device whose merge would decode this much that statistics could spare: one old row overlaps all its blocks. */
+/** A device is also read by itself if its merge would decode this much that a filter or statistics could spare. */
 const MAX_SPARED_BYTES = 128 * 1024;
 const VALUE_BYTES = 8;
 /** How many of a pack's views are compared with a member's series before it gets a new one. */

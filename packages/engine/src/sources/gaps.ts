@@ -7,7 +7,7 @@ import { lowerBound, type TimeVector } from "@ringtide/tsfile";
 import type { Source } from "./source.ts";
 
 /** A source whose time range includes other sources. */
-export interface WideSource {
+export interface SpanningSource {
   readonly source: Source;
   /** The sources with statistics that begin within its time range, sorted by first time. */
   readonly inside: readonly Source[];
@@ -21,14 +21,14 @@ export interface SourcePart {
   readonly last: number;
 }
 
-/** A device that was overwritten thousands of times has as many wide sources, and dividing them would gain nothing. */
-const MAX_WIDE_SOURCES = 64;
+/** A device that was overwritten thousands of times has as many spanning sources, and dividing them would gain nothing. */
+const MAX_SPANNING_SOURCES = 64;
 
 /**
  * Finds the sources of one era whose range includes more than `ratio` times their own rows, those that include the most
  * first. Only rows with statistics count, because the others have to be read in any case.
  */
-export function wideSources(sources: readonly Source[], ratio: number): readonly WideSource[] {
+export function spanningSources(sources: readonly Source[], ratio: number): readonly SpanningSource[] {
   if (sources.length < 2) return [];
   const sorted = sources.filter(hasStatistics).sort((a, b) => a.first - b.first);
   const firsts = new Float64Array(sorted.map(({ first }) => first));
@@ -44,7 +44,7 @@ export function wideSources(sources: readonly Source[], ratio: number): readonly
   }
   return found
     .sort((a, b) => b.rows - a.rows)
-    .slice(0, MAX_WIDE_SOURCES)
+    .slice(0, MAX_SPANNING_SOURCES)
     .map(({ source, from, to }) => ({ source, inside: sorted.slice(from, to) }));
 }
 
@@ -53,7 +53,7 @@ function hasStatistics(source: Source): boolean {
 }
 
 /** Reads the times of a source, and divides it wherever another source lies between two of its rows. */
-export async function partsBetweenGaps({ source, inside }: WideSource): Promise<readonly SourcePart[]> {
+export async function partsBetweenGaps({ source, inside }: SpanningSource): Promise<readonly SourcePart[]> {
   const { offsets } = (await source.load([])).times as TimeVector;
   const parts: SourcePart[] = [];
   let from = 0;

@@ -7,7 +7,7 @@ import {
   hasPacks,
   type PackBuilder,
 } from "@ringtide/tsfile";
-import { coveringDeletions, deletionsOf, type Source } from "../sources/source.ts";
+import { coveringDeletions, type Deletion, deletionsOf, type Source } from "../sources/source.ts";
 import { entriesOf, type FileEntry, type FileInput, type MadeBlock, mergedBlocks } from "./blocks-for-file.ts";
 import { memberOfBlock, memberOfBlocks, memberOfBuffered } from "./member-rows.ts";
 import { type MemberRows, OpenPacks } from "./open-packs.ts";

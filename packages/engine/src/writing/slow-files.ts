@@ -1,7 +1,7 @@
 import { MIN_TIME } from "@ringtide/tsfile";
 import type { SlowFiles, TimeRange } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
-import { partsBetweenGaps, type SourcePart, wideSources } from "../sources/gaps.ts";
+import { partsBetweenGaps, type SourcePart, spanningSources } from "../sources/gaps.ts";
 import { RangeTree } from "../sources/range-tree.ts";
 import { areSameSeries, type Deletions, deletionsOf, type Source } from "../sources/source.ts";
 import { affects } from "./dead-share.ts";
@@ -58,19 +58,22 @@ async function overlappingRun(
   files: readonly DataFile[],
   search: Search,
 ): Promise<{ readonly run: readonly DataFile[]; readonly cells: number }> {
-  let best = { run: files.slice(-1), cells: 0 };
+  const newest = files.length - 1;
+  let best = { run: files.slice(newest), cells: 0 };
+  let nearest = newest - 1;
+  await nextStep(search);
+  while (nearest >= 0 && (await overlapOf(files[newest] as DataFile, files[nearest] as DataFile, search)) === 0)
+    nearest--;
+  if (nearest < 0) return best;
   let cells = 0;
-  let points = files.at(-1)?.record.points ?? 0;
-  let isNewestAffected = false;
-  for (let older = files.length - 2; older >= 0; older--) {
+  let points = (files[newest] as DataFile).record.points;
+  for (let older = newest - 1; older >= 0; older--) {
     const before = cells;
-    for (let newer = older + 1; newer < files.length; newer++) {
-      const affected = await overlapOf(files[newer] as DataFile, files[older] as DataFile, search);
-      cells += affected;
-      isNewestAffected ||= affected > 0 && newer === files.length - 1;
-    }
+    await nextStep(search);
+    for (let newer = older + 1; newer <= newest; newer++)
+      cells += await overlapOf(files[newer] as DataFile, files[older] as DataFile, search);
     points += (files[older] as DataFile).record.points;
-    if (isNewestAffected && cells > before && cells >= points * AFFECTED_SHARE_OF_RUN)
+    if (older <= nearest && cells > before && cells >= points * AFFECTED_SHARE_OF_RUN)
       best = { run: files.slice(older), cells };
   }
   return best;
@@ -113,8 +116,8 @@ async function rangesOf(
   const own = new Set(sources);
   const divided = new Map<Source, readonly SourcePart[]>();
   for (const ofEra of Map.groupBy([...sources, ...others], ({ base }) => base).values())
-    for (const wide of wideSources(ofEra, 0))
-      if (own.has(wide.source)) divided.set(wide.source, await partsBetweenGaps(wide));
+    for (const spanning of spanningSources(ofEra, 0))
+      if (own.has(spanning.source)) divided.set(spanning.source, await partsBetweenGaps(spanning));
   return sources.flatMap((source) =>
     (divided.get(source) ?? [source]).map(({ first, last }) => ({
       source,

@@ -75,6 +75,16 @@ export class History {
     return request.blocks.decoded;
   }
 
+  /** Runs an aggregate whose caller needs the device only for the first `asks` times that the scan asks. */
+  async interruptAggregate(asks: number): Promise<void> {
+    let left = asks;
+    await scanned(this.host.engine, {
+      ...this.#request(ALWAYS),
+      statistics: ONE_WINDOW,
+      needsDevice: () => left-- > 0,
+    });
+  }
+
   /** Returns the number of decoded columns of blocks, and of statistics. */
   async checkAggregate(times: TimeRange = ALWAYS): Promise<{ decoded: number; statistics: number }> {
     const request = this.#request(times);

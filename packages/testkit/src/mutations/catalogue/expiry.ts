@@ -44,8 +44,8 @@ const ALL: readonly Mutation[] = [
   {
     name: "first-value-from-the-block",
     file: `${ENGINE}/reading/block-summary.ts`,
-    pattern: "own.firstTime < late.firstTime ? [own, late] : [late, own]",
-    replacement: "[own, late]",
+    pattern: "a.firstTime < b.firstTime ? [a, b] : [b, a]",
+    replacement: "[a, b]",
     what: "first_value takes a block's first point, although a late point precedes or overwrites it",
   },
   {

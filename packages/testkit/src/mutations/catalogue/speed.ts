@@ -45,9 +45,9 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
   {
     name: "ends-depend-on-the-order-of-arrival",
     file: `${READING}/block-summary.ts`,
-    pattern: "const [earlier, later] = a.firstTime < b.firstTime ? [a, b] : [b, a];",
-    replacement: "const [earlier, later] = [a, b];",
-    what: "the first value of merged statistics is that of the part that was read first",
+    pattern: "a.lastTime > b.lastTime ? a : b",
+    replacement: "b",
+    what: "the last value of merged statistics is that of the part that was read last",
   },
   {
     name: "cached-statistics-survive-a-deletion",
@@ -71,6 +71,13 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
     what: "the key of corrected statistics lacks the overlapping files",
   },
   {
+    name: "partial-statistics-cached",
+    file: `${READING}/device-statistics.ts`,
+    pattern: "needsDevice: undefined",
+    replacement: "",
+    what: "a read that ends early caches the statistics of the part that it has read",
+  },
+  {
     name: "local-message-shares-a-cache",
     file: ENCODERS,
     pattern: "yield isCopy === true ?",
@@ -87,8 +94,8 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
   {
     name: "cached-tag-text-survives-alter",
     file: "packages/influxql/src/http/tag-texts.ts",
-    pattern: "tags.id, this.#keys",
-    replacement: "this.#keys",
+    pattern: "known?.id === tags.id",
+    replacement: "known !== undefined",
     what: "InfluxQL returns the tags that a device had in an earlier query",
   },
   {
