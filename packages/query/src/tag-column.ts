@@ -15,6 +15,8 @@ export interface TaggedRows {
   readonly deviceOfRow: Uint32Array;
   /** For what a reader derives from the tags of these devices. It counts as memory of the node's queries. */
   readonly cache: ByteCache<unknown>;
+  /** Names the selection. Its later lists have the same key, so that their entries replace those of this one. */
+  readonly cacheKey: string;
 }
 
 /**

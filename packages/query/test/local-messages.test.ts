@@ -50,6 +50,11 @@ it("a copy of a tag column is an ordinary column", () => {
     values: { offsets: Uint32Array.of(0, 1), bytes: Uint8Array.of(97) },
     present: undefined,
   };
-  const rows = { tags: { id: 1, count: 1, value: () => "a" }, deviceOfRow: Uint32Array.of(0), cache: new ByteCache(0) };
+  const rows = {
+    tags: { id: 1, count: 1, value: () => "a" },
+    deviceOfRow: Uint32Array.of(0),
+    cacheKey: "",
+    cache: new ByteCache(0),
+  };
   expect(structuredClone(new TagColumn(rows, "host", () => column))).toEqual(column);
 });

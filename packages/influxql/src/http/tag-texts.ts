@@ -6,6 +6,8 @@ const ENTRY_BYTES = 600;
 
 /** The JSON text of some tags for each device of a list. A device's text is written when it is first needed. */
 interface RenderedTags {
+  /** See `DeviceTags.id`. */
+  readonly id: number;
   readonly json: JsonBytes;
   /** The start and the end of each device's text. The end is 0 until it is written. */
   readonly ranges: Uint32Array;
@@ -23,9 +25,10 @@ export class TagTexts {
     const { tags, deviceOfRow, cache } = rows;
     this.#rows = rows;
     this.#keys = columns.map(({ key }) => key);
-    const cacheKey = JSON.stringify(["tags as JSON", tags.id, this.#keys]);
+    const cacheKey = `tags as JSON ${JSON.stringify(this.#keys)} ${rows.cacheKey}`;
     const known = cache.get(cacheKey) as RenderedTags | undefined;
-    const rendered = known ?? { json: new JsonBytes(), ranges: new Uint32Array(2 * tags.count) };
+    const rendered =
+      known?.id === tags.id ? known : { id: tags.id, json: new JsonBytes(), ranges: new Uint32Array(2 * tags.count) };
     this.#rendered = rendered;
     const { json, ranges } = rendered;
     const before = json.length;

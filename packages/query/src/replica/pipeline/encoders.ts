@@ -1,5 +1,5 @@
 /* The three released kinds of messages with rows. Every release must be able to coordinate, so none can replace another. */
-import { type ByteCache, pathWeight, type ReadMessage } from "@ringtide/common";
+import { pathWeight, type ReadMessage } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
@@ -10,13 +10,13 @@ import {
   takeColumn,
 } from "@ringtide/tsfile";
 import type { AggregateColumn, DevicePart, DeviceRun, Fragment, SetsOperation } from "../../model.ts";
-import { TagColumn } from "../../tag-column.ts";
+import { TagColumn, type TaggedRows } from "../../tag-column.ts";
 import { encodeDevices, encodeOneDevice } from "../../wire/devices.ts";
 import { encodeRows } from "../../wire/rows.ts";
 import { encodeSets, UnencodedSets } from "../../wire/sets.ts";
 import { tagOfMember } from "../members.ts";
 import type { ReplicaContext } from "../resolve.ts";
-import type { Members } from "../selection.ts";
+import { type Members, selectionKey } from "../selection.ts";
 import type { Encoder, Layout, PlannedShape, ResultBatch } from "./model.ts";
 import { maxMessageBytes } from "./pass.ts";
 import { rowSizes } from "./row-buffer.ts";
@@ -142,22 +142,24 @@ const ROW_BYTES = 8;
 const SET_BYTES = 8;
 const TEXT_BYTES = 4;
 
+type TagCache = Pick<TaggedRows, "cache" | "cacheKey">;
+
 /** Writes `SetsMessage`s. */
 export class SetsEncoder implements Encoder {
   readonly #operation: SetsOperation;
   readonly #members: Members;
   readonly #layout: Layout;
   readonly #maxBytes: number;
-  readonly #cache: ByteCache<unknown>;
+  readonly #cache: TagCache;
   /** The first set that no message has named. */
   #next = 0;
 
-  constructor(operation: SetsOperation, members: Members, layout: Layout, { budget, derived }: ReplicaContext) {
+  constructor(operation: SetsOperation, members: Members, layout: Layout, context: ReplicaContext) {
     this.#operation = operation;
     this.#members = members;
     this.#layout = layout;
-    this.#maxBytes = maxMessageBytes(budget);
-    this.#cache = derived;
+    this.#maxBytes = maxMessageBytes(context.budget);
+    this.#cache = { cache: context.derived, cacheKey: operation.tags.length === 0 ? "" : selectionKey(context) };
   }
 
   *encode({ devices, rows, parts, isCopy }: ResultBatch): Generator<ReadMessage> {
@@ -241,11 +243,11 @@ class MessageDevices {
     return bytes;
   }
 
-  tagColumns(places: Uint32Array, cache: ByteCache<unknown>): readonly Column[] {
+  tagColumns(places: Uint32Array, cache: TagCache): readonly Column[] {
     if (this.#keys.length === 0) return [];
     const devices = Array.from(this.#places.keys());
     const { tagPositions } = this.#members;
-    const rows = { tags: tagPositions, deviceOfRow: places.map((place) => devices[place] as number), cache };
+    const rows = { tags: tagPositions, deviceOfRow: places.map((place) => devices[place] as number), ...cache };
     return this.#keys.map((key) => {
       const expand = (): Column => {
         const column = tagPositions.column(devices, key);
