@@ -178,15 +178,20 @@ checksum_of_sources() (
     package.json node_modules/.package-lock.json -type f -exec cksum {} + 2>&1 | cksum
 )
 
-# has_bundles NODE: in a checkout, bundles the programs and the web console if a source has changed. False if the bundles
-# are still outdated. The programs then run from their sources, which only makes them start more slowly.
-has_bundles() {
+# update_bundles NODE [retry]: in a checkout, bundles the programs and the web console if a source has changed. False if
+# the bundles are still outdated. The programs then run from their sources, which only makes them start more slowly.
+# Without `retry`, a build that has failed is not repeated until a source changes.
+update_bundles() {
   stamp="$RINGTIDE_HOME/.tsbuild/dist/sources.cksum"
   sources="$(checksum_of_sources)"
-  [ "$(cat "$stamp" 2>/dev/null)" != "$sources" ] || return 0
+  case "$(cat "$stamp" 2>/dev/null)" in
+    "$sources") [ ! -d "${stamp%/*}/programs" ] || return 0 ;;
+    "$sources failed") [ -n "${2:-}" ] || return 1 ;;
+  esac
   { mkdir -p "${stamp%/*}" && [ -w "${stamp%/*}" ] && rm -f "$stamp"; } 2>/dev/null || return 1
   if ! "$1" --disable-warning=ExperimentalWarning "$RINGTIDE_HOME/scripts/bundle-checkout.ts" </dev/null >&2; then
     say "warning: cannot bundle $RINGTIDE_HOME (see above). Its programs run from the sources, and the web console may be outdated or missing" >&2
+    printf '%s failed\n' "$sources" >"$stamp"
     return 1
   fi
   # After an edit during the build, this one may have overwritten the files of a later build.
@@ -226,11 +231,12 @@ run_program() {
   node="$(ringtide_node)"
   keep_compiled
   case "$name" in node | local | quickstart | synctool) limit_memory "$name" ;; esac
-  if is_project && has_bundles "$node" && [ -z "${RINGTIDE_RUN_SOURCES:-}" ]; then
+  case "$name" in node | local | quickstart) starts_nodes=yes ;; *) starts_nodes="" ;; esac
+  if is_project && update_bundles "$node" "$starts_nodes" && [ -z "${RINGTIDE_RUN_SOURCES:-}" ]; then
     program="$RINGTIDE_HOME/.tsbuild/dist/programs/$name.js"
   fi
   set -- "$program" "$@"
   # V8 discards the compiled code of a process that has been idle for 100 s, which doubles the cost of the next queries.
-  case "$name" in node | local | quickstart) is_small_machine || set -- --no-memory-reducer "$@" ;; esac
+  [ -z "$starts_nodes" ] || is_small_machine || set -- --no-memory-reducer "$@"
   exec "$node" --disable-warning=ExperimentalWarning "$@"
 }

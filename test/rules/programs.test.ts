@@ -42,6 +42,7 @@ beforeAll(() => {
   for (const file of [
     "node_modules/.bin/node",
     "node_modules/.package-lock.json",
+    ".tsbuild/dist/programs/node.js",
     ...COMMANDS.map(({ main }) => main),
   ]) {
     mkdirSync(dirname(join(home, file)), { recursive: true });
@@ -100,6 +101,7 @@ it("an edited checkout never runs an outdated bundle", () => {
   writeFileSync(source, "c");
   duringBuild("exit 1");
   expect(start()).toMatchObject({ ...fromSources, stderr: expect.stringContaining("warning: cannot bundle") });
+  expect(start()).toMatchObject({ ...fromSources, stderr: "" });
   // The failed build may have replaced some files, so undoing the edit does not make the bundles current.
   writeFileSync(source, "b");
   duringBuild(`echo d >> '${source}'`);

@@ -7,7 +7,7 @@ const MIN_BYTES = 16 * 1024;
 /** The limit for a client that insists on gzip. A shorter body fits into one packet. */
 const MIN_BYTES_ON_DEMAND = 1024;
 /** These tools ask for gzip only when told to, and a script may pass their output to gunzip. */
-const ASKS_BY_HAND = /^(?:curl|wget)\//i;
+const ASKS_EXPLICITLY = /^(?:curl|wget)\//i;
 const PROXY_HEADERS = ["forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
 /** Compressing this much takes about a millisecond. */
 const PIECE_BYTES = 64 * 1024;
@@ -34,7 +34,7 @@ export function acceptsGzip(request: HttpRequest): boolean {
 /** Libraries ask for gzip by default. On the same machine it saves nothing, and takes a third of a large query's time. */
 function minBytesFor(request: HttpRequest): number {
   const refusesPlain = /identity\s*;\s*q=0(?![.\d]*[1-9])/i.test(request.header("accept-encoding") ?? "");
-  if (refusesPlain || ASKS_BY_HAND.test(request.header("user-agent") ?? "")) return MIN_BYTES_ON_DEMAND;
+  if (refusesPlain || ASKS_EXPLICITLY.test(request.header("user-agent") ?? "")) return MIN_BYTES_ON_DEMAND;
   const host = request.from.slice(0, request.from.lastIndexOf(":")).replace("::ffff:", "");
   const isLocal = isLoopback(host) && PROXY_HEADERS.every((name) => request.header(name) === undefined);
   return isLocal ? Number.POSITIVE_INFINITY : MIN_BYTES;

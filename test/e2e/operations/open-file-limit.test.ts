@@ -111,7 +111,8 @@ it.runIf(process.platform === "linux")(
   "a node with more data files than its open file limit flushes, restarts, reads and compacts",
   async () => {
     const files = 140;
-    const rows = 20_000;
+    // Enough for a scan on threads.
+    const rows = 70_000;
     const {
       nodes: [node],
     } = await nodesOn([HOST]);

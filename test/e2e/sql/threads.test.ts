@@ -4,8 +4,8 @@ import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 
 const TABLET_ROWS = 100_000;
-/** Enough for three tasks. */
-const TABLETS = 25;
+/** Threads take a scan of at least eight tasks. */
+const TABLETS = 90;
 
 function workerThreads(pid: number): number {
   const names = readdirSync(`/proc/${pid}/task`).map((id) => readFileSync(`/proc/${pid}/task/${id}/comm`, "utf8"));
@@ -22,7 +22,7 @@ it.runIf(process.platform === "linux")("a node runs a large aggregate on query_t
     const times = values.map((_, row) => tablet * TABLET_ROWS + row);
     const columns = [{ name: "s", type: "DOUBLE" as const, values }];
     await session.insert(tabletFromArrays({ device: "root.a.d", times, columns }));
-    if (tablet === 20) await session.execute("FLUSH");
+    if (tablet === 80) await session.execute("FLUSH");
   }
   const pid = state.nodes[0]?.pid as number;
   const before = workerThreads(pid);

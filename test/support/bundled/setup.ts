@@ -5,5 +5,5 @@ const LIBRARY = join(import.meta.dirname, "../../../sbin/lib.sh");
 
 /** Runs before all tests with real processes, and brings the bundles up to date: see start.mjs. */
 export default function updateBundles(): void {
-  execFileSync("sh", ["-c", '. "$0" && has_bundles "$1"', LIBRARY, process.execPath], { stdio: "inherit" });
+  execFileSync("sh", ["-c", '. "$0" && update_bundles "$1" retry', LIBRARY, process.execPath], { stdio: "inherit" });
 }

@@ -1,5 +1,6 @@
-import type { ReadMessage } from "@ringtide/common";
 /* Wrappers for the messages of a read. As generators, they would add several promises to each message. */
+
+import type { ReadMessage } from "@ringtide/common";
 
 /** The messages of a read. `return` ends the read, even if no message was ever taken. */
 export interface Messages extends AsyncIterableIterator<ReadMessage> {
