@@ -79,12 +79,19 @@ async function compare(
   const upgraded = others.at(-1) as Outcome;
   report.addQuery(query, expected);
   const exceptions = new Set<string>();
+  // Conditions now truncate a time that is finer than the precision, so the release must be given the truncated one.
+  const truncated = { ...query, text: query.text.replaceAll(/(?<=\d)500u/g, "000u") };
+  const ofTruncated = truncated.text === query.text ? undefined : await clients[0]?.run(truncated);
   const differences: Difference[] = [];
   for (const [at, coordinator] of COORDINATORS.entries()) {
     const actual = others[at] as Outcome;
     const difference = firstDifference(query, expected, actual);
     if (difference === undefined) continue;
-    const exception = exceptionFor({ query, expected, actual, upgraded, difference, coordinator, hasEqualFiles });
+    const isTruncated =
+      coordinator !== "released" && ofTruncated && firstDifference(query, ofTruncated, actual) === undefined;
+    const exception = isTruncated
+      ? "a condition truncates its time"
+      : exceptionFor({ query, expected, actual, upgraded, difference, coordinator, hasEqualFiles });
     if (exception === undefined)
       differences.push({ ...difference, text: `${TITLES[coordinator]}: ${difference.text}` });
     else exceptions.add(exception);

@@ -144,7 +144,10 @@ const ROUNDING = "rounded integers beyond ±2^53";
 
 /** The release rounds silently. */
 function reportsRounding({ query, expected, actual, coordinator }: Comparison): boolean {
-  if (coordinator === "released" || expected.error !== undefined) return false;
+  if (coordinator === "released") return false;
+  // The release refuses all mixed numbers to IoTDB clients. They are now refused only if they would be rounded.
+  if (expected.error !== undefined)
+    return MIXED_NUMBERS.test(expected.error.message) && actual.error?.message.includes(ROUNDING) === true;
   const notes = actual.notes.filter((note) => !note.startsWith(ROUNDING));
   return notes.length < actual.notes.length && firstDifference(query, expected, { ...actual, notes }) === undefined;
 }
@@ -164,6 +167,12 @@ function isNewlyAccepted({ query, coordinator, expected, actual, upgraded }: Com
   return actual.error.code === "UNSUPPORTED" && actual.error.message.includes("all nodes have");
 }
 
+/** A filter now skips blocks that late rows overlap, and an aggregate merges a few late rows with their block. */
+function decodesOtherBlocks({ expected, actual, difference }: Comparison): boolean {
+  const [before, now] = [blocksOf(expected), blocksOf(actual)];
+  return difference.part === "blocks" && before.read + before.skipped === now.read + now.skipped;
+}
+
 /** The permitted differences. The first four are changes that CHANGELOG.md lists. */
 const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> = {
   "the release refuses the statement": isNewlyAccepted,
@@ -172,6 +181,7 @@ const EXCEPTIONS: Readonly<Record<string, (comparison: Comparison) => boolean>> 
   "extremes and integrals of locf cover the whole window": differsOnlyInLocfOverTime,
   "the block counts are of different files": ({ difference, hasEqualFiles }) =>
     difference.part === "blocks" && !hasEqualFiles,
+  "other blocks of the same range are decoded": decodesOtherBlocks,
   "the last window ends at the present": differsOnlyInPresent,
   "the rounding of a sum decides the result": dependsOnRounding,
 };
