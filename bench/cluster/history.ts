@@ -28,30 +28,25 @@ interface Case {
   /** Each device then gets an old row that stays in memory, and a row per second during the queries. */
   readonly isLive?: boolean;
   /** The queries wait for the compactions with this reason. */
-  readonly compactedFor?: "late_rows" | "deletions";
+  readonly compactedFor?: "late_rows" | "deletions" | "full_merge";
+  /** It is set after the compactions, whose files it would keep small. */
+  readonly hasTtl?: boolean;
 }
 
 /** Shortens the wait for more late rows and deletions, after which their files are compacted. */
 const SOON_COMPACTED = { undo_hours: "0", expiry_interval_ms: "1000" };
 
 const CASES: readonly Case[] = [
-  {
-    name: "live",
-    isLive: true,
-    async change(history, session) {
-      await history.backfill(session);
-      await history.setTtl(session);
-    },
-  },
+  { name: "live", change: (history, session) => history.backfill(session), hasTtl: true, isLive: true },
   {
     name: "live-compacted",
     async change(history, session) {
       await history.backfill(session);
       await history.writeOldRow(session);
-      for (const statement of ["FLUSH", "FULL MERGE"]) await session.execute(statement, { timeoutMs: PATIENCE_MS });
-      // A TTL would have limited the size of the compacted files.
-      await history.setTtl(session);
+      await session.execute("FULL MERGE", { timeoutMs: PATIENCE_MS });
     },
+    compactedFor: "full_merge",
+    hasTtl: true,
   },
   { name: "plain" },
   { name: "backfill", change: (history, session) => history.backfill(session) },
@@ -70,7 +65,7 @@ const CASES: readonly Case[] = [
     settings: SOON_COMPACTED,
     change: (history, session) => history.deleteRanges(session),
   },
-  { name: "ttl", change: (history, session) => history.setTtl(session) },
+  { name: "ttl", hasTtl: true },
 ];
 
 /** By their key in the JSON result. */
@@ -155,7 +150,7 @@ async function load({ cluster, directory }: Build, history: History): Promise<vo
 }
 
 async function prepare({ cluster, directory }: Build, loaded: History, each: Case): Promise<Prepared> {
-  const { settings, change, compactedFor, isLive } = each;
+  const { settings, change, compactedFor, hasTtl, isLive } = each;
   cpSync(`${directory}-loaded`, directory, { recursive: true });
   if (settings !== undefined) cluster.configure(settings);
   await cluster.start();
@@ -166,6 +161,7 @@ async function prepare({ cluster, directory }: Build, loaded: History, each: Cas
     await untilCompacted(directory, compactedFor);
     await settle(cluster);
   }
+  if (hasTtl === true) await history.setTtl(cluster.session);
   if (isLive === true) await history.writeOldRow(cluster.session);
   return { cluster, history };
 }
