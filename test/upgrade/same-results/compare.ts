@@ -167,7 +167,7 @@ function isNewlyAccepted({ query, coordinator, expected, actual, upgraded }: Com
   return actual.error.code === "UNSUPPORTED" && actual.error.message.includes("all nodes have");
 }
 
-/** A filter now skips blocks that late rows overlap, and an aggregate merges a few late rows with their block. */
+/** Reads now skip some blocks that late rows overlap, and cache other statistics than the release. */
 function decodesOtherBlocks({ expected, actual, difference }: Comparison): boolean {
   const [before, now] = [blocksOf(expected), blocksOf(actual)];
   return difference.part === "blocks" && before.read + before.skipped === now.read + now.skipped;

@@ -71,13 +71,8 @@ export class BlockSummary {
   }
 
   #findInRegular(late: Float64Array, from: number, to: number): void {
-    const { first, last, rows } = this.source;
-    const step = rows === 1 ? 1 : (last - first) / (rows - 1);
-    for (let i = from; i < to; i++) {
-      const time = late[i] as number;
-      // Exact for integers below 2^52, and several times faster than the remainder of doubles.
-      if (Math.floor((time - first) / step) * step === time - first) this.#shared.push(time);
-    }
+    for (let i = from; i < to; i++)
+      if (hasRegularRowAt(this.source, late[i] as number)) this.#shared.push(late[i] as number);
   }
 
   #findIn(own: Float64Array, late: Float64Array, from: number, to: number): void {
@@ -111,6 +106,13 @@ export class BlockSummary {
     assert(this.#own !== undefined, "deleted and overwritten points were subtracted");
     return mergeStatistics(this.#own, this.#late);
   }
+}
+
+/** For a source with regular times. */
+export function hasRegularRowAt({ first, last, rows }: Source, time: number): boolean {
+  const step = rows === 1 ? 1 : (last - first) / (rows - 1);
+  // Exact for integers below 2^52, and several times faster than the remainder of doubles.
+  return time >= first && time <= last && Math.floor((time - first) / step) * step === time - first;
 }
 
 /** Like `joinStatistics`, for two sets of points whose times may interleave. */

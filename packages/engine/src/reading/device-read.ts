@@ -30,7 +30,6 @@ import {
   withoutDeleted,
   withoutEmptyRows,
 } from "../sources/source.ts";
-import { timesOf } from "./block-summary.ts";
 import type { EraSources, ReadLimits } from "./eras.ts";
 import { piecesByEra } from "./pieces.ts";
 
@@ -38,8 +37,6 @@ export const BATCH_STATISTICS = 2048;
 /** See `fitsOneStep`. */
 const SHORT_BYTES = 1024 * 1024;
 const SHORT_SOURCES = 16;
-/** Copying this many rows costs more than a further batch. */
-const LONG_ROWS = 512;
 
 export interface DeviceRead {
   readonly device: CapturedDevice;
@@ -123,11 +120,8 @@ export function isShort(read: DeviceRead, era: EraSources): boolean {
 
 function readShort(read: DeviceRead, era: EraSources): AsyncIterable<ScanBatch> | Iterable<ScanBatch> {
   const loading = era.sources.map((source) => loadColumns(read, source, columnsOfWanted(source, read.device.wanted)));
-  const merge = (loaded: readonly ColumnBatch[]): ScanBatch[] => {
-    const versions = visibleRows(read.device, era, loaded);
-    const merged = read.request.statistics === undefined ? [mergeBatches(versions)] : mergeOverlap(versions);
-    return merged.flatMap((batch) => resultBatches(read, batch));
-  };
+  const merge = (loaded: readonly ColumnBatch[]): ScanBatch[] =>
+    resultBatches(read, mergeBatches(visibleRows(read.device, era, loaded)));
   async function* whenLoaded(): AsyncGenerator<ScanBatch> {
     yield* merge(await Promise.all(loading.map((one) => Promise.resolve(one))));
   }
@@ -156,7 +150,7 @@ export function loadColumns(
 }
 
 /** The rows of each source that are in the range and not deleted, with a column for each requested series. */
-function visibleRows(
+export function visibleRows(
   { wanted, deletions }: CapturedDevice,
   era: EraSources,
   loaded: readonly ColumnBatch[],
@@ -168,19 +162,6 @@ function visibleRows(
     const inRange = sliceBatch(all, lowerBound(offsets, era.from), lowerBound(offsets, era.to + 1));
     return withoutDeleted(inRange, wanted, deletionsOf(source, deletions));
   });
-}
-
-/** Like `mergeBatches`, but returns the rows of a long block before and after all others without copying them. */
-function mergeOverlap(versions: readonly ColumnBatch[]): ColumnBatch[] {
-  const longest = versions.reduce((a, b) => (b.rows > a.rows ? b : a));
-  const others = versions.filter((batch) => batch !== longest && batch.rows > 0).map((batch) => timesOf(batch).offsets);
-  if (others.length === 0) return [longest];
-  if (longest.rows < LONG_ROWS) return [mergeBatches(versions)];
-  const { offsets } = timesOf(longest);
-  const from = lowerBound(offsets, Math.min(...others.map((times) => times[0] as number)));
-  const to = lowerBound(offsets, Math.max(...others.map((times) => times.at(-1) as number)) + 1);
-  const overlap = versions.map((batch) => (batch === longest ? sliceBatch(batch, from, to) : batch));
-  return [sliceBatch(longest, 0, from), mergeBatches(overlap), sliceBatch(longest, to, longest.rows)];
 }
 
 function asRun(batch: ColumnBatch, device: number, series: number | undefined): ScanBatch {

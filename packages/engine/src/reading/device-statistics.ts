@@ -1,12 +1,36 @@
 /* Decides which sources of a device an aggregate takes by their statistics, and which it must read. */
 
-import { aggregateRange, type ColumnStatistics, EMPTY_STATISTICS } from "@ringtide/tsfile";
+import {
+  aggregateRange,
+  type ColumnStatistics,
+  columnAt,
+  EMPTY_STATISTICS,
+  lowerBound,
+  mergeBatches,
+} from "@ringtide/tsfile";
 import type { StatisticsEntry, StatisticsUse } from "../scans.ts";
 import { CachedStatistics } from "../sources/cached-statistics.ts";
-import { deletionsOver, isDeletedFrom, type Source, statisticsOfWanted, type Wanted } from "../sources/source.ts";
-import { mergeStatistics } from "./block-summary.ts";
+import {
+  columnsOfWanted,
+  decodeInMemory,
+  deletionsOf,
+  deletionsOver,
+  isDeletedFrom,
+  type Source,
+  statisticsOfWanted,
+  type Wanted,
+} from "../sources/source.ts";
+import { hasRegularRowAt, mergeStatistics, timesOf } from "./block-summary.ts";
 import { clustersToRead } from "./clusters.ts";
-import { type DeviceRead, type EraPlan, fitsOneStep, isShort, readSegment, type Segment } from "./device-read.ts";
+import {
+  type DeviceRead,
+  type EraPlan,
+  fitsOneStep,
+  isShort,
+  readSegment,
+  type Segment,
+  visibleRows,
+} from "./device-read.ts";
 import { type EraSources, narrowed } from "./eras.ts";
 
 /** Plans the series at these positions, all of which accept statistics. For one window, `era` may have summaries. */
@@ -33,14 +57,15 @@ async function planWindow(
   const entries: StatisticsEntry[] = [];
   const clusters = await clustersToRead(read, era, (cluster) => {
     if (addStatistics(entries, read, inTimeOrder(cluster), series, use)) return [];
+    const block = onlyBlockOf(read, cluster);
+    if (block !== undefined) return addWithLateRows(entries, read, cluster, block, series);
     return usesCache && isWorthCaching(cluster) ? addCached(entries, read, cluster, series, use) : undefined;
   });
   // A short cluster is read for all series together. Consecutive others are joined, so that they are read ahead.
   const hasAllSeries = series.length === read.device.wanted.length;
   const segments: (Segment & { readonly sources: Source[] })[] = [];
   for (const cluster of clusters) {
-    // Merging a late row into one block costs less than correcting the statistics of each series.
-    const isOneStep = hasAllSeries && (cluster.sources.length > 1 ? fitsOneStep : isShort)(read, cluster);
+    const isOneStep = hasAllSeries && isShort(read, cluster);
     const last = segments.at(-1);
     if (!isOneStep && last?.isOneStep === false && last.from === cluster.from && last.to === cluster.to)
       for (const source of cluster.sources) last.sources.push(source);
@@ -83,6 +108,43 @@ function addStatistics(
   });
   if (!isComplete) entries.length = before;
   return isComplete;
+}
+
+/** Returns the block of a cluster that consists of it and of a few late rows in memory, if its statistics are usable. */
+function onlyBlockOf(read: DeviceRead, cluster: EraSources): Source | undefined {
+  const [block, ...others] = cluster.sources.filter(({ decode }) => decode === undefined);
+  if (block === undefined || others.length > 0 || cluster.sources.length === 1) return undefined;
+  const isWhole = block.first >= cluster.from && block.last <= cluster.to;
+  const isUntouched = deletionsOf(block, read.device.deletions).length === 0;
+  return isWhole && isUntouched && fitsOneStep(read, cluster) && block.statistics(0) !== undefined ? block : undefined;
+}
+
+/**
+ * Adds the late rows to the statistics of the block, for all series at once and without its values. Returns the cluster
+ * if a late row has the time of one of the block's, because it may then overwrite a value.
+ */
+async function addWithLateRows(
+  entries: StatisticsEntry[],
+  { device }: DeviceRead,
+  cluster: EraSources,
+  block: Source,
+  positions: readonly number[],
+): Promise<readonly EraSources[]> {
+  const { at, wanted } = device;
+  const sources = cluster.sources.filter((source) => source !== block);
+  const loaded = sources.map((source) => decodeInMemory(source, columnsOfWanted(source, wanted)));
+  const late = mergeBatches(visibleRows(device, { ...cluster, sources }, loaded));
+  const own = block.hasRegularTimes === true ? undefined : timesOf(await block.load([])).offsets;
+  const hasRowAt = (time: number): boolean =>
+    own === undefined ? hasRegularRowAt(block, time) : own[lowerBound(own, time)] === time;
+  if (late.rows > 0 && timesOf(late).offsets.some(hasRowAt)) return [cluster];
+  for (const series of positions) {
+    const stored = statisticsOfWanted(block, wanted[series] as Wanted, series) as ColumnStatistics;
+    const added = late.rows === 0 ? EMPTY_STATISTICS : aggregateRange(columnAt(late, series), late.times, 0, late.rows);
+    const statistics = mergeStatistics(stored, added);
+    if (statistics.count > 0) entries.push({ device: at, series, base: cluster.base, statistics });
+  }
+  return [];
 }
 
 /** Rows in memory change with every write, and a cluster without a summary is usually quick to read. */
