@@ -1,7 +1,7 @@
+import { ByteCache } from "@ringtide/common";
 import { TagColumn } from "@ringtide/query";
-import { type ColumnBatch, DataType } from "@ringtide/tsfile";
+import { type ColumnBatch, columnFromValues, DataType, timesFromBigints } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import { alter, clusterOf, devicesOfGroup, openEngines, write } from "../../query/test/fleet-support.ts";
 import { ResultWriter } from "../src/http/results.ts";
 
 function print(batches: readonly ColumnBatch[]): string {
@@ -14,21 +14,24 @@ function print(batches: readonly ColumnBatch[]): string {
   return Buffer.from(writer.take()).toString();
 }
 
-it("the cached texts of tags equal those of ordinary columns, and follow ALTER", async () => {
-  const engines = await openEngines();
-  const devices = devicesOfGroup(3, "root.g.m.rack:r1.host:h");
-  for (const device of devices) write(engines, device, 0n, ["v", DataType.DOUBLE, [1, 2]]);
-  const cluster = clusterOf(engines);
-  const sql = "SELECT TAGS(host), TAGS(site), v, TAGS(rack) FROM root.g.m.** ALIGN BY TAGS()";
-  for (const site of ["a", 'größe "1"\\\n\u2028😀', "x".repeat(5000)]) {
-    alter(engines, devices[1] as string, "v", { tags: new Map([["site", site]]) });
-    for (const _ of ["rendered", "cached"]) {
-      const batches = await Array.fromAsync((await cluster.query(sql)).batches);
-      expect(batches[0]?.columns[0]).toBeInstanceOf(TagColumn);
-      const text = print(batches);
-      const rows: unknown[][] = JSON.parse(text).results[0].series[0].values;
-      expect(rows.map((row) => row[2]).filter((value) => value !== null)).toEqual([site, site]);
-      expect(text).toBe(print(structuredClone(batches)));
-    }
+it("the cached texts of tags equal those of ordinary columns, and follow ALTER", () => {
+  const cache = new ByteCache<unknown>(1 << 20);
+  const deviceOfRow = Uint32Array.of(2, 1, 1, 0);
+  for (const [id, site] of ["a", 'größe "1"\\\n\u2028😀', "x".repeat(5000)].entries()) {
+    const value = (device: number, key: string) =>
+      key !== "site" ? `${key}${device}` : device === 1 ? site : undefined;
+    const rows = { tags: { id, count: 3, value }, deviceOfRow, cache, cacheKey: "selection" };
+    const tag = (key: string) =>
+      new TagColumn(rows, key, () =>
+        columnFromValues(
+          DataType.TEXT,
+          Array.from(deviceOfRow, (at) => value(at, key)),
+        ),
+      );
+    const columns = [tag("host"), tag("site"), columnFromValues(DataType.DOUBLE, [1, 2, 3, 4]), tag("rack")];
+    const batches = [{ rows: 4, times: timesFromBigints([1n, 2n, 3n, 4n]), columns }];
+    const expected = print(structuredClone(batches));
+    expect(JSON.parse(expected).results[0].series[0].values[1]).toEqual([2, "host1", site, 2, "rack1"]);
+    expect([print(batches), print(batches)]).toEqual([expected, expected]);
   }
 });

@@ -1,13 +1,13 @@
 /* A coordinator gets the rows of tag sets from a local replica without encoding. */
 
-import { ByteCache, type ReadMessage } from "@ringtide/common";
+import { assert, ByteCache, type ReadMessage } from "@ringtide/common";
 import { DataType, hasBytes, valuesIn } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { batchBytes } from "../src/columns.ts";
 import { TagColumn } from "../src/tag-column.ts";
 import { decodeMessage } from "../src/wire/message.ts";
 import { UnencodedSets } from "../src/wire/sets.ts";
-import { clusterOf, devicesOfGroup, openEngines, write } from "./fleet-support.ts";
+import { alter, clusterOf, devicesOfGroup, openEngines, write } from "./fleet-support.ts";
 
 const VALUES = Array.from({ length: 600 }, (_, row) => row);
 
@@ -43,6 +43,26 @@ it.each([1, 5])(
     expect((await cluster.rows(sql)).rows).toEqual(expected.rows);
   },
 );
+
+it("a selection has another list of tags after ALTER, under the same key", async () => {
+  const engines = await openEngines();
+  const devices = devicesOfGroup(3, "root.g.m.host:h");
+  for (const device of devices) write(engines, device, 0n, ["v", DataType.DOUBLE, [1, 2]]);
+  const cluster = clusterOf(engines);
+  const taggedRows = async () => {
+    const [batch] = await Array.fromAsync(
+      (await cluster.query("SELECT TAGS(site), v FROM root.g.m.** ALIGN BY TAGS()")).batches,
+    );
+    const column = batch?.columns[0];
+    assert(column instanceof TagColumn, "the tags of a local group are not expanded");
+    return column.rows;
+  };
+  const before = await taggedRows();
+  expect((await taggedRows()).tags.id).toBe(before.tags.id);
+  alter(engines, devices[1] as string, "v", { tags: new Map([["site", "a"]]) });
+  const after = await taggedRows();
+  expect([after.tags.id === before.tags.id, after.cacheKey]).toEqual([false, before.cacheKey]);
+});
 
 it("a copy of a tag column is an ordinary column", () => {
   const column = {
