@@ -12,7 +12,7 @@ export interface AccessRules {
   readonly nodeNames: readonly string[];
 }
 
-const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-real-ip"] as const;
+export const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-real-ip"] as const;
 const PREFLIGHT_SECONDS = 600;
 /** Longer header values are truncated in messages. */
 const MAX_SHOWN = 100;

@@ -1,5 +1,6 @@
 import { constants, crc32, deflateRawSync, gzipSync } from "node:zlib";
 import { type Clock, isLoopback, Pacer } from "@ringtide/common";
+import { PROXY_HEADERS } from "./access.ts";
 import type { HttpRequest, HttpResponse } from "./route.ts";
 
 /** A shorter body is sent within one round trip anyway. */
@@ -8,7 +9,7 @@ const MIN_BYTES = 16 * 1024;
 const MIN_BYTES_ON_DEMAND = 1024;
 /** These tools ask for gzip only when told to, and a script may pass their output to gunzip. */
 const ASKS_EXPLICITLY = /^(?:curl|wget)\//i;
-const PROXY_HEADERS = ["forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
+const SIGNS_OF_A_PROXY = [...PROXY_HEADERS, "via", "x-forwarded-proto"];
 /** Compressing this much takes about a millisecond. */
 const PIECE_BYTES = 64 * 1024;
 const LEVEL = constants.Z_BEST_SPEED;
@@ -36,7 +37,7 @@ function minBytesFor(request: HttpRequest): number {
   const refusesPlain = /identity\s*;\s*q=0(?![.\d]*[1-9])/i.test(request.header("accept-encoding") ?? "");
   if (refusesPlain || ASKS_EXPLICITLY.test(request.header("user-agent") ?? "")) return MIN_BYTES_ON_DEMAND;
   const host = request.from.slice(0, request.from.lastIndexOf(":")).replace("::ffff:", "");
-  const isLocal = isLoopback(host) && PROXY_HEADERS.every((name) => request.header(name) === undefined);
+  const isLocal = isLoopback(host) && SIGNS_OF_A_PROXY.every((name) => request.header(name) === undefined);
   return isLocal ? Number.POSITIVE_INFINITY : MIN_BYTES;
 }
 

@@ -94,7 +94,7 @@ describe("compression", () => {
   const text = (length: number): string => Array.from({ length }, (_, i) => `größe ${i}\n`).join("");
   const whole = route("/whole", ({ query }) => ({ status: 200, body: text(Number(query.get("lines"))) }));
 
-  const PROXY = { "x-forwarded-for": "192.0.2.1" };
+  const PROXY = { via: "1.1 proxy" };
   const CURL = { "user-agent": "curl/8.5.0" };
 
   it.each([
@@ -128,7 +128,7 @@ describe("compression", () => {
       throw new RingtideError("NO_LEADER", "no leader");
     }
     const { url, gate } = await serve({ routes: [route("/stream", () => ({ status: 200, body: body() }))] });
-    const response = await fetch(`${url}/stream`);
+    const response = await fetch(`${url}/stream`, { headers: PROXY });
     expect(response.headers.get("content-encoding")).toBe("gzip");
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     expect((await reader?.read())?.value).toBe("first");
