@@ -111,8 +111,8 @@ it.runIf(process.platform === "linux")(
   "a node with more data files than its open file limit flushes, restarts, reads and compacts",
   async () => {
     const files = 140;
-    // Enough for a scan on threads.
-    const rows = 70_000;
+    // The first device is read alone, and the other three need eight tasks to be read on threads.
+    const rows = 90_000;
     const {
       nodes: [node],
     } = await nodesOn([HOST]);
