@@ -1,5 +1,5 @@
 import type { ClusterOptions, Consistency, Served } from "@ringtide/cluster";
-import { asRingtideError, Deadline, type Disk, RingtideError, wrapDisk } from "@ringtide/common";
+import { asRingtideError, Deadline, type Disk, encodedMessage, RingtideError, wrapDisk } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { scanDevice } from "../../../../test/support/device-reads.ts";
 import { GROUP } from "../support/nodes.ts";
@@ -31,7 +31,7 @@ async function count(nodes: VirtualNodes, id: number, consistency: Consistency, 
     try {
       let rows = 0;
       for await (const message of nodes.node(id).cluster.coordinator.reader.read(GROUP, new Uint8Array(1), options))
-        rows = message[0] ?? 0;
+        rows = encodedMessage(message)[0] ?? 0;
       return { rows, served };
     } catch (error) {
       const known = asRingtideError(error);
