@@ -1,17 +1,17 @@
-import { constants, crc32, deflateRawSync, gzipSync } from "node:zlib";
+import { constants, crc32, deflateRawSync } from "node:zlib";
 import { type Clock, isLoopback, Pacer } from "@ringtide/common";
 import { PROXY_HEADERS } from "./access.ts";
 import type { HttpRequest, HttpResponse } from "./route.ts";
 
-/** A shorter body is sent within one round trip anyway. */
-const MIN_BYTES = 16 * 1024;
-/** The limit for a client that insists on gzip. A shorter body fits into one packet. */
-const MIN_BYTES_ON_DEMAND = 1024;
-/** These tools ask for gzip only when told to, and a script may pass their output to gunzip. */
+/** A shorter body fits into one packet anyway. */
+const MIN_BYTES = 1024;
+/** A shorter body is sent within one round trip anyway, so it is not worth deflating. */
+const MIN_DEFLATED_BYTES = 16 * 1024;
+/** These tools ask for gzip only when told to, and a script may keep their output as a file. */
 const ASKS_EXPLICITLY = /^(?:curl|wget)\//i;
 const SIGNS_OF_A_PROXY = [...PROXY_HEADERS, "via", "x-forwarded-proto"];
-/** Compressing this much takes about a millisecond. */
-const PIECE_BYTES = 64 * 1024;
+/** The longest stored block of RFC 1951. Deflating this much takes about a millisecond. */
+const PIECE_BYTES = 0xffff;
 const LEVEL = constants.Z_BEST_SPEED;
 /** RFC 1952: deflate, without a name or a time. */
 const GZIP_HEADER = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff);
@@ -32,40 +32,52 @@ export function acceptsGzip(request: HttpRequest): boolean {
   return gzip > 0 && gzip >= (weights.get("identity") ?? 0);
 }
 
-/** Libraries ask for gzip by default. On the same machine it saves nothing, and takes a third of a large query's time. */
-function minBytesFor(request: HttpRequest): number {
-  const refusesPlain = /identity\s*;\s*q=0(?![.\d]*[1-9])/i.test(request.header("accept-encoding") ?? "");
-  if (refusesPlain || ASKS_EXPLICITLY.test(request.header("user-agent") ?? "")) return MIN_BYTES_ON_DEMAND;
+/** Encodes a piece as DEFLATE blocks that end at a byte boundary, and do not end the stream. */
+type Encoder = (piece: Uint8Array) => Uint8Array[];
+
+const deflated: Encoder = (piece) => [deflateRawSync(piece, { level: LEVEL, finishFlush: constants.Z_SYNC_FLUSH })];
+
+/** Written by hand, because zlib's level 0 still sets up a compressor, which is most of the cost of a small piece. */
+const stored: Encoder = (piece) => {
+  const { length } = piece;
+  return [Uint8Array.of(0, length, length >> 8, ~length, ~length >> 8), piece];
+};
+
+/**
+ * Libraries ask for gzip by default, and deflating takes a third of a large query's time. Where it gains nothing, the
+ * body is stored instead. It must remain gzip, because programs written against a release may always decompress it.
+ */
+function encoderFor(request: HttpRequest, bodyBytes: number): Encoder {
+  if (ASKS_EXPLICITLY.test(request.header("user-agent") ?? "")) return deflated;
   const host = request.from.slice(0, request.from.lastIndexOf(":")).replace("::ffff:", "");
   const isLocal = isLoopback(host) && SIGNS_OF_A_PROXY.every((name) => request.header(name) === undefined);
-  return isLocal ? Number.POSITIVE_INFINITY : MIN_BYTES;
+  return isLocal || bodyBytes < MIN_DEFLATED_BYTES ? stored : deflated;
 }
 
 /** Compresses a successful response if the client accepts that. A route that sets the length has chosen its encoding. */
 export function compressed(response: HttpResponse, request: HttpRequest, clock: Clock): HttpResponse {
   const { status, headers = {}, body = "" } = response;
   if (status !== 200 || headers["content-length"] !== undefined || !acceptsGzip(request)) return response;
-  const minBytes = minBytesFor(request);
-  if (minBytes === Number.POSITIVE_INFINITY) return response;
   const content = typeof body === "string" ? Buffer.from(body) : body;
   const isWhole = content instanceof Uint8Array;
-  if (isWhole && content.length < minBytes) return response;
+  if (isWhole && content.length < MIN_BYTES) return response;
+  const encode = encoderFor(request, isWhole ? content.length : Number.POSITIVE_INFINITY);
   const vary = headers["vary"] === undefined ? "accept-encoding" : `${headers["vary"]}, accept-encoding`;
   return {
     ...response,
     headers: { ...headers, "content-encoding": "gzip", vary },
     body:
       isWhole && content.length <= PIECE_BYTES
-        ? gzipSync(content, { level: LEVEL })
-        : gzipped(isWhole ? [content] : content, clock),
+        ? Buffer.concat([GZIP_HEADER, ...encode(content), ...ending(crc32(content), content.length)])
+        : gzipped(isWhole ? [content] : content, encode, clock),
   };
 }
 
 /**
- * Compresses each piece on its own into one gzip stream. A client can decode all that it has received, a slow one holds
+ * Encodes each piece on its own into one gzip stream. A client can decode all that it has received, a slow one holds
  * no compressor's memory, and the thread pool stays free for the disks.
  */
-async function* gzipped(chunks: Chunks, clock: Clock): AsyncGenerator<Uint8Array> {
+async function* gzipped(chunks: Chunks, encode: Encoder, clock: Clock): AsyncGenerator<Uint8Array> {
   const pacer = new Pacer(clock);
   // It is sent with the first piece, because a source that has not been started could not clean up after a disconnect.
   let header = GZIP_HEADER;
@@ -77,13 +89,17 @@ async function* gzipped(chunks: Chunks, clock: Clock): AsyncGenerator<Uint8Array
       const piece = bytes.subarray(at, at + PIECE_BYTES);
       checksum = crc32(piece, checksum);
       length += piece.length;
-      yield Buffer.concat([header, deflateRawSync(piece, { level: LEVEL, finishFlush: constants.Z_SYNC_FLUSH })]);
+      yield Buffer.concat([header, ...encode(piece)]);
       header = new Uint8Array(0);
       if (pacer.isDue) await pacer.pace();
     }
   }
+  yield Buffer.concat([header, ...ending(checksum, length)]);
+}
+
+function ending(checksum: number, length: number): Uint8Array[] {
   const trailer = Buffer.alloc(8);
   trailer.writeUInt32LE(checksum, 0);
   trailer.writeUInt32LE(length % 2 ** 32, 4);
-  yield Buffer.concat([header, EMPTY_LAST_BLOCK, trailer]);
+  return [EMPTY_LAST_BLOCK, trailer];
 }

@@ -98,18 +98,20 @@ describe("compression", () => {
   const CURL = { "user-agent": "curl/8.5.0" };
 
   it.each([
-    ["gzip", PROXY, 2000, true],
-    ["br, GZIP ; q=0.5", PROXY, 50_000, true],
-    ["gzip", PROXY, 1000, false],
-    ["gzip;q=0", PROXY, 2000, false],
-    ["identity;q=1,gzip;q=0.1", PROXY, 2000, false],
-    ["", PROXY, 2000, false],
-    ["gzip", {}, 50_000, false],
-    ["gzip, identity;q=0.5", {}, 2000, false],
-    ["gzip, identity;q=0", {}, 1000, true],
-    ["gzip", CURL, 1000, true],
-    ["gzip", CURL, 3, false],
-  ])("for Accept-Encoding '%s', %j and %i lines is %s", async (accepted, others, lines, isCompressed) => {
+    ["gzip", PROXY, 2000, "deflated"],
+    ["br, GZIP ; q=0.5", PROXY, 50_000, "deflated"],
+    ["gzip", PROXY, 1000, "stored"],
+    ["gzip", PROXY, 3, "plain"],
+    ["gzip;q=0", PROXY, 2000, "plain"],
+    ["identity;q=1,gzip;q=0.1", PROXY, 2000, "plain"],
+    ["", PROXY, 2000, "plain"],
+    ["gzip", {}, 50_000, "stored"],
+    ["gzip, identity;q=0.5", {}, 2000, "stored"],
+    ["gzip", {}, 3, "plain"],
+    ["gzip", CURL, 1000, "deflated"],
+    ["gzip", CURL, 3, "plain"],
+  ])("for Accept-Encoding '%s', %j and %i lines is %s", async (accepted, others, lines, form) => {
+    const isCompressed = form !== "plain";
     const { url } = await serve({ routes: [whole] });
     const headers = { "accept-encoding": accepted, origin: "https://app.example.com", ...others };
     const response = await new Promise<IncomingMessage>((resolve) =>
@@ -119,16 +121,17 @@ describe("compression", () => {
     expect(response.headers["content-encoding"]).toBe(isCompressed ? "gzip" : undefined);
     expect(response.headers.vary).toBe(isCompressed ? "origin, accept-encoding" : "origin");
     expect(String(isCompressed ? gunzipSync(bytes) : bytes)).toBe(text(lines));
+    expect(bytes.length < Buffer.byteLength(text(lines))).toBe(form === "deflated");
   });
 
-  it("delivers each chunk at once, and does not hide a failure", async () => {
+  it.each([PROXY, {}])("delivers each chunk at once, and does not hide a failure, with %j", async (headers) => {
     async function* body() {
       yield "first";
       await gate.promise;
       throw new RingtideError("NO_LEADER", "no leader");
     }
     const { url, gate } = await serve({ routes: [route("/stream", () => ({ status: 200, body: body() }))] });
-    const response = await fetch(`${url}/stream`, { headers: PROXY });
+    const response = await fetch(`${url}/stream`, { headers });
     expect(response.headers.get("content-encoding")).toBe("gzip");
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     expect((await reader?.read())?.value).toBe("first");

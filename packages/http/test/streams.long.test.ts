@@ -104,7 +104,7 @@ it.each([
     }
   }
   const { port, time } = await serve({ routes: [route("/endless", () => ({ status: 200, body: body() }))] });
-  const wire = new Wire(port, headOf("GET /endless", { "accept-encoding": encoding, via: "1.1 proxy" }));
+  const wire = new Wire(port, headOf("GET /endless", { "accept-encoding": encoding }));
   wire.socket.pause();
   await until("the server waits for the reader", () => time.delaysMs.includes(UNREAD_MS));
   await letTimePass(200);

@@ -182,9 +182,7 @@ describe("a dashboard's list of hosts", () => {
 
   it("is answered by GET with 600 hosts, compressed", async () => {
     const list = hosts.slice(1).join("|").replaceAll(".", "\\.");
-    const { status, headers, text } = await get(`SELECT v FROM cpu WHERE host =~ /^(${list})$/ GROUP BY host`, {
-      via: "1.1 proxy",
-    });
+    const { status, headers, text } = await get(`SELECT v FROM cpu WHERE host =~ /^(${list})$/ GROUP BY host`);
     expect([status, headers.get("content-encoding"), text.match(/"host"/g)?.length]).toEqual([200, "gzip", 600]);
   });
 

@@ -6,6 +6,7 @@ import { defaultPolicies } from "./default-policies.ts";
 import { deletedRows } from "./deleted-rows.ts";
 import { deviceTags } from "./device-tags.ts";
 import { fleetComparisons } from "./fleet-comparisons.ts";
+import { gzipResponses } from "./gzip-responses.ts";
 import { heldGaps } from "./held-gaps.ts";
 import { intoWildcards } from "./into-wildcards.ts";
 import { leaderSites } from "./leader-sites.ts";
@@ -26,6 +27,7 @@ export const UPGRADE_CASES: readonly UpgradeCase[] = [
   deletedRows,
   deviceTags,
   fleetComparisons,
+  gzipResponses,
   heldGaps,
   intoWildcards,
   leaderSites,
