@@ -6,7 +6,7 @@ import { MUTATIONS } from "../src/mutations/catalogue.ts";
 import type { Mutation } from "../src/mutations/mutation.ts";
 import { Results } from "../src/mutations/results.ts";
 import { outcomeOf, passes, runSimulator } from "../src/mutations/run-simulator.ts";
-import { type Row, renderPage, renderTable } from "../src/mutations/table.ts";
+import { type Row, renderPage, renderTable, seedsInTable } from "../src/mutations/table.ts";
 import { HANG_LIMIT_MS } from "../src/testing/index.ts";
 
 const PAGE = join(import.meta.dirname, "../src/mutations/README.md");
@@ -43,6 +43,19 @@ describe("a run of the simulator", () => {
     const run = { command: [process.execPath, "-e", echo, "--"], seeds: 5, timeoutMs: HANG_LIMIT_MS };
     const invariant = "--mutation disk-forgets --seeds 5 --jobs 1 --json";
     expect(await runSimulator(MUTATION, run)).toEqual({ kind: "caught", seed: 2, invariant, seeds: 3 });
+  });
+
+  it.each([
+    [7, 7],
+    [8, 2],
+  ])("tries the likely seed %i first, and ends with seed %i", async (likelySeed, seed) => {
+    const sevenOrTwo = `
+      const flags = process.argv.join(" ");
+      const seed = flags.includes("--seed 7 ") ? 7 : flags.includes("--seeds 5 ") ? 2 : undefined;
+      console.log(JSON.stringify({ seeds: 1, failures: seed ? [{ seed, invariant: "x" }] : [] }));
+      process.exit(seed ? 1 : 0);`;
+    const run = { command: [process.execPath, "-e", sevenOrTwo, "--"], seeds: 5, timeoutMs: HANG_LIMIT_MS, likelySeed };
+    expect(await runSimulator(MUTATION, run)).toMatchObject({ kind: "caught", seed });
   });
 
   it("is ended when it hangs, and then says nothing about the mutation", async () => {
@@ -97,6 +110,7 @@ describe("the table", () => {
     expect(renderTable(rows.map((row) => ({ ...row, isFair: false })))).toContain("fail without them too");
     expect(table).toContain("| `disk-forgets` | the disk a\\|b forgets | 16 | linearizable | `1a2b3c4` |");
     expect(table).toContain("| **none of 200** | | `5d6e7f8` |");
+    expect(seedsInTable(table)).toEqual(new Map([["disk-forgets", 16]]));
   });
 
   it("is the page that the package has", () => {

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { runMain } from "../run-main.ts";
@@ -7,16 +7,16 @@ import { MUTATIONS, mutationNamed } from "./catalogue.ts";
 import type { Mutation } from "./mutation.ts";
 import { type Finding, Results } from "./results.ts";
 import { type Outcome, passes, runSimulator } from "./run-simulator.ts";
-import { type Row, renderPage, renderTable } from "./table.ts";
+import { type Row, renderPage, renderTable, seedsInTable } from "./table.ts";
 
 const PAGE = new URL("./README.md", import.meta.url);
 const SIMULATOR = [process.execPath, fileURLToPath(new URL("../sim/main.ts", import.meta.url))];
 const USAGE = `usage: npm run mutations:table -- [--seeds N] [--jobs N] [--timeout-minutes N] [--results FILE] [NAME ...]
 
 Runs the simulator with each injected bug and writes the results to packages/testkit/src/mutations/README.md.
-Each seed that catches a bug is also run without it.
+The seed that the page lists for a bug runs first. Each seed that catches a bug is also run without it.
 NAME: run only these mutations, and print the table to standard output.
---results: save each outcome in FILE and skip those already there, so that a full run (an hour or two) can be resumed.
+--results: save each outcome in FILE and skip those already there, so that a full run (two to five CPU hours) can be resumed.
 Exit code: 0 if every bug was caught by a seed that passes without it, otherwise 1.
 `;
 
@@ -93,8 +93,10 @@ async function main(argv: readonly string[]): Promise<number> {
     return 0;
   }
   const commit = execFileSync("git", ["rev-parse", "--short", "HEAD"], { encoding: "utf8" }).trim();
+  const recordedSeeds = seedsInTable(await readFile(PAGE, "utf8"));
   const rows = await runAll(mutations, jobs, results, async (mutation) => {
-    const outcome = await runSimulator(mutation, { command: simulatorFor(mutation), seeds, timeoutMs });
+    const likelySeed = recordedSeeds.get(mutation.name);
+    const outcome = await runSimulator(mutation, { command: simulatorFor(mutation), seeds, timeoutMs, likelySeed });
     return { outcome, commit, isFair: await isFair(mutation, outcome) };
   });
   if (isWhole) await writeFile(PAGE, renderPage(rows));

@@ -13,16 +13,26 @@ export interface SimulatorRun {
   readonly command: readonly string[];
   readonly seeds: number;
   readonly timeoutMs: number;
+  /** A seed to try before the search, because it caught the bug at an earlier commit. */
+  readonly likelySeed?: number | undefined;
 }
 
 const KEPT_BYTES = 1024 * 1024;
 const CAUGHT = 1;
 
 /** Runs the simulator with an injected bug until a seed catches it or all seeds have passed. */
-export function runSimulator({ name }: Mutation, { command, seeds, timeoutMs }: SimulatorRun): Promise<Outcome> {
+export async function runSimulator(mutation: Mutation, run: SimulatorRun): Promise<Outcome> {
+  if (run.likelySeed !== undefined && run.likelySeed > 1) {
+    const outcome = await runSeeds(mutation, run, ["--seed", String(run.likelySeed)]);
+    if (outcome.kind !== "not caught") return outcome;
+  }
+  return await runSeeds(mutation, run, ["--seeds", String(run.seeds)]);
+}
+
+function runSeeds({ name }: Mutation, { command, timeoutMs }: SimulatorRun, seedFlags: string[]): Promise<Outcome> {
   const [program = "node", ...first] = command;
-  // One seed at a time: every machine then finds the same seed, the first that catches the bug.
-  const args = [...first, "--mutation", name, "--seeds", String(seeds), "--jobs", "1", "--json"];
+  // One seed at a time, so that every machine finds the same seed.
+  const args = [...first, "--mutation", name, ...seedFlags, "--jobs", "1", "--json"];
   return new Promise((resolve) => {
     const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"], timeout: timeoutMs });
     let stdout = "";

@@ -32,6 +32,12 @@ export function renderTable(rows: readonly Row[]): string {
   ].join("\n");
 }
 
+/** Reads from a rendered table which seed caught each bug. */
+export function seedsInTable(table: string): Map<string, number> {
+  const rows = table.matchAll(/^\| `([^`]+)` \| .*? \| (\d+) \| /gm);
+  return new Map(Array.from(rows, ([, name = "", seed]) => [name, Number(seed)]));
+}
+
 function sentenceOn(rows: readonly Row[]): string {
   const unfair = rows.filter(({ isFair }) => !isFair).map(({ mutation }) => mutation.name);
   if (unfair.length === 0) return "Without them, all the seeds that caught one pass.";

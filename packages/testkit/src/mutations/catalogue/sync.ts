@@ -62,7 +62,7 @@ const ALL: readonly Mutation[] = [
     what: "a deletion overtakes the rows that it deletes, so they survive in the target cluster",
   },
   {
-    name: "parts-of-a-split-group-begin-anew",
+    name: "parts-of-a-split-group-start-again",
     file: "packages/engine/src/feeds/origins.ts",
     pattern: "if (known.feedPosition.index === 0 && note.feedPosition.index > 0)",
     replacement: "if (known.feedPosition.index < 0)",
