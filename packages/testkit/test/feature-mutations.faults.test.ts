@@ -1,10 +1,6 @@
-import { execFile } from "node:child_process";
-import { join } from "node:path";
-import { promisify } from "node:util";
-import { expect, it } from "vitest";
+import { it } from "vitest";
+import { expectTestToCatch } from "./support/injected-bug.ts";
 
-const ROOT = join(import.meta.dirname, "../../..");
-const HOOK = join(ROOT, "packages/testkit/src/mutations/load-hook.ts");
 const ARCHIVE = "packages/export/test/archive.long.test.ts";
 const LIVE = "packages/server/test/live.long.test.ts";
 
@@ -17,8 +13,5 @@ it.each([
   ["live-checks-privileges-once", "ends after REVOKE", LIVE],
   ["live-checks-the-login-once", "ends after ALTER USER", LIVE],
 ])("the injected bug %s fails the test '%s'", async (name, test, file) => {
-  const env = { ...process.env, MUTATION: name, NODE_OPTIONS: `--import=${HOOK}`, NO_COLOR: "1" };
-  const args = ["node_modules/vitest/vitest.mjs", "run", file, "-t", test];
-  const run = promisify(execFile)(process.execPath, args, { cwd: ROOT, env });
-  await expect(run).rejects.toMatchObject({ stderr: expect.stringMatching(new RegExp(`FAIL .*${test}`)) });
+  await expectTestToCatch(name, file, test);
 });

@@ -1,10 +1,6 @@
-import { execFile } from "node:child_process";
-import { join } from "node:path";
-import { promisify } from "node:util";
-import { expect, it } from "vitest";
+import { it } from "vitest";
+import { expectTestToCatch } from "./support/injected-bug.ts";
 
-const ROOT = join(import.meta.dirname, "../../..");
-const HOOK = join(ROOT, "packages/testkit/src/mutations/load-hook.ts");
 const BUFFER = "packages/engine/test/row-buffer.long.test.ts";
 const BATCH = "packages/tsfile/test/row-batch.test.ts";
 const ENTRIES = "packages/engine/test/shared-entries.long.test.ts";
@@ -32,8 +28,5 @@ it.each([
   ["unknown-id-acknowledged", ENTRIES, "the id of a deleted device"],
   ["delayed-insert-acknowledged-early", NODES, "inserts wait for commit_delay_ms"],
 ])("the tests of rows find the injected bug %s", async (name, file, test) => {
-  const env = { ...process.env, MUTATION: name, NODE_OPTIONS: `--import=${HOOK}`, NO_COLOR: "1" };
-  const args = ["node_modules/vitest/vitest.mjs", "run", file, "-t", test];
-  const run = promisify(execFile)(process.execPath, args, { cwd: ROOT, env });
-  await expect(run).rejects.toMatchObject({ stderr: expect.stringMatching(new RegExp(`FAIL .*${test}`)) });
+  await expectTestToCatch(name, file, test);
 });

@@ -1,10 +1,6 @@
-import { execFile } from "node:child_process";
-import { join } from "node:path";
-import { promisify } from "node:util";
-import { expect, it } from "vitest";
+import { it } from "vitest";
+import { expectTestToCatch } from "./support/injected-bug.ts";
 
-const ROOT = join(import.meta.dirname, "../../..");
-const HOOK = join(ROOT, "packages/testkit/src/mutations/load-hook.ts");
 const HISTORY = "packages/engine/test/history.long.test.ts";
 const MODEL = "packages/engine/test/history.model.test.ts";
 const LAST_ROWS = "packages/engine/test/last-rows.test.ts";
@@ -29,8 +25,5 @@ it.each([
   ["last-row-ignores-ttl", LAST_ROWS, "respect a deletion"],
   ["last-row-ignores-the-end-of-the-range", LAST_ROWS, "respect a deletion"],
 ])("the tests of reads find the injected bug %s", async (name, file, test) => {
-  const env = { ...process.env, MUTATION: name, NODE_OPTIONS: `--import=${HOOK}`, NO_COLOR: "1" };
-  const args = ["node_modules/vitest/vitest.mjs", "run", file, "-t", test];
-  const run = promisify(execFile)(process.execPath, args, { cwd: ROOT, env });
-  await expect(run).rejects.toMatchObject({ stderr: expect.stringMatching(new RegExp(`FAIL .*${test}`)) });
+  await expectTestToCatch(name, file, test);
 });
