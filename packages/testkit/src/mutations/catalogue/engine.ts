@@ -63,9 +63,9 @@ export const APPLY_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "files-over-memory",
-    file: `${SRC}/reading/eras.ts`,
-    pattern: "[...inFiles, ...snapshot.inMemory]",
-    replacement: "[...snapshot.inMemory, ...inFiles]",
+    file: `${SRC}/reading/device-scan.ts`,
+    pattern: "(usesSummaries ? summariesIn : blocksIn)(indexes, read.range).concat(inMemory)",
+    replacement: "inMemory.concat((usesSummaries ? summariesIn : blocksIn)(indexes, read.range))",
     what: "a value in a file hides a newer one in the memtable",
   },
 ];
