@@ -100,11 +100,13 @@ is_small_machine() (
 
 # limit_memory NAME: the settings that a program cannot change once it runs. The caller's own settings take precedence.
 # By default, glibc keeps freed memory in up to 8 arenas per core, and V8 lets its young generation grow larger.
+# Also sets small_machine.
 limit_memory() {
   export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
   export NODE_OPTIONS="--max-semi-space-size=16${NODE_OPTIONS:+ $NODE_OPTIONS}"
   # Without a fixed threshold, glibc keeps the memory of the highest peak. With one, a node writes more slowly.
-  if [ "$1" = synctool ] || is_small_machine; then export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"; fi
+  small_machine="$(! is_small_machine || echo yes)"
+  if [ "$1" = synctool ] || [ -n "$small_machine" ]; then export MALLOC_MMAP_THRESHOLD_="${MALLOC_MMAP_THRESHOLD_:-131072}"; fi
 }
 
 # start_of PID: prints the start time of a process, in the format of the run files.
@@ -237,6 +239,6 @@ run_program() {
   fi
   set -- "$program" "$@"
   # V8 discards the compiled code of a process that has been idle for 100 s, which doubles the cost of the next queries.
-  [ -z "$starts_nodes" ] || is_small_machine || set -- --no-memory-reducer "$@"
+  [ -z "$starts_nodes" ] || [ -n "$small_machine" ] || set -- --no-memory-reducer "$@"
   exec "$node" --disable-warning=ExperimentalWarning "$@"
 }

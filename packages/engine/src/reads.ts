@@ -48,12 +48,6 @@ export type SeriesPiece =
   | { readonly kind: "points"; readonly batch: ColumnBatch }
   | { readonly kind: "statistics"; readonly base: bigint; readonly statistics: ColumnStatistics };
 
-/** Statistics that replace the points of a series in one block or a whole file. Times are offsets from `base`. */
-export interface SeriesStatistics {
-  readonly base: bigint;
-  readonly statistics: ColumnStatistics;
-}
-
 export interface PieceRequest {
   readonly device: string;
   readonly measurement: string;

@@ -38,7 +38,7 @@ import { systemHttp } from "@ringtide/common/node/http";
 import { systemMailer } from "@ringtide/common/node/mail";
 import { CLIENT_SERVICE } from "@ringtide/proto";
 import { createNet, type NetOptions } from "@ringtide/rpc";
-import { buildGrammar } from "@ringtide/sql";
+import { loadGrammar } from "@ringtide/sql";
 import { type Arguments, readArguments, textFor } from "./arguments.ts";
 import { auditTo } from "./audit-log.ts";
 import { consoleUrl } from "./console/files.ts";
@@ -106,7 +106,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   // From here on, stop-node.sh can stop this process. That matters because the wait for other seeds may be long.
   writeRunFile(args.home, "node", { metaPort: config.internalMetaPort });
   // Otherwise the first statement would block the event loop, and with it the heartbeats.
-  buildGrammar();
+  loadGrammar();
   const fail = (error: unknown) => die(logger, error);
   const removal = Promise.withResolvers<Error>();
   const giveUp =

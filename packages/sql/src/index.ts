@@ -62,7 +62,7 @@ export { mayNeedConfirmation, warningBefore } from "./checks/large-deletions.ts"
 export { hasLagOfPoints, isPlainTagQuery } from "./checks/subqueries.ts";
 export { complete, findStatements, splitStatements } from "./complete.ts";
 export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./grammar/back-quotes.ts";
-export { theGrammar as buildGrammar } from "./grammar/grammar.ts";
+export { loadGrammar } from "./grammar/grammar.ts";
 export { textLiteral } from "./grammar/operand.ts";
 export { NO_RENAMING } from "./grammar/refused.ts";
 export { KEYWORDS } from "./grammar/tokens.ts";

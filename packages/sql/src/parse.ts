@@ -2,7 +2,7 @@ import { hasSeparator, RingtideError } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
 import type { ParsedStatement, ParseOptions, Statement } from "./ast/ast.ts";
 import { candidatesAfter, nearestKeyword, wordsFor } from "./grammar/expected.ts";
-import { theGrammar } from "./grammar/grammar.ts";
+import { loadGrammar } from "./grammar/grammar.ts";
 import { placeOf } from "./grammar/operand.ts";
 import {
   checkComments,
@@ -193,7 +193,7 @@ function tooLong(sql: string): Fault {
 }
 
 function parseTokens(tokens: IToken[], options: ParseOptions): Statement {
-  const grammar = theGrammar();
+  const grammar = loadGrammar();
   grammar.begin(tokens, options);
   const statement = grammar.statement();
   const [error] = grammar.errors;

@@ -176,7 +176,7 @@ async function addCached(
   if (found === undefined) {
     // A read that ends early would leave partial statistics in the cache.
     const complete = { ...read, request: { ...read.request, needsDevice: undefined } };
-    found = await computeStatistics(complete, inner, positions, use);
+    found = await readStatistics(complete, inner, positions, use);
     cache.put(found);
   }
   for (const [i, statistics] of found.entries())
@@ -187,7 +187,7 @@ async function addCached(
 }
 
 /** Reads a cluster, and returns the statistics of all its points for each of these series. */
-async function computeStatistics(
+async function readStatistics(
   read: DeviceRead,
   cluster: EraSources,
   positions: readonly number[],

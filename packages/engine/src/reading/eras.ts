@@ -43,7 +43,7 @@ export function blocksIn(indexes: readonly FileBlocks[], range: TimeRange): read
 
 /** Like `blocksIn`, with summaries in place of the blocks that they cover. */
 export function summariesIn(indexes: readonly FileBlocks[], range: TimeRange): readonly Source[] {
-  return indexes.flatMap((index) => index.summaries(range));
+  return ([] as Source[]).concat(...indexes.map((index) => index.summaries(range)));
 }
 
 /** The sources of one era that a read needs, and the requested part of the era. */

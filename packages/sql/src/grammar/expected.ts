@@ -15,7 +15,7 @@ import {
   tokenMatcher,
 } from "chevrotain";
 import { OWN_SYNTAX, type Syntax } from "../syntax.ts";
-import { theGrammar } from "./grammar.ts";
+import { loadGrammar } from "./grammar.ts";
 import {
   ALERT_KEYWORDS,
   Arithmetic,
@@ -76,7 +76,7 @@ function accepts(step: Step, token: IToken): boolean {
 
 /** Walks the grammar and returns the tokens that can follow `tokens`. */
 function follow(tokens: readonly IToken[], syntax: Syntax): readonly Candidate[] {
-  const start = theGrammar().getGAstProductions()["statement"]?.definition ?? [];
+  const start = loadGrammar().getGAstProductions()["statement"]?.definition ?? [];
   let steps = stepsFrom({ sequence: start, index: 0, rules: [], outer: undefined, repeated: false });
   for (const token of tokens) {
     const taken = steps.filter((step) => accepts(step, token));

@@ -238,8 +238,8 @@ export class Grammar extends TemplateRules {
 
 let built: Grammar | undefined;
 
-/** Building the grammar takes a tenth of a second, which worker threads and most programs never need. */
-export function theGrammar(): Grammar {
+/** Builds the grammar on first use. That takes a tenth of a second, which worker threads and most programs never need. */
+export function loadGrammar(): Grammar {
   built ??= new Grammar();
   return built;
 }
