@@ -30,11 +30,29 @@ export function nearestTtlPath(paths: { has(path: string): boolean }, device: st
   return undefined;
 }
 
+/**
+ * Returns a function that finds the value for the nearest TTL path of a device. Queries call it for each device. Only the
+ * start of a path can match, and neighbors in a fleet share that start, so the last result is usually still right.
+ */
+export function nearestTtlFinder<T>(entries: Iterable<readonly [path: string, T]>): (device: string) => T | undefined {
+  const byPath = new Map(entries);
+  let longest = 0;
+  for (const path of byPath.keys()) longest = Math.max(longest, path.length);
+  let lastStart = "";
+  let found: T | undefined;
+  return (device) => {
+    const start = device.slice(0, longest + 1);
+    if (start !== lastStart) found = byPath.get(nearestTtlPath(byPath, start) ?? "");
+    lastStart = start;
+    return found;
+  };
+}
+
 /** Returns a function that looks up a device's TTL, which is undefined if its points never expire. */
 export function ttlFinder(ttls: readonly Ttl[]): (device: string) => number | undefined {
-  const byPath = new Map(ttls.map(({ path, ttlMs }) => [path, ttlMs]));
+  const nearestOf = nearestTtlFinder(ttls.map(({ path, ttlMs }) => [path, ttlMs]));
   return (device) => {
-    const ttlMs = byPath.get(nearestTtlPath(byPath, device) ?? "");
+    const ttlMs = nearestOf(device);
     return ttlMs === FOREVER_MS ? undefined : ttlMs;
   };
 }

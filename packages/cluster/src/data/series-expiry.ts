@@ -1,4 +1,4 @@
-import { type Counter, type GroupNumber, groupName, nearestTtlPath, supports } from "@ringtide/common";
+import { type Counter, type GroupNumber, groupName, nearestTtlFinder, supports } from "@ringtide/common";
 import { type Expired, encodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { PeriodicTask, type TaskPorts } from "../base/periodic-task.ts";
@@ -77,10 +77,11 @@ export class SeriesExpiry extends PeriodicTask {
   async #round(): Promise<void> {
     if (!this.#isOn) return this.forget();
     const { metaState, expired, group, logger, remove } = this.#parts;
-    const cutoffs = new Map((await expired()).map(({ path, from }) => [path, from]));
-    if (cutoffs.size === 0) return this.forget();
+    const cutoffs = await expired();
+    if (cutoffs.length === 0) return this.forget();
+    const nearestOf = nearestTtlFinder(cutoffs.map(({ path, from }) => [path, from]));
     const cutoffOf = (device: string): bigint | undefined => {
-      const from = metaState.expiresSeries(device) ? cutoffs.get(nearestTtlPath(cutoffs, device) ?? "") : undefined;
+      const from = metaState.expiresSeries(device) ? nearestOf(device) : undefined;
       return from === MIN_TIME ? undefined : from;
     };
     await this.#flushIfStale();

@@ -1,4 +1,4 @@
-import { nearestTtlPath } from "@ringtide/common";
+import { nearestTtlFinder } from "@ringtide/common";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { DeadFile, Expired, ExpiredDevices, ExpiredFiles } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
@@ -98,8 +98,7 @@ export async function findExpired(
   expired: readonly Expired[],
   search: ExpirySearch,
 ): Promise<ExpiredFiles> {
-  const byPath = new Map(expired.map(({ path, from }) => [path, from]));
-  const cutoffOf: CutoffOfPath = (path) => byPath.get(nearestTtlPath(byPath, path) ?? "");
+  const cutoffOf: CutoffOfPath = nearestTtlFinder(expired.map(({ path, from }) => [path, from]));
   const old = files.filter(
     (file) => !file.isDamaged && expired.some(({ from }) => file.mayHaveTimes({ from: MIN_TIME, to: from - 1n })),
   );

@@ -1,6 +1,6 @@
 /* The notes about the readings that `consumption` has ignored or suspects, and those that `increase` has taken for resets. */
 
-import { nearestTtlPath } from "@ringtide/common";
+import { nearestTtlFinder } from "@ringtide/common";
 import { type Call, callsIn, expressionsOf, levelsOf, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { MIN_TIME } from "@ringtide/tsfile";
 import { type Finding, MAX_FINDINGS } from "../findings.ts";
@@ -47,8 +47,8 @@ export function readingsAfterExpiry(
   const hasStart = ({ where, groupBy }: SelectStatement): boolean =>
     groupBy !== undefined || timeRangeOf(where, now).from > MIN_TIME;
   if (oldest.length === 0 || !levelsOf(select).some(hasStart)) return [];
-  const floors = new Map(cluster.expired?.(now).map(({ path, from }) => [path, from]));
-  return oldest.filter(({ device }) => (floors.get(nearestTtlPath(floors, device) ?? "") ?? MIN_TIME) > MIN_TIME);
+  const floorOf = nearestTtlFinder(cluster.expired?.(now).map(({ path, from }) => [path, from]) ?? []);
+  return oldest.filter(({ device }) => (floorOf(device) ?? MIN_TIME) > MIN_TIME);
 }
 
 export const MISSING_CONSUMPTION = "consumption is missing before";

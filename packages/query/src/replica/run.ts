@@ -2,7 +2,7 @@ import {
   asRingtideError,
   type Clock,
   msText,
-  nearestTtlPath,
+  nearestTtlFinder,
   type ReadMessage,
   RingtideError,
   yieldTurn,
@@ -112,8 +112,7 @@ function fragmentReader(
   { expired, visible }: Fragment,
   blocks: BlockCounts | undefined,
 ): ReplicaContext["reader"] {
-  const floors = new Map(expired.map(({ path, from }) => [path, from]));
-  const floorOf = floors.size === 0 ? undefined : (device: string) => floors.get(nearestTtlPath(floors, device) ?? "");
+  const floorOf = expired.length === 0 ? undefined : nearestTtlFinder(expired.map(({ path, from }) => [path, from]));
   return {
     group: reader.group,
     schema: visible === undefined ? reader.schema : new VisibleSchema(reader.schema, visible),

@@ -2,7 +2,7 @@ import type { ClusterApi } from "@ringtide/cluster";
 import {
   FOREVER_MS,
   isWildcard,
-  nearestTtlPath,
+  nearestTtlFinder,
   splitSeries,
   type Ttl,
   ticksOf,
@@ -26,13 +26,13 @@ type Cluster = Pick<ClusterApi, "metaState" | "expiry">;
  */
 export function ttlsOf(patterns: readonly Pattern[], { metaState, expiry }: Cluster): readonly Ttl[] {
   const { ttls, storageGroups } = metaState;
-  const byPath = new Map(ttls.map((ttl) => [ttl.path, ttl]));
+  const nearestOf = nearestTtlFinder(ttls.map((ttl) => [ttl.path, ttl]));
   const found = new Map<string, Ttl>();
   const add = (device: Pattern) => {
     const path = device.map((node) => (node === "**" ? "*" : node)).join(".");
     const group = device.slice(0, 2).join(".");
     const isNew = expiry.defaultTtlMs !== undefined && metaState.storageGroupOf(path) === undefined;
-    const nearest = byPath.get(nearestTtlPath(byPath, path) ?? "") ?? { path: "root", ttlMs: FOREVER_MS };
+    const nearest = nearestOf(path) ?? { path: "root", ttlMs: FOREVER_MS };
     const ttl = isNew ? { path: group, ttlMs: expiry.defaultTtlMs ?? FOREVER_MS } : nearest;
     found.set(ttl.path, ttl);
   };

@@ -22,8 +22,10 @@ const ALL: readonly Mutation[] = [
   {
     name: "device-gets-another-ttl",
     file: `${ENGINE}/writing/dead-files.ts`,
-    pattern: 'byPath.get(nearestTtlPath(byPath, path) ?? "")',
-    replacement: 'byPath.get(nearestTtlPath(byPath, path) ?? expired[0]?.path ?? "")',
+    pattern: "const cutoffOf: CutoffOfPath = nearestTtlFinder(expired.map(({ path, from }) => [path, from]));",
+    replacement:
+      "const cutoffOf: CutoffOfPath = (device) =>" +
+      " nearestTtlFinder(expired.map(({ path, from }) => [path, from]))(device) ?? expired[0]?.from;",
     what: "expiry applies the TTL of another path to a device that has none",
   },
   {
