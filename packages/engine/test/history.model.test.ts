@@ -4,17 +4,22 @@ import { amount, SeededRandom, seeds } from "@ringtide/testkit/testing";
 import { MAX_TIME, MIN_TIME, NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { it } from "vitest";
 import { range } from "./support/blocks.ts";
-import { ALWAYS, useHosts } from "./support/fixtures.ts";
+import { ALWAYS, DEVICE, useHosts } from "./support/fixtures.ts";
 import { HIGH, History, NAMES } from "./support/history.ts";
 
 const start = useHosts();
 
-it.each(seeds(amount(2, 100)))("filters and aggregates equal the model, seed %i", async (seed) => {
+const CASES = seeds(amount(2, 100)).flatMap((seed) => [
+  { seed, kind: "a device", devices: [DEVICE] },
+  { seed, kind: "a fleet", devices: [DEVICE, "root.sg.missing"] },
+]);
+
+it.each(CASES)("filters and aggregates of $kind equal the model, seed $seed", async ({ seed, devices }) => {
   const random = new SeededRandom(seed);
   // Version 2 writes no packs, so that small blocks have statistics.
   const version = random.chance(0.7) ? 2 : NEWEST_ENCODER_VERSION;
-  const history = new History(await start({ blockRows: random.pick([4, 8]), encoderVersionAt: () => version }));
-  const { host } = history;
+  const host = await start({ blockRows: random.pick([4, 8]), encoderVersionAt: () => version });
+  const history = new History(host, devices);
   const valuesWith = (highShare: number, nulls: number) => () =>
     random.chance(nulls) ? undefined : random.below(100) + (random.chance(highShare) ? HIGH + 1 : 0);
   const someTime = (): number => random.below(end);
@@ -40,6 +45,7 @@ it.each(seeds(amount(2, 100)))("filters and aggregates equal the model, seed %i"
     for (const times of [ALWAYS, { from, to }, { from: from + 1n, to }, { from: MIN_TIME, to: from }]) {
       await history.checkAggregate(times);
       await history.checkFilter(times, random.chance(0.3));
+      await history.checkFirstRows(times, 1 + (step % 3) * 10);
     }
   }
 });

@@ -22,6 +22,7 @@ import type { ScanBatch, ScanOutput, ScanRequest, StatisticsEntry } from "../sca
 import { deletionsOver, emptyColumns, withoutDeleted, withoutEmptyRows } from "../sources/source.ts";
 import { DeviceIndexes, type IndexEntry } from "./device-indexes.ts";
 import { type CapturedDevice, requiredOf } from "./device-queue.ts";
+import { LateRows } from "./late-rows.ts";
 import { MemoryRows } from "./memory-rows.ts";
 import { CONCURRENT_READS, RangeReads } from "./range-reads.ts";
 import { mergeRuns, oneRun, RunCollector, RunList, reverseRuns, scanBatch } from "./run-collector.ts";
@@ -42,7 +43,7 @@ const ROUND_DEVICES = 4096;
 /** One for each series, file and source in memory, per device. */
 const ROUND_LOOKUPS = 262_144;
 const ROUND_INDEX_BYTES = 2 * 1024 * 1024;
-const MERGED_BYTES = 2 * 1024 * 1024;
+const LATE_BYTES = 2 * 1024 * 1024;
 /** The encoded blocks or packs that are read at a time. */
 const BODY_BYTES = 1024 * 1024;
 /** Short runs and statistics are collected up to these sizes. */
@@ -65,7 +66,7 @@ export function hasManyRowsInMemory({ inMemory }: CapturedDevice): boolean {
 
 /**
  * Reads many devices that have little data each, in rounds. A round reads file after file and then the rows in memory. It
- * returns each pack as one batch, and copies other short runs into shared batches.
+ * returns each pack as one batch, and copies other short runs into shared batches. Late sources are read before the others.
  */
 export class FleetScan {
   /** The devices of this round that have too much data. The caller reads them one at a time, after `read`. */
@@ -78,6 +79,11 @@ export class FleetScan {
   readonly #buffer = new DecodeBuffer();
   readonly #direct = new RunCollector({ isInOrder: true });
   readonly #merged = new RunCollector({ isInOrder: false });
+  readonly #mergeBuffer = new DecodeBuffer();
+  readonly #late = new LateRows();
+  #isReadingLate = false;
+  /** The device that has the last rows in `#merged`. Its further rows must follow them there. */
+  #merging: DevicePlan | undefined;
   #statistics: StatisticsEntry[] = [];
 
   #files: readonly ScannedFile[] = [];
@@ -160,7 +166,7 @@ export class FleetScan {
     const stepDevices = Math.ceil((STEP_LOOKUPS * devices.length) / this.#lookups);
     for (let next = 0; next < devices.length; ) {
       const plan = new ScanPlan(this.#request, files, this.#indexes);
-      for (; next < devices.length && plan.mergedBytes < MERGED_BYTES; next++) {
+      for (; next < devices.length && plan.lateBytes < LATE_BYTES; next++) {
         const { device, method } = plan.add(devices[next] as CapturedDevice, this.#entries, next * files.length);
         if (method === "separate") this.largeDevices.push(device);
         if (next % stepDevices === 0) yield;
@@ -169,25 +175,45 @@ export class FleetScan {
     }
   }
 
-  *#readPlan({ files, devices }: ScanPlan): Steps {
-    const { descending = false, maxRows = Number.POSITIVE_INFINITY, needsDevice } = this.#request;
+  *#readPlan({ files, devices, lateBytes }: ScanPlan): Steps {
+    const { descending = false, maxRows = Number.POSITIVE_INFINITY } = this.#request;
     const isNeeded: DeviceTest = ({ device, method, returnedRows }) =>
-      method !== "separate" && returnedRows < maxRows && needsDevice?.(device.at) !== false;
-    if (descending) {
-      const isDirect: DeviceTest = (plan) => plan.method === "direct" && isNeeded(plan);
-      yield* this.#readMemory(devices, isDirect);
-      for (const file of files.toReversed()) yield* this.#readFile(file, isDirect);
+      method !== "separate" && returnedRows < maxRows && this.#needsDevice(device.at);
+    const read = (position: number): Steps => {
+      const isRead: DeviceTest = (plan) =>
+        (plan.method === "merged" || plan.late.includes(position)) === this.#isReadingLate && isNeeded(plan);
+      const file = files[position];
+      return file === undefined ? this.#readMemory(devices, isRead) : this.#readFile(file, isRead);
+    };
+    const positions = [...files.keys(), files.length];
+    if (lateBytes > 0) {
+      this.#isReadingLate = true;
+      // A merge needs the oldest version first, whatever the direction of the scan.
+      for (const position of positions) yield* read(position);
+      this.#isReadingLate = false;
+      const eras = this.#merged.take();
+      this.#late.load(descending ? eras.reverse() : eras, this.#needsDevice);
     }
-    // A merge needs the oldest version first, whatever the direction of the scan.
-    const isLeft: DeviceTest = descending ? (plan) => plan.method === "merged" && isNeeded(plan) : isNeeded;
-    for (const file of files) yield* this.#readFile(file, isLeft);
-    yield* this.#readMemory(devices, isLeft);
-    // The merge writes to the buffer, so its input must not be there.
-    this.#merged.copyPending();
-    const eras = this.#merged.take();
-    for (const batch of descending ? eras.reverse() : eras) {
-      // A device that is no longer needed may lack its newer versions.
-      const merged = mergeRuns(batch, (device) => needsDevice?.(device) !== false, this.#clearBuffer());
+    for (const position of descending ? positions.reverse() : positions) yield* read(position);
+    if (lateBytes === 0) return;
+    const needed = new Set(devices.filter(isNeeded).map(({ device }) => device.at));
+    yield* this.#late.rest((device) => needed.has(device));
+  }
+
+  readonly #needsDevice = (device: number): boolean => this.#request.needsDevice?.(device) !== false;
+
+  get #hasFullBatch(): boolean {
+    return !this.#isReadingLate && this.#direct.sizeBytes + this.#merged.sizeBytes >= BATCH_BYTES;
+  }
+
+  /** Yields the collected rows. Those of a device in `#direct` are earlier than those in `#merged`. */
+  *#takeRows(): Steps {
+    yield* this.#direct.take();
+    if (this.#merging === undefined) return;
+    this.#merging = undefined;
+    for (const batch of this.#merged.take()) {
+      this.#mergeBuffer.clear();
+      const merged = mergeRuns(batch, this.#needsDevice, this.#mergeBuffer);
       if (merged.rows > 0) yield merged;
     }
   }
@@ -212,7 +238,7 @@ export class FleetScan {
           yield* this.#readView(file, loaded.get(pack) as PackRows, view, isNeeded);
     }
     yield* this.#readOwnBlocks(file, ownBlocks, isNeeded);
-    yield* this.#direct.take();
+    yield* this.#takeRows();
     if (this.#statistics.length > 0) yield this.#takeStatistics();
   }
 
@@ -234,7 +260,7 @@ export class FleetScan {
       const to = (starts[(members[i] as number) + 1] as number) - firstRow;
       this.#count(view.found, to - from, file, true);
       runRows += this.#addRows(plan, file.record.index, batch, from, to, hasNoEmptyRows, runs);
-      if (this.#direct.sizeBytes >= BATCH_BYTES) yield* this.#direct.take();
+      if (this.#hasFullBatch) yield* this.#takeRows();
     }
     // Filters and the reversal process all rows of a batch, so a few rows of a pack are copied instead. So are packs
     // that lack many of the series: their empty columns take no memory only until the caller copies them.
@@ -246,7 +272,7 @@ export class FleetScan {
       for (let run = 0; run < runs.ids.length; run++) {
         const series = requiredOf(view.series);
         this.#direct.add(runs.ids[run] as number, series, batch, runs.from[run] as number, runs.to[run] as number);
-        if (this.#direct.sizeBytes >= BATCH_BYTES) yield* this.#direct.take();
+        if (this.#hasFullBatch) yield* this.#takeRows();
       }
     yield;
   }
@@ -286,7 +312,7 @@ export class FleetScan {
         if (!isNeeded(own.plan)) continue;
         some.push(own);
         for (const block of own.blocks)
-          if (isDecoded(own.plan, block)) bodies.add(file, block.bodyOffset, block.bodyBytes);
+          if (this.#isDecoded(own.plan, block)) bodies.add(file, block.bodyOffset, block.bodyBytes);
       }
       yield bodies.load();
       this.#indexes.useBodies(bodies.bytes);
@@ -294,15 +320,22 @@ export class FleetScan {
       for (const { plan, entry, blocks } of some) {
         const cursor = this.#indexes.cursorAt(entry);
         for (const block of blocks) {
-          const bodyAt = isDecoded(plan, block) ? bodies.positionOf(body++) : undefined;
+          const bodyAt = this.#isDecoded(plan, block) ? bodies.positionOf(body++) : undefined;
           const batch = this.#readBlock(file, plan, cursor, block, bodyAt);
           // Collected rows may be earlier rows of the same device.
-          if (batch !== undefined || this.#direct.sizeBytes >= BATCH_BYTES) yield* this.#direct.take();
+          if (batch !== undefined || this.#hasFullBatch) yield* this.#takeRows();
           if (batch !== undefined) yield batch;
         }
         yield this.#statistics.length >= BATCH_STATISTICS ? this.#takeStatistics() : undefined;
       }
     }
+  }
+
+  /** Overlapping rows may hide each other's values, so their blocks cannot be skipped or replaced by statistics. */
+  #isDecoded({ device, late }: DevicePlan, { action, firstTime, lastTime }: BlockPlan): boolean {
+    if (action === "ignore") return false;
+    if (action === "decode" || this.#isReadingLate) return true;
+    return late.length > 0 && this.#late.hasRowIn(device.at, firstTime, lastTime);
   }
 
   /** Moves the cursor to its next block. Returns the rows of a long block, and collects anything else. */
@@ -363,11 +396,11 @@ export class FleetScan {
           const { batch, from, to } = memory.rowsOf(plan.device, source);
           this.#addRows(plan, source.index, batch, from, to, hasFullColumn(batch), undefined);
         }
-        if (this.#direct.sizeBytes >= BATCH_BYTES) yield* this.#direct.take();
+        if (this.#hasFullBatch) yield* this.#takeRows();
       }
       yield;
     }
-    yield* this.#direct.take();
+    yield* this.#takeRows();
   }
 
   /**
@@ -395,7 +428,7 @@ export class FleetScan {
     if (deletions.length > 0) deletions = deletionsOver(deletions, index, base + BigInt(first), base + BigInt(last));
     if (hasNoEmptyRows && deletions.length === 0) return this.#addVisible(plan, batch, from, to, runs);
     // The search for the last point of a rare series need not copy the rows of each device.
-    if (deletions.length === 0 && batch.columns.length === 1 && this.#needsOneRow(plan)) {
+    if (deletions.length === 0 && batch.columns.length === 1 && this.#request.maxRows === 1 && !this.#isReadingLate) {
       const { present } = batch.columns[0] as Column;
       const step = this.#request.descending === true ? -1 : 1;
       for (let row = step > 0 ? from : to - 1; row >= from && row < to; row += step)
@@ -406,25 +439,31 @@ export class FleetScan {
     return visible.rows === 0 ? 0 : this.#addVisible(plan, visible, 0, visible.rows, undefined);
   }
 
-  #needsOneRow({ method }: DevicePlan): boolean {
-    return method === "direct" && this.#request.maxRows === 1;
-  }
-
   #addVisible(plan: DevicePlan, batch: ColumnBatch, start: number, end: number, runs: RunList | undefined): number {
     const { at } = plan.device;
     // The rows are known to exist by now, so the optional series need not be copied.
     const series = requiredOf(plan.device.series);
     const { maxRows, descending } = this.#request;
-    if (plan.method === "merged") {
+    if (this.#isReadingLate) {
       this.#merged.add(at, series, batch, start, end);
       return 0;
     }
     const rows = maxRows === undefined ? end - start : Math.min(end - start, maxRows - plan.returnedRows);
     if (rows === 0) return 0;
     const from = descending === true ? end - rows : start;
+    const to = from + rows;
     plan.returnedRows += rows;
-    if (runs === undefined) this.#direct.add(at, series, batch, from, from + rows);
-    else runs.add(at, from, from + rows);
+    if (plan.late.length > 0) {
+      const late = this.#late.takeUntil(at, (batch.times as TimeVector).offsets[to - 1] as number);
+      if (late !== undefined || this.#merging === plan) {
+        this.#merging = plan;
+        this.#merged.add(at, series, batch, from, to);
+        if (late !== undefined) this.#merged.add(at, series, late.batch, late.from, late.to);
+        return 0;
+      }
+    }
+    if (runs === undefined) this.#direct.add(at, series, batch, from, to);
+    else runs.add(at, from, to);
     return runs === undefined ? 0 : rows;
   }
 
@@ -451,11 +490,6 @@ export class FleetScan {
  */
 type Steps = Generator<ScanOutput | Promise<unknown> | undefined, void, undefined>;
 type DeviceTest = (plan: DevicePlan) => boolean;
-
-/** Overlapping blocks may hide each other's values, so none can be skipped or replaced by its statistics. */
-function isDecoded({ method }: DevicePlan, { action }: BlockPlan): boolean {
-  return action === "decode" || (method === "merged" && action !== "ignore");
-}
 
 /** `places` has the stored column of each series, or -1. */
 function decodeColumns(

@@ -15,6 +15,7 @@ const VALUE_BYTES = 8;
 /** How many of a pack's views are compared with a member's series before it gets a new one. */
 const COMPARED_VIEWS = 16;
 const NO_SOURCES: readonly Source[] = [];
+const NO_POSITIONS: readonly number[] = [];
 
 /** A device's time range, as offsets in one era. Nearly all devices and blocks share them, which saves bigint arithmetic. */
 export class OffsetRange {
@@ -46,11 +47,13 @@ export class OffsetRange {
 export interface DevicePlan {
   readonly device: CapturedDevice;
   /**
-   * - direct: each source begins after the one before it, so its rows are returned as they are read.
-   * - merged: all its rows are collected and then merged.
+   * - direct: its rows are returned as they are read. Its late sources are read first, and merged where they belong.
+   * - merged: all its sources count as late.
    * - separate: it has too much data, and is read by itself.
    */
   method: "direct" | "merged" | "separate";
+  /** The positions of the files whose rows do not begin after all older ones. Memory is behind the last file. */
+  late: readonly number[];
   /** The sources in memory that have requested rows. */
   inMemory: readonly Source[];
   returnedRows: number;
@@ -72,12 +75,14 @@ export interface PackView<Plan = DevicePlan> {
 export interface BlockPlan {
   /** `ignore` is for a block without requested points, and `skip` for one that the request's block filter rejects. */
   readonly action: "ignore" | "skip" | "statistics" | "decode";
+  readonly firstTime: number;
+  readonly lastTime: number;
   readonly bodyOffset: number;
   /** Up to the end of the last requested column. */
   readonly bodyBytes: number;
 }
 
-const IGNORED: BlockPlan = { action: "ignore", bodyOffset: 0, bodyBytes: 0 };
+const IGNORED: BlockPlan = { action: "ignore", firstTime: 0, lastTime: 0, bodyOffset: 0, bodyBytes: 0 };
 
 /** The blocks that a device has for itself in a file. */
 export interface OwnBlocksPlan {
@@ -96,15 +101,18 @@ export interface FilePlan {
 export class ScanPlan {
   readonly files: readonly FilePlan[];
   readonly devices: DevicePlan[] = [];
-  /** The memory of the rows of all merged devices. */
-  mergedBytes = 0;
+  /** The memory of the rows of all late sources. */
+  lateBytes = 0;
   readonly #request: ScanRequest;
   readonly #indexes: DeviceIndexes;
   readonly #range: OffsetRange;
 
-  /** These describe the device being added: the end of its previous source, and its memory by method. */
+  /** These describe the device being added: the end of its sources so far, and its memory by method. */
   #endBase: bigint | undefined;
   #end = 0;
+  #hasSeveralEras = false;
+  /** Whether its rows in the current file, or in memory, are late. */
+  #isLate = false;
   #bytesIfDirect = 0;
   #bytesIfMerged = 0;
   #sparedBytes = 0;
@@ -118,35 +126,57 @@ export class ScanPlan {
 
   /** `entries[first + i]` is the device's index in file i. */
   add(device: CapturedDevice, entries: readonly (IndexEntry | undefined)[], first: number): DevicePlan {
-    const plan: DevicePlan = { device, method: "direct", inMemory: NO_SOURCES, returnedRows: 0 };
+    const { files } = this;
+    const plan: DevicePlan = { device, method: "direct", late: NO_POSITIONS, inMemory: NO_SOURCES, returnedRows: 0 };
     this.#endBase = undefined;
+    this.#hasSeveralEras = false;
     this.#bytesIfDirect = 0;
     this.#bytesIfMerged = 0;
     this.#sparedBytes = 0;
-    for (let i = 0; i < this.files.length; i++) {
-      const entry = entries[first + i];
-      if (entry === undefined) continue;
-      if (entry.pack === undefined) this.#addBlocks(plan, entry, this.files[i] as FilePlan);
-      else this.#addMember(plan, entry, entry.pack, this.files[i] as FilePlan);
+    let lateBytes = 0;
+    for (let position = 0; position <= files.length; position++) {
+      const bytesBefore = this.#bytesIfMerged;
+      this.#isLate = false;
+      if (position < files.length) this.#addEntry(plan, entries[first + position], files[position] as FilePlan);
+      else if (device.inMemory.length > 0)
+        plan.inMemory = device.inMemory.filter((one) => this.#addInMemory(plan, one));
+      if (!this.#isLate) continue;
+      plan.late = [...plan.late, position];
+      lateBytes += this.#bytesIfMerged - bytesBefore;
     }
-    if (device.inMemory.length > 0) plan.inMemory = device.inMemory.filter((source) => this.#addInMemory(plan, source));
     // A descending scan reverses the order of the files, but not that of the blocks within a file or in memory.
-    if (this.#request.descending === true && plan.inMemory.length > 1) plan.method = "merged";
+    const isDescending = this.#request.descending === true;
+    if (isDescending && plan.inMemory.length > 1) plan.method = "merged";
+    // Late rows are placed among the others by their offsets, in ascending order.
+    if (plan.late.length > 0 && (isDescending || this.#hasSeveralEras)) plan.method = "merged";
     const isLarge =
-      plan.method === "merged"
+      plan.method === "merged" || plan.late.length > 0
         ? this.#bytesIfMerged > MAX_DEVICE_BYTES || this.#sparedBytes > MAX_SPARED_BYTES
         : this.#bytesIfDirect > MAX_DEVICE_BYTES;
     if (isLarge) plan.method = "separate";
-    if (plan.method === "merged") this.mergedBytes += this.#bytesIfMerged;
+    else this.lateBytes += plan.method === "merged" ? this.#bytesIfMerged : lateBytes;
     this.devices.push(plan);
     return plan;
   }
 
-  #checkOrder(plan: DevicePlan, base: bigint, first: number, last: number): void {
-    if (this.#endBase !== undefined && (base === this.#endBase ? first <= this.#end : base < this.#endBase))
-      plan.method = "merged";
+  #checkOrder(base: bigint, first: number, last: number): void {
+    if (base === this.#endBase) {
+      this.#isLate ||= first <= this.#end;
+      this.#end = Math.max(this.#end, last);
+      return;
+    }
+    if (this.#endBase !== undefined) {
+      this.#hasSeveralEras = true;
+      this.#isLate ||= base < this.#endBase;
+    }
     this.#endBase = base;
     this.#end = last;
+  }
+
+  #addEntry(plan: DevicePlan, entry: IndexEntry | undefined, file: FilePlan): void {
+    if (entry === undefined) return;
+    if (entry.pack === undefined) this.#addBlocks(plan, entry, file);
+    else this.#addMember(plan, entry, entry.pack, file);
   }
 
   /** A member has no statistics, so its rows are always read. */
@@ -169,7 +199,7 @@ export class ScanPlan {
     const bytes = pack.rowsOf(member) * view.rowBytes;
     this.#bytesIfDirect = Math.max(this.#bytesIfDirect, bytes);
     this.#bytesIfMerged += bytes;
-    this.#checkOrder(plan, pack.base, first, last);
+    this.#checkOrder(pack.base, first, last);
   }
 
   #addBlocks(plan: DevicePlan, entry: IndexEntry, { file, ownBlocks }: FilePlan): void {
@@ -202,12 +232,12 @@ export class ScanPlan {
       decodedBytes += cursor.textBytes(column);
     }
     if (bodyBytes < 0) return IGNORED;
-    this.#checkOrder(plan, base, firstTime, lastTime);
+    this.#checkOrder(base, firstTime, lastTime);
     const action = this.#actionFor(device, cursor, file);
     this.#bytesIfMerged += bodyBytes + decodedBytes;
     if (action === "decode") this.#bytesIfDirect += bodyBytes + decodedBytes;
     else this.#sparedBytes += bodyBytes + decodedBytes;
-    return { action, bodyOffset, bodyBytes };
+    return { action, firstTime, lastTime, bodyOffset, bodyBytes };
   }
 
   #actionFor(device: CapturedDevice, cursor: BlockCursor, file: ScannedFile): BlockPlan["action"] {
@@ -243,7 +273,7 @@ export class ScanPlan {
     if (!hasSeries) return false;
     this.#bytesIfDirect += bytes;
     this.#bytesIfMerged += bytes;
-    this.#checkOrder(plan, base, first, last);
+    this.#checkOrder(base, first, last);
     return true;
   }
 }

@@ -75,6 +75,13 @@ export class History {
     return request.blocks.decoded;
   }
 
+  /** A scan may return more than `maxRows`, but it must leave no gap. */
+  async checkFirstRows(times: TimeRange, maxRows: number): Promise<void> {
+    const [found] = await scanned(this.host.engine, { ...this.#request(times), maxRows });
+    const rows = found?.rows ?? [];
+    expect(rows).toEqual(this.#model.rows(DEVICE, NAMES, times).slice(0, Math.max(maxRows, rows.length)));
+  }
+
   /** Runs an aggregate whose caller needs the device only for the first `asks` times that the scan asks. */
   async interruptAggregate(asks: number): Promise<void> {
     let left = asks;

@@ -2,6 +2,7 @@ import type { Mutation } from "../mutation.ts";
 
 const READING = "packages/engine/src/reading";
 const CACHED = "packages/engine/src/sources/cached-statistics.ts";
+const FLEET_SCAN = "packages/engine/src/scanning/fleet-scan.ts";
 const LAST_ROWS = "packages/engine/src/scanning/last-rows.ts";
 const ENCODERS = "packages/query/src/replica/pipeline/encoders.ts";
 
@@ -34,6 +35,27 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
     pattern: "new DecodedSource(source.index,",
     replacement: "new DecodedSource(Number.MAX_SAFE_INTEGER,",
     what: "deletions do not affect the parts of a divided source",
+  },
+  {
+    name: "fleet-skips-a-block-with-a-late-row",
+    file: FLEET_SCAN,
+    pattern: "return late.length > 0 && this.#late.hasRowIn(device.at, firstTime, lastTime);",
+    replacement: "return false;",
+    what: "a scan of a fleet skips a block, or uses its statistics, although a late row falls into it",
+  },
+  {
+    name: "fleet-rows-overtake-merged-ones",
+    file: FLEET_SCAN,
+    pattern: "late !== undefined || this.#merging === plan",
+    replacement: "late !== undefined",
+    what: "a scan of a fleet returns a block before the earlier one that it merges with late rows",
+  },
+  {
+    name: "late-rows-follow-a-gap",
+    file: FLEET_SCAN,
+    pattern: "(device) => needed.has(device)",
+    replacement: "() => true",
+    what: "a scan of the first rows of a fleet also returns late rows from behind those that it left out",
   },
   {
     name: "summary-and-its-blocks-both-count",
