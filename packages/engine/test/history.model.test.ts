@@ -11,7 +11,7 @@ const start = useHosts();
 
 const CASES = seeds(amount(2, 100)).flatMap((seed) => [
   { seed, kind: "a device", devices: [DEVICE] },
-  { seed, kind: "a fleet", devices: [DEVICE, "root.sg.missing"] },
+  { seed, kind: "a fleet", devices: [DEVICE, DEVICE] },
 ]);
 
 it.each(CASES)("filters and aggregates of $kind equal the model, seed $seed", async ({ seed, devices }) => {

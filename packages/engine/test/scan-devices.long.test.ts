@@ -222,6 +222,19 @@ it("stops reading devices that are no longer needed, and throws the reason of an
   await expect(lastOf(engine, aborted)).rejects.toBe(reason);
 });
 
+it("leaves no gap in a device with a late row that is no longer needed", async () => {
+  const host = await start();
+  for (let first = 0; first < 6 * 4096; first += 4096) insert(host, rowsFrom(first, 4096, "root.sg.d0"));
+  await host.flushMemtable();
+  insert(host, rowsFrom(5000, 1, "root.sg.d0"));
+  let isNeeded = true;
+  const [found] = await scanned(host.engine, requestOf(devicesOf(1100), { needsDevice: () => isNeeded }), async () => {
+    isNeeded = false;
+  });
+  const rows = found?.rows ?? [];
+  expect(rows.at(-1)?.[0]).toBe(BigInt(rows.length - 1));
+});
+
 describe("a device with much data is read by itself, after the others", () => {
   const times = (count: number) => range(0, count).map(BigInt);
   const texts = range(0, 30).map((at) => `${at}`.padEnd(50_000, "x"));

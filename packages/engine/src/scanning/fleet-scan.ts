@@ -180,8 +180,8 @@ export class FleetScan {
     const isNeeded: DeviceTest = ({ device, method, returnedRows }) =>
       method !== "separate" && returnedRows < maxRows && this.#needsDevice(device.at);
     const read = (position: number): Steps => {
-      const isRead: DeviceTest = (plan) =>
-        (plan.method === "merged" || plan.late.includes(position)) === this.#isReadingLate && isNeeded(plan);
+      const isLate: DeviceTest = ({ method, latePositions }) => method === "merged" || latePositions.includes(position);
+      const isRead: DeviceTest = (plan) => isLate(plan) === this.#isReadingLate && isNeeded(plan);
       const file = files[position];
       return file === undefined ? this.#readMemory(devices, isRead) : this.#readFile(file, isRead);
     };
@@ -213,8 +213,8 @@ export class FleetScan {
     this.#merging = undefined;
     for (const batch of this.#merged.take()) {
       this.#mergeBuffer.clear();
-      const merged = mergeRuns(batch, this.#needsDevice, this.#mergeBuffer);
-      if (merged.rows > 0) yield merged;
+      // A device that is no longer needed keeps its rows, because its later blocks may still follow.
+      yield mergeRuns(batch, () => true, this.#mergeBuffer);
     }
   }
 
@@ -332,10 +332,10 @@ export class FleetScan {
   }
 
   /** Overlapping rows may hide each other's values, so their blocks cannot be skipped or replaced by statistics. */
-  #isDecoded({ device, late }: DevicePlan, { action, firstTime, lastTime }: BlockPlan): boolean {
+  #isDecoded({ device, latePositions }: DevicePlan, { action, firstTime, lastTime }: BlockPlan): boolean {
     if (action === "ignore") return false;
     if (action === "decode" || this.#isReadingLate) return true;
-    return late.length > 0 && this.#late.hasRowIn(device.at, firstTime, lastTime);
+    return latePositions.length > 0 && this.#late.hasRowIn(device.at, firstTime, lastTime);
   }
 
   /** Moves the cursor to its next block. Returns the rows of a long block, and collects anything else. */
@@ -453,7 +453,7 @@ export class FleetScan {
     const from = descending === true ? end - rows : start;
     const to = from + rows;
     plan.returnedRows += rows;
-    if (plan.late.length > 0) {
+    if (plan.latePositions.length > 0) {
       const late = this.#late.takeUntil(at, (batch.times as TimeVector).offsets[to - 1] as number);
       if (late !== undefined || this.#merging === plan) {
         this.#merging = plan;

@@ -18,7 +18,7 @@ export class LateRows {
   readonly #buffer = new DecodeBuffer();
   /** By batch, in the order of the scan. */
   #remainders: Remainder[][] = [];
-  /** A device with several eras has only late sources, so it is never looked up here. */
+  /** A device with rows in several eras is never looked up here, because none or all of its sources are late. */
   #byDevice = new Map<number, Remainder>();
 
   /** Replaces all rows with the merged runs of `batches`. A device that is no longer needed may lack its newer versions. */

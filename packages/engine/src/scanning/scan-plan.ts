@@ -9,7 +9,7 @@ import type { ScannedFile } from "./scanned-file.ts";
 
 /** A device that needs more memory at once is read by itself. That then adds little, and keeps memory bounded. */
 const MAX_DEVICE_BYTES = 1024 * 1024;
-/** A device is also read by itself if its merge would decode this much that a filter or statistics could spare. */
+/** A device is also read by itself if its late rows may force it to decode this much that a filter or statistics could spare. */
 const MAX_SPARED_BYTES = 128 * 1024;
 const VALUE_BYTES = 8;
 /** How many of a pack's views are compared with a member's series before it gets a new one. */
@@ -52,8 +52,8 @@ export interface DevicePlan {
    * - separate: it has too much data, and is read by itself.
    */
   method: "direct" | "merged" | "separate";
-  /** The positions of the files whose rows do not begin after all older ones. Memory is behind the last file. */
-  late: readonly number[];
+  /** The files whose rows do not begin after all older ones. The position `files.length` stands for memory. */
+  latePositions: readonly number[];
   /** The sources in memory that have requested rows. */
   inMemory: readonly Source[];
   returnedRows: number;
@@ -127,7 +127,13 @@ export class ScanPlan {
   /** `entries[first + i]` is the device's index in file i. */
   add(device: CapturedDevice, entries: readonly (IndexEntry | undefined)[], first: number): DevicePlan {
     const { files } = this;
-    const plan: DevicePlan = { device, method: "direct", late: NO_POSITIONS, inMemory: NO_SOURCES, returnedRows: 0 };
+    const plan: DevicePlan = {
+      device,
+      method: "direct",
+      latePositions: NO_POSITIONS,
+      inMemory: NO_SOURCES,
+      returnedRows: 0,
+    };
     this.#endBase = undefined;
     this.#hasSeveralEras = false;
     this.#bytesIfDirect = 0;
@@ -141,16 +147,16 @@ export class ScanPlan {
       else if (device.inMemory.length > 0)
         plan.inMemory = device.inMemory.filter((one) => this.#addInMemory(plan, one));
       if (!this.#isLate) continue;
-      plan.late = [...plan.late, position];
+      plan.latePositions = [...plan.latePositions, position];
       lateBytes += this.#bytesIfMerged - bytesBefore;
     }
     // A descending scan reverses the order of the files, but not that of the blocks within a file or in memory.
     const isDescending = this.#request.descending === true;
     if (isDescending && plan.inMemory.length > 1) plan.method = "merged";
     // Late rows are placed among the others by their offsets, in ascending order.
-    if (plan.late.length > 0 && (isDescending || this.#hasSeveralEras)) plan.method = "merged";
+    if (plan.latePositions.length > 0 && (isDescending || this.#hasSeveralEras)) plan.method = "merged";
     const isLarge =
-      plan.method === "merged" || plan.late.length > 0
+      plan.method === "merged" || plan.latePositions.length > 0
         ? this.#bytesIfMerged > MAX_DEVICE_BYTES || this.#sparedBytes > MAX_SPARED_BYTES
         : this.#bytesIfDirect > MAX_DEVICE_BYTES;
     if (isLarge) plan.method = "separate";

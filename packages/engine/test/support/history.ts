@@ -77,9 +77,9 @@ export class History {
 
   /** A scan may return more than `maxRows`, but it must leave no gap. */
   async checkFirstRows(times: TimeRange, maxRows: number): Promise<void> {
-    const [found] = await scanned(this.host.engine, { ...this.#request(times), maxRows });
-    const rows = found?.rows ?? [];
-    expect(rows).toEqual(this.#model.rows(DEVICE, NAMES, times).slice(0, Math.max(maxRows, rows.length)));
+    const all = this.#model.rows(DEVICE, NAMES, times);
+    for (const { rows } of await scanned(this.host.engine, { ...this.#request(times), maxRows }))
+      expect(rows).toEqual(all.slice(0, Math.max(maxRows, rows.length)));
   }
 
   /** Runs an aggregate whose caller needs the device only for the first `asks` times that the scan asks. */

@@ -39,7 +39,7 @@ export const SPEED_MUTATIONS: readonly Mutation[] = [
   {
     name: "fleet-skips-a-block-with-a-late-row",
     file: FLEET_SCAN,
-    pattern: "return late.length > 0 && this.#late.hasRowIn(device.at, firstTime, lastTime);",
+    pattern: "return latePositions.length > 0 && this.#late.hasRowIn(device.at, firstTime, lastTime);",
     replacement: "return false;",
     what: "a scan of a fleet skips a block, or uses its statistics, although a late row falls into it",
   },
